@@ -14,8 +14,9 @@ use super::{
     rows::{at, collect, read_key},
 };
 
-/// How many keys a page holds at most. Four such rows fill a database page, and none needs an overflow page.
-const MAX_KEYS: usize = 48;
+/// How many keys a page holds at most. Four such rows fill a database page, and none needs an overflow page. The
+/// releases up to 0.5 wrote up to 48.
+const MAX_KEYS: usize = 23;
 
 /// A page, as stored.
 struct Page {
@@ -124,7 +125,7 @@ pub(super) fn each(conn: &Connection, room: RoomNo, mut take: impl FnMut(Key)) -
 }
 
 /// How many pages [`below`] and [`from`] read at once. Without pages, `below` reads as many keys.
-const DOWN_PAGES: usize = if cfg!(test) { 1 } else { 16 };
+const DOWN_PAGES: usize = if cfg!(test) { 1 } else { 32 };
 
 /// A room's pages below a key, and, for a room without pages, its keys below a key.
 pub(super) const BELOW: &str = "SELECT time, id, keys FROM key_page
@@ -177,8 +178,10 @@ pub(super) fn from(conn: &Connection, room: RoomNo, from: Key) -> Result<(Vec<Ke
 /// fewer may pass as well. It stops counting at the limit.
 pub(super) fn are_at_least(conn: &Connection, room: RoomNo, count: usize) -> Result<bool, StoreError> {
     let pages = count.div_ceil(MAX_KEYS) as i64;
-    let mut statement = conn.prepare_cached("SELECT count(*) FROM (SELECT 1 FROM key_page WHERE room = ? LIMIT ?)")?;
-    Ok(statement.query_row([room.0, pages], |row| row.get::<_, i64>(0))? >= pages)
+    let mut statement = conn.prepare_cached(
+        "SELECT count(*) >= ?2 OR total(bytes) >= ?3 FROM (SELECT length(keys) AS bytes FROM key_page WHERE room = ?1 LIMIT ?2)",
+    )?;
+    Ok(statement.query_row([room.0, pages, (count * KEY_LEN) as i64], |row| row.get(0))?)
 }
 
 /// Adds keys to a page, and splits it if there are too many.
@@ -285,9 +288,9 @@ mod tests {
         for upwards in [true, false] {
             let conn = schema::open_writer(None).unwrap();
             rebuild(&conn, RoomNo(1)).unwrap();
-            for n in 0..100 {
-                let at = if upwards { 30 * n } else { 10_000 - 30 * n };
-                let new: Vec<Key> = (at..at + 30).map(|time| key(time + 1)).collect();
+            for n in 0..200 {
+                let at = if upwards { 15 * n } else { 10_000 - 15 * n };
+                let new: Vec<Key> = (at..at + 15).map(|time| key(time + 1)).collect();
                 insert(&conn, RoomNo(1), &new).unwrap();
             }
             let pages: i64 = conn.query_row("SELECT count(*) FROM key_page", [], |row| row.get(0)).unwrap();

@@ -1,6 +1,12 @@
 //! Opening a history: connection settings, tables, and versions of the schema.
 
-use std::{collections::BTreeMap, fs::OpenOptions, path::Path, time::Duration};
+use std::{
+    collections::BTreeMap,
+    fs::OpenOptions,
+    path::Path,
+    sync::{Mutex, PoisonError},
+    time::Duration,
+};
 
 use rusqlite::{Connection, OpenFlags, TransactionBehavior, config::DbConfig};
 
@@ -17,8 +23,7 @@ const NEWEST: i32 = VERSIONS.len() as i32;
 
 /// The first tables.
 ///
-/// Messages are in a table WITHOUT ROWID, which reads ranges three times as fast as a rowid and an index. Pages have 8 KiB:
-/// smaller ones write more slowly, and larger ones double the bytes of a single message's commit.
+/// Messages are in a table WITHOUT ROWID, which reads ranges three times as fast as a rowid and an index.
 ///
 /// In a message's bytes the author is at a fixed place, and the body ends 66 bytes before the end. An author's ranges
 /// are encoded as in `ranges.rs`. `vouched_seq` is -1 if there is none.
@@ -281,6 +286,12 @@ CREATE TABLE IF NOT EXISTS inbox (
 CREATE TABLE IF NOT EXISTS inbox_scan (room INTEGER PRIMARY KEY, no INTEGER NOT NULL, stamp INTEGER NOT NULL);
 ";
 
+/// The page size of a new history. One message changes a page in each of six to eight tables and indexes, so this decides what
+/// it costs the disk. With smaller pages, ordinary messages would need overflow pages.
+pub(super) const PAGE: usize = 4096;
+/// The page size of a history that a release up to 0.5 has created. It keeps that size.
+pub(super) const OLD_PAGE: usize = 8192;
+
 /// How long to wait for a lock. Users may open their history with another program, which may lock it for a moment.
 pub(super) const BUSY: Duration = Duration::from_secs(10);
 
@@ -295,10 +306,46 @@ pub(super) fn open_writer(path: Option<&Path>) -> Result<Connection, StoreError>
     };
     // Check before changing anything: a file of a newer program or of another one must stay as it is.
     let version = version_of(&conn, path)?;
+    configure(&conn, path)?;
+    // A new history gets all its tables in one transaction.
+    let (missing, mut reached) = (VERSIONS.get(version..).unwrap_or_default(), version);
+    for scripts in missing.chunks(if version == 0 { VERSIONS.len() } else { 1 }) {
+        let tx = conn.transaction_with_behavior(TransactionBehavior::Immediate)?;
+        scripts.iter().try_for_each(|script| tx.execute_batch(script))?;
+        reached += scripts.len();
+        tx.pragma_update(None, "application_id", APPLICATION)?;
+        tx.pragma_update(None, "user_version", reached as i64)?;
+        tx.commit()?;
+    }
+    // The number may have been damaged.
+    if number_of(&conn)? != NEWEST {
+        conn.pragma_update(None, "user_version", NEWEST)?;
+    }
+    settle_plans(&conn)?;
+    Ok(conn)
+}
+
+/// Like [`open_writer`], for a file that this process has checked.
+pub(super) fn reopen(path: &Path) -> Result<Connection, StoreError> {
+    let open = |locking: &str| {
+        let conn =
+            Connection::open_with_flags(path, OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX)?;
+        conn.pragma_update(None, "locking_mode", locking)?;
+        configure(&conn, Some(path))?;
+        settle_plans(&conn).map(|()| conn)
+    };
+    // Sharing the file takes space on the disk, and a full disk must stay readable.
+    open("NORMAL").or_else(|error| if error.is_of_disk() { open("EXCLUSIVE") } else { Err(error) })
+}
+
+fn configure(conn: &Connection, path: Option<&Path>) -> Result<(), StoreError> {
     conn.busy_timeout(BUSY)?;
+    let number = |name| conn.pragma_query_value(None, name, |row| row.get::<_, u32>(0));
+    if number("page_count")? == 0 {
+        conn.pragma_update(None, "page_size", PAGE as u32)?;
+    }
     conn.execute_batch(
-        "PRAGMA page_size = 8192;
-         PRAGMA cache_size = -16384;
+        "PRAGMA cache_size = -16384;
          PRAGMA temp_store = MEMORY;
          PRAGMA cell_size_check = ON;
          PRAGMA trusted_schema = OFF;",
@@ -314,29 +361,14 @@ pub(super) fn open_writer(path: Option<&Path>) -> Result<Connection, StoreError>
             tracing::warn!(mode, "the disk does not support a write-ahead log: saving will be slower");
         }
         // Checkpoint every 16 MiB, and truncate a log that has grown beyond 64 MiB.
-        conn.execute_batch(
-            "PRAGMA checkpoint_fullfsync = ON;
-             PRAGMA wal_autocheckpoint = 2048;
-             PRAGMA journal_size_limit = 67108864;",
-        )?;
+        conn.execute_batch("PRAGMA checkpoint_fullfsync = ON; PRAGMA journal_size_limit = 67108864;")?;
+        conn.pragma_update(None, "wal_autocheckpoint", (16 << 20) / number("page_size")?)?;
         // A room that forgets has six logs, which would take far more than its lines.
         if path.is_some_and(|path| path.ends_with(super::periods::HISTORY)) {
-            conn.execute_batch("PRAGMA wal_autocheckpoint = 128; PRAGMA journal_size_limit = 1048576;")?;
+            conn.execute_batch("PRAGMA wal_autocheckpoint = 256; PRAGMA journal_size_limit = 1048576;")?;
         }
     }
-    for (script, version) in VERSIONS.iter().zip(1_u32..).skip(version) {
-        let tx = conn.transaction_with_behavior(TransactionBehavior::Immediate)?;
-        tx.execute_batch(script)?;
-        tx.pragma_update(None, "application_id", APPLICATION)?;
-        tx.pragma_update(None, "user_version", version)?;
-        tx.commit()?;
-    }
-    // The number may have been damaged.
-    if number_of(&conn)? != NEWEST {
-        conn.pragma_update(None, "user_version", NEWEST)?;
-    }
-    settle_plans(&conn)?;
-    Ok(conn)
+    Ok(())
 }
 
 /// Opens a read-only connection. The writer must be open already.
@@ -403,11 +435,17 @@ type Objects = BTreeMap<String, (String, Option<String>)>;
 
 /// Returns what the scripts up to that version make.
 fn made(version: i32) -> Result<Objects, StoreError> {
+    // Running the scripts takes longer than all else in opening a period.
+    static KNOWN: Mutex<BTreeMap<i32, Objects>> = Mutex::new(BTreeMap::new());
+    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(objects) = known.get(&version) {
+        return Ok(objects.clone());
+    }
     let made = Connection::open_in_memory()?;
     for script in VERSIONS.iter().take(version as usize) {
         made.execute_batch(script)?;
     }
-    objects(&made)
+    objects(&made).inspect(|objects| drop(known.insert(version, objects.clone())))
 }
 
 fn objects(conn: &Connection) -> Result<Objects, StoreError> {

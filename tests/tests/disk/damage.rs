@@ -15,7 +15,7 @@ use serde_json::Value;
 use crate::{common::pair, random::Random};
 
 /// The size of a page of the database, in bytes.
-const PAGE: usize = 8192;
+const PAGE: usize = 4096;
 
 /// Two chats that have talked. Ann's history is damaged again and again, and Bob has everything.
 struct Pair {

@@ -35,6 +35,7 @@ fn deleted_and_edited_words_leave_the_search_index() {
             bob.say_and_wait(&format!("{}line {round}", "other words ".repeat(round)));
             bob.ask("/search words", "found");
         }
+        ann.ask("/search words", "found");
         eventually("the word is indexed", || both.iter().all(|launch| is_indexed(launch, word)));
         ann.send(command);
         eventually("the word is erased", || both.iter().all(|launch| !is_indexed(launch, word)));

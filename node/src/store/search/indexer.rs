@@ -22,10 +22,13 @@ use crate::{
     store::{RoomNo, StoreError},
 };
 
+/// How many messages are collected before they are taken in unasked. A transaction writes over 20 KB, even for one.
+const BATCH: usize = 500;
 /// How many messages from the queue may wait to be taken in. If there are more, their rooms are walked instead.
 const MAX_WAITING: usize = 1000;
-/// How many steps a search waits for if the index is nearly complete. Unit tests take the steps themselves.
-const QUICK_STEPS: usize = if cfg!(test) { 0 } else { 16 };
+/// How many steps a search waits for if the index is nearly complete. After a kill, each room that had waiting
+/// messages needs two. Unit tests take the steps themselves.
+const QUICK_STEPS: usize = if cfg!(test) { 0 } else { 256 };
 /// How long to leave the index alone after a failure, or if it was damaged more than once.
 const PAUSE: Duration = Duration::from_secs(60);
 
@@ -39,8 +42,10 @@ pub(super) struct Indexer {
     work: Option<Work>,
     /// Messages that the indexer was told of and has not taken in.
     waiting: BTreeMap<RoomNo, BTreeSet<Key>>,
-    /// When the first of them came.
-    waiting_since: Option<Instant>,
+    /// Since when they are a full batch, or have a revision, which must erase words.
+    ready_since: Option<Instant>,
+    /// When there was last nothing to catch up with.
+    behind_since: Instant,
     /// When the last step ended, and how long it took.
     stepped: Instant,
     cost: Duration,
@@ -58,7 +63,8 @@ impl Indexer {
             pace,
             work: None,
             waiting: BTreeMap::new(),
-            waiting_since: None,
+            ready_since: None,
+            behind_since: Instant::now(),
             stepped: Instant::now(),
             cost: Duration::ZERO,
             pause_until: None,
@@ -73,7 +79,8 @@ impl Indexer {
             Err(error) => return tracing::error!(%error, "the search indexer cannot start"),
         };
         loop {
-            let due = [self.live_due(), self.step_due()].into_iter().flatten().min();
+            let step_due = self.step_due();
+            let due = [self.live_due(), step_due].into_iter().flatten().min();
             // Queued tasks come before work that is due.
             let received = runtime.block_on(async {
                 match due {
@@ -81,9 +88,12 @@ impl Indexer {
                     None => Ok(queue.recv().await),
                 }
             });
+            if step_due.is_none() {
+                self.behind_since = Instant::now();
+            }
             match received {
                 Err(_) => self.work(),
-                Ok(Some(Task::Committed(room, keys))) => self.committed(room, keys),
+                Ok(Some(Task::Committed(room, keys, revises))) => self.committed(room, keys, revises),
                 // The marks are checked when the next step is due.
                 Ok(Some(Task::Marked)) => {}
                 Ok(Some(Task::Find { question, limit, reply })) => {
@@ -114,44 +124,60 @@ impl Indexer {
                 Ok(Some(Task::Panic)) => panic!("as the test wants"),
             }
         }
-        if self.waiting_since.is_some() {
+        if !self.waiting.is_empty() {
             self.attempt(Self::take_in);
         }
     }
 
-    fn committed(&mut self, room: RoomNo, keys: Vec<Key>) {
-        self.waiting_since.get_or_insert_with(Instant::now);
+    fn committed(&mut self, room: RoomNo, keys: Vec<Key>, revises: bool) {
         self.waiting.entry(room).or_default().extend(keys);
-        if self.waiting.values().map(BTreeSet::len).sum::<usize>() > MAX_WAITING {
-            self.waiting_since = None;
+        let count: usize = self.waiting.values().map(BTreeSet::len).sum();
+        if count > MAX_WAITING {
+            self.ready_since = None;
             self.marks.rooms().extend(std::mem::take(&mut self.waiting).into_keys());
+        } else if revises || count >= BATCH {
+            self.ready_since.get_or_insert_with(Instant::now);
         }
     }
 
     /// Returns when the waiting messages are to be taken in.
     fn live_due(&self) -> Option<Instant> {
-        let due = self.pace.live(self.marks.last_commit(), self.waiting_since?);
+        let due = self.pace.after_burst(self.marks.last_commit(), self.ready_since?);
         Some(self.pause_until.map_or(due, |until| due.max(until)))
     }
 
     /// Returns when the next step is due, if there is anything to catch up with.
     fn step_due(&self) -> Option<Instant> {
         let behind = self.work.as_ref().is_none_or(Work::is_walking) || !self.marks.rooms().is_empty();
-        let due = behind.then(|| self.pace.step(self.marks.last_commit(), self.stepped, self.cost))?;
+        let last_commit = behind.then(|| self.marks.last_commit())?;
+        let earliest = self.pace.after_burst(last_commit, self.behind_since);
+        let due = self.pace.step(last_commit, self.stepped, self.cost).max(earliest);
         Some(self.pause_until.map_or(due, |until| due.max(until)))
     }
 
     /// Does what is due.
     fn work(&mut self) {
         let now = Instant::now();
-        if self.live_due().is_some_and(|due| due <= now) {
+        let is_due = |due: Option<Instant>| due.is_some_and(|due| due <= now);
+        // A walk would look for the waiting messages down to the room's first one.
+        if is_due(self.live_due()) || (is_due(self.step_due()) && !self.waiting.is_empty()) {
             self.attempt(Self::take_in);
         }
-        if self.step_due().is_some_and(|due| due <= now) {
+        if is_due(self.step_due()) {
             self.attempt(Self::step);
             self.stepped = Instant::now();
             self.cost = self.stepped - now;
         }
+    }
+
+    /// Searches an index that has no thread. What is missing after a second is left for the next search.
+    pub(super) fn catch_up_and_find(&mut self, question: &Question, limit: usize) -> Result<Found, SearchError> {
+        let end = Instant::now() + Duration::from_secs(1);
+        self.pause_until = None;
+        while self.step_due().is_some() && self.pause_until.is_none() && Instant::now() < end {
+            self.attempt(Self::step);
+        }
+        self.find(question, limit)
     }
 
     fn find(&mut self, question: &Question, limit: usize) -> Result<Found, SearchError> {
@@ -192,7 +218,7 @@ impl Indexer {
     /// Takes in the waiting messages.
     fn take_in(&mut self) -> Result<(), IndexError> {
         self.open()?;
-        self.waiting_since = None;
+        self.ready_since = None;
         let waiting = std::mem::take(&mut self.waiting);
         let Some(work) = &mut self.work else { return Ok(()) };
         let taken_in = waiting.iter().try_for_each(|(room, keys)| work.take_in(&self.history, *room, keys));
@@ -225,7 +251,7 @@ impl Indexer {
     fn drop_work(&mut self) {
         self.work = None;
         self.waiting.clear();
-        self.waiting_since = None;
+        self.ready_since = None;
     }
 
     /// Handles a failure: starts over, with an empty index if the old one was damaged. Returns whether it was.
@@ -255,5 +281,30 @@ impl Indexer {
         let pause = !damage || self.thrown_away > 1;
         self.pause_until = pause.then(|| Instant::now() + PAUSE);
         damage
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use distchat_crdt::Timestamp;
+
+    use super::*;
+    use crate::store::{guard::Patience, repair::suspects::SuspectRooms, schema, search::Source, teams::Filters};
+
+    #[test]
+    fn messages_wait_for_a_full_batch_or_a_revision() {
+        for (count, revises, is_due) in [(BATCH - 1, false, false), (BATCH, false, true), (1, true, true)] {
+            let history = History {
+                source: Source::Own(schema::open_writer(None).unwrap()),
+                suspects: SuspectRooms::default(),
+                filters: Filters::default(),
+                patience: Patience::default(),
+                path: None,
+            };
+            let mut indexer = Indexer::new(None, history, Arc::new(Marks::new()), Pace::default());
+            let keys = (0..count as u64).map(|time| Key::last_of(Timestamp(time)));
+            indexer.committed(RoomNo(1), keys.collect(), revises);
+            assert_eq!(indexer.live_due().is_some(), is_due, "{count}");
+        }
     }
 }

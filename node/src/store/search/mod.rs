@@ -33,7 +33,7 @@ use distchat_crdt::{Key, Message};
 use tokio::sync::{mpsc, oneshot};
 
 use super::RoomNo;
-use crate::model::{error::SearchError, search::Indexing};
+use crate::model::{error::SearchError, kinds::Role, search::Indexing};
 pub(crate) use history::StoredHit;
 #[cfg(test)]
 pub(super) use history::hit_query;
@@ -61,8 +61,8 @@ type Reply = oneshot::Sender<Result<Found, SearchError>>;
 
 /// A task for the indexer.
 enum Task {
-    /// Messages of a room are on disk.
-    Committed(RoomNo, Vec<Key>),
+    /// Messages of a room are on disk. The flag says whether an edit or a retraction is among them.
+    Committed(RoomNo, Vec<Key>, bool),
     /// A room was marked. Wakes the indexer.
     Marked,
     /// Search for lines with these words.
@@ -86,6 +86,8 @@ enum Task {
 pub(super) struct Search {
     queue: mpsc::Sender<Task>,
     marks: Arc<Marks>,
+    /// The indexer of a period, which has no thread.
+    on_demand: Option<Arc<Mutex<Indexer>>>,
 }
 
 /// What the indexer learns without using up space in its queue.
@@ -131,7 +133,14 @@ impl Search {
             }
         };
         let thread = thread::Builder::new().name("store-search".into()).spawn(work);
-        (Self { queue: sender, marks }, thread)
+        (Self { queue: sender, marks, on_demand: None }, thread)
+    }
+
+    /// Returns an index in memory that catches up only when it is searched. Its queue is closed, so each commit marks its room.
+    pub(super) fn on_demand(history: History) -> Self {
+        let marks = Arc::new(Marks::new());
+        let indexer = Indexer::new(None, history, marks.clone(), Pace::default());
+        Self { queue: mpsc::channel(1).0, marks, on_demand: Some(Arc::new(indexer.into())) }
     }
 
     /// Tells the indexer of a room's messages that are on disk. Does not block.
@@ -141,11 +150,12 @@ impl Search {
         if messages.is_empty() {
             return;
         }
-        let live = messages.len() <= MAX_LIVE;
-        let told =
-            live && self.queue.try_send(Task::Committed(room, messages.iter().map(Message::key).collect())).is_ok();
-        if !told {
-            self.marks.rooms().insert(room);
+        let told = messages.len() <= MAX_LIVE && {
+            let revises = messages.iter().any(|message| Role::of(message.kind()).is_revision());
+            self.queue.try_send(Task::Committed(room, messages.iter().map(Message::key).collect(), revises)).is_ok()
+        };
+        // The indexer was woken when the room was first marked.
+        if !told && self.marks.rooms().insert(room) {
             // If the queue is full, the indexer is awake anyway, and checks the marks when it has emptied the queue.
             let _ = self.queue.try_send(Task::Marked);
         }
@@ -153,6 +163,10 @@ impl Search {
 
     /// Finds the newest lines with these words.
     pub(super) async fn find(&self, question: Question, limit: usize) -> Result<Found, SearchError> {
+        if let Some(indexer) = self.on_demand.clone() {
+            let find = move || indexer.lock().map_err(|_| SearchError::Stopped)?.catch_up_and_find(&question, limit);
+            return tokio::task::spawn_blocking(find).await.map_err(|_| SearchError::Stopped)?;
+        }
         let (reply, answer) = oneshot::channel();
         self.queue.send(Task::Find { question, limit, reply }).await.map_err(|_| SearchError::Stopped)?;
         answer.await.map_err(|_| SearchError::Stopped)?

@@ -16,9 +16,8 @@ impl Default for Pace {
 }
 
 impl Pace {
-    /// Returns when to take in newly committed messages, the first of which came at `since`. Taking in many at once is
-    /// cheaper, and nobody has to wait for it, because a search takes them in first.
-    pub(super) fn live(self, last_commit: Instant, since: Instant) -> Instant {
+    /// Returns when to begin work that has waited `since`: when commits pause, or have gone on for long.
+    pub(super) fn after_burst(self, last_commit: Instant, since: Instant) -> Instant {
         (last_commit + self.quiet).min(since + 30 * self.quiet)
     }
 
@@ -53,8 +52,8 @@ mod tests {
         assert_eq!(pace.step(start + ms(1000), start + ms(1000), ms(20)), start + ms(1300));
         assert_eq!(pace.step(start + ms(1990), start + ms(1000), ms(20)), start + ms(2200));
         assert_eq!(pace.step(start + ms(9990), start + ms(1000), ms(100)), start + ms(6000));
-        // New messages are taken in when people stop writing, or when they have gone on for long.
-        assert_eq!(pace.live(start + ms(500), start), start + ms(800));
-        assert_eq!(pace.live(start + ms(20_000), start), start + ms(9000));
+        // Work begins when people stop writing, or when they have gone on for long.
+        assert_eq!(pace.after_burst(start + ms(500), start), start + ms(800));
+        assert_eq!(pace.after_burst(start + ms(20_000), start), start + ms(9000));
     }
 }

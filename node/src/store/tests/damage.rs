@@ -15,7 +15,7 @@ use crate::store::repair::salvage::{self, log::State};
 
 pub(super) const ME: u8 = 0;
 /// The size of a page in a log, with its header.
-pub(super) const FRAME: usize = 24 + 8192;
+pub(super) const FRAME: usize = 24 + schema::PAGE;
 
 fn clock(second: u64) -> Clock {
     let now = distchat_crdt::clock::Now { wall_ms: 1_700_000_000_000 + 1000 * second, ..Default::default() };
@@ -253,6 +253,28 @@ async fn messages_only_in_the_log_are_salvaged() {
     assert_eq!(aside(&there).len(), 2, "the log is moved with it: {:?}", aside(&there));
 }
 
+#[tokio::test]
+async fn both_page_sizes_are_salvaged_with_or_without_headers() {
+    let (whole, commits) = talk(20);
+    for size in [schema::PAGE, schema::OLD_PAGE] {
+        let (_temp, path) = history(&commits[..20]).await;
+        let resize = format!("PRAGMA journal_mode = DELETE; PRAGMA page_size = {size}; VACUUM");
+        Connection::open(&path).unwrap().execute_batch(&resize).unwrap();
+        let store = Store::open(Some(&path)).unwrap();
+        write(&store, &commits[20..]).await;
+        let mut files = [&path, &path.with_file_name("history.sqlite3-wal")].map(|file| fs::read(file).unwrap());
+        store.close().await;
+        assert_eq!(files[1][8..12], (size as u32).to_be_bytes());
+        // The first 8 bytes do not have the size.
+        for destroyed in [0, 8, 32] {
+            files.iter_mut().for_each(|file| file[..destroyed].fill(0x5a));
+            fs::write(&path, &files[0]).unwrap();
+            let (held, told) = with_log(&path, &files[1]).await;
+            assert_eq!((held.root(), told.is_empty()), (whole.fingerprint(), destroyed == 0), "{size}: {told:?}");
+        }
+    }
+}
+
 /// Returns what a kill leaves of a history whose newest messages are only in the log: its file, and the log's bytes.
 pub(super) async fn killed(commits: &[Commit]) -> (tempfile::TempDir, PathBuf, Vec<u8>) {
     let (_temp, path) = history(&commits[..10]).await;
@@ -308,7 +330,7 @@ async fn a_log_that_was_changed_anywhere_is_noticed_and_loses_at_most_what_stood
     for at in (0..32).chain(heads).chain((32..log.len()).step_by(4093)) {
         let state = state(&changed(at));
         let noticed = matches!(state, State::Changed(_))
-            || at > last && matches!(state, State::Doubtful { in_one_place: true, .. });
+            || at >= last && matches!(state, State::Doubtful { in_one_place: true, .. });
         assert!(noticed, "a bit of byte {at} of {frames} pages: {state:?}");
     }
     for at in [20, 32 + 9, 32 + 5 * FRAME + 20, 32 + frames / 2 * FRAME + 4000] {
@@ -327,7 +349,7 @@ async fn a_log_that_was_changed_anywhere_is_noticed_and_loses_at_most_what_stood
 fn log_whose_last_commit_mark_lost_its_only_bit_is_noticed() {
     let temp = tempfile::tempdir().unwrap();
     let conn = rusqlite::Connection::open(temp.path().join("two")).unwrap();
-    let script = "PRAGMA page_size = 8192; PRAGMA journal_mode = WAL; CREATE TABLE t (n); INSERT INTO t VALUES (1);";
+    let script = "PRAGMA page_size = 4096; PRAGMA journal_mode = WAL; CREATE TABLE t (n); INSERT INTO t VALUES (1);";
     conn.execute_batch(script).unwrap();
     let mut log = fs::read(temp.path().join("two-wal")).unwrap();
     let mark = log.len() - FRAME + 7;
@@ -512,7 +534,7 @@ async fn truncated_or_foreign_file_yields_its_messages() {
     let (whole, commits) = talk(60);
     let (_temp, path) = history(&commits).await;
     let bytes = fs::read(&path).unwrap();
-    for length in [0, 1, 99, 100, 8191, 8192, 20_000, bytes.len() / 2, bytes.len() - 8192, bytes.len() - 1] {
+    for length in [0, 1, 99, 100, 4095, 4096, 20_000, bytes.len() / 2, bytes.len() - 4096, bytes.len() - 1] {
         let temp = tempfile::tempdir().unwrap();
         let path = temp.path().join("history.sqlite3");
         fs::write(&path, &bytes[..length]).unwrap();

@@ -38,6 +38,22 @@ async fn disk_failure_persists_until_a_write_succeeds() {
     }
 }
 
+#[tokio::test]
+async fn short_message_writes_few_pages() {
+    let temp = tempfile::tempdir().unwrap();
+    let store = Store::open(Some(&temp.path().join("h"))).unwrap();
+    let room = store.room(&name("general")).await.unwrap();
+    let (own, logged) = (keypair(damage::ME).author(), || fs::metadata(temp.path().join("h-wal")).unwrap().len());
+    let (commits, before) = (damage::talk(30).1, logged());
+    let count = commits.len() as u64;
+    for commit in commits {
+        submit(&store, room, own, commit).await.await.unwrap().unwrap();
+    }
+    let each = (logged() - before) / count;
+    assert!(each < 32_000, "{each} bytes");
+    store.close().await;
+}
+
 /// It could be taken for something else at the next start.
 #[tokio::test]
 async fn failed_transaction_is_cleaned_up_before_the_next_write() {

@@ -38,7 +38,7 @@ async fn a_changed_byte_of_the_last_transaction_costs_one_message_at_most() {
         let (frames, last) = ((log.len() - 32) / FRAME, last_transaction(&log));
         assert!(frames - last > 4, "it has several pages");
         for frame in last..frames {
-            for byte in [20, 24 + 3, 24 + 7000] {
+            for byte in [20, 24 + 3, 24 + 3500] {
                 let mut changed = log.clone();
                 changed[32 + frame * FRAME + byte] ^= 4;
                 let (held, told) = with_log(&path, &changed).await;

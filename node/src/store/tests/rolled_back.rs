@@ -110,7 +110,7 @@ async fn two_rolled_back_transactions_are_no_damage() {
 async fn rollback_does_not_hide_later_messages() {
     let left = Left::new().await;
     let mut log = over(&left.log, &left.rolled_back);
-    log[32 + 24 + 5000] ^= 1;
+    log[32 + 24 + 2500] ^= 1;
     let (held, told) = left.held(&log).await;
     assert!(matches!(&told[..], [told] if told.contains("page 1 of its log was changed")), "{told:?}");
     assert_eq!(held, [true; 3]);

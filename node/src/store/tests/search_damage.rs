@@ -74,7 +74,7 @@ async fn damage_that_the_indexer_meets_is_noted_for_the_next_start() {
     let temp = tempfile::tempdir().unwrap();
     let path = history(temp.path()).await;
     let mut file = fs::read(&path).unwrap();
-    let at = file.windows(10).rposition(|window| window == b"general150").unwrap() / 8192 * 8192;
+    let at = file.windows(10).rposition(|window| window == b"general150").unwrap() / schema::PAGE * schema::PAGE;
     file[at..at + 8].fill(0xff);
     fs::write(&path, file).unwrap();
     let store = Store::open_waiting(Some(&path));

@@ -9,7 +9,7 @@
 //! are applied later.
 //!
 //! Of the file format (sqlite.org/fileformat2.html) only cells and their overflow pages are needed, because messages of
-//! more than some 2000 bytes are not stored in one piece. If a cell cannot be read, messages in one piece are still
+//! more than a quarter of a page are not stored in one piece. If a cell cannot be read, messages in one piece are still
 //! found.
 //!
 //! The log may have many copies of an overflow page. Which of them belongs to a row does not follow from their order,
@@ -26,8 +26,8 @@ use std::{
 
 use distchat_crdt::{Message, RoomId, RoomName, Verifier, Zip215};
 
-/// The page size of all of this program's databases.
-pub(super) const PAGE: usize = 8192;
+use crate::store::schema::{OLD_PAGE, PAGE};
+
 /// The sizes of a log's header, and of the header of each page in it.
 pub(super) const LOG_HEADER: u64 = 32;
 pub(super) const FRAME_HEADER: usize = 24;
@@ -65,7 +65,7 @@ type Take<'a, E> = dyn FnMut(Found) -> Result<(), E> + 'a;
 pub(super) fn carve<E: From<io::Error>>(path: &Path, log: &Path, take: &mut Take<'_, E>) -> Result<(), E> {
     let mut pages = Pages::open(path, log)?;
     for no in 0..pages.count {
-        let page = pages.at(no * PAGE as u64);
+        let page = pages.at(no);
         scan(&mut pages, &page, no == 0, take)?;
     }
     let frames = scan_log(&mut pages, 0, take)?;
@@ -97,13 +97,28 @@ pub(super) fn carve_log<E: From<io::Error>>(
 /// A file on a disk that may not return all of it.
 struct Disk {
     file: File,
+    length: u64,
+    /// The size of its pages. A log may belong to a file with another size.
+    page: usize,
     /// The errors, by the offset of what could not be read.
     lost: BTreeMap<u64, io::Error>,
 }
 
 impl Disk {
-    fn of(file: File) -> Self {
-        Self { file, lost: BTreeMap::new() }
+    /// The page size is in the two bytes at `size_at`. The first page is at `first`, and `gap` bytes are between two pages.
+    fn of(file: File, size_at: u64, first: u64, gap: usize) -> io::Result<Self> {
+        let mut disk = Self { length: file.metadata()?.len(), file, page: PAGE, lost: BTreeMap::new() };
+        let stated = be16(&disk.read(size_at, 2), 0).filter(|size| [PAGE, OLD_PAGE].contains(size));
+        disk.page = stated.unwrap_or_else(|| {
+            // The header is damaged. Small steps meet twice as many pages if these are small, and otherwise no more.
+            let [small, large] = [PAGE, OLD_PAGE].map(|size| {
+                (first..disk.length).step_by(size + gap).filter(|at| begins_page(&disk.read(*at, 8), size)).count()
+            });
+            if small > large + large / 8 { PAGE } else { OLD_PAGE }
+        });
+        // Losses are counted when whole pages are read.
+        disk.lost.clear();
+        Ok(disk)
     }
 
     /// Reads `length` bytes. Whatever the disk does not return, or is behind the end of the file, is zero.
@@ -139,9 +154,9 @@ struct Log {
 
 impl Log {
     fn read(file: File) -> io::Result<Self> {
-        let frame = (FRAME_HEADER + PAGE) as u64;
-        let frames = file.metadata()?.len().saturating_sub(LOG_HEADER) / frame;
-        let mut log = Self { file: Disk::of(file), frames, copies: HashMap::new() };
+        let file = Disk::of(file, 10, LOG_HEADER + FRAME_HEADER as u64, FRAME_HEADER)?;
+        let frames = file.length.saturating_sub(LOG_HEADER) / (FRAME_HEADER + file.page) as u64;
+        let mut log = Self { file, frames, copies: HashMap::new() };
         for n in 0..frames {
             let no = log.frame(n).0;
             log.copies.entry(no).or_default().push(n);
@@ -150,7 +165,7 @@ impl Log {
     }
 
     fn frame(&mut self, n: u64) -> (u32, Vec<u8>) {
-        let length = FRAME_HEADER + PAGE;
+        let length = FRAME_HEADER + self.file.page;
         let mut frame = self.file.read(LOG_HEADER + n * length as u64, length);
         let page = frame.split_off(FRAME_HEADER);
         (be32(&frame, 0).unwrap_or(0), page)
@@ -160,18 +175,18 @@ impl Log {
 impl Pages {
     /// The log may not exist.
     fn open(path: &Path, log: &Path) -> io::Result<Self> {
-        let file = File::open(path)?;
-        let count = file.metadata()?.len().div_ceil(PAGE as u64);
+        let file = Disk::of(File::open(path)?, 16, 0, 0)?;
+        let count = file.length.div_ceil(file.page as u64);
         let log = File::open(log).ok().map(Log::read).transpose()?;
-        Ok(Self { file: Disk::of(file), count, log, verifier: Zip215::new(rand::random()) })
+        Ok(Self { file, count, log, verifier: Zip215::new(rand::random()) })
     }
 
     fn is_signed(&self, message: &Message) -> bool {
         self.verifier.verify(&message.author(), &message.signed_bytes(), &message.signature())
     }
 
-    fn at(&mut self, offset: u64) -> Vec<u8> {
-        self.file.read(offset, PAGE)
+    fn at(&mut self, nth: u64) -> Vec<u8> {
+        self.file.read(nth * self.file.page as u64, self.file.page)
     }
 
     /// Returns the `nth` copy of a page. Those in the log come first, beginning with the newest, then the one in the
@@ -186,7 +201,7 @@ impl Pages {
             }
             further -= frames.len();
         }
-        (further == 0 && before < self.count).then(|| self.at(before * PAGE as u64))
+        (further == 0 && before < self.count).then(|| self.at(before))
     }
 }
 
@@ -236,6 +251,12 @@ const INDEX_INTERIOR: u8 = 0x02;
 const INDEX_LEAF: u8 = 0x0a;
 const TABLE_LEAF: u8 = 0x0d;
 
+/// Whether these bytes could be the header of a page with rows: its cells begin after their offsets, and within the page.
+fn begins_page(bytes: &[u8], size: usize) -> bool {
+    let [count, content] = [3, 5].map(|at| be16(bytes, at).unwrap_or(0));
+    matches!(bytes, [INDEX_INTERIOR | INDEX_LEAF | TABLE_LEAF, ..]) && (8 + 2 * count..=size).contains(&content)
+}
+
 /// Returns the offsets of a page's cells.
 fn cells(page: &[u8], head: usize) -> impl Iterator<Item = usize> + '_ {
     let count = be16(page, head + 3).unwrap_or(0);
@@ -253,7 +274,7 @@ fn in_cell(pages: &mut Pages, page: &[u8], head: usize, at: usize) -> Option<Fou
     let cell = cells(page, head).filter(|cell| *cell <= at).max()?;
     let (length, begin) = varint(page, cell + before)?;
     let length = usize::try_from(length).ok()?;
-    let local = local(length);
+    let local = local(length, page.len());
     if length > MAX_ROW || at >= begin + local {
         return None;
     }
@@ -303,14 +324,13 @@ fn room(cell: &[u8]) -> Option<RoomName> {
 }
 
 /// Returns how many bytes of a row of this length are in its cell. The rest is in overflow pages.
-fn local(length: usize) -> usize {
-    const MOST: usize = (PAGE - 12) * 64 / 255 - 23;
-    const LEAST: usize = (PAGE - 12) * 32 / 255 - 23;
-    if length <= MOST {
+fn local(length: usize, page: usize) -> usize {
+    let [most, least] = [64, 32].map(|share| (page - 12) * share / 255 - 23);
+    if length <= most {
         return length;
     }
-    let rest = LEAST + (length - LEAST) % (PAGE - 4);
-    if rest <= MOST { rest } else { LEAST }
+    let rest = least + (length - least) % (page - 4);
+    if rest <= most { rest } else { least }
 }
 
 /// Returns the types of a row's columns, and where their values are.

@@ -21,12 +21,8 @@ use std::{
     path::Path,
 };
 
-use super::{
-    beside,
-    carve::{PAGE, be32},
-    diagnose::unreadable,
-    is_absent, length,
-};
+use super::{beside, carve::be32, diagnose::unreadable, is_absent, length};
+use crate::store::schema::OLD_PAGE;
 
 /// The first bytes of a valid journal.
 const MAGIC: [u8; 8] = [0xd9, 0xd5, 0x05, 0xf9, 0x20, 0xa1, 0x63, 0xd7];
@@ -61,7 +57,7 @@ pub(in crate::store) fn state(path: &Path) -> io::Result<State> {
         (0 | 1, _) if log > 0 => lost("it is missing or empty, but its log exists"),
         (0 | 1, Some(1..)) => lost("it is missing or empty, but its journal exists"),
         (0, _) => Ok(State::Empty),
-        (_, Some(0)) if file > PAGE as u64 || log > 0 => lost("the journal beside it belongs to another file"),
+        (_, Some(0)) if file > OLD_PAGE as u64 || log > 0 => lost("the journal beside it belongs to another file"),
         (_, Some(0)) => Ok(State::Empty),
         _ => Ok(State::Held),
     }

@@ -13,7 +13,7 @@ use std::{
 use distchat_crdt::AuthorId;
 use rusqlite::{Connection, OptionalExtension};
 
-use super::{Reason, beside, creation, last_change, length, log, noted, reports, rooms};
+use super::{Reason, beside, carve::be32, creation, last_change, length, log, noted, reports, rooms};
 use crate::{
     store::{error::StoreError, guard::Patience, repair::mend, schema},
     util::durable::remove,
@@ -117,7 +117,8 @@ fn check_header(path: &Path) -> Result<(), StoreError> {
     }
     // SQLite stores a page size of 65,536 as 1. No history has either.
     let page = u64::from(u16::from_be_bytes([header[16], header[17]]));
-    if length(path).map_err(|error| StoreError::io(path, &error))? < page {
+    let length = |suffix| length(&beside(path, suffix)).map_err(|error| StoreError::io(path, &error));
+    if length("")? < page {
         return Err(StoreError::row("it ends within its first page"));
     }
     let is_sound = header.starts_with(b"SQLite format 3\0")
@@ -126,7 +127,15 @@ fn check_header(path: &Path) -> Result<(), StoreError> {
         && (header[40..60] == [0; 20] || header[44..48] == [0, 0, 0, 4] && header[52..60] == [0, 0, 0, 0, 0, 0, 0, 1])
         && header[64..68] == [0; 4]
         && header[72..92] == [0; 20];
-    if is_sound { Ok(()) } else { Err(StoreError::row("its header is not that of a history")) }
+    if !is_sound {
+        return Err(StoreError::row("its header is not that of a history"));
+    }
+    // SQLite fills a last page that was cut off with zeros. A log or a journal may have the rest.
+    let pages = u64::from(be32(&header, 28).unwrap_or(0));
+    if (1..page).contains(&(pages * page).saturating_sub(length("")?)) && length("-wal")? + length("-journal")? == 0 {
+        return Err(StoreError::row("it ends within its last page"));
+    }
+    Ok(())
 }
 
 /// Returns the history's owner. If none is known yet, `own` becomes the owner.

@@ -21,7 +21,8 @@ use std::{
     path::Path,
 };
 
-use super::carve::{FRAME_HEADER, LOG_HEADER, PAGE, be32};
+use super::carve::{FRAME_HEADER, LOG_HEADER, be32};
+use crate::store::schema::{OLD_PAGE, PAGE};
 
 /// The first bytes of a log: the magic number, whose last bit is the byte order, and the version of the format.
 const FORMAT: [u32; 2] = [0x377f_0682, 3_007_000];
@@ -59,14 +60,15 @@ pub(in crate::store) fn state(log: &Path) -> io::Result<State> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(State::Sound),
         file => file?,
     };
-    let frames = file.metadata()?.len().saturating_sub(LOG_HEADER) / (FRAME_HEADER + PAGE) as u64;
-    if frames == 0 {
+    let length = file.metadata()?.len().saturating_sub(LOG_HEADER);
+    if length < (FRAME_HEADER + PAGE) as u64 {
         return Ok(State::Sound);
     }
-    let mut file = BufReader::with_capacity(FRAME_HEADER + PAGE, file);
+    let mut file = BufReader::with_capacity(FRAME_HEADER + OLD_PAGE, file);
     let mut header = [0; LOG_HEADER as usize];
     file.read_exact(&mut header)?;
-    let Some((sums, begin)) = Checksums::of(&header) else {
+    let page = [PAGE, OLD_PAGE].into_iter().find(|page| be32(&header, 8) == Some(*page as u32));
+    let Some(((sums, begin), page)) = Checksums::of(&header).zip(page) else {
         return Ok(State::Changed("the header of its log was changed".to_owned()));
     };
     let changed = |number: u64| Ok(State::Changed(format!("page {number} of its log was changed")));
@@ -77,8 +79,8 @@ pub(in crate::store) fn state(log: &Path) -> io::Result<State> {
     let (mut broken, mut whole, mut ended, mut at_end) = (None, true, false, false);
     // The last page before that transaction, and the last one in it that does not continue the page before.
     let (mut sound, mut last_wrong) = (0, 0);
-    let mut frame = vec![0; FRAME_HEADER + PAGE];
-    for number in 1..=frames {
+    let mut frame = vec![0; FRAME_HEADER + page];
+    for number in 1..=length / frame.len() as u64 {
         file.read_exact(&mut frame)?;
         let (stored, computed) = (sum_at(&frame, 16), sums.after(before[0], &frame));
         let continues = stored == computed || before[0] != before[1] && stored == sums.after(before[1], &frame);
@@ -139,7 +141,7 @@ impl Checksums {
         };
         let sums = Self { word };
         let sum = sums.add([0; 2], header.get(..24)?);
-        let is_ours = be32(header, 4)? == FORMAT[1] && be32(header, 8)? == PAGE as u32;
+        let is_ours = be32(header, 4)? == FORMAT[1];
         (is_ours && sum == sum_at(header, 24)).then_some((sums, sum))
     }
 
