@@ -4,7 +4,7 @@
 //! blob needs no record of what it holds, and a crash cannot make it wrong.
 
 use std::{
-    io::{self, Read, Write},
+    io::{self, IoSlice, Read, Write},
     ops::Range,
 };
 
@@ -108,16 +108,21 @@ impl Blob {
     /// Verifies an encoded range, and stores it.
     pub(super) fn store(&self, range: &Range<u64>, encoded: &[u8]) -> Result<(), FileError> {
         let (chunks, mut hashes) = (chunks(self.content, range), self.outboard());
-        let mut data = Vec::with_capacity(encoded.len());
+        // The blocks are written from where they stand between the hashes.
+        let (mut blocks, mut rest) = (Vec::new(), encoded);
+        let mut take = |length| rest.split_off(..length).ok_or(FileError::WrongBytes);
         for item in DecodeResponseIter::new(hashes.root, hashes.tree, encoded, &chunks) {
             match item.map_err(|_| FileError::WrongBytes)? {
-                BaoContentItem::Parent(parent) => hashes.save(parent.node, &parent.pair)?,
-                BaoContentItem::Leaf(leaf) => data.extend_from_slice(&leaf.data),
+                BaoContentItem::Parent(parent) => {
+                    take(2 * bao_tree::blake3::OUT_LEN)?;
+                    hashes.save(parent.node, &parent.pair)?;
+                }
+                BaoContentItem::Leaf(leaf) => blocks.push(IoSlice::new(take(leaf.data.len())?)),
             }
         }
-        self.medium.check_space(data.len() as u64)?;
+        self.medium.check_space(range.end - range.start)?;
         hashes.sync()?;
-        Ok(self.medium.write(range.start, &data)?)
+        Ok(self.medium.write_parts(range.start, &mut blocks)?)
     }
 
     /// Finds out which ranges are intact. Returns `None` if it is told to stop.

@@ -3,7 +3,7 @@
 use std::{
     cell::RefCell,
     fs::File,
-    io,
+    io::{self, IoSlice},
     sync::{Arc, PoisonError, RwLock},
 };
 
@@ -35,6 +35,18 @@ impl Medium {
             },
             Self::Memory(memory) => memory.write().unwrap_or_else(PoisonError::into_inner).write_all_at(at, bytes),
         }
+    }
+
+    /// Writes parts one behind the other.
+    pub(super) fn write_parts(&self, at: u64, mut parts: &mut [IoSlice<'_>]) -> io::Result<()> {
+        let written = match self {
+            #[cfg(target_os = "linux")]
+            Self::Disk(file) => rustix::io::retry_on_intr(|| rustix::io::pwritev(file, parts, at))?,
+            _ => 0,
+        };
+        IoSlice::advance_slices(&mut parts, written);
+        let rest: Vec<&[u8]> = parts.iter().map(|part| &**part).collect();
+        self.write(at + written as u64, &rest.concat())
     }
 
     pub(super) fn sync(&self) -> io::Result<()> {

@@ -66,7 +66,7 @@ impl Target {
     }
 
     /// Fails if nothing can be written there.
-    pub(super) async fn check(&self) -> Result<(), Problem> {
+    pub(crate) async fn check(&self) -> Result<(), Problem> {
         in_target(self, |target| target.begin().map(|part| part.iter().for_each(Part::remove))).await
     }
 
@@ -101,6 +101,11 @@ impl Target {
             Self::Folder(folder) => part::with_free_name(&name, |name| place(folder.join(name))),
             _ => place(self.path().to_owned()),
         }?;
+        // The file is there by now, and not every folder can be opened or synced.
+        #[cfg(unix)]
+        if let Some(Err(error)) = path.parent().map(|folder| File::open(folder)?.sync_all()) {
+            tracing::info!(path = %path.display(), %error, "the name of a saved file is not synced");
+        }
         Ok(Saved { path: Some(path), existed, left_out })
     }
 }
@@ -143,10 +148,10 @@ impl Content {
         while let Some((offset, piece)) = self.next()? {
             file.seek(SeekFrom::Start(offset))?;
             file.write_all(&piece)?;
-            // This has Linux begin to write the piece, so the sync finds little to do. It is only advice.
+            // This has Linux begin to write the piece, so the sync finds little to do, and reuse the memory of the pieces that
+            // are written. It is only advice.
             #[cfg(target_os = "linux")]
-            let _ =
-                rustix::fs::fadvise(&*file, offset, (piece.len() as u64).try_into().ok(), rustix::fs::Advice::DontNeed);
+            let _ = rustix::fs::fadvise(&*file, 0, None, rustix::fs::Advice::DontNeed);
         }
         file.sync_all()
     }

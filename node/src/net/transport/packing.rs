@@ -2,27 +2,58 @@
 //!
 //! yamux (0.14) flushes after every frame, so a short request leaves in four packets, each with 84 bytes of headers and a
 //! system call on both sides. But it always reads when it has nothing more to write. So the flush waits until then.
+//!
+//! On a fast link, long frames wait for each other too: there the system calls limit a transfer.
 
 use std::{
     io,
     pin::Pin,
     task::{Context, Poll, ready},
+    time::{Duration, Instant},
 };
 
 use futures::{AsyncRead, AsyncWrite};
 
 /// This many bytes fill a packet, and are flushed at once. A long Noise message would be unreadable for long on a slow link.
 const PACKET: usize = 1200;
+/// The same on a fast link: three of yamux's longest frames, which fit into one Noise message.
+const BURST: usize = 48 * 1024;
+/// A link that takes so many bytes within this time counts as fast for as long again. That is more than a socket buffers.
+const FAST: (usize, Duration) = (8 << 20, Duration::from_millis(500));
 
 /// A connection whose short writes are flushed by the next read.
 pub(super) struct Packing<S> {
     io: S,
     unflushed: usize,
+    /// How many bytes were written, and since when.
+    written: (usize, Instant),
+    fast_until: Instant,
 }
 
 impl<S> Packing<S> {
     pub(super) fn new(io: S) -> Self {
-        Self { io, unflushed: 0 }
+        let now = Instant::now();
+        Self { io, unflushed: 0, written: (0, now), fast_until: now }
+    }
+
+    fn note_written(&mut self, bytes: usize, now: impl FnOnce() -> Instant) {
+        self.unflushed += bytes;
+        self.written.0 += bytes;
+        if self.written.0 >= FAST.0 {
+            let now = now();
+            if now < self.written.1 + FAST.1 {
+                self.fast_until = now + FAST.1;
+            }
+            self.written = (0, now);
+        }
+    }
+
+    fn waits_for_more(&self, now: impl FnOnce() -> Instant) -> bool {
+        match self.unflushed {
+            1..PACKET => true,
+            PACKET..BURST => now() < self.fast_until,
+            _ => false,
+        }
     }
 }
 
@@ -49,12 +80,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for Packing<S> {
 impl<S: AsyncWrite + Unpin> AsyncWrite for Packing<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         let count = ready!(Pin::new(&mut self.io).poll_write(cx, buf))?;
-        self.unflushed += count;
+        self.note_written(count, Instant::now);
         Poll::Ready(Ok(count))
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        if (1..PACKET).contains(&self.unflushed) { Poll::Ready(Ok(())) } else { Self::flush(&mut self, cx) }
+        if self.waits_for_more(Instant::now) { Poll::Ready(Ok(())) } else { Self::flush(&mut self, cx) }
     }
 
     fn poll_close(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -115,6 +146,18 @@ mod tests {
     fn short_frames_share_a_packet() {
         // The first header is a ping.
         assert_eq!(packets(&[10, 20, 30]), [4 * 12 + 60]);
+    }
+
+    #[test]
+    fn long_frames_wait_only_while_the_link_is_fast() {
+        for (took, is_fast) in [(FAST.1 / 2, true), (FAST.1, false)] {
+            let mut packing = Packing::new(());
+            let now = packing.written.1 + took;
+            packing.note_written(FAST.0, || now);
+            assert!(!packing.waits_for_more(|| now));
+            packing.unflushed = PACKET;
+            assert_eq!([now, now + FAST.1].map(|at| packing.waits_for_more(|| at)), [is_fast, false]);
+        }
     }
 
     #[test]

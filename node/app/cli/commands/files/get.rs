@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use distchat_node::{FileState, RoomName, SharedFile};
+use distchat_node::{FileState, RoomName, SharedFile, SyncState};
 use futures::FutureExt;
 use tokio::sync::Notify;
 
@@ -15,9 +15,12 @@ use crate::client::files::find::{self, Wanted};
 use crate::client::files::get::Target;
 use crate::client::files::report::FileReport;
 use crate::client::files::{Progress, blocking};
-use crate::client::rpc::Room;
+use crate::client::rpc::{Problem, Room};
 use crate::client::units;
 use crate::process::exit::Failure;
+
+/// How often the room's state is checked while it catches up.
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Fetch files of a room, and save them.
 ///
@@ -64,7 +67,7 @@ impl Get {
         let room = context.client.visit_room(&self.target).await?;
         // The file itself may be on stdout.
         let is_quiet = matches!(target, Target::Stdout) && context.args.json;
-        let mut batch = Batch::new(self.find(context, &room).await?, target, self.extract)?;
+        let mut batch = Batch::new(self.find(context, &room, &target).await?, target, self.extract)?;
         while let Some(file) = batch.next_file() {
             self.save(context, &room, &mut batch, file, is_quiet).await?;
         }
@@ -119,25 +122,55 @@ impl Get {
     }
 
     /// Catches up first, unless that cannot change which files are meant.
-    async fn find(&self, context: &Context, room: &Room) -> Result<Wanted, Failure> {
-        let look = || {
-            let (words, all) = (self.which.clone(), self.all);
-            find::among(room, move |files| files.wanted(&words, all))
-        };
+    async fn find(&self, context: &Context, room: &Room, target: &Target) -> Result<Wanted, Failure> {
         let are_ids = |wanted: &Wanted| {
             let is_id = |id: &String| wanted.files.iter().any(|status| status.file.key.id.to_string().starts_with(id));
             !self.which.is_empty() && self.which.iter().all(is_id)
         };
-        if let Ok(wanted) = look().await
+        if let Ok(wanted) = self.look(room).await
             && (context.client.attached_to().is_some() || are_ids(&wanted))
         {
             return Ok(wanted);
         }
-        let caught_up = catch_up::wait(context, &self.target).await;
-        look().await.map_err(|problem| {
+        let mut catching_up = Box::pin(catch_up::wait(context, &self.target));
+        let (early, caught_up) = tokio::select! {
+            caught_up = &mut catching_up => (None, caught_up),
+            Some(file) = Box::pin(self.likely_file(context, room, target)) => {
+                // If this fails and the file is meant, saving it reports why.
+                let (began, caught_up) = tokio::join!(room.fetch_file(file.key), catching_up);
+                (began.is_ok().then_some(file), caught_up)
+            }
+        };
+        let wanted = self.look(room).await;
+        if let Some(early) = early
+            && !wanted.iter().flat_map(|wanted| &wanted.files).any(|status| status.file.root == early.root)
+            && let Err(problem) = room.cancel_fetch(early.key).await
+        {
+            tracing::info!(%problem, "the fetch of a file that is no longer meant is not cancelled");
+        }
+        wanted.map_err(|problem| {
             let Failure { message, code } = problem.into();
             let why = caught_up.err().map(|failure| format!("; {}", failure.message)).unwrap_or_default();
             Failure { message: message + &why, code }
         })
+    }
+
+    async fn look(&self, room: &Room) -> Result<Wanted, Problem> {
+        let (words, all) = (self.which.clone(), self.all);
+        find::among(room, move |files| files.wanted(&words, all)).await
+    }
+
+    /// Returns the one file that has to be fetched, unless a further peer knows a newer one. Catching up waits for such peers,
+    /// and the fetch can use that time.
+    async fn likely_file(&self, context: &Context, room: &Room, target: &Target) -> Option<SharedFile> {
+        // Others may want the same file from a running node, so its fetch could not be cancelled.
+        if context.client.attached_to().is_some() || matches!(target, Target::Stdout) {
+            return None;
+        }
+        while context.client.room_info(&self.target).is_none_or(|info| info.sync != SyncState::InSync) {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+        let status = self.look(room).await.ok().filter(|wanted| !wanted.is_several)?.files.pop()?;
+        (status.state == FileState::Remote && target.check().await.is_ok()).then_some(status.file)
     }
 }
