@@ -1,8 +1,11 @@
 //! What a message costs where everybody is connected to everybody, and how soon a lost frame is made up for there.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
-use distchat_crdt::sync::Input;
+use distchat_crdt::{
+    clock::Now,
+    sync::{Greeting, Input, List, Output, Response, RoomGreeting},
+};
 
 use crate::world::World;
 
@@ -92,4 +95,31 @@ fn replica_that_awaits_gossip_is_settled_once_it_is_alone() {
     (0..12).filter(|other| *other != 5).for_each(|other| world.cut(5, other));
     world.run_for(Duration::from_secs(60));
     assert!(world.hosts[5].replica.is_settled());
+}
+
+#[test]
+fn replicas_with_one_rhythm_greet_the_same_peer_together_and_all_in_time() {
+    // Hosts 0 and 1 stand for two rooms of one node: they have the same peers, and different pasts.
+    let mut world = World::new(8);
+    for room in 0..2 {
+        world.hosts[room].replica.set_rhythm(Some(77_777));
+        (2..8).for_each(|peer| world.connect(room, peer));
+        world.run_for(Duration::from_secs(7));
+    }
+    let start = world.now(0);
+    let [one, other] = [0, 1].map(|room| {
+        let replica = &mut world.hosts[room].replica;
+        Vec::from_iter((0..100).map(|_| {
+            let mono = replica.next_deadline().unwrap();
+            let now = Now { mono, wall_ms: start.wall_ms + (mono - start.mono).as_millis() as u64 };
+            let [Output::Ask { peer, id, .. }] = &replica.handle(now, Input::Tick)[..] else { panic!("not one hello") };
+            let equal =
+                Response::Hello(Greeting { clock: now.wall_ms, rooms: List::cut(vec![RoomGreeting::Equal(0)]) });
+            replica.handle(now, Input::Answered { peer: peer.clone(), id: *id, response: Some(equal) });
+            (mono, peer.clone())
+        }))
+    });
+    assert_eq!(one, other);
+    assert!(one.windows(2).all(|pair| pair[1].0 - pair[0].0 == Duration::from_secs(30)));
+    assert_eq!(BTreeSet::from_iter(one.iter().map(|(_, peer)| peer)).len(), 6);
 }

@@ -3,6 +3,8 @@
 mod running;
 mod starting;
 
+use std::time::Instant;
+
 use anyhow::{Error, Result, ensure};
 use distchat_tests::skip;
 
@@ -25,11 +27,12 @@ pub(crate) fn run(row: &str, hosts: usize) -> Result<()> {
     skip::namespaces_available().map_err(Error::msg)?;
     ensure!(hosts > 1, "--hosts is too small");
     let groups = [("private", Group::private(hosts)?), ("team", Group::team(hosts)?)];
-    if wants("idle") {
-        running::idle(&groups)?;
-    }
+    let formed = Instant::now();
     if wants("disk") {
         running::disk(&groups)?;
+    }
+    if wants("idle") {
+        running::idle(&groups, formed)?;
     }
     Ok(())
 }

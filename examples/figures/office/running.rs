@@ -1,6 +1,10 @@
 //! A node among many hosts in many rooms: how often it wakes, and what it writes for a line.
 
-use std::{fs, thread::sleep, time::Duration};
+use std::{
+    fs,
+    thread::sleep,
+    time::{Duration, Instant},
+};
 
 use anyhow::{Context, Result};
 use distchat_tests::{Chat, gauge};
@@ -11,29 +15,29 @@ use crate::{
     private::teams::{Group, ROOMS},
 };
 
-/// Until the last lines are compared and indexed everywhere.
-const SETTLE: Duration = Duration::from_secs(35);
+/// From the last change of a room's members until gossipsub's back-offs are over.
+const SETTLE: Duration = Duration::from_secs(100);
 /// As long as discovery and pings take to repeat themselves.
-const IDLE: Duration = Duration::from_secs(60);
+const IDLE: Duration = Duration::from_secs(90);
 /// Writes that are put off count, too. So a sample is the mean of a round of lines.
 const ROUNDS: usize = 5;
 const LINES: u64 = 6;
 /// So long that lines share no commit.
 const PAUSE: Duration = Duration::from_millis(1200);
 
-pub(super) fn idle(groups: &[(&str, Group)]) -> Result<()> {
+pub(super) fn idle(groups: &[(&str, Group)], formed: Instant) -> Result<()> {
     println!("  idle in {ROOMS} rooms for {IDLE:?}, median of the hosts");
     let sample = || of_all(groups, |chat| Ok((WakeUps::of(chat.pid())?, gauge::cpu(chat.pid()))));
-    sleep(SETTLE);
+    sleep(SETTLE.saturating_sub(formed.elapsed()));
     let before = sample()?;
     sleep(IDLE);
     for (((kind, _), before), after) in groups.iter().zip(before).zip(sample()?) {
         let hosts = || before.iter().zip(&after);
         println!(
-            "    {kind}, {} hosts: {:.1} wake-ups a second; {:.0?} of CPU in all",
+            "    {kind}, {} hosts: {:.1} wake-ups a second; {} ms of CPU in all",
             after.len(),
             median(hosts().map(|(before, after)| after.0.since(&before.0))) as f64 / IDLE.as_secs_f64(),
-            median(hosts().map(|(before, after)| after.1.saturating_sub(before.1))),
+            median(hosts().map(|(before, after)| after.1.saturating_sub(before.1))).as_millis(),
         );
     }
     Ok(())

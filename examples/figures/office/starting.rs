@@ -63,13 +63,13 @@ pub(super) fn start() -> Result<()> {
     sleep(SETTLE);
     for (title, runs, daemon) in resting {
         println!(
-            "    {title}: ready in {:.0?}; {} and {} threads; {} and {} descriptors; {:.0?} of CPU in all",
-            median(runs.iter().map(|run| run.0)),
+            "    {title}: ready in {} ms; {} and {} threads; {} and {} descriptors; {} ms of CPU in all",
+            median(runs.iter().map(|run| run.0)).as_millis(),
             median(runs.iter().map(|run| run.1)),
             threads(&daemon)?,
             median(runs.iter().map(|run| run.2)),
             gauge::fds(daemon.pid()),
-            gauge::cpu(daemon.pid()),
+            gauge::cpu(daemon.pid()).as_millis(),
         );
     }
     Ok(())
@@ -87,7 +87,7 @@ pub(super) fn history() -> Result<()> {
             times.push(begun.elapsed());
             ensure!(String::from_utf8_lossy(&output.stdout).contains(LINE), "the line is missing: {output:?}");
         }
-        println!("    {}: {:.0?}", profile.title, median(times));
+        println!("    {}: {} ms", profile.title, median(times).as_millis());
     }
     Ok(())
 }

@@ -13,6 +13,8 @@ use super::{private, profile};
 
 /// How often to check whether the messages have reached somebody.
 const DELIVERY: Duration = Duration::from_millis(50);
+/// How many rooms are asked about their messages at once.
+const ASKED_AT_ONCE: usize = 64;
 
 /// How long a direct message may take to reach its addressee before it is sealed at the end.
 const DIRECT: Duration = Duration::from_millis(1500);
@@ -135,9 +137,12 @@ async fn is_kept(node: &Client, keeper: Keeper) -> bool {
 /// Whether others have the messages that were written in these rooms. Has them request receipts from their peers.
 pub(crate) async fn is_delivered(node: &Client, rooms: Vec<RoomInfo>) -> bool {
     let mut all = true;
-    for room in rooms.iter().filter_map(|info| node.room(&info.name)) {
+    // One by one, each room would wake a thread. Through a socket, so many at once would hold up other requests.
+    for some in rooms.chunks(if node.attached_to().is_none() { ASKED_AT_ONCE } else { 1 }) {
+        let some: Vec<_> = some.iter().filter_map(|info| node.room(&info.name)).collect();
+        let asking: Vec<_> = some.iter().map(|room| room.delivered()).collect();
         // A room that cannot answer now may come back.
-        all &= room.delivered().await.unwrap_or(false);
+        all &= futures::future::join_all(asking).await.into_iter().all(|answer| answer.unwrap_or(false));
     }
     all
 }

@@ -32,6 +32,7 @@ impl Session {
         };
         // Do not wait for messages that are not yet acknowledged.
         self.outbox = Outbox::new(self.node.clone());
+        self.receipts = None;
         // The node cannot say any more which conversations are accepted once it has stopped.
         if self.holds_requests
             && readable

@@ -16,6 +16,7 @@ use distchat_node::{AuthorId, Change, Contact, Event, MAX_BODY, Post, ProfileSta
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::time::{Interval, MissedTickBehavior};
+use tokio_util::task::AbortOnDropHandle;
 
 use self::requests::Requests;
 use crate::client::execute::Outcome;
@@ -104,11 +105,20 @@ async fn maybe<T>(future: &mut Option<BoxFuture<'static, T>>) -> T {
     result
 }
 
-/// Has the rooms request receipts from their peers, for as long as this is polled. The receipts arrive as events.
+/// Has the rooms request receipts from their peers, until this is dropped. The receipts arrive as events.
 async fn request_receipts(node: Client) -> Infallible {
-    loop {
-        session::is_delivered(&node, node.rooms()).await;
-        tokio::time::sleep(RENEWED).await;
+    // From the main thread, each room's answer would wake two threads.
+    let requesting = AbortOnDropHandle::<Infallible>::new(tokio::spawn(async move {
+        loop {
+            session::is_delivered(&node, node.rooms()).await;
+            tokio::time::sleep(RENEWED).await;
+        }
+    }));
+    let Err(ended) = requesting.await;
+    match ended.try_into_panic() {
+        Ok(panic) => std::panic::resume_unwind(panic),
+        // The runtime is shutting down.
+        Err(_) => std::future::pending().await,
     }
 }
 

@@ -103,6 +103,11 @@ impl Entered {
         self.changed.swap(false, Ordering::Relaxed)
     }
 
+    /// What [`Self::take_changed`] would return.
+    pub(super) fn has_changed(&self) -> bool {
+        self.changed.load(Ordering::Relaxed)
+    }
+
     fn change(&self) -> RwLockWriteGuard<'_, Members> {
         let members = self.write();
         self.changed.store(true, Ordering::Relaxed);

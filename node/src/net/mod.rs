@@ -205,6 +205,8 @@ enum Command {
         handle: u32,
     },
     Request(Outgoing),
+    /// A request that may wait for those of other rooms.
+    Gather(Outgoing),
     File {
         peer: PeerId,
         request: file::wire::Request,
@@ -410,7 +412,15 @@ impl Network {
     /// Sends a request for the room with this (own) handle. The response arrives as [`NetInput::Response`] with the same id.
     /// If the queue is full or the task has ended, no response arrives, and the request is counted as dropped.
     pub(crate) fn request(&self, handle: u32, peer: PeerId, id: u64, request: Request) {
-        let command = Command::Request(Outgoing { handle, peer, id, request });
+        self.queue_request(Command::Request(Outgoing { handle, peer, id, request }));
+    }
+
+    /// Like [`Network::request`], but waits a moment for the hellos of other rooms, so that they are merged.
+    pub(crate) fn request_with_others(&self, handle: u32, peer: PeerId, id: u64, request: Request) {
+        self.queue_request(Command::Gather(Outgoing { handle, peer, id, request }));
+    }
+
+    fn queue_request(&self, command: Command) {
         if self.commands.try_send(command).is_err() {
             self.counting.requests_dropped.add();
         }

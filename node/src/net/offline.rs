@@ -81,6 +81,7 @@ fn take(command: Command, last: &mut u32, book: &AddressBook, members: &Members)
         }
         // These concern peers, and there are none.
         Command::Request(_)
+        | Command::Gather(_)
         | Command::File { .. }
         | Command::Device { .. }
         | Command::Greet { .. }

@@ -40,6 +40,8 @@ const KEPT_AWAKE: usize = 64;
 /// connects and is in thousands of rooms wakes them all, one after the other. The process would not give back the
 /// memory that they took together.
 const CROWD: usize = 512;
+/// How many rooms may hold their quiet rounds together. The hellos of more could overflow the network task's queue.
+const IN_STEP: usize = 128;
 
 /// What is remembered of a sleeping room.
 #[derive(Debug)]
@@ -198,6 +200,7 @@ pub(crate) struct Wakes {
     heard: Notify,
     awake: AtomicUsize,
     kept_awake: AtomicUsize,
+    rhythm: u64,
     /// How often a room was woken.
     #[cfg(test)]
     count: AtomicUsize,
@@ -210,6 +213,7 @@ impl Default for Wakes {
             heard: Notify::new(),
             awake: AtomicUsize::new(0),
             kept_awake: AtomicUsize::new(KEPT_AWAKE),
+            rhythm: rand::random(),
             #[cfg(test)]
             count: AtomicUsize::new(0),
         }
@@ -243,6 +247,11 @@ impl Wakes {
     /// Sets how many rooms have a task.
     pub(crate) fn set_awake(&self, awake: usize) {
         self.awake.store(awake, Ordering::Relaxed);
+    }
+
+    /// The seed of the awake rooms' common quiet rounds, unless there are too many for that.
+    pub(super) fn rhythm(&self) -> Option<u64> {
+        (self.awake.load(Ordering::Relaxed) <= IN_STEP).then_some(self.rhythm)
     }
 
     /// Whether so many rooms are awake that idle ones fall asleep.

@@ -9,6 +9,7 @@ mod entering;
 pub(super) mod importing;
 mod pausing;
 mod requests;
+mod rhythm;
 mod schedule;
 mod serving;
 pub(super) mod state;
@@ -22,6 +23,7 @@ use self::commits::Commits;
 use self::{
     asking::{Asking, PeerState},
     crowd::Crowd,
+    rhythm::Rhythm,
     serving::Reading,
 };
 use super::receipts::Receipts;
@@ -73,6 +75,7 @@ pub struct Replica {
     reading: BTreeMap<u64, (Peer, Reading)>,
     receipts: Receipts,
     crowd: Crowd,
+    rhythm: Option<Rhythm>,
     /// Whether the replica currently accepts no messages. See [`Input::Pause`].
     paused: bool,
     next_number: u64,
@@ -119,6 +122,7 @@ impl Replica {
             reading: BTreeMap::new(),
             receipts: Receipts::new(config.said),
             crowd: Crowd::default(),
+            rhythm: None,
             commits: Commits::default(),
         }
     }
@@ -220,6 +224,14 @@ impl Replica {
     pub fn set_crowd(&mut self, peers: impl IntoIterator<Item = Peer>) {
         let is_here = |peer: &Peer| self.peers.get(peer).is_some_and(|state| state.handle().is_some());
         self.crowd.set(&self.me, peers.into_iter().filter(is_here).collect());
+    }
+
+    /// Lets all replicas with this random seed hold their quiet rounds at the same moments, and with the same peer if they can.
+    ///
+    /// A driver of many rooms then wakes once for all of them, and can merge their hellos. With `None`, as at first, the
+    /// replica chooses for itself.
+    pub fn set_rhythm(&mut self, seed: Option<u64>) {
+        self.rhythm = seed.map(|seed| Rhythm { seed });
     }
 
     /// How many bytes of the last judged gossip frame were new and authentic, whatever the verdict was.

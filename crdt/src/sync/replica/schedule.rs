@@ -23,7 +23,7 @@ use crate::{
 
 /// The interval of rounds while some peer may hold something else, and while none does.
 const BUSY_ROUND: Duration = Duration::from_secs(2);
-const QUIET_ROUND: Duration = Duration::from_secs(30);
+pub(super) const QUIET_ROUND: Duration = Duration::from_secs(30);
 /// In each round, one in this many of the peers that may hold something else is greeted.
 pub(super) const PEERS_A_ROUND: usize = 8;
 /// How many of the peers that have been in the room longest get turns of their own, while more than [`PEERS_A_ROUND`]
@@ -228,11 +228,14 @@ impl Replica {
         let is_overdue = self.crowd.is_large() && now >= self.crowd.sampled_at + QUIET_ROUND;
         if !settled.is_empty() && (is_overdue || !(self.asking.dirty || was_dirty)) {
             self.crowd.sampled_at = now;
-            let at = self.any(&settled);
+            let at = self.rhythm.and_then(|rhythm| rhythm.choose(now, &settled)).unwrap_or_else(|| self.any(&settled));
             self.start_session(&settled[at]);
         }
-        let round = if self.asking.dirty { BUSY_ROUND } else { QUIET_ROUND };
-        self.asking.next_round = now + jittered(round, &mut self.rng);
+        self.asking.next_round = match self.rhythm {
+            _ if self.asking.dirty => now + jittered(BUSY_ROUND, &mut self.rng),
+            Some(rhythm) => rhythm.next(now),
+            None => now + jittered(QUIET_ROUND, &mut self.rng),
+        };
         for n in 0..greeted {
             let waited = |state: &PeerState| state.greeted_at;
             let at = if greeted == 1 { self.any(&able) } else { self.next_of(&able, n == 0, waited) };

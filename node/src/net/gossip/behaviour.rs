@@ -29,10 +29,11 @@ use super::{
     GossipTicket, Gossipsub, MAX_TOPICS, acceptance,
     author_limits::{AuthorLimits, PublishLimit, author_of},
     chunks::{Chunks, size},
-    control::Control,
+    control::{Control, is_one_of},
     deferred::Deferred,
     gated::Gated,
     gossip_topic, gossipsub,
+    heartbeat::Heartbeat,
     read_limit::{COST, ReadLimit, Strangers, USELESS},
     room_topic, topics,
 };
@@ -46,9 +47,6 @@ const BULK: usize = 4 * 1024;
 
 /// How many streams gossipsub opens or accepts on a connection before it gives up (libp2p-gossipsub 0.50, `handler.rs`).
 const MAX_STREAMS: usize = 5;
-
-/// How long gossipsub's heartbeat goes on after a connection has ended: until the back-offs of its mesh are over.
-const HEARTBEAT_LINGERS: Duration = Duration::from_secs(90);
 
 /// What to do with a received frame.
 pub(in crate::net) enum Taken {
@@ -84,8 +82,7 @@ pub(in crate::net) struct Gossip {
     deferred: Deferred,
     control: Control,
     gated: Option<Gated>,
-    /// From when on gossipsub is not polled, unless there is a connection.
-    rests_at: Instant,
+    heartbeat: Heartbeat,
 }
 
 impl Gossip {
@@ -108,17 +105,29 @@ impl Gossip {
             deferred: Deferred::default(),
             control: Control::new(Instant::now()),
             gated: gate.map(Gated::new),
-            rests_at: Instant::now(),
+            heartbeat: Heartbeat::new(Instant::now()),
         })
     }
 
     /// Subscribes to a topic, whose frames are encrypted under this key.
     pub(in crate::net) fn subscribe(&mut self, topic: Topic, key: GossipKey) {
+        self.topics_changed();
         self.own.add(topic);
         self.keys.insert(topic, key);
         if let Err(error) = self.inner.subscribe(&gossip_topic(&topic)) {
             debug!(%error, "cannot subscribe");
         }
+    }
+
+    fn topics_changed(&mut self) {
+        if !self.paces.is_empty() {
+            self.heartbeat.change(Instant::now());
+        }
+    }
+
+    /// Whether frames have passed lately, or connections or subscriptions have changed.
+    pub(in crate::net) fn is_lively(&self) -> bool {
+        self.heartbeat.is_lively(Instant::now())
     }
 
     /// Gives gossipsub a peer's subscription that the gate has kept from it.
@@ -130,6 +139,13 @@ impl Gossip {
     }
 
     fn pass_on(&mut self, peer: PeerId, id: ConnectionId, event: FromHandler) {
+        let changes_mesh = matches!(&event, FromHandler::Message { rpc, .. }
+            if !rpc.subscriptions.is_empty() || rpc.control_msgs.iter().any(|it| is_one_of(it, &["Graft", "Prune"])));
+        if changes_mesh {
+            self.heartbeat.change(Instant::now());
+        } else {
+            self.heartbeat.frame(Instant::now());
+        }
         if let Some(event) = self.portions.take(peer, id, event) {
             self.noted.read(peer);
             self.inner.on_connection_handler_event(peer, id, event);
@@ -138,6 +154,7 @@ impl Gossip {
 
     /// Unsubscribes from a topic.
     pub(in crate::net) fn unsubscribe(&mut self, topic: &Topic) {
+        self.topics_changed();
         self.own.remove(topic);
         self.keys.remove(topic);
         self.inner.unsubscribe(&gossip_topic(topic));
@@ -158,6 +175,7 @@ impl Gossip {
         // A frame that nobody receives costs nobody anything. But if the queues are full, they must not be filled even
         // faster.
         if matches!(published, Ok(_) | Err(PublishError::AllQueuesFull(_))) {
+            self.heartbeat.frame(Instant::now());
             self.shares.spend_own(Instant::now(), bytes);
         }
         published.map(drop)
@@ -216,6 +234,7 @@ impl Gossip {
         crowd: Option<&BTreeSet<PeerId>>,
     ) {
         let now = Instant::now();
+        self.heartbeat.frame(now);
         if new > 0 {
             self.shares.spend(now, ticket.author, new);
         }
@@ -347,13 +366,14 @@ impl NetworkBehaviour for Gossip {
             FromSwarm::ConnectionClosed(ConnectionClosed { peer_id, connection_id, remaining_established, .. }) => {
                 self.paces.remove(connection_id);
                 self.portions.closed(*connection_id);
-                self.rests_at = Instant::now() + HEARTBEAT_LINGERS;
+                self.heartbeat.change(Instant::now());
                 if *remaining_established == 0 {
                     self.members.remove(peer_id);
                     self.links.remove(peer_id);
                     self.noted.gone(peer_id);
                 }
             }
+            FromSwarm::ConnectionEstablished(_) => self.heartbeat.change(Instant::now()),
             // Another behaviour has denied the connection, so it will never be reported as closed.
             FromSwarm::ListenFailure(failed) => drop(self.paces.remove(&failed.connection_id)),
             FromSwarm::DialFailure(failed) => drop(self.paces.remove(&failed.connection_id)),
@@ -382,10 +402,9 @@ impl NetworkBehaviour for Gossip {
     }
 
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<ToSwarm<gossipsub::Event, THandlerInEvent<Self>>> {
-        if self.paces.is_empty() && self.rests_at <= Instant::now() {
-            return Poll::Pending;
-        }
+        let now = Instant::now();
         if let Some((peer, id, event)) = self.portions.next() {
+            self.heartbeat.change(now);
             self.noted.read(peer);
             self.inner.on_connection_handler_event(peer, id, event);
             // The next portion follows when everything else has had its turn.
@@ -394,7 +413,14 @@ impl NetworkBehaviour for Gossip {
         while let Poll::Ready((id, from)) = self.deferred.poll(cx) {
             self.inner.report_message_validation_result(&id, &from, MessageAcceptance::Accept);
         }
-        self.inner.poll(cx)
+        if !self.heartbeat.is_due(now, !self.paces.is_empty()) {
+            return Poll::Pending;
+        }
+        let polled = self.inner.poll(cx);
+        if polled.is_pending() {
+            self.heartbeat.drained(now);
+        }
+        polled
     }
 }
 

@@ -22,6 +22,7 @@ mod chunks;
 mod control;
 mod deferred;
 mod gated;
+mod heartbeat;
 pub(super) mod publish_queue;
 mod read_limit;
 mod topics;

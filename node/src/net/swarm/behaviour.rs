@@ -119,6 +119,8 @@ impl Chat {
             // The addresses that peers claim to have are never dialled. A machine may have so many that its message would be
             // too long, and others would take it for a node that does not identify itself.
             .with_hide_listen_addrs(true)
+            // Only the first answer on a connection is used.
+            .with_interval(IDLE)
             .with_cache_size(0);
         // Both directions count, and so do the requests of a fetch that has just ended.
         let file_streams = 2 * REQUESTS_PER_PEER + 8;

@@ -50,7 +50,7 @@ use self::{
     relays::Relays,
     requests::{Answer, Reply},
     supervision::Supervised,
-    upkeep::{Every, Upkeep},
+    upkeep::{Every, Pace, Upkeep},
 };
 use super::{
     Command, Judged, NetEvent,
@@ -65,7 +65,7 @@ use super::{
         publish_queue::{Publication, Publications},
     },
     limits::budget::{Offence, Offences, REFUSED},
-    sync::{inbound::Inbound, outbound::Outbound, pacer::Pacer, routing::Rooms},
+    sync::{gathered::Gathered, inbound::Inbound, outbound::Outbound, pacer::Pacer, routing::Rooms},
     transport::teardown::Teardown,
 };
 use crate::util::time::ticker;
@@ -98,6 +98,7 @@ struct Task {
     dialer: Dialer,
     dials: Dials,
     outbound: Outbound<OutboundRequestId>,
+    gathered: Gathered,
     inbound: Inbound,
     pacer: Pacer<Reply>,
     /// Peers' requests that rooms are answering.
@@ -175,7 +176,8 @@ impl Task {
             let has_member_updates = self.supervised.members().is_busy();
             let dial_at = self.dialer.deadline(Instant::now());
             let publish_at = self.publish_at();
-            let needs_upkeep = self.peers.all().next().is_some() || self.listeners.is_retrying();
+            let pace = self.pace();
+            let hellos_at = self.gathered.deadline();
             let page_at = self.pacer.deadline();
             tokio::select! {
                 () = inputs.shutdown.cancelled() => break,
@@ -201,6 +203,10 @@ impl Task {
                 Some(served) = self.teams.serving.next() => self.answer_greeting(served),
                 _ = retry.tick(), if self.rooms.waiting() => self.rooms.flush(),
                 () = sleep_until(page_at.unwrap_or_else(Instant::now).into()), if page_at.is_some() => self.send_paced(),
+                () = sleep_until(hellos_at.unwrap_or_else(Instant::now).into()), if hellos_at.is_some() => {
+                    let hellos = self.gathered.take();
+                    self.send_requests(hellos);
+                }
                 _ = wake.tick(), if self.rooms.are_due() => self.rooms.wake_due(),
                 _ = member_updates.tick(), if has_member_updates => self.send_member_updates(),
                 Some(resolved) = self.dials.resolving.next() => self.on_resolved(resolved),
@@ -212,7 +218,7 @@ impl Task {
                     }
                 }
                 () = sleep_until(dial_at.unwrap_or_else(Instant::now).into()), if dial_at.is_some() => {}
-                () = upkeep.due(needs_upkeep) => {
+                () = upkeep.due(pace) => {
                     let now = Instant::now();
                     if self.rooms.entered.take_changed() | review.take(now) {
                         self.review_members();
@@ -233,11 +239,24 @@ impl Task {
         Box::pin(self.disconnect_all()).await;
     }
 
+    fn pace(&self) -> Pace {
+        if self.listeners.is_retrying() {
+            Pace::Busy
+        } else if self.peers.all().next().is_none() {
+            Pace::Alone
+        } else if self.swarm.behaviour().chat.gossip.is_lively() || self.rooms.entered.has_changed() || self.has_far() {
+            Pace::Busy
+        } else {
+            Pace::Quiet
+        }
+    }
+
     fn on_commands(&mut self, commands: impl Iterator<Item = Command>) {
         let mut requests = Vec::new();
         for command in commands {
             match command {
                 Command::Request(request) => requests.push(request),
+                Command::Gather(request) => requests.extend(self.gathered.add(Instant::now(), request)),
                 Command::File { peer, request, reply } => self.request_file(peer, request, reply),
                 Command::Device { peer, request, reply } => self.ask_device(peer, request, reply),
                 Command::Greet { peer, frame, reply } => self.greet(peer, frame, reply),

@@ -38,7 +38,7 @@ use crate::net::{
     gossip::publish_queue,
     limits::budget::Offences,
     relay::RelayIds,
-    sync::{inbound::Inbound, outbound::Outbound, pacer::Pacer, routing::Rooms},
+    sync::{gathered::Gathered, inbound::Inbound, outbound::Outbound, pacer::Pacer, routing::Rooms},
     transport::{self, teardown::Teardown},
 };
 
@@ -151,6 +151,7 @@ pub(super) async fn task(
         dialer: Dialer::new(me, rand::random()),
         dials: Dials::default(),
         outbound: Outbound::new(),
+        gathered: Gathered::default(),
         inbound: Inbound::default(),
         pacer: Pacer::new(Instant::now()),
         answers: FuturesUnordered::new(),

@@ -1,37 +1,59 @@
 //! When the network task does its periodic work.
 //!
-//! Most of that work concerns peers. So a node that has none hardly sets a timer for it, and does it whenever something else
-//! has woken the task.
+//! Most of that work follows from what peers do. So a node whose peers are quiet, or that has none, hardly sets a timer for it,
+//! and does it whenever something else has woken the task.
 
-use std::time::{Duration, Instant};
+use std::{
+    pin::Pin,
+    time::{Duration, Instant},
+};
 
-use tokio::time::Interval;
+use tokio::time::{Sleep, sleep_until};
 
-use crate::util::time::ticker;
-
-/// How often the work is done, and how often at least while nothing needs it.
+/// The shortest time between two turns.
 const TICK: Duration = Duration::from_secs(1);
-const RESTING: Duration = Duration::from_secs(60);
+
+/// How urgent the work is.
+#[derive(Clone, Copy)]
+pub(super) enum Pace {
+    Busy,
+    Quiet,
+    Alone,
+}
+
+impl Pace {
+    /// The longest time between two turns.
+    fn pause(self) -> Duration {
+        match self {
+            Self::Busy => TICK,
+            // Gossip can become lively without an event for the task. This is half the time in which a flood is recognised.
+            Self::Quiet => Duration::from_secs(5),
+            Self::Alone => Duration::from_secs(60),
+        }
+    }
+}
 
 pub(super) struct Upkeep {
-    tick: Interval,
-    resting: Interval,
-    done: Instant,
+    timer: Pin<Box<Sleep>>,
+    done: Option<Instant>,
 }
 
 impl Upkeep {
     pub(super) fn new(now: Instant) -> Self {
-        Self { tick: ticker(TICK), resting: ticker(RESTING), done: now }
+        Self { timer: Box::pin(sleep_until(now.into())), done: None }
     }
 
     /// Waits until the work is due. Cancel safe.
-    pub(super) async fn due(&mut self, is_needed: bool) {
-        if is_needed {
-            self.tick.tick().await;
-        } else if self.done.elapsed() < TICK {
-            self.resting.tick().await;
+    pub(super) async fn due(&mut self, pace: Pace) {
+        if let Some(done) = self.done.filter(|done| done.elapsed() < TICK) {
+            let at = (done + pace.pause()).into();
+            // A timer that is merely reset to a later time still wakes the runtime at the earlier one.
+            if self.timer.deadline() != at {
+                self.timer.set(sleep_until(at));
+            }
+            self.timer.as_mut().await;
         }
-        self.done = Instant::now();
+        self.done = Some(Instant::now());
     }
 }
 

@@ -3,6 +3,7 @@
 mod buffer;
 pub(super) mod codec;
 mod fair_queue;
+pub(super) mod gathered;
 pub(super) mod inbound;
 pub(super) mod inbox;
 mod long_reads;

@@ -59,11 +59,12 @@ const CONGESTED_TIMES: u32 = 6;
 const PROBES: (Duration, u32, Duration) = (Duration::from_secs(6), 3, Duration::from_secs(1));
 /// How often a connection is pinged. Where the system watches the connection, pings only detect a program that hangs on a
 /// host that is alive.
-const PING_INTERVAL: Duration = Duration::from_secs(if cfg!(target_os = "linux") { 60 } else { 3 });
+const PING_INTERVAL: Duration = Duration::from_secs(if cfg!(target_os = "linux") { 90 } else { 3 });
 /// How long a ping may take. It only provokes a sign of life.
 const PING_TIMEOUT: Duration = Duration::from_secs(6);
-/// How long nothing may be read from a connection: three ping intervals, because both sides send pings.
-const SILENCE: Duration = Duration::from_secs(3 * PING_INTERVAL.as_secs());
+/// How long nothing may be read from a connection. Both sides send pings. It is a multiple of their interval,
+/// so that its timer needs no wake-up of its own.
+const SILENCE: Duration = Duration::from_secs(if cfg!(target_os = "linux") { 2 } else { 3 } * PING_INTERVAL.as_secs());
 /// How many unread bytes a stream and a connection may hold over QUIC. Over TCP, a stream may hold 256 KiB (see
 /// [`self::muxer`]) and a connection as much as here (see [`self::unread`]).
 const UNREAD: (u32, u32) = (512 * 1024, 2 * 1024 * 1024);

@@ -18,7 +18,7 @@ use std::{
 use distchat_crdt::{
     AuthorId, Fingerprint, Key, Room,
     clock::Clock,
-    sync::{Imported, Input, Peer, Replica, ReplicaConfig, Request, Response},
+    sync::{Imported, Input, Output, Peer, Replica, ReplicaConfig, Request, Response},
 };
 use futures::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use tokio::{sync::watch, time::Instant};
@@ -128,12 +128,7 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<Shared>) -> Result<(), Room
             Some(read) = task.reads.next() => task.handle(read).await?,
             Some(command) = mailbox.commands.recv() => task.command(*command).await?,
             Some(input) = mailbox.inputs.recv(), if !task.replica.is_behind() => task.input(input).await?,
-            () = sleep_until(deadline) => {
-                let crowd = task.shared.network.crowd(task.slot.handle());
-                task.replica.set_crowd(crowd.iter().flat_map(|crowd| crowd.iter()).map(peer_of));
-                task.drop_retired().await?;
-                task.handle(Input::Tick).await?;
-            }
+            () = sleep_until(deadline) => task.tick().await?,
             () = sleep_until(sleeps_at) => if task.fall_asleep(mailbox) {
                 return Ok(());
             },
@@ -282,6 +277,30 @@ impl Task {
             });
         }
         self.perform(outputs, Vec::new()).await
+    }
+
+    async fn tick(&mut self) -> Result<(), RoomFailure> {
+        let crowd = self.shared.network.crowd(self.slot.handle());
+        self.replica.set_crowd(crowd.iter().flat_map(|crowd| crowd.iter()).map(peer_of));
+        self.replica.set_rhythm(self.shared.wakes.rhythm());
+        self.drop_retired().await?;
+        if !self.replica.is_settled() {
+            return self.handle(Input::Tick).await;
+        }
+        // This is a quiet round, so nobody waits for its hello.
+        self.shared.await_clearance(&self.slot).await;
+        let mut others = Vec::new();
+        for output in self.replica.handle(self.shared.now(), Input::Tick) {
+            match output {
+                Output::Ask { peer, id, request } => {
+                    if let Some(peer) = peer_id(&peer) {
+                        self.shared.network.request_with_others(self.slot.handle(), peer, id, request);
+                    }
+                }
+                other => others.push(other),
+            }
+        }
+        self.perform(others, Vec::new()).await
     }
 
     async fn peer_up(&mut self, peer: &libp2p::PeerId) -> Result<(), RoomFailure> {

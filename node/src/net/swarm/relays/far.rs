@@ -34,6 +34,11 @@ impl Task {
         self.relays.was_far.contains_key(peer) || self.relays.circuits.is_listed(peer)
     }
 
+    /// Whether any peer has a connection through a relay, or had one lately.
+    pub(in crate::net::swarm) fn has_far(&self) -> bool {
+        !self.relays.was_far.is_empty()
+    }
+
     /// Returns the path of a new connection. `is_ordinary_dial` says that the dialler has asked for it.
     pub(in crate::net::swarm) fn note_path(
         &mut self,

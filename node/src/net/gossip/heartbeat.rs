@@ -1,0 +1,70 @@
+//! When gossipsub is polled. Its heartbeat runs only then.
+//!
+//! A beat wakes several threads and looks at every topic, but has work only for a while after something has happened.
+
+use std::time::{Duration, Instant};
+
+/// How long the heartbeat goes on after a frame: until that has left the cache.
+const AFTER_FRAME: Duration = Duration::from_secs(6);
+/// The same after something that may change a mesh: until its back-offs are over.
+const AFTER_CHANGE: Duration = Duration::from_secs(90);
+/// The time between beats after that, while there are connections. A peer may have asked for a longer back-off.
+const RESTING: Duration = Duration::from_secs(15);
+
+#[derive(Debug)]
+pub(super) struct Heartbeat {
+    rests_at: Instant,
+    /// When gossipsub was last found to have nothing more to report. `None` if something has happened since.
+    drained: Option<Instant>,
+}
+
+impl Heartbeat {
+    pub(super) fn new(now: Instant) -> Self {
+        Self { rests_at: now, drained: Some(now) }
+    }
+
+    /// Notes that a frame was published, received or judged.
+    pub(super) fn frame(&mut self, now: Instant) {
+        self.go_on(now + AFTER_FRAME);
+    }
+
+    /// Notes a change of connections or subscriptions, a graft or a prune.
+    pub(super) fn change(&mut self, now: Instant) {
+        self.go_on(now + AFTER_CHANGE);
+    }
+
+    fn go_on(&mut self, until: Instant) {
+        *self = Self { rests_at: self.rests_at.max(until), drained: None };
+    }
+
+    pub(super) fn drained(&mut self, now: Instant) {
+        self.drained = Some(now);
+    }
+
+    pub(super) fn is_lively(&self, now: Instant) -> bool {
+        now < self.rests_at
+    }
+
+    /// Whether gossipsub is to be polled.
+    pub(super) fn is_due(&self, now: Instant, is_connected: bool) -> bool {
+        self.is_lively(now) || self.drained.is_none_or(|at| is_connected && at + RESTING <= now)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rests_only_after_back_offs_and_with_nothing_to_report() {
+        let start = Instant::now();
+        let (mut heartbeat, later) = (Heartbeat::new(start), start + AFTER_CHANGE);
+        heartbeat.change(start);
+        heartbeat.frame(start);
+        assert!(heartbeat.is_lively(later - AFTER_FRAME) && !heartbeat.is_lively(later));
+        assert!(heartbeat.is_due(later, false), "the process was stopped with an event waiting");
+        heartbeat.drained(later);
+        assert!(!heartbeat.is_due(later + RESTING / 2, true));
+        assert!(heartbeat.is_due(later + RESTING, true) && !heartbeat.is_due(later + RESTING, false));
+    }
+}

@@ -1,0 +1,34 @@
+//! The hellos of a quiet round. The rooms hand them over one by one, and they leave together.
+
+use std::time::{Duration, Instant};
+
+use super::routing::Outgoing;
+
+/// How long the first waits for the others.
+const WAIT: Duration = Duration::from_millis(20);
+/// So many leave at once.
+const MAX_GATHERED: usize = 128;
+
+#[derive(Debug, Default)]
+pub(crate) struct Gathered {
+    requests: Vec<Outgoing>,
+    until: Option<Instant>,
+}
+
+impl Gathered {
+    /// Returns the requests that must not wait any longer.
+    pub(crate) fn add(&mut self, now: Instant, request: Outgoing) -> Vec<Outgoing> {
+        self.until.get_or_insert(now + WAIT);
+        self.requests.push(request);
+        if self.requests.len() < MAX_GATHERED { Vec::new() } else { self.take() }
+    }
+
+    /// When to call [`Self::take`].
+    pub(crate) fn deadline(&self) -> Option<Instant> {
+        self.until
+    }
+
+    pub(crate) fn take(&mut self) -> Vec<Outgoing> {
+        std::mem::take(self).requests
+    }
+}
