@@ -185,6 +185,7 @@ async fn start(
 async fn open(mut args: Args, front_end: FrontEnd) -> Result<(Client, Args), Failure> {
     // Nothing of a thief must arrive before the last good messages are named.
     let config = builder(&args).offline(matches!(args.verb, Some(Verb::Retire(_))));
+    let config = config.defer_rooms(matches!(&args.verb, Some(Verb::History(it)) if !it.syncs()));
     let client = match front_end {
         FrontEnd::Daemon => Client::start(config, front_end).await?,
         _ if matches!(&args.verb, Some(Verb::Tail(tail)) if tail.follow) => Client::follow(config).await?,

@@ -14,6 +14,7 @@ pub struct Builder {
     pub(super) config: Config,
     pub(super) conversations: bool,
     pub(super) backlog: bool,
+    pub(super) defer_rooms: bool,
     pub(super) no_envelopes: bool,
     pub(super) home_guard: HomeGuard,
     pub(super) files: crate::files::Settings,
@@ -90,6 +91,13 @@ impl Builder {
     /// after its start. Private rooms take in messages before [`Builder::start`] returns. Off by default.
     pub fn backlog(mut self, backlog: bool) -> Self {
         self.backlog = backlog;
+        self
+    }
+
+    /// Whether the joined private rooms and conversations are opened a second after the start, and not during it. That suits a program
+    /// which reads one room and ends. Off by default.
+    pub fn defer_rooms(mut self, defer: bool) -> Self {
+        self.defer_rooms = defer;
         self
     }
 

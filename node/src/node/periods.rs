@@ -19,8 +19,8 @@ use crate::{
 
 /// How often the clock is looked at while there are periods. A timer would notice neither a suspend nor a clock that is set.
 const TICK: Duration = Duration::from_secs(2);
-/// How many rooms that forget may be open, without replaced ones. Each has six histories, with two threads and four files each.
-const MAX_FORGETTING: usize = 20;
+/// How many rooms that forget may be open, without replaced ones. Each takes seven of the 1,024 tags that a relay allows.
+const MAX_FORGETTING: usize = 100;
 
 /// A stored period of a room, open or not.
 pub(super) struct StoredPeriod {
@@ -80,10 +80,17 @@ impl Inner {
     /// Whether a room shows other lines at one time than at another.
     async fn has_changed(&self, anchor: &Arc<Slot>, before_ms: u64, now_ms: u64) -> bool {
         let period_at = |time| anchor.access.lineage.lifetime.map(|lifetime| lifetime.period_at(time));
-        let (room, is_other_period) = (self.handle(anchor.clone()), period_at(before_ms) != period_at(now_ms));
+        if period_at(before_ms) != period_at(now_ms) || now_ms < before_ms {
+            return true;
+        }
         // A room that cannot be read reports that to whoever reads it.
-        let Ok(span) = room.span().await else { return false };
-        is_other_period || now_ms < before_ms || span.has_expired_since(before_ms).await.unwrap_or(false)
+        for part in anchor.parts(&self.shared).await.unwrap_or_default() {
+            let (from, through) = (part.expired_through(before_ms), part.expired_through(now_ms));
+            if from < through && part.store.next_line(part.number, from).await.is_ok_and(|next| next <= through) {
+                return true;
+            }
+        }
+        false
     }
 
     /// Opens, closes and erases periods as the clock says. One failure holds up nothing else. Must be called in turn.
@@ -162,7 +169,7 @@ impl Inner {
         Ok(())
     }
 
-    /// Returns the unexpired periods of the rooms that `is_wanted` selects by their aliases. One that cannot be opened is left
+    /// Returns the unexpired periods with messages of the rooms that `is_wanted` selects by their aliases. One that cannot be opened is left
     /// out with a warning, so that commands on other rooms go on.
     pub(super) async fn stored_periods(&self, is_wanted: impl Fn(&RoomName) -> bool) -> Vec<StoredPeriod> {
         let mut found = Vec::new();
@@ -175,7 +182,14 @@ impl Inner {
                 .flat_map(|lifetime| lifetime.periods_at(now_ms()))
             {
                 let (room, id) = (room.clone(), PeriodId::of(name, period));
-                match self.shared.periods.get(name, period).await {
+                let stored = async {
+                    let Some((store, number)) = self.shared.periods.get(name, period).await? else { return Ok(None) };
+                    store
+                        .rooms()
+                        .await
+                        .map(|rooms| rooms.iter().any(|(_, messages)| *messages > 0).then_some((store, number)))
+                };
+                match stored.await {
                     Ok(Some((store, number))) => found.push(StoredPeriod { room, id, period, store, number }),
                     Ok(None) => {}
                     Err(error) => self.shared.events.emit(Event::Warning {

@@ -60,7 +60,7 @@ impl Node {
 }
 
 pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
-    let Builder { config, conversations, backlog, no_envelopes, home_guard, files } = builder;
+    let Builder { config, defer_rooms, conversations, backlog, no_envelopes, home_guard, files } = builder;
     if let Some(nick) = &config.nick {
         check_nick(nick)?;
     }
@@ -201,7 +201,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     node.supervise("eraser of rooms that forget", super::periods::run);
     node.start_homes();
     Box::pin(super::teams::recover(&node)).await;
-    Box::pin(private::start(&node)).await;
+    Box::pin(private::start(&node, defer_rooms)).await;
     devices::start(&node).await;
     super::teams::start(&node);
     // This comes last, which gives a caller that subscribes a head start of several round trips on the mail.

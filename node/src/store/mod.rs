@@ -146,6 +146,7 @@ struct Inner {
     writer: mpsc::Sender<writer::Task>,
     /// `None` for a period, and for a store in memory. These are read through the writer's connection.
     readers: Option<mpsc::Sender<reader::Task>>,
+    period: Option<Arc<periods::Cache>>,
     places: Arc<Semaphore>,
     loading: tokio::sync::Mutex<()>,
     search: search::Search,
@@ -175,14 +176,12 @@ impl Store {
         let mut threads = Vec::new();
 
         let conn = schema::open_writer(path)?;
-        // A node has six periods open for each room that forgets.
-        let shared_path = path.filter(|path| !path.ends_with(periods::HISTORY));
-        let reading = shared_path.map(|path| [(); READERS].map(|()| schema::open_reader(path)));
+        let reading = path.map(|path| [(); READERS].map(|()| schema::open_reader(path)));
         let (writer, queue) = mpsc::channel(QUEUE);
         let (suspects, patience) = (SuspectRooms::default(), guard::Patience::default());
         let filters = teams::Filters::default();
         let (search, search_thread) =
-            start_search(shared_path, &writer, pace, suspects.clone(), filters.clone(), patience.clone())?;
+            start_search(path, &writer, pace, suspects.clone(), filters.clone(), patience.clone())?;
         let disk = Arc::new(disk::Disk::new(None));
         let anchor = Arc::new(Anchor::new(&conn, path, disk.clone()));
         let work = writer::Writer::new(conn, path, disk.clone(), anchor.clone(), patience.clone(), search.clone());
@@ -206,6 +205,7 @@ impl Store {
         Ok(Self(Arc::new(Inner {
             writer,
             readers,
+            period: None,
             places: Arc::new(Semaphore::new(QUEUE_KIB)),
             loading: tokio::sync::Mutex::new(()),
             search,
@@ -241,7 +241,9 @@ impl Store {
 
     /// Waits until every commit submitted before is done, and its `done` has been called.
     pub(crate) async fn settle(&self) -> Result<(), StoreError> {
-        self.on_writer(|_| Ok(())).await
+        let (sender, done) = oneshot::channel();
+        self.0.writer.send(writer::Task::Settle(sender)).await.map_err(|_| Closed)?;
+        Ok(done.await.map_err(|_| Closed)?)
     }
 
     /// Waits like [`Self::settle`], and then lets a room commit again after a failed commit. The caller must load the
@@ -475,9 +477,28 @@ impl Store {
         &self,
         work: impl FnOnce(&Connection) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
+        self.in_order(writer::Task::Change, work).await
+    }
+
+    /// Runs a query that sees all commits which were submitted before.
+    async fn after_commits<T: Send + 'static>(
+        &self,
+        work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static,
+    ) -> Result<T, StoreError> {
+        let patience = self.0.patience.clone();
+        self.in_order(writer::Task::Run, move |conn| patience.again(|| work(conn))).await
+    }
+
+    async fn in_order<T: Send + 'static>(
+        &self,
+        task: fn(Job) -> writer::Task,
+        work: impl FnOnce(&Connection) -> Result<T, StoreError> + Send + 'static,
+    ) -> Result<T, StoreError> {
         let (job, answer) = self.job(work);
-        self.0.writer.send(writer::Task::Run(job)).await.map_err(|_| Closed)?;
-        answer.await.map_err(|_| Closed)?.map_err(|error| match &*self.0.disk.borrow() {
+        self.0.writer.send(task(job)).await.map_err(|_| Closed)?;
+        let unopened =
+            |_| self.0.period.as_ref().and_then(|it| it.lock().failure.clone()).unwrap_or(StoreError::Closed);
+        answer.await.map_err(unopened)?.map_err(|error| match &*self.0.disk.borrow() {
             // SQLite only says that the history is read-only.
             Some(cause) if cause.is_displaced() && error.is_of_disk() => cause.clone(),
             _ => error,
@@ -489,7 +510,7 @@ impl Store {
         work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
         let Some(readers) = &self.0.readers else {
-            return self.on_writer(work).await;
+            return self.after_commits(work).await;
         };
         let patience = self.0.patience.clone();
         let (job, answer) = self.job(move |conn| patience.again(|| work(conn)));
@@ -550,6 +571,9 @@ fn start_search(
 }
 
 async fn join(threads: Vec<JoinHandle<()>>) {
+    if threads.is_empty() {
+        return;
+    }
     let ended = tokio::task::spawn_blocking(|| threads.into_iter().filter_map(|thread| thread.join().err()).count());
     if !ended.await.is_ok_and(|panicked| panicked == 0) {
         tracing::error!("a thread of the store has panicked");

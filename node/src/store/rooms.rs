@@ -57,7 +57,7 @@ impl Store {
     /// Returns all rooms by name, with the number of their messages. Rooms with an invalid name are left out; `verify`
     /// reports them.
     pub(crate) async fn rooms(&self) -> Result<Vec<(RoomName, u64)>, StoreError> {
-        self.on_reader(|conn| {
+        self.cached(|conn| {
             let mut statement = conn.prepare_cached(SIZES)?;
             let (mut rows, mut rooms) = (statement.query([KEY_LEN as i64])?, Vec::new());
             while let Some(row) = rows.next()? {

@@ -29,7 +29,7 @@ pub(super) fn add(conn: &Connection, room: RoomNo, tokens: &[(PostToken, Key)]) 
 impl Store {
     /// Returns a room's tokens, with those of all commits that were submitted before.
     pub(crate) async fn tokens(&self, room: RoomNo) -> Result<HashSet<PostToken>, StoreError> {
-        self.on_writer(move |conn| {
+        self.after_commits(move |conn| {
             let mut statement = conn.prepare_cached("SELECT token FROM post_token WHERE room = ?")?;
             let tokens = statement.query_map([room.0], |row| Ok(row.get(0).ok().map(PostToken)))?;
             Ok(tokens.filter_map(Result::transpose).collect::<Result<_, _>>()?)
@@ -45,7 +45,7 @@ impl Store {
         count: usize,
     ) -> Result<Vec<Message>, StoreError> {
         let suspects = self.0.suspects.clone();
-        self.on_writer(move |conn| {
+        self.after_commits(move |conn| {
             let reader = RoomReader { conn, room, suspects: &suspects, filter: None };
             let last = "SELECT time, id FROM post_token WHERE room = ? AND token = ?";
             let mut next = conn.query_row(last, params![room.0, token.0], read_key).optional()?;

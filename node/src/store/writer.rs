@@ -22,7 +22,7 @@ use super::{
 
 /// A transaction takes no more commits once it has this many bytes of messages. Larger ones gain nothing, and make the
 /// first caller wait longer.
-const MAX_GROUP_BYTES: usize = 4 << 20;
+pub(super) const MAX_GROUP_BYTES: usize = 4 << 20;
 
 /// A task for the writer. Tasks are done in order.
 pub(super) enum Task {
@@ -30,8 +30,12 @@ pub(super) enum Task {
     Commit(Queued),
     /// Reports when everything before it is done, and lets a room commit again after a failure.
     Reload(RoomNo, oneshot::Sender<()>),
-    /// Runs any other job, once everything before it is committed.
+    /// Reports when everything before it is done.
+    Settle(oneshot::Sender<()>),
+    /// Runs a query, once everything before it is committed.
     Run(Job),
+    /// Likewise, for a job that may write.
+    Change(Job),
     /// Closes the queue. The thread ends when everything queued is done.
     Close,
 }
@@ -45,7 +49,7 @@ pub(super) struct Queued {
 }
 
 impl Queued {
-    fn finish(self, result: Result<(), StoreError>) {
+    pub(super) fn finish(self, result: Result<(), StoreError>) {
         unwound(move || (self.job.done)(result));
     }
 }
@@ -101,7 +105,8 @@ impl Writer {
                                 // The caller may have stopped waiting.
                                 let _ = done.send(());
                             }
-                            Task::Run(job) => unwound(|| job(&self.conn)),
+                            Task::Settle(done) => _ = done.send(()),
+                            Task::Run(job) | Task::Change(job) => self.run_job(job),
                             Task::Close => queue.close(),
                             Task::Commit(_) => {}
                         }
@@ -114,7 +119,16 @@ impl Writer {
         self.finish();
     }
 
-    fn commit(&mut self, group: Vec<Queued>) {
+    pub(super) fn run_job(&self, job: Job) {
+        unwound(|| job(&self.conn));
+    }
+
+    /// Leaves it to the caller to refuse the commits behind a failed one.
+    pub(super) fn take_failure(&mut self, room: RoomNo) -> Option<StoreError> {
+        self.stale.remove(&room)
+    }
+
+    pub(super) fn commit(&mut self, group: Vec<Queued>) {
         let (late, group): (Vec<_>, Vec<_>) =
             group.into_iter().partition(|queued| self.stale.contains_key(&queued.job.room));
         for queued in late {
@@ -190,7 +204,7 @@ impl Writer {
     }
 
     /// Moves the log into the database file, so that users can copy a single file.
-    fn finish(self) {
+    pub(super) fn finish(self) {
         if let Err(error) = self.anchor.check_at_close(&self.conn) {
             tracing::warn!(%error, "the history is closed");
             if matches!(error, StoreError::Displaced { copy: Err(_), .. }) && self.anchor.is_history_displaced() {

@@ -161,7 +161,11 @@ fn disk_use_stays_the_same_and_forget_leaves_nothing() {
         }
     }
     assert!(sizes[1] <= sizes[0] + 20_000, "{sizes:?}");
-    assert_eq!(fs::read_dir(profile.join("periods")).unwrap().count(), 6);
+    assert_eq!(
+        fs::read_dir(profile.join("periods")).unwrap().count(),
+        5,
+        "the next period is empty, and has no folder"
+    );
     run(ann.launch(), &["forget", "p/team", "--yes"]);
     assert!(files(&profile.join("periods")).is_empty());
 }

@@ -99,6 +99,10 @@ impl Context {
     }
 
     pub(super) async fn is_stored(&self, name: &RoomName) -> Result<bool, Failure> {
+        // Listing all rooms opens the periods of each.
+        if name.is_private() && self.client.line_counts(Some(name.clone())).await.is_ok_and(|it| !it.is_empty()) {
+            return Ok(true);
+        }
         Ok(self.client.stored_rooms().await?.iter().any(|room| room.name == *name))
     }
 

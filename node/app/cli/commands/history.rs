@@ -42,6 +42,10 @@ pub(crate) struct History {
 }
 
 impl History {
+    pub(crate) fn syncs(&self) -> bool {
+        self.catch_up.sync
+    }
+
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let (room, caught_up) = self.catch_up.open(context, &self.target).await?;
         let room = room.with_earlier(self.earlier || context.printer.is_text());

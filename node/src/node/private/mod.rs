@@ -22,6 +22,8 @@ use crate::{account::plan, model::error::RoomError, room::Access, util::time::no
 
 /// How long a shutdown waits for each of its last steps.
 const LAST_STEP: Duration = Duration::from_secs(2);
+/// See [`crate::Builder::defer_rooms`].
+const DEFERRED: Duration = Duration::from_secs(1);
 
 /// A node's part for private rooms and conversations.
 #[derive(Default)]
@@ -57,7 +59,7 @@ pub(super) async fn access(node: &Node, name: RoomName) -> Result<Access, RoomEr
 }
 
 /// Finishes what was interrupted, opens the rooms that are joined, and starts the tasks.
-pub(super) async fn start(node: &Node) {
+pub(super) async fn start(node: &Node, defer_rooms: bool) {
     let (own, has_conversations) = (node.clone(), node.0.account.has_conversations);
     if let Ok(Err(error)) = node.0.in_turn(Box::pin(async move { intents::finish_erasing(&own).await })).await {
         node.warn(error.code(), format!("an interrupted `forget` is not finished, so repeat it: {error}"));
@@ -75,12 +77,13 @@ pub(super) async fn start(node: &Node) {
     if let Err(error) = upkeep::resume(node).await {
         node.warn(error.code(), format!("an interrupted removal or invitation is not finished yet: {error}"));
     }
-    for entry in account.rooms.sorted().into_iter().filter(|entry| has_conversations || entry.partner.is_none()) {
-        if plan::is_open(&account, entry, now_ms())
-            && let Err(error) = node.open_room(&entry.alias).await
-        {
-            node.warn(error.code(), format!("{} cannot be opened: {error}", entry.alias));
-        }
+    if defer_rooms {
+        node.supervise("opening of joined rooms", |node| async move {
+            tokio::time::sleep(DEFERRED).await;
+            open_joined(&node).await;
+        });
+    } else {
+        open_joined(node).await;
     }
     node.supervise("upkeep of private rooms", move |node| upkeep::run(node, reported.clone()));
     if has_conversations || node.0.shared.network.home_gate().is_some() {
@@ -88,6 +91,17 @@ pub(super) async fn start(node: &Node) {
     }
     if has_conversations {
         node.supervise("courier of direct messages", courier::run);
+    }
+}
+
+async fn open_joined(node: &Node) {
+    let (account, has_conversations) = (node.0.account.read(), node.0.account.has_conversations);
+    for entry in account.rooms.sorted().into_iter().filter(|entry| has_conversations || entry.partner.is_none()) {
+        if plan::is_open(&account, entry, now_ms())
+            && let Err(error) = node.open_room(&entry.alias).await
+        {
+            node.warn(error.code(), format!("{} cannot be opened: {error}", entry.alias));
+        }
     }
 }
 

@@ -123,20 +123,6 @@ impl<'a> Span<'a> {
         Ok(found)
     }
 
-    /// Whether a line that was shown at an earlier time has expired since.
-    pub(crate) async fn has_expired_since(&self, since_ms: u64) -> Result<bool, StoreError> {
-        for part in &self.parts {
-            let (from, through) = (part.expired_through(since_ms), part.expired_through(self.now_ms));
-            if from < through {
-                let next = part.store.lines(part.number, Page::After(from, 1), self.horizon).await?;
-                if next.first().is_some_and(|line| line.key <= through) {
-                    return Ok(true);
-                }
-            }
-        }
-        Ok(false)
-    }
-
     /// Returns the lines of some parts that are on a page beside `others`, in order.
     async fn bare(
         &self,

@@ -48,7 +48,7 @@ impl Entry {
 
 impl Store {
     pub(crate) async fn inbox(&self, room: RoomNo) -> Result<Vec<Entry>, StoreError> {
-        self.on_reader(move |conn| {
+        self.cached(move |conn| {
             let rows: Vec<_> = collect(conn, "SELECT time, id, at, mark FROM inbox WHERE room = ?", [room.0], |row| {
                 let (at_ms, number) = (row.get::<_, i64>(2).unwrap_or(0).cast_unsigned(), row.get(3).unwrap_or(0));
                 let mark = [Mark::Missed, Mark::Read, Mark::Unread, Mark::Pending]

@@ -24,7 +24,7 @@ use crate::util::time::now_ms;
 /// An entry is the start of a key: its time, and 8 bytes of its id.
 type Entry = [u8; 16];
 /// A row with more entries would need an overflow page.
-const PER_ROW: usize = 100;
+const PER_ROW: usize = 60;
 /// How many other messages are stepped over before the next entry is looked up.
 const MAX_STEPS: usize = 8;
 /// The columns of a [`Logged`].
@@ -114,6 +114,9 @@ impl Store {
         count: usize,
         choose: impl Fn(&Logged<'_>) -> Option<T> + Send + 'static,
     ) -> Result<Option<Stretch<T>>, StoreError> {
+        if self.0.period.is_some() && self.last_arrival(room).await? == after {
+            return Ok(Some(Stretch { chosen: Vec::new(), end: after, has_more: false }));
+        }
         self.on_reader(move |conn| {
             let tx = conn.unchecked_transaction()?;
             let (entries, true) = entries(&tx, room, after, count)? else { return Ok(None) };
@@ -143,7 +146,7 @@ impl Store {
 
     /// Returns the position after all entries.
     pub(crate) async fn last_arrival(&self, room: RoomNo) -> Result<Position, StoreError> {
-        self.on_reader(move |conn| {
+        self.cached(move |conn| {
             Ok(entry_at(conn, room, last_number(conn, room)?)?.map(|(_, end)| end).unwrap_or_default())
         })
         .await

@@ -77,6 +77,9 @@ impl Store {
         stages: RangeInclusive<Stage>,
         at_most: usize,
     ) -> Result<Vec<Letter>, StoreError> {
+        if self.0.period.is_some() && !self.mail_state(room).await?.has_outbox {
+            return Ok(Vec::new());
+        }
         let (from, to, limit) = (*stages.start() as u8, *stages.end() as u8, i64::try_from(at_most).unwrap_or(-1));
         self.on_reader(move |conn| {
             let query = "SELECT time, outbox.id, name, envelope FROM outbox LEFT JOIN room ON no = carrier

@@ -24,17 +24,31 @@ pub(in crate::store) fn has_mailbox(conn: &Connection, room: RoomNo) -> Result<b
     Ok(conn.prepare_cached("SELECT 1 FROM mailbox WHERE room = ?")?.exists([room.0])?)
 }
 
+/// What each round with a relay asks of each room.
+#[derive(Clone, Copy)]
+pub(super) struct MailState {
+    /// Its id, the position in it, and when the own nick was last deposited.
+    mailbox: Option<(i64, i64, i64)>,
+    pub(super) has_outbox: bool,
+}
+
 impl Store {
-    /// Returns the position after which to fetch from this mailbox, if it is the room's.
-    pub(crate) async fn cursor(&self, room: RoomNo, mailbox: u64) -> Result<Option<u64>, StoreError> {
-        self.on_reader(move |conn| {
-            let mut statement = conn.prepare_cached("SELECT position FROM mailbox WHERE room = ? AND id = ?")?;
-            Ok(statement
-                .query_row([room.0, mailbox.cast_signed()], |row| row.get(0))
-                .optional()?
-                .map(i64::cast_unsigned))
+    pub(super) async fn mail_state(&self, room: RoomNo) -> Result<MailState, StoreError> {
+        self.cached(move |conn| {
+            let mut mailbox = conn.prepare_cached("SELECT id, position, nick_ms FROM mailbox WHERE room = ?")?;
+            let mailbox = mailbox.query_row([room.0], |row| row.try_into()).optional()?;
+            Ok(MailState {
+                mailbox,
+                has_outbox: conn.prepare_cached("SELECT 1 FROM outbox WHERE room = ?")?.exists([room.0])?,
+            })
         })
         .await
+    }
+
+    /// Returns the position after which to fetch from this mailbox, if it is the room's.
+    pub(crate) async fn cursor(&self, room: RoomNo, mailbox: u64) -> Result<Option<u64>, StoreError> {
+        let own = self.mail_state(room).await?.mailbox.filter(|(id, ..)| id.cast_unsigned() == mailbox);
+        Ok(own.map(|(_, position, _)| position.cast_unsigned()))
     }
 
     /// Makes this mailbox the room's, and puts the recent own messages and all own names into the outbox.
@@ -53,7 +67,7 @@ impl Store {
 
     /// Forgets the mailbox of a private room, and what waits for it.
     pub(crate) async fn end_mailbox(&self, room: RoomNo) -> Result<(), StoreError> {
-        if !self.on_reader(move |conn| has_mailbox(conn, room)).await? {
+        if self.mail_state(room).await?.mailbox.is_none() {
             return Ok(());
         }
         self.on_writer(move |conn| {
@@ -68,11 +82,8 @@ impl Store {
     /// Puts the newest own nick into the outbox once a day, so that it does not expire before the lines that it names. Returns
     /// whether that was due.
     pub(crate) async fn renew_nick(&self, room: RoomNo) -> Result<bool, StoreError> {
-        let (due, now) = ("SELECT 1 FROM mailbox WHERE room = ? AND abs(nick_ms - ?) > ?", now_ms().cast_signed());
-        if !self
-            .on_reader(move |conn| Ok(conn.prepare_cached(due)?.exists([room.0, now, DAY_MS.cast_signed()])?))
-            .await?
-        {
+        let now = now_ms().cast_signed();
+        if self.mail_state(room).await?.mailbox.is_none_or(|(.., nick_ms)| nick_ms.abs_diff(now) <= DAY_MS) {
             return Ok(false);
         }
         self.on_writer(move |conn| {
@@ -91,9 +102,7 @@ impl Store {
 
     /// Whether a mailbox has taken all recent own messages of a room.
     pub(crate) async fn is_all_deposited(&self, room: RoomNo) -> Result<bool, StoreError> {
-        let waiting = "SELECT 1 FROM outbox WHERE room = ?";
-        self.on_reader(move |conn| Ok(has_mailbox(conn, room)? && !conn.prepare_cached(waiting)?.exists([room.0])?))
-            .await
+        self.mail_state(room).await.map(|it| it.mailbox.is_some() && !it.has_outbox)
     }
 
     /// Whether a mailbox has taken each of these own messages.

@@ -4,6 +4,12 @@
 //! parts of deleted rows in pages that stay in use, so only removing files erases for certain. That also takes no turn on the
 //! writer of other rooms, can be repeated after a kill, and needs no other file of the profile.
 
+mod cache;
+mod driver;
+mod pool;
+#[cfg(test)]
+mod tests;
+
 use std::{
     collections::BTreeMap,
     fs, io,
@@ -12,13 +18,19 @@ use std::{
 };
 
 use distchat_crdt::{AuthorId, RoomId, RoomName, Topic, private::Period};
-use tokio::{sync::Notify, task::spawn_blocking};
+use tokio::{
+    sync::{Notify, Semaphore, mpsc},
+    task::{JoinHandle, spawn_blocking},
+};
 
-use super::{Closed, RoomNo, Store, StoreError};
-use crate::util::{durable, private};
+pub(super) use self::cache::Cache;
+use self::{driver::Driver, pool::Pool};
+use super::{Closed, Inner, QUEUE, QUEUE_KIB, RoomNo, Store, StoreError, disk::Disk, repair::anchor::Anchor, search};
+use crate::util::durable;
 
 pub(crate) const PERIODS: &str = "periods";
-/// A history in a file of this name has no threads for reading, and its search index in memory.
+/// The number of the one room in the history of a period.
+const ROOM: RoomNo = RoomNo(1);
 pub(super) const HISTORY: &str = "period.sqlite3";
 
 /// A period as its folder names it.
@@ -57,20 +69,23 @@ impl PeriodId {
 
 #[derive(Default)]
 enum State {
+    /// It has a folder, and was not asked for yet.
     #[default]
-    Unopened,
-    Open(Store, RoomNo),
+    Stored,
+    New,
+    Running(Store, JoinHandle<Result<(), Closed>>),
     /// It is being erased, or the node has shut down.
     Ended,
 }
 
 type Known = BTreeMap<PeriodId, Arc<tokio::sync::Mutex<State>>>;
 
-/// The histories of a profile's periods. Each is opened when it is first needed.
+/// The histories of a profile's periods. Each has a [`driver`], and no thread of its own.
 pub(crate) struct PeriodStores {
     /// `None` for a profile in memory.
     folder: Option<PathBuf>,
     own: AuthorId,
+    pool: Arc<Pool>,
     /// `None` once the node has shut down.
     known: Mutex<Option<Known>>,
     /// Wakes the task that opens and erases periods.
@@ -82,7 +97,13 @@ impl PeriodStores {
     pub(crate) fn load(profile: Option<&Path>, own: AuthorId) -> Result<Self, StoreError> {
         let all = profile.map(|at| PeriodId::all(at).map_err(|error| StoreError::io(&at.join(PERIODS), &error)));
         let known = all.transpose()?.into_iter().flatten().map(|id| (id, Arc::default())).collect();
-        Ok(Self { folder: profile.map(|at| at.join(PERIODS)), own, known: Some(known).into(), due: Notify::new() })
+        Ok(Self {
+            folder: profile.map(|at| at.join(PERIODS)),
+            own,
+            pool: Pool::new().into(),
+            known: Some(known).into(),
+            due: Notify::new(),
+        })
     }
 
     /// Returns all periods, the one that expires first at the start.
@@ -94,21 +115,56 @@ impl PeriodStores {
     pub(crate) async fn get(&self, room: &RoomName, period: Period) -> Result<Option<(Store, RoomNo)>, StoreError> {
         let id = PeriodId::of(room, period);
         let Some(state) = self.known().as_ref().ok_or(Closed)?.get(&id).cloned() else { return Ok(None) };
-        let mut state = state.lock_owned().await;
-        if matches!(*state, State::Unopened) {
-            let (folder, own) = (self.path(id), self.own);
-            // The lock is held until the history is open, even if the caller stops waiting.
-            let (opened, store) = spawn_blocking(move || (state, open(folder, own))).await.map_err(|_| Closed)?;
-            let (store, name) = (store?, period.name(room));
-            state = opened;
-            *state = State::Open(store.clone(), store.room(&name).await?);
+        let mut state = state.lock().await;
+        match *state {
+            State::Stored => *state = self.start(id, period.name(room), driver::State::Unexamined),
+            State::New => *state = self.start(id, period.name(room), driver::State::Blank),
+            State::Running(..) | State::Ended => {}
         }
-        Ok(if let State::Open(store, number) = &*state { Some((store.clone(), *number)) } else { None })
+        Ok(if let State::Running(store, _) = &*state { Some((store.clone(), ROOM)) } else { None })
     }
 
-    /// Like [`Self::get`], but creates the history if there is none.
+    fn start(&self, id: PeriodId, name: RoomName, state: driver::State) -> State {
+        let (path, (writer, queue)) = (self.path(id).map(|folder| folder.join(HISTORY)), mpsc::channel(QUEUE));
+        let (suspects, filters, patience) = Default::default();
+        let history = search::History {
+            source: search::Source::Writer(writer.downgrade()),
+            suspects,
+            filters,
+            patience,
+            path: path.clone(),
+        };
+        let (disk, cache) = (Arc::new(Disk::new(None)), Arc::<Cache>::default());
+        let inner = Inner {
+            writer,
+            readers: None,
+            period: Some(cache.clone()),
+            places: Semaphore::new(QUEUE_KIB).into(),
+            loading: Default::default(),
+            disk: disk.clone(),
+            anchor: Anchor::without_files(disk.clone()).into(),
+            patience: history.patience.clone(),
+            suspects: history.suspects.clone(),
+            filters: history.filters.clone(),
+            search: search::Search::on_demand(history),
+            scrubbed: Default::default(),
+            threads: Default::default(),
+            has_reports: false.into(),
+            path: path.clone(),
+        };
+        let (suspects, patience, search) = (inner.suspects.clone(), inner.patience.clone(), inner.search.clone());
+        let (own, pool) = (self.own, self.pool.clone());
+        let driver = Driver { path, name, own, state, stale: None, pool, cache, disk, suspects, patience, search };
+        State::Running(Store(inner.into()), tokio::spawn(Box::new(driver).run(queue)))
+    }
+
+    /// Like [`Self::get`], but adds the period if it is new. Its first change creates its folder.
     pub(crate) async fn get_or_add(&self, room: &RoomName, period: Period) -> Result<(Store, RoomNo), StoreError> {
-        self.known().as_mut().ok_or(Closed)?.entry(PeriodId::of(room, period)).or_default();
+        self.known()
+            .as_mut()
+            .ok_or(Closed)?
+            .entry(PeriodId::of(room, period))
+            .or_insert_with(|| Arc::new(State::New.into()));
         Ok(self.get(room, period).await?.ok_or(Closed)?)
     }
 
@@ -148,23 +204,12 @@ impl PeriodStores {
 
 async fn end(state: &tokio::sync::Mutex<State>) {
     let mut state = state.lock().await;
-    if let State::Open(store, _) = std::mem::replace(&mut *state, State::Ended) {
+    if let State::Running(store, driver) = std::mem::replace(&mut *state, State::Ended) {
         store.close().await;
+        if !matches!(driver.await, Ok(Ok(()))) {
+            tracing::error!("the history of a period was not closed cleanly; nothing is lost");
+        }
     }
-}
-
-/// Blocks.
-fn open(folder: Option<PathBuf>, own: AuthorId) -> Result<Store, StoreError> {
-    let Some(folder) = folder else { return Store::open(None) };
-    if !folder.exists() {
-        let created = private::create_dir(&folder);
-        let synced = created.and_then(|()| folder.ancestors().skip(1).take(2).try_for_each(durable::sync_dir));
-        synced.map_err(|error| StoreError::io(&folder, &error))?;
-    }
-    let (store, reports) = super::open(&folder.join(HISTORY), own)?;
-    reports.iter().for_each(|report| tracing::warn!("{report}"));
-    store.clear_reports();
-    Ok(store)
 }
 
 /// Blocks.

@@ -71,6 +71,11 @@ impl Anchor {
         anchor
     }
 
+    /// For the store of a period, whose driver has an anchor of its own while the files are open.
+    pub(in crate::store) fn without_files(disk: Arc<Disk>) -> Self {
+        Self { files: Vec::new(), directory: None, floor: 0.into(), disk, attempt: Mutex::default() }
+    }
+
     /// Returns the first file that is out of place, and what has happened to it.
     fn displaced(&self) -> Option<(&Path, Displacement)> {
         // Read first, because the writer may raise it at any time.

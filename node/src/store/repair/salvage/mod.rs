@@ -52,6 +52,12 @@ enum Reason {
 /// Opens the history of this author, or creates it. Also returns the reports for the user on how it was found. They are
 /// kept, and returned again by later starts, until [`Store::clear_reports`] is called. Blocks.
 pub(crate) fn open(path: &Path, own: AuthorId) -> Result<(Store, Vec<String>), StoreError> {
+    prepare(path, own)?;
+    Ok((Store::open(Some(path))?, reports::read(path)))
+}
+
+/// Leaves a history of this author with the newest schema at the path. Blocks.
+pub(in crate::store) fn prepare(path: &Path, own: AuthorId) -> Result<(), StoreError> {
     let failed = |error: io::Error| StoreError::io(path, &error);
     exchange::finish(path).map_err(failed)?;
     let replace = |why: Reason| {
@@ -79,8 +85,7 @@ pub(crate) fn open(path: &Path, own: AuthorId) -> Result<(Store, Vec<String>), S
         }
         restored => restored?,
     }
-    let store = Store::open(Some(path))?;
-    Ok((store, reports::read(path)))
+    Ok(())
 }
 
 /// Whether there are messages beside the history that the next start puts into it.

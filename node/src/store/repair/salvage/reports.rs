@@ -29,7 +29,7 @@ pub(super) fn add(path: &Path, sentence: &str) -> io::Result<()> {
 }
 
 /// Returns all reports.
-pub(super) fn read(path: &Path) -> Vec<String> {
+pub(in crate::store) fn read(path: &Path) -> Vec<String> {
     match read_note(&note(path)) {
         Ok(bytes) => String::from_utf8_lossy(&bytes.unwrap_or_default()).lines().map(str::to_owned).collect(),
         Err(error) => vec![format!(

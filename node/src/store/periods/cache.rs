@@ -1,0 +1,74 @@
+//! Answers that a period remembers until it changes, so that routine questions need not open it.
+
+use std::{
+    any::{Any, TypeId},
+    collections::BTreeMap,
+    sync::{Mutex, MutexGuard, PoisonError},
+};
+
+use distchat_crdt::{Key, Timestamp};
+use rusqlite::{Connection, OptionalExtension};
+
+use crate::store::{
+    RoomNo, Store, StoreError,
+    query::IS_LINE,
+    rows::{at, read_key},
+};
+
+/// Only the period's driver writes here, so no answer is older than a change.
+#[derive(Default)]
+pub(in crate::store) struct Cache(Mutex<Known>);
+
+#[derive(Default)]
+pub(in crate::store) struct Known {
+    /// By the type of the query's closure.
+    pub(super) answers: BTreeMap<TypeId, Box<dyn Any + Send>>,
+    /// Why the last job was dropped.
+    pub(in crate::store) failure: Option<StoreError>,
+}
+
+impl Cache {
+    pub(in crate::store) fn lock(&self) -> MutexGuard<'_, Known> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Store {
+    /// Like [`Self::on_reader`], for a query that depends only on the room. A period has just one.
+    pub(in crate::store) async fn cached<T: Clone + Send + 'static>(
+        &self,
+        work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static,
+    ) -> Result<T, StoreError> {
+        self.cached_if(|_| true, work).await
+    }
+
+    async fn cached_if<T: Clone + Send + 'static>(
+        &self,
+        holds: impl Fn(&T) -> bool,
+        work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static,
+    ) -> Result<T, StoreError> {
+        let (Some(cache), query) = (self.0.period.clone(), work.type_id()) else { return self.on_reader(work).await };
+        let known = cache.lock().answers.get(&query).and_then(|it| it.downcast_ref().cloned()).filter(holds);
+        let Some(known) = known else {
+            let keep = move |answer: &T| drop(cache.lock().answers.insert(query, Box::new(answer.clone())));
+            return self.on_reader(move |conn| work(conn).inspect(&keep)).await;
+        };
+        Ok(known)
+    }
+
+    /// Returns the key of the first line after a place, or the last place if there is none.
+    pub(crate) async fn next_line(&self, room: RoomNo, after: Key) -> Result<Key, StoreError> {
+        let find = move |conn: &Connection| {
+            let query = format!(
+                "SELECT time, id FROM message WHERE room = ? AND (time, id) > (?, ?) AND {} ORDER BY time, id",
+                *IS_LINE
+            );
+            Ok(after
+                ..conn
+                    .query_row(&query, at(room, &after), read_key)
+                    .optional()?
+                    .unwrap_or(Key::last_of(Timestamp::MAX)))
+        };
+        Ok(self.cached_if(|gap: &std::ops::Range<Key>| gap.contains(&after), find).await?.end)
+    }
+}
