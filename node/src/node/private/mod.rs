@@ -97,7 +97,8 @@ pub(super) async fn start(node: &Node, defer_rooms: bool) {
 async fn open_joined(node: &Node) {
     let (account, has_conversations) = (node.0.account.read(), node.0.account.has_conversations);
     for entry in account.rooms.sorted().into_iter().filter(|entry| has_conversations || entry.partner.is_none()) {
-        if plan::is_open(&account, entry, now_ms())
+        let account = node.0.account.read();
+        if account.rooms.get(entry.topic()).is_some_and(|entry| plan::is_open(&account, entry, now_ms()))
             && let Err(error) = node.open_room(&entry.alias).await
         {
             node.warn(error.code(), format!("{} cannot be opened: {error}", entry.alias));

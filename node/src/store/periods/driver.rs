@@ -132,6 +132,10 @@ impl Driver {
             Task::Run(job) => job,
             Task::Change(job) => {
                 self.cache.lock().answers.clear();
+                if self.is_displaced() {
+                    // Opening it again puts the rescued copy in its place.
+                    self.close();
+                }
                 job
             }
             _ => return,
@@ -183,12 +187,15 @@ impl Driver {
         Ok(())
     }
 
+    fn is_displaced(&self) -> bool {
+        self.disk.borrow().as_ref().is_some_and(StoreError::is_displaced)
+    }
+
     fn close(&mut self) {
         self.state = match std::mem::replace(&mut self.state, State::Blank) {
             State::Open(writer) => {
                 writer.finish();
-                let is_displaced = self.disk.borrow().as_ref().is_some_and(StoreError::is_displaced);
-                State::Closed(self.path.as_deref().filter(|_| !is_displaced).and_then(stamp))
+                State::Closed(self.path.as_deref().filter(|_| !self.is_displaced()).and_then(stamp))
             }
             other => other,
         };
@@ -216,7 +223,9 @@ fn stamp(path: &Path) -> Stamp {
 /// Creates, migrates or repairs a history.
 fn examine(path: &Path, own: AuthorId) -> Result<(), StoreError> {
     if let Some(folder) = path.parent().filter(|folder| !folder.exists()) {
-        let created = private::create_dir(folder);
+        // A profile that was moved away must not come back without its key.
+        let profile = folder.ancestors().nth(2).unwrap_or(folder);
+        let created = fs::metadata(profile).and_then(|_| private::create_dir(folder));
         let synced = created.and_then(|()| folder.ancestors().skip(1).take(2).try_for_each(durable::sync_dir));
         synced.map_err(|error| StoreError::io(folder, &error))?;
     }

@@ -172,8 +172,9 @@ impl Indexer {
 
     /// Searches an index that has no thread. What is missing after a second is left for the next search.
     pub(super) fn catch_up_and_find(&mut self, question: &Question, limit: usize) -> Result<Found, SearchError> {
-        let end = Instant::now() + Duration::from_secs(1);
         self.pause_until = None;
+        self.attempt(Self::take_up_marks);
+        let end = Instant::now() + Duration::from_secs(1);
         while self.step_due().is_some() && self.pause_until.is_none() && Instant::now() < end {
             self.attempt(Self::step);
         }
