@@ -21,6 +21,10 @@ pub(crate) fn continues(c: char, edge: Option<char>, is_single: bool) -> bool {
 /// Returns where a text mentions a name, in bytes: as a separate word outside of links, in upper or lower case.
 pub fn mentioned(text: &str, nick: &str) -> Vec<Range<usize>> {
     let mut found: Vec<Range<usize>> = Vec::new();
+    // Every line that arrives comes here, and few have the name.
+    if text.is_ascii() && !text.to_ascii_lowercase().contains(&nick.to_lowercase()) {
+        return found;
+    }
     let wanted: Vec<char> = nick.chars().flat_map(char::to_lowercase).collect();
     if wanted.is_empty() {
         return found;

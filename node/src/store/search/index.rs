@@ -122,6 +122,8 @@ impl Index {
 
     /// Returns those of the keys that have not been taken in, in the same order.
     pub(super) fn missing(&self, room: RoomNo, keys: impl IntoIterator<Item = Key>) -> rusqlite::Result<Vec<Key>> {
+        // Otherwise each lookup locks and unlocks the file.
+        let _reading = self.conn.unchecked_transaction()?;
         let mut at = self.conn.prepare_cached(AT)?;
         let mut moved = self.conn.prepare_cached(MOVED)?;
         let mut missing = Vec::new();
