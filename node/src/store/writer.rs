@@ -23,6 +23,10 @@ use super::{
 /// A transaction takes no more commits once it has this many bytes of messages. Larger ones gain nothing, and make the
 /// first caller wait longer.
 pub(super) const MAX_GROUP_BYTES: usize = 4 << 20;
+/// A commit of this many live messages is part of a burst. The writer waits for more, because each transaction
+/// rewrites the same few pages. A catch-up, or a larger commit, would only lose time.
+const BURST: std::ops::Range<usize> = 48..512;
+const GATHER: std::time::Duration = std::time::Duration::from_millis(12);
 
 /// A task for the writer. Tasks are done in order.
 pub(super) enum Task {
@@ -84,6 +88,12 @@ impl Writer {
     /// Works until the queue is closed and empty.
     pub(super) fn run(mut self, mut queue: mpsc::Receiver<Task>) {
         while let Some(first) = queue.blocking_recv() {
+            if let Task::Commit(Queued { job, .. }) = &first
+                && BURST.contains(&job.commit.messages.len())
+                && !job.frontier.unfinished
+            {
+                std::thread::sleep(GATHER);
+            }
             let mut group = Vec::new();
             let mut weight = 0;
             let mut next = Some(first);
