@@ -167,6 +167,10 @@ impl Driver {
         let conn = match (&self.state, path) {
             (State::Open(_), _) => return Ok(()),
             (State::Closed(closed @ Some(_)), Some(path)) if stamp(path) == *closed => schema::reopen(path),
+            // It may come back. Otherwise the next start fetches its messages again.
+            (State::Closed(_), Some(path)) if !path.exists() => {
+                Err(StoreError::io(path, &std::io::Error::other("it was moved or deleted; put it back, or restart")))
+            }
             (state, _) => {
                 path.map_or(Ok(()), |path| examine(path, self.own))?;
                 if matches!(state, State::Closed(_)) {

@@ -5,7 +5,7 @@ use crate::{Node, Page, Post};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
-async fn more_periods_than_places_keep_their_lines_and_a_deleted_one_starts_over() {
+async fn more_periods_than_places_keep_their_lines_and_wait_for_a_moved_folder() {
     let dir = tempfile::tempdir().unwrap();
     let start = async || Node::builder().data_dir(dir.path()).offline(true).start().await.unwrap();
     let (node, mut rooms) = (start().await, Vec::new());
@@ -22,9 +22,15 @@ async fn more_periods_than_places_keep_their_lines_and_a_deleted_one_starts_over
     }
     let periods = node.directory().unwrap().join(super::PERIODS);
     assert_eq!(PeriodId::all(node.directory().unwrap()).unwrap().len(), rooms.len(), "empty periods have no folder");
-    let folders = || std::fs::read_dir(&periods).unwrap().map(|it| it.unwrap().path());
-    let is_closed = |folder: &std::path::Path| !folder.join("period.sqlite3-wal").exists();
-    std::fs::remove_dir_all(folders().find(|it| is_closed(it)).unwrap()).unwrap();
+    let away = periods.with_extension("away");
+    // Windows moves no folder with open files.
+    if cfg!(unix) {
+        std::fs::rename(&periods, &away).unwrap();
+        for room in [&rooms[0], &rooms[MAX_OPEN]] {
+            room.post(&Post::text("refused")).await.unwrap_err();
+        }
+        std::fs::rename(&away, &periods).unwrap();
+    }
     for room in &rooms {
         let post = Post::text("three");
         let posting = async {
@@ -42,7 +48,6 @@ async fn more_periods_than_places_keep_their_lines_and_a_deleted_one_starts_over
         assert_eq!(room.fingerprint().await.unwrap().missing, 0);
         counts.push(room.lines(Page::Newest(9)).await.unwrap().len());
     }
-    counts.retain(|count| *count != 3);
-    assert!(matches!(counts[..], [1] | []), "only one that was opened just then is rescued: {counts:?}");
+    assert_eq!(counts, [3; MAX_OPEN + 2]);
     node.shutdown().await;
 }
