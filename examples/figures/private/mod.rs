@@ -38,7 +38,7 @@ async fn start(disk: &Path, name: &str, conversations: bool) -> Result<Node> {
 }
 
 pub(crate) async fn run(disk: &Path, envelopes: usize) -> Result<()> {
-    rooms(disk).await?;
+    Box::pin(rooms(disk)).await?;
     scan(disk, envelopes).await
 }
 
