@@ -1,6 +1,6 @@
 //! The web page: one more front end on the client layer.
 //!
-//! The owner's [`listener`] is on loopback; that for [`guests`] is on the LAN, and [`remote`] says how other devices reach them.
+//! The owner's listener is on loopback; that for [`guests`] is on the LAN, and [`remote`] says how other devices reach them.
 //! Both have the same [`routes`], behind [`access`]. A page makes [`calls`] over its [`socket`], and gets from the [`hub`] what
 //! has changed. The page's own source is in `page/`.
 
