@@ -33,6 +33,10 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: Req
         Request::Count { room, position } => count(&node, room, position).await,
         Request::LoadState => node.profile_state().await.map_or_else(failed, Done::State),
         Request::ChangeState(change) => node.change_state(change).await.err().map(failed)?,
+        Request::MarkUnread { position, mark } => {
+            let moved = OptionFuture::from(position.map(|position| node.change_state(position))).await.transpose();
+            moved.and(node.change_state(mark).await).err().map(failed)?
+        }
         Request::Typing { room, typing } => {
             // The room may be closed, or the node of an older release. That is not worth a notice at every key.
             if let Err(problem) = node.set_typing(room, None, typing).await {

@@ -297,7 +297,7 @@ impl RoomView {
 
     pub(super) fn unsaved_position(&self, state: &ProfileState) -> Option<StateChange> {
         let up_to = self.read.filter(|_| self.read > state.read(&self.name) || self.has_seen_late)?;
-        Some(StateChange::Read { room: self.name.clone(), up_to })
+        (!self.is_marked_unread()).then(|| StateChange::Read { room: self.name.clone(), up_to })
     }
 
     /// Takes the result of a load. `None` if it failed. `now` is in milliseconds since 1970.

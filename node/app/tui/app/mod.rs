@@ -61,6 +61,8 @@ pub(super) enum Request {
     LoadState,
     /// Change the profile's state.
     ChangeState(StateChange),
+    /// Tell the node how far a room is read, if that is new, and then mark it as unread from a line.
+    MarkUnread { position: Option<StateChange>, mark: StateChange },
     /// Open a room that is listed since the start.
     Open(RoomName),
     /// Open the chat's rooms on a new node. By itself, it has only those that this program opened on the previous one, and

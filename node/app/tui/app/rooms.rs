@@ -173,6 +173,7 @@ impl App {
 
     /// Marks the room as unread from the selected line, or else from the last one by others.
     pub(super) fn mark_as_unread(&mut self) {
+        let position = self.room().and_then(|room| room.unsaved_position(&self.state));
         let Some(room) = self.room_mut() else { return };
         let from = room
             .selected
@@ -185,7 +186,7 @@ impl App {
         room.pause = Some(Pause::MarkedUnread);
         let room = room.name.clone();
         self.notice(&format!("{room} is marked as unread"), false);
-        self.request(Request::ChangeState(StateChange::Unread { room, from }));
+        self.request(Request::MarkUnread { position, mark: StateChange::Unread { room, from } });
     }
 
     /// Switches to the room `step` places further down the list.

@@ -147,6 +147,19 @@ fn unread_mark_of_another_window_stays_until_the_user_writes() {
 }
 
 #[test]
+fn unread_mark_keeps_a_position_that_waits_for_a_count() {
+    let mut scene = Scene::new(80, 24).with_history([message(0, 2, "one")]);
+    scene.comes(message(1, 2, "two"));
+    scene.app.want();
+    scene.app.effects.retain(|effect| !matches!(effect, Effect::Request(Request::Count { .. })));
+    scene.arrives(message(2, 2, "three"));
+    scene.key(KeyCode::Char('u'), KeyModifiers::ALT);
+    scene.app.done(Done::Counted { room: room_name("general"), unread: None });
+    scene.settle();
+    scene.shows("general 1");
+}
+
+#[test]
 fn own_bot_is_news_and_is_deleted_only_on_purpose() {
     let (typed, alert) = (message(0, OWN, "typo"), message(1, OWN, "[bot] alertmanager: \ndisk full"));
     let mut scene = Scene::new(80, 24).with_history([typed.clone()]);

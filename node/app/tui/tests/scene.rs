@@ -336,6 +336,9 @@ impl Scene {
             }
             Effect::Request(Request::LoadState) => self.app.done(Done::State(self.state.clone())),
             Effect::Request(Request::ChangeState(change)) => self.change_state(change),
+            Effect::Request(Request::MarkUnread { position, mark }) => {
+                position.into_iter().chain([mark]).for_each(|change| self.change_state(change))
+            }
             Effect::Request(Request::Members(room)) => {
                 self.app.done(Done::Fetched(room, Fetched::Members(self.members.clone())))
             }
