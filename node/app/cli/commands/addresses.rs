@@ -8,13 +8,13 @@ use crate::client::report::Report;
 use crate::client::{address, execute};
 use crate::process::exit::Failure;
 
-/// List the remembered addresses, or forget one.
+/// List the remembered addresses of other computers, or forget one.
 ///
-/// An address that has worked with /connect is dialled again in later runs, and so is that of a member on another network.
-/// It is forgotten when it has not worked for 30 days.
+/// distchat remembers addresses that worked with /connect, and those of members on other networks, and connects to them
+/// again. It forgets an address that has not worked for 30 days.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Addresses {
-    /// Forget this address, and stop dialling it
+    /// Forget this address, and stop connecting to it
     #[arg(long, value_name = "ADDR", value_parser = address::remote)]
     forget: Option<Multiaddr>,
 }

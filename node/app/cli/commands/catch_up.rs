@@ -12,7 +12,8 @@ use crate::process::exit::Failure;
 /// Whether a command that reads a room catches up first.
 #[derive(Args, Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct CatchUp {
-    /// Catch up with other nodes first; if none is in the room within --linger seconds, print what is here and exit with 7
+    /// Get new messages from the others first; if neither a member nor the relay answers within --linger seconds, print
+    /// what is here and exit with 7
     #[arg(long)]
     pub(super) sync: bool,
 }

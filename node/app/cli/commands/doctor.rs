@@ -10,18 +10,20 @@ use crate::doctor::{self, worst};
 use crate::process::exit::Failure;
 use crate::process::{escape, output};
 
-/// Find out why nodes do not connect, and what to do.
+/// Find out why computers do not connect, and what to do.
 ///
-/// Tests multicast in both directions on each network interface, and a real transfer. Looks for firewalls, tunnels,
-/// other versions, wrong clocks, and problems with the profile's files. Other nodes on the network help with this. If
-/// none is found, pass the address of one, which `distchat peers` prints there, as ADDR or with --connect. A running
-/// node is not disturbed. The relays of private rooms are tested through the profile's node, which is started if need be.
+/// Tests whether computers can find each other on each network, and tries a real transfer and your relays. Looks for
+/// firewalls, VPNs, other versions, wrong clocks, and problems with your profile's files. A running chat is not
+/// disturbed.
 ///
-/// Exits with 0 if there are no problems, 10 if there are warnings, 11 if something keeps nodes from connecting. With
+/// The tests need another computer that runs distchat. If none is found, run `distchat peers` there, and give the
+/// address that it prints as ADDR.
+///
+/// Exits with 0 if all is well, 10 if there are warnings, and 11 if something keeps computers from connecting. With
 /// --json, prints one object per finding.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Doctor {
-    /// Address of a node to test with, in addition to those that are found
+    /// The address of a computer to test with, besides those that are found
     #[arg(value_name = "ADDR", value_parser = address::remote)]
     addresses: Vec<Multiaddr>,
 }

@@ -17,9 +17,9 @@ use crate::client::rpc::Room;
 use crate::process::exit::Failure;
 use crate::process::output::Closed;
 
-/// Write a room to a file, for example to carry it on a USB stick.
+/// Save a room to a file, for example to carry it on a USB stick.
 ///
-/// The messages are signed, so an import accepts only what their authors wrote.
+/// The messages are signed, so `import` accepts only what their authors wrote.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Export {
     /// The room to export

@@ -10,16 +10,16 @@ use crate::client::report::Report;
 use crate::client::rpc::Client;
 use crate::process::exit::Failure;
 
-/// Delete a room from this profile, and free its space.
+/// Delete a room from this computer, and free its space.
 ///
-/// Other members keep their copies. If you enter the room again, let it catch up before you write.
+/// Other members keep their copies. If you join the room again, wait for its history before you write.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Forget {
     /// The room to delete
     #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
     pub(super) target: RoomName,
 
-    /// Delete only this author's messages, in a room that you have moved on from: a name or a key
+    /// Delete only this person's messages, in an old room that `move` or `remove` has replaced; a name or a key
     #[arg(long, value_name = "WHO")]
     from: Option<String>,
 

@@ -21,7 +21,7 @@ pub(crate) struct History {
     #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
     pub(super) target: RoomName,
 
-    /// Print only the newest N messages [default: 50]
+    /// Print only the newest N messages (default: 50)
     #[arg(short = 'n', value_name = "N", conflicts_with = "since")]
     newest: Option<usize>,
 
@@ -33,7 +33,7 @@ pub(crate) struct History {
     #[arg(long, value_name = "WHEN", value_parser = Moment::parse)]
     until: Option<Moment>,
 
-    /// With --json, also print the lines of the rooms from which you have moved on to this one; a team's room always has them
+    /// With --json, also print the messages of the old rooms that this one replaced; a team's room always includes them
     #[arg(long)]
     earlier: bool,
 

@@ -24,8 +24,8 @@ const MAX_GAP: u64 = 64 << 20;
 
 /// Import rooms from files that `export` wrote.
 ///
-/// The files can be incomplete, damaged, in any order, or imported before. All messages that are valid and new are
-/// added, and the output says how many of each kind there were.
+/// The files may be incomplete, damaged, in any order, or imported before. All valid new messages are added, and the
+/// output says how many were added or skipped.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Import {
     /// The files to import; `-` is stdin

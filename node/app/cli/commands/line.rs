@@ -20,13 +20,17 @@ pub(crate) enum Verb {
         #[arg(value_name = "TEXT", required = true)]
         text: Vec<String>,
     },
-    /// Take back your latest message in a room
+    /// Delete your latest message in a room, for everybody
+    ///
+    /// The message is no longer shown, but a copy stays on the members' disks.
     Delete(Selector),
     /// Pin the latest message of a room, for everybody
     Pin(Selector),
     /// Unpin the latest pinned message of a room
     Unpin(Selector),
     /// Print the pinned messages of a room, with their ids
+    ///
+    /// Prints at most the newest 256.
     Pins(Pins),
 }
 
@@ -37,7 +41,7 @@ pub(crate) struct Selector {
     #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
     target: RoomName,
 
-    /// The message with this id, as --json prints it, or at least its first 8 digits
+    /// Use this message instead of the latest: its id as --json prints it, or at least the first 8 digits
     #[arg(long, value_name = "ID", value_parser = id)]
     id: Option<String>,
 }

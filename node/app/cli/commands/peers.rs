@@ -15,11 +15,11 @@ use crate::process::exit::Failure;
 /// How often to check whether the peers have proven who they are.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// List the connected peers.
+/// Show who is online, and this computer's addresses.
 ///
-/// If no node is running, this starts one, which looks for peers for up to --linger seconds. You see who a peer is only
-/// if you are in a room together. So this node visits the rooms given with --room, or else those that you have joined
-/// in the chat or on the page.
+/// Also shows their rooms, and how far their clocks are off. You see a person's name only if you share a room. If
+/// distchat is not running yet, this looks for others for up to --linger seconds, in the rooms of --room or else those
+/// you have joined.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Peers {}
 

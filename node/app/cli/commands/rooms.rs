@@ -11,10 +11,10 @@ use crate::client::nearby::SEEN;
 use crate::client::report::{Report, Row};
 use crate::process::exit::Failure;
 
-/// List the rooms of this profile, and those that others on the network are in.
+/// List your rooms, and other rooms on this network.
 ///
-/// If no node is running, this starts one, which looks for peers for up to --linger seconds. Room names are not sent
-/// over the network, so a room that this profile does not know is listed by the first digits of its hash.
+/// If distchat is not running yet, this looks for others for up to --linger seconds. Room names are not sent over the
+/// network, so a room that you do not know is listed by a short code.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Rooms {}
 

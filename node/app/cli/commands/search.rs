@@ -17,17 +17,17 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long to wait for an index that makes no progress: the disk may be full.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// Find messages in all rooms, or in those of --room.
+/// Find messages in your rooms.
 ///
-/// If messages have yet to be indexed, for example after an import, this waits until they are. A node that is running
-/// already indexes them in the background: then this prints what is found so far.
+/// Searches all rooms, or those of --room. After an import, messages take a while to become searchable. The command
+/// waits for that, unless distchat is already running: then it prints what it has found so far.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Search {
-    /// Words that a message must all contain; of the last one, the beginning is enough; '"two words"' is a phrase
+    /// A message must contain all these words; the last one may be incomplete; '"two words"' is a phrase
     #[arg(required_unless_present_any = ["from", "since", "until"])]
     words: Vec<String>,
 
-    /// Only messages of this author: a name, or the first digits of a key
+    /// Only messages from this person: a current or earlier name, or at least the first 4 digits of a key
     #[arg(long, alias = "author", value_name = "WHO")]
     from: Option<String>,
 

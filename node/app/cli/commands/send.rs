@@ -23,13 +23,13 @@ const CLOCK_WAIT: Duration = Duration::from_secs(3);
 /// How many messages are searched for the name under which the user wrote last.
 const LOOK_BACK: usize = 200;
 
-/// Send a message to a room.
+/// Send a message to a room or a person.
 ///
-/// Exit code 0 means that the message is on disk on this machine, and with --wait N also that N other members of the
-/// room have confirmed that they have it on disk.
+/// Exit code 0 means that the message is saved on this computer. With --wait N, it also means that N other members have
+/// saved it.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Send {
-    /// The room to send to: a name, p/LABEL for a private room, or dm/WHO for a person
+    /// The room: a name, TEAM/ROOM, p/LABEL for a private room, or dm/WHO for a person
     #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
     pub(super) target: RoomName,
 
@@ -37,15 +37,16 @@ pub(crate) struct Send {
     #[arg(value_name = "TEXT")]
     text: Vec<String>,
 
-    /// Send each line of stdin as a message
+    /// Send each non-empty line of stdin as a message; one that is too long is skipped, and the exit code is 2
     #[arg(long, conflicts_with = "text")]
     pub(super) lines: bool,
 
-    /// Send only once, however often this is repeated: 32 hex digits, or the id of the message that you answer
+    /// Send only once, even if the command is repeated: 32 hex digits, or the id of the message that you answer; the
+    /// same token with another text exits with 2
     #[arg(long, value_name = "HEX", value_parser = token, conflicts_with = "lines")]
     token: Option<PostToken>,
 
-    /// Wait until N other members of the room have the message on disk
+    /// Wait until N other members have saved the message; only those connected to this computer count
     #[arg(long, value_name = "N", default_value_t = 0)]
     wait: usize,
 

@@ -10,7 +10,9 @@ use crate::client::report::Report;
 use crate::client::rpc::Step;
 use crate::process::exit::Failure;
 
-/// Check every byte of the stored histories; with WHO, show a code to compare with that person
+/// Check who a person is, or check your history for damage
+///
+/// With WHO, shows a code to compare with that person. Without WHO, checks all stored messages.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Verify {
     /// A name or a key

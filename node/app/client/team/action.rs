@@ -13,7 +13,7 @@ pub(crate) enum Action {
     Create {
         /// Its name, such as acme
         team: String,
-        /// Meet across the internet, through the relay with this address; `-` reads it from stdin
+        /// Work across the internet, through the relay with this address; `-` reads it from stdin
         #[arg(long, value_name = "ADDRESS")]
         via: Option<Secret<String>>,
         /// Bring the history of this room into TEAM/general
@@ -38,7 +38,10 @@ pub(crate) enum Action {
         #[arg(short, long)]
         yes: bool,
     },
-    /// Print an invitation for one person, or send each of these people their own
+    /// Invite people to the team
+    ///
+    /// Prints an invitation for one person. With WHO, sends each of these people their own. An invitation works once,
+    /// within a week.
     Invite {
         /// The team
         team: String,
@@ -54,10 +57,12 @@ pub(crate) enum Action {
     Cancel {
         /// The team
         team: String,
-        /// The invitation, its id, or the name of whom it was sent to
+        /// The invitation, its id, or the name of the invited person
         which: Secret<String>,
     },
-    /// List the members, their roles, and who has not yet heard of a removal
+    /// List the members and their roles
+    ///
+    /// Also shows whose computer has not yet heard of a removal.
     Members {
         /// The team
         team: String,
@@ -101,7 +106,7 @@ pub(crate) enum Action {
         #[arg(short, long)]
         yes: bool,
     },
-    /// Leave the team; you can still read what you have
+    /// Leave the team; you can still read the old messages
     Leave {
         /// The team
         team: String,

@@ -22,9 +22,9 @@ const TRIAL: &str = "trial";
 /// This file tells the first start that the original profile may have newer decisions.
 const RESTORED: &str = "restored";
 
-/// Make a profile from a backup, and verify it.
+/// Restore a profile from a backup, and check it.
 ///
-/// The profile is that of --name, and must not exist yet.
+/// The profile must not exist yet. Use --name to restore it under another name.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Restore {
     /// A file that `distchat backup` wrote

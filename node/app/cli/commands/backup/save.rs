@@ -17,9 +17,9 @@ use crate::client::report::{BackupReport, Report};
 use crate::process::exit::{DAMAGED, Failure, NOTHING};
 use crate::process::private;
 
-/// Write the whole profile to a file, also while its node runs.
+/// Save your whole profile to a file.
 ///
-/// The file is not encrypted, and has your secret key.
+/// distchat can keep running meanwhile. Keep the file safe: it is not encrypted, and contains your secret key.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Backup {
     /// The file to write

@@ -31,24 +31,24 @@ const SLOW_RATE: u64 = 500_000;
 /// How many public rooms a new device is told of.
 const GRANTED_ROOMS: usize = 200;
 
-/// Make another computer a device of yours.
+/// Use your identity and rooms on a second computer.
 ///
-/// Without CODE, on a device that you use: shows a code, and asks before your key leaves. With it, on the new one: makes
-/// this unused profile you, with your rooms and conversations.
+/// Run `distchat link` on the computer you already use: it shows a code. Run `distchat link CODE` on the new one, and
+/// confirm on the first. The new computer gets your secret key, rooms and direct messages.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Link {
-    /// The code that the other device shows, or - to read it from stdin
+    /// The code that your other computer shows, or `-` to read it from stdin
     code: Vec<String>,
 
-    /// Give the key to the first device that has the code, without asking
+    /// Link the first computer that has the code, without asking; it can then read and write as you
     #[arg(short, long)]
     yes: bool,
 
-    /// If this profile has been used, keep it under another name, and link in its place
+    /// If this profile has been used, keep it under another name, and link a new one
     #[arg(long, requires = "code")]
     set_aside: bool,
 
-    /// How long to look for the other device
+    /// How long to look for your other computer
     #[arg(long, value_name = "SECS", default_value = "30", value_parser = seconds)]
     timeout: Duration,
 

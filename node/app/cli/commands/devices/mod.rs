@@ -15,14 +15,14 @@ use crate::client::devices::{self, Action};
 use crate::client::report::Report;
 use crate::process::exit::Failure;
 
-/// List your devices, and copies of this profile
+/// List your linked computers, and copies of this profile
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Devices {
-    /// Take the copy with this id for a device of yours; do that on both machines
+    /// Accept the copy with this id as one of your computers; do this on both
     #[arg(long, value_name = "ID")]
     accept: Option<String>,
 
-    /// Take the wiped device with this id off the list
+    /// Remove a computer from the list after you have erased its profile
     #[arg(long, value_name = "ID", conflicts_with = "accept")]
     forget: Option<String>,
 }

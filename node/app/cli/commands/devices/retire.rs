@@ -26,16 +26,17 @@ use crate::client::rpc::{Client, FrontEnd, Problem};
 use crate::client::units::Moment;
 use crate::process::exit::{Failure, IN_USE};
 
-/// Give up your key after a device is lost, and move on to a new one.
+/// Replace your key after a computer is lost or stolen.
 ///
-/// Nothing else may use the profile meanwhile.
+/// First close everything else that uses this profile.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Retire {
-    /// When the device was lost, such as 2026-03-01 or 2d; what your key has written since is marked, too
+    /// When the computer was lost, such as 2026-03-01 or 2d; messages written with your old key since then are marked,
+    /// too
     #[arg(long, value_name = "WHEN", value_parser = Moment::parse)]
     since: Option<Moment>,
 
-    /// Do not ask, and move every private room on with all its other members
+    /// Do not ask; replace each private room with a new one, and invite all its other members
     #[arg(short, long)]
     yes: bool,
 }

@@ -22,10 +22,10 @@ use crate::process::exit::Failure;
 /// How often the room's state is checked while it catches up.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Fetch files of a room, and save them.
+/// Download files from a room.
 ///
-/// A file comes from all members who hold it, and is verified. If none is online, the command waits. An interrupted fetch goes
-/// on where it was. No file is ever replaced.
+/// Each file comes from the members who have it, and is checked. If none of them is online, the command waits. An
+/// interrupted download continues where it stopped. Existing files are never replaced.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Get {
     /// The room with the files

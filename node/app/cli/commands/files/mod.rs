@@ -16,7 +16,7 @@ use crate::client::report::Report;
 use crate::process::escape::visible_start;
 use crate::process::exit::Failure;
 
-/// List the files of a room, and whether each is here
+/// List the files of a room, and which of them are downloaded
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct List {
     /// The room whose files are listed

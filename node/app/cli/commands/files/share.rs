@@ -27,16 +27,16 @@ const PATIENCE: Duration = Duration::from_secs(5);
 /// How many files are named in a warning.
 const NAMED: usize = 20;
 
-/// Share files in a room.
+/// Share files or folders in a room.
 ///
-/// A file is copied into the profile. Others can fetch it while this profile runs, or that of anybody else who has it.
+/// Each file is copied into your profile. Others can download it while you are online, or anybody else who has it.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Share {
-    /// The room to share in: a name, p/LABEL for a private room, or dm/WHO for a person
+    /// The room: a name, TEAM/ROOM, p/LABEL for a private room, or dm/WHO for a person
     #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
     pub(in crate::cli::commands) target: RoomName,
 
-    /// A file, a folder, which goes as one tar archive, or `-` for stdin
+    /// A file, a folder (shared as one tar archive), or `-` for stdin
     #[arg(value_name = "PATH", required_unless_present = "file_name")]
     paths: Vec<PathBuf>,
 
@@ -64,7 +64,7 @@ pub(crate) struct Share {
     #[arg(short, long)]
     yes: bool,
 
-    /// Wait until N other members of the room hold the content
+    /// Wait until N other members have downloaded the file
     #[arg(long, value_name = "N", default_value_t = 0)]
     wait: usize,
 

@@ -10,10 +10,11 @@ use crate::client::homes::{self, Action};
 use crate::client::report::Report;
 use crate::process::exit::Failure;
 
-/// Make this network a home of a public room, so that everybody on it can enter.
+/// Trust this network, so that anybody on it can join a public room.
 ///
-/// A room's first home is the network on which somebody else first enters it. On other networks, strangers are held
-/// back. Letting them in merges their room of that name with yours, for good.
+/// A room trusts the network on which somebody else first joins it. On other networks, strangers wait for your
+/// approval. If you let them in, their room of that name and yours are merged, with all messages. This cannot be
+/// undone.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 #[command(group = clap::ArgGroup::new("instead").args(["list", "drop", "admit", "guard"]))]
 pub(crate) struct Here {
@@ -22,11 +23,11 @@ pub(crate) struct Here {
     #[arg(required_unless_present = "guard", conflicts_with = "guard")]
     pub(super) target: Option<RoomName>,
 
-    /// Only list the room's homes, and who is held back
+    /// Only list the room's trusted networks, and who is waiting for your approval
     #[arg(long)]
     list: bool,
 
-    /// Drop the home with this number in the list, or else this network
+    /// Stop trusting this network, or the one with number N in the list
     #[arg(long, value_name = "N")]
     drop: Option<Option<usize>>,
 
@@ -34,7 +35,7 @@ pub(crate) struct Here {
     #[arg(long, value_name = "WHO")]
     admit: Option<String>,
 
-    /// Whether this profile holds back strangers at all
+    /// Whether strangers on other networks need your approval at all
     #[arg(long, value_parser = PossibleValuesParser::new(["on", "off"]).map(|word| word == "on"))]
     guard: Option<bool>,
 }

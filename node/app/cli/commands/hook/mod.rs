@@ -10,7 +10,9 @@ use crate::client::hooks::{self, HookReport};
 use crate::client::report::Report;
 use crate::process::exit::Failure;
 
-/// Make URLs through which tools post to a room, as they do to Slack or Mattermost.
+/// Let other tools post to a room, through webhooks.
+///
+/// A webhook is a URL for tools that can post to Slack or Mattermost. Without a command, lists your webhooks.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Hook {
     #[command(subcommand)]
@@ -19,7 +21,9 @@ pub(crate) struct Hook {
 
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
 enum Action {
-    /// Print a URL that posts to a room while this profile's node runs
+    /// Create a webhook, and print its URL
+    ///
+    /// The URL works while distchat is running. If the room already has a webhook of this name, prints its URL again.
     Add {
         /// The room
         #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
@@ -28,7 +32,7 @@ enum Action {
         #[arg(value_name = "NAME")]
         bot: BotName,
     },
-    /// List the webhooks, with their URLs
+    /// List the webhooks with their URLs, and warn of broken ones
     List,
     /// Remove a webhook; its URL stops working at once
     #[command(allow_missing_positional = true)]
@@ -40,9 +44,9 @@ enum Action {
         #[arg(value_name = "NAME")]
         bot: String,
     },
-    /// Serve all webhooks on another address from now on, and list their new URLs
+    /// Move all webhooks to another address, and list their new URLs
     Listen {
-        /// IP:PORT, such as 0.0.0.0:7670 for all interfaces, or a PORT of loopback
+        /// IP:PORT, such as 0.0.0.0:7670 for all networks, or a PORT for this computer only
         #[arg(value_name = "ADDR", value_parser = address)]
         address: SocketAddr,
     },

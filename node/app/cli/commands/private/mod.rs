@@ -21,24 +21,28 @@ use crate::process::exit::Failure;
 
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
 pub(crate) enum Verb {
-    /// Make a room that only invited people can read; it is called p/LABEL
+    /// Create a room that only invited people can read
+    ///
+    /// The room is called p/LABEL. For colleagues with several rooms, use `distchat team`.
     Private {
-        /// At most 31 characters
+        /// The room's name, up to 31 characters
         #[arg(value_parser = RoomName::parse_local)]
         label: RoomName,
-        /// Erase lines and files after this time, such as 12h or 7d; this cannot be changed later
+        /// Let messages and files disappear after this time, such as 12h or 7d; this cannot be changed later
         #[arg(long, value_name = "TIME", value_parser = units::lifetime)]
         keep: Option<Lifetime>,
-        /// Meet across the internet, through the relay with this address; `-` reads it from stdin
+        /// Work across the internet, through the relay with this address; `-` reads it from stdin
         #[arg(long, value_name = "ADDRESS")]
         via: Option<Secret<String>>,
     },
-    /// Show or change the relay of a private room, or answer another member's choice
+    /// Show or change the relay of a private room
+    ///
+    /// The other members are asked whether they want to use the new relay, too.
     Via {
         /// The private room, such as p/team
         #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
         target: RoomName,
-        /// A relay's address, `-` to read it from stdin, or `off`; `yes` or `no` answers a proposal
+        /// A relay's address, `-` to read it from stdin, or `off`; `yes` or `no` answers another member's change
         #[arg(value_name = "ADDRESS")]
         words: Vec<Secret<String>>,
     },
@@ -50,20 +54,26 @@ pub(crate) enum Verb {
         /// Names or keys, one in each argument
         who: Vec<String>,
     },
-    /// Join a team or a private room by the invitation on stdin, or accept what somebody has sent
+    /// Accept an invitation, or somebody's first direct message
+    ///
+    /// Without WHO, paste the invitation to a team or a private room, or give it on stdin.
     Accept {
-        /// Whose invitation or request to accept, or `-` for stdin. A room's label may follow, or stand alone
+        /// Whose invitation or message to accept, or `-` for stdin; add a room's name to choose an invitation, or give
+        /// only that name
         who: Vec<String>,
-        /// Follow into all new rooms, and accept all invitations of your contacts
+        /// Join all new rooms that replace yours, and accept all invitations from your contacts
         #[arg(long, conflicts_with = "who")]
         all: bool,
     },
     /// Decline an invitation that somebody has sent
     Decline {
-        /// Whose invitation to decline. A room's label may follow, or stand alone
+        /// Whose invitation to decline; add a room's name to choose an invitation, or give only that name
         who: Vec<String>,
     },
-    /// Move the other members of a private room on to a new one, without these
+    /// Remove people from a private room
+    ///
+    /// Creates a new room, and invites all other members. Until they accept, the removed people can still read what
+    /// they write. For a team, use `distchat team remove`.
     Remove {
         /// The private room, such as p/team
         #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
@@ -75,12 +85,12 @@ pub(crate) enum Verb {
         #[arg(short, long)]
         yes: bool,
     },
-    /// Go on from any room in a new private one, with the people whom you confirm
+    /// Continue a room as a new private room, with people you choose
     Move {
         /// The room, which may be public or full
         #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
         target: RoomName,
-        /// The new room's label; the successor of a private room also keeps its name
+        /// The new room's name; if the old room is private, its name leads to the new room, too
         #[arg(value_parser = RoomName::parse_local)]
         label: RoomName,
         /// Invite only these members: names or keys
@@ -93,15 +103,22 @@ pub(crate) enum Verb {
         #[arg(short, long)]
         yes: bool,
     },
-    /// Stay in a private room although others have moved on, and do not be told again; in an old room, stop waiting for its members
+    /// Ignore a removal or a move, and stay in the old private room
+    ///
+    /// You are not told of it again. If you are already in the new room, name the old room to stop waiting for the
+    /// other members to follow.
     Dismiss {
         /// The private room, such as p/team
         #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
         target: RoomName,
     },
-    /// List conversations, requests and invitations
+    /// List your contacts, message requests and invitations
+    ///
+    /// Also lists who has not yet joined the new room after a removal.
     Contacts,
-    /// Move a name to the new key of somebody who has reinstalled
+    /// Use somebody's new key, for example after they have reinstalled
+    ///
+    /// Your direct messages to NAME then go to the new key. Anybody can take a name, so ask the person first.
     Rebind {
         /// The name, such as bob
         #[arg(value_name = "NAME")]
@@ -109,12 +126,12 @@ pub(crate) enum Verb {
         /// The new key, or at least its first 8 digits
         key: String,
     },
-    /// Refuse somebody's direct messages
+    /// Block somebody's direct messages
     Block {
         /// A name or a key
         who: String,
     },
-    /// Take somebody's direct messages again
+    /// Allow somebody's direct messages again
     Unblock {
         /// A name or a key
         who: String,

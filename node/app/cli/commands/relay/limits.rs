@@ -9,31 +9,31 @@ use crate::client::units::{lifetime, rate, size};
 
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(super) struct Limits {
-    /// How many connections it takes (default: 1000)
+    /// Maximum number of connections to the relay (default: 1000)
     #[arg(long, value_name = "N")]
     max_connections: Option<usize>,
 
-    /// How many connections between nodes it carries (default: 10000)
+    /// Maximum number of connections between computers through the relay (default: 10000)
     #[arg(long, value_name = "N")]
     max_circuits: Option<usize>,
 
-    /// How many bytes a second it takes from all nodes together, such as 10M (default: 125 MB)
+    /// Maximum bytes per second from all computers together, such as 10M (default: 125 MB)
     #[arg(long, value_name = "SIZE", value_parser = rate)]
     max_bandwidth: Option<u64>,
 
-    /// How many tags, which stand for rooms, one node can name (default and maximum: 1024)
+    /// Maximum number of tags, which stand for rooms, per computer (default and maximum: 1024)
     #[arg(long, value_name = "N")]
     max_tags: Option<usize>,
 
-    /// How much its mailbox keeps in all (default: 4 GB)
+    /// Disk space for messages to people who are offline: 0, or at least 10 kB (default: 4 GB)
     #[arg(long, value_name = "SIZE", value_parser = size)]
     max_stored: Option<u64>,
 
-    /// How much its mailbox keeps for one room (default: 500 MB)
+    /// How much of that space one room may use: 0, or at least 10 kB (default: 500 MB)
     #[arg(long, value_name = "SIZE", value_parser = size)]
     max_stored_per_room: Option<u64>,
 
-    /// How long its mailbox keeps a message, such as 12h (default: 30d)
+    /// How long to keep messages for people who are offline; at least 1h (default: 30d)
     #[arg(long, value_name = "TIME", value_parser = lifetime)]
     keep: Option<Lifetime>,
 }

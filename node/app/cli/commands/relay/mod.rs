@@ -27,13 +27,17 @@ const DIRECTORY: &str = ".relay";
 /// The metrics that can fall.
 const GAUGES: [&str; 5] = ["nodes", "circuits", "tags", "stored_items", "stored_bytes"];
 
-/// Run a relay, through which private rooms work across the internet.
+/// Connect teams and private rooms across the internet.
 ///
-/// It is in no room and can read nothing. It prints its address, for `private LABEL --via ADDRESS` and `via ROOM ADDRESS`.
-/// The address stays the same after a restart, and whoever has it can use the relay. Open its port for TCP and UDP.
+/// Run the relay on a computer that everybody can reach, and open its port for TCP and UDP. It listens on all
+/// interfaces, unless --listen or `listen` in the configuration file says otherwise. It cannot read any messages.
+///
+/// It prints its address, for `team via TEAM ADDRESS` or `via ROOM ADDRESS`. The address stays the same after a
+/// restart. It contains a secret token: whoever has the address can use the relay.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Relay {
-    /// The name or IP address by which others reach this machine, and the port if it is not 7652; needed the first time
+    /// The name or IP address at which others reach this computer, and the port if it is not 7652; needed only the
+    /// first time
     #[arg(long, value_name = "HOST[:PORT]")]
     public: Option<String>,
 
@@ -41,7 +45,8 @@ pub(crate) struct Relay {
     #[arg(long, conflicts_with_all = ["public", "new_token", "quiet", "metrics"])]
     address: bool,
 
-    /// Replace the token, print the new address and exit; a running relay then refuses the old one
+    /// Replace the secret token, print the new address and exit; a running relay refuses the old address within 2
+    /// seconds
     #[arg(long, conflicts_with_all = ["public", "quiet", "metrics"])]
     new_token: bool,
 

@@ -33,7 +33,7 @@ const READ: usize = 65_536;
 const MISSED: &str =
     "tail fell behind, so messages that arrived late may be left out: with --cursor FILE it misses none";
 
-/// Print the newest messages of a room, and with -f also new ones as they arrive.
+/// Print the newest messages of a room, or follow it with -f.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Tail {
     /// The room to read
@@ -48,7 +48,7 @@ pub(crate) struct Tail {
     #[arg(long, value_name = "WHEN", value_parser = Moment::parse)]
     since: Option<Moment>,
 
-    /// Keep printing new messages, in the order in which they arrive
+    /// Keep printing new messages as they arrive; the room need not exist yet
     #[arg(short, long)]
     pub(crate) follow: bool,
 

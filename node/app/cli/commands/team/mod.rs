@@ -23,7 +23,10 @@ use crate::{
 /// How long members who are connected may take, whatever --linger says. A silent one is disconnected before that.
 const PATIENCE: Duration = Duration::from_secs(3);
 
-/// Run a team: rooms that all members have, with one invitation and one removal.
+/// Create a team, and manage its rooms and members.
+///
+/// Every member has all rooms of the team, so you invite or remove a person only once. Without a command, lists your
+/// teams.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Team {
     #[command(subcommand)]

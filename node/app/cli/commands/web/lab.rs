@@ -14,9 +14,10 @@ use crate::process::exit::Failure;
 use crate::process::output;
 use crate::web::lab::Server;
 
-/// Learn how the chat works: watch simulated nodes agree, and break them.
+/// Learn how the chat works, on simulated computers.
 ///
-/// Opens a page with seven lessons, served to this machine only. It needs no profile and no network, and stores nothing.
+/// Opens a page with seven lessons, which only this computer can reach. It needs no profile and no network, and stores
+/// nothing.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Lab {
     /// Do not open the browser
