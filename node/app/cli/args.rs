@@ -29,20 +29,18 @@ use crate::tui::theme::Ground;
 /// notices.
 const LOG: &str = "off,distchat=warn,distchat_node=warn,distchat_node::supervisor=off,distchat_crdt=warn";
 
-/// The heading of the options that do not belong to a single command.
-const EVERYWHERE: &str = "Options for the chat and all commands";
-
 /// A group chat for your local network that needs no server.
 ///
-/// Nodes find each other, connect directly, and keep the whole history of the rooms they are in.
+/// Computers find each other, connect directly, and keep the whole history of their rooms. Without a command, distchat
+/// opens the chat in this terminal.
 #[derive(Clone, Debug, Parser)]
-#[command(name = "distchat", version, max_term_width = 100, args_conflicts_with_subcommands = false)]
+#[command(name = "distchat", version, args_conflicts_with_subcommands = false)]
 pub(crate) struct Args {
     /// What to do instead of chatting.
     #[command(subcommand)]
     pub(crate) verb: Option<Verb>,
 
-    /// Read options from this file instead of the default one
+    /// Read options from this file instead of the default one; it must exist
     #[arg(long, value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,
 
@@ -59,11 +57,12 @@ pub(crate) struct Args {
     #[arg(skip)]
     pub(crate) rooms_are_typed: bool,
 
-    /// Profile to use; each has its own key and history
+    /// Profile to use; each has its own identity and history. Its name has up to 64 letters a-z, digits, `.`, `_` and
+    /// `-`, and no dot in front
     #[arg(long, value_name = "PROFILE", default_value = "default", value_parser = profile)]
     pub(crate) name: String,
 
-    /// The name shown beside your messages
+    /// The name shown beside your messages, up to 32 characters
     #[arg(long, value_name = "NICK", value_parser = nick)]
     pub(crate) nick: Option<String>,
 
@@ -71,32 +70,33 @@ pub(crate) struct Args {
     #[arg(skip)]
     pub(crate) nick_is_new: bool,
 
-    /// Keep the profiles in this directory instead of the user's data directory
+    /// Keep the profiles in this folder instead of your data folder
     #[arg(long, value_name = "DIR")]
     pub(crate) data_dir: Option<PathBuf>,
 
-    /// Find other nodes on this machine through this directory instead of the user's run directory
+    /// Find other profiles on this computer through this folder instead of the default one
     #[arg(long, value_name = "DIR")]
     pub(crate) run_dir: Option<PathBuf>,
 
-    /// Connect to HOST, HOST:PORT or a multiaddr, and reconnect whenever the connection is lost; may be repeated
+    /// Connect to the computer at HOST, HOST:PORT or a libp2p address, and reconnect when needed; may be repeated
     #[arg(long, value_name = "ADDR", value_parser = address::remote)]
     pub(crate) connect: Vec<Multiaddr>,
 
-    /// Listen on PORT, HOST:PORT or a multiaddr, instead of port 7650 of all interfaces; may be repeated
+    /// Listen on PORT, HOST:PORT or a libp2p address, instead of port 7650 of all interfaces; may be repeated
     #[arg(long, value_name = "ADDR", value_parser = address::local)]
     pub(crate) listen: Vec<Multiaddr>,
 
-    /// Turn off mDNS and broadcasts, through which nodes find each other on the local network
+    /// Do not look for other computers on the local network: turns off mDNS and broadcasts
     #[arg(long)]
     pub(crate) no_mdns: bool,
 
-    /// Share public rooms with everybody on every network; by default, strangers are held back outside of a room's home
-    /// networks
+    /// Let anybody into public rooms on any network; by default, strangers outside a room's trusted networks wait for
+    /// your approval
     #[arg(long)]
     pub(crate) any_network: bool,
 
-    /// Hold back strangers without asking first, also in a profile that is older than home networks
+    /// Make strangers outside trusted networks wait for your approval, even in an older profile that has not turned
+    /// this on
     #[arg(long)]
     pub(crate) home_networks: bool,
 
@@ -108,15 +108,15 @@ pub(crate) struct Args {
     #[arg(long)]
     pub(crate) all_events: bool,
 
-    /// Let a script read direct messages before their conversation is accepted; anybody can send those
+    /// Let a script read direct messages from people you have not accepted yet; anybody can send those
     #[arg(long)]
     pub(crate) requests: bool,
 
-    /// Keep running after the end of input, until SIGINT or SIGTERM
+    /// Keep running after the end of piped input, until Ctrl-C or SIGTERM
     #[arg(long)]
     pub(crate) stay: bool,
 
-    /// When leaving, wait up to this many seconds for another node to receive your messages
+    /// Before exiting, wait this long for another computer or the relay to receive your messages; at most a day
     #[arg(long, value_name = "SECS", default_value = "3", value_parser = seconds, allow_negative_numbers = true)]
     pub(crate) linger: Duration,
 
@@ -124,23 +124,24 @@ pub(crate) struct Args {
     #[arg(long, value_name = "SIZE", default_value = "1G", value_parser = size)]
     pub(crate) room_limit: u64,
 
-    /// Maximum size of the files fetched from others; the oldest are removed to make space
+    /// Disk space for files downloaded from others; the oldest are removed when it is full
     #[arg(long, value_name = "SIZE", default_value = "10G", value_parser = size)]
     pub(crate) file_quota: u64,
 
-    /// Fetch all files of the open rooms unasked, and not only the newest ones of up to 5 MB
+    /// Download all files of the open rooms automatically, not only the newest ones of up to 5 MB
     #[arg(long)]
     pub(crate) keep_files: bool,
 
-    /// Where /get saves files, instead of your folder for downloads
+    /// Where /get saves files, instead of your Downloads folder
     #[arg(long, value_name = "DIR")]
     pub(crate) download_dir: Option<PathBuf>,
 
-    /// Deliver direct messages only in person; by default, a common room carries them sealed to somebody who is away
+    /// Deliver direct messages only while both of you are online; by default, members of a shared room pass them on,
+    /// encrypted
     #[arg(long)]
     pub(crate) no_envelopes: bool,
 
-    /// Keep nothing on disk
+    /// Keep nothing on disk: use a new identity and an empty history for this run
     #[arg(long)]
     pub(crate) memory: bool,
 
@@ -148,7 +149,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "THEME", default_value = "dark")]
     pub(crate) theme: Ground,
 
-    /// How to notify you of messages that you are not looking at; unless this is set, `daemon` and `web` use the desktop
+    /// How to notify you of new messages; if this is not set, `daemon` and `web` show desktop notifications
     #[arg(long, value_name = "HOW", default_value = "off")]
     pub(crate) notify: Notify,
 
@@ -168,10 +169,14 @@ pub(crate) struct Args {
     #[arg(long)]
     pub(crate) no_mouse: bool,
 
-    /// What to log, such as `debug` or `distchat_node=debug`; the log goes to stderr, or from the full-screen chat to
-    /// distchat.log in the profile's directory
+    /// What to log instead of only warnings, such as `debug` or `distchat_node=debug`; the log goes to stderr, or from
+    /// the full-screen chat to distchat.log in the profile's folder
     #[arg(long, value_name = "FILTER", default_value = LOG, hide_default_value = true, value_parser = filter)]
     pub(crate) log: String,
+
+    /// The options from flags and the environment, with one pair for each value.
+    #[arg(skip)]
+    pub(crate) given: Vec<(String, OsString)>,
 }
 
 /// Why the program does not go on with the options.
@@ -187,27 +192,28 @@ pub(crate) enum Refusal {
 /// could override a flag in the file. So every flag takes a value.
 pub(crate) fn command() -> clap::Command {
     // Options may stand before or after a command.
-    let command = Args::command().mut_args(|arg| arg.global(true).help_heading(EVERYWHERE)).mut_args(|arg| {
-        match arg.get_action() {
-            ArgAction::SetTrue => arg
-                .action(ArgAction::Set)
-                .num_args(0..=1)
-                .require_equals(true)
-                .value_name("BOOL")
-                .value_parser(BoolishValueParser::new())
-                .default_missing_value("true")
-                .default_value("false")
-                .hide_default_value(true)
-                .hide_possible_values(true),
-            _ => arg,
-        }
-    });
-    command.after_help(help::more())
+    Args::command().mut_args(|arg| arg.global(true).help_heading(help::GLOBAL)).mut_args(|arg| match arg.get_action() {
+        ArgAction::SetTrue => arg
+            .action(ArgAction::Set)
+            .num_args(0..=1)
+            .require_equals(true)
+            .value_name("BOOL")
+            .value_parser(BoolishValueParser::new())
+            .default_missing_value("true")
+            .default_value("false")
+            .hide_default_value(true)
+            .hide_possible_values(true),
+        _ => arg,
+    })
 }
 
 /// Parses a command line, which begins with the program's name.
 pub(crate) fn parse(line: &[OsString]) -> Result<ArgMatches, Refusal> {
-    command().try_get_matches_from(line).map_err(|error| match error.kind() {
+    let parsed = command().try_get_matches_from(line).or_else(|error| match error.kind() {
+        ErrorKind::DisplayHelp => help::with_pages(command()).try_get_matches_from(line),
+        _ => Err(error),
+    });
+    parsed.map_err(|error| match error.kind() {
         ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => Refusal::Asked(error.to_string()),
         _ => Refusal::Wrong(in_one_line(&error)),
     })
@@ -335,7 +341,7 @@ impl Args {
             linger: self.linger,
             requests: self.requests,
             download_dir: self.download_dir.clone(),
-            attached: node.attached_to().map(|process| format!("using the node of process {process}{but}")),
+            attached: node.attached_to().map(|process| format!("using the running distchat (process {process}){but}")),
         }
     }
 }

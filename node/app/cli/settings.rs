@@ -129,13 +129,19 @@ pub(crate) fn load(
             kind,
         }
     };
-    let options = options(&command).map(setting).collect();
+    let options: Vec<Setting> = options(&command).map(setting).collect();
+    let given = options.iter().filter(|it| matches!(it.source, Source::Flag | Source::Environment(_)));
+    let mut given: Vec<_> =
+        given.flat_map(|it| it.values.iter().map(|value| (it.key.clone(), value.clone()))).collect();
+    // A program that starts at login lacks the shell's variables, and would look elsewhere.
+    let is_chosen = flags.contains_id(CONFIG) || in_env(env, CONFIG).is_some() || env("XDG_CONFIG_HOME").is_some();
+    given.extend(file.path.clone().filter(|_| file.found && is_chosen).map(|path| (CONFIG.to_owned(), path.into())));
     let nick_is_new = matches!(sources.get("nick"), Some(Source::Flag | Source::Environment(_)));
     let rooms_are_given = sources.contains_key("room");
     let notify_is_given = sources.contains_key("notify");
     let rooms_are_typed = sources.get("room") == Some(&Source::Flag);
     Ok(Settings {
-        args: Args { nick_is_new, notify_is_given, rooms_are_given, rooms_are_typed, ..args::of(&matches)? },
+        args: Args { nick_is_new, notify_is_given, rooms_are_given, rooms_are_typed, given, ..args::of(&matches)? },
         file,
         options,
     })

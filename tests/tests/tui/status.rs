@@ -125,5 +125,5 @@ fn startup_warnings_are_on_the_screen() {
     let machine = Machine::loopback();
     let host = machine.chat("ann").start();
     let ann = sit(machine.chat("ann"), SIZE);
-    ann.wait_text(&format!("using the node of process {}", host.pid()));
+    ann.wait_text(&format!("using the running distchat (process {})", host.pid()));
 }

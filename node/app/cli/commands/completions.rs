@@ -3,12 +3,15 @@
 use clap::Args;
 use clap_complete::Shell;
 
-use crate::{cli::args, process::escape};
+use crate::{
+    cli::{args, help},
+    process::escape,
+};
 
-/// Print the completion script for a shell.
+/// Print the script for Tab completion in a shell.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Completions {
-    /// The shell; for bash: `distchat completions bash > ~/.local/share/bash-completion/completions/distchat`
+    /// Your shell
     shell: Shell,
 }
 
@@ -20,7 +23,7 @@ impl Completions {
     }
 }
 
-/// Print a manual page, to be read with `man -l -`.
+/// Print a manual page.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Man {
     /// The command to describe; without it, the whole program
@@ -30,16 +33,7 @@ pub(crate) struct Man {
 
 impl Man {
     pub(super) fn text(&self) -> String {
-        let mut program = args::command();
-        program.build();
-        let command = match &self.command {
-            Some(name) => program.find_subcommand(name).cloned().unwrap_or(program),
-            None => program,
-        };
-        let mut text = Vec::new();
-        // Writing to memory does not fail.
-        let _ = clap_mangen::Man::new(command).render(&mut text);
-        String::from_utf8_lossy(&text).into_owned()
+        help::man::text(args::command(), self.command.as_deref())
     }
 }
 

@@ -66,20 +66,25 @@ pub(crate) enum Verb {
     Forget(forget::Forget),
     Verify(verify::Verify),
     Rooms(rooms::Rooms),
-    /// Show what each room and its files take on disk, and the largest authors
+    /// Show how much disk space each room takes, and who uses the most
     Usage,
     Peers(peers::Peers),
     Here(homes::Here),
     Addresses(addresses::Addresses),
-    /// Print who you are, and where that is stored
+    /// Show your name, your key, and where your profile is stored
     Id,
-    /// Run a node for chats and commands to use
+    /// Stay online without a chat window
+    ///
+    /// Opens the rooms of --room, or else the lobby and the rooms you have joined, and runs until it is stopped. You
+    /// can chat and run commands meanwhile.
     Daemon,
     Relay(relay::Relay),
     Web(web::Web),
     Lab(web::lab::Lab),
     Doctor(doctor::Doctor),
-    /// Print the options in force, and where they come from, as a configuration file
+    /// Print your current options as a configuration file
+    ///
+    /// Also shows where each value comes from.
     Config,
     Completions(completions::Completions),
     Man(completions::Man),

@@ -251,7 +251,7 @@ fn shown_settings_round_trip_as_a_config_file() {
     assert!(text.starts_with(&format!("# {}\n\n# Room to open; ", usual())), "{text}");
     assert!(
         text.contains(
-            "\n# The name shown beside your messages\nnick = \"\\\"\\\\\\U0000202e\\U00002028.\"  # file, line 4\n"
+            "\n# The name shown beside your messages, up to 32 characters\nnick = \"\\\"\\\\\\U0000202e\\U00002028.\"  # file, line 4\n"
         ),
         "{text}"
     );

@@ -1,0 +1,128 @@
+//! The help of one command, collected from its parser.
+
+use clap::{Arg, Command};
+
+use super::layout::{self, Row, list, paragraphs, section};
+use super::{examples, overview, topics};
+
+/// The heading of the options that do not belong to a single command.
+pub(in crate::cli) const GLOBAL: &str = "Options for the chat and all commands";
+
+/// What there is to say about a command, or about the whole program.
+pub(super) struct Page {
+    pub(super) name: String,
+    /// What is typed after `distchat`, such as `team create`. Empty for the program.
+    pub(super) path: String,
+    pub(super) summary: String,
+    pub(super) description: String,
+    pub(super) usage: String,
+    pub(super) examples: Vec<Row>,
+    pub(super) commands: Vec<Page>,
+    pub(super) arguments: Vec<Row>,
+    pub(super) options: Vec<Row>,
+    pub(super) global_options: Vec<Row>,
+}
+
+impl Page {
+    /// Returns the program's page, which contains those of all commands.
+    pub(super) fn program(mut parser: Command) -> Self {
+        parser.build();
+        let mut page = Self::new(&mut parser, String::new());
+        page.commands.push(Self::help());
+        page.commands.sort_by_key(|command| overview::names().position(|name| name == command.name));
+        page.options.insert(0, layout::row(&("-h, --help", "Print a summary (-h), or the full help (--help)")));
+        page
+    }
+
+    fn new(parser: &mut Command, path: String) -> Self {
+        let commands = parser.get_subcommands_mut().filter(|it| it.get_name() != "help" && !it.is_hide_set());
+        let commands = Vec::from_iter(commands.map(|command| {
+            let path = format!("{path} {}", command.get_name());
+            Self::new(command, path.trim_start().to_owned())
+        }));
+        let usage = parser.render_usage().to_string().trim_start_matches("Usage: ").to_owned();
+        let summary = parser.get_about().map(ToString::to_string).unwrap_or_default();
+        let rows = |wanted: fn(&Arg) -> bool| {
+            let shown = parser.get_arguments().filter(|arg| arg.get_id() != "help" && !arg.is_hide_set());
+            shown.filter(|arg| wanted(arg)).map(|arg| (term(arg), meaning(arg))).collect()
+        };
+        Self {
+            name: parser.get_name().to_owned(),
+            description: parser.get_long_about().map_or_else(|| summary.clone(), ToString::to_string),
+            examples: examples::of(&path),
+            arguments: rows(Arg::is_positional),
+            options: rows(|arg| !arg.is_positional() && !arg.is_global_set()),
+            global_options: rows(Arg::is_global_set),
+            path,
+            summary,
+            usage,
+            commands,
+        }
+    }
+
+    /// Describes `help`. clap adds that command itself, with a copy of all other commands below it.
+    fn help() -> Self {
+        let parser = Command::new("help").about("Print the full help of the program or of a command");
+        Self::new(&mut parser.override_usage("distchat help [COMMAND]..."), "help".to_owned())
+    }
+
+    pub(super) fn command(&self, name: &str) -> Option<&Self> {
+        self.commands.iter().find(|command| command.name == name)
+    }
+
+    /// Returns the text of `-h`. It has the global options that matter everywhere, and those that the page mentions.
+    pub(super) fn short(&self) -> String {
+        let text = self.own_text();
+        let words = Vec::from_iter(text.split([' ', '\n', ',', '.', ';']).chain(["--name", "--json"]));
+        let mut global = self.global_options.clone();
+        global.retain(|(term, _)| term.split(' ').next().is_some_and(|flag| words.contains(&flag)));
+        format!("{text}{}\n`distchat {} --help` lists all options.\n", list(GLOBAL, &global), self.path)
+    }
+
+    /// Returns the text of `--help`.
+    pub(super) fn long(&self) -> String {
+        let topics = if self.path.is_empty() { topics::text() } else { String::new() };
+        [self.own_text(), list(GLOBAL, &self.global_options), topics].concat()
+    }
+
+    /// Returns the page without the global options.
+    pub(super) fn own_text(&self) -> String {
+        let commands = Vec::from_iter(self.commands.iter().map(|it| (it.name.clone(), it.summary.clone())));
+        [
+            paragraphs(&self.description),
+            format!("\nUsage: {}\n", self.usage),
+            section("Examples", &self.examples_text()),
+            list("Commands", &commands),
+            list("Arguments", &self.arguments),
+            list("Options", &self.options),
+        ]
+        .concat()
+    }
+
+    pub(super) fn examples_text(&self) -> String {
+        layout::columns(&self.examples, 44)
+    }
+}
+
+/// Returns how an argument is written, such as `-o, --output <FILE>`.
+fn term(arg: &Arg) -> String {
+    match (arg.get_short(), arg.get_long()) {
+        (Some(short), Some(_)) => format!("-{short}, {arg}"),
+        // That every global switch takes a value is said once, under the sources of options.
+        _ => arg.to_string().replace("[=<BOOL>]", ""),
+    }
+}
+
+/// Returns an argument's description, with its choices and its default.
+fn meaning(arg: &Arg) -> String {
+    let mut text = arg.get_long_help().or(arg.get_help()).map(ToString::to_string).unwrap_or_default();
+    let choices = Vec::from_iter(arg.get_possible_values().iter().map(|value| value.get_name().to_owned()));
+    if !choices.is_empty() && !arg.is_hide_possible_values_set() {
+        text += &format!(" (one of: {})", choices.join(", "));
+    }
+    let shows_default = arg.get_action().takes_values() && !arg.is_hide_default_value_set();
+    if let Some(default) = arg.get_default_values().first().filter(|_| shows_default) {
+        text += &format!(" (default: {})", default.to_string_lossy());
+    }
+    text
+}
