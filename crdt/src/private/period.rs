@@ -32,7 +32,7 @@ pub struct Lifetime {
 
 /// A text that is no [`Lifetime`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-#[error("a lifetime is a whole number with its unit, from 1h to 3650d: such as 90m, 12h, 7d or 4w")]
+#[error("give the time to keep messages as a whole number with its unit, from 1h to 3650d: such as 90m, 12h, 7d or 4w")]
 #[non_exhaustive]
 pub struct LifetimeError;
 

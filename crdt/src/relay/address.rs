@@ -29,7 +29,8 @@ pub struct RelayAddress {
 /// A text that has no [`RelayAddress`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Error)]
 #[error(
-    "this is no relay's address, or it has a typo or is cut off: `distchat relay` prints it as HOST:PORT: and {CODE} letters and digits"
+    "this is not a relay's address, or it has a typo or is cut off: `distchat relay` prints it as HOST:PORT: and \
+     {CODE} letters and digits"
 )]
 #[non_exhaustive]
 pub struct RelayAddressError;

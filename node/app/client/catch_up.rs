@@ -44,11 +44,11 @@ pub(crate) async fn wait(node: &Client, name: &RoomName, alone: Duration) -> Res
             SyncState::InSync if since.elapsed() >= SETTLE => return Ok(()),
             SyncState::Alone if since.elapsed() >= alone && has_mail => return Ok(()),
             SyncState::Alone if since.elapsed() >= alone && !relays.is_empty() => {
-                "no other node is in it, and its relay does not deliver"
+                "nobody else is online in it, and its relay sends nothing"
             }
-            SyncState::Alone if since.elapsed() >= alone => "no other node is in it",
+            SyncState::Alone if since.elapsed() >= alone => "nobody else is online in it",
             SyncState::Comparing | SyncState::CatchingUp { .. } if since.elapsed() >= STUCK => {
-                "its peers do not deliver"
+                "the other computers send nothing"
             }
             _ => {
                 sleep(POLL_INTERVAL).await;

@@ -12,6 +12,7 @@ use futures::future::BoxFuture;
 use futures::stream::FuturesOrdered;
 use futures::{FutureExt, StreamExt};
 
+use super::text::Wording;
 use super::execute::{self, Context, Outcome};
 use super::files::transfers::Transfers;
 use super::report::Report;
@@ -49,6 +50,7 @@ pub(crate) struct Outbox {
     pub(crate) opens_rooms: bool,
     /// Whether people read the results of commands, or a program.
     pub(crate) for_people: bool,
+pub(crate) wording: Wording,
     /// Whether a person types, or a script. A doubtful command then ends with a question.
     pub(crate) asks: bool,
     /// The name that a script has chosen.
@@ -73,7 +75,7 @@ impl Outbox {
         Self {
             node,
             opens_rooms: false,
-            for_people: true,
+            for_people: true, wording: Wording::Plain,
             asks: false,
             nick: None,
             waiting,
@@ -180,7 +182,7 @@ impl Outbox {
                     }
                     let context = Context::new(self.node.clone(), from.clone());
                     let context =
-                        Context { for_people: self.for_people, asks: self.asks, nick: self.nick.clone(), ..context };
+                        Context { for_people: self.for_people, wording: self.wording, asks: self.asks, nick: self.nick.clone(), ..context };
                     self.start_command(from, execute::execute(context, command));
                 }
                 None => return,

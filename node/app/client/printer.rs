@@ -3,7 +3,7 @@
 use super::clock::Clock;
 use super::json;
 use super::report::{OutputLine, Report};
-use super::text::TextView;
+use super::text::{TextView, Wording};
 use crate::process::diagnostics::Diagnostics;
 use crate::process::output::Output;
 
@@ -16,7 +16,8 @@ pub(crate) enum View {
 impl View {
     /// Returns a view for people, in their time zone.
     pub(crate) fn text(is_chat: bool) -> Self {
-        let view = TextView::new(Clock::local());
+        let mut view = TextView::new(Clock::local());
+view.wording = Wording::of_stdout();
         Self::Text(Box::new(if is_chat { view } else { view.outside_chat() }))
     }
 }
@@ -67,6 +68,10 @@ impl Printer {
             self.push(lines);
         }
     }
+
+pub(crate) fn wording(&self) -> Wording {
+match &self.view { View::Text(view) => view.wording, View::Json { .. } => Wording::Released }
+}
 
     /// Whether a person reads the output, who is told more than a program.
     pub(crate) fn is_text(&self) -> bool {

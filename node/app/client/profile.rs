@@ -19,7 +19,7 @@ pub(crate) async fn set_typing(node: &Client, on: Option<bool>) -> Result<Report
     let notice = match (node.profile_state().await?.typing_off, node.knows_tokens()) {
         (true, _) => "typing indicators are off: nobody sees when you type, and you do not see when others do",
         (false, true) => "typing indicators are on: others see when you type, and you see when they do",
-        (false, false) => "typing indicators are on, but the running node is of an older release: restart it",
+        (false, false) => "typing indicators are on, but the distchat that is running is an older release: restart it",
     };
     Ok(Report::Notice(notice.to_owned()))
 }

@@ -185,7 +185,7 @@ impl Report {
 }
 
 /// What a user must know who edits or deletes a line.
-pub(crate) const COPIES_STAY: &str = "the old text stays on members' disks, and release 0.4 still shows it";
+pub(crate) const COPIES_STAY: &str = "the old text stays on members' computers, and old versions of distchat show it";
 
 impl From<Problem> for Report {
     fn from(problem: Problem) -> Self {
@@ -217,7 +217,7 @@ pub(crate) fn state(state: &RoomState) -> &'static str {
 pub(crate) fn clock_off(offset_ms: i64) -> String {
     let about = clock::about(offset_ms.unsigned_abs());
     let direction = if offset_ms < 0 { "behind" } else { "ahead of" };
-    format!("this computer's clock is about {about} {direction} the clocks of other nodes; if it is wrong, set it")
+    format!("this computer's clock is about {about} {direction} the clocks of other computers; if it is wrong, set it")
 }
 
 /// Returns the notice about lines that are dated in the future, given oldest first, and `more` behind them. It is escaped.

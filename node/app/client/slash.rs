@@ -71,7 +71,7 @@ pub(crate) const COMMANDS: &[Slash] = &[
     slash("/edit TEXT", "change the selected message, or your latest", |arg| {
         Ok(Command::Post(Post::Edit { to: TARGET, text: arg.text.into() }))
     }),
-    slash("/delete", "take back the selected message, or your latest", |arg| {
+    slash("/delete", "delete the selected message, or your latest", |arg| {
         arg.none(Command::Post(Post::Retraction { to: TARGET }))
     }),
     slash("/pin", "pin the selected message, or the latest, for everybody", |arg| {
@@ -111,7 +111,7 @@ pub(crate) const COMMANDS: &[Slash] = &[
     slash("/get [NAME]", "save files: these, --all, the selected or newest", |arg| {
         Ok(Command::File(files::Action::Get(arg.optional().map(Into::into))))
     }),
-    slash("/cancel [NAME]", "stop fetching a file, or all transfers here", |arg| {
+    slash("/cancel [NAME]", "stop a download, or all transfers in this room", |arg| {
         Ok(Command::File(files::Action::Cancel(arg.optional().map(Into::into))))
     }),
     slash("/files", "list the files of the room", |arg| arg.none(Command::File(files::Action::List))),
@@ -146,12 +146,12 @@ pub(crate) const COMMANDS: &[Slash] = &[
     slash("/decline [WHO]", "decline an invitation; its room's label may follow", |arg| {
         Ok(Command::Private(Action::Decline(arg.optional().map(|text| text.to_owned().into()))))
     }),
-    slash("/remove WHO", "list who moves on without WHO; add `yes` to do it", |arg| {
+    slash("/remove WHO", "remove somebody: shows who stays; add `yes` to do it", |arg| {
         let mut who: Vec<String> = arg.given("a name or a key")?.split_whitespace().map(Into::into).collect();
         let confirmed = who.len() > 1 && who.pop_if(|last| last == "yes").is_some();
         Ok(Command::Private(Action::Remove { who, confirmed }))
     }),
-    slash("/move LABEL", "go on in a private room; add with or without WHO", |arg| {
+    slash("/move LABEL", "move to a new private room; add with or without WHO", |arg| {
         Moving::parse(arg.given("a label")?).map(|moving| Command::Private(Action::Move(moving)))
     }),
     slash("/via [ADDRESS]", "show or set this private room's relay; or yes, no, off", |arg| {
@@ -159,16 +159,16 @@ pub(crate) const COMMANDS: &[Slash] = &[
         let (named, text) = if first.starts_with("p/") { (Some(room(first)?), rest) } else { (None, arg.text) };
         Ok(Command::Private(Action::Via(named, Via::parse(text)?)))
     }),
-    slash("/dismiss", "stay in this private room, though others have moved on", |arg| {
+    slash("/dismiss", "stay in this room, though others moved to a new one", |arg| {
         arg.none(Command::Private(Action::Dismiss))
     }),
-    slash("/here [list|drop]", "make this network a home of the room; list or drop", |arg| {
+    slash("/here [list|drop]", "trust this network in this room; or list, or drop one", |arg| {
         homes::Action::parse(arg.text).map(Command::Home)
     }),
-    slash("/admit WHO", "let a held stranger into this room, on any network", |arg| {
+    slash("/admit WHO", "let in somebody who is waiting for your approval", |arg| {
         Ok(Command::Home(homes::Action::Admit(arg.given("a name or a key")?.into())))
     }),
-    slash("/contacts", "list conversations, requests and invitations", |arg| {
+    slash("/contacts", "list your contacts, requests and invitations", |arg| {
         arg.none(Command::Private(Action::Contacts))
     }),
     slash("/verify WHO", "show a code to compare in person; then add yes or no", |arg| {
@@ -179,20 +179,20 @@ pub(crate) const COMMANDS: &[Slash] = &[
         };
         Ok(Command::Private(Action::Verify(who.into(), trust)))
     }),
-    slash("/rebind NAME KEY", "move a name to the new key of somebody who reinstalled", |arg| {
+    slash("/rebind NAME KEY", "use the new key of somebody who reinstalled", |arg| {
         let (name, key) = arg.given("a name")?.rsplit_once(char::is_whitespace).ok_or("the new key is missing")?;
         Ok(Command::Private(Action::Rebind { name: name.trim().into(), key: key.into() }))
     }),
     slash("/block WHO", "refuse somebody's direct messages", |arg| {
         Ok(Command::Private(Action::Block(arg.given("a name or a key")?.into())))
     }),
-    slash("/unblock WHO", "take them again", |arg| {
+    slash("/unblock WHO", "allow somebody's direct messages again", |arg| {
         Ok(Command::Private(Action::Unblock(arg.given("a name or a key")?.into())))
     }),
     slash("/devices", "list your devices, and copies of this profile", |arg| {
         devices::Action::parse(arg.text).map(Command::Device)
     }),
-    slash("/link [yes|no]", "show a code that makes another device yours; answer it", |arg| {
+    slash("/link [yes|no]", "link another device of yours; then answer yes or no", |arg| {
         devices::Action::parse_link(arg.text).map(Command::Device)
     }),
     slash("/retire", "what to do if a device is lost", |_| {
@@ -201,13 +201,13 @@ pub(crate) const COMMANDS: &[Slash] = &[
     }),
     slash("/rooms", "list the open rooms", |arg| arg.none(Command::Rooms)),
     slash("/usage", "show what each room takes on disk, and who wrote it", |arg| arg.none(Command::Usage)),
-    slash("/peers", "list the connected peers", |arg| arg.none(Command::Peers)),
+    slash("/peers", "list the connected computers", |arg| arg.none(Command::Peers)),
     slash("/counters", "show network counters: received, dropped, refused", |arg| arg.none(Command::Counters)),
     slash("/connect ADDR", "connect to HOST or HOST:PORT, and remember it", |arg| {
         address::remote(arg.given("an address")?).map(Command::Connect)
     }),
     slash("/addresses", "list the remembered addresses", |arg| arg.none(Command::Addresses)),
-    slash("/forget ADDR", "forget an address, and stop dialling it", |arg| {
+    slash("/forget ADDR", "forget an address, and stop connecting to it", |arg| {
         let text = arg.given("an address")?;
         if text.starts_with("p/") || text.starts_with("dm/") || text.contains("--from") {
             return Err(
@@ -221,16 +221,16 @@ pub(crate) const COMMANDS: &[Slash] = &[
         let newest = newest.map_err(|_| format!("`{}` is not a number of messages", arg.text))?;
         Ok(Command::Lines(Page::Newest(newest.min(MAX_HISTORY))))
     }),
-    slash("/fingerprint", "show the room's fingerprint, to compare histories", |arg| arg.none(Command::Fingerprint)),
+    slash("/fingerprint", "show a code that matches if histories are the same", |arg| arg.none(Command::Fingerprint)),
     slash("/nick NAME", "change the name shown beside your messages", |arg| {
         Ok(Command::Nick(arg.given("a name")?.into()))
     }),
-    slash("/typing [on|off]", "whether you tell and see who is typing", |arg| match &*arg.text.to_ascii_lowercase() {
+    slash("/typing [on|off]", "show or hide who is typing, including you", |arg| match &*arg.text.to_ascii_lowercase() {
         "" => Ok(Command::Typing(None)),
         word @ ("on" | "off") => Ok(Command::Typing(Some(word == "on"))),
         _ => Err(format!("`{}` is neither on nor off", arg.text)),
     }),
-    slash("/crash [ROOM]", "crash a room's task, to see it restart", |arg| {
+    slash("/crash [ROOM]", "crash a room on purpose, to see it restart", |arg| {
         arg.optional().map(room).transpose().map(Command::Crash)
     }),
     slash("/restart [ROOM]", "restart a room that has failed", |arg| {

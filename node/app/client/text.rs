@@ -5,8 +5,10 @@ pub(crate) mod inbox;
 pub(crate) mod plural;
 pub(crate) mod route;
 mod usage;
+mod wording;
 
-pub(crate) use self::plural::{count, entries};
+pub(crate) use self::plural::count;
+pub(crate) use self::wording::Wording;
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -17,7 +19,7 @@ use distchat_node::{
 use self::fold::{Future, Shown, name};
 use super::clock::{self, Clock};
 use super::report::{self, BackupReport, OutputLine, Report, Row};
-use super::slash::{COMMANDS, Slash};
+use super::slash::COMMANDS;
 use crate::process::escape::visible;
 
 /// How many authors' nicks are remembered for the notices.
@@ -26,6 +28,7 @@ const NICKS: usize = 4096;
 /// Formats reports as lines, and remembers what it needs for later ones.
 pub(crate) struct TextView {
     clock: Clock,
+    pub(super) wording: Wording,
     /// What users type before the name of a command.
     run: &'static str,
     /// How far this computer's clock is ahead of the others', as far as known.
@@ -47,6 +50,7 @@ impl TextView {
     pub(crate) fn new(clock: Clock) -> Self {
         Self {
             clock,
+            wording: Wording::Plain,
             run: "/",
             ahead_ms: 0,
             nicks: HashMap::new(),
@@ -103,30 +107,29 @@ impl TextView {
                 }));
             }
             Report::Revised { .. } => {}
-            Report::Private(private) => lines.extend(with_notice(private.text(self.run))),
-            Report::Home(home) => lines.extend(with_notice(home.text(self.run))),
+            Report::Private(private) => lines.extend(with_notice(private.text_in(self.run, self.wording))),
+            Report::Home(home) => lines.extend(with_notice(home.text(self.run, self.wording))),
             Report::Hook(hook) => lines.extend(with_notice(hook.text())),
-            Report::Usage(rooms) => lines.extend(usage::rows(rooms).into_iter().map(OutputLine::Data)),
+            Report::Usage(rooms) => lines.extend(usage::rows(rooms, self.wording).into_iter().map(OutputLine::Data)),
             Report::Device(device) => lines.extend(with_notice(device.text(self.run, &self.clock))),
             Report::Team(team) => lines.extend(with_notice(team.text(self.run, &self.clock))),
             Report::File(file) => lines.extend(with_notice(file.text(&self.clock))),
             Report::Catalogue { rooms } if rooms.is_empty() => lines.push(notice("there are no rooms")),
-            Report::Catalogue { rooms } => lines.extend(rooms.iter().map(|row| OutputLine::Data(self::row(row)))),
+            Report::Catalogue { rooms } => lines.extend(rooms.iter().map(|row| OutputLine::Data(self::row(row, self.wording)))),
             Report::Imported { file, tally, rooms } => {
-                lines.extend(rooms.iter().map(|(room, imported)| OutputLine::Data(self::imported(room, imported))));
+                lines.extend(rooms.iter().map(|(room, it)| OutputLine::Data(imported(room, it, self.wording))));
                 if tally.damaged > 0 {
                     let places = count(tally.damaged, "place");
                     lines.push(notice(&format!("{file}: {places} cannot be read; the rest was imported")));
                 }
                 if !tally.is_whole() {
-                    let missing = tally.stated.map(|stated| stated.saturating_sub(tally.messages));
-                    let missing = missing.map_or_else(|| "the end".to_owned(), entries);
-                    lines.push(notice(&format!("{file} is incomplete; missing: {missing}")));
+                    let advice = "so messages may be missing: copy or export it again";
+lines.push(notice(&format!("{file} is incomplete, {advice}")));
                 }
             }
             Report::Exported { room, messages, file } => {
                 let to = file.as_ref().map(|file| format!(" to {file}")).unwrap_or_default();
-                lines.push(notice(&format!("{room}: {} written{to}", entries(*messages))));
+                lines.push(notice(&format!("{room}: {} written{to}", count(*messages, "message"))));
             }
             Report::BackedUp(BackupReport { file, profile, bytes, files, .. }) => {
                 let (size, files) = (ByteSize(*bytes), count(*files, "shared file"));
@@ -140,9 +143,11 @@ impl TextView {
                 lines.extend(problems.iter().map(|wrong| error(&wrong.message)));
             }
             Report::Judged(judged) => {
-                let (fine, of) = (judged.fine, entries(judged.messages));
+                let plain = if judged.problems.is_empty() { "all messages are intact" } else { "problems were found" };
+let released = format!("{} of {} valid", judged.fine, Wording::Released.messages(judged.messages));
+let verdict = self.wording.pick(plain, &released);
                 let (room, print) = (visible(judged.room.as_str()), judged.fingerprint.grouped());
-                lines.push(OutputLine::Data(format!("{room}: {fine} of {of} valid, fingerprint {print}")));
+                lines.push(OutputLine::Data(format!("{room}: {verdict}, fingerprint {print}")));
                 lines.extend(judged.problems.iter().map(|wrong| error(&format!("{room}: {}", wrong.message))));
                 if judged.untold > 0 {
                     lines.push(error(&format!("{room}: {}", count(judged.untold, "more problem"))));
@@ -176,7 +181,7 @@ impl TextView {
             }
             Report::Lines { room, lines: asked, .. } => self.history(room, asked, &mut lines),
             Report::Fingerprint { room, info } => {
-                let (room, held, missing) = (visible(room.as_str()), entries(info.messages), info.missing);
+                let (room, held, missing) = (visible(room.as_str()), self.wording.messages(info.messages), info.missing);
                 let (full, start) = (info.fingerprint, info.fingerprint.grouped());
                 lines
                     .push(OutputLine::Data(format!("{room}: {held}, {missing} missing, fingerprint {start} ({full})")));
@@ -220,7 +225,7 @@ impl TextView {
                 }
                 if let Some(indexing) = found.indexing {
                     let (done, of) = (indexing.done, indexing.of);
-                    lines.push(notice(&format!("there may be more: {done} of {of} messages are indexed so far")));
+                    lines.push(notice(&format!("there may be more: search is still being prepared ({done} of {of})")));
                 } else if found.hits.is_empty() {
                     lines.push(notice("nothing was found"));
                 }
@@ -234,14 +239,14 @@ impl TextView {
             Report::Rooms { rooms, current } => {
                 for info in rooms {
                     let mark = if current.as_ref() == Some(&info.name) { '>' } else { ' ' };
-                    lines.push(OutputLine::Data(format!("{mark} {}", row(&info.into()))));
+                    lines.push(OutputLine::Data(format!("{mark} {}", row(&info.into(), self.wording))));
                 }
             }
             Report::Switched(info) => {
                 lines.push(notice(&format!("what you type now goes to {}", info.name)));
             }
-            Report::Gone => lines.push(notice("the node has stopped; waiting for another")),
-            Report::Back => lines.push(notice("the node is back")),
+            Report::Gone => lines.push(notice("the other distchat on this computer has stopped; reconnecting")),
+            Report::Back => lines.push(notice("reconnected")),
             Report::Missing { room, missing } => {
                 let before = self.missing.insert(room.clone(), *missing).unwrap_or(0);
                 if *missing == before {
@@ -252,7 +257,7 @@ impl TextView {
                 }
             }
             Report::Help => {
-                lines.extend(COMMANDS.iter().map(|Slash { usage, help, .. }| data(&format!("  {usage:16} {help}"))));
+                lines.extend(COMMANDS.iter().map(|it| data(&format!("  {:16} {}", it.usage, self.wording.help(it)))));
                 lines.push(data("  Anything else is a message; // at its start stands for a slash."));
             }
             Report::Question(question) => lines.extend(question.text.lines().map(notice)),
@@ -295,10 +300,9 @@ impl TextView {
             | Event::Topic { .. }
             | Event::Synced { received: 0, sent: 0, .. } => {}
             Event::Synced { room, .. } if room.is_conversation() => {}
-            Event::Synced { room, peer_id, received, sent, .. } => {
-                let who = self.peers.get(peer_id).map_or_else(|| format!("peer {peer_id}"), |author| self.who(*author));
-                let text = format!("{room}: synced with {who}, {} received, {sent} sent", entries(*received));
-                lines.push(notice(&text));
+            Event::Synced { room, peer_id, .. } => {
+                let who = self.peers.get(peer_id).map_or_else(|| format!("computer {peer_id}"), |author| self.who(*author));
+                lines.push(notice(&format!("{room}: synced with {who}")));
             }
             Event::ClockOff { offset_ms } => {
                 self.ahead_ms = *offset_ms;
@@ -377,7 +381,7 @@ impl TextView {
 
     /// Formats a line with its date, for readers who have no other context.
     pub(crate) fn dated(&self, line: &Line) -> String {
-        format!("[{}] {}", self.clock.date_time(line.key.time.millis()), who_what(line))
+        format!("[{}] {}", self.clock.date_time(line.key.time.millis()), who_what(line, self.wording))
     }
 
     fn timed(&self, room: &RoomName, line: &Line) -> OutputLine {
@@ -387,7 +391,7 @@ impl TextView {
         } else {
             String::new()
         };
-        OutputLine::Data([&room, "[", &time, "] ", &who_what(line)].concat())
+        OutputLine::Data([&room, "[", &time, "] ", &who_what(line, self.wording)].concat())
     }
 
     fn remember(&mut self, author: AuthorId, nick: &str) {
@@ -408,7 +412,8 @@ impl TextView {
     }
 
     fn peer(&self, peer: &PeerInfo, far: &[FarPeer]) -> String {
-        let who = peer.author.map_or_else(|| "unknown peer".to_owned(), |author| self.who(author));
+        let unknown = self.wording.pick("unknown computer", "unknown peer");
+let who = peer.author.map_or_else(|| unknown.to_owned(), |author| self.who(author));
         let rooms: Vec<&str> = peer.rooms.iter().map(RoomName::as_str).collect();
         let rooms = if rooms.is_empty() { "none of your open rooms".to_owned() } else { rooms.join(", ") };
         let clock = peer.clock_offset_ms.map(|offset| format!(", clock {offset:+} ms")).unwrap_or_default();
@@ -422,13 +427,13 @@ fn is_recent(key: Key) -> bool {
     key.time.millis().abs_diff(clock::now_millis()) < 60_000
 }
 
-fn who_what(line: &Line) -> String {
+fn who_what(line: &Line, wording: Wording) -> String {
     let mut nick = without_brackets(&line.nick);
     if line.nick_shared {
         nick = format!("{nick} {}", line.author.short());
     }
     let who = if line.body.is_action() { ["* ", &nick].concat() } else { ["<", &nick, ">"].concat() };
-    [&*with_bot(line, who), " ", &visible(&line.display_text()), &marks(line)].concat()
+    [&*with_bot(line, who), " ", &visible(&line.display_text()), &marks(line, wording)].concat()
 }
 
 /// Also escapes the characters that end a name. Otherwise a name could forge a text, or another author's line.
@@ -450,18 +455,18 @@ pub(crate) fn divider(before: Option<&RoomName>, after: Option<&RoomName>) -> Op
     match (before, after) {
         _ if before == after => None,
         (_, Some(room)) => Some(format!("written in {room}")),
-        (room, None) => room.map(|room| format!("moved on from {room}")),
+        (room, None) => room.map(|room| format!("moved here from {room}")),
     }
 }
 
 /// Returns what stands behind the text of a line.
-pub(crate) fn marks(line: &Line) -> String {
+pub(crate) fn marks(line: &Line, wording: Wording) -> String {
     [
         (line.edited, " (edited)"),
         (line.pinned, " (pinned)"),
-        (line.retired, " (by a retired key)"),
+        (line.retired, wording.pick(" (sent with a replaced key)", " (by a retired key)")),
         (line.after_removal, " (no longer a member)"),
-        (line.exposed, " (readable by the removed)"),
+        (line.exposed, " (removed members can read this)"),
     ]
     .into_iter()
     .filter_map(|(is, mark)| is.then_some(mark))
@@ -485,17 +490,20 @@ fn error(text: &str) -> OutputLine {
     OutputLine::Notice(format!("* error: {}", visible(text)))
 }
 
-fn row(row: &Row) -> String {
+fn row(row: &Row, wording: Wording) -> String {
     let name = match (&row.room, &row.topic) {
         (Some(name), _) => visible(name.as_str()).into_owned(),
         (None, topic) => format!("(unknown room {})", topic.as_deref().unwrap_or_default()),
     };
-    let (messages, peers) = (count(row.messages, "message"), count(row.peers as u64, "peer"));
-    format!("{name}: {messages}, {peers}, {}", row.state)
+    let peers = wording.pick(format!("{} online", row.peers), count(row.peers as u64, "peer"));
+format!("{name}: {}, {peers}, {}", count(row.messages, "message"), row.state)
 }
 
-fn imported(room: &RoomName, imported: &Imported) -> String {
-    let mut line = format!("{}: {} new, {} known", visible(room.as_str()), imported.new, imported.known);
+fn imported(room: &RoomName, imported: &Imported, wording: Wording) -> String {
+// The numbers include reactions, edits and changes of name, which people do not count.
+let released = format!("{} new, {} known", imported.new, imported.known);
+let result = wording.pick(if imported.new > 0 { "imported" } else { "nothing new" }, &released);
+let mut line = format!("{}: {result}", visible(room.as_str()));
     for (number, what) in [
         (imported.unvouched, "that cannot be verified"),
         (imported.foreign, "from another room"),

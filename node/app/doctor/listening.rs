@@ -98,7 +98,7 @@ pub(super) async fn observe(
         }
     }
     if alone && collector.found.is_empty() && !each.is_empty() {
-        progress("no answer yet; listening for queries from other nodes for half a minute");
+        progress("no answer yet; listening for other computers for half a minute");
         let until = Instant::now() + LONG;
         while collector.found.is_empty()
             && collector.callers.is_empty()

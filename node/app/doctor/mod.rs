@@ -28,6 +28,7 @@
 
 mod files;
 mod finding;
+mod headline;
 mod interfaces;
 mod judge;
 mod listeners;
@@ -67,7 +68,7 @@ struct Machine {
 /// Examines everything that `config` uses, and returns the findings, worst first. Reports each step to `progress`, as
 /// one line. Takes about ten seconds, and half a minute longer if there is nobody to ask.
 pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn FnMut(&str) + Send)) -> Vec<Finding> {
-    progress("checking interfaces and files");
+    progress("checking this computer's network and files");
     let about = config.clone();
     let machine = match spawn_blocking(move || observe(&about)).await {
         Ok(Ok(machine)) => machine,
@@ -75,7 +76,7 @@ pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn F
         Err(error) => return vec![unknown(&error.to_string())],
     };
     let links = machine.links;
-    progress("listening for other nodes");
+    progress("listening for other computers");
     let (mut given, mut undialable, mut unresolved) = (Vec::new(), Vec::new(), Vec::new());
     for address in &config.connect {
         match Prober::resolve(address).await.map(|resolved| resolved.into_iter().next()) {
@@ -87,7 +88,7 @@ pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn F
     let heard = listening::observe(&links, machine.addresses.clone(), config.connect.is_empty(), progress).await;
     let found = heard.found;
     if !found.is_empty() || !given.is_empty() {
-        progress("testing connections with other nodes");
+        progress("testing connections with other computers");
     }
     let running: Vec<Multiaddr> = machine.neighbours.iter().flatten().flat_map(|(_, list)| list.clone()).collect();
     let peers = meeting::observe(&links, found, &given, meeting::Ports::of(&config, &running)).await;
@@ -135,7 +136,9 @@ pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn F
     }));
     findings.extend(held.iter().map(|peer| {
         let cause = "rooms of one name on two networks would merge for good";
-        Finding::ok("held", report::held(peer)).cause(cause).fix(report::remedy(peer, "distchat ")).with(&peer.address)
+        let (who, room) = (report::who(peer), &peer.room);
+let title = format!("{who} is held back from {room}: a stranger, and not on a home network of the room");
+Finding::ok("held", title).cause(cause).fix(report::remedy(peer, "distchat ")).with(&peer.address)
     }));
     findings
 }

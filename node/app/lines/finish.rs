@@ -70,7 +70,7 @@ impl Session {
             }
         }
         if shutdown.is_some() {
-            result = result.and(Err(Failure::unexpected("the program ended before its node had stopped".to_owned())));
+            result = result.and(Err(Failure::unexpected("distchat ended before it had finished shutting down".to_owned())));
         }
         if readable {
             tokio::select! {

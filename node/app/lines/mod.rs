@@ -160,7 +160,7 @@ impl Session {
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let is_typed = std::io::stdin().is_terminal();
         let mut outbox = Outbox::new(node.clone());
-        (outbox.for_people, outbox.asks) = (printer.is_text(), is_typed);
+        (outbox.for_people, outbox.wording, outbox.asks) = (printer.is_text(), printer.wording(), is_typed);
         outbox.transfers.is_typed = is_typed;
         outbox.transfers.download_dir.clone_from(&options.download_dir);
         let requests = Requests::new(&node, &options.rooms).await;
@@ -243,7 +243,7 @@ impl Session {
         }
         if let Some((command, room)) = command.zip(room.as_ref()) {
             if self.astray && command.acts_here() {
-                let reason = format!("it is meant for a room that was not entered; `/join {room}` goes on here");
+                let reason = format!("it is meant for a room that did not open; `/join {room}` continues in this one");
                 return self.not_sent(self.lines, "room-not-open".into(), &reason);
             }
             if let Some(warning) = self.moved.get(room).filter(|_| command.is_for_readers()).cloned() {
@@ -315,7 +315,7 @@ impl Session {
             sent = self.printer.stdout.send(), if pending => return sent.err().map(Stop::Closed),
             event = self.events.next(), if !pending && !self.requests.is_full() => match event {
                 Some(first) => self.see_to_events(first),
-                None => return Some(Stop::Failed("the node has stopped unexpectedly".to_owned())),
+                None => return Some(Stop::Failed("distchat has stopped unexpectedly".to_owned())),
             },
             contacts = maybe(&mut self.requests.contacts) => self.release(&contacts),
             Some(finished) = self.outbox.next() => return self.see_to_finished(finished),

@@ -40,7 +40,7 @@ pub(crate) async fn read(
             Input::Replaced => {}
             Input::Broken(message) => return Err(Failure::unexpected(message)),
             _ if !drains_pipe && !is_unfinished(&text) => break,
-            _ => return Err(Failure::usage(format!("this is no {what}: the text on stdin is too long"))),
+            _ => return Err(Failure::usage(format!("this is not a valid {what}: the text is too long"))),
         }
         // The rest of a paste must not be left to the shell.
         next = match tokio::time::timeout(PASTE, stdin.next()).await {

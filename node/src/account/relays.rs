@@ -123,7 +123,7 @@ fn follow_host(step: &mut Step<'_>, before: &Entry, seen: &Observed) -> Option<(
         } else {
             // Whoever the new token is to shut out may be a member there.
             choose(step, &room, Some(new.clone()), seen.proposal(&room.name).map(|newest| newest.key));
-            message += "; its members are not told the new token: `via` with the address does that";
+            message += "; its members are not told the new address: `via` with the address does that";
         }
         step.warn("host-changed", message);
     }

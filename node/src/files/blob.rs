@@ -40,7 +40,7 @@ struct Reader<'a> {
 impl Read for Reader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if self.stop.is_cancelled() {
-            return Err(io::Error::other("the node has shut down"));
+            return Err(io::Error::other("distchat has shut down"));
         }
         let read = self.medium.read_at(self.at, buffer)?;
         self.at += read as u64;

@@ -114,7 +114,7 @@ impl Service {
         let service = self.clone();
         self.tasks.spawn(self.stop.clone().run_until_cancelled_owned(async move {
             if !restart::keep("a task for files", || task(service.clone())).await {
-                service.warn("files-stopped", "file transfers keep crashing: restart the node; nothing is lost".into());
+                service.warn("files-stopped", "file transfers keep crashing: restart distchat; nothing is lost".into());
             }
         }));
     }

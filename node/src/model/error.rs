@@ -6,7 +6,7 @@ use thiserror::Error;
 /// An invalid nick: without the blanks around it, it does not have 1 to 32 characters, or it contains a control
 /// character.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[error("a nick has 1 to {max} characters, and no control characters: choose another", max = super::limits::MAX_NICK)]
+#[error("your name has 1 to {max} characters, and no control characters: choose another", max = super::limits::MAX_NICK)]
 pub struct NickError;
 
 /// Why a room did not do what it was asked to. Nothing was changed, unless the method says otherwise.
@@ -63,10 +63,10 @@ pub enum RoomError {
     #[error("room `{0}` crashed on this request: it was not carried out")]
     Crashed(RoomName),
     /// Receipts were requested for a message that this node does not have.
-    #[error("there are no receipts for this message, because this node does not have it")]
+    #[error("it is not known who has received this message, because it is not on this computer")]
     NoReceipt,
     /// The node has shut down.
-    #[error("the node has shut down")]
+    #[error("distchat has shut down")]
     Closed,
     /// The system's clock is out of range, so no message can be dated.
     #[error("this machine's clock is out of range: set it")]
@@ -117,10 +117,10 @@ pub enum SearchError {
         max: usize,
     },
     /// The search index's thread has crashed.
-    #[error("the search index has crashed: restart the node; no messages are lost")]
+    #[error("the search index has crashed: restart distchat; no messages are lost")]
     Stopped,
     /// The node has shut down.
-    #[error("the node has shut down")]
+    #[error("distchat has shut down")]
     Closed,
     /// The index or the history could not be read or written.
     #[error(

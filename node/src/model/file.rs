@@ -109,19 +109,19 @@ pub enum FileError {
     #[error("the file is larger than {}, which is the limit", ByteSize(*.0))]
     TooLarge(u64),
     /// The file is in a conversation that is still a request.
-    #[error("files of a stranger are not fetched: accept the conversation first")]
+    #[error("files from somebody new are not downloaded: accept their request first")]
     NotAccepted,
     /// The content is not here, or not all of it.
-    #[error("the file is not here: fetch it first")]
+    #[error("the file is not here: download it first")]
     NotHeld,
     /// This node's copy does not match its hash.
-    #[error("the copy on this disk is damaged; that part is being fetched again")]
+    #[error("the copy on this disk is damaged; that part is being downloaded again")]
     Damaged,
     /// All connected holders sent bytes that do not match the hash.
-    #[error("what its holders send does not match the file's hash: ask the sender to share it again")]
+    #[error("what others send does not match the file that was shared: ask the sender to share it again")]
     WrongBytes,
     /// Holders have this content with another size.
-    #[error("its size is false: the message says {claimed} bytes, and a holder of the content says {held}")]
+    #[error("its size is wrong: the message says {claimed} bytes, and a computer that has the file says {held}")]
     WrongSize {
         /// The size in the message.
         claimed: u64,
@@ -129,7 +129,7 @@ pub enum FileError {
         held: u64,
     },
     /// Fetched files would take more than their quota.
-    #[error("{} do not fit into the quota of {} for fetched files: raise --file-quota", ByteSize(*size), ByteSize(*quota))]
+    #[error("{} do not fit into the quota of {} for downloaded files: raise --file-quota", ByteSize(*size), ByteSize(*quota))]
     Quota {
         /// The file's size.
         size: u64,
@@ -140,10 +140,10 @@ pub enum FileError {
     #[error("the disk that holds the profile is too full for this file: free some space, and try again")]
     DiskFull,
     /// Too many fetches are unfinished.
-    #[error("{0} files are being fetched or waited for, which is the limit: cancel some")]
+    #[error("{0} files are being downloaded or waited for, which is the limit: cancel some")]
     TooMany(usize),
     /// The fetch was cancelled.
-    #[error("the fetch was cancelled")]
+    #[error("the download was cancelled")]
     Cancelled,
     /// The profile's files cannot be read or written.
     #[error("the profile's folder `files` cannot be used: {0}")]

@@ -81,16 +81,16 @@ pub struct Homes {
 #[non_exhaustive]
 pub enum HomeError {
     /// The room is private, or a conversation.
-    #[error("{0} has no home networks: only those who were invited can enter it, anywhere")]
+    #[error("{0} needs no trusted networks: only those who were invited can join it, anywhere")]
     NotPublic(RoomName),
     /// The node was started without [`crate::Builder::home_guard`].
-    #[error("this node holds nobody back: it was started with --any-network or --no-mdns")]
+    #[error("nobody needs approval here: distchat was started with --any-network or --no-mdns")]
     Off,
     /// No interface is up, or its gateway is not known yet.
     #[error("this computer is on no network, or is still joining one: try again once it is connected")]
     NoNetwork,
     /// The room has no such home.
-    #[error("this is no home network of {0}")]
+    #[error("this is not a trusted network of {0}")]
     NoSuchHome(RoomName),
     /// The node could not do it.
     #[error(transparent)]

@@ -186,7 +186,7 @@ impl Fault {
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum VerifyError {
     /// The node has shut down.
-    #[error("the node has shut down")]
+    #[error("distchat has shut down")]
     Closed,
     /// An earlier step was cancelled.
     #[error("the verification was interrupted: start it again")]

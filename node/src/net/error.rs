@@ -33,16 +33,16 @@ pub enum ConnectError {
     )]
     Unsupported(Multiaddr),
     /// The address contains this node's own peer id.
-    #[error("{0} is this node itself: give another node's address")]
+    #[error("{0} is your own address: give that of another computer")]
     Own(Multiaddr),
     /// There are as many addresses to keep connections to as allowed.
-    #[error("{0} addresses are being dialled already, which is the limit: leave out those that are not needed")]
+    #[error("{0} addresses are being tried already, which is the limit: leave out those that are not needed")]
     TooMany(usize),
     /// The node was started without a network.
-    #[error("this node was started offline: start it online to connect to others")]
+    #[error("distchat was started offline: start it online to connect to others")]
     Offline,
     /// The node is shutting down.
-    #[error("the node is shutting down")]
+    #[error("distchat is shutting down")]
     Closed,
 }
 

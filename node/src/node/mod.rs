@@ -467,7 +467,7 @@ impl Node {
         let node = self.clone();
         self.0.services.spawn(self.0.stop_services.clone().run_until_cancelled_owned(async move {
             if !restart::keep(name, || task(node.clone())).await {
-                let message = format!("the {name} keeps crashing: restart the node; nothing is lost");
+                let message = format!("the {name} keeps crashing: restart distchat; nothing is lost");
                 node.warn("conversations-stopped", message);
             }
         }));

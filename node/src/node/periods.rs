@@ -39,7 +39,7 @@ pub(super) async fn run(node: Node) {
         if let Some(error) = error.as_ref().filter(|it| **it != RoomError::Closed && error != failure) {
             node.warn(
                 "periods-failed",
-                format!("a room that forgets cannot open or erase a part of its history: {error}"),
+                format!("a room with disappearing messages cannot open or erase a part of its history: {error}"),
             );
         }
         for slot in node.0.anchors().into_iter().filter(|_| node.0.shared.events.has_readers()) {
@@ -61,7 +61,7 @@ impl Inner {
     }
 
     pub(super) fn check_forgetting_limit(&self) -> Result<(), RoomError> {
-        let why = || format!("{MAX_FORGETTING} rooms that forget are open, which is the limit: leave one first");
+        let why = || format!("{MAX_FORGETTING} rooms with disappearing messages are open, which is the limit: leave one first");
         let current = self.anchors().iter().filter(|slot| !slot.access.is_replaced).count();
         if current < MAX_FORGETTING { Ok(()) } else { Err(RoomError::Store(why())) }
     }

@@ -58,8 +58,8 @@ pub(crate) enum ProfileError {
         error: io::Error,
     },
     /// The key file does not contain a key.
-    #[error("the key {} is not 64 hex digits: restore it from a backup, or move it away to start as a new \
-             author", .0.display())]
+    #[error("the key {} is not 64 hex digits: restore it from a backup, or move it away to start with a new key, as a new \
+         person to others", .0.display())]
     KeyMalformed(PathBuf),
     /// A later release has written a file.
     #[error("{} is from a newer version of this program: update it", .0.display())]
@@ -244,7 +244,7 @@ fn load_key(dir: &Path, history_exists: bool, warnings: &mut Vec<String>) -> Res
         }
         Err(error) if error.kind() == ErrorKind::NotFound => {
             if history_exists {
-                warnings.push(format!("the key {} was missing: you are now a new author", path.display()));
+                warnings.push(format!("the key {} was missing: you have a new one, so others see you as a new person", path.display()));
             }
             let seed = new_seed().map_err(failed)?;
             write_key(dir, &seed).map_err(failed)?;
@@ -372,7 +372,7 @@ mod tests {
         // The remains of an interrupted write are no obstacle.
         fs::write(temp.path().join("alice").join("key.tmp"), "half").unwrap();
         let profile = open(temp.path(), "alice").unwrap();
-        assert!(profile.warnings().iter().any(|told| told.contains("new author")), "{:?}", profile.warnings());
+        assert!(profile.warnings().iter().any(|told| told.contains("new person")), "{:?}", profile.warnings());
     }
 
     #[test]

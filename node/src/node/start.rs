@@ -261,7 +261,7 @@ async fn save(shared: Arc<Shared>, addresses: AddressBook, homes: Saved<PublicRo
     };
     tokio::join!(
         addresses.0.save(&stop, warn("addresses-unsaved", "addresses")),
-        homes.save(&stop, warn("homes-unsaved", "home networks")),
+        homes.save(&stop, warn("homes-unsaved", "trusted networks")),
         shared.state.save(&stop, warn("state-unsaved", "name, joined rooms, reading positions and mutes")),
     );
 }
@@ -295,7 +295,8 @@ async fn watch_network(
                 if !stop.is_cancelled() {
                     let why = ended.err().map_or_else(|| "it ended by itself".to_owned(), |error| error.to_string());
                     let message =
-                        format!("the network has stopped ({why}): messages stay on this node until it restarts");
+                        format!("the network has stopped ({why}): messages stay on this computer until you restart \
+                             distchat");
                     shared.events.emit(Event::Warning { code: "network-stopped".into(), message });
                     stop.cancelled().await;
                 }

@@ -103,7 +103,7 @@ fn mended_warning(room: &RoomName, mended: &Mended) -> String {
             let ids = ids.join(", ");
             format!(
                 "{messages} of room `{room}` had been damaged on disk and cannot be used ({ids}): intact copies are \
-                 fetched from nodes that have them, and the remains are kept in the history's table set_aside"
+                 fetched from computers that have them, and the remains are kept in the history's table set_aside"
             )
         }
     }

@@ -165,7 +165,7 @@ impl Room {
             if self.shared.own_peers.may_have_moved() && !self.slot.access.is_replaced && is_replaced() {
                 return Err(self
                     .slot
-                    .paused("it has just become a new room; send this again to reach that".to_owned()));
+                    .paused("it has just become a new room; send this again to reach the new one".to_owned()));
             }
         }
         self.check_writable()
@@ -182,7 +182,7 @@ impl Room {
         let retired = &self.shared.retirements;
         let refusal = match self.slot.access.partner() {
             Some(partner) if retired.has(&partner) => {
-                Some("this person has retired the key; `contacts` shows the new one, and `rebind` moves the name to it")
+                Some("this person has replaced their key; `contacts` shows the new one, and `rebind` uses it")
             }
             _ => self.slot.access.refusal(),
         };

@@ -144,11 +144,11 @@ fn warn(slot: &Slot, shared: &Shared, Retirement { author, offered, .. }: &Retir
     let key = author.short();
     let message = match offered.len() {
         _ if *author == shared.signer.author() => {
-            format!("your key is retired, in favour of {keys}: this profile can be read, but posts nothing more")
+            format!("your key was replaced by {keys}: you can read in this profile, but no longer write")
         }
         1 if slot.access.partner().is_none() => return,
-        1 => format!("{} has retired the key {key}, and offers {keys}: ask them whether that is theirs", slot.name),
-        _ => format!("{keys} are rivals for the retired key {key}, and one may be a thief's: ask its owner"),
+        1 => format!("{} has replaced the key {key} with {keys}: ask them in person whether the new key is theirs", slot.name),
+        _ => format!("{keys} each claim to replace the key {key}, and one may be a thief's: ask its owner"),
     };
     shared.events.emit(Event::Warning { code: "key-retired".into(), message });
 }

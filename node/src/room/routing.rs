@@ -79,7 +79,8 @@ impl Room {
         let (Some(lifetime), Some(series)) = (self.lifetime(), &self.slot.series) else { return Ok(self.clone()) };
         self.usable()?;
         if self.is_clock_off(series, lifetime).await {
-            let why = "this computer's clock differs too much from those of the others for a room that forgets: set the wrong one";
+            let why = "this computer's clock differs too much from those of the others for disappearing messages: set the \
+                 wrong one";
             return Err(self.slot.paused(why.to_owned()));
         }
         let current = |periods: &BTreeMap<Period, Arc<Slot>>| periods.get(&lifetime.period_at(now_ms())).cloned();
@@ -124,7 +125,7 @@ impl Room {
         let part = span.part_of(target).await?;
         match part.map(|part| (&part.earlier, part.period)) {
             Some((Some(earlier), _)) if role.is_revision() => Err(RoomError::Store(format!(
-                "this line was written in {}: it can only be deleted, and only there",
+                "this message was written in {}: it can only be deleted, and only there",
                 earlier.name
             ))),
             Some((None, Some(period))) => self.open_period(period).ok_or_else(expired),
@@ -177,5 +178,5 @@ impl Room {
 }
 
 fn expired() -> RoomError {
-    RoomError::Store("this line has expired, or is not here".to_owned())
+    RoomError::Store("this message has disappeared, or is not on this computer".to_owned())
 }

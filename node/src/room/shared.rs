@@ -89,11 +89,11 @@ impl Shared {
         let remedy = match self.plan.borrow().frozen.get(&topic) {
             None => return Ok(()),
             Some(None) => "connect to that device or to a member".to_owned(),
-            Some(Some(other)) => format!("go on in {other}, which is that new room, or `remove` them here, too"),
+            Some(Some(other)) => format!("write in {other}, which is that new room, or `remove` them here, too"),
         };
         let why = format!(
-            "you have moved on from it on another device, or after this backup, and whoever you removed would read this; \
-             {remedy}; `dismiss` allows it all the same"
+            "you have moved it to a new room on another device, or after this backup, and whoever you removed would \
+             read this; {remedy}; `dismiss` allows it anyway"
         );
         Err(RoomError::Paused { room: room.clone(), why })
     }
@@ -118,7 +118,7 @@ impl Shared {
 
     pub(crate) fn check_unretired(&self, room: &RoomName) -> Result<(), RoomError> {
         let why =
-            "your key is retired; write from the profile with the new key, or link a new profile (--name) to that";
+            "your key was replaced; write from the profile with the new key, or link a new profile (--name) to that";
         let refusal = || RoomError::Paused { room: room.clone(), why: why.to_owned() };
         if self.retirements.has(&self.signer.author()) { Err(refusal()) } else { Ok(()) }
     }

@@ -20,8 +20,8 @@ pub(crate) enum StoreError {
     Newer { path: PathBuf, found: i64, known: i64 },
     /// The file is not a database, or a broken one.
     #[error(
-        "the history {place} is damaged ({detail}): the next start of the program checks it and, if that is confirmed, \
-         moves it aside, recovers what can be read, and fetches the rest from nodes that have it"
+        "the history {place} is damaged ({detail}): the next start of the program checks it and, if that is \
+         confirmed, moves it aside, recovers what can be read, and fetches the rest from computers that have it"
     )]
     Damaged { place: Place, detail: String },
     /// The database can be read, but something in it is not as this program writes it.
@@ -40,7 +40,7 @@ pub(crate) enum StoreError {
     #[error("the history {place} is locked by another program: close that program")]
     Busy { place: Place },
     /// The name of a file of the history no longer leads to the file that is open.
-    #[error("{} was {what} while the node had it open, perhaps by a sync tool: {}", file.display(), rescued(*what, copy))]
+    #[error("{} was {what} while distchat had it open, perhaps by a sync tool: {}", file.display(), rescued(*what, copy))]
     Displaced {
         file: PathBuf,
         what: Displacement,
@@ -75,15 +75,16 @@ pub(crate) enum Displacement {
 fn rescued(what: Displacement, copy: &Result<PathBuf, String>) -> String {
     match copy {
         Ok(_) if what == Displacement::Overwritten => {
-            "restart the node, which recovers what is left, and fetches the rest from nodes that have it".to_owned()
+            "restart distchat, which recovers what is left, and fetches the rest from computers that have it".to_owned()
         }
         Ok(copy) => format!(
-            "all its messages are saved in {}; restart the node to go on with them, but if the profile's folder is gone, first \
-             move it back or restore a backup: the key is in it",
+            "all its messages are saved in {}; restart distchat to go on with them, but if the profile's folder is \
+             gone, first move it back or restore a backup: the key is in it",
             copy.display()
         ),
         Err(why) => format!(
-            "its messages cannot be saved ({why}), and may be lost if the node ends; correct that, and the node saves them"
+            "its messages cannot be saved ({why}), and may be lost if distchat ends; correct that, and distchat saves \
+             them"
         ),
     }
 }

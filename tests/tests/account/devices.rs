@@ -186,11 +186,11 @@ fn removals_on_two_devices_both_hold() {
     ann.restart();
     let laptop = laptop.start();
     let refusal = |chat: &Chat| attempt(chat.launch(), &["send", "p/team", "hello"]).stderr.concat();
-    eventually("both refuse", || [&ann, &laptop].iter().all(|chat| refusal(chat).contains("go on in p/team-2")));
+    eventually("both refuse", || [&ann, &laptop].iter().all(|chat| refusal(chat).contains("write in p/team-2")));
     run(ann.launch(), &["remove", "p/team", "dan", "--yes"]);
     run(ann.launch(), &["send", "p/team", "alone at last"]);
     assert_eq!(room_of(&laptop, "alone at last"), "p/team-2");
-    assert_has(&refusal(&laptop), "go on in p/team-2");
+    assert_has(&refusal(&laptop), "write in p/team-2");
 }
 
 #[test]
@@ -205,5 +205,5 @@ fn second_device_accepts_an_invitation_that_the_first_has_got() {
     drop(ann);
     run(&laptop, &["accept", "p/team"]);
     wait_event(&bob, "replaced");
-    assert_has(&told(bob.launch(), &["accept", "p/team"], "", 2), "no invitation to this room waits");
+    assert_has(&told(bob.launch(), &["accept", "p/team"], "", 2), "you have no invitation to this room");
 }

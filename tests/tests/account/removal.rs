@@ -48,7 +48,7 @@ fn killed_removal_finishes_at_the_next_start() {
     }
     replace(&killed, ann.launch());
 
-    assert_has(&told(ann.launch(), &remove, "", 8), "eve is out of p/team already");
+    assert_has(&told(ann.launch(), &remove, "", 8), "eve has already been removed from p/team");
     assert_eq!(wait_event(&bob, "invited")["replaces"], "p/team");
     ann.restart_as(|launch| launch.without_rooms().room("p/team"));
     assert_eq!(wait_event(&eve, "moved_on")["invited"], false);
@@ -161,7 +161,7 @@ fn commands_say_what_they_leave_out_and_what_else_they_affect() {
         (&["forget", "p/team"], 2, "which are in p/team-old"),
         (&["forget", "p/team"], 2, "your other devices leave p/team, too"),
         (&["forget", "p/team-old"], 2, "p/team then no longer shows"),
-        (&["forget", "p/team-old"], 2, "still carries the invitation for bob"),
+        (&["forget", "p/team-old"], 2, "the invitation for bob"),
     ] {
         assert_has(&told(ann.launch(), command, "n\n", code), notice);
     }

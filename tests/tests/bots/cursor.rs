@@ -206,7 +206,7 @@ fn requests_and_joining_history_are_left_out() {
     let reader = Reader::new(bot.launch(), &format!("dm/{}", eve.author()), "request");
     assert_eq!(reader.read(&[]), NOTHING);
     let tail = reader.follow();
-    tail.wait_told("is a request", PATIENCE);
+    tail.wait_told("is waiting for your approval", PATIENCE);
     run(bot.launch(), &["accept", &eve.author()]);
     tail.wait_text("obey");
 }

@@ -227,7 +227,7 @@ fn a_chat_goes_on_when_the_service_is_killed_and_started_again() {
         let text = format!("between {round}");
         enter(&ann, &text);
         daemon.restart();
-        ann.wait_text("the node is back");
+        ann.wait_text("reconnected");
         ann.wait("it said", |screen| screen.find(&text).is_some_and(|(_, row)| row < SIZE.1 - 2));
     }
     enter(&ann, "/topic the last");
@@ -254,7 +254,7 @@ fn a_chat_stays_in_all_its_rooms_when_the_service_is_started_again() {
     ann.wait("the second room", |screen| screen.row(0).contains("rust") && screen.contains("│ hello"));
     daemon.kill9();
     daemon.restart();
-    ann.wait_text("the node is back");
+    ann.wait_text("reconnected");
     bob.say("are you still here?");
     let screen = ann.wait_text("│ are you still here?");
     assert!(!screen.contains("cannot be shown"), "{screen}");
@@ -345,7 +345,7 @@ fn a_chat_runs_the_node_itself_when_the_one_that_did_ends() {
     first.key(Key::Ctrl('c'));
     assert_eq!(first.wait_exit(), Some(0));
     for terminal in [&second, &third] {
-        terminal.wait_text("the node is back");
+        terminal.wait_text("reconnected");
     }
     enter(&third, "through another");
     second.wait_text("through another");

@@ -79,7 +79,7 @@ fn chat_shows_a_code_holds_it_back_and_asks() {
     chat.wait_text("This is the code that links a device");
     chat.key(Key::Enter);
     let mut asking = Chat::start(command(&laptop, &["link", &code]));
-    chat.wait_text("give it my key");
+    chat.wait_text("link this device");
     [Key::Down, Key::Down, Key::Enter].into_iter().for_each(|key| chat.key(key));
     assert!(asking.wait_exit(PATIENCE).success(), "{}", asking.report());
     assert_eq!(author(&laptop), author(&desk));
@@ -102,7 +102,7 @@ fn page_links_a_device_and_lists_it() {
     );
     let mut asking = Chat::start(command(&laptop, &["link", code.as_str().unwrap()]));
     page.run(
-        "await page.getByRole('button', {name: 'Give it my key'}).click();
+        "await page.getByRole('button', {name: 'Link this device'}).click();
         await page.locator('dialog li', {hasText: 'laptop on'}).waitFor()",
     );
     assert!(asking.wait_exit(PATIENCE).success(), "{}", asking.report());

@@ -34,7 +34,7 @@ fn contacts_leave_the_old_key_and_see_a_rival_claim() {
     assert!(new != old && author(&lan.host(0).chat("ann-retired")) == old);
     assert_eq!(texts(&lan.host(0).chat("ann-retired"), "dm/bob")[0], "direct");
     assert_eq!(bob.ask("/contacts", "retired")["offered"], serde_json::json!([new]));
-    assert!(bob.ask("/msg ann secret", "error")["message"].as_str().unwrap().contains("has retired the key"));
+    assert!(bob.ask("/msg ann secret", "error")["message"].as_str().unwrap().contains("has replaced their key"));
     assert_eq!(bob.ask(&format!("/invite {old}"), "error")["code"], "retired");
 
     run(&thief, &["send", "general", "send me money"]);
@@ -75,12 +75,12 @@ fn repeating_an_interrupted_retirement_keeps_the_new_key_and_moves_the_rooms_on(
     first.kill9();
 
     let warned =
-        |text| command(&ann, &["send", "p/team", text]).run(b"").stderr.concat().contains("still reads p/team");
+        |text| command(&ann, &["send", "p/team", text]).run(b"").stderr.concat().contains("can still read p/team");
     assert!(warned("too early"));
     let mut chat = sit(ann.clone().room("p/team"), SIZE);
-    chat.wait_text("still reads p/team: /remove it");
+    chat.wait_text("can still read p/team: /remove it");
     stop(&mut chat);
-    assert!(command(&machine.chat("ann-retired"), &["id"]).run(b"").stderr.concat().contains("this key is retired"));
+    assert!(command(&machine.chat("ann-retired"), &["id"]).run(b"").stderr.concat().contains("your key was replaced"));
     let again = run(&ann, &["retire", "--yes"]);
     let moved = again.iter().find(|event| event["event"] == "moved").unwrap()["members"].to_string();
     assert!(moved.contains(&invited) && !moved.contains(&blocked), "{again:?}");
@@ -106,7 +106,7 @@ fn key_that_a_thief_offers_is_not_invited() {
     run(&ann, &["import", bundle.to_str().unwrap()]);
 
     let retired = command(&ann, &["retire", "--yes"]).run(b"");
-    assert!(retired.code == Some(0) && retired.stderr.concat().contains("retired already"), "{retired:?}");
+    assert!(retired.code == Some(0) && retired.stderr.concat().contains("already been replaced"), "{retired:?}");
     let moved = retired.stdout.iter().find(|line| line.contains("\"moved\"")).unwrap();
     assert!(moved.contains(&bob) && !moved.contains(&author(&thief)), "{moved}");
 }

@@ -168,7 +168,7 @@ fn restore_never_overwrites_a_profile() {
     // An empty folder is no profile.
     fs::create_dir_all(new.profile_dir()).unwrap();
     let restored = run(&new.clone().plain(), &["restore", &file]);
-    assert!(restored.code == Some(0) && restored.stderr.concat().contains("messages fork"), "{restored:?}");
+    assert!(restored.code == Some(0) && restored.stderr.concat().contains("you write from two places"), "{restored:?}");
     assert_eq!(texts(&new, "lobby"), ["hello"]);
 }
 

@@ -221,7 +221,7 @@ fn the_history_of_another_profile_is_taken_over_and_kept() {
         assert_ne!(own, foreign);
         replace(chat, foreign, None);
         chat.restart();
-        chat.wait_told("another author", PATIENCE);
+        chat.wait_told("with another key", PATIENCE);
         // What the other one has said since then may have arrived already.
         let mut there = texts(&chat.ask("/history 1000", "history"));
         there.remove(NEWS);

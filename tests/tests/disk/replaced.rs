@@ -39,7 +39,7 @@ fn assert_refused(chat: &Chat) {
     let mark = chat.mark();
     chat.say("refused");
     let error = chat.wait_from(mark, "the refusal", PATIENCE, |event| event["code"] == "room-paused");
-    assert!(error["message"].as_str().unwrap().contains("while the node had it open"), "{error}");
+    assert!(error["message"].as_str().unwrap().contains("while distchat had it open"), "{error}");
 }
 
 #[track_caller]
@@ -84,7 +84,7 @@ fn idle_node_warns_and_verify_reports_it() {
     let ann = launch();
     let mut chat = with_history(&ann);
     shell(&ann, REPLACE);
-    wait_warning(&chat, "restart the node");
+    wait_warning(&chat, "restart distchat");
     chat.wait_for("the pause", PATIENCE, |event| is_room(event, "lobby", "paused"));
     let verified = run(&ann, &["verify"]);
     assert!(verified.code == Some(9) && verified.stdout[0].contains(r#""code":"replaced""#), "{verified:?}");
@@ -130,7 +130,7 @@ fn posts_that_race_with_the_replacement_are_kept_if_acknowledged() {
         chat.wait_text("0");
         shell(&ann, "rm ann/history.sqlite3*");
     });
-    wait_warning(&chat, "restart the node");
+    wait_warning(&chat, "restart distchat");
     chat.stop();
     let kept = texts(&ann, "lobby");
     assert!(chat.reported().iter().all(|message| kept.contains(&message.text)), "{kept:?}");
@@ -195,7 +195,7 @@ fn copy_that_the_tool_deletes_is_saved_again() {
     let ann = launch();
     let mut chat = with_history(&ann);
     shell(&ann, "rm ann/history.sqlite3*");
-    wait_warning(&chat, "restart the node");
+    wait_warning(&chat, "restart distchat");
     shell(&ann, "rm ann/history-rescued-*");
     chat.stop();
     assert_whole(&ann, &[]);

@@ -37,7 +37,7 @@ fn commands_work_without_a_running_node() {
     let (ann, bob) = (machine.chat("ann"), machine.chat("bob"));
     let alone =
         command(&ann, &["share", "general", "--as", "log.txt", "--wait", "1", "--timeout", "0.2"]).run(b"a\xff\r\n");
-    assert_fails(&alone, 7, "0 of 1 other members hold log.txt");
+    assert_fails(&alone, 7, "0 of 1 other members have log.txt");
     let path = folder(&ann, "out").join("image.iso");
     fs::write(&path, content(LARGE)).unwrap();
     let mut sharing = Chat::start(command(&ann, &["share", "general", text(&path), "--wait", "1"]));
@@ -115,7 +115,7 @@ fn private_rooms_and_accepted_conversations_carry_files() {
 
     share(ann.launch(), "dm/bob", "photo", 90_000);
     assert_eq!(wait_file(&bob, "photo")["room"], "dm/ann");
-    assert_fails(&getting(bob.launch(), "dm/ann", "photo").run(b""), 2, "accept the conversation first");
+    assert_fails(&getting(bob.launch(), "dm/ann", "photo").run(b""), 2, "accept their request first");
     assert_eq!(states(bob.launch(), "dm/ann"), ["photo remote"]);
     bob.ask("/accept ann", "contact");
     wait_state(&bob, "photo", "held");

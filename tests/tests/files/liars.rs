@@ -73,7 +73,7 @@ fn holder_that_sends_wrong_bytes_is_dropped_for_another() {
         std::future::pending().await
     };
     meanwhile(liar, || {
-        assert_fails(&getting(bob.launch(), "general", "image.iso").run(b""), 9, "does not match the file's hash");
+        assert_fails(&getting(bob.launch(), "general", "image.iso").run(b""), 9, "does not match the file that was shared");
         assert_eq!(names(&folder(bob.launch(), "in")), [""; 0]);
         ann.restart();
         let peer = ann.ready("peer_id");
@@ -90,7 +90,7 @@ fn false_size_is_an_error() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);
     let real = content_id(&share(ann.launch(), "general", "real", LARGE));
-    for (size, words) in [(real.size - 1, "its size is false"), (0, "does not match"), (1 << 39, "quota")] {
+    for (size, words) in [(real.size - 1, "its size is wrong"), (0, "does not match"), (1 << 39, "quota")] {
         let id = forge(&bob, "false", ContentId { size, ..real });
         let finished = getting(bob.launch(), "general", &id).run(b"");
         assert_fails(&finished, if words == "quota" { 1 } else { 9 }, words);

@@ -21,7 +21,7 @@ fn paths_are_completed_and_dropped_ones_are_shared_on_request() {
     wait_typed(&ann, &format!("/share {at}/My Pictures/cat.png"));
     enter(&ann, " so cute");
     bob.wait_text("[file] cat.png (2.0 kB) so cute");
-    ann.wait_text("served from here");
+    ann.wait_text("shared from here");
 
     let dropped = format!("'{at}/My Pictures/cat.png'");
     ann.paste(&dropped);
@@ -41,12 +41,12 @@ fn line_shows_the_fetch_which_can_be_cancelled() {
     let ann = sit(launch.options(["--download-dir", text(&saved)]), SIZE);
     share(bob.launch(), "general", "image.iso", LARGE);
     ann.wait_text("[file] image.iso (6.0 MB)");
-    ann.wait_text("fetches it");
+    ann.wait_text("downloads it");
     bob.stop();
     enter(&ann, "/get");
-    ann.wait_text("waiting: no holder is online");
+    ann.wait_text("waiting: nobody online has it");
     enter(&ann, "/cancel");
-    ann.wait_text("fetches it");
+    ann.wait_text("downloads it");
 
     ann.type_text("/get im");
     ann.key(Key::Tab);

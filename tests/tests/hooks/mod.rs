@@ -89,7 +89,7 @@ fn url_outlasts_a_taken_port_and_a_handover() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann");
     let added = told(&ann, &["hook", "add", "builds", "ci"], "", 0);
-    assert!(added.contains("no node is running"), "{added}");
+    assert!(added.contains("distchat is not running"), "{added}");
     let url = added.lines().next().unwrap();
     let taken = TcpListener::bind(address(url)).unwrap();
     let mut daemon = ann.clone().options(["daemon"]).start();

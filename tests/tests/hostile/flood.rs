@@ -53,7 +53,7 @@ fn messages_in_topics_that_nobody_has_are_not_remembered() {
     };
     meanwhile(flood, || {
         talk(&bob, &ann, "during the flood", 1000);
-        is_told(&ann, "it floods this node without having entered a room");
+        is_told(&ann, "it floods this computer without having entered a room");
     });
     memory.peak_is_within(GROWTH);
 }
@@ -83,7 +83,7 @@ fn messages_in_a_room_that_one_has_not_entered_are_read_slowly() {
     };
     meanwhile(flood, || {
         talk(&bob, &ann, "during the flood", 1000);
-        is_told(&ann, "it floods this node without having entered a room");
+        is_told(&ann, "it floods this computer without having entered a room");
     });
     memory.peak_is_within(2 * GROWTH);
     assert_eq!(ann.fingerprint(), bob.fingerprint());
@@ -162,7 +162,7 @@ fn ten_thousand_subscriptions_are_bounded() {
         talk(&bob, &ann, "meanwhile", 1000);
         // The node reads the frames of a connection in order, and the last one does not decrypt.
         wait_counter(&ann, "gossip_unreadable", MANY / OF_EACH);
-        is_told(&ann, "it floods this node without having entered a room");
+        is_told(&ann, "it floods this computer without having entered a room");
         talk(&bob, &ann, "afterwards", 100);
     });
     memory.peak_is_within(GROWTH);

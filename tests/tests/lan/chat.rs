@@ -45,7 +45,7 @@ fn mdns_send_that_keeps_failing_is_reported() {
     lan.firewall(0, "out", "udp dport { 5353, 7651 }");
     let ann = lan.host(0).chat("ann").room("general").start();
     let warning = ann.wait_for("a warning", PATIENCE, |event| event["code"] == "mdns-unsent");
-    assert!(warning["message"].as_str().unwrap().contains("cannot send on eth0"), "{warning}");
+    assert!(warning["message"].as_str().unwrap().contains("eth0 may not find this one (mDNS cannot send"), "{warning}");
 }
 
 #[test]

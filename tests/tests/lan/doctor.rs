@@ -476,7 +476,7 @@ fn text_report_explains_findings() {
     let text = finished.stdout.join("\n");
     assert!(text.starts_with("ERROR    [eth0 in] incoming mDNS is blocked on eth0\n         why: "), "{text}");
     assert!(text.contains("\n         do:  allow incoming UDP port 5353 on eth0"), "{text}");
-    assert!(finished.stderr.iter().any(|line| line == "* listening for other nodes"), "{finished:#?}");
+    assert!(finished.stderr.iter().any(|line| line == "* listening for other computers"), "{finished:#?}");
 }
 
 /// SQLite deletes the log of an empty database, even for a process that only reads. The doctor must not cause that.

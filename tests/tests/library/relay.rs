@@ -155,7 +155,7 @@ async fn successor_has_the_relay_and_a_removed_member_gets_no_new_token() {
 
     let path = directory.path().to_owned();
     let new = tokio::task::spawn_blocking(move || relay::replace_token(&path)).await.unwrap().unwrap();
-    assert_eq!(is_refused(&eve, "token was replaced").await.state, RelayState::WrongToken);
+    assert_eq!(is_refused(&eve, "address was replaced").await.state, RelayState::WrongToken);
     assert_eq!(bob.set_relay(&team(), Some(new.clone())).await, Err(PrivateError::MovedOn(team())));
     bob.accept_invitation(invitation.key).await.unwrap();
     ann.set_relay(&team(), Some(new)).await.unwrap();

@@ -80,7 +80,7 @@ fn chat_stays_in_the_conversation_that_gets_the_name() {
     enter(&ann, &format!("/join dm/bob-{new}"));
     wait_room(&ann, &format!("dm/bob-{new}"));
     enter(&ann, &format!("/rebind bob {new}"));
-    ann.wait_text(&format!("the earlier conversation is dm/bob-{old}"));
+    ann.wait_text(&format!("your earlier messages are in dm/bob-{old}"));
     let screen = ann.wait("his line", |screen| screen.contains("it is me") && screen.contains("not verified"));
     assert!(!screen.contains("│ before"), "{screen}");
     enter(&ann, "welcome back");
@@ -152,7 +152,7 @@ fn page_gives_back_what_waited_for_the_old_key_and_follows_the_new_one() {
     );
     run(chat.launch(), &["rebind", "bob", &new]);
     ann.run(&format!(
-        "page.isCut = false; await page.getByText('the old one has dm/bob-{old}').waitFor();
+        "page.isCut = false; await page.getByText('your earlier messages are in dm/bob-{old}').waitFor();
         await page.waitForFunction(() => text.value === 'for the old key\\nthis too');
         await say('on purpose'); await line('on purpose').waitFor();
         await page.enter('dm/bob-{old}'); await page.fill('#text', 'a draft')"
@@ -160,7 +160,7 @@ fn page_gives_back_what_waited_for_the_old_key_and_follows_the_new_one() {
     assert_eq!(texts(chat.launch(), "dm/bob"), ["it is me", "on purpose"]);
     run(chat.launch(), &["rebind", "bob", &old]);
     ann.run(&format!(
-        "await page.getByText('the old one has dm/bob-{new}').waitFor(); await line('before').waitFor();
+        "await page.getByText('your earlier messages are in dm/bob-{new}').waitFor(); await line('before').waitFor();
         await page.locator('#room-name').getByText('dm/bob', {{exact: true}}).waitFor();
         await page.waitForFunction(() => text.value === 'a draft')"
     ));

@@ -139,9 +139,9 @@ fn chat_marks_the_old_room_and_asks_before_writing() {
     wait_event(&bob, "invited");
     bob.stop();
     let screen = sit(machine.chat("bob").room("p/team"), SIZE);
-    screen.wait_text("ann has moved on without eve: /accept or /dismiss");
+    screen.wait_text("ann removed eve and made a new room: /accept or /dismiss");
     enter(&screen, "about eve");
-    screen.wait_text("go ahead in this room all the same");
+    screen.wait_text("stay in this room and go ahead anyway");
     [Key::Down, Key::Enter].into_iter().for_each(|key| screen.key(key));
     wait_gone(&screen, "/accept or /dismiss");
     wait_typed(&screen, "about eve");
@@ -162,9 +162,9 @@ fn page_marks_the_old_room_and_asks_before_writing() {
     let mut page = Browser::open(&machine, &server.url, (1280, 800));
     page.run("await page.locator('#rooms').getByRole('button', {name: 'p/team'}).click()");
     ann.ask("/remove eve yes", "moved");
-    page.run("await page.locator('#alerts').getByText('ann has moved on without eve').waitFor()");
+    page.run("await page.locator('#alerts').getByText('ann removed eve and made a new room').waitFor()");
     page.run("await page.locator('#inbox').getByText('without eve').waitFor()");
-    page.run("await say('about eve'); await page.getByRole('button', {name: 'go to the room of ann'}).click()");
+    page.run("await say('about eve'); await page.getByRole('button', {name: 'join the new room of ann'}).click()");
     page.run("await page.waitForFunction(() => text.value === 'about eve'); await page.press('#text', 'Enter')");
     assert_eq!(room_of(&ann, "about eve"), "p/team");
     assert_unread(&eve, &bob, "about eve");
@@ -262,7 +262,7 @@ fn room_of_the_removed_is_not_entered_by_habit_and_can_be_left_again() {
     eve.ask("/remove ann yes", "moved");
     bob.wait_for("eve's invitation", PATIENCE, |event| is(event, "invited") && event["from"]["nick"] == "eve");
     let screen = sit(machine.chat("bob").room("p/team"), SIZE);
-    screen.wait_text("eve has another room without ann, with eve: /dismiss");
+    screen.wait_text("eve made another new room without ann, with eve: /dismiss");
     enter(&screen, "/accept");
     screen.wait_text("who was removed from p/team");
     drop(screen);

@@ -78,7 +78,7 @@ fn thousand_requests_are_bounded_and_a_colleague_gets_in() {
         lan.on(2, || block_on(futures::stream::iter(seeds).map(request).buffered(4).collect()));
     let taken: Vec<usize> = results.into_iter().flatten().collect();
     assert_eq!(taken, [18; 32], "32 requests, each up to 256 KiB");
-    ann.wait_told("too many requests", PATIENCE);
+    ann.wait_told("too many people have asked", PATIENCE);
 
     bob.send("/msg ann among all those");
     assert_eq!(room_of(&ann, "among all those"), "dm/bob");
@@ -99,7 +99,7 @@ fn long_request_goes_on_once_it_is_accepted() {
         bob.say(&text);
         ann.wait_text(&text);
     }
-    ann.wait_told("`accept` lets it go on", PATIENCE);
+    ann.wait_told("`accept` lets more in", PATIENCE);
     bob.say_and_wait("the end");
     assert_eq!(ann.ask("/accept", "contact")["standing"], "accepted");
     ann.wait_text("the end");

@@ -119,7 +119,7 @@ fn removed_member_reads_nothing_new_and_an_absent_one_follows() {
     assert_eq!(room_of(&cem, "without eve"), "p/team");
     assert_eq!(texts(cem.launch(), "p/team-old").len(), 5, "the old room stays readable, with a line about the move");
     let refused = cem.launch().clone().without_rooms().options(["send", "p/team-old", "out of habit"]).run(b"");
-    assert!(refused.code == Some(1) && refused.stderr.concat().contains("successor"), "{refused:?}");
+    assert!(refused.code == Some(1) && refused.stderr.concat().contains("has moved to a new room"), "{refused:?}");
 
     let alone = || crate::years::attempt(eve.launch(), &["history", "p/team", "--sync"]).code == Some(7);
     crate::files::eventually("those who have followed shut her out", alone);

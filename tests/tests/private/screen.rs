@@ -13,7 +13,7 @@ fn screen_says_who_can_read_and_never_shows_the_secret() {
     bob.say_and_wait("the plan");
     let invitation = run(bob.launch(), &["invite", "p/team"])[0]["invitation"].as_str().unwrap().to_owned();
     let mut ann = sit(machine.chat("ann").room("general"), SIZE);
-    assert!(ann.screen().row(0).ends_with("open to the LAN"));
+    assert!(ann.screen().row(0).ends_with("open to this network"));
     bob.send(&format!("/invite {}", super::author(&machine.chat("ann"))));
     ann.wait_text("invites you to the private room team");
     enter(&ann, "/accept");
@@ -115,6 +115,6 @@ fn edited_and_deleted_text_leaves_screen_and_quotes() {
     // The edit may have been kept as a draft.
     again.key(Key::Ctrl('u'));
     enter(&again, "/delete");
-    again.wait_text("stays on members' disks");
+    again.wait_text("stays on members' computers");
     ann.wait("the retraction", |screen| screen.contains("↪ ann: (deleted)") && !screen.contains("at ten"));
 }

@@ -50,7 +50,7 @@ fn invitation_is_sent_on_request() {
     let (invitation, bob) = (private_room(&machine.chat("ann"), "team"), machine.chat("bob").room("general").start());
     let ann = sit(machine.chat("ann").room("general"), WIDE);
     enter(&ann, &invitation);
-    answer(&ann, "send it anyway, to general, which is open to the LAN");
+    answer(&ann, "send it anyway, to general, which is open to this network");
     bob.wait_text(&invitation);
 }
 

@@ -55,7 +55,7 @@ fn chat_confirms_a_folder_with_files_size_and_readers() {
     enter(&ann, &format!("{line} howto.pfd"));
     ann.wait_text("nothing was shared");
     enter(&ann, &line);
-    for text in ["has 1 file, 6 B: 2025.pdf", "general, which is open to the LAN", "so far: bob"] {
+    for text in ["has 1 file, 6 B: 2025.pdf", "general, which is open to this network", "so far: bob"] {
         ann.wait_text(text);
     }
     cancel(&ann, "Taxes");

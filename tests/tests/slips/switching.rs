@@ -72,7 +72,7 @@ fn garbled_private_command_is_not_posted_unasked() {
     let ann = sit(launch.clone().room("general"), WIDE);
     for line in ["/dm/bob secret", "/p/team secret", "/msg, bob secret"] {
         enter(&ann, line);
-        ann.wait_text("This is no command");
+        ann.wait_text("This is not a command");
         ann.key(distchat_tests::Key::Enter);
         crate::tui::wait_typed(&ann, line);
         ann.send_bytes(b"\x15");

@@ -23,7 +23,7 @@ fn ctrl_c_exits_at_once_and_ctrl_d_after_a_receipt() {
     enter(&ann, "is anybody here?");
     ann.wait_text("│ is anybody here?");
     ann.key(Key::Ctrl('d'));
-    ann.wait_text("leaving once another node has your messages");
+    ann.wait_text("leaving once somebody else has your messages");
     // Nobody would receive what is said now. So it is refused, and stays in the input.
     ann.type_text("one more thing");
     ann.key(Key::Enter);
@@ -39,7 +39,7 @@ fn ctrl_c_exits_at_once_and_ctrl_d_after_a_receipt() {
     enter(&ann, "nobody yet");
     ann.wait_text("│ nobody yet");
     enter(&ann, "/quit");
-    ann.wait_text("leaving once another node has your messages");
+    ann.wait_text("leaving once somebody else has your messages");
     let bob = machine.chat("bob").options(["--memory"]).start();
     left(&mut ann);
     bob.wait_text("nobody yet");

@@ -44,7 +44,7 @@ fn people_are_invited_muted_removed_and_blocked_from_menus() {
         ann.wait_text("I am in");
         menu("remove from");
         click(&ann, "  remove bob");
-        ann.wait_text(if name == "acme-inc" { "removed bob" } else { "moved on from" });
+        ann.wait_text(if name == "acme-inc" { "removed bob" } else { "moved here from" });
     }
 
     enter(&ann, "/join #lobby");

@@ -53,7 +53,7 @@ fn in_a_room(screen: &Screen) -> bool {
 
 /// Returns the top line of a public room, without the words that say so.
 pub(crate) fn title(screen: &Screen) -> String {
-    screen.row(0).trim_end_matches("open to the LAN").trim().to_owned()
+    screen.row(0).trim_end_matches("open to this network").trim().to_owned()
 }
 
 /// Returns the status bar, if the input takes one row.
@@ -95,7 +95,7 @@ pub(crate) fn wait_gone(terminal: &Terminal, text: &str) -> Screen {
 
 /// Waits until a peer is connected and both hold the same messages.
 pub(crate) fn wait_company(terminal: &Terminal) -> Screen {
-    terminal.wait("somebody else", |screen| bar(screen).contains("1 peer · in sync"))
+    terminal.wait("somebody else", |screen| bar(screen).contains("1 online · in sync"))
 }
 
 /// Waits for a text, and clicks it.

@@ -1,8 +1,8 @@
 //! A new user's first minutes, in any language.
 
-use distchat_tests::{Key, Machine};
+use distchat_tests::{Key, Machine, Terminal};
 
-use super::{SIZE, bar, enter, sit, wait_company, wait_room};
+use super::{SIZE, bar, enter, sit, wait_company, wait_room, write_down};
 
 #[test]
 fn newcomer_takes_the_login_name_and_joins_the_others_with_a_key() {
@@ -32,4 +32,31 @@ fn no_letter_is_lost_where_the_terminal_counts_differently() {
     }
     bob.say(&format!("{} end", "👍🏽".repeat(40)));
     assert_eq!(ann.wait_text(" end").rows().concat().matches("👍🏽").count(), 41);
+}
+
+#[test]
+fn people_get_plain_words_and_true_counts_while_a_pipe_keeps_the_released_text() {
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann").plain();
+    write_down(ann.clone(), ["one", "two", "three", "/topic whales"].map(str::to_owned));
+    let piped = |words: &[&str], input: &[u8]| ann.clone().options(["--linger", "0"]).options(words).run(input);
+    for (command, plain, released) in [
+        ("usage", "ann [3 messages]", "ann [5 entries]"),
+        ("rooms", "3 messages, 0 online", "3 messages, 0 peers"),
+        ("verify", "all messages are intact", "5 of 5 entries valid"),
+    ] {
+        let mut terminal = Terminal::start(ann.clone().options(["--linger", "0", command]), SIZE);
+        terminal.wait_text(plain);
+        assert_eq!(terminal.wait_exit(), Some(0));
+        let finished = piped(&[command], b"");
+        assert!(finished.stdout.concat().contains(released), "{finished:?}");
+    }
+    let lines = piped(&[], b"/fingerprint\n/help\n").stdout.concat();
+    assert!(lines.contains("lobby: 5 entries") && lines.contains("let a held stranger"), "{lines}");
+    let file = ann.profile_dir().with_extension("bundle");
+    let exported = piped(&["export", "lobby", "-o", file.to_str().unwrap()], b"");
+    assert!(exported.stderr.concat().contains("3 messages written"), "{exported:?}");
+    let chat = sit(ann, SIZE);
+    enter(&chat, "/fingerprint");
+    chat.wait_text("lobby: 3 messages");
 }

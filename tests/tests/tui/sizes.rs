@@ -13,7 +13,7 @@ const TEXT: &str = "a sentence that is longer than a narrow window, so that it n
 fn resized(ann: &Terminal, columns: u16, rows: u16) -> Screen {
     ann.resize(columns, rows);
     ann.wait(&format!("a screen of {columns} by {rows}"), |screen| {
-        super::title(screen) == "lobby" && bar(screen).contains("1 peer · in sync") && typed(screen) == "half a"
+        super::title(screen) == "lobby" && bar(screen).contains("1 online · in sync") && typed(screen) == "half a"
     })
 }
 

@@ -39,7 +39,7 @@ fn status_bar_shows_sync_progress() {
     let mut held = 0;
     ann.wait("how far it is", |screen| {
         let bar = bar(screen);
-        let Some((_, said)) = bar.split_once("1 peer · catching up ") else { return false };
+        let Some((_, said)) = bar.split_once("1 online · catching up ") else { return false };
         let (here, rest) = said.split_once(" of ").expect("how many there are");
         assert!(rest.starts_with("6,00"), "{bar}");
         held = here.replace(',', "").parse().expect("a number");
@@ -47,7 +47,7 @@ fn status_bar_shows_sync_progress() {
     });
     assert!(held < LINES, "{held}");
     link.open();
-    ann.wait("all", |screen| screen.contains("│ line 6000.") && bar(screen).contains("1 peer · in sync"));
+    ann.wait("all", |screen| screen.contains("│ line 6000.") && bar(screen).contains("1 online · in sync"));
 }
 
 #[test]

@@ -17,7 +17,7 @@ fn messages_wait_at_the_relay() {
     assert_has(&told(&bob, &["accept", NO_HURRY], &relay.team(&ann), 0), ": connected");
     assert_eq!(the(&run(&bob, &["send", "p/team", "to all", NO_HURRY]), "deposited")["relay"], relay.place());
     // Ann has not heard of Bob yet.
-    assert_has(&told(&ann, &["send", "dm/bob", "to you", NO_HURRY], "", 0), "has it, sealed");
+    assert_has(&told(&ann, &["send", "dm/bob", "to you", NO_HURRY], "", 0), "has it, encrypted");
     assert_has(&told(&ann, &["history", "p/team", "--sync", NO_HURRY], "", 0), "to all");
     let wait = ["send", "p/team", "anybody?", "--wait", "1", "--timeout", "0.2"];
     assert_has(&told(&ann, &wait, "", 7), "stored here and at the relay");
@@ -80,7 +80,7 @@ fn commands_say_that_the_relay_is_down() {
     the(&run(&ann, &["send", "p/team", "early", "--linger=0"]), "deposited");
     relay.process.kill9();
     assert_has(&told(&ann, &["send", "p/team", "late", "--linger=0"], "", 0), "the relay does not have it yet");
-    assert_has(&told(&ann, &["history", "p/team", "--sync", "--linger=0"], "", 7), "its relay does not deliver");
+    assert_has(&told(&ann, &["history", "p/team", "--sync", "--linger=0"], "", 7), "its relay sends nothing");
     assert_has(&told(&ann, &["invite", "p/team"], "", 0), "may not work");
     assert_eq!(the(&run(&ann, &["via", "p/team", "--linger=0"]), "via")["state"], "unreachable");
 }
@@ -101,14 +101,14 @@ fn member_who_has_missed_a_removal_keeps_the_new_token_out_of_the_old_room() {
     // The invitation that has waited has the old token.
     assert_eq!(the(&run(&bob, &["accept"]), "via")["state"], "connected");
     assert!(the(&run(&bob, &["via", "p/team"]), "relay_proposed")["declined"] == true);
-    assert_has(&told(&bob, &["via", "p/team", "yes"], "", 2), "the token in this address was replaced");
+    assert_has(&told(&bob, &["via", "p/team", "yes"], "", 2), "this address was replaced");
     assert!(invitation(&bob).ends_with(&new));
     let history = rusqlite::Connection::open(bob.profile_dir().join("history.sqlite3")).unwrap();
     assert!(!history.prepare("SELECT 1 FROM message WHERE own = 1 AND kind = 15").unwrap().exists([]).unwrap());
 
     assert!(!told(&ann, &["via", "p/team", &new, "--linger=0"], "", 0).contains("replaced"));
     let outdated = ["via", "p/team", &relay.address, "--linger=0"];
-    assert_has(&told(&ann, &outdated, "", 2), "the token in this address was replaced");
+    assert_has(&told(&ann, &outdated, "", 2), "this address was replaced");
     assert_has(&told(&eve, &outdated, "", 2), "nothing was changed");
     assert_eq!(invitation(&ann), invitation(&bob));
 }
@@ -169,7 +169,7 @@ fn members_are_asked_and_can_change_their_mind() {
     ann.ask(&format!("/via {new}"), "relay_set");
     bob.wait_for("the new token", distchat_tests::PATIENCE, |event| event["new_token"] == true);
     assert_has(&told(bob.launch(), &["via", "p/team", "yes", &first], "", 8), "another proposal");
-    assert_has(&told(bob.launch(), &["via", "p/team", "yes"], "", 0), "has a new token");
+    assert_has(&told(bob.launch(), &["via", "p/team", "yes"], "", 0), "has a new address");
     assert_eq!(invitation(bob.launch()), format!("{plain}@{new}"));
     assert!(bob.ask("/via p/team off", "via")["relay"].is_null());
     assert!(!format!("{:?}{:?}", bob.all_events(), bob.stderr()).contains(relay.secret()));

@@ -18,10 +18,10 @@ fn chat_asks_before_a_move_and_quotes_across_the_divider() {
     bob.say("an old question");
     ann.wait_text("an old question");
     enter(&ann, "/move team");
-    ann.wait_text("move on with these");
+    ann.wait_text("move, and invite these people");
     [Key::Down, Key::Enter].into_iter().for_each(|key| ann.key(key));
     wait_room(&ann, "p/team");
-    assert!(ann.wait_text("moved on from general").contains("an old question"));
+    assert!(ann.wait_text("moved here from general").contains("an old question"));
     enter(&ann, "/reply a new answer");
     ann.wait_text("↪ bob: an old question");
     enter(&ann, "/search old question");
@@ -42,13 +42,13 @@ fn chat_saves_nothing_typed_in_a_room_that_was_forgotten_meanwhile() {
     let launch = machine.chat("ann").room("general");
     let mut chat = sit(launch.clone(), SIZE);
     enter(&chat, "/private team --keep 1h");
-    chat.wait_text("private, keeps 1h");
+    chat.wait_text("private, disappears after 1h");
     enter(&chat, "zqtyped");
     eventually("the line", || texts(&launch, "p/team") == ["zqtyped"]);
     chat.type_text("zqdraft");
     chat.wait_text("zqdraft");
     run(&launch, &["forget", "p/team", "--yes"]);
-    wait_gone(&chat, "keeps 1h");
+    wait_gone(&chat, "disappears after 1h");
     stop(&mut chat);
     assert!(!is_on_disk(&launch, "zqtyped") && !is_on_disk(&launch, "zqdraft"));
 }
@@ -66,7 +66,7 @@ fn chat_counts_across_periods_drops_expired_lines_and_keeps_no_draft() {
     ann.stop();
     let mut chat = sit(ann.launch().clone(), SIZE);
     enter(&chat, "/join p/team");
-    chat.wait_text("private, keeps 1h");
+    chat.wait_text("private, disappears after 1h");
     enter(&chat, "/topic zqtopic");
     chat.wait_text("set the topic: zqtopic");
     enter(&chat, "zqtyped");
@@ -106,7 +106,7 @@ fn page_moves_a_room_and_makes_one_that_forgets() {
         await page.getByLabel('Its label').fill('team');
         await click('Choose people');
         await page.locator('dialog').getByText('bob').waitFor();
-        await click('move on with these');
+        await click('move, and invite these people');
         await page.locator('#room-name', {hasText: 'p/team'}).waitFor();
         await say('a new line');
         await page.locator('.line[data-rule*=\"Moved on from general\"]', {hasText: 'a new line'}).waitFor();

@@ -137,7 +137,7 @@ fn label_of_another_room_is_refused() {
     }
     run(ann.launch(), &["move", "p/ops", "crew", "--yes"]);
     for (room, label) in [("general", "team"), ("p/ops", "team"), ("p/team", "crew")] {
-        assert_refused(ann.launch(), &["move", room, label], "is another room here");
+        assert_refused(ann.launch(), &["move", room, label], "you already have a room");
     }
     assert_eq!(run(ann.launch(), &["private", "crew"])[0]["room"], "p/crew-2");
 }

@@ -39,7 +39,7 @@ fn full_room_is_moved_and_thinned_out_and_the_spam_does_not_return() {
         full["authors"][0]["nick"] == "bot" && full["bytes"].as_u64() > Some(2_000_000) && full["file_bytes"] == 6,
         "{full}"
     );
-    assert_refused(ann.launch(), &["forget", "p/team", "--from", "bot", "--yes"], "`move` on first");
+    assert_refused(ann.launch(), &["forget", "p/team", "--from", "bot", "--yes"], "`move` to a new room first");
 
     run(ann.launch(), &["move", "p/team", "team", "--without", "bot", "--yes"]);
     wait_event(&bob, "invited");

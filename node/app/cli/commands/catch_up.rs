@@ -31,7 +31,7 @@ impl CatchUp {
         }
         let room = context.open_stored(name).await?;
         if context.client.attached_to().is_none() {
-            let hint = "no node was running, so newer messages may be missing: --sync fetches them first";
+            let hint = "distchat was not running, so newer messages may be missing: --sync fetches them first";
             context.say(&Report::Notice(hint.to_owned())).await?;
         }
         Ok((room, Ok(())))

@@ -5,6 +5,8 @@ use std::time::Duration;
 use distchat_node::RoomName;
 
 use crate::cli::args::Args;
+use crate::client::counts;
+use crate::client::text::Wording;
 use crate::client::printer::Printer;
 use crate::client::private::{secret, via::mailbox};
 use crate::client::report::Report;
@@ -53,6 +55,10 @@ impl Context {
             Report::Error { code, message } => {
                 self.printer.say(&Report::Error { code: code.clone(), message: secret::hide(message) });
             }
+_ if self.printer.wording() == Wording::Plain => {
+let recounted = Box::pin(counts::recount(&self.client, report)).await;
+self.printer.say(recounted.as_ref().unwrap_or(report));
+}
             _ => self.printer.say(report),
         }
         while self.printer.stdout.is_pending() {

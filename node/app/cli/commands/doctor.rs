@@ -5,6 +5,7 @@ use std::io::Write;
 use clap::Args;
 use distchat_node::{Builder, Multiaddr};
 
+use crate::client::text::Wording;
 use crate::client::address;
 use crate::doctor::{self, worst};
 use crate::process::exit::Failure;
@@ -41,7 +42,7 @@ impl Doctor {
         let text = if json {
             findings.iter().map(|finding| doctor::json(finding) + "\n").collect()
         } else {
-            doctor::text(&findings)
+            doctor::text(&findings, Wording::of_stdout())
         };
         output::print(&text)?;
         match worst(&findings).exit_code() {

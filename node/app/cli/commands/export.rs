@@ -11,6 +11,7 @@ use distchat_node::bundle::Writer;
 
 use super::Context;
 use super::progress::Progress;
+use crate::client::counts;
 use crate::client::private::roll;
 use crate::client::report::Report;
 use crate::client::rpc::Room;
@@ -91,8 +92,8 @@ impl Export {
         let full_name = context.client.full_name(&self.target).await?;
         if is_private {
             let more =
-                if self.target.is_notes() { ", and with several devices those of all your private rooms" } else { "" };
-            context.notice(format!("an export is not encrypted, and has the secret of {}{more}", self.target)).await?;
+                if self.target.is_notes() { ", and, if you have several devices, all your private rooms" } else { "" };
+            context.notice(format!("an export is not encrypted: whoever has it can read and join {}{more}", self.target)).await?;
         }
         if let Some(earlier) = roll::earlier_messages(&context.client, &self.target).await {
             context.notice(format!("this export lacks {earlier}: export each room")).await?;
@@ -102,7 +103,8 @@ impl Export {
             Some(part) => Box::new(Arc::clone(&part.file)),
             None => Box::new(std::io::stdout()),
         };
-        let messages = self.write(&room, full_name, to).await?;
+        let mut messages = self.write(&room, full_name, to).await?;
+if context.printer.is_text() { messages = counts::in_room(&context.client, &self.target).await.unwrap_or(messages); }
         self.blocking(move || part.map_or(Ok(()), PartFile::finish)).await?;
         // In JSON this report would go to stdout, where the bundle is.
         let file = self.output.as_ref().map(|path| path.display().to_string());

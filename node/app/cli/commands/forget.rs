@@ -4,6 +4,7 @@ use clap::Args;
 use distchat_node::{DeviceKind, RoomName};
 
 use super::Context;
+use crate::client::counts;
 use crate::client::memory::erase;
 use crate::client::private::{self, report::Private, roll};
 use crate::client::report::Report;
@@ -56,10 +57,11 @@ impl Forget {
         members.retain(|member| !member.own);
         let author = roll::pick(&room, &members, who)?;
         if !self.yes {
-            let named: String = members.iter().filter(|it| it.author == author).map(private::report::member).collect();
+            counts::of_members(&context.client, &room, &mut members).await;
+let named: String = members.iter().filter(|it| it.author == author).map(private::report::member).collect();
             let question = format!(
-                "delete all of {named} in {room}? Then {room} stays off the network: you can delete no line of yours there, \
-                 and get no deletions of others"
+                "delete everything that {named} wrote in {room} from this computer? Then {room} stays offline: you \
+                 can no longer delete your messages there, and do not see what others delete"
             );
             context.confirm(&question, &format!("{room} is kept")).await?;
         }
@@ -71,13 +73,13 @@ impl Forget {
 /// Returns what forgetting a room leaves, and what else it affects. A node of an older release knows of less.
 async fn consequences(node: &Client, room: &RoomName) -> Vec<String> {
     let mut all =
-        Vec::from_iter(roll::earlier_messages(node, room).await.map(|it| format!("this keeps {it}: forget each room")));
+        Vec::from_iter(roll::earlier_messages(node, room).await.map(|it| format!("this keeps {it}: to delete those, too, `forget` each room")));
     for succession in node.successions().await.unwrap_or_default().iter().filter(|it| it.earlier == *room) {
         all.push(format!("{} then no longer shows the messages and files of {room}", succession.room));
         let awaited = Vec::from_iter(succession.awaited.iter().map(private::report::person)).join(", ");
         all.extend(
             (!awaited.is_empty())
-                .then(|| format!("{room} still carries the invitation for {awaited}, who may not get it")),
+                .then(|| format!("the invitation for {awaited} still waits in {room}, so they may not get it")),
         );
     }
     if node.devices().await.unwrap_or_default().iter().any(|device| device.kind == DeviceKind::Linked) {

@@ -16,7 +16,7 @@ pub(super) struct Progress(ProgressBar);
 impl Progress {
     /// Creates a bar for `of` messages. The number may turn out to be wrong.
     pub(super) fn new(what: &str, of: u64) -> Self {
-        Self::styled(what, of, "{msg} {bar:30} {human_pos} of {human_len} messages, {rate}/s")
+        Self::styled(what, of, "{msg} {bar:30} {human_pos} of {human_len}, {rate}/s")
     }
 
     /// Creates a bar for a file, whose size may be unknown.

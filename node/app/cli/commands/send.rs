@@ -63,7 +63,7 @@ impl Send {
 
     async fn send(&self, context: &mut Context) -> Result<(), Failure> {
         if self.token.is_some() && !context.client.knows_tokens() {
-            let why = "the running node is of an older release, which ignores --token: restart it";
+            let why = "the distchat that is running is an older release, which ignores --token: restart it";
             return Err(Failure::unexpected(why.to_owned()));
         }
         let nick = context.args.session(&context.client).nick;

@@ -9,10 +9,14 @@ use super::rpc::{Client, Problem};
 
 /// What `retire` does. It is said before the user decides.
 pub(crate) const RETIRING: &str = "\
-Retiring is for a key that somebody else may have: a device is lost, or a profile was copied. It cannot be undone.
-Those who hear of it send nothing more to the old key, and mark what it writes later. They are offered your new key, and each confirms it.
-The new key keeps your name, rooms, contacts and blocks. Conversations, notes and files stay readable in a profile of their own.
-Each private room must move on, since the old key can read it. Your other devices must be linked again.";
+Your key proves that messages are yours. Replace it if somebody else may have it: a device is lost, or a profile was \
+copied. It cannot be undone.
+Those who hear of it send nothing more to the old key, and mark what it writes later. Each of them is asked to \
+confirm your new key.
+The new key keeps your name, rooms, contacts and blocks. Direct messages, notes and files stay readable in a profile \
+of their own.
+Each private room must move to a new room, since the old key can read the old one. Your other devices must be linked \
+again.";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Action {
@@ -33,7 +37,7 @@ impl Action {
             [] => Ok(Self::List),
             ["accept", id] => Ok(Self::Accept(id.to_owned())),
             ["forget", id] => Ok(Self::Forget(id.to_owned())),
-            _ => Err("/devices stands alone, or takes accept or forget, and an id".to_owned()),
+            _ => Err("write /devices, /devices accept ID, or /devices forget ID".to_owned()),
         }
     }
 
@@ -45,7 +49,7 @@ impl Action {
             _ if LinkCode::find(text).is_some() || LinkCode::read(text).is_some() => {
                 Err("a code replaces this profile's key: leave the chat, and give it to `distchat link`".to_owned())
             }
-            _ => Err("/link stands alone, or takes yes or no".to_owned()),
+            _ => Err("write /link, /link yes, or /link no".to_owned()),
         }
     }
 }

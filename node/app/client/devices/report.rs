@@ -50,7 +50,7 @@ impl DeviceReport {
                 (vec![code.expose().clone()], Some(format!("{}{then}", how_to_link())))
             }
             Self::Asking { name, host } => {
-                let answers = if run == "/" { " `/link yes` gives it the key, and `/link no` refuses" } else { "" };
+                let answers = if run == "/" { " `/link yes` links it, and `/link no` refuses" } else { "" };
                 (Vec::new(), Some(format!("{}{answers}", asking(name, host))))
             }
             _ => (Vec::new(), self.outcome()),
@@ -60,16 +60,17 @@ impl DeviceReport {
 
     fn outcome(&self) -> Option<String> {
         Some(match self {
-            Self::Accepted { name } => format!("{name} is a device of yours, once this one is accepted there, too"),
+            Self::Accepted { name } => format!("{name} is accepted here; to finish, accept this device on {name}, too"),
             Self::Forgotten { name } => {
-                format!("{name} is off the list. If it was not wiped, it still has your key: `retire` replaces that")
+                format!("{name} is off the list. If it was not wiped, it can still read and write as you: `retire` \
+                     replaces your key")
             }
-            Self::Answered(true) => "the device gets your key, and catches up while this one runs".to_owned(),
-            Self::Answered(false) => "no key has left, and the code does not work any more".to_owned(),
+            Self::Answered(true) => "the device is being linked: keep distchat running here until it has your messages".to_owned(),
+            Self::Answered(false) => "the device was not linked, and the code does not work any more".to_owned(),
             Self::Linked { name, author } => format!("this device and {name} are both you ({}) now", author.short()),
             Self::Retired { old, new, profile } => format!(
-                "your key is now {}: tell your contacts in person. The key {} is retired; `distchat --name {profile}` \
-                 shows its conversations and files, and tells those who were away",
+                "your key is now {}: tell your contacts in person. It replaces {}; `distchat --name {profile}` shows \
+                 your earlier direct messages and files, and tells those who were away",
                 new.short(),
                 old.short()
             ),
@@ -105,7 +106,8 @@ pub(crate) fn how_to_link() -> String {
 
 pub(crate) fn asking(name: &str, host: &str) -> String {
     format!(
-        "{name}, at {host}, asks for your key. With it, it reads all your conversations and writes as you, for good."
+        "{name}, at {host}, asks to be linked. Agree only if it is yours: it gets your key, so it can read all your \
+         messages and write as you, for good."
     )
 }
 

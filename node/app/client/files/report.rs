@@ -41,7 +41,7 @@ impl FileReport {
             }
             Self::Holders { file, holders, .. } => format!("others who hold {}: {}", file.name, holders.len()),
             Self::NoHolder { file, .. } => {
-                format!("nobody who holds {} is online; the fetch goes on when somebody is", file.name)
+                format!("nobody who has {} is online; the download continues when somebody is", file.name)
             }
             Self::Saved { path, .. } => format!("saved {}", path.display()),
             Self::Present { path, .. } => format!("{} is there already", path.display()),

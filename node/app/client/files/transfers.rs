@@ -245,7 +245,7 @@ impl Job {
             (!batch.is_told(&file)).then(|| Report::File(FileReport::NoHolder { room, file: file.clone() }.into()));
         let progress = |progress| match progress {
             Progress::NoHolder if self.leaving.is_cancelled() => {
-                let why = format!("nobody who holds {} is online, so it is not saved; /get it later", file.name);
+                let why = format!("nobody who has {} is online, so it is not saved; /get it later", file.name);
                 Err(Problem::new("no-holder", why))
             }
             Progress::NoHolder => {
@@ -266,7 +266,7 @@ impl Job {
         if let Some(which) = which {
             let file = find::among(&self.room, move |files| files.one(&which)).await?;
             self.room.cancel_fetch(file.key).await?;
-            return Ok(Report::Notice(format!("{} is not being fetched any more", file.name)));
+            return Ok(Report::Notice(format!("{} is no longer being downloaded", file.name)));
         }
         for status in self.room.files(LISTED).await? {
             if matches!(status.state, FileState::Queued | FileState::Waiting { .. } | FileState::Fetching { .. }) {

@@ -87,7 +87,7 @@ fn find(held: &[HeldPeer], who: &str) -> Result<AuthorId, Problem> {
         authors if authors.len() > 1 => Err(PrivateError::Ambiguous { who: who.to_owned(), authors }.into()),
         authors => authors.first().copied().ok_or_else(|| {
             let advice = "give a key from the list of `here`, or the whole one that `distchat id` prints there";
-            Problem::new("unknown-person", format!("nobody of that name or key is held back now: {advice}"))
+            Problem::new("unknown-person", format!("nobody of that name or key is waiting for your approval: {advice}"))
         }),
     }
 }

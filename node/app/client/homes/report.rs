@@ -3,6 +3,7 @@
 use distchat_node::{AuthorId, HeldPeer, HomeGuard, Homes, NetworkId, RoomName};
 use serde_json::{Value, json};
 
+use crate::client::text::Wording;
 use crate::client::private::report::person;
 use crate::process::escape::visible;
 
@@ -18,29 +19,30 @@ pub(crate) enum HomeReport {
 
 impl HomeReport {
     /// Returns the lines of data, escaped, and a notice, which is not. `run` is what stands before a command's name.
-    pub(crate) fn text(&self, run: &str) -> (Vec<String>, Option<String>) {
+    pub(crate) fn text(&self, run: &str, wording: Wording) -> (Vec<String>, Option<String>) {
         let notice = match self {
             Self::Held(peer) => format!("{}; {}", held(peer), remedy(peer, run)),
             Self::List { homes: Homes { room, homes, here, .. }, held, guard } => {
                 let mark = |home: &NetworkId| if here.iter().any(|here| here.matches(home)) { ", here" } else { "" };
                 let homes_rows = (1..).zip(homes).map(|(number, home)| format!("{number}  {home}{}", mark(home)));
-                let rows = homes_rows.chain(held.iter().map(|peer| format!("held back: {}", who(peer))));
+                let waiting = wording.pick("waiting for your approval", "held back");
+let rows = homes_rows.chain(held.iter().map(|peer| format!("{waiting}: {}", who(peer))));
                 let notice = match guard {
-                    HomeGuard::On if homes.is_empty() => Some(format!("{room} has no home network")),
+                    HomeGuard::On if homes.is_empty() => Some(format!("{room} has no trusted network")),
                     HomeGuard::On => None,
-                    _ => Some("the guard is off, so everybody enters on every network".to_owned()),
+                    _ => Some("the check for trusted networks is off, so anybody can join on any network".to_owned()),
                 };
                 return (rows.map(|row| visible(&row).into_owned()).collect(), notice);
             }
             Self::Added(Homes { room, here, .. }) => {
-                format!("{room} is at home on {}: everybody there can read all of it, and write", networks(here))
+                format!("{room} now trusts the network {}: everybody there can read all of it, and write", networks(here))
             }
             Self::Dropped { room, home } => {
-                format!("{home} is no home of {room} any more; those who have entered there are still let in")
+                format!("{room} no longer trusts the network {home}; those who have joined there are still let in")
             }
-            Self::Admitted { room, author } => format!("{} may enter {room} on any network", author.short()),
-            Self::Guard(true) => "public rooms hold back strangers outside of their home networks".to_owned(),
-            Self::Guard(false) => "public rooms merge with those of the same name on every network".to_owned(),
+            Self::Admitted { room, author } => format!("{} may join {room} on any network", author.short()),
+            Self::Guard(true) => "outside of its trusted networks, new people now need approval to join a public room".to_owned(),
+            Self::Guard(false) => "anybody can now join your public rooms and read their history, on any network".to_owned(),
         };
         (Vec::new(), Some(notice))
     }
@@ -75,8 +77,8 @@ pub(crate) fn who(peer: &HeldPeer) -> String {
 }
 
 /// Says that a peer is held back, and why.
-pub(crate) fn held(peer: &HeldPeer) -> String {
-    format!("{} is held back from {}: a stranger, and not on a home network of the room", who(peer), peer.room)
+fn held(peer: &HeldPeer) -> String {
+    format!("{} is waiting for your approval to join {}: they are new, and not on a trusted network", who(peer), peer.room)
 }
 
 /// Says how a held peer is let in.

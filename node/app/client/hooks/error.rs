@@ -25,7 +25,8 @@ pub(crate) enum HookError {
     #[error("the room that was {0} is no longer in this profile: remove the webhook, and add a new one")]
     Forgotten(RoomName),
     #[error(
-        "the members of {0} are in a new room, and whoever they removed would read this: `distchat accept {0}` follows them, and `distchat dismiss {0}` stays"
+        "the members of {0} are in a new room, and whoever they removed would read this: `distchat accept {0}` joins \
+         the new room, and `distchat dismiss {0}` stays in the old one"
     )]
     Moved(RoomName),
     #[error("you have left {0}: join it again, in the chat or by repeating `distchat hook add`")]

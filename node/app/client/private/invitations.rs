@@ -22,12 +22,12 @@ async fn accept(node: &Client, current: Option<&RoomName>, which: Option<&Secret
         }
         (None, [request]) => allow(node, request.author).await,
         (None, []) if which.is_some() => {
-            Err(Problem::new("no-invitation", "no such invitation or request waits; `contacts` lists those that do"))
+            Err(Problem::new("no-invitation", "there is no such invitation or request; `contacts` lists yours"))
         }
         (None, []) => {
-            Err(Problem::new("no-invitation", "no invitation or request waits; give an invitation to accept it"))
+            Err(Problem::new("no-invitation", "you have no invitation or request; if you were given an invitation, paste it after `accept`"))
         }
-        _ => Err(Problem::new("usage", "several people wait: `contacts` lists them, and `accept WHO` chooses one")),
+        _ => Err(Problem::new("usage", "several people are waiting: `contacts` lists them, and `accept WHO` chooses one")),
     }
 }
 
@@ -45,7 +45,8 @@ pub(super) async fn accept_several(
     match (&joined[..], word) {
         ([], super::ALL) => Err(Problem::new(
             "no-invitation",
-            "no invitation waits that is from a contact and undisputed; `contacts` lists all",
+            "no invitation can be accepted unseen: that needs a known sender, and no competing invitation; `contacts` \
+             lists all",
         )),
         ([], _) => Ok(vec![accept(node, current, which).await?]),
         _ => Ok(joined.into_iter().map(Private::Joined).collect()),
@@ -87,10 +88,10 @@ pub(super) async fn decline(
 ) -> Result<Private, Problem> {
     let (invitations, _) = select(node, current, which).await?;
     let Some(newest) = invitations.last() else {
-        return Err(Problem::new("no-invitation", "no such invitation waits; `block WHO` refuses a request"));
+        return Err(Problem::new("no-invitation", "there is no such invitation; `block WHO` refuses a request"));
     };
     if invitations.iter().any(|other| (&other.via, &other.label) != (&newest.via, &newest.label)) {
-        let why = "several invitations wait: `contacts` lists them, and `decline WHO LABEL` chooses one";
+        let why = "you have several invitations: `contacts` lists them, and `decline WHO LABEL` chooses one";
         return Err(Problem::new("usage", why));
     }
     for invitation in &invitations {
@@ -124,8 +125,8 @@ async fn select(
             None
         }
         Some(which) if RoomName::parse_local(which).is_ok_and(|name| name.is_alias() && name.is_private()) => {
-            let why = "no invitation to this room waits: it has not come yet, you have accepted or declined it, or you have blocked \
-                       its sender. `contacts` lists what waits, and a member can `invite` you again";
+            let why = "you have no invitation to this room: it has not come yet, you have accepted or declined it, or you \
+                 have blocked its sender. `contacts` lists your invitations, and a member can `invite` you again";
             return Err(Problem::new(PrivateError::Invitation.code(), why));
         }
         Some(which) => Some(match (sender(node, which).await, which.rsplit_once(' ')) {

@@ -198,7 +198,7 @@ async fn rebind(node: &Client, name: String, key: String) -> Result<Private, Pro
     let digits = key.rsplit(['-', '/', '@']).next().unwrap_or_default().to_ascii_lowercase();
     let new = if is_key(&digits) { Some(node.find_person(key).await?) } else { None };
     let Some(new) = new.filter(|new| new.author.to_string().starts_with(&digits)) else {
-        return Err(Problem::new("usage", "a name is no key: give at least the first 8 digits of the new key"));
+        return Err(Problem::new("usage", "this needs a key, not a name: give at least the first 8 digits of the new key"));
     };
     let contact = node.rebind(name, new.author).await?;
     let was = contacts.iter().find(|it| it.author == new.author).unwrap_or(&contact).room.clone();
@@ -228,7 +228,7 @@ pub(crate) async fn after_joining(node: &Client, reports: &[Private], run: &str)
     let other = others.and_then(|other| Private::Invited(other.into()).text(run).1);
     let lifetime = node.full_name(room).await.ok().and_then(|name| name.lifetime());
     let forgets =
-        lifetime.map(|lifetime| format!("{room} keeps lines and files for {lifetime}; members can still make copies"));
+        lifetime.map(|lifetime| format!("messages and files in {room} disappear after {lifetime}; members can still make copies"));
     forgets
         .into_iter()
         .chain(alias_warning(node, room).await)
@@ -283,7 +283,7 @@ pub(crate) async fn retired_reader(node: &Client, room: &RoomName) -> Option<Aut
 pub(crate) async fn own_retirement(node: &Client) -> Option<String> {
     let retirement = node.retirements().await.ok()?.into_iter().find(|it| it.author == node.author())?;
     let offered: Vec<String> = retirement.offered.iter().map(AuthorId::short).collect();
-    Some(format!("this key is retired, in favour of {}: this profile posts nothing more", offered.join(" or ")))
+    Some(format!("your key was replaced by {}: you can no longer write from this profile", offered.join(" or ")))
 }
 
 /// Returns the requests. One under the name of another contact has that as its namesake.

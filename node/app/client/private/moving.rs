@@ -28,7 +28,7 @@ impl Moving {
             [label] if !["with", "without"].contains(label) => (label, None, Vec::new()),
             [label, "with", who @ ..] if !who.is_empty() => (label, Some(names(who)), Vec::new()),
             [label, "without", who @ ..] if !who.is_empty() => (label, None, names(who)),
-            _ => return Err("/move takes one label, and then perhaps `with` or `without` and names".to_owned()),
+            _ => return Err("write /move LABEL, /move LABEL with WHO, or /move LABEL without WHO".to_owned()),
         };
         Ok(Self { label: RoomName::parse_local(label).map_err(|error| error.to_string())?, with, without, confirmed })
     }
@@ -41,7 +41,7 @@ impl Moving {
         alone: Duration,
     ) -> Result<Option<String>, Problem> {
         if room.is_conversation() {
-            return Err(Problem::new("not-private", "a conversation cannot move: `private LABEL` makes a new room"));
+            return Err(Problem::new("not-private", "direct messages cannot be moved: `private LABEL` makes a new room"));
         }
         if self.label.is_conversation() || self.label.is_secret() {
             return Err(PrivateError::Label.into());

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::secret;
 use super::via::report::RelayReport;
-use crate::client::text::{fold::name, plural::entries};
+use crate::client::text::{Wording, fold::name};
 use crate::process::escape::visible;
 
 /// How many invited members a notice names.
@@ -102,10 +102,18 @@ pub(crate) enum Private {
 impl Private {
     /// Returns the lines of data, escaped, and a notice, which is not. `run` is what stands before a command's name.
     pub(crate) fn text(&self, run: &str) -> (Vec<String>, Option<String>) {
-        (self.rows().iter().map(|row| visible(row).into_owned()).collect(), self.notice(run))
+self.text_in(run, Wording::Plain)
+}
+
+pub(crate) fn text_in(&self, run: &str, wording: Wording) -> (Vec<String>, Option<String>) {
+(self.rows(wording).iter().map(|row| visible(row).into_owned()).collect(), self.notice(run))
     }
 
-    fn rows(&self) -> Vec<String> {
+    fn rows(&self, wording: Wording) -> Vec<String> {
+let heading = |room: &RoomName, count: usize| match wording {
+Wording::Plain => format!("who comes with you from {room} to the new room: {count}"),
+Wording::Released => format!("who moves on from {room} with you: {count}"),
+};
         match self {
             Self::Joined(room) => vec![room.to_string()],
             Self::Invitation { text, .. } => vec![text.expose().clone()],
@@ -115,16 +123,16 @@ impl Private {
                 [row(contact)].into_iter().chain(groups.chunks(4).map(|groups| groups.join(" "))).collect()
             }
             Self::Contacts { contacts, invitations } => {
-                let listed = |it: &Invitation| format!("{} (id {})", invited(it), it.key.id.short());
+                let listed = |it: &Invitation| format!("{} (id {})", invited(it, wording), it.key.id.short());
                 contacts.iter().map(row).chain(invitations.iter().map(listed)).collect()
             }
             Self::Remaining { room, members } => {
                 let rows = members.iter().map(|member| format!("{}  {}", member.author.short(), name(&member.nick)));
-                [format!("who moves on from {room} with you: {}", members.len())].into_iter().chain(rows).collect()
+                [heading(room, members.len())].into_iter().chain(rows).collect()
             }
             Self::Moving { room, members } => {
-                let heading = format!("who moves on from {room} with you: {}", members.len());
-                [heading].into_iter().chain(members.iter().map(member)).collect()
+                let rows = members.iter().map(|member| member_in(member, wording));
+[heading(room, members.len())].into_iter().chain(rows).collect()
             }
             _ => Vec::new(),
         }
@@ -133,18 +141,18 @@ impl Private {
     fn notice(&self, run: &str) -> Option<String> {
         Some(match self {
             Self::Joined(room) if room.team().is_some() => {
-                format!("you are in {room}, which the whole team has; `{run}team` lists its rooms")
+                format!("you are in {room}, which the whole team can read; `{run}team` lists its rooms")
             }
             Self::Joined(room) => format!("you are in the private room {room}; `{run}invite` lets others in"),
             Self::Invitation { room, lifetime, .. } => {
-                let keeps = lifetime.map(|it| format!(", which keeps lines for {it}")).unwrap_or_default();
+                let keeps = keeps(*lifetime, Wording::Plain);
                 format!("whoever has this can read all of {room}{keeps}, for good; they join with `{run}accept`")
             }
             Self::InvitationSent { room, to } => format!("{} is invited to {room}", who(to)),
             Self::Invited(invitation) => {
                 let which = format!("{} {}", word(&invitation.via), invitation.label);
                 let which = if secret::is_meant(&which) { invitation.key.id.short() } else { which };
-                format!("{}; `{run}accept {which}` joins, `{run}decline {which}` does not", invited(invitation))
+                format!("{}; `{run}accept {which}` joins, `{run}decline {which}` declines", invited(invitation, Wording::Plain))
             }
             Self::Declined(invitation) => {
                 format!("the invitation to {} is declined; {} is not told", invitation.label, person(&invitation.from))
@@ -166,33 +174,33 @@ impl Private {
             }
             Self::Rebound { contact, old, .. } => {
                 let (name, key) = (word(&contact.room), contact.author.short());
-                let old = old.as_ref().map(|old| format!("; the earlier conversation is {old}")).unwrap_or_default();
-                format!("{name} means the key {key}, {}: `{run}verify {name}` compares it{old}", trust(contact.trust))
+                let old = old.as_ref().map(|old| format!("; your earlier messages are in {old}")).unwrap_or_default();
+                format!("you now use {name}'s new key {key}, {}: `{run}verify {name}` checks that it is theirs{old}", trust(contact.trust))
             }
             Self::Code { contact, .. } => {
                 let verify = format!("{run}verify {}", word(&contact.room));
                 format!("compare this in person with their screen; then `{verify} yes`, or `{verify} no`")
             }
             Self::Contacts { contacts, invitations } if contacts.is_empty() && invitations.is_empty() => {
-                "there are no conversations yet".to_owned()
+                "you have no contacts yet".to_owned()
             }
             Self::Contact(_) | Self::Contacts { .. } => return None,
             Self::Retired { contact, .. } if nick(contact) != contact.room.label() => {
-                format!("{} has a retired key", contact.room)
+                format!("the key of {} was replaced, and gets no more messages", contact.room)
             }
             Self::Retired { contact, offered } => {
                 let key = if let [key] = offered[..] { key.short() } else { "KEY".to_owned() };
                 format!("{}{}", retired(contact, offered), rebind_hint(run, nick(contact), &key))
             }
             Self::Remaining { members, .. } if members.is_empty() => return None,
-            Self::Remaining { .. } => "check that the removed person has no second key in this list".to_owned(),
+            Self::Remaining { .. } => "check that the removed person is not in this list under another name".to_owned(),
             Self::Moving { .. } if run == "/" => {
                 "`with WHO` or `without WHO` chooses others; `yes` at the end moves".to_owned()
             }
             Self::Moving { .. } => "--with WHO or --without WHO chooses others".to_owned(),
-            Self::Thinned { room, author, messages } => {
+            Self::Thinned { room, author, .. } => {
                 format!(
-                    "{messages} messages of {} are deleted from {room}, which stays off the network",
+                    "the messages of {} are deleted from {room}, which stays offline",
                     author.short()
                 )
             }
@@ -212,12 +220,14 @@ impl Private {
             Self::Relay(relay) => relay.notice(run),
             Self::Dismissed(room) => format!("you stay in {room}, with everybody who has been in it"),
             Self::Replaced { room, old } if room.is_conversation() => {
-                format!("{room} goes to another key from here on; the old one has {old}")
+                format!("{room} now goes to a new key; your earlier messages are in {old}")
             }
             Self::Replaced { room, old } => format!("{room} is a new room now; the old one is {old}"),
-            Self::Carried { room, .. } => format!("{room} is out of reach: others carry your message, sealed"),
+            Self::Carried { room, .. } => format!("{room} is not reachable: your message will be delivered when they are back, by others who cannot \
+                 read it"),
             Self::Undelivered(room) => {
-                format!("{room} is out of reach: the message waits here, and is sent while this profile runs")
+                format!("{room} is not reachable: your message will be delivered when they are back, if distchat is \
+                     running here")
             }
         })
     }
@@ -291,9 +301,9 @@ impl Private {
 fn excluded((member, exclusion): &(Member, Exclusion)) -> String {
     let why = match exclusion {
         Exclusion::Blocked => "you have blocked them",
-        Exclusion::Retired => "this key is retired",
+        Exclusion::Retired => "this key was replaced",
         Exclusion::Unconfirmed => "you have not accepted this new key",
-        Exclusion::Guest => "guests take no invitations",
+        Exclusion::Guest => "guests cannot be invited",
         _ => "they were removed before",
     };
     format!("{} because {why}", named(member.author, Some(&member.nick)))
@@ -321,14 +331,14 @@ pub(crate) fn nick(contact: &Contact) -> &str {
 pub(crate) fn retired(contact: &Contact, offered: &[AuthorId]) -> String {
     let keys = list(offered.iter().map(AuthorId::short));
     let offer = match offered {
-        [_] => format!("It offers the key {keys}, as a thief could, too"),
-        _ => format!("The keys {keys} are rivals for its place, so one may be a thief's"),
+        [_] => format!("The new key is said to be {keys}, but a thief could say so, too: ask them in person"),
+        _ => format!("The keys {keys} each claim to be the new one, so one may be a thief's: ask them in person"),
     };
-    format!("{} has retired this key, and gets nothing more. {offer}", who(contact))
+    format!("{} has replaced their key, and the old one gets no more messages. {offer}", who(contact))
 }
 
 fn rebind_hint(run: &str, name: &str, key: &str) -> String {
-    format!(". If {name} has told you of a new key, `{run}rebind {name} {key}` moves the name to it")
+    format!(". If {name} has told you of a new key, `{run}rebind {name} {key}` uses it")
 }
 
 fn who(contact: &Contact) -> String {
@@ -343,7 +353,11 @@ fn named(author: AuthorId, nick: Option<&String>) -> String {
 
 /// Names a member, with the number of their messages.
 pub(crate) fn member(member: &Member) -> String {
-    format!("{} [{}]", named(member.author, Some(&member.nick)), entries(member.messages))
+member_in(member, Wording::Plain)
+}
+
+fn member_in(member: &Member, wording: Wording) -> String {
+    format!("{} [{}]", named(member.author, Some(&member.nick)), wording.messages(member.messages))
 }
 
 pub(crate) fn person(person: &Person) -> String {
@@ -354,43 +368,48 @@ pub(crate) fn person(person: &Person) -> String {
 pub(crate) fn moved_on_briefly(moved: &Move) -> String {
     let brief =
         |person: &Person| person.nick.as_ref().map_or_else(|| person.author.short(), |nick| name(nick).to_string());
-    let without = (!moved.left_out.is_empty()).then(|| format!(" without {}", list(moved.left_out.iter().map(brief))));
-    let with = (!moved.kept.is_empty()).then(|| format!(", with {}", list(moved.kept.iter().map(brief))));
-    format!(
-        "{} has {}{}{}",
-        brief(&moved.by),
-        if moved.is_rival { "another room" } else { "moved on" },
-        without.unwrap_or_default(),
-        with.unwrap_or_default()
-    )
+    let names = |people: &[Person]| (!people.is_empty()).then(|| list(people.iter().map(brief)));
+let what = match (moved.is_rival, names(&moved.left_out)) {
+(false, None) => "moved to a new room".to_owned(),
+(false, Some(removed)) => format!("removed {removed} and made a new room"),
+(true, None) => "made another new room".to_owned(),
+(true, Some(removed)) => format!("made another new room without {removed}"),
+};
+let with = names(&moved.kept).map(|kept| format!(", with {kept}")).unwrap_or_default();
+format!("{} {what}{with}", brief(&moved.by))
 }
 
 /// Says who has moved on, and who reads what the user writes.
 pub(crate) fn moved_on(moved: &Move) -> String {
     let (by, room) = (person(&moved.by), &moved.room);
-    let without = match &moved.left_out[..] {
-        [] => String::new(),
-        left_out if moved.is_rival => format!(" without {}", list(left_out.iter().map(person))),
-        left_out => format!(" without {}, who can still read this one", list(left_out.iter().map(person))),
-    };
-    let without = without + &through(moved.relay.as_deref());
-    if !moved.is_rival {
-        return format!("{by} has moved on from {room} to a new room{without}");
-    }
+    let (removed, via) = (list(moved.left_out.iter().map(person)), through(moved.relay.as_deref()));
+let without = match (moved.is_rival, moved.left_out.is_empty()) {
+(false, true) => return format!("{by} moved {room} to a new room{via}"),
+(false, false) => {
+return format!("{by} removed {removed} by moving {room} to a new room{via}. {removed} can still read this one");
+}
+(true, true) => via,
+(true, false) => format!(" without {removed}{via}"),
+};
     if moved.kept.contains(&moved.by) {
         return format!("{by}, who was removed from {room}, has made another new room{without}, and reads all of that");
     }
     let first = if moved.is_earlier {
-        "Theirs is older, so all should go there"
+        "Theirs is older, so everybody should go there"
     } else {
-        "This one is older, so all should come here"
+        "This one is older, so everybody should come here"
     };
     let kept = (!moved.kept.is_empty()).then(|| format!(". Theirs still has {}", list(moved.kept.iter().map(person))));
     format!(
-        "the members of {room} are split: {by} has made another new room{without}. {first}, and then remove whoever is \
-         left{}",
+        "the members of {room} are split: {by} has made another new room{without}. {first}, and then repeat any \
+         removal that is missing{}",
         kept.unwrap_or_default()
     )
+}
+
+fn keeps(lifetime: Option<Lifetime>, wording: Wording) -> String {
+let Some(time) = lifetime else { return String::new() };
+wording.pick(format!(" (messages disappear after {time})"), format!(", which keeps lines for {time}"))
 }
 
 fn through(relay: Option<&str>) -> String {
@@ -401,8 +420,8 @@ fn through(relay: Option<&str>) -> String {
 pub(crate) fn after_move(moved: &Move, run: &str) -> String {
     let dismiss = if run == "/" { "/dismiss".to_owned() } else { format!("{run}dismiss {}", moved.room) };
     match moved.invitation {
-        Some(key) => format!("`{run}accept {}` goes there, and `{dismiss}` stays", key.id.short()),
-        None => format!("if you are invited, `{run}accept {}` goes there; `{dismiss}` stays", moved.room),
+        Some(key) => format!("`{run}accept {}` joins the new room, and `{dismiss}` stays in this one", key.id.short()),
+        None => format!("if you are invited, `{run}accept {}` joins the new room; `{dismiss}` stays in this one", moved.room),
     }
 }
 
@@ -436,7 +455,7 @@ fn namesakes(contact: &Contact) -> String {
     format!("; another key goes by the same name: {}", list(contact.namesakes.iter().map(AuthorId::short)))
 }
 
-fn invited(invitation: &Invitation) -> String {
+fn invited(invitation: &Invitation, wording: Wording) -> String {
     let from = person(&invitation.from);
     let with = list(invitation.invited.iter().map(person));
     let via = through(invitation.relay.as_deref());
@@ -445,7 +464,7 @@ fn invited(invitation: &Invitation) -> String {
         Some(old) => format!("{from} moves {old} to a new room, and invites only {with}"),
         None if invitation.is_team => format!("{from} invites you to the team {}", invitation.label),
         None => {
-            let keeps = invitation.lifetime.map(|it| format!(", which keeps lines for {it}")).unwrap_or_default();
+            let keeps = keeps(invitation.lifetime, wording);
             format!("{from} invites you to the private room {}{keeps}", invitation.label)
         }
     };

@@ -65,7 +65,7 @@ async fn find(node: &Client, room: &RoomName, names: &[String]) -> Result<Vec<Au
     for who in names {
         match pick(room, &members, who) {
             Err(problem) if problem.code == "unknown-person" && was_member(node, room, who).await => {
-                return Err(Problem { message: format!("{who} is out of {room} already"), ..problem });
+                return Err(Problem { message: format!("{who} has already been removed from {room}"), ..problem });
             }
             picked => authors.push(picked?),
         }

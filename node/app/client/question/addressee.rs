@@ -26,7 +26,7 @@ pub(crate) async fn check(node: &Client, current: Option<&RoomName>, to: &RoomNa
         for (author, shown) in people.get(&name).into_iter().flatten() {
             let (to, who) = (RoomName::direct(&author.to_string()).ok()?, format!("{shown} ({})", author.short()));
             question = match rest {
-                "" => question.answer(format!("go to the conversation with {who}"), Command::Join(to)),
+                "" => question.answer(format!("open your direct messages with {who}"), Command::Join(to)),
                 text => {
                     let start: String = text.chars().take(40).collect();
                     let message = Action::Message { to, text: text.to_owned() };

@@ -22,10 +22,10 @@ use crate::client::slash::{self, Command, Typed};
 /// How many held peers or moves a question names.
 const NAMED: usize = 3;
 /// The titles of the questions that appear by themselves.
-pub(crate) const HOME: &str = "home network";
+pub(crate) const HOME: &str = "trusted network";
 pub(crate) const LINK: &str = "new device";
 pub(crate) const RELAY: &str = "relay";
-const MOVED: &str = "moved";
+const MOVED: &str = "new room";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Alert {
@@ -60,7 +60,7 @@ impl Alert {
     /// Returns the question about a line, if this alert is about a room that others have moved on from.
     pub(crate) fn check(&self, line: &str, command: &Command, room: &RoomName) -> Option<Question> {
         (self.title == MOVED && self.room.as_ref() == Some(room) && command.is_for_readers())
-            .then(|| self.question().answer("go ahead in this room all the same", command.clone()).holding(line))
+            .then(|| self.question().answer("stay in this room and go ahead anyway", command.clone()).holding(line))
     }
 }
 
@@ -75,7 +75,7 @@ pub(crate) async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert>
         held.entry(peer.room.clone()).or_default().push(peer);
     }
     let mut alerts = of_moves(node).await;
-    alerts.extend(held.iter().map(|(room, peers)| of_held(node, room, peers)));
+    alerts.extend(held.iter().map(|(room, peers)| of_held(room, peers)));
     alerts.extend(kept_out);
     // Where somebody has moved on already, that is the remedy.
     if let Some(room) = current.filter(|room| alerts.iter().all(|alert| alert.room.as_ref() != Some(room))) {
@@ -114,37 +114,36 @@ pub(crate) async fn before_adding_home(node: &Client, room: &RoomName) -> Result
     let held = homes::held_in(node, room).await?;
     let is_home = homes.here.iter().all(|here| homes.homes.iter().any(|home| home.matches(here)));
     let question = match held.is_empty() {
-        false => of_held(node, room, &held).question(),
+        false => of_held(room, &held).question(),
         true if is_home => return Ok(None),
         true => {
-            let text = format!("This network is {}.\n{}", networks(&homes.here), merging(node, room));
+            let text = format!("This network is {}.\n{}", networks(&homes.here), merging(room));
             let add = Command::Home(homes::Action::Add { confirmed: true });
             Question::new(HOME, text).answer(home_label(room), add)
         }
     };
-    Ok(Some(Question { title: "here", ..question }))
+    Ok(Some(Question { title: "trust this network?", ..question }))
 }
 
 fn home_label(room: &RoomName) -> String {
-    format!("make this network a home of {room} (/here yes)")
+    format!("trust everybody on this network in {room} (/here yes)")
 }
 
-fn merging(node: &Client, room: &RoomName) -> String {
-    let messages = node.room_info(room).map_or(0, |info| info.messages);
+fn merging(room: &RoomName) -> String {
     format!(
-        "Whoever is let in gets all of your {room} ({messages} messages, and the files), and so does everybody who is in \
-         theirs. What was written there reaches all of your members. That cannot be undone."
+        "Whoever you let in gets all messages and files of your {room}, and so does everybody in their room. Their \
+         messages reach all your members. This cannot be undone."
     )
 }
 
-fn of_held(node: &Client, room: &RoomName, peers: &[HeldPeer]) -> Alert {
+fn of_held(room: &RoomName, peers: &[HeldPeer]) -> Alert {
     let mut names: Vec<String> = peers.iter().take(NAMED).map(who).collect();
     names.extend((peers.len() > NAMED).then(|| format!("{} more", peers.len() - NAMED)));
     let text = format!(
-        "Others here are in a room called {room}, too: {}. They are held back, because they are new to your room, and not \
-         on one of its home networks.\n{}",
+        "Others here are in a room called {room}, too: {}. They need your approval, because they are new to your \
+         room, and not on a trusted network.\n{}",
         names.join(", "),
-        merging(node, room),
+        merging(room),
     );
     let admit = |peer: &HeldPeer| {
         let key = peer.person.author.short();
@@ -153,8 +152,8 @@ fn of_held(node: &Client, room: &RoomName, peers: &[HeldPeer]) -> Alert {
     let mut answers: Vec<_> = peers.iter().take(NAMED).map(admit).collect();
     answers.extend(peers.iter().any(|peer| peer.network.is_some()).then(|| (home_label(room), "/here yes".to_owned())));
     answers.push(("make a new private room for the people here".to_owned(), "/private here".to_owned()));
-    let count = if peers.len() == 1 { "1 stranger is".to_owned() } else { format!("{} strangers are", peers.len()) };
-    let (summary, is_new) = (format!("{count} held back from {room}"), peers.iter().any(|peer| peer.is_new));
+    let count = if peers.len() == 1 { "1 person is".to_owned() } else { format!("{} people are", peers.len()) };
+    let (summary, is_new) = (format!("{count} waiting for your approval to join {room}"), peers.iter().any(|peer| peer.is_new));
     Alert { title: HOME, room: Some(room.clone()), summary, text, hint: "/here", answers, is_new }
 }
 
@@ -166,7 +165,7 @@ fn moved(room: RoomName, moves: &[Move]) -> Alert {
             .push("These are separate rooms. The first is the oldest: if all choose it, you stay together.".to_owned());
     }
     let follow = |moved: &Move| {
-        Some((format!("go to the room of {}", person(&moved.by)), format!("/accept {}", moved.invitation?.id)))
+        Some((format!("join the new room of {}", person(&moved.by)), format!("/accept {}", moved.invitation?.id)))
     };
     let mut answers: Vec<_> = named().filter_map(follow).collect();
     let is_better = |moved: &Move| moved.invitation.is_some() && (!moved.is_rival || moved.is_earlier);
@@ -180,7 +179,7 @@ fn proposed_relay(proposal: &RelayProposal) -> Alert {
     let RelayProposal { room, key, .. } = proposal;
     let follow = match proposal.relay {
         None => "stop using it, too",
-        Some(_) if proposal.is_new_token => "use the new token",
+        Some(_) if proposal.is_new_token => "use the new address",
         Some(_) => "use this relay",
     };
     let answers = [(follow, "yes"), ("change nothing", "no")];
@@ -200,9 +199,9 @@ fn proposed_relay(proposal: &RelayProposal) -> Alert {
 }
 
 fn link(name: &str, host: &str) -> Alert {
-    let answers = [("refuse", "/link no"), ("give it my key", "/link yes")];
+    let answers = [("refuse", "/link no"), ("link this device", "/link yes")];
     let answers = answers.map(|(label, line)| (format!("{label} ({line})"), line.to_owned())).into();
-    let (summary, text) = (format!("{name} asks for your key"), asking(name, host));
+    let (summary, text) = (format!("{name} asks to be linked"), asking(name, host));
     Alert { title: LINK, room: None, summary, text, hint: "/link yes or no", answers, is_new: true }
 }
 
@@ -211,7 +210,7 @@ fn clone(clone: &Device) -> Alert {
     Alert {
         title: "a copy of your profile",
         room: None,
-        summary: format!("{} has your key, but was not linked", clone.name),
+        summary: format!("{} can write as you, but is not a linked device", clone.name),
         text: format!("{}.\nWhat to do: {}.", clone.clone_warning(), clone.clone_remedy()),
         hint: "/devices",
         answers: clone.id.map(accept).into_iter().collect(),
@@ -222,13 +221,13 @@ fn clone(clone: &Device) -> Alert {
 fn retirement(contact: &Contact, offered: &[AuthorId]) -> Alert {
     let name = nick(contact);
     let rebind = |key: &AuthorId| {
-        (format!("{name} has told me that {} is theirs", key.short()), format!("/rebind {name} {key}"))
+        (format!("use the new key: {name} has told me that {} is theirs", key.short()), format!("/rebind {name} {key}"))
     };
-    let rivals = if offered.len() > 1 { ", and rival keys claim to replace it" } else { "" };
+    let rivals = if offered.len() > 1 { ", and several keys claim to be the new one" } else { "" };
     Alert {
-        title: "retired key",
+        title: "replaced key",
         room: Some(contact.room.clone()),
-        summary: format!("this key is retired{rivals}"),
+        summary: format!("this person has replaced their key{rivals}"),
         text: format!("{}.", retired(contact, offered)),
         hint: "/contacts",
         answers: offered.iter().filter(|_| name == contact.room.label()).map(rebind).collect(),
@@ -237,16 +236,16 @@ fn retirement(contact: &Contact, offered: &[AuthorId]) -> Alert {
 }
 
 fn read_by_retired(room: &RoomName, key: AuthorId) -> Alert {
-    let summary = format!("the retired key {} still reads {room}", key.short());
+    let summary = format!("the replaced key {} can still read {room}", key.short());
     Alert {
-        title: "retired key",
+        title: "replaced key",
         room: Some(room.clone()),
         text: format!("{summary}. Whoever has that key gets all that is written here."),
         summary,
         hint: "/remove it",
         answers: vec![match room.team() {
             Some(team) => ("remove it".to_owned(), format!("/team remove {team} {key}")),
-            None => ("move on without it".to_owned(), format!("/remove {key}")),
+            None => ("move to a new room without it".to_owned(), format!("/remove {key}")),
         }],
         is_new: false,
     }
@@ -254,20 +253,19 @@ fn read_by_retired(room: &RoomName, key: AuthorId) -> Alert {
 
 fn kept_out(room: &RoomName, text: String) -> Alert {
     let (room, summary) = (Some(room.clone()), "others here have not let you into their room".to_owned());
-    Alert { title: "held back", room, summary, text, hint: "ask them", answers: Vec::new(), is_new: false }
+    Alert { title: "waiting for approval", room, summary, text, hint: "ask them", answers: Vec::new(), is_new: false }
 }
 
 fn undecided() -> Alert {
-    let text = "A public room such as general is the same room on every network. If you open it in a cafe, a stranger \
-                there gets its whole history, and their lines reach your colleagues.\n\
-                Each room can keep to the network on which you use it with others. Elsewhere, only people who have been \
-                in it get in, unless you say so.";
+    let text = "A public room such as general is the same room on every network. If you open it in a cafe, a stranger there \
+         gets its whole history, and their messages reach your colleagues.\nEach room can instead trust only the \
+         network on which you use it with others. Elsewhere, new people need your approval.";
     let answers =
-        [("keep each room to its home network", "/here guard on"), ("merge on every network", "/here guard off")];
+        [("ask me outside of trusted networks", "/here guard on"), ("let anybody in, on any network", "/here guard off")];
     Alert {
         title: HOME,
         room: None,
-        summary: "public rooms merge on every network".to_owned(),
+        summary: "your public rooms are open on every network".to_owned(),
         text: text.to_owned(),
         hint: "/here guard on or off",
         answers: answers.map(|(label, line)| (format!("{label} ({line})"), line.to_owned())).into(),

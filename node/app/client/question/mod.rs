@@ -82,7 +82,7 @@ pub(crate) async fn about_line(
 /// Names a room, and says who can read it.
 pub(crate) fn audience(room: &RoomName) -> String {
     match room.to_ref() {
-        RoomRef::Public(_) => format!("{room}, which is open to the LAN"),
+        RoomRef::Public(_) => format!("{room}, which is open to this network"),
         RoomRef::Private(_) if room.team().is_some() => format!("{room}, which the whole team can read"),
         RoomRef::Private(_) | RoomRef::Secret => format!("{room}, which all who are ever invited can read"),
         // An older release may have given this alias to a contact.

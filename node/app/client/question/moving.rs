@@ -3,23 +3,25 @@
 use distchat_node::RoomName;
 
 use super::Question;
+use crate::client::counts;
 use crate::client::private::{Action, moving::Moving, report::member};
 use crate::client::rpc::{Client, Problem};
 use crate::client::slash::Command;
 
 /// The answer names the keys, so that nobody who enters meanwhile is invited unseen.
 pub(crate) async fn ask(node: &Client, room: &RoomName, moving: &Moving) -> Result<Question, Problem> {
-    let roll = moving.roll(node, room).await?;
+    let mut roll = moving.roll(node, room).await?;
+counts::of_members(node, room, &mut roll.members).await;
     let (members, excluded) = (&roll.members, roll.exclusions().and_then(|it| it.text("/").1));
     let excluded = excluded.map(|it| format!("; {it}")).unwrap_or_default();
     let names =
         if members.is_empty() { "nobody".to_owned() } else { Vec::from_iter(members.iter().map(member)).join(", ") };
     let label = moving.label.label();
     let text = format!(
-        "{room} goes on as a private room, with: {names}{excluded}.\nTo choose others: `/move {label} without WHO`, or `/move {label} \
-         with WHO`."
+        "{room} continues as a private room, with: {names}{excluded}.\nTo choose others: `/move {label} without WHO`, \
+         or `/move {label} with WHO`."
     );
     let with = Some(members.iter().map(|member| member.author.to_string()).collect());
     let confirmed = Moving { label: moving.label.clone(), with, without: Vec::new(), confirmed: true };
-    Ok(Question::new("move", text).answer("move on with these", Command::Private(Action::Move(confirmed))))
+    Ok(Question::new("move", text).answer("move, and invite these people", Command::Private(Action::Move(confirmed))))
 }

@@ -43,7 +43,7 @@ pub(crate) fn is_attempt(line: &str, current: Option<&RoomName>, input: Input) -
 
 /// Returns the question about a line behind a failed attempt.
 pub(crate) fn check(line: &str, command: &Command, room: &RoomName) -> Option<Question> {
-    let text = format!("The other room was not entered, so you are still in {room}.");
+    let text = format!("The other room did not open, so you are still in {room}.");
     let question = Question::new("another room", text).holding(line);
     command.acts_here().then(|| question.answer(format!("go ahead in {}", audience(room)), command.clone()))
 }
@@ -60,7 +60,7 @@ pub(crate) fn namesake<'a>(room: &RoomName, among: impl IntoIterator<Item = &'a 
 }
 
 pub(crate) fn namesake_warning(room: &RoomName, alias: &RoomName) -> String {
-    format!("{room} is a public room, which is open to the LAN; it is not {alias}")
+    format!("{room} is a public room, which is open to this network; it is not {alias}")
 }
 
 /// Returns the question about a `/join` of a new public room that is named like an open private one.

@@ -24,13 +24,13 @@ pub(crate) fn check(line: &str, command: Option<&Command>, room: Option<&RoomNam
 /// Returns the warning for a script, whose line takes effect.
 pub(crate) fn warning(line: &str, command: &Command, room: &RoomName) -> Option<String> {
     if stray_command(command).or_else(|| garbled_command(line, command)).is_some() {
-        return Some(format!("this line goes to {}: it is no command", audience(room)));
+        return Some(format!("this is not a command, so it goes to {}", audience(room)));
     }
     if relay_address(line, command).is_some() && secret::find(line).is_none() {
-        return Some(format!("this line has a relay's address in it, and goes to {}; `/via` sets one", audience(room)));
+        return Some(format!("this message has a relay's address in it, and goes to {}; `/via` sets one", audience(room)));
     }
     secret::find(line).filter(|_| is_published(command))?;
-    Some(format!("this line has an invitation in it, and goes to {}; `/accept` joins by one", audience(room)))
+    Some(format!("this message has an invitation in it, and goes to {}; `/accept` joins with an invitation", audience(room)))
 }
 
 fn is_published(command: &Command) -> bool {
@@ -63,8 +63,8 @@ fn invitation(line: &str, command: Option<&Command>) -> Option<Question> {
         return Some(Question::new("invitation", format!("{text}\nTo join, copy it again, and give it to /accept.")));
     };
     let text = format!(
-        "This is the invitation to {room}. Whoever has it can read all of that room, for good.\n\
-         /accept joins by it, and /invite WHO gives it to one person."
+        "This is the invitation to {room}. Whoever has it can read all of that room, for good.\n/accept joins that \
+         room, and /invite WHO gives it to one person."
     );
     // The whole line, since a relay may follow the secret.
     let accept = Command::Private(Action::Accept(Some(line.to_owned().into())));
@@ -72,15 +72,15 @@ fn invitation(line: &str, command: Option<&Command>) -> Option<Question> {
 }
 
 fn relay_address(line: &str, command: &Command) -> Option<Question> {
-    let text = "This is a relay's address, with its token. Whoever has it can use that relay, and fill its mailbox.\n\
-                /via ADDRESS gives it to a private room, and /msg WHO TEXT to one person.";
+    let text = "This is a relay's secret address. Whoever has it can use that relay, and fill its storage.\n/via ADDRESS \
+         gives it to a private room, and /msg WHO TEXT to one person.";
     (is_published(command) && secret::has_token(line)).then(|| Question::new("relay's address", text))
 }
 
 fn link_code(line: &str, command: &Command) -> Option<Question> {
     let is_sent = is_published(command) || matches!(command, Command::Private(Action::Message { .. }));
-    let text = "This is the code that links a device. Whoever has it can ask for your key.\n\
-                Give it to `distchat link` on the new device.";
+    let text = "This is the code that links a device. Whoever has it can ask to be linked as you.\nGive it to `distchat \
+         link` on the new device.";
     (is_sent && LinkCode::find(line).is_some()).then(|| Question::new("link code", text))
 }
 
@@ -88,9 +88,9 @@ fn link_code(line: &str, command: &Command) -> Option<Question> {
 fn garbled_command(line: &str, command: &Command) -> Option<Question> {
     let (word, _) = line.strip_prefix('/')?.split_once(|c: char| !c.is_ascii_alphabetic())?;
     let is_private = ["p", "dm", "msg", "query", "join"].iter().any(|name| name.eq_ignore_ascii_case(word));
-    let text = "This is no command, and would be posted in the room.\n\
-                /msg WHO TEXT writes to one person, and /join p/LABEL goes to a private room.";
-    (is_private && matches!(command, Command::Post(Post::Text { .. }))).then(|| Question::new("no command", text))
+    let text = "This is not a command, and would be posted in the room.\n/msg WHO TEXT writes to one person, and /join \
+         p/LABEL goes to a private room.";
+    (is_private && matches!(command, Command::Post(Post::Text { .. }))).then(|| Question::new("not a command", text))
 }
 
 /// A command is a text behind a space, and in a reply. So is `join p/team`, without its slash.

@@ -114,7 +114,7 @@ pub(super) async fn keep(
         match next_node(&config, front_end, &serve).await {
             Ok(greeted) => attached.resume(*greeted),
             Err(error) => {
-                let problem = Problem::new("closed", format!("the node has stopped: {error}"));
+                let problem = Problem::new("closed", format!("distchat has stopped: {error}"));
                 attached.fail(&problem);
                 return Err(problem);
             }

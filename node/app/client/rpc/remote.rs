@@ -126,7 +126,7 @@ impl Greeted {
 /// Connects and reads the node's first line. Returns `None` if there is no node.
 pub(super) async fn greet(directory: &std::path::Path) -> Result<Option<Greeted>, Problem> {
     let failed = |why: String| {
-        let message = format!("cannot connect to the node that uses {}: {why}", directory.display());
+        let message = format!("cannot connect to the distchat that uses {}: {why}", directory.display());
         Problem::new("attach", message)
     };
     let Some(stream) = socket::connect(directory).await.map_err(|error| failed(error.to_string()))? else {
@@ -459,7 +459,7 @@ impl Attached {
 fn node_gone() -> Problem {
     Problem::new(
         "node-gone",
-        "the node stopped before it confirmed this: check whether it was done, and repeat it if not",
+        "distchat stopped before it confirmed this: check whether it was done, and repeat it if not",
     )
 }
 

@@ -123,7 +123,7 @@ impl Requests {
 fn crashed(what: &str) -> Problem {
     tracing::error!(what, "a client's request crashed");
     let what: String = what.chars().take(LONGEST).collect();
-    Problem::new("crashed", format!("this request crashed ({what}), which is a bug: the node's log has details"))
+    Problem::new("crashed", format!("this request crashed ({what}), which is a bug: the log has details"))
 }
 
 /// Returns the message of a panic.

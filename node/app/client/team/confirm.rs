@@ -45,7 +45,7 @@ pub(crate) async fn of(node: &Client, action: &Action) -> Result<Option<Confirma
             let why =
                 if people.len() > who.len() { " People who joined with the same invitation go together." } else { "" };
             let text = format!(
-                "{} will get nothing new in any room of {}. What they have stays with them.{why}",
+                "{} will get nothing new in any room of {}. They keep what they already have.{why}",
                 names(&people),
                 known.name
             );
@@ -101,7 +101,8 @@ fn undoing(team: &Team, people: &[Person]) -> String {
     match names(admins.map(|it| &it.person)) {
         admins if admins.is_empty() => admins,
         admins => format!(
-            " This computer is not up to date with the team. Whoever {admins} removed since comes back and reads along, and whoever they invited is out."
+            " This computer is not up to date with the team. Whoever {admins} removed since comes back and can read \
+             everything, and whoever they invited is out."
         ),
     }
 }

@@ -86,14 +86,16 @@ pub(crate) async fn spread(node: &Client, action: &Action, patience: Duration) -
                 "only while distchat runs here, so leave it running"
             };
             format!(
-                "{unaware} may not have heard of this yet, and until then the removed can read what they write; they hear of it {how}"
+                "{unaware} may not have heard of this yet, and until then whoever was removed can read what they \
+                 write; they hear of it {how}"
             )
         }
         Action::Invite { .. } if team.members.len() == 1 || !team.is_in_sync => {
             "no other member knows of this invitation, so distchat must be running here when it is accepted".to_owned()
         }
         _ if team.is_in_sync || team.members.len() == 1 || has_company(&team) => return Ok(None),
-        _ => "no other member has heard of this yet: it holds for them once they are online while distchat runs here"
+        _ => "no other member has heard of this yet: it takes effect for them once they are online while distchat runs \
+             here"
             .to_owned(),
     };
     Ok(Some(TeamReport::Undelivered { team: team.name, text }))

@@ -4,7 +4,7 @@ use super::*;
 use crate::client::testing::{self, NOON, author, fingerprint, message, peer_id, room_name};
 
 fn view() -> TextView {
-    TextView::new(Clock::utc())
+    TextView { wording: Wording::Released, ..TextView::new(Clock::utc()) }
 }
 
 /// Returns the lines of a report: those for stdout as they are, notices after `| `.
@@ -123,7 +123,7 @@ fn peer_arrivals_and_departures_are_shown() {
         Report::Event(Event::Synced { room, peer_id, received, sent, fingerprint })
     };
     assert!(shown(&mut view, synced(0, 0)).is_empty());
-    assert_eq!(shown(&mut view, synced(1, 2)), ["| * general: synced with ann (07070707), 1 entry received, 2 sent"]);
+    assert_eq!(shown(&mut view, synced(1, 2)), ["| * general: synced with ann (07070707)"]);
     assert_eq!(shown(&mut view, event(None, false)), ["| * ann (07070707) disconnected"]);
     assert!(shown(&mut view, event(None, false)).is_empty());
 }

@@ -2,20 +2,20 @@
 
 use distchat_node::{AuthorUsage, ByteSize, RoomUsage};
 
-use super::{count, entries, fold::name};
+use super::{Wording, count, fold::name};
 use crate::process::escape::visible;
 
 /// Returns a row for each room and each of its largest authors, and the sum. They are escaped.
-pub(super) fn rows(rooms: &[RoomUsage]) -> Vec<String> {
+pub(super) fn rows(rooms: &[RoomUsage], wording: Wording) -> Vec<String> {
     let mut rows = Vec::new();
     for RoomUsage { room, messages, bytes, files, file_bytes, lifetime, authors, .. } in rooms {
         let files = (*files > 0).then(|| format!(", {} in {}", ByteSize(*file_bytes), count(*files, "file")));
         let keeps = lifetime.map(|lifetime| format!(", kept for {lifetime}"));
         let more: String = files.into_iter().chain(keeps).collect();
-        rows.push(format!("{room}: {} in {}{more}", ByteSize(*bytes), entries(*messages)));
+        rows.push(format!("{room}: {} in {}{more}", ByteSize(*bytes), wording.messages(*messages)));
         let author = |AuthorUsage { person, messages, bytes, .. }: &AuthorUsage| {
             let nick = person.nick.as_deref().map(name).unwrap_or_default();
-            format!("  {:>7}  {}  {nick} [{}]", ByteSize(*bytes), person.author.short(), entries(*messages))
+            format!("  {:>7}  {}  {nick} [{}]", ByteSize(*bytes), person.author.short(), wording.messages(*messages))
         };
         rows.extend(authors.iter().map(author));
     }

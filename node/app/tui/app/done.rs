@@ -112,7 +112,7 @@ impl App {
                 self.ran(None, outcome);
             }
             Done::Back(problems) => {
-                self.notice("the node is back", false);
+                self.notice("reconnected", false);
                 self.refresh_rooms();
                 problems.iter().for_each(|problem| self.notice(problem, true));
             }
@@ -169,7 +169,7 @@ impl App {
             Private::Remaining { room, .. } => match self.removing.take() {
                 Some(author) => self.confirm_removal(room, author, lines.join("\n")),
                 None => {
-                    lines.push("To go ahead, repeat the command with `yes` behind it.".to_owned());
+                    lines.push("To go ahead, repeat the command with `yes` at the end.".to_owned());
                     self.popup = Some(Popup::text("remove", lines));
                 }
             },

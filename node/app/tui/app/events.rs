@@ -79,7 +79,7 @@ impl App {
                 let is_typing = self.current.as_ref() == Some(room) && !self.editor.text().is_empty();
                 if room.is_conversation() && is_typing && !self.entering {
                     let warning = format!("{text}.\nCheck what you have typed before you send it.");
-                    self.ask(Some(room.clone()), Question::new("another key", warning));
+                    self.ask(Some(room.clone()), Question::new("new key", warning));
                 }
                 if let Some(room) = self.room_named(room) {
                     (room.topic, room.selected, room.names_stale) = (None, None, true);

@@ -37,9 +37,9 @@ const KEYS: &[(&str, &str)] = &[
     ("F2", "show or hide the members"),
     ("F3", "show past notices"),
     ("Ctrl-L", "redraw the screen"),
-    ("Ctrl-D", "leave once another node has your messages; Ctrl-C: now"),
-    ("○ ✓3/5 ✓", "who else has your message on disk: nobody, 3 of 5, all"),
-    ("→", "others carry your direct message, sealed"),
+    ("Ctrl-D", "leave once somebody has your messages; Ctrl-C: now"),
+    ("○ ✓3/5 ✓", "who has received your message: nobody, 3 of 5, all"),
+    ("→", "your direct message is delivered when they are back"),
 ];
 
 impl App {

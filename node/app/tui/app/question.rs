@@ -29,7 +29,7 @@ impl App {
         if self.questions.len() < WAITING {
             return self.questions.push_back(asked);
         }
-        self.notice("too many questions wait, so this one is cancelled", true);
+        self.notice("too many questions are open, so this one is cancelled", true);
         self.give_back(asked.room.as_ref(), &asked.question.line);
     }
 

@@ -29,7 +29,7 @@ pub(super) fn line(app: &App, narrow: bool, with_audience: bool) -> Line<'static
         say(word.to_owned(), style);
     }
     if app.leaving {
-        say("leaving once another node has your messages".to_owned(), theme.warning);
+        say("leaving once somebody else has your messages".to_owned(), theme.warning);
     }
     if let Some(room) = app.room() {
         if narrow {
@@ -57,19 +57,19 @@ pub(super) fn audience(app: &App, room: &RoomView) -> (&'static str, String, Sty
     let (theme, plain) = (&app.theme, Style::new());
     let contact = app.contacts.iter().find(|contact| contact.room == room.name);
     match (room.name.to_ref(), contact) {
-        (RoomRef::Public(_), _) => ("public", "open to the LAN".to_owned(), plain),
+        (RoomRef::Public(_), _) => ("public", "open to this network".to_owned(), plain),
         (RoomRef::Private(_) | RoomRef::Secret, _) => match app.state.lifetime(&room.name) {
-            Some(lifetime) => ("forgets", format!("private, keeps {lifetime}"), theme.good),
+            Some(lifetime) => ("disappearing", format!("private, disappears after {lifetime}"), theme.good),
             None if room.name.team().is_some() => ("team", "team".to_owned(), theme.good),
             None => ("private", "private".to_owned(), theme.good),
         },
-        (RoomRef::Direct(_), None) => ("direct", "conversation".to_owned(), theme.good),
+        (RoomRef::Direct(_), None) => ("direct", "direct messages".to_owned(), theme.good),
         (RoomRef::Direct(_), Some(with)) if with.standing == Standing::Request => {
             ("request", "request: /accept or /block".to_owned(), theme.warning)
         }
         (RoomRef::Direct(_), Some(with)) => {
             let style = if with.trust == Trust::Mismatch { theme.error } else { theme.good };
-            ("direct", format!("conversation with {}, {}", with.author.short(), trust(with.trust)), style)
+            ("direct", format!("direct with {}, {}", with.author.short(), trust(with.trust)), style)
         }
     }
 }
@@ -87,10 +87,10 @@ fn room_state(room: &RoomView, typists: Option<String>, theme: &Theme, say: &mut
         SyncState::Alone if room.name.is_conversation() && info.messages == 0 => {
             say("nothing sent yet".to_owned(), plain)
         }
-        SyncState::Alone if room.name.is_conversation() => say("out of reach".to_owned(), theme.warning),
+        SyncState::Alone if room.name.is_conversation() => say("not reachable".to_owned(), theme.warning),
         SyncState::Alone => match room.relays.iter().flatten().find(|it| it.room == room.name).map(|it| it.state) {
             None => say("alone".to_owned(), theme.warning),
-            Some(RelayState::Connected) => say("at the relay, nobody else online".to_owned(), plain),
+            Some(RelayState::Connected) => say("relay connected, nobody else online".to_owned(), plain),
             Some(RelayState::Connecting) => say("connecting to the relay".to_owned(), plain),
             Some(_) => say("cut off from the relay: /via".to_owned(), theme.warning),
         },
@@ -116,7 +116,7 @@ fn room_state(room: &RoomView, typists: Option<String>, theme: &Theme, say: &mut
 }
 
 fn peers(count: usize) -> String {
-    if count == 1 { "1 peer".to_owned() } else { format!("{count} peers") }
+    format!("{count} online")
 }
 
 /// Tells a user without a name how others see them.

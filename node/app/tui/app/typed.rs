@@ -195,7 +195,7 @@ impl App {
             }
             None if room.shown().is_up_to_date() => {
                 let newest = entries.values().rfind(|line| fits(line));
-                newest.map(|line| line.key).ok_or_else(|| format!("the newest lines have no {what}"))
+                newest.map(|line| line.key).ok_or_else(|| format!("the newest messages have no {what}"))
             }
             None => Err("no message is selected: select one with Ctrl-Up".into()),
         }

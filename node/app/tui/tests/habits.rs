@@ -36,7 +36,7 @@ fn changes_leave_quiet_lines_that_fold() {
     scene.now += 60_000;
     scene.settle();
     let row = |text: &str| scene.rows().iter().rposition(|row| row.contains(text)).unwrap();
-    assert!(["first", "set the topic: whales", "second", "task crashed"].map(row).is_sorted(), "{}", scene.screen());
+    assert!(["first", "set the topic: whales", "second", "room crashed"].map(row).is_sorted(), "{}", scene.screen());
 }
 
 #[test]

@@ -550,7 +550,7 @@ fn user_without_a_nick_is_shown_their_key_name() {
 #[test]
 fn a_list_is_wrapped_and_can_be_read_to_its_end() {
     const SHIFT: &str = "To select text with the mouse, hold Shift.";
-    const LEAVE: &str = "leave once another node has your messages; Ctrl-C: now";
+    const LEAVE: &str = "leave once somebody has your messages; Ctrl-C: now";
     let mut scene = Scene::new(40, 200);
     scene.press(KeyCode::F(1));
     assert!([SHIFT, LEAVE].iter().all(|text| scene.prose().contains(text)), "{}", scene.screen());

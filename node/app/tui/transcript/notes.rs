@@ -54,7 +54,7 @@ impl Note {
                 format!("{} is now {}", visible_start(before, 32), names.shown(*author, after))
             }
             Self::Topic(topic) => format!("{} {}", names.of(topic.author), report::topic(topic)),
-            Self::Restarted => "the room's task crashed, and is back with all messages".to_owned(),
+            Self::Restarted => "the room crashed, and is back with all messages".to_owned(),
         }
     }
 

@@ -12,7 +12,7 @@ use super::page::Block;
 use super::styled::{Paragraph, paragraphs};
 use super::{Transcript, files, lateness};
 use crate::client::clock::{self, Clock};
-use crate::client::text::{divider, marks};
+use crate::client::text::{Wording, divider, marks};
 use crate::process::escape::{visible, visible_start};
 use crate::tui::theme::Theme;
 use crate::tui::wrap::{cells, columns, fit, span_columns, wrap};
@@ -220,7 +220,7 @@ impl Look<'_> {
         let names = Vec::from_iter(called.map(|it| &*it.text).chain((!line.is_by_user()).then_some(self.own_nick)));
         let mut paragraphs = paragraphs(lead, &shown(typed), &names, self.theme);
         if let Some(Paragraph { pieces, .. }) = paragraphs.last_mut() {
-            pieces.push((marks(line), self.theme.dim));
+            pieces.push((marks(line, Wording::Plain), self.theme.dim));
             if let Some(delay) = lateness(line) {
                 let about = clock::about(u64::try_from(delay.as_millis()).unwrap_or(u64::MAX));
                 pieces.push((format!(" ({about} late)"), self.theme.warning));

@@ -105,7 +105,7 @@ pub struct Retirement {
 #[non_exhaustive]
 pub enum DeviceError {
     /// The text is no code.
-    #[error("this is no link code, or it has a typo: it looks like `link-` and nine groups of four digits and letters")]
+    #[error("this is not a link code, or it has a typo: it looks like `link-` and nine groups of four digits and letters")]
     Code,
     /// The profile has something that linking would destroy.
     #[error(
@@ -137,12 +137,14 @@ pub enum DeviceError {
     NoSuchDevice,
     /// The device is connected, so it was not wiped.
     #[error(
-        "that device is connected now, and has your key: delete its profile first, or `retire` the key if it is lost"
+        "that device is connected now, and has your key: delete its profile first, or, if it is lost, replace your \
+         key with `retire`"
     )]
     Connected,
     /// The user's key is retired.
     #[error(
-        "this profile's key is retired: show the code on the device with the new key, and link a new profile (--name) here"
+        "this profile's key was replaced: show the code on the device with the new key, and link a new profile \
+         (--name) here"
     )]
     Retired,
     /// The node keeps nothing on disk.

@@ -142,11 +142,12 @@ pub struct Succession {
 pub enum PrivateError {
     /// The label is too long, or reserved.
     #[error(
-        "a private room's label has at most {MAX_LABEL} characters, a few less if it forgets, and is not `dm`: choose another"
+        "a private room's label has at most {MAX_LABEL} characters, a few less with disappearing messages, and is not \
+         `dm`: choose another"
     )]
     Label,
     /// The text is no invitation.
-    #[error("this is no invitation, or it has a typo: it looks like `team~` and 32 letters and digits")]
+    #[error("this is not an invitation, or it has a typo: it looks like `team~` and 32 letters and digits")]
     Invitation,
     /// The invitation is unknown, or was accepted.
     #[error("there is no such invitation")]
@@ -172,10 +173,10 @@ pub enum PrivateError {
         authors: Vec<AuthorId>,
     },
     /// The key is this node's own, or not a valid one.
-    #[error("no conversation is possible with {}: it is your own key, or not a valid one", .0.short())]
+    #[error("you cannot send direct messages to {}: it is your own key, or not a valid one", .0.short())]
     Key(AuthorId),
     /// The author is a guest, whom no node would give the message.
-    #[error("{0} is a guest, and takes no direct messages")]
+    #[error("{0} is a guest, and cannot get direct messages")]
     Guest(String),
     /// A name cannot move to a key that has never gone by it.
     #[error("the key {} does not go by the name {nick}: check both, or let its owner take that name first", .author.short())]
@@ -189,30 +190,32 @@ pub enum PrivateError {
     #[error("{0} is blocked: `unblock` undoes that")]
     Blocked(RoomName),
     /// The author has given up their key.
-    #[error("the key {} is retired, and gets nothing more: `rebind` moves the name to its owner's new key", .0.short())]
+    #[error("the key {} was replaced, and gets no more messages: `rebind` uses that person's new key", .0.short())]
     Retired(AuthorId),
     /// The conversation's other author is unknown.
-    #[error("this conversation is not yours, or its other author is not known in this profile")]
+    #[error("these direct messages are not yours, or the other person is not known in this profile")]
     ForeignConversation,
     /// There is no place for a further request.
-    #[error("too many requests for conversations wait: further ones are refused until you accept or block some")]
+    #[error("too many people have asked to send you direct messages: further ones are refused until you accept or block \
+         some")]
     TooManyRequests,
     /// An invitation cannot list that many.
     #[error("at most {MAX_INVITED} members can move to a new room together")]
     TooManyMembers,
     /// A successor cannot have this label, because the alias means another room.
-    #[error("{0} is another room here: choose another label")]
+    #[error("you already have a room {0}: choose another label")]
     LabelTaken(RoomName),
     /// Only a room with a successor can be thinned out. Otherwise its peers would send everything again.
     #[error(
-        "{0} has no successor here, so its peers would send everything again: name the old room, such as p/team-old, or `move` on first"
+        "{0} is still in use, so the other computers would send everything again: name the old room, such as \
+         p/team-old, or `move` to a new room first"
     )]
     NotMoved(RoomName),
     /// The room cannot be thinned out: it forgets, or the author is this node's own.
-    #[error("neither your own messages nor those in a room that forgets can be deleted by author")]
+    #[error("this cannot delete your own messages, or disappearing messages")]
     NotThinnable,
     /// The node was started without [`crate::Builder::conversations`].
-    #[error("this node was started without conversations")]
+    #[error("distchat was started without direct messages")]
     Off,
     /// A room refused.
     #[error(transparent)]
@@ -226,12 +229,12 @@ pub enum PrivateError {
     )]
     TooManyRelays,
     /// The proposal is unknown, or not the newest.
-    #[error("no such proposal waits in {0}: `via` shows the newest")]
+    #[error("there is no such proposal in {0}: `via` shows the newest")]
     NoProposal(RoomName),
     /// Whoever was left out of a move would read the relay's address.
     #[error(
-        "{0} has the address now, but its members are not told: others have moved on, and whoever they left out would \
-         read it; `accept` follows them"
+        "{0} has the address now, but its members are not told: they have moved to a new room, and whoever they \
+         removed would read it; `accept` joins the new room"
     )]
     MovedOn(RoomName),
     /// The relay has another token or key than the address, or is at a limit.

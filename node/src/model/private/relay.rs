@@ -50,8 +50,8 @@ impl RoomRelay {
 pub(crate) fn clock_warning(place: &str, offset_ms: i64) -> String {
     let (minutes, direction) = (CLOCK_TOLERANCE_MS / 60_000, if offset_ms < 0 { "ahead of" } else { "behind" });
     format!(
-        "this computer's clock is more than {minutes} minutes {direction} that of the relay {place}; if it is wrong, set it, \
-         or others may see your messages late, and in a room that forgets never"
+        "this computer's clock is more than {minutes} minutes {direction} that of the relay {place}; if it is wrong, \
+         set it, or others may see your messages late, and your disappearing messages not at all"
     )
 }
 

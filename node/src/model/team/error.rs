@@ -47,10 +47,10 @@ pub enum TeamError {
     #[error("there is no room {0}: `team` lists the rooms, and `team room {0}` creates it")]
     UnknownRoom(RoomName),
     /// The name is not of the form `TEAM/ROOM`.
-    #[error("{0} is no room of a team: write TEAM/ROOM, such as acme/dev")]
+    #[error("{0} is not a team's room: write TEAM/ROOM, such as acme/dev")]
     NotTeamRoom(RoomName),
     /// A command for private rooms was given a team's room.
-    #[error("{0} belongs to a team: use `team invite`, `team remove` or `team via`, which hold for all its rooms")]
+    #[error("{0} belongs to a team: use `team invite`, `team remove` or `team via`, which apply to all its rooms")]
     TeamRoom(RoomName),
     /// A team or a room has this name already.
     #[error("{0} exists already: choose another name")]
@@ -101,7 +101,8 @@ pub enum TeamError {
     Invitation,
     /// No member has answered. The node keeps the invitation, also across restarts, and joins as soon as one does.
     #[error(
-        "you have not joined {0} yet, because no member who knows this invitation is online; it is saved, and you join by yourself once you are both online"
+        "you have not joined {0} yet, because no member who knows this invitation is online; it is saved, and you \
+         join automatically once you are both online"
     )]
     Waiting(String),
     /// A member has refused.

@@ -74,7 +74,7 @@ pub(crate) async fn run(
         }
         sleep(RESTART_PAUSE).await;
     }
-    let why = "the run directory's task crashed too often: nodes on this machine may not find each other";
+    let why = "the run directory's task crashed too often: profiles on this computer may not find each other";
     // Here and below, this fails if the network task has ended, which does not need neighbours any more.
     let _ = events.send(RunDirEvent::Unusable(why.to_owned())).await;
 }
@@ -205,7 +205,7 @@ impl Files {
         // The files may have been deleted, for example by a cleanup of /tmp.
         if self.lock.is_none() || !lock.exists() {
             self.claim(&lock).map_err(|Unusable(why)| {
-                Unusable(format!("nodes on this machine cannot find each other through {}: {why}", self.dir.display()))
+                Unusable(format!("profiles on this computer cannot find each other through {}: {why}", self.dir.display()))
             })?;
             self.written.clear();
         }
@@ -218,7 +218,7 @@ impl Files {
         if let Err(error) = written.and_then(|()| fs::rename(&draft, &addr)) {
             // An unfinished file is useless. If it cannot be removed now, it is removed once it is stale.
             let _ = fs::remove_file(&draft);
-            return Err(Unusable(format!("nodes on this machine may not find this one: {} ({error})", addr.display())));
+            return Err(Unusable(format!("other profiles on this computer may not find this one: {} ({error})", addr.display())));
         }
         self.written = addresses.to_vec();
         Ok(())

@@ -87,13 +87,13 @@ pub(crate) struct Listed {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Error, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Refusal {
-    #[error("its token was replaced; get the new address from a member, and give it to `via` or `team via`")]
+    #[error("its address was replaced; get the new one from a member, and give it to `via` or `team via`")]
     Token,
-    #[error("it serves as many nodes as its --max-connections allows")]
+    #[error("it serves as many computers as its --max-connections allows")]
     Connections,
-    #[error("it carries as many circuits as its --max-circuits allows")]
+    #[error("it carries as many connections as its --max-circuits allows")]
     Circuits,
-    #[error("this node has more rooms there than its --max-tags allows")]
+    #[error("this computer has more rooms there than its --max-tags allows")]
     Tags,
     #[error("its mailbox holds as much as its --max-stored allows")]
     Stored,

@@ -161,7 +161,7 @@ impl Task {
         }
         let address = &dial.address;
         if failure == Failure::Myself {
-            let message = format!("{address} leads to this node itself; trying again in case that changes");
+            let message = format!("{address} is your own address; trying again in case that changes");
             self.out.warn("address-own", message);
         } else {
             let why = dial_cause(error);

@@ -382,7 +382,7 @@ impl Task {
     /// Refuses a peer for its offences, and tells the user.
     fn refuse_because(&mut self, peer: PeerId, why: &str) {
         self.out.counting.refused.add();
-        self.out.warn("peer-refused", format!("peer {peer} is refused for {} minutes: {why}", REFUSED.as_secs() / 60));
+        self.out.warn("peer-refused", format!("the computer {peer} is refused for {} minutes: {why}", REFUSED.as_secs() / 60));
         self.refuse(peer);
     }
 
@@ -449,7 +449,7 @@ impl Task {
         for peer in flooding {
             // What a member has written until now is not lost: others have it, and anti-entropy fetches it from them.
             let how = if self.rooms.entered.any(&peer) { "with messages" } else { "without having entered a room" };
-            self.refuse_because(peer, &format!("it floods this node {how}"));
+            self.refuse_because(peer, &format!("it floods this computer {how}"));
         }
         self.out.counting.gossip_dropped.add_all(self.rooms.take_displaced());
         for peer in self.offences.pardon(now) {

@@ -216,7 +216,7 @@ pub(super) async fn keep(supervised: Arc<Supervised>, first: Box<Task>, inputs: 
         match intensity.crashed(tokio::time::Instant::now()) {
             Decision::Restart(pause) => {
                 error!(failure, ?pause, "the network task crashed and is being restarted");
-                let message = "the network task crashed and is being restarted: all peers will be back in a moment";
+                let message = "the network task crashed and is being restarted: everybody will be back in a moment";
                 supervised.out.warn("network-restarted", message.to_owned());
                 tokio::time::sleep(pause).await;
             }

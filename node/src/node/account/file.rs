@@ -177,8 +177,8 @@ fn open(directory: &Path, me: AuthorId, warnings: &mut Vec<String>) -> Result<Ac
     if header.is_some_and(|header| header.version > VERSION) {
         return Err(ProfileError::Newer(path));
     }
-    let rooms_lost = "private rooms and conversations are restored from the history, but their aliases may differ, and who \
-                      was blocked, verified or removed is forgotten";
+    let rooms_lost = "private rooms and direct messages are restored from the history, but their names may differ, and who was \
+         blocked, verified or removed is forgotten";
     let (mut account, is_copied) = match read::<Option<Stored<Account>>>(&path, rooms_lost, warnings)? {
         Some(stored) => (stored.account.for_key(me), stored.origin.is_some() && stored.origin != origin(directory)),
         None => {

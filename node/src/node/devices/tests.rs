@@ -240,7 +240,7 @@ async fn retirement_marks_what_its_tips_do_not_vouch_for_in_any_order_of_arrival
     let marked: Vec<_> = lines.iter().filter(|line| line.retired).map(|line| line.body.text()).collect();
     assert_eq!((marked, lines.len()), (vec!["forged", "stolen"], 4));
     assert_eq!(reader.retirements()[0].offered, [new.author()]);
-    assert!(rooms[0].post(&Post::text("more")).await.unwrap_err().to_string().contains("retired"));
+    assert!(rooms[0].post(&Post::text("more")).await.unwrap_err().to_string().contains("key was replaced"));
     tokio::join!(owner.shutdown(), thief.shutdown(), new.shutdown(), reader.shutdown());
 }
 

@@ -61,7 +61,7 @@ impl HomeNetworks {
 
 /// Reads `homes.cbor`. Returns a warning if it is lost. Blocks.
 pub(super) fn load(directory: Option<&Path>, is_new: bool) -> (Saved<PublicRooms>, Option<String>) {
-    let lost = "each public room takes the network of the next known member as its home";
+    let lost = "each public room will trust the network on which it next meets a member";
     let (rooms, warning) = Saved::load(directory, "homes.cbor", lost);
     if is_new || warning.is_some() {
         hold_by_default(&rooms);

@@ -200,8 +200,8 @@ impl Review {
             && self.warned.insert((slot.id.topic(), network.clone()))
         {
             let message = format!(
-                "a stranger now shares the whole history of {}, on {network}, which is not its home; `distchat here --guard on` \
-                 holds back strangers outside of a room's home networks",
+                "a stranger now shares the whole history of {}, on {network}, which is not a trusted network; \
+                 `distchat here --guard on` makes new people wait for your approval there",
                 slot.name
             );
             node.warn("new-network", message);

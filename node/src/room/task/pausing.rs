@@ -79,8 +79,8 @@ impl Task {
             self.size.own = Some(shares.iter().filter(|(author, ..)| *author == own).map(|(.., bytes)| bytes).sum());
         }
         let why = format!(
-            "you have written more than half of it, and the last tenth of its {} is left to the others; `move` goes on in a \
-             new room, and a room made with `private --keep` does not fill up",
+            "you have written more than half of it, and the last tenth of its {} is left to the others; `move` \
+             continues in a new room, and a room made with `private --keep` does not fill up",
             in_units(limit)
         );
         Ok((2 * (self.size.own.unwrap_or(0) + waiting + new) > before + new).then(|| self.slot.paused(why)))
@@ -93,19 +93,21 @@ impl Task {
         }
         if self.slot.access.is_thinned {
             let why =
-                "it was thinned out, and stays off the network; write in its successor, or `forget` all of it first";
+                "you deleted somebody's messages from it, so it stays offline; write in the new room, or `forget` all \
+                 of it first";
             return Some(self.slot.paused(why.into()));
         }
         if self.is_full_request() {
             return Some(
-                self.slot.paused("it is a request, and has reached the limit for one; `accept` lets it go on".into()),
+                self.slot.paused("it is waiting for your approval, and has reached the limit for a request; `accept` lets more in".into()),
             );
         }
         if self.is_full() {
             let limit = in_units(self.shared.room_limit);
             let why = format!(
-                "it has reached this node's limit for a room, {limit}; its messages stay, and a larger --room-limit \
-                 lets it accept new ones; `usage` shows who has filled it, and `move` goes on in a new room"
+                "it has reached this computer's limit for a room, {limit}; its messages stay, and a larger \
+                 --room-limit lets it accept new ones; `usage` shows who has filled it, and `move` continues in a new \
+                 room"
             );
             return Some(self.slot.paused(why));
         }

@@ -129,7 +129,7 @@ impl Search {
         let work = move || {
             // The queue is dropped with the thread, so anybody who searches learns that there will be no answer.
             if catch_unwind(AssertUnwindSafe(|| indexer.run(queue))).is_err() {
-                tracing::error!("the search index has crashed: search will not work until the node is restarted");
+                tracing::error!("the search index has crashed: search will not work until distchat is restarted");
             }
         };
         let thread = thread::Builder::new().name("store-search".into()).spawn(work);

@@ -461,7 +461,7 @@ async fn a_history_of_another_is_taken_over() {
     let (_temp, path) = history(&commits).await;
     let other = keypair(7).author();
     let (store, told) = open(&path, other).unwrap();
-    assert!(told[0].contains("another author") && told[0].contains(&keypair(ME).author().short()), "{told:?}");
+    assert!(told[0].contains("another key") && told[0].contains(&keypair(ME).author().short()), "{told:?}");
     let room = store.room(&name("general")).await.unwrap();
     let loaded = store.load(room, other).await.unwrap();
     assert_eq!((loaded.index.root(), loaded.snapshot.own.len()), (whole.fingerprint(), 0));
@@ -510,7 +510,7 @@ async fn interrupted_salvage_is_reported_by_the_start_that_finishes_it() {
             let (store, told) = open(&path, by).unwrap();
             let [told] = &told[..] else { panic!("{what}: {told:?}") };
             let says = |part: &str| assert!(told.contains(part), "{what}: {told:?} lacks {part:?}");
-            says(if word == "damaged" { "was damaged (its header" } else { "by another author" });
+            says(if word == "damaged" { "was damaged (its header" } else { "with another key" });
             says(&format!("{} messages were recovered", whole.index().len()));
             let loaded = store.load(store.room(&name("general")).await.unwrap(), by).await.unwrap();
             assert_eq!(loaded.index.root(), whole.fingerprint(), "{what}");

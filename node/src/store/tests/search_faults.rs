@@ -190,7 +190,7 @@ async fn a_crash_of_the_indexer_leaves_the_rest_as_it_is() {
     let question = Question::parse("word").unwrap();
     let error = store.find(question.clone(), 9).await.unwrap_err();
     assert_eq!(error, SearchError::Stopped);
-    assert!(error.to_string().contains("restart the node"));
+    assert!(error.to_string().contains("restart distchat"));
     save(&store, room, vec![text(0, 10, "word")]).await.unwrap();
     assert_eq!(store.lines(room, Page::Newest(9), distchat_crdt::Timestamp::MAX).await.unwrap().len(), 1);
     store.close().await;

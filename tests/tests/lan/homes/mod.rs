@@ -131,7 +131,7 @@ fn travelling_laptop_merges_nothing_and_colleagues_still_talk() {
     assert!(run(eve.launch(), &["files", "general"]).iter().all(|file| !file.to_string().contains("plan.txt")));
 
     let sent = ann.launch().clone().without_rooms().options(["send", "general", "from a script"]).run(b"");
-    assert!(sent.code == Some(0) && sent.stderr.concat().contains("is held back from general"), "{sent:?}");
+    assert!(sent.code == Some(0) && sent.stderr.concat().contains("is waiting for your approval to join general"), "{sent:?}");
 
     sites.go(COLLEAGUE, CAFE);
     talk(&ann, &bob, "at the cafe");
@@ -235,13 +235,13 @@ fn admitted_newcomer_does_not_take_the_cafe_for_a_home() {
     ann.restart();
     sites.go(COLLEAGUE, CAFE);
     let lee = sites.launch(COLLEAGUE, "lee").plain().start();
-    lee.wait_told("hold back strangers", PATIENCE);
+    lee.wait_told("you need their approval", PATIENCE);
     let author = wait_event(&ann, "held")["author"].as_str().unwrap().to_owned();
     ann.ask(&format!("/admit {author}"), "admitted");
     lee.wait_for("the history", PATIENCE, |line| line.to_string().contains("office secret?"));
 
     let eve = sites.launch(STRANGER, "eve").start();
-    lee.wait_told("is held back from general", PATIENCE);
+    lee.wait_told("is waiting for your approval to join general", PATIENCE);
     ask_until(&ann, "/here list", "homes", |list| list["held"].to_string().contains(&eve.author()));
     assert_apart(&ann, &eve);
 
@@ -471,25 +471,25 @@ fn chat_asks_once_and_keeps_a_mark() {
     std::fs::remove_file(ann.launch().profile_dir().join("homes.cbor")).unwrap();
     sites.lan.cut(STRANGER);
     let mut screen = Terminal::start(ann.launch().clone(), SIZE);
-    screen.wait_text("keep each room to its home network");
+    screen.wait_text("ask me outside of trusted networks");
     [Key::Down, Key::Enter].into_iter().for_each(|key| screen.key(key));
-    wait_gone(&screen, "public rooms merge on");
+    wait_gone(&screen, "public rooms are open on");
 
     sites.lan.join(STRANGER);
     screen.wait_text("Others here are in a room called general");
     screen.key(Key::Enter);
     wait_gone(&screen, "Others here");
-    screen.wait_text("1 stranger is held back from general: /here");
+    screen.wait_text("1 person is waiting for your approval to join general: /here");
     crate::tui::stop(&mut screen);
 
     let screen = sit(ann.launch().clone(), SIZE);
-    screen.wait_text("1 stranger is held back from general");
+    screen.wait_text("1 person is waiting for your approval to join general");
     assert!(!texts(&eve.history()).contains(&"office secret?"));
     enter(&screen, "/here");
-    screen.wait_text("make this network a home of general");
+    screen.wait_text("trust everybody on this network in general");
     [Key::Down, Key::Down, Key::Enter].into_iter().for_each(|key| screen.key(key));
     eve.wait_text("office secret?");
-    wait_gone(&screen, "held back");
+    wait_gone(&screen, "your approval");
 }
 
 #[test]
@@ -499,8 +499,8 @@ fn page_offers_to_admit_a_held_stranger() {
     let (ann, eve) = sites.cafe();
     let server = Server::start(ann.launch().clone().without_rooms(), &["--port", "0"]);
     let mut page = Browser::open(sites.lan.host(LAPTOP), &server.url, (1280, 800));
-    page.run("await page.getByText('1 stranger is held back from general').waitFor(); await click('Decide')");
-    page.run("await page.getByText('That cannot be undone').waitFor()");
+    page.run("await page.getByText('1 person is waiting for your approval to join general').waitFor(); await click('Decide')");
+    page.run("await page.getByText('This cannot be undone').waitFor()");
     assert_eq!(page.run("return violations()"), serde_json::json!([]));
     page.run("await page.getByRole('button', {name: 'let in'}).click(); await line('cafe chatter').waitFor()");
     eve.wait_text("office secret?");

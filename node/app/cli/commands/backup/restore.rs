@@ -43,9 +43,9 @@ impl Restore {
 
         let Verdict { author, problems, rooms, is_fine } = verdict;
         let warning = format!(
-            "before you post in a room, let it catch up (`distchat tail ROOM --sync`), otherwise your messages \
-             fork, since the backup lacks what you posted after {}; blocks and private rooms since then are missing, too. \
-             If the original profile still runs, each reports the other as a copy",
+            "the backup lacks what you wrote, blocked or joined after {}. Before you write in a room, let it catch up \
+             (`distchat tail ROOM --sync`), or others are told that you write from two places. If the original \
+             profile still runs, each reports the other as a copy",
             backup.time
         );
         reports.push(Report::Damaged { problems });
@@ -58,8 +58,8 @@ impl Restore {
         if is_fine {
             return Ok(());
         }
-        let message = "the profile is restored, but was damaged when the backup was made: its node repairs what it can, \
-                       and fetches lost messages from other members";
+        let message = "the profile is restored, but was damaged when the backup was made: distchat repairs what it can, and \
+             fetches lost messages from other members";
         Err(Failure { message: message.to_owned(), code: DAMAGED })
     }
 
@@ -121,8 +121,8 @@ fn check_free(job: &Job) -> Result<(), Failure> {
     let is_empty = || fs::read_dir(&job.directory).is_ok_and(|mut entries| entries.next().is_none());
     match job.directory.symlink_metadata() {
         Ok(metadata) if !metadata.is_dir() || !is_empty() => Err(Failure::usage(format!(
-            "profile `{}` exists, and is never overwritten: restore into another with --name, or stop its node and move \
-             {} away",
+            "profile `{}` exists, and is never overwritten: restore into another with --name, or stop distchat and \
+             move {} away",
             job.profile,
             job.directory.display()
         ))),

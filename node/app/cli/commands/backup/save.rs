@@ -125,7 +125,7 @@ impl Backup {
             Ok(exists) => Ok(exists.then_some(copy)),
             Err(error) if error.kind() == ErrorKind::InvalidData => {
                 let message = format!(
-                    "the history {} cannot be copied ({error}): stop the node, run `distchat verify`, and try again",
+                    "the history {} cannot be copied ({error}): stop distchat, run `distchat verify`, and try again",
                     history.display()
                 );
                 Err(Failure { message, code: DAMAGED })

@@ -67,7 +67,7 @@ impl Link {
         };
         let code = LinkCode::read(&text).ok_or(DeviceError::Code)?;
         let asking =
-            |name: &str| diagnostics.say(&format!("* the other device asks whether {} gets the key", visible(name)));
+            |name: &str| diagnostics.say(&format!("* now confirm on your other device that {} is yours", visible(name)));
         let link = || Box::pin(Builder::from(config.clone()).link(&code, self.timeout, asking));
         self.linked = Some(match link().await {
             Err(DeviceError::Used(name)) if self.set_aside || aside::is_wanted(&name, diagnostics).await? => {
@@ -93,12 +93,12 @@ impl Link {
             match node.link_state().await? {
                 Some(LinkState::Open) => sleep(POLL).await,
                 Some(LinkState::Asking { name, host }) => break (name, host),
-                _ => return Err(Problem::new("link-expired", "the code has expired, and no key has left").into()),
+                _ => return Err(Problem::new("link-expired", "the code has expired, so no device was linked: `distchat link` shows a new one").into()),
             }
         };
         context.say(&Report::Device(DeviceReport::Asking { name: name.clone(), host })).await?;
         if !self.yes
-            && let Err(refusal) = context.confirm("is that your device?", "no key has left").await
+            && let Err(refusal) = context.confirm("is that your device?", "the device was not linked").await
         {
             node.answer_link(false).await?;
             sleep(REFUSING).await;
@@ -125,7 +125,8 @@ impl Link {
         while is_connected(&node, id).await?.is_none() {
             if Instant::now() > until {
                 let why =
-                    format!("{name} has not come back. If it has got the key, it is listed when the two next meet");
+                    format!("{name} has not confirmed the link. If it worked, `distchat devices` lists it once both are \
+                         online");
                 return Err(Failure::unconfirmed(why));
             }
             sleep(POLL).await;

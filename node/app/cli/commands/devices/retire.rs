@@ -112,7 +112,8 @@ impl Retire {
         if is_resumed {
             let (old, new) = (old.short(), new.short());
             let done =
-                format!("this has finished the interrupted retirement of {old}; to give up {new}, too, run it again");
+                format!("the interrupted replacement of your key {old} is now finished; to replace {new}, too, run this \
+                     again");
             context.notice(done).await?;
         }
         context.linger().await;
@@ -128,8 +129,9 @@ impl Retire {
         if let Some(earlier) = context.client.retirements().await?.iter().find(|it| it.author == old) {
             let keys = earlier.offered.iter().map(AuthorId::short).collect::<Vec<_>>().join(" and ");
             let advice =
-                "if that is yours, do not go on: link a new profile to it. Another key would be shown as its rival";
-            context.notice(format!("this key is retired already, in favour of {keys}; {advice}")).await?;
+                "if that key is yours, stop here, and link a new profile to the device that has it. Otherwise your \
+                 contacts see two new keys, and must choose";
+            context.notice(format!("this key has already been replaced by {keys}; {advice}")).await?;
         }
         if let Some(profile) = context.client.directory()
             && let Some(hooks) = crate::client::hooks::names_in(profile).await
@@ -141,7 +143,7 @@ impl Retire {
                 .await?;
         }
         if !self.yes {
-            context.confirm(&format!("retire the key {}?", old.short()), "your key stays as it is").await?;
+            context.confirm(&format!("replace your key {}?", old.short()), "your key stays as it is").await?;
         }
         Ok(old)
     }
@@ -190,7 +192,7 @@ impl Retire {
                 break;
             };
             context.notice(moved_on(moved)).await?;
-            if !self.yes && !context.agrees("follow them first?").await? {
+            if !self.yes && !context.agrees("join their new room first?").await? {
                 break;
             }
             node.accept_invitation(key).await?;
@@ -221,7 +223,7 @@ impl Retire {
         };
         if !self.yes {
             tell(context, roll.reports(|members| Private::Remaining { room: room.clone(), members })).await?;
-            if !roll.members.is_empty() && !context.agrees("move on with these?").await? {
+            if !roll.members.is_empty() && !context.agrees("invite these people to the new room?").await? {
                 return context.notice(still_read(room, old)).await.map(Ok);
             }
         }
@@ -266,7 +268,7 @@ async fn roll(
 }
 
 fn still_read(room: &RoomName, old: AuthorId) -> String {
-    format!("the old key still reads {room}: `distchat remove {room} {}` moves on", old.short())
+    format!("your old key can still read {room}: `distchat remove {room} {}` removes it", old.short())
 }
 
 async fn start(context: &Context, profile: String) -> Result<Client, Failure> {

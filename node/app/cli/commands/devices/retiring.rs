@@ -32,7 +32,7 @@ pub(super) struct Pending {
 }
 
 fn failed(path: &Path) -> impl FnOnce(io::Error) -> Failure {
-    move |error| Failure::unexpected(format!("the retirement is not finished: {}: {error}", path.display()))
+    move |error| Failure::unexpected(format!("your key is only partly replaced: {}: {error}", path.display()))
 }
 
 /// Nobody may ever start the old profile again, so nothing that is to expire stays there. The new one has the messages already.

@@ -182,13 +182,13 @@ impl Share {
             return Ok(holders);
         }
         let why = if is_large {
-            format!("{name} ({size}) is too large to be fetched unasked: somebody must fetch it")
+            format!("{name} ({size}) is too large to be downloaded automatically: somebody must download it")
         } else {
-            format!("too few others hold {name} yet: somebody must come online in the room, or fetch it")
+            format!("too few others have {name} yet: somebody must come online in the room, or download it")
         };
         context.notice(format!("{why}, with /get or `distchat get`")).await?;
         let mut bars = Bars::new(name, None);
-        bars.show("waiting for others to fetch", None);
+        bars.show("waiting for others to download", None);
         Ok(share::holders(room, file, self.wait, until, holders).await?)
     }
 
@@ -199,7 +199,7 @@ impl Share {
             if holders.len() < self.wait {
                 let (held, wanted, name) = (holders.len(), self.wait, file.name);
                 return Err(Failure::unconfirmed(format!(
-                    "{held} of {wanted} other members hold {name}; it is stored here, and served while this profile runs"
+                    "{held} of {wanted} other members have {name}; the others can download it while distchat runs here"
                 )));
             }
             mention(context, FileReport::Holders { room: room.name().clone(), file, holders }).await?;
@@ -221,8 +221,9 @@ async fn linger(context: &mut Context, room: &Room, files: Vec<SharedFile>) -> R
         let until = if file.size <= AUTO_FETCH { until } else { Instant::now() };
         if share::holders(room, &file, 1, Some(until), Vec::new()).await?.is_empty() {
             let hint =
-                "it is served while a chat or daemon of this profile is in the room; --wait 1 waits for a holder";
-            context.notice(format!("nobody else holds {} yet: {hint}", file.name)).await?;
+                "others can download it while distchat runs here with the room open; --wait 1 waits until somebody \
+                 has it";
+            context.notice(format!("nobody else has {} yet: {hint}", file.name)).await?;
         }
     }
     Ok(())

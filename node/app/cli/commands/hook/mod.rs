@@ -110,7 +110,7 @@ async fn explain(context: &mut Context, hook: &hooks::Hook) -> Result<(), Failur
     context.notice(format!("whoever has a webhook's URL can post with it, {reach}")).await?;
     if context.client.attached_to().is_none() {
         context
-            .notice("no node is running: webhooks work once you start `distchat daemon` or a chat".to_owned())
+            .notice("distchat is not running: webhooks work once you start `distchat daemon` or a chat".to_owned())
             .await?;
     }
     Ok(())

@@ -248,7 +248,7 @@ async fn remove(context: &mut Context, room: RoomName, who: &[String], yes: bool
     let roll = roll?;
     if !yes {
         tell(context, roll.reports(|members| Private::Remaining { room: room.clone(), members })).await?;
-        context.confirm("move on with these?", &format!("{room} stays as it is")).await?;
+        context.confirm("invite these people to the new room?", &format!("{room} stays as it is")).await?;
     }
     let reports = roll.replace(&context.client, room).await?;
     tell(context, reports).await?;
@@ -265,7 +265,7 @@ async fn move_on(context: &mut Context, room: &RoomName, moving: &Moving) -> Res
     let roll = moving.roll(&context.client, room).await?;
     if !moving.confirmed {
         tell(context, roll.reports(|members| Private::Moving { room: room.clone(), members })).await?;
-        context.confirm("move on with these?", &format!("{room} stays as it is")).await?;
+        context.confirm("invite these people to the new room?", &format!("{room} stays as it is")).await?;
     }
     let reports = moving.go(&context.client, room, &roll).await?;
     tell(context, reports).await?;

@@ -86,8 +86,8 @@ pub(in crate::cli::commands) async fn deposit(context: &mut Context, room: &Room
     }
     if !has_it {
         let when = match context.client.attached_to() {
-            Some(_) => "the running node keeps trying",
-            None => "it is tried again when this profile next runs",
+            Some(_) => "distchat keeps trying",
+            None => "it is sent when you next start distchat",
         };
         context.notice(format!("the relay does not have it yet; {when}")).await?;
     }

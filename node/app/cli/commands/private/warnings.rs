@@ -3,6 +3,7 @@
 use distchat_node::{AuthorId, RoomName};
 
 use super::Context;
+use crate::client::text::Wording;
 use crate::client::homes::{held_in, report::HomeReport};
 use crate::client::private::via::{self, report::RelayReport};
 use crate::client::private::{report::Private, retired_reader, secret};
@@ -23,7 +24,7 @@ pub(in crate::cli::commands) async fn of_rooms(context: &mut Context, mut rooms:
         if has_invitation(room.as_str()) {
             context.notice(format!("{public}; if it is an invitation, it has a typo: `accept` checks one")).await?;
         } else if let Some(alias) = switch::namesake(&room, &aliases) {
-            let kind = if alias.is_conversation() { "conversation" } else { "private room" };
+            let kind = if alias.is_conversation() { "room for direct messages" } else { "private room" };
             context.notice(format!("{public}; your {kind} is {alias}")).await?;
         }
     }
@@ -53,10 +54,10 @@ pub(in crate::cli::commands) async fn of_text(
 pub(in crate::cli::commands) async fn of_alerts(context: &mut Context, room: &RoomName) -> Result<(), Failure> {
     if let Some(key) = retired_reader(&context.client, room).await.as_ref().map(AuthorId::short) {
         let remedy = match room.team() {
-            Some(team) => format!("`distchat team remove {team} {key}` ends that"),
-            None => format!("`distchat remove {room} {key}` moves on"),
+            Some(team) => format!("`distchat team remove {team} {key}` removes it"),
+            None => format!("`distchat remove {room} {key}` removes it"),
         };
-        context.notice(format!("the retired key {key} still reads {room}: {remedy}")).await?;
+        context.notice(format!("the replaced key {key} can still read {room}: {remedy}")).await?;
     }
     let texts: Vec<_> = if room.is_alias() {
         let moves = context.client.moves().await.unwrap_or_default().into_iter().filter(|moved| moved.room == *room);
@@ -65,7 +66,7 @@ pub(in crate::cli::commands) async fn of_alerts(context: &mut Context, room: &Ro
         moves.map(|moved| Private::MovedOn(moved.into())).chain(proposals).map(|it| it.text("distchat ")).collect()
     } else {
         let held = held_in(&context.client, room).await.unwrap_or_default().into_iter().take(1);
-        held.map(|peer| HomeReport::Held(peer.into()).text("distchat ")).collect()
+        held.map(|peer| HomeReport::Held(peer.into()).text("distchat ", Wording::Plain)).collect()
     };
     for text in texts.into_iter().filter_map(|(_, notice)| notice) {
         context.notice(text).await?;

@@ -51,7 +51,7 @@ impl Via {
                 vec![RelayReport::Set(room)]
             }
             Self::Answer { yes, id } => {
-                let none = || Problem::new("no-proposal", format!("no proposal of a relay for {room} has come"));
+                let none = || Problem::new("no-proposal", format!("nobody has proposed a relay for {room}"));
                 let proposal = proposal.ok_or_else(none)?;
                 if id.is_some_and(|id| !proposal.key.id.to_string().starts_with(&id)) {
                     let why = format!("{room} has another proposal by now: `via {room}` shows it");

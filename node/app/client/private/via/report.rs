@@ -40,22 +40,22 @@ impl RelayReport {
             Self::State { room, relay: None } => format!("{room} has no relay; `{run}via {room} ADDRESS` gives it one"),
             Self::State { relay: Some(relay), .. } => state(relay),
             Self::Set(room) => format!(
-                "the members of {room} are asked to follow; whoever is out of reach needs the invitation again \
-                 (`{run}invite`)"
+                "the members of {room} are asked to make the same change; whoever cannot be reached needs the \
+                 invitation again (`{run}invite`)"
             ),
             Self::Proposed(proposal) => {
                 let (what, via) = (proposed(proposal), format!("{run}via {}", proposal.room));
                 let choices = match proposal.is_declined {
-                    true => format!("You have said no; `{via} yes` still follows"),
-                    false => format!("`{via} yes` follows, `{via} no` does not"),
+                    true => format!("You have said no; `{via} yes` still agrees"),
+                    false => format!("`{via} yes` agrees, `{via} no` changes nothing"),
                 };
                 format!("{what}. {}. {choices}", consequence(proposal))
             }
-            Self::Answered { proposal, yes: true } => format!("{}, and you follow", proposed(proposal)),
+            Self::Answered { proposal, yes: true } => format!("{}, and you have agreed", proposed(proposal)),
             Self::Answered { proposal, yes: false } => {
-                format!("{0} stays as it is here; `{run}via {0} yes` still follows", proposal.room)
+                format!("{0} stays as it is here; `{run}via {0} yes` still agrees", proposal.room)
             }
-            Self::Deposited { room, relay } => format!("the relay {relay} has it, sealed, and keeps it for {room}"),
+            Self::Deposited { room, relay } => format!("the relay {relay} has it, encrypted, and keeps it for {room}"),
             Self::Doubt { room, why } => format!("the invitation to {room} may not work across the internet: {why}"),
         }
     }
@@ -91,7 +91,7 @@ pub(crate) fn state(all @ RoomRelay { room, relay, state, problem, peers, .. }: 
     let how = match (state, problem) {
         (_, Some(problem)) => return format!("{room} has a problem with its relay: {problem}"),
         (RelayState::Connected, _) if *peers == 0 => "connected, and nobody else is there now".to_owned(),
-        (RelayState::Connected, _) => format!("connected, and nodes there that share any room with you: {peers}"),
+        (RelayState::Connected, _) => format!("connected, with {peers} online there from any of your rooms"),
         (RelayState::Connecting, _) => "still connecting".to_owned(),
         _ => "not connected".to_owned(),
     };
@@ -104,10 +104,10 @@ pub(crate) fn proposed(proposal: &RelayProposal) -> String {
     let (by, room) = (person(&proposal.by), &proposal.room);
     match (&proposal.relay, &proposal.current) {
         (None, _) => format!("{by} has stopped using a relay for {room}"),
-        (Some(relay), _) if proposal.is_new_token => format!("{by} has a new token for {relay}, the relay of {room}"),
+        (Some(relay), _) if proposal.is_new_token => format!("{by} has a new address for {relay}, the relay of {room}"),
         (Some(relay), None) => format!("{by} proposes the relay {relay} for {room}"),
         (Some(relay), Some(old)) if relay == old => {
-            format!("{by} proposes a relay with another key at {relay} for {room}")
+            format!("{by} proposes a different relay at {relay} for {room}")
         }
         (Some(relay), Some(old)) => format!("{by} proposes the relay {relay} for {room}, in place of {old}"),
     }
@@ -117,7 +117,7 @@ pub(crate) fn proposed(proposal: &RelayProposal) -> String {
 pub(crate) fn consequence(proposal: &RelayProposal) -> &'static str {
     match proposal.relay {
         None => "Without one, you reach only the members on your own network",
-        Some(_) if proposal.is_new_token => "The relay is the same, and serves only those who have its newest token",
+        Some(_) if proposal.is_new_token => "The relay is the same, but only its newest address works",
         Some(_) => SEES,
     }
 }

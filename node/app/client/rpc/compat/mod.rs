@@ -160,7 +160,7 @@ pub(super) fn or_too_old(problem: Problem) -> Problem {
     if problem.code != "question" {
         return problem;
     }
-    Problem::new("node-too-old", "the running node is of an older release, which cannot do this: restart it")
+    Problem::new("node-too-old", "the distchat that is running is an older release, which cannot do this: restart it")
 }
 
 #[cfg(test)]

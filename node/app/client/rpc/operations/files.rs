@@ -26,7 +26,7 @@ impl Uploads {
     }
 
     fn take(&self, number: u32) -> Result<Upload, Problem> {
-        let why = "this upload is unknown or busy; if the node was restarted, share the file again";
+        let why = "this upload is unknown or busy; if distchat was restarted, share the file again";
         self.all().remove(&number).ok_or_else(|| Problem::new("no-upload", why))
     }
 }

@@ -98,7 +98,7 @@ operations! {
 
     #[operation("forget", Once)]
     fn forget(&self, address: Multiaddr) {
-        let unknown = Problem::new("unknown-address", format!("{address} is neither remembered nor being dialled"));
+        let unknown = Problem::new("unknown-address", format!("{address} is not a remembered address, and no connection to it is being tried"));
         self.node.forget(address).await?.then_some(()).ok_or(unknown)
     }
 }

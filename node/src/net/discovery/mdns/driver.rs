@@ -72,7 +72,8 @@ impl MdnsContext {
     /// Warns the user that mDNS does not work.
     fn warn(&self, why: &str) {
         let message =
-            format!("nodes on this network cannot be discovered ({why}): give their addresses with --connect");
+            format!("other computers on this network cannot be found automatically ({why}): give their addresses with \
+                 --connect");
         self.report("mdns-off", message);
     }
 
@@ -283,7 +284,8 @@ impl Driver {
         self.around.counting.mdns_unsent.add();
         if link.essential && self.send_failures.failed(interface) {
             let message = format!(
-                "mDNS cannot send on {interface} ({error}), so nodes there may not find this one: run `distchat doctor`"
+                "computers on the network {interface} may not find this one (mDNS cannot send: {error}): run \
+                 `distchat doctor`"
             );
             self.around.report("mdns-unsent", message);
         }

@@ -97,7 +97,7 @@ impl Node {
                 problem = problem.or(failure.map(|failure| failure.problem(&address.place())));
             }
             if welcome.is_some_and(|(token, _)| token != address.token()) && !room.access.is_replaced {
-                let why = "its address has a replaced token, and works only through another room of yours";
+                let why = "its address was replaced, and works only through another room of yours";
                 problem.get_or_insert(format!("{why}: give the new one to `via` or `team via`"));
             }
             let (room, relay) = (room.name.clone(), address.place());

@@ -10,7 +10,7 @@ use crate::{
     room::Room,
 };
 
-pub(super) const REPLACED: &str = "the token in this address was replaced";
+pub(super) const REPLACED: &str = "this address was replaced by a newer one";
 
 /// While this exists, a room uses a relay that is not saved.
 pub(in crate::node) struct Trial<'a> {

@@ -55,8 +55,8 @@ fn examine(path: &Path, own: AuthorId, all: bool) -> Result<Option<AuthorId>, St
     }
     match creation::state(path).map_err(|error| StoreError::io(path, &error))? {
         creation::State::Empty if path.with_file_name("search.sqlite3").exists() => tell(format!(
-            "the history {} was missing or empty, although there had been one: its messages are fetched from nodes \
-             that have them",
+            "the history {} was missing or empty, although there had been one: its messages are fetched from \
+             computers that have them",
             path.display()
         ))?,
         creation::State::Empty => {}
@@ -66,7 +66,7 @@ fn examine(path: &Path, own: AuthorId, all: bool) -> Result<Option<AuthorId>, St
     if let log::State::Doubtful { sound, in_one_place } = state {
         tell(format!(
             "the last change to the history {} was not written completely, as in a power failure, or was damaged \
-             since: missing messages are recovered from it, or fetched from nodes that have them",
+             since: missing messages are recovered from it, or fetched from computers that have them",
             path.display()
         ))?;
         if in_one_place {

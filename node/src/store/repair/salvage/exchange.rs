@@ -156,7 +156,7 @@ fn undecided(path: &Path) -> io::Result<Moving> {
     Moving::record(path, "damaged", |aside| {
         format!(
             "the history {} could not be used: it was moved to {}, and an earlier, interrupted start of the program \
-         recovered what could be read; missing messages are fetched from nodes that have them",
+             recovered what could be read; missing messages are fetched from computers that have them",
             path.display(),
             aside.display()
         )

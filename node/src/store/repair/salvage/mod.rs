@@ -172,12 +172,13 @@ fn report(path: &Path, aside: &Path, why: &Reason, recovered: &Recovered) -> Str
     let (path, aside) = (path.display(), aside.display());
     let what = match why {
         Reason::Damaged(detail) => format!("the history {path} was damaged ({detail})"),
-        Reason::Of(author) => format!("the history {path} was written by another author, {}", author.short()),
+        Reason::Of(author) => format!("the history {path} was written with another key, {}", author.short()),
         Reason::Displaced(_) => {
             return format!(
-                "the history {path} was replaced, deleted or moved while a node had it open: the copy that this node \
-                 saved is back in its place, with the messages of the file that was there, which was moved to {aside}; \
-                 missing messages are fetched from nodes that have them; keep sync tools away from the profile"
+                "the history {path} was replaced, deleted or moved while distchat had it open: the copy that distchat \
+                 saved is back in its place, with the messages of the file that was there, which was moved to \
+                 {aside}; missing messages are fetched from computers that have them; keep sync tools away from the \
+                 profile"
             );
         }
     };
@@ -189,7 +190,7 @@ fn report(path: &Path, aside: &Path, why: &Reason, recovered: &Recovered) -> Str
     if recovered.unnamed > 0 {
         report += &format!("; {} rooms lost their names, and come back when you join them by name", recovered.unnamed);
     }
-    report + "; missing messages are fetched from nodes that have them"
+    report + "; missing messages are fetched from computers that have them"
 }
 
 /// What was taken over from the old history.
