@@ -19,6 +19,7 @@
 //! | `project` | layering, and documents that name code |
 //! | `relay` | private rooms across a virtual internet: NATs, the mailbox, what the relay learns |
 //! | `release` | compatibility with the releases and with other builds |
+//! | `service` | the icon, the program in the background, and starting at login |
 //! | `slips` | mistakes of an honest user, which must not reach other people |
 //! | `state` | the name, rooms, reading positions and mutes that all front ends share |
 //! | `team` | teams: joining, roles, and that a removal holds |
@@ -79,6 +80,8 @@ mod random;
 mod relay;
 mod release;
 #[cfg(target_os = "linux")]
+mod service;
+#[cfg(target_os = "linux")]
 mod slips;
 #[cfg(target_os = "linux")]
 mod state;
@@ -96,4 +99,4 @@ mod years;
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": tui);
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs /proc or LD_PRELOAD of Linux": account, bots, devices, files, hooks, hostile, inbox, pins, private, relay, slips, state, team, via, web, years);
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux": account, bots, devices, files, hooks, hostile, inbox, pins, private, relay, service, slips, state, team, via, web, years);

@@ -6,6 +6,7 @@ pub(crate) mod args;
 mod commands;
 mod help;
 mod home;
+mod kept;
 mod settings;
 
 use std::convert::Infallible;
@@ -16,7 +17,7 @@ use distchat_node::{AUTO_FETCH, Builder, Config, Event, HomeGuard, Update};
 use tokio::sync::mpsc;
 
 use self::args::Args;
-use self::commands::{Context, Job, Verb};
+use self::commands::{Context, Job, Verb, service};
 use crate::client::notify;
 use crate::client::printer::{Printer, View};
 use crate::client::private::secret;
@@ -63,9 +64,10 @@ pub(crate) fn main() -> ExitCode {
     let Err(failure) = try_main() else { return ExitCode::SUCCESS };
     // Without a message, the reason has already been reported.
     if !failure.message.is_empty() {
+        let message = visible(&secret::hide(&failure.message)).into_owned();
         // `eprintln!` would panic if stderr were closed.
-        let line = format!("distchat: {}\n", visible(&secret::hide(&failure.message)));
-        let _ = std::io::stderr().lock().write_all(line.as_bytes());
+        let _ = std::io::stderr().lock().write_all(format!("distchat: {message}\n").as_bytes());
+        service::alert::if_unseen(&message);
     }
     ExitCode::from(failure.code)
 }
@@ -87,6 +89,11 @@ fn try_main() -> Result<(), Failure> {
     if let Some(notice) = home::expand_all(&mut args) {
         let _ = writeln!(std::io::stderr(), "* {}", visible(&notice));
     }
+    service::background::run(&args).unwrap_or_else(|| execute(args.clone()).map_err(|it| service::explain(it, &args)))
+}
+
+/// Runs a chat or a command on a runtime of its own.
+fn execute(args: Args) -> Result<(), Failure> {
     let mut builder = tokio::runtime::Builder::new_multi_thread();
     if Mode::of(&args) == Mode::Terminal {
         // The chat itself runs on this thread, the node on those of the runtime.
@@ -138,6 +145,13 @@ async fn start(
     let printer = || Output::start().map(|stdout| Printer::to(stdout, view(), diagnostics.clone())).map_err(no_threads);
     match args.verb.clone() {
         Some(Verb::Relay(relay)) => return Box::pin(relay.run(&config(args), args.json, signals, &diagnostics)).await,
+        Some(verb @ (Verb::Open(_) | Verb::Service(_))) => {
+            let control = service::Control { args, diagnostics: &diagnostics };
+            return tokio::select! {
+                result = Box::pin(control.run(printer()?)) => result,
+                () = signals.recv() => verb.interrupted(),
+            };
+        }
         Some(Verb::Backup(backup)) => {
             let command = async |job, reports: &mut _| backup.run(job, reports).await;
             return Box::pin(Job::run(config(args), printer()?, signals, command)).await;
@@ -186,9 +200,14 @@ async fn open(mut args: Args, front_end: FrontEnd) -> Result<(Client, Args), Fai
     // Nothing of a thief must arrive before the last good messages are named.
     let config = builder(&args).offline(matches!(args.verb, Some(Verb::Retire(_))));
     let config = config.defer_rooms(matches!(&args.verb, Some(Verb::History(it)) if !it.syncs()));
+    let gives_way = match &args.verb {
+        Some(Verb::Tail(tail)) => tail.follow,
+        Some(Verb::Web(web)) => web.is_background,
+        _ => false,
+    };
     let client = match front_end {
         FrontEnd::Daemon => Client::start(config, front_end).await?,
-        _ if matches!(&args.verb, Some(Verb::Tail(tail)) if tail.follow) => Client::follow(config).await?,
+        _ if gives_way => Client::follow(config, front_end).await?,
         FrontEnd::Chat | FrontEnd::Command => Client::open(config, front_end).await?,
     };
     let connect = if client.attached_to().is_some() { args.connect.clone() } else { Vec::new() };

@@ -20,6 +20,7 @@ pub(crate) mod question;
 pub(crate) mod report;
 pub(crate) mod rpc;
 pub(crate) mod search;
+pub(crate) mod service;
 pub(crate) mod session;
 
 pub(crate) mod address;

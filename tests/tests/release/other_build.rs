@@ -125,6 +125,52 @@ fn command_runs_beside_its_daemon() {
     assert!(succeeds(bob, &["tail", "general"]).contains("and back"));
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+#[ignore = "`.ci/cross` runs it with the Windows build"]
+fn starts_at_login() {
+    use std::process::{Command, Stdio};
+
+    use serde_json::Value;
+
+    let Some(lan) = lan() else { return };
+    let bob = other(lan.host(1).chat("bob")).data_dir(lan.host(1).directory().join("R&D's 50% $x"));
+    if std::env::var_os("WINEPREFIX").is_none()
+        || bob.clone().plain().options(["help", "service"]).run(b"").code != Some(0)
+    {
+        return;
+    }
+    // Wine hands its own streams down to the programs that stay, so a pipe would never end.
+    let output = |command: &mut Command| {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        command.stdin(Stdio::null()).stdout(file.reopen().unwrap()).stderr(Stdio::inherit());
+        assert!(lan.on(1, || command.status().unwrap()).success(), "{command:?}");
+        String::from_utf8_lossy(&std::fs::read(file).unwrap()).into_owned()
+    };
+    let service = |line: &str| -> Value {
+        let printed = output(&mut bob.clone().options(["service"]).options(line.split(' ')).command());
+        serde_json::from_str(printed.lines().last().unwrap()).unwrap()
+    };
+    let wine = |arguments: &[&str]| output(Command::new("wine").args(arguments));
+    let key = r"HKCU\Software\Microsoft\Windows\CurrentVersion\Run";
+
+    let installed = service("install --room general --port 7002");
+    assert!(installed["starts_at_login"] == true && installed["process"].is_u64(), "{installed}");
+    let name = installed["entry"].as_str().unwrap().rsplit('\\').next().unwrap();
+    assert!(wine(&["reg", "query", key]).contains(name));
+    assert!(service("stop")["process"].is_null());
+
+    // This runs what Windows runs at login.
+    wine(&["wineboot"]);
+    crate::files::eventually("the page is served", || service("status")["url"] == "http://127.0.0.1:7002/");
+    assert_eq!(lan.on(1, || crate::web::request("127.0.0.1:7002", "GET /", &[]).0), 200);
+    succeeds(lan.host(0).chat("ann"), &["send", "general", "--wait", "1", "good morning"]);
+
+    let removed = service("remove");
+    assert!(removed["entry"].is_null() && removed["process"].is_null(), "{removed}");
+    assert!(!wine(&["reg", "query", key]).contains(name));
+}
+
 #[test]
 #[ignore = "`.ci/full` runs it with another build"]
 fn each_attaches_to_the_node_of_the_other() {

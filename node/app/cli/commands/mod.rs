@@ -26,6 +26,7 @@ mod relay;
 mod rooms;
 mod search;
 mod send;
+pub(super) mod service;
 mod tail;
 mod team;
 mod verify;
@@ -43,6 +44,7 @@ use crate::{
 /// What to do instead of chatting.
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
 pub(crate) enum Verb {
+    Open(service::Open),
     Send(send::Send),
     Tail(tail::Tail),
     History(history::History),
@@ -78,6 +80,7 @@ pub(crate) enum Verb {
     /// Opens the rooms of --room, or else the lobby and the rooms you have joined, and runs until it is stopped. You
     /// can chat and run commands meanwhile.
     Daemon,
+    Service(service::Service),
     Relay(relay::Relay),
     Web(web::Web),
     Lab(web::lab::Lab),
@@ -231,6 +234,7 @@ impl Verb {
             Self::Daemon => daemon::run(context).await,
             Self::Backup(_) | Self::Restore(_) | Self::Relay(_) | Self::Lab(_) => Ok(()),
             Self::Config | Self::Completions(_) | Self::Doctor(_) | Self::Man(_) => Ok(()),
+            Self::Open(_) | Self::Service(_) => Ok(()),
         }
     }
 }

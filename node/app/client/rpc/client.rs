@@ -68,12 +68,12 @@ impl Client {
         })
     }
 
-    /// Like [`Client::open`], for a command that follows a room. A node that it starts goes to a daemon that asks for it.
-    pub(crate) async fn follow(config: Builder) -> Result<Self, OpenError> {
+    /// Like [`Client::open`], for a program that runs unattended. A node that it starts goes to a daemon that asks for it.
+    pub(crate) async fn follow(config: Builder, front_end: FrontEnd) -> Result<Self, OpenError> {
         let mut server = None;
         let greeted = loop {
             let host = match holder::attach_or_start(&config).await? {
-                Got::Here(node) => Self::host(node, FrontEnd::Command, true),
+                Got::Here(node) => Self::host(node, front_end, true),
                 Got::There(greeted) => break greeted,
             };
             server = lock(&host.0.server).take();
@@ -81,7 +81,7 @@ impl Client {
                 return Ok(host);
             }
         };
-        let client = Self::attached(*greeted, server, config, FrontEnd::Command);
+        let client = Self::attached(*greeted, server, config, front_end);
         *lock(&client.0.first_events) = Some(Events::of(&client.0.behind.borrow(), Node::subscribe));
         Ok(client)
     }

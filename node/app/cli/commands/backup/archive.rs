@@ -10,7 +10,6 @@ use data_encoding::HEXLOWER;
 use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
 
-use super::scratch::private_folder;
 use crate::cli::commands::export::sync_name;
 use crate::client::files::untar;
 use crate::process::private;
@@ -170,7 +169,7 @@ pub(super) fn label(mut file: &File) -> Result<Label, Refused> {
 /// Unpacks the profile's files into a new folder, durably. They count only if this succeeds.
 pub(super) fn unpack(file: &File, into: &Path, advance: Advance<'_>) -> Result<(), Refused> {
     let length = file.metadata().map_err(Refused::Unreadable)?.len().checked_sub(TRAILER).ok_or(Refused::Damaged)?;
-    private_folder().create(into).map_err(Refused::Unwritable)?;
+    private::folder().create(into).map_err(Refused::Unwritable)?;
     let (mut read, mut is_label) = (Hashed::new(BufReader::with_capacity(BUFFER, file).take(length), advance), true);
     untar::for_each(&mut read, unread, |entry| {
         if std::mem::take(&mut is_label) {
@@ -195,7 +194,7 @@ fn is_inside(name: &Path) -> bool {
 fn unpack_file(entry: &mut tar::Entry<'_, impl Read>, into: &Path, name: &Path) -> Result<(), Refused> {
     let path = into.join(name);
     let folder = path.parent().unwrap_or(into);
-    let created = private_folder().recursive(true).create(folder);
+    let created = private::folder().recursive(true).create(folder);
     let mut file = match created.and_then(|()| private::file().write(true).create_new(true).open(&path)) {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => return Err(Refused::Damaged),
         created => created.map_err(Refused::Unwritable)?,

@@ -8,7 +8,7 @@ use clap::Args;
 use distchat_node::{AuthorId, Config, Node};
 
 use super::archive::{self, Refused};
-use super::scratch::{Scratch, private_folder};
+use super::scratch::Scratch;
 use super::{FILES, Job, KEY, blocking, interrupted};
 use crate::cli::commands::{export::sync_name, progress::Progress};
 use crate::client::report::{BackupReport, Report};
@@ -74,7 +74,7 @@ impl Restore {
         let label = archive::label(&file).map_err(refused)?;
         check_free(job)?;
         let data_dir = job.directory.parent().unwrap_or(Path::new("."));
-        let created = private_folder().recursive(true).create(data_dir);
+        let created = private::folder().recursive(true).create(data_dir);
         let scratch = created.and_then(|()| Scratch::beside(&job.directory)).map_err(|error| unwritten(job, &error))?;
         let advance = job.advance(Progress::bytes("unpacking", Some(metadata.len())));
         let unpacked = scratch.path().join(UNPACKED);
@@ -132,7 +132,7 @@ fn check_free(job: &Job) -> Result<(), Failure> {
 
 /// Copies a profile without its folders. Blocks.
 fn copy_for_trial(profile: &Path, trial: &Path) -> io::Result<()> {
-    private_folder().create(trial)?;
+    private::folder().create(trial)?;
     for entry in fs::read_dir(profile)? {
         let entry = entry?;
         if entry.file_type()?.is_file() {

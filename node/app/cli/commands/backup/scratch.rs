@@ -4,9 +4,11 @@
 //! removed by the next one.
 
 use std::ffi::OsString;
-use std::fs::{self, DirBuilder, File, TryLockError};
+use std::fs::{self, File, TryLockError};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
+
+use crate::process::private;
 
 /// The folder. Dropping it removes it.
 pub(super) struct Scratch {
@@ -26,7 +28,7 @@ impl Scratch {
         }
         match fs::remove_dir_all(&path) {
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
-            _ => private_folder().create(&path)?,
+            _ => private::folder().create(&path)?,
         }
         let mut scratch = Self { path, lock: None };
         scratch.lock = Some(File::create(lock_path)?).filter(|lock| !is_taken(lock));
@@ -51,13 +53,4 @@ impl Drop for Scratch {
 /// Takes the lock, unless another process has it. A file system without locks is used all the same.
 fn is_taken(lock: &File) -> bool {
     matches!(lock.try_lock(), Err(TryLockError::WouldBlock))
-}
-
-/// Returns the options to create a folder that only its owner can enter.
-pub(super) fn private_folder() -> DirBuilder {
-    #[cfg_attr(not(unix), expect(unused_mut))]
-    let mut builder = DirBuilder::new();
-    #[cfg(unix)]
-    std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
-    builder
 }

@@ -4,7 +4,7 @@ use std::io;
 use std::process::{Command, Stdio};
 
 /// Runs the system's opener. It may last as long as the browser, so a thread waits for it, which does not delay the program's end.
-pub(super) async fn open(url: String) -> io::Result<()> {
+pub(in crate::cli::commands) async fn open(url: String) -> io::Result<()> {
     let program = match std::env::consts::OS {
         "macos" => "open",
         "windows" => "rundll32",

@@ -1,0 +1,128 @@
+//! `distchat open` and `distchat service`. A program that a failed test leaves ends when its folder is deleted.
+
+#[cfg(feature = "full")]
+mod systemd;
+
+use std::{fs, net::TcpListener, path::PathBuf, process::Command, thread};
+
+use distchat_tests::{Launch, Machine};
+use serde_json::Value;
+
+use crate::web::{Server, parts, request};
+
+/// Writes a script into the machine's folder `bin`.
+fn script(machine: &Machine, name: &str, body: &str) -> PathBuf {
+    let (source, copy) = (machine.directory().join(name), machine.directory().join("bin").join(name));
+    fs::write(&source, format!("#!/bin/sh\n{body}\n")).unwrap();
+    // Another test's child may have the file open for writing, and then it could not be run. A copy is closed.
+    assert!(Command::new("install").arg("-D").args([&source, &copy]).status().unwrap().success());
+    copy
+}
+
+/// Returns a user whose only programs are a browser and notifications, which note what they get.
+fn desktop(machine: &Machine) -> Launch {
+    for name in ["xdg-open", "notify-send"] {
+        script(machine, name, r#"printf '%s\n' "$*" >> "$0.got""#);
+    }
+    machine.chat("ann").env("PATH", machine.directory().join("bin").to_str().unwrap())
+}
+
+fn got(machine: &Machine, name: &str) -> Vec<String> {
+    let text = fs::read_to_string(machine.directory().join(format!("bin/{name}.got"))).unwrap_or_default();
+    text.lines().map(str::to_owned).collect()
+}
+
+/// Returns the last object that a command prints.
+#[track_caller]
+fn run(launch: &Launch, line: &str) -> Value {
+    let finished = launch.clone().options(line.split(' ')).run(b"");
+    assert_eq!(finished.code, Some(0), "{line}: {finished:?}");
+    serde_json::from_str(finished.stdout.last().unwrap()).unwrap()
+}
+
+#[track_caller]
+fn fails(launch: &Launch, line: &str, code: i32, why: &str) {
+    let finished = launch.clone().plain().options(line.split(' ')).run(b"");
+    assert!(finished.code == Some(code) && finished.stderr.concat().contains(why), "{line}: {finished:?}");
+}
+
+#[track_caller]
+fn assert_signs_in_once(url: &str) {
+    let (address, ticket) = parts(url);
+    assert_eq!([(); 2].map(|()| request(address, &format!("POST /login?token={ticket}"), &[]).0), [204, 401]);
+}
+
+#[test]
+fn double_click_starts_one_program_which_stays_until_it_is_stopped() {
+    let machine = Machine::loopback();
+    let ann = desktop(&machine);
+    let click = || run(&ann, "open --port 0");
+    let [first, second] = thread::scope(|scope| [scope.spawn(click), scope.spawn(click)].map(|it| it.join().unwrap()));
+    assert!(first["process"].is_u64() && first == second, "{first} {second}");
+    let urls: [String; 2] = got(&machine, "xdg-open").try_into().unwrap();
+    urls.iter().for_each(|url| assert_signs_in_once(url));
+    assert_eq!(request(parts(&urls[0]).0, "POST /ticket", &[]).0, 401);
+    assert_eq!(run(&ann, "id")["process"], first["process"]);
+
+    let backup = machine.directory().join("backup").display().to_string();
+    run(&ann, &format!("backup {backup}"));
+    for (line, code) in [("retire --yes", 3), ("web --no-open", 3), (&format!("restore {backup}"), 2)] {
+        fails(&ann, line, code, "`distchat service stop --name ann --data-dir ");
+    }
+    let stopped = run(&ann, "service stop");
+    assert!(stopped["process"].is_null() && stopped["url"].is_null() && run(&ann, "id")["process"].is_null());
+    assert_eq!(got(&machine, "notify-send"), [""; 0]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn open_uses_a_page_or_chat_and_gives_way_to_a_daemon() {
+    let machine = Machine::loopback();
+    let ann = desktop(&machine);
+    let server = Server::start(ann.clone(), &["--port", "0"]);
+    assert!(run(&ann, "open")["process"].is_null());
+    assert_signs_in_once(&got(&machine, "xdg-open")[0]);
+    fails(&ann, "service stop", 3, "still serves the page");
+    drop(server);
+
+    let mut chat = ann.clone().start();
+    let process = run(&ann, "service start --port 0")["process"].clone();
+    assert_eq!(run(&ann, "id")["process"], chat.pid());
+    chat.stop();
+    crate::files::eventually("it takes the node over", || run(&ann, "id")["process"] == process);
+    run(&ann, "service stop");
+
+    let process = run(&ann, "service start --port 0 --nick Anna --room attic")["process"].clone();
+    let bob = machine.chat("bob");
+    run(&bob, "send attic --wait 1 hello");
+    let daemon = ann.clone().options(["daemon"]).start();
+    assert_eq!(run(&ann, "id")["process"], daemon.pid());
+    assert_eq!(run(&ann, "send attic --linger 0 hello")["nick"], "Anna");
+    assert_eq!(run(&ann, "open")["process"], process);
+    assert_signs_in_once(&got(&machine, "xdg-open")[1]);
+    run(&ann, "service stop");
+}
+
+#[test]
+fn failures_reach_the_desktop_and_install_nothing() {
+    let machine = Machine::loopback();
+    let (ann, taken) = (desktop(&machine), TcpListener::bind("127.0.0.1:0").unwrap());
+    fails(&ann, "service install", 1, "no systemd session");
+    fails(&ann, "service install --memory", 2, "--memory");
+    assert!(run(&ann, "service status")["entry"].is_null());
+
+    script(&machine, "xdg-open", "exit 3");
+    let cases = [
+        ("service login", 1, "is gone"),
+        ("open --config missing.toml", 2, "missing.toml"),
+        (&format!("open --port {}", taken.local_addr().unwrap().port()), 6, "cannot listen"),
+        ("open --port 0", 1, "no browser could be opened"),
+    ];
+    for (before, (line, code, why)) in cases.into_iter().enumerate() {
+        fails(&ann, line, code, why);
+        let shown = got(&machine, "notify-send");
+        assert!(matches!(&shown[before..], [one] if one.contains(why)), "{shown:?}");
+    }
+    assert_signs_in_once(got(&machine, "notify-send")[3].rsplit(' ').next().unwrap());
+    assert!(run(&ann, "service remove")["process"].is_null());
+}
