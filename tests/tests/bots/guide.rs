@@ -1,4 +1,4 @@
-//! The bots of `docs/guide/bots.md`, as they stand there.
+//! The bots of `docs/reference/bots.md`, as they stand there.
 
 use std::{
     fs,
@@ -27,7 +27,7 @@ impl Drop for Bot {
 fn answers_each_command_once(language: &str, interpreter: &str, file: &str, room: &str) {
     let machine = Machine::loopback();
     let [script, cursor] = [file, "cursor"].map(|name| machine.directory().join(name));
-    let guide = fs::read_to_string(workspace().join("docs/guide/bots.md")).unwrap();
+    let guide = fs::read_to_string(workspace().join("docs/reference/bots.md")).unwrap();
     fs::write(&script, guide.split("```").find_map(|block| block.strip_prefix(&format!("{language}\n"))).unwrap())
         .unwrap();
 

@@ -80,7 +80,7 @@ fn the_manual_shows_the_program_of_the_front_page() {
     let read = |file| std::fs::read_to_string(workspace().join(file)).unwrap();
     let front = shown(&read("node/src/lib.rs"), "//!", "//!");
     assert!(front.len() > 10, "{front:?}");
-    let page = read("docs/guide/library.md");
+    let page = read("docs/reference/library.md");
     let block = page.split("```rust\n").nth(1).unwrap().split("```").next().unwrap();
     assert_eq!(front, block.lines().collect::<Vec<_>>());
 }

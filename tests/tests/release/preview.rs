@@ -95,7 +95,7 @@ fn backup_and_restore_keep_the_version_of_the_history() {
 
 #[test]
 fn backup_recipe_restores_the_whole_profile() {
-    let manual = fs::read_to_string(workspace().join("docs/guide/profile.md")).unwrap();
+    let manual = fs::read_to_string(workspace().join("docs/reference/profile.md")).unwrap();
     let section = manual.split("## Backing up").nth(1).unwrap();
     let mut scripts = section.split("```sh\n").skip(1).map(|block| block.split("```").next().unwrap());
     let (ann, other) = (profile(), Machine::loopback());
