@@ -1,4 +1,4 @@
-//! Links between the documents resolve, and the pages that source files name exist.
+//! Links between the documents resolve, the pages that source files name exist, and the guide stays short.
 
 use std::{
     fs,
@@ -60,5 +60,29 @@ fn pages_named_in_source_files_exist() {
         for page in names.filter(|name| name.starts_with("docs/") && name.ends_with(".md")) {
             assert!(workspace().join(page).exists(), "{} names {page}", path.display());
         }
+    }
+}
+
+#[test]
+fn pages_of_the_released_guide_lead_to_their_text() {
+    let pages = "chat commands connecting devices files homes install json library options phone private profile relay socket web years";
+    for page in pages.split(' ') {
+        let text = fs::read_to_string(workspace().join(format!("docs/guide/{page}.md"))).expect(page);
+        assert!(text.contains(&format!("(../reference/{page}.md)")), "{page}");
+    }
+}
+
+#[test]
+fn guide_is_short_and_every_page_is_in_an_index() {
+    let [guide, reference] = ["docs/guide", "docs/reference"].map(|folder| texts(&workspace().join(folder)));
+    let words: usize = guide.iter().map(|(_, text)| text.split_whitespace().count()).sum();
+    assert!(words <= 10_000, "the guide has {words} words: move details to the reference");
+    let is_page = |(path, text): &&(PathBuf, String)| !text.starts_with("Moved") && !path.ends_with("README.md");
+    for (path, _) in guide.iter().chain(&reference).filter(is_page) {
+        let index = fs::read_to_string(path.with_file_name("README.md")).unwrap();
+        assert!(index.contains(&format!("({})", path.file_name().unwrap().display())), "no index has {path:?}");
+    }
+    for (path, text) in guide.iter().filter(is_page) {
+        assert!(text.lines().take(8).any(|line| line == "```sh"), "{path:?} does not begin with commands");
     }
 }

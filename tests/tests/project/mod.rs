@@ -2,6 +2,8 @@
 
 mod documented;
 mod folders;
+#[cfg(target_os = "linux")]
+mod guide;
 mod layering;
 mod links;
 mod security;

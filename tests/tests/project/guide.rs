@@ -1,0 +1,181 @@
+//! Two people follow the guide on a virtual LAN, and type its commands into terminals as they stand there.
+
+use std::{fs, os::unix::fs::PermissionsExt, path::PathBuf};
+
+use distchat_tests::{
+    Key, Launch, Machine, Screen, Terminal,
+    binary::{self, workspace},
+    skip,
+};
+
+use crate::files::eventually;
+
+/// Returns a shell block of a page, counted from 0.
+fn block(page: &str, index: usize) -> String {
+    let text = fs::read_to_string(workspace().join("docs/guide").join(page)).unwrap();
+    text.split("```sh\n").nth(index + 1).unwrap().split("```").next().unwrap().to_owned()
+}
+
+/// Returns all commands with which a page begins, so that a new one cannot stay untested.
+fn commands<const N: usize>(page: &str) -> [String; N] {
+    Vec::from_iter(block(page, 0).lines().map(str::to_owned)).try_into().expect(page)
+}
+
+/// Waits for a word with this beginning, which a person would copy.
+fn copy(terminal: &Terminal, start: &str, at_least: usize) -> String {
+    let find = |screen: &Screen| {
+        let finished = screen.rows()[..usize::from(screen.cursor().1)].join(" ");
+        finished.split(' ').find(|word| word.starts_with(start) && word.len() >= at_least).map(str::to_owned)
+    };
+    find(&terminal.wait(start, |screen| find(screen).is_some())).unwrap()
+}
+
+fn answer(terminal: Terminal, question: &str, text: &str) -> Terminal {
+    terminal.wait_text(question);
+    terminal.type_text(text);
+    terminal.key(Key::Enter);
+    terminal
+}
+
+fn succeeds(mut terminal: Terminal) -> Terminal {
+    if terminal.wait_exit() != Some(0) {
+        terminal.fail("the command has failed");
+    }
+    terminal
+}
+
+struct Computer {
+    shell: Launch,
+    folder: PathBuf,
+}
+
+impl Computer {
+    /// Its browser saves the page that it is given as `opened`.
+    fn new(machine: &Machine, user: &str) -> Self {
+        let folder = machine.directory().to_owned();
+        let script = format!("#!/bin/sh\ncurl -fsSL -o '{}/opened' \"$1\"", folder.display());
+        fs::write(folder.join("xdg-open"), script).unwrap();
+        fs::set_permissions(folder.join("xdg-open"), fs::Permissions::from_mode(0o755)).unwrap();
+        let programs = binary::distchat().parent().unwrap().display();
+        let path = format!("{}:{programs}:{}", folder.display(), std::env::var("PATH").unwrap());
+        let shell = machine.chat(user).bare().plain().program("sh");
+        Self { shell: shell.env("PATH", &path).env("USER", user).env("no_proxy", "*"), folder }
+    }
+
+    fn launch(&self, command: &str) -> Launch {
+        self.shell.clone().options(["-ec", &format!("cd \"$0\"; {command}")]).options([&self.folder])
+    }
+
+    /// The terminal is so wide that no invitation is wrapped.
+    fn start(&self, command: &str) -> Terminal {
+        Terminal::start(self.launch(command), (400, 60))
+    }
+
+    fn run(&self, command: &str) -> Terminal {
+        succeeds(self.start(command))
+    }
+
+    fn has(&self, room: &str, text: &str) -> bool {
+        self.launch(&format!("distchat tail {room}")).run(b"").stdout.iter().any(|line| line.contains(text))
+    }
+
+    fn gets(&self, room: &str, text: &str) {
+        eventually(&format!("{text:?} in {room}"), || self.has(room, text));
+    }
+
+    fn opens_page(&self) {
+        eventually("the browser has a page", || self.folder.join("opened").exists());
+    }
+}
+
+impl Drop for Computer {
+    /// What `distchat open` starts outlives its terminal.
+    fn drop(&mut self) {
+        self.launch("distchat service stop").run(b"");
+    }
+}
+
+/// The commands of `install.md` need a package, so `.ci/install` runs them.
+#[test]
+#[ignore = "slow"]
+fn first_commands_of_each_page_work() {
+    let Some(lan) = skip::program_or_skip("curl", "curl").then(|| skip::lan_or_skip(4)).flatten() else { return };
+    let [ana, bo, laptop, server] = [(0, "ana"), (1, "bo"), (2, "ana"), (3, "admin")].map(|(host, user)| {
+        lan.names(host, &format!("{} relay.example.org", lan.address(3)));
+        Computer::new(lan.host(host), user)
+    });
+
+    let [open, chat] = commands("chat.md");
+    ana.run(&open);
+    ana.opens_page();
+    let _chats = [(&ana, "ana"), (&bo, "bo")].map(|(computer, name)| {
+        let named = answer(computer.start(&chat), &format!("that {name},"), "");
+        answer(named, &format!("{name}·"), "hi")
+    });
+    ana.gets("general", "<bo> hi");
+    bo.gets("general", "<ana> hi");
+
+    let [create, room, invite, accept, send] = commands("teams.md");
+    ana.run(&create);
+    ana.run(&room);
+    succeeds(answer(bo.start(&accept), "invitation", &copy(&ana.run(&invite), "acme~", 40)));
+    bo.run(&send);
+    ana.gets("acme/dev", "<bo> hello");
+
+    let [relay, via] = commands("relay.md");
+    let relay = server.start(&relay);
+    ana.run(&via.replace("ADDRESS", &copy(&relay, "relay.example.org:", 40)));
+    eventually("Bo has the relay", || bo.run("distchat team").screen().contains("relay.example.org"));
+
+    let [peers, doctor] = commands("connecting.md");
+    ana.run(&peers).wait_text(&lan.address(1));
+    let doctor = ana.start(&doctor);
+
+    let [hook, curl] = commands("bots.md");
+    ana.run(&curl.replace("URL", &copy(&ana.run(&hook), "http://", 40)));
+    bo.gets("acme/general", "the build is green");
+    let _bot = ana.start(&block("bots.md", 1));
+    // The bot answers only what is written after its start.
+    eventually("the bot answers", || {
+        bo.run("distchat send acme/general '!date'");
+        bo.has("acme/general", "<bot>")
+    });
+
+    let [direct, private, invite, accept] = commands("private.md");
+    for command in [direct, private, invite] {
+        ana.run(&command);
+    }
+    bo.gets("dm/ana", "lunch at noon?");
+    eventually("Bo is invited", || bo.run("distchat contacts").screen().contains("party"));
+    bo.run(&accept).wait_text("p/party");
+
+    let [share, get] = commands("files.md");
+    fs::write(ana.folder.join("plan.pdf"), "the plan").unwrap();
+    ana.run(&share);
+    bo.gets("acme/general", "plan.pdf");
+    bo.run(&get);
+    assert_eq!(fs::read(bo.folder.join("plan.pdf")).unwrap(), b"the plan");
+    succeeds(doctor);
+
+    let [show, link] = commands("devices.md");
+    let old = ana.start(&show);
+    let new = laptop.start(&link.replace("CODE", &copy(&old, "link-", 40)));
+    succeeds(answer(old, "[y/N]", "y"));
+    succeeds(new);
+    assert!(laptop.has("acme/dev", "<bo> hello"));
+
+    let [remove, members] = commands("leaving.md");
+    succeeds(answer(ana.start(&remove), "[y/N]", "y"));
+    ana.run(&members).wait_text("owner");
+    eventually("Bo cannot write", || bo.start(&send).wait_exit() == Some(2));
+
+    let [backup, restore] = commands("profile.md");
+    ana.run(&backup);
+    fs::rename(ana.folder.join("chat.backup"), server.folder.join("chat.backup")).unwrap();
+    server.run(&restore);
+    assert!(server.has("dm/bo", "lunch at noon?"));
+
+    let [lab] = commands("lab.md");
+    let _lab = bo.start(&lab);
+    bo.opens_page();
+}
