@@ -289,7 +289,7 @@ fn typing_disturbs_neither_its_node_nor_its_peers() {
     let _daemon = other(machine.chat("cem")).options(["daemon"]).room("general").start();
     let [ann, cem, dee] = ["ann", "cem", "dee"].map(|name| sit(machine.chat(name).room("general"), SIZE));
     for (terminal, text) in [(&cem, "beside its node"), (&ann, "beside its peer")] {
-        terminal.wait_text("3 peers");
+        terminal.wait_text("3 online");
         terminal.type_text(text);
     }
     // From 0.5 on, the other node tells that Cem is typing, too.

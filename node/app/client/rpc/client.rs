@@ -94,7 +94,7 @@ impl Client {
     fn host(node: Node, front_end: FrontEnd, is_stand_in: bool) -> Self {
         let (mut warnings, shared) = (Vec::new(), Arc::default());
         let server = Server::start(&node, &shared, front_end, is_stand_in).unwrap_or_else(|error| {
-            warnings.push(format!("other programs cannot connect to this node: {error}"));
+            warnings.push(format!("other programs cannot connect to this distchat: {error}"));
             None
         });
         Self(Arc::new(Inner {
@@ -273,7 +273,7 @@ impl Client {
             Behind::There(remote) => {
                 let (reply, answer) = oneshot::channel();
                 remote.order(Order { request: request.clone(), reply }).await;
-                let answer = answer.await.unwrap_or_else(|_| Err(closed("disconnected from the node".into())));
+                let answer = answer.await.unwrap_or_else(|_| Err(closed("disconnected from the running distchat".into())));
                 if remote.level() > 0 {
                     return answer;
                 }
@@ -350,7 +350,7 @@ impl Client {
         match behind {
             Behind::Here(session) => session.node.shutdown().await,
             Behind::There(_) | Behind::Nowhere(_) => {
-                self.0.behind.send_replace(Behind::Nowhere("disconnected from the node".into()));
+                self.0.behind.send_replace(Behind::Nowhere("disconnected from the running distchat".into()));
             }
         }
     }
@@ -365,7 +365,7 @@ async fn perform(session: &ClientSession, request: &Request) -> Result<String, P
 
 fn decoded<T: DeserializeOwned>(result: &str) -> Result<T, Problem> {
     let result = serde_json::from_str(result);
-    result.map_err(|error| Problem::new("attach", format!("the node's answer does not match the request: {error}")))
+    result.map_err(|error| Problem::new("attach", format!("the running distchat gave an unexpected answer: {error}")))
 }
 
 fn closed(why: Cow<'static, str>) -> Problem {
