@@ -41,7 +41,10 @@ pub(crate) async fn recount(node: &Client, report: &Report) -> Option<Report> {
             for usage in &mut rooms {
                 let lines = by_author(node, &usage.room).await?;
                 usage.messages = lines.values().sum();
-                usage.authors.iter_mut().for_each(|it| it.messages = lines.get(&it.person.author).copied().unwrap_or(0));
+                usage
+                    .authors
+                    .iter_mut()
+                    .for_each(|it| it.messages = lines.get(&it.person.author).copied().unwrap_or(0));
             }
             Some(Report::Usage(rooms))
         }

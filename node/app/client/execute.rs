@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use distchat_node::{GuestId, Key, Line, Multiaddr, Page, Post, PostToken, RoomName, RoomRef, StateChange};
 
-use super::text::Wording;
 use super::private::invitees::Invitees;
 use super::private::{self, Action, report::Private, secret, via};
 use super::question::alert;
@@ -16,6 +15,7 @@ use super::report::{COPIES_STAY, Report};
 use super::rpc::{Client, Problem, Room};
 use super::slash::{self, Command, DefaultTarget};
 use super::team;
+use super::text::Wording;
 use super::{counts, devices, files, homes, profile, search};
 
 /// What a command starts from.
@@ -26,7 +26,7 @@ pub(crate) struct Context {
     pub(crate) current: Option<RoomName>,
     /// Whether people read the result, or a program.
     pub(crate) for_people: bool,
-pub(crate) wording: Wording,
+    pub(crate) wording: Wording,
     /// Whether a person gives the commands, who is asked in case of doubt. A script is only told.
     pub(crate) asks: bool,
     /// The name that a script has chosen, for the rooms that it opens later. The node keeps a person's.
@@ -75,7 +75,11 @@ pub(crate) async fn execute(context: Context, command: Command) -> Outcome {
     }
     for report in outcome.reports.iter_mut().filter(|_| context.for_people) {
         counts::count_lines(&context.node, report).await;
-if context.wording == Wording::Plain && let Some(recounted) = counts::recount(&context.node, report).await { *report = recounted; }
+        if context.wording == Wording::Plain
+            && let Some(recounted) = counts::recount(&context.node, report).await
+        {
+            *report = recounted;
+        }
     }
     outcome
 }
@@ -184,7 +188,16 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
 impl Context {
     /// For a person who is asked in case of doubt.
     pub(crate) fn new(node: Client, current: Option<RoomName>) -> Self {
-        Self { node, current, for_people: true, wording: Wording::Plain, asks: true, nick: None, guest: None, token: None }
+        Self {
+            node,
+            current,
+            for_people: true,
+            wording: Wording::Plain,
+            asks: true,
+            nick: None,
+            guest: None,
+            token: None,
+        }
     }
 
     /// Whether a person types and reads. Only they join rooms for later runs, and have mutes.

@@ -91,8 +91,10 @@ pub(crate) async fn kept_out(node: &Client, room: &RoomName) -> Option<String> {
     tokio::time::sleep(INTERVAL).await;
     is_kept_out().await?;
     let key = node.author().short();
-    Some(format!("others here are in a room called {room}, and you need their approval to join: ask one of them to type \
-         `/admit {key}`"))
+    Some(format!(
+        "others here are in a room called {room}, and you need their approval to join: ask one of them to type \
+         `/admit {key}`"
+    ))
 }
 
 /// Says where the others are, unless there is no such room.

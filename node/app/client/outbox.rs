@@ -12,13 +12,13 @@ use futures::future::BoxFuture;
 use futures::stream::FuturesOrdered;
 use futures::{FutureExt, StreamExt};
 
-use super::text::Wording;
 use super::execute::{self, Context, Outcome};
 use super::files::transfers::Transfers;
 use super::report::Report;
 use super::rpc::{Client, Problem, Room};
 use super::session;
 use super::slash::Command;
+use super::text::Wording;
 
 /// How many posts may be on their way to the disk, and how many more may wait. The room signs some while the disk takes others.
 const WINDOW: usize = 1024;
@@ -50,7 +50,7 @@ pub(crate) struct Outbox {
     pub(crate) opens_rooms: bool,
     /// Whether people read the results of commands, or a program.
     pub(crate) for_people: bool,
-pub(crate) wording: Wording,
+    pub(crate) wording: Wording,
     /// Whether a person types, or a script. A doubtful command then ends with a question.
     pub(crate) asks: bool,
     /// The name that a script has chosen.
@@ -75,7 +75,8 @@ impl Outbox {
         Self {
             node,
             opens_rooms: false,
-            for_people: true, wording: Wording::Plain,
+            for_people: true,
+            wording: Wording::Plain,
             asks: false,
             nick: None,
             waiting,
@@ -181,8 +182,13 @@ impl Outbox {
                         return self.start_command(from, std::future::ready(outcome));
                     }
                     let context = Context::new(self.node.clone(), from.clone());
-                    let context =
-                        Context { for_people: self.for_people, wording: self.wording, asks: self.asks, nick: self.nick.clone(), ..context };
+                    let context = Context {
+                        for_people: self.for_people,
+                        wording: self.wording,
+                        asks: self.asks,
+                        nick: self.nick.clone(),
+                        ..context
+                    };
                     self.start_command(from, execute::execute(context, command));
                 }
                 None => return,

@@ -17,7 +17,7 @@ impl View {
     /// Returns a view for people, in their time zone.
     pub(crate) fn text(is_chat: bool) -> Self {
         let mut view = TextView::new(Clock::local());
-view.wording = Wording::of_stdout();
+        view.wording = Wording::of_stdout();
         Self::Text(Box::new(if is_chat { view } else { view.outside_chat() }))
     }
 }
@@ -69,9 +69,12 @@ impl Printer {
         }
     }
 
-pub(crate) fn wording(&self) -> Wording {
-match &self.view { View::Text(view) => view.wording, View::Json { .. } => Wording::Released }
-}
+    pub(crate) fn wording(&self) -> Wording {
+        match &self.view {
+            View::Text(view) => view.wording,
+            View::Json { .. } => Wording::Released,
+        }
+    }
 
     /// Whether a person reads the output, who is told more than a program.
     pub(crate) fn is_text(&self) -> bool {

@@ -225,10 +225,12 @@ pub(crate) const COMMANDS: &[Slash] = &[
     slash("/nick NAME", "change the name shown beside your messages", |arg| {
         Ok(Command::Nick(arg.given("a name")?.into()))
     }),
-    slash("/typing [on|off]", "show or hide who is typing, including you", |arg| match &*arg.text.to_ascii_lowercase() {
-        "" => Ok(Command::Typing(None)),
-        word @ ("on" | "off") => Ok(Command::Typing(Some(word == "on"))),
-        _ => Err(format!("`{}` is neither on nor off", arg.text)),
+    slash("/typing [on|off]", "show or hide who is typing, including you", |arg| {
+        match &*arg.text.to_ascii_lowercase() {
+            "" => Ok(Command::Typing(None)),
+            word @ ("on" | "off") => Ok(Command::Typing(Some(word == "on"))),
+            _ => Err(format!("`{}` is neither on nor off", arg.text)),
+        }
     }),
     slash("/crash [ROOM]", "crash a room on purpose, to see it restart", |arg| {
         arg.optional().map(room).transpose().map(Command::Crash)

@@ -115,7 +115,9 @@ impl TextView {
             Report::Team(team) => lines.extend(with_notice(team.text(self.run, &self.clock))),
             Report::File(file) => lines.extend(with_notice(file.text(&self.clock))),
             Report::Catalogue { rooms } if rooms.is_empty() => lines.push(notice("there are no rooms")),
-            Report::Catalogue { rooms } => lines.extend(rooms.iter().map(|row| OutputLine::Data(self::row(row, self.wording)))),
+            Report::Catalogue { rooms } => {
+                lines.extend(rooms.iter().map(|row| OutputLine::Data(self::row(row, self.wording))))
+            }
             Report::Imported { file, tally, rooms } => {
                 lines.extend(rooms.iter().map(|(room, it)| OutputLine::Data(imported(room, it, self.wording))));
                 if tally.damaged > 0 {
@@ -124,7 +126,7 @@ impl TextView {
                 }
                 if !tally.is_whole() {
                     let advice = "so messages may be missing: copy or export it again";
-lines.push(notice(&format!("{file} is incomplete, {advice}")));
+                    lines.push(notice(&format!("{file} is incomplete, {advice}")));
                 }
             }
             Report::Exported { room, messages, file } => {
@@ -144,8 +146,8 @@ lines.push(notice(&format!("{file} is incomplete, {advice}")));
             }
             Report::Judged(judged) => {
                 let plain = if judged.problems.is_empty() { "all messages are intact" } else { "problems were found" };
-let released = format!("{} of {} valid", judged.fine, Wording::Released.messages(judged.messages));
-let verdict = self.wording.pick(plain, &released);
+                let released = format!("{} of {} valid", judged.fine, Wording::Released.messages(judged.messages));
+                let verdict = self.wording.pick(plain, &released);
                 let (room, print) = (visible(judged.room.as_str()), judged.fingerprint.grouped());
                 lines.push(OutputLine::Data(format!("{room}: {verdict}, fingerprint {print}")));
                 lines.extend(judged.problems.iter().map(|wrong| error(&format!("{room}: {}", wrong.message))));
@@ -181,7 +183,8 @@ let verdict = self.wording.pick(plain, &released);
             }
             Report::Lines { room, lines: asked, .. } => self.history(room, asked, &mut lines),
             Report::Fingerprint { room, info } => {
-                let (room, held, missing) = (visible(room.as_str()), self.wording.messages(info.messages), info.missing);
+                let (room, held, missing) =
+                    (visible(room.as_str()), self.wording.messages(info.messages), info.missing);
                 let (full, start) = (info.fingerprint, info.fingerprint.grouped());
                 lines
                     .push(OutputLine::Data(format!("{room}: {held}, {missing} missing, fingerprint {start} ({full})")));
@@ -301,7 +304,8 @@ let verdict = self.wording.pick(plain, &released);
             | Event::Synced { received: 0, sent: 0, .. } => {}
             Event::Synced { room, .. } if room.is_conversation() => {}
             Event::Synced { room, peer_id, .. } => {
-                let who = self.peers.get(peer_id).map_or_else(|| format!("computer {peer_id}"), |author| self.who(*author));
+                let who =
+                    self.peers.get(peer_id).map_or_else(|| format!("computer {peer_id}"), |author| self.who(*author));
                 lines.push(notice(&format!("{room}: synced with {who}")));
             }
             Event::ClockOff { offset_ms } => {
@@ -413,7 +417,7 @@ let verdict = self.wording.pick(plain, &released);
 
     fn peer(&self, peer: &PeerInfo, far: &[FarPeer]) -> String {
         let unknown = self.wording.pick("unknown computer", "unknown peer");
-let who = peer.author.map_or_else(|| unknown.to_owned(), |author| self.who(author));
+        let who = peer.author.map_or_else(|| unknown.to_owned(), |author| self.who(author));
         let rooms: Vec<&str> = peer.rooms.iter().map(RoomName::as_str).collect();
         let rooms = if rooms.is_empty() { "none of your open rooms".to_owned() } else { rooms.join(", ") };
         let clock = peer.clock_offset_ms.map(|offset| format!(", clock {offset:+} ms")).unwrap_or_default();
@@ -496,14 +500,14 @@ fn row(row: &Row, wording: Wording) -> String {
         (None, topic) => format!("(unknown room {})", topic.as_deref().unwrap_or_default()),
     };
     let peers = wording.pick(format!("{} online", row.peers), count(row.peers as u64, "peer"));
-format!("{name}: {}, {peers}, {}", count(row.messages, "message"), row.state)
+    format!("{name}: {}, {peers}, {}", count(row.messages, "message"), row.state)
 }
 
 fn imported(room: &RoomName, imported: &Imported, wording: Wording) -> String {
-// The numbers include reactions, edits and changes of name, which people do not count.
-let released = format!("{} new, {} known", imported.new, imported.known);
-let result = wording.pick(if imported.new > 0 { "imported" } else { "nothing new" }, &released);
-let mut line = format!("{}: {result}", visible(room.as_str()));
+    // The numbers include reactions, edits and changes of name, which people do not count.
+    let released = format!("{} new, {} known", imported.new, imported.known);
+    let result = wording.pick(if imported.new > 0 { "imported" } else { "nothing new" }, &released);
+    let mut line = format!("{}: {result}", visible(room.as_str()));
     for (number, what) in [
         (imported.unvouched, "that cannot be verified"),
         (imported.foreign, "from another room"),

@@ -137,8 +137,8 @@ pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn F
     findings.extend(held.iter().map(|peer| {
         let cause = "rooms of one name on two networks would merge for good";
         let (who, room) = (report::who(peer), &peer.room);
-let title = format!("{who} is held back from {room}: a stranger, and not on a home network of the room");
-Finding::ok("held", title).cause(cause).fix(report::remedy(peer, "distchat ")).with(&peer.address)
+        let title = format!("{who} is held back from {room}: a stranger, and not on a home network of the room");
+        Finding::ok("held", title).cause(cause).fix(report::remedy(peer, "distchat ")).with(&peer.address)
     }));
     findings
 }

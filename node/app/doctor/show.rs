@@ -1,8 +1,8 @@
 //! Findings in words for people, and as JSON for programs.
 
+use super::finding::{Finding, Severity, worst};
 use super::headline;
 use crate::client::text::Wording;
-use super::finding::{Finding, Severity, worst};
 use crate::process::escape;
 
 /// The maximum width of the text.
@@ -24,8 +24,10 @@ pub(crate) fn text(findings: &[Finding], wording: Wording) -> String {
             Severity::Apart => "ERROR  ",
         };
         let (title, headline) = (title(finding), wording.pick(headline::of(finding), None));
-paragraph(&mut text, &format!("{mark}  "), headline.unwrap_or(&title));
-if headline.is_some() { paragraph(&mut text, "         saw: ", &title); }
+        paragraph(&mut text, &format!("{mark}  "), headline.unwrap_or(&title));
+        if headline.is_some() {
+            paragraph(&mut text, "         saw: ", &title);
+        }
         if !finding.cause.is_empty() {
             paragraph(&mut text, "         why: ", &finding.cause);
         }
@@ -36,7 +38,10 @@ if headline.is_some() { paragraph(&mut text, "         saw: ", &title); }
     let sum = match worst(findings) {
         Severity::Ok => "No problems found.",
         Severity::Warning => "No errors found, but see the warnings.",
-        Severity::Apart => wording.pick("Follow \"do\" under each error, or send this report to whoever looks after your network.", "Something keeps nodes from connecting; see the errors."),
+        Severity::Apart => wording.pick(
+            "Follow \"do\" under each error, or send this report to whoever looks after your network.",
+            "Something keeps nodes from connecting; see the errors.",
+        ),
     };
     text.push('\n');
     text.push_str(sum);
@@ -92,8 +97,8 @@ mod tests {
     #[test]
     fn text_report_is_complete_and_escaped() {
         let plain = text(&[finding()], Wording::Plain);
-assert!(plain.contains("finding others automatically\n         saw: [eth0 in] incoming mDNS"), "{plain}");
-let text = text(&[finding(), Finding::ok("peer", "bob is there")], Wording::Released);
+        assert!(plain.contains("finding others automatically\n         saw: [eth0 in] incoming mDNS"), "{plain}");
+        let text = text(&[finding(), Finding::ok("peer", "bob is there")], Wording::Released);
         assert!(text.starts_with("ERROR    [eth0 in] incoming mDNS is blocked\n         why: word word"), "{text}");
         assert!(text.contains("\nok       bob is there\n"), "{text}");
         assert!(text.ends_with("\n\nSomething keeps nodes from connecting; see the errors.\n"), "{text}");

@@ -70,7 +70,8 @@ impl Session {
             }
         }
         if shutdown.is_some() {
-            result = result.and(Err(Failure::unexpected("distchat ended before it had finished shutting down".to_owned())));
+            result =
+                result.and(Err(Failure::unexpected("distchat ended before it had finished shutting down".to_owned())));
         }
         if readable {
             tokio::select! {

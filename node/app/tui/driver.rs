@@ -230,7 +230,9 @@ impl Chat {
     fn on_notification(&mut self, notification: Notification) {
         match notification {
             Notification::Update(update) => self.app.update(update),
-            Notification::Gone => self.app.notice("the other distchat on this computer has stopped; reconnecting", true),
+            Notification::Gone => {
+                self.app.notice("the other distchat on this computer has stopped; reconnecting", true)
+            }
             Notification::Back => {
                 let rooms = self.app.rooms.iter().filter(|room| !room.is_leaving);
                 self.app.request(Request::OpenAgain(rooms.map(|room| room.name.clone()).collect()));

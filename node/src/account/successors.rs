@@ -22,7 +22,8 @@ use super::{
 use crate::model::{error::RoomError, private::PrivateError};
 
 /// Why nothing is written in an earlier room.
-pub(crate) const HAS_SUCCESSOR: &str = "it has moved to a new room, and removed members would read this; write in the new room";
+pub(crate) const HAS_SUCCESSOR: &str =
+    "it has moved to a new room, and removed members would read this; write in the new room";
 pub(super) const MEMBERS_UNKNOWN: &str =
     "this device does not know its members yet; connect to your other device, or to a member";
 

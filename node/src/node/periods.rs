@@ -61,7 +61,9 @@ impl Inner {
     }
 
     pub(super) fn check_forgetting_limit(&self) -> Result<(), RoomError> {
-        let why = || format!("{MAX_FORGETTING} rooms with disappearing messages are open, which is the limit: leave one first");
+        let why = || {
+            format!("{MAX_FORGETTING} rooms with disappearing messages are open, which is the limit: leave one first")
+        };
         let current = self.anchors().iter().filter(|slot| !slot.access.is_replaced).count();
         if current < MAX_FORGETTING { Ok(()) } else { Err(RoomError::Store(why())) }
     }

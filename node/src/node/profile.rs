@@ -244,7 +244,10 @@ fn load_key(dir: &Path, history_exists: bool, warnings: &mut Vec<String>) -> Res
         }
         Err(error) if error.kind() == ErrorKind::NotFound => {
             if history_exists {
-                warnings.push(format!("the key {} was missing: you have a new one, so others see you as a new person", path.display()));
+                warnings.push(format!(
+                    "the key {} was missing: you have a new one, so others see you as a new person",
+                    path.display()
+                ));
             }
             let seed = new_seed().map_err(failed)?;
             write_key(dir, &seed).map_err(failed)?;

@@ -79,7 +79,10 @@ impl Room {
     /// As for [`Room::messages`], and if the room forgets.
     pub async fn export(&self, before: Option<Key>, max_bytes: usize) -> Result<ExportPage, RoomError> {
         if self.lifetime().is_some() {
-            return Err(RoomError::Store(format!("{} has disappearing messages, and so cannot be exported", self.name())));
+            return Err(RoomError::Store(format!(
+                "{} has disappearing messages, and so cannot be exported",
+                self.name()
+            )));
         }
         let space = max_bytes
             .min(MAX_CARRY_PAGE)

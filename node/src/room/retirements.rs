@@ -147,7 +147,10 @@ fn warn(slot: &Slot, shared: &Shared, Retirement { author, offered, .. }: &Retir
             format!("your key was replaced by {keys}: you can read in this profile, but no longer write")
         }
         1 if slot.access.partner().is_none() => return,
-        1 => format!("{} has replaced the key {key} with {keys}: ask them in person whether the new key is theirs", slot.name),
+        1 => format!(
+            "{} has replaced the key {key} with {keys}: ask them in person whether the new key is theirs",
+            slot.name
+        ),
         _ => format!("{keys} each claim to replace the key {key}, and one may be a thief's: ask its owner"),
     };
     shared.events.emit(Event::Warning { code: "key-retired".into(), message });

@@ -198,7 +198,10 @@ fn waiting_says_that_somebody_must_fetch() {
     let path = folder(ann.launch(), "out").join("image.iso");
     fs::write(&path, content(LARGE)).unwrap();
     let sharing = Chat::start(command(ann.launch(), &["share", "general", text(&path), "--wait", "1"]));
-    sharing.wait_told("image.iso (6.0 MB) is too large to be downloaded automatically: somebody must download it", PATIENCE);
+    sharing.wait_told(
+        "image.iso (6.0 MB) is too large to be downloaded automatically: somebody must download it",
+        PATIENCE,
+    );
     wait_file(&bob, "image.iso");
     get(bob.launch(), "general", "image.iso", LARGE);
     wait_event(&sharing, "holders");

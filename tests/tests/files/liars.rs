@@ -73,7 +73,11 @@ fn holder_that_sends_wrong_bytes_is_dropped_for_another() {
         std::future::pending().await
     };
     meanwhile(liar, || {
-        assert_fails(&getting(bob.launch(), "general", "image.iso").run(b""), 9, "does not match the file that was shared");
+        assert_fails(
+            &getting(bob.launch(), "general", "image.iso").run(b""),
+            9,
+            "does not match the file that was shared",
+        );
         assert_eq!(names(&folder(bob.launch(), "in")), [""; 0]);
         ann.restart();
         let peer = ann.ready("peer_id");

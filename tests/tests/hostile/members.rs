@@ -82,7 +82,9 @@ fn flooding_member_is_throttled_then_banned() {
         talk(&bob, &ann, "during the flood", 1000);
         ann.wait_for("what it says of the flood", PATIENCE, |event| {
             is(event, "error")
-                && event["message"].as_str().is_some_and(|message| message.contains("floods this computer with messages"))
+                && event["message"]
+                    .as_str()
+                    .is_some_and(|message| message.contains("floods this computer with messages"))
         });
         talk(&ann, &bob, "afterwards", 100);
     });

@@ -6,12 +6,12 @@ use distchat_node::RoomName;
 
 use crate::cli::args::Args;
 use crate::client::counts;
-use crate::client::text::Wording;
 use crate::client::printer::Printer;
 use crate::client::private::{secret, via::mailbox};
 use crate::client::report::Report;
 use crate::client::rpc::{Client, Room};
 use crate::client::session::{self, Keeper};
+use crate::client::text::Wording;
 use crate::process::exit::Failure;
 use crate::process::input::{Input, LONGEST, Stdin};
 use crate::process::output::Closed;
@@ -55,10 +55,10 @@ impl Context {
             Report::Error { code, message } => {
                 self.printer.say(&Report::Error { code: code.clone(), message: secret::hide(message) });
             }
-_ if self.printer.wording() == Wording::Plain => {
-let recounted = Box::pin(counts::recount(&self.client, report)).await;
-self.printer.say(recounted.as_ref().unwrap_or(report));
-}
+            _ if self.printer.wording() == Wording::Plain => {
+                let recounted = Box::pin(counts::recount(&self.client, report)).await;
+                self.printer.say(recounted.as_ref().unwrap_or(report));
+            }
             _ => self.printer.say(report),
         }
         while self.printer.stdout.is_pending() {

@@ -5,8 +5,8 @@ use std::io::Write;
 use clap::Args;
 use distchat_node::{Builder, Multiaddr};
 
-use crate::client::text::Wording;
 use crate::client::address;
+use crate::client::text::Wording;
 use crate::doctor::{self, worst};
 use crate::process::exit::Failure;
 use crate::process::{escape, output};

@@ -93,7 +93,9 @@ impl Export {
         if is_private {
             let more =
                 if self.target.is_notes() { ", and, if you have several devices, all your private rooms" } else { "" };
-            context.notice(format!("an export is not encrypted: whoever has it can read and join {}{more}", self.target)).await?;
+            context
+                .notice(format!("an export is not encrypted: whoever has it can read and join {}{more}", self.target))
+                .await?;
         }
         if let Some(earlier) = roll::earlier_messages(&context.client, &self.target).await {
             context.notice(format!("this export lacks {earlier}: export each room")).await?;
@@ -104,7 +106,9 @@ impl Export {
             None => Box::new(std::io::stdout()),
         };
         let mut messages = self.write(&room, full_name, to).await?;
-if context.printer.is_text() { messages = counts::in_room(&context.client, &self.target).await.unwrap_or(messages); }
+        if context.printer.is_text() {
+            messages = counts::in_room(&context.client, &self.target).await.unwrap_or(messages);
+        }
         self.blocking(move || part.map_or(Ok(()), PartFile::finish)).await?;
         // In JSON this report would go to stdout, where the bundle is.
         let file = self.output.as_ref().map(|path| path.display().to_string());

@@ -58,7 +58,7 @@ impl Forget {
         let author = roll::pick(&room, &members, who)?;
         if !self.yes {
             counts::of_members(&context.client, &room, &mut members).await;
-let named: String = members.iter().filter(|it| it.author == author).map(private::report::member).collect();
+            let named: String = members.iter().filter(|it| it.author == author).map(private::report::member).collect();
             let question = format!(
                 "delete everything that {named} wrote in {room} from this computer? Then {room} stays offline: you \
                  can no longer delete your messages there, and do not see what others delete"
@@ -72,8 +72,11 @@ let named: String = members.iter().filter(|it| it.author == author).map(private:
 
 /// Returns what forgetting a room leaves, and what else it affects. A node of an older release knows of less.
 async fn consequences(node: &Client, room: &RoomName) -> Vec<String> {
-    let mut all =
-        Vec::from_iter(roll::earlier_messages(node, room).await.map(|it| format!("this keeps {it}: to delete those, too, `forget` each room")));
+    let mut all = Vec::from_iter(
+        roll::earlier_messages(node, room)
+            .await
+            .map(|it| format!("this keeps {it}: to delete those, too, `forget` each room")),
+    );
     for succession in node.successions().await.unwrap_or_default().iter().filter(|it| it.earlier == *room) {
         all.push(format!("{} then no longer shows the messages and files of {room}", succession.room));
         let awaited = Vec::from_iter(succession.awaited.iter().map(private::report::person)).join(", ");

@@ -62,10 +62,14 @@ impl DeviceReport {
         Some(match self {
             Self::Accepted { name } => format!("{name} is accepted here; to finish, accept this device on {name}, too"),
             Self::Forgotten { name } => {
-                format!("{name} is off the list. If it was not wiped, it can still read and write as you: `retire` \
-                     replaces your key")
+                format!(
+                    "{name} is off the list. If it was not wiped, it can still read and write as you: `retire` \
+                     replaces your key"
+                )
             }
-            Self::Answered(true) => "the device is being linked: keep distchat running here until it has your messages".to_owned(),
+            Self::Answered(true) => {
+                "the device is being linked: keep distchat running here until it has your messages".to_owned()
+            }
             Self::Answered(false) => "the device was not linked, and the code does not work any more".to_owned(),
             Self::Linked { name, author } => format!("this device and {name} are both you ({}) now", author.short()),
             Self::Retired { old, new, profile } => format!(

@@ -3,8 +3,8 @@
 use distchat_node::{AuthorId, HeldPeer, HomeGuard, Homes, NetworkId, RoomName};
 use serde_json::{Value, json};
 
-use crate::client::text::Wording;
 use crate::client::private::report::person;
+use crate::client::text::Wording;
 use crate::process::escape::visible;
 
 #[derive(Clone, Debug)]
@@ -26,7 +26,7 @@ impl HomeReport {
                 let mark = |home: &NetworkId| if here.iter().any(|here| here.matches(home)) { ", here" } else { "" };
                 let homes_rows = (1..).zip(homes).map(|(number, home)| format!("{number}  {home}{}", mark(home)));
                 let waiting = wording.pick("waiting for your approval", "held back");
-let rows = homes_rows.chain(held.iter().map(|peer| format!("{waiting}: {}", who(peer))));
+                let rows = homes_rows.chain(held.iter().map(|peer| format!("{waiting}: {}", who(peer))));
                 let notice = match guard {
                     HomeGuard::On if homes.is_empty() => Some(format!("{room} has no trusted network")),
                     HomeGuard::On => None,
@@ -35,14 +35,21 @@ let rows = homes_rows.chain(held.iter().map(|peer| format!("{waiting}: {}", who(
                 return (rows.map(|row| visible(&row).into_owned()).collect(), notice);
             }
             Self::Added(Homes { room, here, .. }) => {
-                format!("{room} now trusts the network {}: everybody there can read all of it, and write", networks(here))
+                format!(
+                    "{room} now trusts the network {}: everybody there can read all of it, and write",
+                    networks(here)
+                )
             }
             Self::Dropped { room, home } => {
                 format!("{room} no longer trusts the network {home}; those who have joined there are still let in")
             }
             Self::Admitted { room, author } => format!("{} may join {room} on any network", author.short()),
-            Self::Guard(true) => "outside of its trusted networks, new people now need approval to join a public room".to_owned(),
-            Self::Guard(false) => "anybody can now join your public rooms and read their history, on any network".to_owned(),
+            Self::Guard(true) => {
+                "outside of its trusted networks, new people now need approval to join a public room".to_owned()
+            }
+            Self::Guard(false) => {
+                "anybody can now join your public rooms and read their history, on any network".to_owned()
+            }
         };
         (Vec::new(), Some(notice))
     }
@@ -78,7 +85,11 @@ pub(crate) fn who(peer: &HeldPeer) -> String {
 
 /// Says that a peer is held back, and why.
 fn held(peer: &HeldPeer) -> String {
-    format!("{} is waiting for your approval to join {}: they are new, and not on a trusted network", who(peer), peer.room)
+    format!(
+        "{} is waiting for your approval to join {}: they are new, and not on a trusted network",
+        who(peer),
+        peer.room
+    )
 }
 
 /// Says how a held peer is let in.

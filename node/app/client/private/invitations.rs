@@ -24,10 +24,14 @@ async fn accept(node: &Client, current: Option<&RoomName>, which: Option<&Secret
         (None, []) if which.is_some() => {
             Err(Problem::new("no-invitation", "there is no such invitation or request; `contacts` lists yours"))
         }
-        (None, []) => {
-            Err(Problem::new("no-invitation", "you have no invitation or request; if you were given an invitation, paste it after `accept`"))
-        }
-        _ => Err(Problem::new("usage", "several people are waiting: `contacts` lists them, and `accept WHO` chooses one")),
+        (None, []) => Err(Problem::new(
+            "no-invitation",
+            "you have no invitation or request; if you were given an invitation, paste it after `accept`",
+        )),
+        _ => Err(Problem::new(
+            "usage",
+            "several people are waiting: `contacts` lists them, and `accept WHO` chooses one",
+        )),
     }
 }
 

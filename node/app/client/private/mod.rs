@@ -198,7 +198,10 @@ async fn rebind(node: &Client, name: String, key: String) -> Result<Private, Pro
     let digits = key.rsplit(['-', '/', '@']).next().unwrap_or_default().to_ascii_lowercase();
     let new = if is_key(&digits) { Some(node.find_person(key).await?) } else { None };
     let Some(new) = new.filter(|new| new.author.to_string().starts_with(&digits)) else {
-        return Err(Problem::new("usage", "this needs a key, not a name: give at least the first 8 digits of the new key"));
+        return Err(Problem::new(
+            "usage",
+            "this needs a key, not a name: give at least the first 8 digits of the new key",
+        ));
     };
     let contact = node.rebind(name, new.author).await?;
     let was = contacts.iter().find(|it| it.author == new.author).unwrap_or(&contact).room.clone();
@@ -227,8 +230,9 @@ pub(crate) async fn after_joining(node: &Client, reports: &[Private], run: &str)
         node.invitations().await.unwrap_or_default().into_iter().rfind(|it| it.replaces.is_some() || is_recent(it));
     let other = others.and_then(|other| Private::Invited(other.into()).text(run).1);
     let lifetime = node.full_name(room).await.ok().and_then(|name| name.lifetime());
-    let forgets =
-        lifetime.map(|lifetime| format!("messages and files in {room} disappear after {lifetime}; members can still make copies"));
+    let forgets = lifetime.map(|lifetime| {
+        format!("messages and files in {room} disappear after {lifetime}; members can still make copies")
+    });
     forgets
         .into_iter()
         .chain(alias_warning(node, room).await)

@@ -41,7 +41,10 @@ impl Moving {
         alone: Duration,
     ) -> Result<Option<String>, Problem> {
         if room.is_conversation() {
-            return Err(Problem::new("not-private", "direct messages cannot be moved: `private LABEL` makes a new room"));
+            return Err(Problem::new(
+                "not-private",
+                "direct messages cannot be moved: `private LABEL` makes a new room",
+            ));
         }
         if self.label.is_conversation() || self.label.is_secret() {
             return Err(PrivateError::Label.into());

@@ -102,18 +102,18 @@ pub(crate) enum Private {
 impl Private {
     /// Returns the lines of data, escaped, and a notice, which is not. `run` is what stands before a command's name.
     pub(crate) fn text(&self, run: &str) -> (Vec<String>, Option<String>) {
-self.text_in(run, Wording::Plain)
-}
+        self.text_in(run, Wording::Plain)
+    }
 
-pub(crate) fn text_in(&self, run: &str, wording: Wording) -> (Vec<String>, Option<String>) {
-(self.rows(wording).iter().map(|row| visible(row).into_owned()).collect(), self.notice(run))
+    pub(crate) fn text_in(&self, run: &str, wording: Wording) -> (Vec<String>, Option<String>) {
+        (self.rows(wording).iter().map(|row| visible(row).into_owned()).collect(), self.notice(run))
     }
 
     fn rows(&self, wording: Wording) -> Vec<String> {
-let heading = |room: &RoomName, count: usize| match wording {
-Wording::Plain => format!("who comes with you from {room} to the new room: {count}"),
-Wording::Released => format!("who moves on from {room} with you: {count}"),
-};
+        let heading = |room: &RoomName, count: usize| match wording {
+            Wording::Plain => format!("who comes with you from {room} to the new room: {count}"),
+            Wording::Released => format!("who moves on from {room} with you: {count}"),
+        };
         match self {
             Self::Joined(room) => vec![room.to_string()],
             Self::Invitation { text, .. } => vec![text.expose().clone()],
@@ -132,7 +132,7 @@ Wording::Released => format!("who moves on from {room} with you: {count}"),
             }
             Self::Moving { room, members } => {
                 let rows = members.iter().map(|member| member_in(member, wording));
-[heading(room, members.len())].into_iter().chain(rows).collect()
+                [heading(room, members.len())].into_iter().chain(rows).collect()
             }
             _ => Vec::new(),
         }
@@ -152,7 +152,10 @@ Wording::Released => format!("who moves on from {room} with you: {count}"),
             Self::Invited(invitation) => {
                 let which = format!("{} {}", word(&invitation.via), invitation.label);
                 let which = if secret::is_meant(&which) { invitation.key.id.short() } else { which };
-                format!("{}; `{run}accept {which}` joins, `{run}decline {which}` declines", invited(invitation, Wording::Plain))
+                format!(
+                    "{}; `{run}accept {which}` joins, `{run}decline {which}` declines",
+                    invited(invitation, Wording::Plain)
+                )
             }
             Self::Declined(invitation) => {
                 format!("the invitation to {} is declined; {} is not told", invitation.label, person(&invitation.from))
@@ -175,7 +178,10 @@ Wording::Released => format!("who moves on from {room} with you: {count}"),
             Self::Rebound { contact, old, .. } => {
                 let (name, key) = (word(&contact.room), contact.author.short());
                 let old = old.as_ref().map(|old| format!("; your earlier messages are in {old}")).unwrap_or_default();
-                format!("you now use {name}'s new key {key}, {}: `{run}verify {name}` checks that it is theirs{old}", trust(contact.trust))
+                format!(
+                    "you now use {name}'s new key {key}, {}: `{run}verify {name}` checks that it is theirs{old}",
+                    trust(contact.trust)
+                )
             }
             Self::Code { contact, .. } => {
                 let verify = format!("{run}verify {}", word(&contact.room));
@@ -199,10 +205,7 @@ Wording::Released => format!("who moves on from {room} with you: {count}"),
             }
             Self::Moving { .. } => "--with WHO or --without WHO chooses others".to_owned(),
             Self::Thinned { room, author, .. } => {
-                format!(
-                    "the messages of {} are deleted from {room}, which stays offline",
-                    author.short()
-                )
+                format!("the messages of {} are deleted from {room}, which stays offline", author.short())
             }
             Self::Moved { room, members } if members.is_empty() => format!("you are alone in the new {room}"),
             Self::Moved { room, members } => {
@@ -223,11 +226,15 @@ Wording::Released => format!("who moves on from {room} with you: {count}"),
                 format!("{room} now goes to a new key; your earlier messages are in {old}")
             }
             Self::Replaced { room, old } => format!("{room} is a new room now; the old one is {old}"),
-            Self::Carried { room, .. } => format!("{room} is not reachable: your message will be delivered when they are back, by others who cannot \
-                 read it"),
+            Self::Carried { room, .. } => format!(
+                "{room} is not reachable: your message will be delivered when they are back, by others who cannot \
+                 read it"
+            ),
             Self::Undelivered(room) => {
-                format!("{room} is not reachable: your message will be delivered when they are back, if distchat is \
-                     running here")
+                format!(
+                    "{room} is not reachable: your message will be delivered when they are back, if distchat is \
+                     running here"
+                )
             }
         })
     }
@@ -353,7 +360,7 @@ fn named(author: AuthorId, nick: Option<&String>) -> String {
 
 /// Names a member, with the number of their messages.
 pub(crate) fn member(member: &Member) -> String {
-member_in(member, Wording::Plain)
+    member_in(member, Wording::Plain)
 }
 
 fn member_in(member: &Member, wording: Wording) -> String {
@@ -369,28 +376,30 @@ pub(crate) fn moved_on_briefly(moved: &Move) -> String {
     let brief =
         |person: &Person| person.nick.as_ref().map_or_else(|| person.author.short(), |nick| name(nick).to_string());
     let names = |people: &[Person]| (!people.is_empty()).then(|| list(people.iter().map(brief)));
-let what = match (moved.is_rival, names(&moved.left_out)) {
-(false, None) => "moved to a new room".to_owned(),
-(false, Some(removed)) => format!("removed {removed} and made a new room"),
-(true, None) => "made another new room".to_owned(),
-(true, Some(removed)) => format!("made another new room without {removed}"),
-};
-let with = names(&moved.kept).map(|kept| format!(", with {kept}")).unwrap_or_default();
-format!("{} {what}{with}", brief(&moved.by))
+    let what = match (moved.is_rival, names(&moved.left_out)) {
+        (false, None) => "moved to a new room".to_owned(),
+        (false, Some(removed)) => format!("removed {removed} and made a new room"),
+        (true, None) => "made another new room".to_owned(),
+        (true, Some(removed)) => format!("made another new room without {removed}"),
+    };
+    let with = names(&moved.kept).map(|kept| format!(", with {kept}")).unwrap_or_default();
+    format!("{} {what}{with}", brief(&moved.by))
 }
 
 /// Says who has moved on, and who reads what the user writes.
 pub(crate) fn moved_on(moved: &Move) -> String {
     let (by, room) = (person(&moved.by), &moved.room);
     let (removed, via) = (list(moved.left_out.iter().map(person)), through(moved.relay.as_deref()));
-let without = match (moved.is_rival, moved.left_out.is_empty()) {
-(false, true) => return format!("{by} moved {room} to a new room{via}"),
-(false, false) => {
-return format!("{by} removed {removed} by moving {room} to a new room{via}. {removed} can still read this one");
-}
-(true, true) => via,
-(true, false) => format!(" without {removed}{via}"),
-};
+    let without = match (moved.is_rival, moved.left_out.is_empty()) {
+        (false, true) => return format!("{by} moved {room} to a new room{via}"),
+        (false, false) => {
+            return format!(
+                "{by} removed {removed} by moving {room} to a new room{via}. {removed} can still read this one"
+            );
+        }
+        (true, true) => via,
+        (true, false) => format!(" without {removed}{via}"),
+    };
     if moved.kept.contains(&moved.by) {
         return format!("{by}, who was removed from {room}, has made another new room{without}, and reads all of that");
     }
@@ -408,8 +417,8 @@ return format!("{by} removed {removed} by moving {room} to a new room{via}. {rem
 }
 
 fn keeps(lifetime: Option<Lifetime>, wording: Wording) -> String {
-let Some(time) = lifetime else { return String::new() };
-wording.pick(format!(" (messages disappear after {time})"), format!(", which keeps lines for {time}"))
+    let Some(time) = lifetime else { return String::new() };
+    wording.pick(format!(" (messages disappear after {time})"), format!(", which keeps lines for {time}"))
 }
 
 fn through(relay: Option<&str>) -> String {
@@ -421,7 +430,10 @@ pub(crate) fn after_move(moved: &Move, run: &str) -> String {
     let dismiss = if run == "/" { "/dismiss".to_owned() } else { format!("{run}dismiss {}", moved.room) };
     match moved.invitation {
         Some(key) => format!("`{run}accept {}` joins the new room, and `{dismiss}` stays in this one", key.id.short()),
-        None => format!("if you are invited, `{run}accept {}` joins the new room; `{dismiss}` stays in this one", moved.room),
+        None => format!(
+            "if you are invited, `{run}accept {}` joins the new room; `{dismiss}` stays in this one",
+            moved.room
+        ),
     }
 }
 

@@ -153,7 +153,8 @@ fn of_held(room: &RoomName, peers: &[HeldPeer]) -> Alert {
     answers.extend(peers.iter().any(|peer| peer.network.is_some()).then(|| (home_label(room), "/here yes".to_owned())));
     answers.push(("make a new private room for the people here".to_owned(), "/private here".to_owned()));
     let count = if peers.len() == 1 { "1 person is".to_owned() } else { format!("{} people are", peers.len()) };
-    let (summary, is_new) = (format!("{count} waiting for your approval to join {room}"), peers.iter().any(|peer| peer.is_new));
+    let (summary, is_new) =
+        (format!("{count} waiting for your approval to join {room}"), peers.iter().any(|peer| peer.is_new));
     Alert { title: HOME, room: Some(room.clone()), summary, text, hint: "/here", answers, is_new }
 }
 
@@ -260,8 +261,10 @@ fn undecided() -> Alert {
     let text = "A public room such as general is the same room on every network. If you open it in a cafe, a stranger there \
          gets its whole history, and their messages reach your colleagues.\nEach room can instead trust only the \
          network on which you use it with others. Elsewhere, new people need your approval.";
-    let answers =
-        [("ask me outside of trusted networks", "/here guard on"), ("let anybody in, on any network", "/here guard off")];
+    let answers = [
+        ("ask me outside of trusted networks", "/here guard on"),
+        ("let anybody in, on any network", "/here guard off"),
+    ];
     Alert {
         title: HOME,
         room: None,

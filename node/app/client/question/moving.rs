@@ -11,7 +11,7 @@ use crate::client::slash::Command;
 /// The answer names the keys, so that nobody who enters meanwhile is invited unseen.
 pub(crate) async fn ask(node: &Client, room: &RoomName, moving: &Moving) -> Result<Question, Problem> {
     let mut roll = moving.roll(node, room).await?;
-counts::of_members(node, room, &mut roll.members).await;
+    counts::of_members(node, room, &mut roll.members).await;
     let (members, excluded) = (&roll.members, roll.exclusions().and_then(|it| it.text("/").1));
     let excluded = excluded.map(|it| format!("; {it}")).unwrap_or_default();
     let names =

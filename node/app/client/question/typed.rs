@@ -27,10 +27,16 @@ pub(crate) fn warning(line: &str, command: &Command, room: &RoomName) -> Option<
         return Some(format!("this is not a command, so it goes to {}", audience(room)));
     }
     if relay_address(line, command).is_some() && secret::find(line).is_none() {
-        return Some(format!("this message has a relay's address in it, and goes to {}; `/via` sets one", audience(room)));
+        return Some(format!(
+            "this message has a relay's address in it, and goes to {}; `/via` sets one",
+            audience(room)
+        ));
     }
     secret::find(line).filter(|_| is_published(command))?;
-    Some(format!("this message has an invitation in it, and goes to {}; `/accept` joins with an invitation", audience(room)))
+    Some(format!(
+        "this message has an invitation in it, and goes to {}; `/accept` joins with an invitation",
+        audience(room)
+    ))
 }
 
 fn is_published(command: &Command) -> bool {

@@ -273,7 +273,8 @@ impl Client {
             Behind::There(remote) => {
                 let (reply, answer) = oneshot::channel();
                 remote.order(Order { request: request.clone(), reply }).await;
-                let answer = answer.await.unwrap_or_else(|_| Err(closed("disconnected from the running distchat".into())));
+                let answer =
+                    answer.await.unwrap_or_else(|_| Err(closed("disconnected from the running distchat".into())));
                 if remote.level() > 0 {
                     return answer;
                 }

@@ -94,9 +94,11 @@ pub(crate) async fn spread(node: &Client, action: &Action, patience: Duration) -
             "no other member knows of this invitation, so distchat must be running here when it is accepted".to_owned()
         }
         _ if team.is_in_sync || team.members.len() == 1 || has_company(&team) => return Ok(None),
-        _ => "no other member has heard of this yet: it takes effect for them once they are online while distchat runs \
+        _ => {
+            "no other member has heard of this yet: it takes effect for them once they are online while distchat runs \
              here"
-            .to_owned(),
+                .to_owned()
+        }
     };
     Ok(Some(TeamReport::Undelivered { team: team.name, text }))
 }

@@ -105,7 +105,9 @@ pub struct Retirement {
 #[non_exhaustive]
 pub enum DeviceError {
     /// The text is no code.
-    #[error("this is not a link code, or it has a typo: it looks like `link-` and nine groups of four digits and letters")]
+    #[error(
+        "this is not a link code, or it has a typo: it looks like `link-` and nine groups of four digits and letters"
+    )]
     Code,
     /// The profile has something that linking would destroy.
     #[error(

@@ -196,8 +196,10 @@ pub enum PrivateError {
     #[error("these direct messages are not yours, or the other person is not known in this profile")]
     ForeignConversation,
     /// There is no place for a further request.
-    #[error("too many people have asked to send you direct messages: further ones are refused until you accept or block \
-         some")]
+    #[error(
+        "too many people have asked to send you direct messages: further ones are refused until you accept or block \
+         some"
+    )]
     TooManyRequests,
     /// An invitation cannot list that many.
     #[error("at most {MAX_INVITED} members can move to a new room together")]

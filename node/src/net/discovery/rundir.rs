@@ -205,7 +205,10 @@ impl Files {
         // The files may have been deleted, for example by a cleanup of /tmp.
         if self.lock.is_none() || !lock.exists() {
             self.claim(&lock).map_err(|Unusable(why)| {
-                Unusable(format!("profiles on this computer cannot find each other through {}: {why}", self.dir.display()))
+                Unusable(format!(
+                    "profiles on this computer cannot find each other through {}: {why}",
+                    self.dir.display()
+                ))
             })?;
             self.written.clear();
         }
@@ -218,7 +221,10 @@ impl Files {
         if let Err(error) = written.and_then(|()| fs::rename(&draft, &addr)) {
             // An unfinished file is useless. If it cannot be removed now, it is removed once it is stale.
             let _ = fs::remove_file(&draft);
-            return Err(Unusable(format!("other profiles on this computer may not find this one: {} ({error})", addr.display())));
+            return Err(Unusable(format!(
+                "other profiles on this computer may not find this one: {} ({error})",
+                addr.display()
+            )));
         }
         self.written = addresses.to_vec();
         Ok(())

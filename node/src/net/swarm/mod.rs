@@ -382,7 +382,10 @@ impl Task {
     /// Refuses a peer for its offences, and tells the user.
     fn refuse_because(&mut self, peer: PeerId, why: &str) {
         self.out.counting.refused.add();
-        self.out.warn("peer-refused", format!("the computer {peer} is refused for {} minutes: {why}", REFUSED.as_secs() / 60));
+        self.out.warn(
+            "peer-refused",
+            format!("the computer {peer} is refused for {} minutes: {why}", REFUSED.as_secs() / 60),
+        );
         self.refuse(peer);
     }
 

@@ -92,14 +92,16 @@ impl Task {
             return None;
         }
         if self.slot.access.is_thinned {
-            let why =
-                "you deleted somebody's messages from it, so it stays offline; write in the new room, or `forget` all \
+            let why = "you deleted somebody's messages from it, so it stays offline; write in the new room, or `forget` all \
                  of it first";
             return Some(self.slot.paused(why.into()));
         }
         if self.is_full_request() {
             return Some(
-                self.slot.paused("it is waiting for your approval, and has reached the limit for a request; `accept` lets more in".into()),
+                self.slot.paused(
+                    "it is waiting for your approval, and has reached the limit for a request; `accept` lets more in"
+                        .into(),
+                ),
             );
         }
         if self.is_full() {

@@ -131,7 +131,10 @@ fn travelling_laptop_merges_nothing_and_colleagues_still_talk() {
     assert!(run(eve.launch(), &["files", "general"]).iter().all(|file| !file.to_string().contains("plan.txt")));
 
     let sent = ann.launch().clone().without_rooms().options(["send", "general", "from a script"]).run(b"");
-    assert!(sent.code == Some(0) && sent.stderr.concat().contains("is waiting for your approval to join general"), "{sent:?}");
+    assert!(
+        sent.code == Some(0) && sent.stderr.concat().contains("is waiting for your approval to join general"),
+        "{sent:?}"
+    );
 
     sites.go(COLLEAGUE, CAFE);
     talk(&ann, &bob, "at the cafe");
@@ -499,7 +502,7 @@ fn page_offers_to_admit_a_held_stranger() {
     let (ann, eve) = sites.cafe();
     let server = Server::start(ann.launch().clone().without_rooms(), &["--port", "0"]);
     let mut page = Browser::open(sites.lan.host(LAPTOP), &server.url, (1280, 800));
-    page.run("await page.getByText('1 person is waiting for your approval to join general').waitFor(); await click('Decide')");
+    page.run("await page.getByText('1 person is waiting for your approval to join general').waitFor(); await click('Review')");
     page.run("await page.getByText('This cannot be undone').waitFor()");
     assert_eq!(page.run("return violations()"), serde_json::json!([]));
     page.run("await page.getByRole('button', {name: 'let in'}).click(); await line('cafe chatter').waitFor()");

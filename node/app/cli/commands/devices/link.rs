@@ -66,8 +66,9 @@ impl Link {
             words => words.join(" "),
         };
         let code = LinkCode::read(&text).ok_or(DeviceError::Code)?;
-        let asking =
-            |name: &str| diagnostics.say(&format!("* now confirm on your other device that {} is yours", visible(name)));
+        let asking = |name: &str| {
+            diagnostics.say(&format!("* now confirm on your other device that {} is yours", visible(name)))
+        };
         let link = || Box::pin(Builder::from(config.clone()).link(&code, self.timeout, asking));
         self.linked = Some(match link().await {
             Err(DeviceError::Used(name)) if self.set_aside || aside::is_wanted(&name, diagnostics).await? => {
@@ -93,7 +94,13 @@ impl Link {
             match node.link_state().await? {
                 Some(LinkState::Open) => sleep(POLL).await,
                 Some(LinkState::Asking { name, host }) => break (name, host),
-                _ => return Err(Problem::new("link-expired", "the code has expired, so no device was linked: `distchat link` shows a new one").into()),
+                _ => {
+                    return Err(Problem::new(
+                        "link-expired",
+                        "the code has expired, so no device was linked: `distchat link` shows a new one",
+                    )
+                    .into());
+                }
             }
         };
         context.say(&Report::Device(DeviceReport::Asking { name: name.clone(), host })).await?;
@@ -124,9 +131,10 @@ impl Link {
         let until = Instant::now() + self.timeout;
         while is_connected(&node, id).await?.is_none() {
             if Instant::now() > until {
-                let why =
-                    format!("{name} has not confirmed the link. If it worked, `distchat devices` lists it once both are \
-                         online");
+                let why = format!(
+                    "{name} has not confirmed the link. If it worked, `distchat devices` lists it once both are \
+                         online"
+                );
                 return Err(Failure::unconfirmed(why));
             }
             sleep(POLL).await;

@@ -111,9 +111,10 @@ impl Retire {
         block_in_place(|| Retiring::end(&here))?;
         if is_resumed {
             let (old, new) = (old.short(), new.short());
-            let done =
-                format!("the interrupted replacement of your key {old} is now finished; to replace {new}, too, run this \
-                     again");
+            let done = format!(
+                "the interrupted replacement of your key {old} is now finished; to replace {new}, too, run this \
+                     again"
+            );
             context.notice(done).await?;
         }
         context.linger().await;
@@ -128,8 +129,7 @@ impl Retire {
         let old = context.client.author();
         if let Some(earlier) = context.client.retirements().await?.iter().find(|it| it.author == old) {
             let keys = earlier.offered.iter().map(AuthorId::short).collect::<Vec<_>>().join(" and ");
-            let advice =
-                "if that key is yours, stop here, and link a new profile to the device that has it. Otherwise your \
+            let advice = "if that key is yours, stop here, and link a new profile to the device that has it. Otherwise your \
                  contacts see two new keys, and must choose";
             context.notice(format!("this key has already been replaced by {keys}; {advice}")).await?;
         }

@@ -220,8 +220,7 @@ async fn linger(context: &mut Context, room: &Room, files: Vec<SharedFile>) -> R
     for file in files {
         let until = if file.size <= AUTO_FETCH { until } else { Instant::now() };
         if share::holders(room, &file, 1, Some(until), Vec::new()).await?.is_empty() {
-            let hint =
-                "others can download it while distchat runs here with the room open; --wait 1 waits until somebody \
+            let hint = "others can download it while distchat runs here with the room open; --wait 1 waits until somebody \
                  has it";
             context.notice(format!("nobody else has {} yet: {hint}", file.name)).await?;
         }

@@ -3,11 +3,11 @@
 use distchat_node::{AuthorId, RoomName};
 
 use super::Context;
-use crate::client::text::Wording;
 use crate::client::homes::{held_in, report::HomeReport};
 use crate::client::private::via::{self, report::RelayReport};
 use crate::client::private::{report::Private, retired_reader, secret};
 use crate::client::question::switch;
+use crate::client::text::Wording;
 use crate::process::exit::Failure;
 
 /// Warns of each public room whose name looks like an invitation, or like a private room or a conversation of the profile.

@@ -25,7 +25,9 @@ pub(super) async fn run(tail: &Tail, context: &mut Context, path: &Path) -> Resu
     let (saved, mut delivery) = (file.saved().cloned(), Delivery::new(file));
     let is_request = is_request(&room).await?;
     if is_request {
-        context.notice(format!("{} is waiting for your approval: its messages come once you `accept` it", room.name())).await?;
+        context
+            .notice(format!("{} is waiting for your approval: its messages come once you `accept` it", room.name()))
+            .await?;
     }
     let mut printed = HashSet::new();
     let mut cursor = match saved {

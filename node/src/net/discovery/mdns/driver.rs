@@ -71,9 +71,10 @@ pub(crate) async fn run(surroundings: MdnsContext) {
 impl MdnsContext {
     /// Warns the user that mDNS does not work.
     fn warn(&self, why: &str) {
-        let message =
-            format!("other computers on this network cannot be found automatically ({why}): give their addresses with \
-                 --connect");
+        let message = format!(
+            "other computers on this network cannot be found automatically ({why}): give their addresses with \
+                 --connect"
+        );
         self.report("mdns-off", message);
     }
 
