@@ -137,13 +137,13 @@ fn starts_at_login_until_it_is_switched_off() {
     let mut page = Browser::open(machine, &got(machine, "xdg-open")[0], (1280, 800));
     page.run("await click('Settings')");
     for on in [false, true] {
-        page.expect("return page.getByLabel('Start at login').isChecked()", !on);
         page.run("await page.getByLabel('Start at login').click()");
+        page.expect("return page.getByLabel('Start at login').isChecked()", on);
         eventually("the switch holds", || entry.exists() == on && run(&ann, "service status")["starts_at_login"] == on);
         assert_eq!(served(&session, &ann, unit), process);
     }
     assert_eq!(run(&ann, "service status")["options"], installed["options"]);
-    page.run("await click('Quit'); await page.getByText('has quit').waitFor()");
+    page.run("await click('Quit'); await click('Quit'); await page.getByText('has quit').waitFor()");
     eventually("it ends for good", || session.systemctl(&format!("is-active {unit}")) == "inactive");
 
     session.systemctl(&format!("disable {unit}"));

@@ -116,7 +116,7 @@ impl Web {
             };
         }
         self.announce(context, &server).await?;
-        let ticket_url = server.ticket_url().filter(|_| !self.no_open);
+        let ticket_url = (!self.no_open).then(|| server.ticket_url());
         let opening = async {
             if let Some(url) = ticket_url
                 && let Err(error) = opener::open(url).await
