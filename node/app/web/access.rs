@@ -161,7 +161,7 @@ impl FromRequestParts<Site> for User {
             Audience::Owner => web.phones.with_cookie(&web.saved, secret).map(Self::Phone),
             Audience::Guests => web.guests()?.with_cookie(secret).map(Self::Guest),
         });
-        user.ok_or_else(|| Problem::new("unauthorized", "this browser is not logged in"))
+        user.ok_or_else(|| Problem::new("unauthorized", "this browser is not signed in: reload the page"))
     }
 }
 

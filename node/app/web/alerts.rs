@@ -86,7 +86,7 @@ async fn relay_trouble(node: &Client, room: &RoomName) -> Option<alert::Alert> {
     let relay = node.relays().await.ok()?.into_iter().find(|relay| relay.room == *room)?;
     let summary = match &relay.problem {
         Some(_) if via::mailbox::is_connected(&relay) => "has a problem with its relay",
-        Some(_) => "is cut off from its relay",
+        Some(_) => "cannot reach its relay, so people on other networks may not get your messages yet",
         None => relay.clock_offset_ms.map(|_| "has a relay whose clock differs from this computer's")?,
     };
     Some(alert::Alert::notice(alert::RELAY, room, format!("{room} {summary}"), via::report::state(&relay)))
@@ -96,7 +96,7 @@ async fn future(node: &Client, room: &RoomName) -> Option<alert::Alert> {
     let horizon = Key { time: node.room_info(room)?.horizon, id: MessageId([u8::MAX; 32]) };
     let lines = node.room(room)?.lines(Page::After(horizon, FUTURE)).await.ok()?;
     let summary = report::future(lines.iter().filter(|line| line.future && !line.muted), 0, clock::now_millis())?;
-    let why =
-        "A clock is wrong, or was: the writer's, or this computer's. Each message appears when its time has come.";
+    let why = "The sender's clock or this computer's is wrong, or was. Check the date and time on both. \
+               Each message appears when this computer's clock reaches its time.";
     Some(alert::Alert::notice("clocks", room, summary, why.to_owned()))
 }

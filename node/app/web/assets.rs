@@ -79,6 +79,7 @@ pub(super) const SOURCES: Sources = sources![
     "menu.js",
     "panels/account.js",
     "panels/alerts.js",
+    "panels/desktop.js",
     "panels/devices.js",
     "panels/drawers.js",
     "panels/guests.js",
@@ -121,6 +122,7 @@ pub(super) const SOURCES: Sources = sources![
     "transcript/viewport.js",
     "typing.js",
     "update.js",
+    "words.js",
 ];
 
 pub(super) const LAB_SOURCES: Sources = sources![

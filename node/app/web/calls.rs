@@ -28,6 +28,7 @@ pub(super) const TABLES: &[&[Operation<Caller>]] = &[
     completion::OPERATIONS,
     super::teams::OPERATIONS,
     super::lists::OPERATIONS,
+    super::desktop::OPERATIONS,
     compat::OPERATIONS,
 ];
 

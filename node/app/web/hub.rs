@@ -182,7 +182,7 @@ pub(super) async fn run(web: &Web, mut events: Events) {
                     has_missed = true;
                     rooms.extend(web.node.rooms().into_iter().map(|info| (info.name, vec![Change::Reload])));
                 }
-                Notification::Gone => web.hub.notice("the node has stopped; waiting for another"),
+                Notification::Gone => web.hub.notice("DistributedChat has stopped in the background; reconnecting"),
                 Notification::Update(Update::Event(Event::Room { room, state: RoomState::Left, .. })) => {
                     if web.guests().is_some_and(|guests| guests.room == room) {
                         web.hosting.end().await;

@@ -266,7 +266,7 @@ operations! {
         let room = self.web.room(&room);
         let size = room.files_among(vec![key]).await?.pop().ok_or(FileError::Unknown)?.file.size;
         if self.user.guest().is_some() && size > MAX_UPLOAD {
-            return Err(Problem::new("file-too-large", "the host must fetch a file of this size first"));
+            return Err(Problem::new("file-too-large", "this file is too large for guests to get: ask the host to get it first"));
         }
         room.fetch_file(key).await
     }

@@ -10,6 +10,7 @@ mod assets;
 mod calls;
 mod compat;
 mod completion;
+mod desktop;
 mod files;
 mod guests;
 mod hub;
@@ -38,6 +39,7 @@ use distchat_node::RoomName;
 use tokio_util::sync::DropGuard;
 
 use self::access::Audience;
+use self::desktop::tickets::Tickets;
 use self::guests::Guests;
 use self::guests::roster::Roster;
 use self::hub::Hub;
@@ -50,6 +52,7 @@ use self::saved::{Credential, Saved};
 use crate::client::files::blocking;
 use crate::client::nearby::Solitude;
 use crate::client::rpc::{Client, Events, Problem, Room};
+use crate::client::service::Service;
 use crate::process::listener::Listener;
 
 #[derive(Clone, Debug)]
@@ -60,14 +63,16 @@ pub(crate) struct Options {
     pub(crate) guests: Option<RoomName>,
     pub(crate) guest_listen: Option<SocketAddr>,
     pub(crate) guest_public_url: Option<PublicUrl>,
+    /// `None` without a profile on disk.
+    pub(crate) service: Option<Service>,
 }
 
 /// What all connections share.
 struct Web {
     node: Client,
     saved: Saved,
-    /// Lets the browser that the program opens log in once. Other users can see its command line.
-    ticket: Mutex<Option<Credential>>,
+    service: Option<Service>,
+    tickets: Tickets,
     hub: Hub,
     hosting: Hosting,
     phones: Phones,
@@ -102,9 +107,9 @@ impl Server {
         let address = options.port.map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
         let (owner, moved) = ports::bind(&saved, Audience::Owner, address, options.public_url.is_some()).await?;
         let (hosting, phones) = (Hosting::new(&options), Phones::new(options.public_url));
-        let (ticket, ends_hosting) = (Some(Credential::new()).into(), hosting.ended.clone().drop_guard());
-        let (hub, uploads) = Default::default();
-        let web = Arc::new(Web { node, saved, ticket, hub, hosting, phones, roster, solitude, uploads });
+        let (service, ends_hosting) = (options.service, hosting.ended.clone().drop_guard());
+        let (hub, tickets, uploads) = Default::default();
+        let web = Arc::new(Web { node, saved, service, tickets, hub, hosting, phones, roster, solitude, uploads });
         if let Some(room) = options.guests {
             web.hosting.begin(&web, room).await?;
         }
@@ -120,9 +125,9 @@ impl Server {
         owner_url(self.owner.address.port(), &self.web.saved.read(|saved| saved.token.clone()))
     }
 
-    /// A URL that works once.
-    pub(crate) fn ticket_url(&self) -> Option<String> {
-        lock(&self.web.ticket).as_ref().map(|ticket| owner_url(self.owner.address.port(), ticket))
+    /// Makes a URL that works once.
+    pub(crate) fn ticket_url(&self) -> String {
+        owner_url(self.owner.address.port(), &self.web.tickets.issue())
     }
 
     pub(crate) async fn guest_url(&self) -> Option<String> {

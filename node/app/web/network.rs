@@ -9,6 +9,7 @@ use super::access::Site;
 use super::calls::Caller;
 use super::lines::escaped;
 use super::metrics::Families;
+use crate::client::counts;
 use crate::client::private::via;
 use crate::client::rpc::{Problem, operations};
 use crate::client::text::route;
@@ -49,6 +50,12 @@ enum PeerState {
 
 operations! {
     impl Caller, without stubs;
+
+    /// Counts what a reader calls messages. [`Network`] also counts reactions, edits and names.
+    #[operation("message-count", Read, page = Owner)]
+    fn message_count(&self, room: RoomName) -> Option<u64> {
+        Ok(counts::in_room(&self.web.node, &room).await)
+    }
 
     #[operation("network", Read, page = Owner)]
     fn network(&self, room: RoomName) -> Network {

@@ -10,13 +10,17 @@ use axum::{Extension, Router, middleware};
 use serde::Deserialize;
 
 use super::access::{self, Audience, Route, Site, User};
+use super::desktop::tickets;
 use super::guests::entrance;
-use super::{Web, assets, files, lock, network, socket};
+use super::{Web, assets, files, network, socket};
 use crate::client::rpc::Problem;
 
 pub(super) fn router(web: Arc<Web>, audience: Audience) -> Router {
     let own = match audience {
-        Audience::Owner => Router::new().route("/login", post(login)).route("/metrics", get(network::metrics)),
+        Audience::Owner => Router::new()
+            .route("/login", post(login))
+            .route("/ticket", post(tickets::serve))
+            .route("/metrics", get(network::metrics)),
         Audience::Guests => {
             Router::new().route("/join", get(entrance::preview).post(join)).route("/sign-out", post(entrance::sign_out))
         }
@@ -49,10 +53,13 @@ async fn login(
         return Ok(site.logged_in(&site.web.phones.sign_in(&site.web.saved, &token).await?));
     }
     let own = site.web.saved.read(|saved| saved.token.clone());
-    if own.is(&token) || lock(&site.web.ticket).take_if(|ticket| ticket.is(&token)).is_some() {
+    if own.is(&token) || site.web.tickets.redeem(&token) {
         return Ok(site.logged_in(&own));
     }
-    Err(Problem::new("unauthorized", "this link is no longer valid: open the one that `distchat web` has printed"))
+    Err(Problem::new(
+        "unauthorized",
+        "this link is no longer valid: click the DistributedChat icon, or run `distchat open`",
+    ))
 }
 
 #[derive(Deserialize)]

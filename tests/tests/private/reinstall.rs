@@ -111,7 +111,7 @@ fn page_offers_to_move_the_name_and_to_choose_among_invitations() {
     let server = Server::start(machine.chat("ann"), &["--port", "0"]);
     let mut ann = Browser::open(&machine, &server.url, (1280, 800));
     bob.send("/msg ann it is me");
-    ann.run("await click('Move the name'); await page.getByRole('button', {name: 'Move', exact: true}).click()");
+    ann.run("await click('Use their new key…'); await page.getByRole('button', {name: 'Use the new key', exact: true}).click()");
     ann.run("await page.locator('#inbox .card').waitFor({state: 'detached'}); await say('/msg bob hello again')");
     bob.wait_text("hello again");
     for label in ["team", "board", "party"] {
@@ -144,7 +144,7 @@ fn page_gives_back_what_waited_for_the_old_key_and_follows_the_new_one() {
         await page.routeWebSocket(/socket/, (own) => page.isCut ? own.close() : (page.own = own).connectToServer());
         await page.reload(); await page.locator('#inbox .card').waitFor();
         page.enter = async (room) => {
-            await say(`/join ${room}`); await page.locator('#room-name').getByText(room, {exact: true}).waitFor();
+            await say(`/join ${room}`); await page.locator('#room-name').getByText(room.replace('dm/', '@'), {exact: true}).waitFor();
         };
         await page.enter('dm/bob'); await line('before').waitFor();
         page.isCut = true; await page.own.close(); await page.locator('#offline').waitFor();
@@ -152,7 +152,7 @@ fn page_gives_back_what_waited_for_the_old_key_and_follows_the_new_one() {
     );
     run(chat.launch(), &["rebind", "bob", &new]);
     ann.run(&format!(
-        "page.isCut = false; await page.getByText('your earlier messages are in dm/bob-{old}').waitFor();
+        "page.isCut = false; await page.getByText('earlier ones are under @bob-{old}').waitFor();
         await page.waitForFunction(() => text.value === 'for the old key\\nthis too');
         await say('on purpose'); await line('on purpose').waitFor();
         await page.enter('dm/bob-{old}'); await page.fill('#text', 'a draft')"
@@ -160,8 +160,8 @@ fn page_gives_back_what_waited_for_the_old_key_and_follows_the_new_one() {
     assert_eq!(texts(chat.launch(), "dm/bob"), ["it is me", "on purpose"]);
     run(chat.launch(), &["rebind", "bob", &old]);
     ann.run(&format!(
-        "await page.getByText('your earlier messages are in dm/bob-{new}').waitFor(); await line('before').waitFor();
-        await page.locator('#room-name').getByText('dm/bob', {{exact: true}}).waitFor();
+        "await page.getByText('earlier ones are under @bob-{new}').waitFor(); await line('before').waitFor();
+        await page.locator('#room-name').getByText('@bob', {{exact: true}}).waitFor();
         await page.waitForFunction(() => text.value === 'a draft')"
     ));
 }

@@ -163,7 +163,7 @@ fn page_marks_the_old_room_and_asks_before_writing() {
     page.run("await page.locator('#rooms').getByRole('button', {name: 'p/team'}).click()");
     ann.ask("/remove eve yes", "moved");
     page.run("await page.locator('#alerts').getByText('ann removed eve and made a new room').waitFor()");
-    page.run("await page.locator('#inbox').getByText('without eve').waitFor()");
+    page.run("await page.locator('#inbox').getByText('removed eve').waitFor()");
     page.run("await say('about eve'); await page.getByRole('button', {name: 'join the new room of ann'}).click()");
     page.run("await page.waitForFunction(() => text.value === 'about eve'); await page.press('#text', 'Enter')");
     assert_eq!(room_of(&ann, "about eve"), "p/team");
@@ -303,7 +303,7 @@ fn page_shares_no_key_and_no_file_behind_an_unseen_move() {
     page.run("await page.setInputFiles('#picker', {name: 'plan', mimeType: 'text/plain', buffer: Buffer.from('x')})");
     ann.ask("/remove eve yes", "moved");
     wait_event(&bob, "moved_on");
-    page.run("await click('Share'); await page.locator('dialog').getByText('without eve').waitFor()");
+    page.run("await click('Share'); await page.locator('dialog').getByText('removed eve').waitFor()");
     assert!(!texts(bob.launch(), "p/team").iter().any(|text| text.starts_with("[file]")));
 }
 

@@ -64,11 +64,11 @@ fn page_makes_a_room_with_a_relay_and_answers_a_proposal() {
     let stored = ann.run(&format!(
         "await say('{0}'); await page.getByText('Whoever has it can use that relay').waitFor(); await click('Cancel');
         await page.locator('#add-room').click();
-        await page.getByLabel('Its name, or an invitation').fill('team');
+        await page.getByLabel('Room name, or an invitation').fill('team');
         await page.locator('#via').fill('{0}');
         await page.locator('#via').press('Enter');
         await page.locator('#room-name', {{hasText: 'p/team'}}).waitFor();
-        await say('anybody?'); await page.getByTitle('a relay carry it').waitFor();
+        await say('anybody?'); await page.getByTitle('Will be delivered').waitFor();
         return page.evaluate(() => JSON.stringify([{{...localStorage}}, {{...sessionStorage}}]))",
         relay.address
     ));
@@ -81,8 +81,8 @@ fn page_makes_a_room_with_a_relay_and_answers_a_proposal() {
     );
     bob.ask("/via off", "via");
     ann.run(
-        "await page.locator('#alerts').getByText('has stopped using a relay').waitFor(); await click('Decide');
-        await click('stop using it, too (/via yes)'); await page.getByText('p/team has no relay').waitFor()",
+        "await page.locator('#alerts').getByText('has stopped using a relay').waitFor(); await click('Review');
+        await click('stop using it, too'); await page.getByText('p/team has no relay').waitFor()",
     );
 }
 
@@ -99,6 +99,6 @@ fn page_shows_a_lost_relay_and_lines_from_the_future() {
     let (_server, mut ann) = page(&home, launch.room("p/team"));
     ann.run("await page.locator('#alerts').getByText('1 message dated in the future, from bob').waitFor()");
     relay.process.kill9();
-    let lost = "page.locator('#alerts').getByText('p/team is cut off from its relay')";
+    let lost = "page.locator('#alerts').getByText('p/team cannot reach its relay')";
     ann.run(&format!("await {lost}.waitFor(); await page.reload(); await {lost}.waitFor()"));
 }

@@ -10,7 +10,7 @@ use crate::private::run;
 pub(super) fn connect(browser: &mut Browser) {
     browser.run(
         "await page.waitForSelector('#text'); await page.evaluate(async () => {
-            Object.assign(window, {heard: [], own: new WebSocket(`ws://${location.host}/socket`)});
+            Object.assign(window, {heard: [], own: new WebSocket(`${location.origin.replace('http', 'ws')}/socket`)});
             own.addEventListener('message', ({data}) => heard.push(data));
             await new Promise((resolve) => own.onopen = resolve);
         })",
@@ -31,7 +31,7 @@ pub(super) fn call(browser: &mut Browser, request: Value) -> Value {
 
 /// Returns the verb of each operation of the node and of the page, and whether it is declared for guests.
 fn declared() -> Vec<(String, bool)> {
-    let folders = ["client/rpc/operations", "web", "web/guests", "web/lists", "web/submit"]
+    let folders = ["client/rpc/operations", "web", "web/desktop", "web/guests", "web/lists", "web/submit"]
         .map(|folder| workspace().join("node/app").join(folder));
     let files = folders.iter().flat_map(|folder| fs::read_dir(folder).unwrap());
     let source: String = files.filter_map(|file| fs::read_to_string(file.unwrap().path()).ok()).collect();

@@ -53,8 +53,8 @@ fn replies_reactions_edits_rooms_and_the_network_view_work() {
 
     ann.run("await page.evaluate(() => { window.Notification = class { static permission = 'granted'; constructor(title) { window.told = title } } })");
     bob.send("/msg ann just for you");
-    ann.run("await page.waitForFunction(() => window.told?.endsWith(' in dm/bob'))");
-    ann.run("await page.locator('.entry', {hasText: 'dm/bob'}).getByText('1 unread').waitFor(); await click('Accept')");
+    ann.run("await page.waitForFunction(() => window.told?.endsWith(' in @bob'))");
+    ann.run("await page.locator('.entry', {hasText: '@bob'}).getByText('1 unread').waitFor(); await click('Accept')");
     ann.run("await page.locator('#inbox .card').waitFor({state: 'detached'})");
     bob.ask("/private team", "joined");
     bob.say("the plan");
@@ -73,14 +73,15 @@ fn replies_reactions_edits_rooms_and_the_network_view_work() {
     );
     assert_accessible(&mut ann);
     ann.run("await page.click('.hit'); await page.locator('.line:focus', {hasText: 'lunch'}).waitFor()");
-    ann.run("await click('Settings'); await click('Network'); await page.locator('.graph :is(.equal, .current)').waitFor({state: 'attached'}); await click('Crash the room')");
+    ann.run("await click('Settings'); await click('Network'); await page.locator('.graph :is(.equal, .current)').waitFor({state: 'attached'}); await click('Test crash recovery')");
     let figures =
         ann.run("await page.getByText('1restarts').waitFor(); return page.locator('.figures b').allTextContents()");
     let number = |at: usize| figures[at].as_str().unwrap().parse::<u64>().unwrap();
     assert!(
-        number(1) + number(2) >= 2 && number(1) + number(2) < number(0),
+        number(1) + number(2) >= 2,
         "Bob's name and text have arrived: {figures}"
     );
+    assert_eq!(number(0), 4, "two texts and two files count; names, the reaction and the edit do not");
     assert_accessible(&mut ann);
 }
 
@@ -96,7 +97,7 @@ fn markup_stays_text_and_files_run_nothing() {
     let room = "<b>&amp;'\"#?";
     bob.ask(&format!("/join {room}"), "room");
     ann.run(&format!(
-        "await say({}); await page.getByText(/^Open to the LAN · 1 peer/).waitFor()",
+        "await say({}); await page.getByText(/^Open to this network · 1 other online/).waitFor()",
         js(&format!("/join {room}"))
     ));
     let script = "<svg xmlns='http://www.w3.org/2000/svg'><script>alert(2)</script></svg>";

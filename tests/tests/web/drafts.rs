@@ -43,7 +43,7 @@ fn growing_input_keeps_the_newest_line_in_view() {
     let machine = Machine::loopback();
     let (server, bob) = (Server::on_loopback(machine.chat("ann")), machine.chat("bob").room("general").start());
     let mut ann = Browser::open_on_phone(&machine, &server.url);
-    ann.run("await page.locator('#room-state').getByText('1 peer').waitFor()");
+    ann.run("await page.locator('#room-state').getByText('1 other online').waitFor()");
     (1..=40).for_each(|number| bob.say(&format!("line {number}")));
     ann.run("await line('line 40').waitFor(); await page.type('#text', 'one\\ntwo\\nthree\\nfour', {delay: 30})");
     bob.say("newest");

@@ -79,10 +79,10 @@ fn host_removes_a_guest_and_renews_the_code() {
 
     ann.run("await click('Settings'); await click('Guests'); await page.getByText(/online$/).waitFor()");
     assert_accessible(&mut ann);
-    ann.run("const old = await page.innerText('dialog pre'); await click('Renew the code'); await page.getByText(old).waitFor({state: 'detached'})");
+    ann.run("const old = await page.innerText('dialog pre'); await click('Make a new code'); await page.getByText(old).waitFor({state: 'detached'})");
     cem.run("await say('still in'); await line('still in').waitFor()");
     ann.run("await click('Remove')");
-    cem.run("await page.getByText('no longer logged in').waitFor()");
+    cem.run("await page.getByText('no longer signed in').waitFor()");
     let again = "await page.getByText('code is no longer valid').waitFor()";
     cem.run(&format!("await page.goto({}); {again}", js(&server.guest_url)));
     cem.run(&format!("await page.goto({})", ann.run("return page.innerText('dialog pre')")));

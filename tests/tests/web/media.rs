@@ -181,7 +181,7 @@ fn large_photo_is_fetched_when_it_stays_in_view() {
         }));
         await page.clock.resume();
         await page.locator('.picture:not(.loading)').getByAltText('seen.gif').waitFor();
-        await line('over-quota.gif').getByRole('button', {name: 'Fetch'}).click();
+        await line('over-quota.gif').getByRole('button', {name: 'Get file'}).click();
         await page.getByText('raise --file-quota').waitFor()",
     );
     assert_eq!(listed(ann.launch(), "general", "state"), ["remote", "failed", "remote", "remote", "held"]);

@@ -6,6 +6,8 @@ mod attention;
 mod browsers;
 mod calls;
 mod chat;
+#[cfg(target_os = "linux")]
+mod desktop;
 mod drafts;
 mod guests;
 mod lab;

@@ -22,7 +22,7 @@ impl Nginx {
         assert!(
             Command::new("openssl").args(certificate.split(' ')).current_dir(folder).output().unwrap().status.success()
         );
-        let guide = fs::read_to_string(workspace().join("docs/guide/phone.md")).unwrap();
+        let guide = fs::read_to_string(workspace().join("docs/reference/phone.md")).unwrap();
         let own = guide.split("```nginx").nth(1).unwrap().split("```").next().unwrap();
         let own = own.replace("/etc/ssl/distchat", folder.to_str().unwrap());
         let guests = own.replace("chat.example.org", "guests.example.org").replace(":7660", ":7661");
@@ -132,9 +132,14 @@ fn nginx_of_the_guide_serves_the_owners_phone_and_guests() {
     assert!(joined.as_str().unwrap().starts_with("https://guests.example.org/?code="), "{joined}");
     assert!(lan.on(1, || TcpStream::connect((lan.address(0), 7661)).is_err()), "guests bypass the proxy");
 
+    calls::connect(&mut phone);
+    for request in [json!({"do": "start-at-login", "on": false}), json!({"do": "quit"})] {
+        assert_eq!(calls::call(&mut phone, request)["problem"]["code"], "forbidden");
+    }
+
     phone
         .run("await click('Rooms'); await click('Settings'); await click('Phone'); await click('Sign out all phones'); await click('Sign out')");
-    phone.run("await page.getByText('no longer logged in').waitFor(); await page.getByLabel('Code or link').fill('a new code')");
+    phone.run("await page.getByText('no longer signed in').waitFor(); await page.getByLabel('Code or link').fill('a new code')");
 }
 
 #[test]

@@ -170,7 +170,7 @@ fn host_lets_guests_in_from_the_page_until_it_ends_that_or_restarts() {
         await say('/private team'); await page.locator('#room-name').getByText('p/team').waitFor();
         await click('Settings'); await click('Guests'); await page.getByLabel('Public room').selectOption('<b>hall');
         await page.getByText('Guests can read all of <b>hall: every earlier message').waitFor();
-        await page.getByText('A restart lets nobody in').waitFor();
+        await page.getByText('stays off after a restart').waitFor();
         return page.locator('dialog option').allTextContents()",
     );
     assert_eq!(offered, json!(["<b>hall", "general"]));
@@ -201,14 +201,14 @@ fn host_lets_guests_in_from_the_page_until_it_ends_that_or_restarts() {
 
     let terminal = lan.host(0).chat("ann").room("general").start();
     terminal.send("/leave");
-    ann.run("await page.getByText('none are let in').waitFor()");
+    ann.run("await page.getByText('Guest access is off').waitFor()");
     drop(terminal);
     assert!(!is_open(), "leaving the room ends the guests' access");
     ann.run("await click('Let guests in'); await page.locator('dialog .qr').waitFor()");
 
     server.process.kill9();
     server.process.begin_again();
-    ann.run("await page.getByText('none are let in').waitFor()");
+    ann.run("await page.getByText('Guest access is off').waitFor()");
     assert!(!is_open());
 }
 

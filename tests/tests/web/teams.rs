@@ -51,7 +51,7 @@ fn team_is_created_joined_and_managed_by_mouse() {
     act(
         &mut bob,
         "await see('dialog', 'Create an invitation'); await click('Rooms'); await fill('room’s name', 'Dev');
-        await page.getByLabel('Disappearing').selectOption('1d'); await click('Create the room'); await see('#room-state', 'keeps')",
+        await page.getByLabel('Disappearing').selectOption('1d'); await click('Create the room'); await see('#room-state', 'disappear after 1 day')",
     );
     assert!(
         !act(&mut bob, &format!("await page.fill('#text', 'fleeting'); {stored}")).to_string().contains("fleeting")

@@ -103,21 +103,21 @@ fn page_moves_a_room_and_makes_one_that_forgets() {
     ann.run(
         "await line('hello from').waitFor();
         await click('Move to a new room');
-        await page.getByLabel('Its label').fill('team');
+        await page.getByLabel('Name of the new room').fill('team');
         await click('Choose people');
         await page.locator('dialog').getByText('bob').waitFor();
         await click('move, and invite these people');
         await page.locator('#room-name', {hasText: 'p/team'}).waitFor();
         await say('a new line');
-        await page.locator('.line[data-rule*=\"Moved on from general\"]', {hasText: 'a new line'}).waitFor();
-        await page.locator('.line[data-rule*=\"Written in general\"]', {hasText: 'hello from'}).waitFor()",
+        await page.locator('.line[data-rule*=\"The new room begins\"]', {hasText: 'a new line'}).waitFor();
+        await page.locator('.line[data-rule*=\"Written in the old room general\"]', {hasText: 'hello from'}).waitFor()",
     );
     let stored = ann.run(
         "await page.locator('#add-room').click();
-        await page.getByLabel('Its name, or an invitation').fill('ops');
+        await page.getByLabel('Room name, or an invitation').fill('ops');
         await page.locator('#keep').selectOption('7d');
         await click('Create as private');
-        await page.locator('#room-state', {hasText: 'keeps 7d'}).waitFor();
+        await page.locator('#room-state', {hasText: 'disappear after 7 days'}).waitFor();
         await page.locator('#text').fill('zqdraft');
         return await page.evaluate(() => JSON.stringify({...localStorage}))",
     );

@@ -96,7 +96,7 @@ impl Guest {
     }
 
     pub(super) fn admit_call(&self) -> Result<(), Problem> {
-        admit(&self.calls, CALLS, "this page asks too often: wait a moment")
+        admit(&self.calls, CALLS, "too much at once: wait a moment")
     }
 }
 
@@ -195,7 +195,7 @@ impl Guests {
 
 /// Returns the guests who are served now.
 fn served(web: &Web) -> Result<Arc<Guests>, Problem> {
-    web.guests().ok_or_else(|| Problem::new("usage", "no guests are let in: Guests on the page does that"))
+    web.guests().ok_or_else(|| Problem::new("usage", "guest access is off: turn it on under Settings › Guests"))
 }
 
 /// Returns the guests who have a page open.

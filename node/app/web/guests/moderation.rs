@@ -66,7 +66,7 @@ operations! {
 impl Caller {
     fn own_guest(&self, author: AuthorId) -> Result<Identity, Problem> {
         let why =
-            || format!("this profile does not know {} as its guest, so it cannot delete for them", author.short());
+            || format!("{} is not a guest of this computer, so you cannot delete their messages here", author.short());
         self.web.roster.find(author).ok_or_else(|| Problem::new("unknown-person", why()))
     }
 }

@@ -13,7 +13,7 @@ import { Remembered, attempt, byId, focusInput, h, isAttended, sleep, toast, upd
 import { coversChat, linesInPanel, makeWayFor, updatePanel } from "./lists/panel.js";
 import { showAlerts } from "./panels/alerts.js";
 import { showHint } from "./panels/hint.js";
-import { showHeader } from "./panels/header.js";
+import { showHeader, showOnline } from "./panels/header.js";
 import { showRooms } from "./panels/sidebar.js";
 import { showMembers } from "./people/members.js";
 import { renderWaiting } from "./people/waiting.js";
@@ -24,6 +24,7 @@ import { isFor } from "./transcript/line.js";
 import { toggleReaction } from "./transcript/reactions.js";
 import { Transcript } from "./transcript/transcript.js";
 import { Typing } from "./typing.js";
+import { COPIES_STAY, roomLabel } from "./words.js";
 
 /** @import { Input, Line, Output, Push, State } from "./types.js" */
 /** @import { Reader } from "./transcript/line.js" */
@@ -254,7 +255,7 @@ export class Chat {
   async #leave(room) {
     // A conversation may only have got another alias.
     if (this.#partners.authorOf(room)) await this.#partners.refresh().catch(tryLater);
-    if (room === this.room) (this.open(""), toast(`You have left ${room}.`));
+    if (room === this.room) (this.open(""), toast(`You have left ${roomLabel(room)}.`));
   }
 
   /** @param {string} name */
@@ -265,7 +266,7 @@ export class Chat {
   /** @returns {Reader} */
   reader(room = this.room) {
     const chat = this;
-    const copiesStay = "Its signed bytes stay on the members' disks, and release 0.4 still shows it.";
+    const effect = `It is deleted for everybody. ${COPIES_STAY}`;
     /** @type {Reader} */
     const reader = {
       room,
@@ -294,7 +295,7 @@ export class Chat {
       pickEmoji: async (line) =>
         (await import("./composer/picker.js")).pickEmoji(room, "React", (emoji) => toggleReaction(line, emoji, reader)),
       askToDelete: (line) =>
-        confirm("Delete this message?", copiesStay, "Delete", () => reader.post({ do: "delete", to: line.key })),
+        confirm("Delete this message?", effect, "Delete", () => reader.post({ do: "delete", to: line.key })),
       jump: (key) => (makeWayFor(room), this.#transcript?.jump(key)),
     };
     return reader;
@@ -341,6 +342,7 @@ export class Chat {
     showHint(reader.room, hint, this.command);
     this.typing.name(members);
     showMembers(this, members);
+    showOnline(members.filter(({ author, online }) => online && author !== this.me).length);
     if (!reader.isGuest) await this.#showWaiting();
   }
 

@@ -19,7 +19,8 @@ export class Problem extends Error {
   }
 }
 
-const disconnected = () => new Problem("disconnected", "There is no connection to the program.");
+const disconnected = () =>
+  new Problem("disconnected", "DistributedChat cannot be reached. Check that it is running, and try again.");
 
 /** @type {Map<number, {resolve: (answer: never) => void, reject: (problem: Problem) => void}>} */
 const open = new Map();
@@ -61,7 +62,8 @@ export async function stayConnected(onPush, onLink) {
     onLink(false);
     await sleep(pause);
     const session = await askForSession();
-    if (session?.status === 401) return "You are no longer logged in here. Ask for a new link.";
+    if (session?.status === 401)
+      return "You are no longer signed in here. Open DistributedChat again, or as a guest, ask the host for a new link.";
     // Without this answer, the page would not know which program it connects to. A proxy answers with 502 meanwhile.
     isBack = session !== null && session.status < 500;
     void followVersion(session?.headers.get("distchat-assets") ?? null);

@@ -3,6 +3,7 @@
 import { catchBack, closeOnBack } from "./back.js";
 import { tryLater } from "./connection.js";
 import { attempt, button, byId, h, sleep, svg } from "./dom.js";
+import { withoutCommand } from "./words.js";
 
 /** @import { Child } from "./dom.js" */
 /** @import { Question } from "./types.js" */
@@ -96,7 +97,7 @@ export function choose({ title, text, answers }) {
       title.replace(/^./, (first) => first.toUpperCase()),
       explanation,
       button("Cancel", () => close(), { class: "primary" }),
-      ...answers.map((answer) => button(answer, () => (resolve(answer), close()))),
+      ...answers.map((answer) => button(withoutCommand(answer), () => (resolve(answer), close()), { class: "answer" })),
     );
     closed.addEventListener("abort", () => resolve(null));
   });

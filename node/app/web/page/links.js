@@ -29,7 +29,7 @@ async function goTo(chat, key) {
     const isReadable = chat.rooms.some(({ name, state }) => name === room && state !== "failed");
     if (isReadable && (await call("refresh", { room, keys: [key] })).length) return chat.open(room, key);
   }
-  throw new Error("This message is in none of your rooms, or has disappeared.");
+  throw new Error("This message has disappeared, or is in a room that you have not joined.");
 }
 
 /** @param {Chat} chat */

@@ -4,7 +4,8 @@ import { byId, h, messageOf } from "./dom.js";
 
 /** @import { Child } from "./dom.js" */
 
-const ADVICE = "Open the link that `distchat web` has printed, or scan the host's code. Cookies must be allowed.";
+const ADVICE =
+  "To sign in, click the DistributedChat icon, or run “distchat open”. Guests scan the host's QR code. Cookies must be allowed.";
 
 /** @type {(title: Child[], ...children: Child[]) => void} */
 function show(title, ...children) {
@@ -54,7 +55,7 @@ function join(code, { room, host }) {
       send.disabled = false;
     };
     const warning =
-      "You join through the host's computer. The host can read and forge what you write." +
+      "You join through the host's computer. The host can read and change what you write, and write in your name." +
       (location.protocol === "https:"
         ? ""
         : " The connection is not encrypted, so others on this network can read it.");

@@ -55,5 +55,7 @@ async function main() {
 }
 
 main().catch((error) =>
-  showRefusal(`The program cannot be reached (${messageOf(error)}). Reload the page to try again.`),
+  showRefusal(
+    `DistributedChat cannot be reached (${messageOf(error)}). Check that it is running, and reload this page.`,
+  ),
 );

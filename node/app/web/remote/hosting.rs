@@ -57,7 +57,7 @@ impl Hosting {
     pub(in crate::web) async fn begin(&self, web: &Arc<Web>, room: RoomName) -> Result<(), Problem> {
         let mut task = self.listener.lock().await;
         if let Some(guests) = self.guests() {
-            let why = format!("guests are in {} already: end that first", guests.room);
+            let why = format!("guests are in {} already: choose “End guest access” first", guests.room);
             return if guests.room == room { Ok(()) } else { Err(Problem::new("usage", why)) };
         }
         // This looks at the port of the last run, which binding replaces.
@@ -65,7 +65,7 @@ impl Hosting {
         let (listener, moved) = ports::bind(&web.saved, Audience::Guests, self.address, self.url.is_some()).await?;
         let mut notices = Vec::from_iter(moved);
         if has_older_code {
-            let hint = "if it was shown for another room, renew it under Guests on the page";
+            let hint = "if it was shown for another room, make a new one under Settings › Guests";
             notices.push(format!("the guests' code is from a version that did not note its room: {hint}"));
         }
         if let places @ ..ENOUGH_PLACES = Audience::Guests.places() {

@@ -62,7 +62,7 @@ impl Phones {
 
     /// Uses the code up, and returns the phones' secret.
     pub(in crate::web) async fn sign_in(&self, saved: &Saved, code: &str) -> Result<Credential, Problem> {
-        let why = "this code is wrong, used up or too old: get a new one under Phone, where you are signed in";
+        let why = "this code is wrong, used or expired: get a new one on your computer, under Settings › Phone";
         lock(&self.code).take_if(|own| is_valid(own, code)).ok_or_else(|| Problem::new("unauthorized", why))?;
         saved.change(|saved| saved.phone_token.get_or_insert_with(Credential::new).clone()).await
     }

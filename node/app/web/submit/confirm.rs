@@ -31,8 +31,7 @@ pub(super) async fn question(context: &Context, command: &Command, reports: &[Re
             (Report::Device(DeviceReport::Asking { name, host }), _) => {
                 let answer = |allow| Command::Device(devices::Action::Answer(allow));
                 let question = Question::new("new device", devices::report::asking(name, host));
-                asked =
-                    Some(question.answer("Refuse", answer(false)).answer(format!("Give {name} my key"), answer(true)));
+                asked = Some(question.answer("Refuse", answer(false)).answer(format!("Link {name}"), answer(true)));
             }
             (Report::Private(Private::Relay(RelayReport::Proposed(proposal))), Command::Private(Action::Via(..))) => {
                 let answer = |word| read(format!("/via {} {word}", proposal.room)).ok();

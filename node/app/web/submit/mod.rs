@@ -166,7 +166,7 @@ pub(super) async fn check_partner(web: &Web, room: &RoomName, partner: Option<Au
     if web.node.contacts().await?.iter().any(|it| it.room == *room && it.author == partner) {
         return Ok(());
     }
-    let why = format!("{room} has stopped meaning the key {}: check your text before you send it", partner.short());
+    let why = format!("not sent: you wrote this for {}'s previous key; check it, and send it again", room.label());
     Err(Problem::new("rebound", why))
 }
 
@@ -174,7 +174,10 @@ pub(super) async fn check_partner(web: &Web, room: &RoomName, partner: Option<Au
 pub(super) fn read(line: String) -> Result<Command, Problem> {
     match slash::read_typed(line).command() {
         Err(problem) => Err(Problem { message: secret::hide(&problem.message), ..problem }),
-        Ok(None) => Err(Problem::new("empty", "the line is empty, or had an invitation in it and was not kept")),
+        Ok(None) => Err(Problem::new(
+            "empty",
+            "nothing was sent: the message is empty, or had an invitation in it and was not kept",
+        )),
         Ok(Some(Command::File(_) | Command::Quit)) => Err(Problem::new("usage", "the page has no such command")),
         Ok(Some(Command::Lines(Page::Newest(count)))) => Ok(Command::Lines(Page::Newest(count.min(PAGE)))),
         Ok(Some(command)) => Ok(command),

@@ -7,8 +7,9 @@ use std::path::Path;
 use syn::{Attribute, Fields, FnArg, GenericArgument, Item, LitStr, Pat, PathArguments, ReturnType, Signature, Type};
 
 /// Where types are looked up, in this order.
-const FOLDERS: [&str; 11] = [
+const FOLDERS: [&str; 12] = [
     "app/web",
+    "app/web/desktop",
     "app/web/guests",
     "app/web/remote",
     "app/web/teams",

@@ -72,7 +72,7 @@ fn people_are_managed_from_their_menu_and_no_command_is_a_dead_end() {
         await at('#log .nick', 'onerror').click(); await see('.menu h2', 'onerror'); await check(); await click('Verify…');
         await click('The codes match'); await see('.card', ', verified');
         await choose('Mute in this room'); await see('.muted'); await choose('Unmute'); await gone('.muted');
-        await choose('Send a message'); await see('#room-name', 'dm/'); await enter('p/plans')");
+        await choose('Send a message'); await see('#room-name', '@'); await enter('p/plans')");
 
     // Whatever a command shows, it never tells the user to type a confirmation.
     calls::connect(&mut ann);
@@ -108,5 +108,5 @@ fn people_are_managed_from_their_menu_and_no_command_is_a_dead_end() {
     act(&mut ann, "await see('#inbox .card'); await click('Block'); await see('dialog', 'undo this in Settings'); await click('Cancel');
         await click('Block'); await at('dialog .primary').click(); await gone('#inbox .card');
         await click('Settings'); await see('dialog button', 'Unblock'); await check(); await at('dialog button', 'Unblock').click();
-        await see('dialog', 'blocked nobody'); await click('Close'); await enter('dm/eve'); await line('psst').waitFor()");
+        await see('dialog', 'blocked nobody'); await click('Close'); await enter('@eve'); await line('psst').waitFor()");
 }

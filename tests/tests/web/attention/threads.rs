@@ -81,7 +81,7 @@ const REPLY_BOX: &str = "
         box.dispatchEvent(new DragEvent('drop', {dataTransfer, bubbles: true}));
     });
     await see('dialog', 'not to the thread'); await press('Escape');
-    await say('/private brief --keep 7d'); await see('#room-state', 'keeps'); await say('agenda'); await open('Thread');
+    await say('/private brief --keep 7d'); await see('#room-state', 'disappear after 7 days'); await say('agenda'); await open('Thread');
     await page.fill('#thread-text', 'fleeting'); await click('Close the panel'); await open('Thread'); await holds('#thread-text', 'fleeting');
     if (await page.evaluate(() => JSON.stringify([localStorage, sessionStorage]).includes('fleeting'))) throw new Error('stored');
     await say('/team create crew'); await see('#room-name', 'crew'); await say('/team room crew/old'); await see('#room-name', 'old');

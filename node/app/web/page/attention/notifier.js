@@ -3,6 +3,7 @@
 import { call, tryLater } from "../connection.js";
 import { byId, isAttended, sleep } from "../dom.js";
 import { senderOf, textOf } from "../sender.js";
+import { roomLabel } from "../words.js";
 import { canNotify, notify } from "./notify.js";
 
 /** @import { Chat } from "../chat.js" */
@@ -44,7 +45,7 @@ async function tell(chat, room, line) {
   notify({
     author,
     tag: `${room} ${author}`,
-    title: `${senderOf(line)} in ${room}`,
+    title: `${senderOf(line)} in ${roomLabel(room)}`,
     body: textOf(line),
     open: () => chat.open(room, key),
   });

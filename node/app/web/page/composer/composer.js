@@ -3,6 +3,7 @@
 import { call, isConnected } from "../connection.js";
 import { attempt, byId, h } from "../dom.js";
 import { senderOf, textOf } from "../sender.js";
+import { roomLabel } from "../words.js";
 import { asTyped, readTyped } from "./commands.js";
 
 /** @import { Drafts } from "./drafts.js" */
@@ -76,7 +77,7 @@ export class Composer {
     this.#parked.delete(room);
     this.#room = room;
     this.#setContext(parked?.context ?? null);
-    this.#input.placeholder = room ? `Message ${room}` : "/join ROOM opens a room";
+    this.#input.placeholder = room ? `Message ${roomLabel(room)}` : "Choose a room, or “Join or create a room”";
     this.#set(parked?.context.kind === "edit" ? parked.text : this.#drafts.get(room));
   }
 

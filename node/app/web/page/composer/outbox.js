@@ -6,6 +6,7 @@
 import { Problem, call, isConnected, tryLater } from "../connection.js";
 import { choose } from "../dialogs.js";
 import { Remembered, byId, h, messageOf, sleep, toast } from "../dom.js";
+import { roomLabel } from "../words.js";
 import { asTyped } from "./commands.js";
 import { hasSecret } from "./drafts.js";
 
@@ -86,7 +87,11 @@ export class Partners {
     for (const { room, author } of before) {
       const [holder, alias] = [this.authorOf(room), this.#aliasOf(author)];
       if (!alias || alias === room) continue;
-      if (holder) toast(`${room} goes to another key from here on; the old one has ${alias}`, true);
+      if (holder)
+        toast(
+          `Messages to ${roomLabel(room)} now go to their new key. The earlier ones are under ${roomLabel(alias)}.`,
+          true,
+        );
       else this.#renamed(room, alias);
     }
   }
@@ -125,7 +130,7 @@ export class Outbox {
     };
     if (this.#items.length >= MAX_ITEMS) {
       this.#chat.giveBack(room, textOf(item), thread);
-      return toast(`${MAX_ITEMS} messages wait to be sent, which is the limit.`, true);
+      return toast(`${MAX_ITEMS} messages are still waiting to be sent. Try again when the connection is back.`, true);
     }
     this.#items.push(item);
     this.#changed();

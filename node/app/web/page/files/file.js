@@ -59,14 +59,20 @@ export function renderFile({ name, size, type, status }, key, { room, isGuest })
         h(
           "div",
           { class: "between" },
-          h("small", {}, status.state === "queued" ? "Queued" : "Nobody who has it is online."),
+          h(
+            "small",
+            {},
+            status.state === "queued"
+              ? "Waiting for other downloads"
+              : "Will arrive when somebody who has it is online.",
+          ),
           cancel,
         ),
       );
     default: {
       const why =
         status.state === "failed" && status.code !== "cancelled" && h("small", { class: "error" }, status.message);
-      const fetch = button("Fetch", () => call("fetch", { room, key }));
+      const fetch = button("Get file", () => call("fetch", { room, key }));
       const element = card(why, h("div", {}, fetch));
       if (isPicture && status.state === "remote") fetchWhenSeen(element, room, key);
       return element;

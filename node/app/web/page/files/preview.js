@@ -2,6 +2,7 @@
 
 import { openDialog } from "../dialogs.js";
 import { attempt, button, byteSize, h, toast } from "../dom.js";
+import { roomLabel } from "../words.js";
 import { kindOf } from "./media.js";
 import { UncheckedPosition, audienceWarning, destination, upload } from "./send.js";
 
@@ -85,7 +86,7 @@ class Preview {
       this.#question,
       picker,
     );
-    this.#dialog = openDialog(`Share in ${reader.room}`, form);
+    this.#dialog = openDialog(`Share in ${roomLabel(reader.room)}`, form);
     void attempt(this.#warning.hasNews);
   }
 

@@ -1,6 +1,7 @@
 // Voice notes: a bar above the input, in which one is recorded, heard and sent.
 
 import { attempt, button, byId, h, messageOf, toast } from "../dom.js";
+import { roomLabel } from "../words.js";
 import { createPlayer, findDuration } from "./media.js";
 import { audienceWarning, destination, upload } from "./send.js";
 
@@ -21,7 +22,7 @@ const TICK_MS = 100;
 const REFUSALS = {
   NotAllowedError: "The microphone is not allowed. Allow it for this site in the browser's settings, and try again.",
   NotFoundError: "No microphone was found.",
-  NotReadableError: "The microphone cannot be used. Another program may have it.",
+  NotReadableError: "The microphone cannot be used. Close other programs that use it, and try again.",
 };
 
 /** @type {(stream: MediaStream) => void} */
@@ -80,7 +81,7 @@ class VoiceNote {
     const bar = h(
       "section",
       { id: "recorder", class: "card", "aria-label": "Voice note" },
-      h("small", {}, "Voice note for ", h("bdi", {}, this.#room)),
+      h("small", {}, "Voice note for ", h("bdi", {}, roomLabel(this.#room))),
       this.#warning.banner,
       h(
         "div",

@@ -32,7 +32,11 @@ function post(file, query, progress, signal) {
     request.upload.onprogress = ({ loaded, total }) => (progress.value = loaded / total);
     request.onabort = cancelled;
     request.onerror = () =>
-      reject(new Error(`The upload of ${file.name} has failed: the connection has ended, or it was refused.`));
+      reject(
+        new Error(
+          `The upload of ${file.name} has failed: the connection was lost, or the file was refused. Try again.`,
+        ),
+      );
     request.onload = () => resolve(request);
     signal.addEventListener("abort", () => request.abort());
     request.open("POST", `file?${new URLSearchParams(query)}`);

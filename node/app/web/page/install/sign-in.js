@@ -16,6 +16,6 @@ export function signInForm() {
     { class: "stack", submit },
     h("label", {}, "Code or link", input),
     h("button", { class: "primary" }, "Sign in"),
-    h("small", {}, "Your own code is under Phone, wherever you are signed in. Guests paste the host's link."),
+    h("small", {}, "Get a code on your computer, under Settings › Phone. Guests paste the host's link."),
   );
 }

@@ -4,6 +4,7 @@ import { button, h, timeFormat, update } from "../dom.js";
 import { textOf } from "../sender.js";
 import { coloured, nameOf } from "../transcript/line.js";
 import { markup } from "../transcript/markup.js";
+import { roomLabel } from "../words.js";
 import { openPanel } from "./panel.js";
 
 /** @import { Chat } from "../chat.js" */
@@ -64,8 +65,11 @@ export async function showHits(chat, { title, room, empty, takes }, load) {
   const draw = () =>
     update(list, pages, () => {
       const shown = hits().filter(({ line }) => !line.muted && !line.deleted);
-      const rows = shown.map((hit) => renderHit(hit, () => chat.jump(hit.room, hit.line.key), !room && hit.room));
-      if (pages[0]?.indexing) rows.unshift(h("p", { class: "banner" }, "Older messages are still being indexed."));
+      const rows = shown.map((hit) =>
+        renderHit(hit, () => chat.jump(hit.room, hit.line.key), !room && roomLabel(hit.room)),
+      );
+      if (pages[0]?.indexing)
+        rows.unshift(h("p", { class: "banner" }, "Some older messages cannot be searched yet. Try again in a moment."));
       if (pages.at(-1)?.more)
         rows.push(button("Show older ones", () => extend(pages, pages.length + 1), { class: "older" }));
       return rows.length ? rows : [empty];

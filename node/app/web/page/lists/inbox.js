@@ -4,6 +4,7 @@ import { canAskToNotify } from "../attention/notify.js";
 import { call } from "../connection.js";
 import { button, h, update } from "../dom.js";
 import { renderWaiting } from "../people/waiting.js";
+import { roomLabel } from "../words.js";
 import { emptyList, renderHit } from "./hits.js";
 import { openPanel } from "./panel.js";
 
@@ -28,7 +29,7 @@ function renderItem(chat, item) {
   return h(
     "li",
     { class: unread ? "item unread" : "item" },
-    renderHit(item, go, `${REASONS[line.concern ?? "mention"]} · ${room}`),
+    renderHit(item, go, `${REASONS[line.concern ?? "mention"]} · ${roomLabel(room)}`),
     button(h("span", { class: "dot" }), toggle, { class: "icon", title: label, "aria-label": label }),
   );
 }
@@ -55,7 +56,9 @@ export function showInbox(chat) {
       if (inbox.hasMore)
         rows.push(button("Show older ones", () => (inbox.pages++, inbox.reload()), { class: "older" }));
       if (!chat.hasInbox)
-        rows.push(emptyList("An older distchat runs this profile.", "Restart it to see your mentions here."));
+        rows.push(
+          emptyList("An older version of DistributedChat is still running.", "Restart it to see your mentions here."),
+        );
       if (!rows.length)
         rows.push(
           emptyList("You are all caught up.", "Mentions, replies, direct messages and invitations appear here."),

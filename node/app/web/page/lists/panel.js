@@ -3,6 +3,7 @@
 import { catchBack, closeOnBack } from "../back.js";
 import { tryLater } from "../connection.js";
 import { button, byId, focusInput, h, throttled } from "../dom.js";
+import { roomLabel } from "../words.js";
 
 /** @import { Child } from "../dom.js" */
 /** @import { Line, Push } from "../types.js" */
@@ -51,7 +52,7 @@ export function openPanel(view, ...content) {
     "div",
     { class: "title" },
     h("h2", { id: "panel-title" }, view.title),
-    view.room && h("p", {}, h("bdi", {}, view.room)),
+    view.room && h("p", {}, h("bdi", {}, roomLabel(view.room))),
   );
   panel.replaceChildren(
     h("header", { class: "between" }, title, close),

@@ -18,7 +18,7 @@ export function showPins(chat) {
 /** @param {Chat} chat */
 export function showFiles(chat) {
   const { room } = chat;
-  const empty = emptyList("No files yet.", "Drop a file on the chat, or choose + beside the input.");
+  const empty = emptyList("No files yet.", "Drop a file on the chat, or choose + beside the message box.");
   return showHits(chat, { title: "Files", room, empty, takes: (line) => !!line.file }, async (before) => {
     const { lines, more } = await call("shared-files", { room, before });
     return { more, hits: lines.map((line) => ({ room, line })) };

@@ -11,7 +11,7 @@ export function search(chat, words) {
     "Nothing was found.",
     name
       ? `Put a name with spaces in quotes: from:"${name}".`
-      : "A search takes words, and filters such as in:general, from:me, since:7d and until:today.",
+      : "Try other words. You can add filters such as in:general, from:me, since:7d and until:today.",
   );
   return showHits(chat, { title: `Search: ${words}`, empty }, (before) =>
     state.guest

@@ -20,8 +20,8 @@ function askName(title, label, name, command, note) {
 
 /** @type {(reader: import("../transcript/line.js").Reader, command: Command) => void} */
 export function rename({ nick, isGuest }, command) {
-  const mark = isGuest ? "Others see “(guest)” behind it. " : "";
-  askName("Your name", "Change", nick ?? "", command, `${mark}Earlier messages keep the name that they have.`);
+  const mark = isGuest ? "Others see “(guest)” after it. " : "";
+  askName("Your name", "Change", nick ?? "", command, `${mark}Earlier messages keep your old name.`);
 }
 
 /**

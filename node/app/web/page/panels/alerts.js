@@ -30,7 +30,7 @@ export async function showAlerts(currentRoom, command) {
       { class: "banner" },
       h("bdi", {}, alert.summary),
       " ",
-      button(alert.answers.length ? "Decide" : "Why?", ask),
+      button(alert.answers.length ? "Review" : "Details", ask),
     );
   };
   update(byId("alerts"), shown, () => shown.map(banner));

@@ -11,7 +11,7 @@ import { button, h, update } from "../dom.js";
 function row({ text, clone }, command) {
   /** @type {(warning: string, accept: string) => void} */
   const decide = (warning, accept) => confirm("A copy of your profile", warning, "It is mine", () => command(accept));
-  return h("li", {}, h("bdi", {}, text), " ", clone && button("Decide", () => decide(clone[0], clone[1])));
+  return h("li", {}, h("bdi", {}, text), " ", clone && button("Review", () => decide(clone[0], clone[1])));
 }
 
 /** @type {(command: Command) => Promise<void>} */
@@ -25,7 +25,7 @@ export async function showDevices(command) {
   const linking = ({ is_open, asking }) => {
     if (asking !== null) {
       const refuse = button("Refuse", () => answer(false), { class: "primary" });
-      const allow = button("Give it my key", () => answer(true));
+      const allow = button("Link this device", () => answer(true));
       return [h("p", {}, h("bdi", {}, asking)), h("div", { class: "buttons" }, refuse, allow)];
     }
     if (is_open && offered) return [h("pre", {}, offered.code), h("p", {}, offered.how)];
@@ -37,6 +37,10 @@ export async function showDevices(command) {
     update(list, devices.rows, () => devices.rows.map((device) => row(device, command)));
     update(link, [devices.is_open, devices.asking, offered], () => linking(devices));
   };
-  const lost = h("small", {}, "If a device is lost, stop this program, and run “distchat retire” for a new key.");
+  const lost = h(
+    "small",
+    {},
+    "Whoever has one of these devices can read and write as you. If one is lost, replace your key: stop DistributedChat, and run “distchat retire” in a terminal.",
+  );
   await whileOpen(openDialog("Devices", list, link, lost).closed, refresh);
 }

@@ -3,6 +3,7 @@
 import { call } from "../connection.js";
 import { openDialog, qrCode, whileOpen } from "../dialogs.js";
 import { button, h, toast, update } from "../dom.js";
+import { COPIES_STAY } from "../words.js";
 
 /** @import { GuestList, HostingStatus, ListedGuest } from "../types.js" */
 
@@ -11,14 +12,14 @@ const named = (room) => h("strong", {}, h("bdi", {}, room));
 
 /** @type {(status: HostingStatus, room: string) => string} */
 function afterRestart({ at_start: atStart }, room) {
-  if (!atStart) return "When the program ends, so does this. A restart lets nobody in.";
+  if (!atStart) return "Guest access ends when DistributedChat stops, and stays off after a restart.";
   const instead = atStart === room ? "again" : "instead";
-  return `The program was started with --guests, so the same command lets guests into ${atStart} ${instead}.`;
+  return `DistributedChat was started with --guests, so starting it the same way lets guests into ${atStart} ${instead}.`;
 }
 
 /** @type {(status: HostingStatus) => string} */
 const exposure = ({ is_encrypted: isEncrypted }) =>
-  `You can read and forge what guests write${isEncrypted ? "" : ", and their traffic is not encrypted"}.`;
+  `Guests have to trust you: your computer can read and change what they write, and write in their name.${isEncrypted ? "" : " Their connection is not encrypted, so others on this network can read it."}`;
 
 /** @type {(status: HostingStatus, current: string) => Node[]} */
 function offer(status, current) {
@@ -27,7 +28,7 @@ function offer(status, current) {
   const [rooms, facts] = [h("select", { change: () => explain() }, ...options), h("ul", { class: "facts" })];
   const explain = () => {
     const earlier = status.choices[rooms.selectedIndex]?.guests;
-    const where = status.is_encrypted ? "through your proxy" : "on this network";
+    const where = status.is_encrypted ? "who can reach your guest address and" : "on this network";
     const back = earlier === 1 ? "One earlier guest is" : `${earlier} earlier guests are`;
     facts.replaceChildren(
       h(
@@ -52,7 +53,7 @@ function offer(status, current) {
   explain();
   const begin = button("Let guests in", () => call("begin-hosting", { room: rooms.value }), { class: "primary" });
   return [
-    h("p", {}, "Guests join with a browser and a QR code. At present, none are let in."),
+    h("p", {}, "Guests join with a browser and a QR code. Guest access is off."),
     h("label", {}, "Public room", rooms),
     facts,
     h("div", { class: "buttons" }, begin),
@@ -69,8 +70,7 @@ function askToDelete({ author, name }) {
     showGuests();
     toast("The messages are deleted.");
   };
-  const copiesStay =
-    "This cannot be undone. Their signed bytes stay on the members' disks, and release 0.4 still shows them.";
+  const copiesStay = `This cannot be undone. ${COPIES_STAY}`;
   openDialog(
     "Delete all messages of this guest?",
     h("p", {}, "All messages of ", named(name), " are deleted for everybody. ", copiesStay),
@@ -102,7 +102,7 @@ function row(guest) {
 
 /** @type {(status: HostingStatus, list: GuestList) => Node[]} */
 function overview(status, { room, qr, url, guests }) {
-  const renewal = "A new code keeps out whoever has not joined yet.";
+  const renewal = "With a new code, the old one stops working; guests who have joined stay.";
   return [
     ...status.notices.map((text) => h("p", { class: "card" }, `Note: ${text}.`)),
     h("p", {}, "Scan this to join ", named(room), ":"),
@@ -111,7 +111,7 @@ function overview(status, { room, qr, url, guests }) {
     h(
       "div",
       { class: "buttons" },
-      button("Renew the code", () => call("renew-code")),
+      button("Make a new code", () => call("renew-code")),
       button("End guest access", () => call("end-hosting")),
     ),
     h("small", {}, [exposure(status), renewal, afterRestart(status, room)].join(" ")),

@@ -2,19 +2,51 @@
 
 import { byId, h, update } from "../dom.js";
 import { teamNameOf } from "../teams/list.js";
+import { roomLabel } from "../words.js";
 
 /** @import { Room } from "../types.js" */
 
-const AUDIENCE = { public: "Open to the LAN", private: "Private", direct: "Only the two of you" };
+const AUDIENCE = { public: "Open to this network", private: "Private", direct: "Only the two of you" };
+/** @type {Record<string, string>} */
+const UNITS = { m: "minute", h: "hour", d: "day" };
+
+/** @type {Room | undefined} */
+let shown;
+/** @type {number | null} How many other people are online in that room, once they are counted. */
+let online = null;
+
+/** @type {(count: number, noun: string) => string} */
+const counted = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
+
+/** @type {(room: Room) => string | false} */
+function progress({ sync, state }) {
+  if (state === "paused") return "paused: the disk or the room is full, or the disk has failed";
+  if (state === "failed") return "stopped by an error: see Settings › Network";
+  if (typeof sync !== "object") return sync === "in_sync" && "up to date";
+  // These numbers include reactions and edits, so they are no count of messages.
+  const { held, of } = sync.catching_up;
+  return `catching up: ${Math.floor((100 * held) / Math.max(of, held + 1))}%`;
+}
 
 /** @type {(room: Room) => string} */
-function describe({ name, kind, peers, sync, state, lifetime }) {
-  const catchingUp = typeof sync === "object" && `catching up: ${sync.catching_up.held} of ${sync.catching_up.of}`;
-  const link = peers === 0 ? "no other node" : `${peers} ${peers === 1 ? "peer" : "peers"}`;
-  const trouble = ["paused", "failed"].includes(state) && state;
-  const readers = teamNameOf(name) ? "The whole team" : AUDIENCE[kind];
-  const audience = lifetime ? `${readers}, keeps ${lifetime}` : readers;
-  return [audience, link, trouble || catchingUp || (sync === "in_sync" && "in sync")].filter(Boolean).join(" · ");
+function describe(room) {
+  const { name, kind, lifetime } = room;
+  const parts = [
+    teamNameOf(name) ? "The whole team" : AUDIENCE[kind],
+    lifetime && `messages disappear after ${counted(parseInt(lifetime), UNITS[lifetime.slice(-1)] ?? "")}`,
+    online !== null && `${online ? counted(online, "other") : "nobody else"} online`,
+    progress(room),
+  ];
+  return parts.filter(Boolean).join(" · ");
+}
+
+/**
+ * This counts people, as the list of members does. A guest is no peer, and one's own second computer is nobody else.
+ * @param {number | null} count
+ */
+export function showOnline(count) {
+  online = count;
+  byId("room-state").textContent = byId("room-state").title = shown ? describe(shown) : "";
 }
 
 /** @type {(room: string, info: Room | undefined) => void} */
@@ -23,9 +55,11 @@ export function showHeader(room, info) {
   update(byId("room-name"), room, () =>
     team
       ? [h("span", { class: "team-prefix" }, `${team}/`), new Text(room.slice(team.length + 1))]
-      : [new Text(room || "No room")],
+      : [new Text(roomLabel(room) || "No room")],
   );
-  byId("room-state").textContent = info ? describe(info) : "";
+  const isSame = room === shown?.name;
+  shown = info;
+  showOnline(isSame ? online : null);
   for (const id of ["pins", "files", "levels", "room-menu"]) byId(`show-${id}`).hidden = !room;
   byId("show-levels").classList.toggle("silent", info?.notify === "none");
 }

@@ -4,18 +4,19 @@ import { call } from "../connection.js";
 import { confirm, openDialog } from "../dialogs.js";
 import { attempt, button, h, toast } from "../dom.js";
 import { form, options, textInput } from "../teams/fields.js";
+import { roomLabel } from "../words.js";
 
 /** @import { Hook, Room } from "../types.js" */
 
 const ABOUT =
   "Give a webhook’s URL to a tool that posts to Slack or Mattermost. Whoever has the URL can post to its room, and read nothing. " +
-  "It works while distchat runs.";
+  "It works while DistributedChat is running.";
 const REACH =
-  "A URL with 127.0.0.1 works only on the computer that runs distchat. “distchat hook listen” changes that.";
+  "A URL with 127.0.0.1 works only on the computer that runs DistributedChat. For tools on other computers, see “distchat hook listen --help” in a terminal.";
 
 /** @type {(hook: Hook, reopen: () => Promise<void>) => HTMLElement} */
 function card({ room, name, url, problem }, reopen) {
-  const title = `${name} in ${room}`;
+  const title = `${name} in ${roomLabel(room)}`;
   const copy = async () => (await navigator.clipboard.writeText(url), toast("Copied."));
   const remove = () =>
     confirm(`Remove ${title}?`, "Its URL stops working for good. Its messages stay.", "Remove", async () => {
@@ -42,7 +43,7 @@ export async function showHooks(rooms, current) {
   const room = h(
     "select",
     { required: true },
-    ...options(rooms.map(({ name, kind }) => [name, kind === "public" ? `${name} (public)` : name])),
+    ...options(rooms.map(({ name, kind }) => [name, kind === "public" ? `${name} (public)` : roomLabel(name)])),
   );
   room.value = current;
   const refresh = async () =>

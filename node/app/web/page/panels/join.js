@@ -4,6 +4,7 @@ import { hasSecret } from "../composer/drafts.js";
 import { call, tryLater } from "../connection.js";
 import { ask } from "../dialogs.js";
 import { button, h, sleep, update } from "../dom.js";
+import { LIFETIMES } from "../words.js";
 
 /** @import { Command } from "./sidebar.js" */
 /** @import { NearbyRoom } from "../types.js" */
@@ -18,11 +19,10 @@ const withoutHash = (name) => name.replace(/^#(?=.)/, "");
 
 /** @type {(room: string, command: Command, joinTeam: (invitation: string) => unknown) => Promise<void>} */
 export async function showJoin(room, command, joinTeam) {
-  const times = { "": "for good", "1h": "for an hour", "1d": "for a day", "7d": "for a week", "30d": "for 30 days" };
   const keep = h(
     "select",
     { id: "keep" },
-    ...Object.entries(times).map(([value, text]) => h("option", { value }, text)),
+    ...Object.entries(LIFETIMES).map(([value, text]) => h("option", { value }, text)),
   );
   const via = h("input", { id: "via", autocomplete: "off", spellcheck: "false", placeholder: "HOST:PORT:CODE" });
   const relay = () => via.value.replace(/\s/g, "");
@@ -30,7 +30,8 @@ export async function showJoin(room, command, joinTeam) {
     Join: (/** @type {string} */ name) => {
       if (/~team~/i.test(name)) return joinTeam(name);
       if (name.includes("~") || hasSecret(name)) return command(`/accept ${name}`);
-      if (keep.value) throw new Error("Only a new private room can forget: choose “Create as private”.");
+      if (keep.value)
+        throw new Error("Only a new private room can have disappearing messages: choose “Create as private”.");
       if (relay()) throw new Error("Only a private room can use a relay: choose “Create as private”.");
       return command(`/join ${withoutHash(name)}`);
     },
@@ -40,12 +41,12 @@ export async function showJoin(room, command, joinTeam) {
   const note = "Anybody on this network can join a room by its name. A private room needs an invitation.";
   const nearby = h("section", { id: "nearby", hidden: true });
   const more = [
-    h("label", {}, "A new private room keeps its messages ", keep),
-    h("label", {}, "A relay’s address, if it is to work across the internet", via),
+    h("label", {}, "Disappearing messages (new private rooms only)", keep),
+    h("label", {}, "Relay address (optional, to use a new private room over the internet)", via),
     h("small", {}, note),
     nearby,
   ];
-  const close = ask("Join or create a room", "Its name, or an invitation", choices, ...more);
+  const close = ask("Join or create a room", "Room name, or an invitation", choices, ...more);
   via.addEventListener("keydown", ({ key }) => {
     const create = via.closest("dialog")?.querySelector("form button:last-child");
     if (key === "Enter" && create instanceof HTMLElement) create.click();

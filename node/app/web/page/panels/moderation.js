@@ -3,8 +3,7 @@
 import { call } from "../connection.js";
 import { openDialog } from "../dialogs.js";
 import { button, h } from "../dom.js";
-
-const COPIES_STAY = "The signed bytes stay on the members' disks, and release 0.4 still shows them.";
+import { COPIES_STAY } from "../words.js";
 
 /**
  * Asks before a deletion, and stays open until it is done.

@@ -3,13 +3,14 @@
 import { call } from "../connection.js";
 import { openDialog, whileOpen } from "../dialogs.js";
 import { button, h, svg, update } from "../dom.js";
+import { roomLabel } from "../words.js";
 
 /** @import { Network } from "../types.js" */
 
 const STATES = {
-  equal: "in sync",
-  current: "has the newest",
-  unconfirmed: "not confirmed",
+  equal: "up to date",
+  current: "has the newest message",
+  unconfirmed: "not checked yet",
   elsewhere: "in other rooms",
 };
 /** With more peers, their names would overlap. */
@@ -35,18 +36,18 @@ function graph({ peers }, isArriving) {
     "g",
     { class: isArriving ? "own arriving" : "own" },
     svg("circle", { r: 16 }),
-    svg("text", { y: 36 }, "this node"),
+    svg("text", { y: 36 }, "this computer"),
   );
-  const label = `${peers.length} peers, of which ${peers.filter((peer) => peer.state === "equal").length} are in sync`;
+  const label = `peer.state === "equal").length} are in sync => Other computers: ${peers.length} connected, ${peers.filter((peer) => peer.state === "equal").length} up to date => peer.state === "equal").length} are in sync`;
   return svg("svg", { class: "graph", viewBox: "-260 -130 520 265", role: "img", "aria-label": label }, ...nodes, own);
 }
 
-/** @type {(network: Network) => HTMLElement} */
-function figures({ messages, statistics }) {
+/** @type {(network: Network, messages: number | null) => HTMLElement} */
+function figures({ statistics }, messages) {
   const { by_gossip, by_anti_entropy, restarts } = statistics;
-  const all = { "entries here": messages, "by gossip": by_gossip, "by anti-entropy": by_anti_entropy, restarts };
+  const all = { messages, "updates received live": by_gossip, "updates caught up later": by_anti_entropy, restarts };
   const items = Object.entries(all).map(([name, value]) =>
-    h("li", {}, h("b", {}, value.toLocaleString()), h("small", {}, name)),
+    h("li", {}, h("b", {}, value?.toLocaleString() ?? "?"), h("small", {}, name)),
   );
   return h("ul", { class: "figures" }, ...items);
 }
@@ -55,13 +56,19 @@ function figures({ messages, statistics }) {
 export function showNetwork(room) {
   const content = h("div", { class: "stack" });
   const explanation =
-    "Gossip brings new messages at once. Anti-entropy compares fingerprints with each peer, and fetches what gossip has missed. " +
-    "A supervisor restarts the room when it crashes, and nothing is lost.";
-  const { closed } = openDialog(`Network of ${room}`, content, h("small", {}, explanation));
+    "An update is a message, or a change such as a reaction or a new name. Most arrive live (gossip). " +
+    "Computers also compare their copies of the room, and fetch what they missed (anti-entropy). " +
+    "Copies with the same fingerprint are identical. " +
+    "The test crashes this room on your computer only. It restarts by itself, and nothing is lost.";
+  const { closed } = openDialog(`Network of ${roomLabel(room)}`, content, h("small", {}, explanation));
   let before = Infinity;
+  /** @type {number | null} */
+  let messages = null;
   void whileOpen(closed, async () => {
     const network = await call("network", { room });
     const [isArriving, hasFailed] = [network.messages > before, network.state === "failed"];
+    // Counting reads the whole room, so only a change repeats it. An older node cannot count.
+    if (network.messages !== before || messages === null) messages = await call("message-count", { room });
     before = network.messages;
     const fingerprint = h(
       "span",
@@ -74,9 +81,14 @@ export function showNetwork(room) {
       "div",
       { class: "between" },
       fingerprint,
-      button(hasFailed ? "Restart the room" : "Crash the room", act),
+      button(hasFailed ? "Restart the room" : "Test crash recovery", act),
     );
     const relay = h("p", { hidden: !network.relay }, network.relay ?? "");
-    update(content, [network, isArriving], () => [graph(network, isArriving), relay, figures(network), actions]);
+    update(content, [network, isArriving, messages], () => [
+      graph(network, isArriving),
+      relay,
+      figures(network, messages),
+      actions,
+    ]);
   });
 }

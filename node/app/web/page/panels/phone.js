@@ -7,9 +7,17 @@ import { button, h, toast, update } from "../dom.js";
 /** @import { PhoneCode } from "../types.js" */
 
 const setUp = () => [
-  h("p", {}, "This page is served to this computer only. For your phone, put a TLS proxy before it, and start it so:"),
+  h(
+    "p",
+    {},
+    "So far, this page opens only on this computer. Your phone needs an https address for it. Ask whoever looks after your network to set up a TLS proxy, and to start DistributedChat like this:",
+  ),
   h("pre", {}, "distchat web --public-url https://NAME"),
-  h("small", {}, "docs/guide/phone.md shows that with nginx."),
+  h(
+    "small",
+    {},
+    "The steps are in docs/reference/phone.md. To join just one public room from a phone, use Settings › Guests.",
+  ),
 ];
 
 /** @type {(code: PhoneCode) => Node[]} */
@@ -49,7 +57,9 @@ export function showPhone() {
       return [
         h("p", {}, "Your phone reaches this chat at ", h("strong", {}, url), ". ", warning),
         ...(code && isValid ? shown(code) : []),
-        ...(code && !isValid ? [h("p", { class: "card", role: "status" }, "That code is used up or too old.")] : []),
+        ...(code && !isValid
+          ? [h("p", { class: "card", role: "status" }, "That code has been used, or has expired.")]
+          : []),
         h("div", { class: "buttons" }, renew, button("Sign out all phones", askToSignOut)),
         h(
           "small",

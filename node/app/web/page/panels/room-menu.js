@@ -5,6 +5,7 @@ import { call } from "../connection.js";
 import { byId, h } from "../dom.js";
 import { showFiles, showPins } from "../lists/room.js";
 import { openMenu } from "../menu.js";
+import { roomLabel } from "../words.js";
 
 /** @import { Chat } from "../chat.js" */
 /** @import { NotifyLevel } from "../types.js" */
@@ -37,7 +38,7 @@ export function showLevels({ room, rooms }, anchor) {
 /** @type {(chat: Chat, anchor: Element) => void} */
 export function showRoomMenu(chat, anchor) {
   openMenu(
-    chat.room,
+    roomLabel(chat.room),
     anchor,
     [
       ["Pinned messages", () => showPins(chat)],

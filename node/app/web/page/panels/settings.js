@@ -6,6 +6,7 @@ import { openDialog, whileOpen } from "../dialogs.js";
 import { button, h, update } from "../dom.js";
 import { switchTheme } from "../theme.js";
 import { rename, signOut } from "./account.js";
+import { DesktopSection } from "./desktop.js";
 
 /** @import { Chat } from "../chat.js" */
 /** @import { Child } from "../dom.js" */
@@ -64,7 +65,7 @@ const ownerSections = ({ room, rooms, command }, blocked) => [
   section(
     "Diagnostics",
     row(
-      "How this room syncs, and recovers from a crash",
+      "Connected computers, and whether they are up to date",
       button("Network", async () => (await import("./network.js")).showNetwork(room), { disabled: !room }),
     ),
   ),
@@ -75,6 +76,7 @@ export async function showSettings(chat) {
   const [content, { typing }, reader] = [h("div", { class: "stack settings" }), chat, chat.reader()];
   /** @type {Partner[]} */
   let blocked = [];
+  const desktop = new DesktopSection();
   /** @type {(label: string, change: () => unknown) => HTMLElement} */
   const switcher = (label, change) => button(label, async () => (await change(), draw()));
   const draw = () =>
@@ -102,15 +104,29 @@ export async function showSettings(chat) {
           "In this browser",
           canAskToNotify()
             ? switcher("Turn on notifications", () => Notification.requestPermission())
-            : h("span", { class: "dim" }, canNotify() ? "On" : "Not allowed by the browser"),
+            : h(
+                "span",
+                { class: "dim" },
+                canNotify()
+                  ? "On"
+                  : isSecureContext && "Notification" in window
+                    ? "Blocked: allow them in the browser’s site settings"
+                    : "Not available here",
+              ),
         ),
         row("Sound", switcher(`Turn the sound ${hasSound() ? "off" : "on"}`, switchSound)),
       ),
-      ...(reader.isGuest ? [] : ownerSections(chat, blocked)),
+      ...(reader.isGuest ? [] : [desktop.element, ...ownerSections(chat, blocked)]),
     ]);
   draw();
-  await whileOpen(openDialog("Settings", content).closed, async () => {
-    if (!reader.isGuest) blocked = (await call("partners")).filter((partner) => partner.blocked);
+  const { closed } = openDialog("Settings", content);
+  // The user may have changed it in another window.
+  addEventListener("focus", () => desktop.expire(), { signal: closed });
+  await whileOpen(closed, async () => {
+    if (!reader.isGuest) {
+      await desktop.refresh();
+      blocked = (await call("partners")).filter((partner) => partner.blocked);
+    }
     draw();
   });
 }

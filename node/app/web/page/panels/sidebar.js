@@ -3,11 +3,12 @@
 import { button, byId, h, update } from "../dom.js";
 import { shownCount } from "../attention/positions.js";
 import { isTeamHistory, teamNameOf, teams } from "../teams/list.js";
+import { roomLabel } from "../words.js";
 
 /** @import { Chat } from "../chat.js" */
 /** @typedef {(line: string, room?: string) => Promise<unknown>} Command */
 
-const SECTIONS = { public: "Rooms", private: "Private rooms", direct: "Conversations" };
+const SECTIONS = { public: "Rooms", private: "Private rooms", direct: "Direct messages" };
 
 /**
  * Returns the rooms in the sidebar's order. A silenced one counts only what concerns the user.
@@ -50,7 +51,7 @@ export function showRooms(chat) {
     };
 
     const team = teamNameOf(name);
-    const label = team ? [h("span", { class: "unseen" }, `${team}/`), name.slice(team.length + 1)] : [name];
+    const label = team ? [h("span", { class: "unseen" }, `${team}/`), name.slice(team.length + 1)] : [roomLabel(name)];
     const mark = archived.includes(name) ? h("small", {}, "archived") : isSilent && h("small", {}, "silent");
     return h("li", {}, h("button", attributes, h("bdi", {}, ...label), mark, badge({ count, mentions })));
   };
@@ -72,7 +73,7 @@ export function showRooms(chat) {
   ]);
 
   const total = entries.reduce((sum, { count }) => sum + count, 0);
-  document.title = `${total ? `(${shownCount(total)}) ` : ""}${current && `${current} · `}DistributedChat`;
+  document.title = `${total ? `(${shownCount(total)}) ` : ""}${current && `${roomLabel(current)} · `}DistributedChat`;
   const here = positions.known.get(current)?.unread ?? 0;
   const hasOthers = entries.some(({ name, count }) => count > 0 && name !== current);
   byId("next-unread").hidden = !hasOthers;

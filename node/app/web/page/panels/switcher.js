@@ -4,9 +4,10 @@ import { isComposing } from "../composer/composer.js";
 import { openDialog } from "../dialogs.js";
 import { attempt, byId, folded, h } from "../dom.js";
 import { knownPeople } from "../people/known.js";
+import { roomLabel } from "../words.js";
 import { badge, listedRooms } from "./sidebar.js";
 
-/** @typedef {{name: string, detail?: import("../dom.js").Child, go: () => unknown}} Place */
+/** @typedef {{name: string, label?: string, detail?: import("../dom.js").Child, go: () => unknown}} Place */
 
 /** So many fit without scrolling. */
 const SHOWN = 10;
@@ -24,7 +25,12 @@ export async function showSwitcher(chat) {
   /** @type {Place[]} */
   const places = listedRooms(chat)
     .sort((a, b) => urgency(b) - urgency(a))
-    .map((room) => ({ name: room.name, detail: badge(room), go: () => chat.open(room.name) }));
+    .map((room) => ({
+      name: room.name,
+      label: roomLabel(room.name),
+      detail: badge(room),
+      go: () => chat.open(room.name),
+    }));
   for (const name of ["Inbox", "Settings"]) places.push({ name, go: () => byId(`show-${name.toLowerCase()}`).click() });
 
   const input = h("input", {
@@ -54,11 +60,16 @@ export async function showSwitcher(chat) {
           role: "option",
           "aria-selected": String(at === active),
         };
-        return h("li", { ...attributes, click: () => go(place) }, h("bdi", {}, place.name), place.detail);
+        return h(
+          "li",
+          { ...attributes, click: () => go(place) },
+          h("bdi", {}, place.label ?? place.name),
+          place.detail,
+        );
       }),
     );
     list.hidden = found.length === 0;
-    none.textContent = list.hidden ? "None of your rooms, and nobody in them, has this name." : "";
+    none.textContent = list.hidden ? "No room or person with this name was found." : "";
     input.setAttribute("aria-expanded", String(!list.hidden));
     input.setAttribute("aria-activedescendant", list.children[active]?.id ?? "");
   };

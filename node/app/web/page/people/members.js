@@ -3,6 +3,7 @@
 import { ask, confirm } from "../dialogs.js";
 import { attempt, button, byId, h, update } from "../dom.js";
 import { findTeam, teamNameOf, whyReadOnly } from "../teams/list.js";
+import { roomLabel } from "../words.js";
 
 /** @import { Chat } from "../chat.js" */
 /** @import { Member } from "../types.js" */
@@ -43,7 +44,9 @@ export function showMembers(chat, members) {
     kind !== "direct" &&
       !team &&
       button("Move to a new room", () =>
-        ask("Move to a new private room", "Its label", { "Choose people": (label) => command(`/move ${label}`) }),
+        ask("Move to a new private room", "Name of the new room", {
+          "Choose people": (label) => command(`/move ${label}`),
+        }),
       ),
     team
       ? button("Close this room", () =>
@@ -52,7 +55,7 @@ export function showMembers(chat, members) {
           ),
         )
       : button("Leave", () =>
-          confirm(`Leave ${room}?`, "Its history stays on this computer.", "Leave", () => command("/leave")),
+          confirm(`Leave ${roomLabel(room)}?`, "Its messages stay on this computer.", "Leave", () => command("/leave")),
         ),
   ];
   update(byId("members"), [room, kind, members, isInTeam, canWrite], () => [

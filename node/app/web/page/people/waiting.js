@@ -2,6 +2,7 @@
 
 import { confirm } from "../dialogs.js";
 import { button, h } from "../dom.js";
+import { roomLabel } from "../words.js";
 
 /** @import { Chat } from "../chat.js" */
 /** @import { Waiting } from "../types.js" */
@@ -9,14 +10,14 @@ import { button, h } from "../dom.js";
 /** @type {(chat: Chat, name: string, author: string) => void} */
 export function askToBlock(chat, name, author) {
   const effect =
-    "You get no more direct messages or invitations from them, and your conversation is hidden. You can undo this in Settings.";
+    "You get no more direct messages or invitations from them, and your direct messages with them are hidden. You can undo this in Settings.";
   confirm(`Block \u2068${name}\u2069?`, effect, "Block", () => chat.command(`/block ${author}`));
 }
 
 /** @type {(name: string, author: string, command: Chat["command"]) => void} */
 function askToRebind(name, author, command) {
-  const warning = `Anybody can take a name. Do this only if ${name} has told you of the new key ${author.slice(0, 8)}.`;
-  confirm(`Move ${name} to this key?`, warning, "Move", () => command(`/rebind ${name} ${author}`));
+  const warning = `Your messages to ${name} will go to this person from now on. Anybody can take a name, so first meet or call ${name}, and ask whether their new key is ${author.slice(0, 8)}.`;
+  confirm(`Is this really ${name}?`, warning, "Use the new key", () => command(`/rebind ${name} ${author}`));
 }
 
 /** @type {(chat: Chat, waiting: Waiting) => HTMLElement} */
@@ -32,16 +33,23 @@ export function renderWaiting(chat, { room, author, label, moved, id, namesake, 
       class: "primary",
     }),
     id !== null && button("Decline", () => command(`/decline ${id}`)),
-    namesake !== null && button("Move the name", () => askToRebind(namesake, author, command)),
+    namesake !== null && button("Use their new key…", () => askToRebind(namesake, author, command)),
     button("Block", () => askToBlock(chat, room.replace(/^dm\//, ""), author)),
   ];
-  const who = [h("bdi", {}, room), " ", h("small", {}, author.slice(0, 8)), " "];
+  const who = [h("bdi", {}, roomLabel(room)), " ", h("small", {}, author.slice(0, 8)), " "];
   return h(
     "div",
     { class: "card" },
     moved ? h("p", {}, h("bdi", {}, `${moved}.`)) : h("p", {}, ...who, ...what),
     relay !== null && h("p", {}, `It uses the relay ${relay}, which sees your IP address.`),
-    namesake !== null && h("p", {}, "You know ", h("bdi", {}, namesake), " by another key."),
+    namesake !== null &&
+      h(
+        "p",
+        {},
+        "You already know somebody called ",
+        h("bdi", {}, namesake),
+        ". They may have reinstalled and got a new key, or this is somebody else.",
+      ),
     h("div", { class: "buttons" }, ...buttons),
   );
 }

@@ -53,7 +53,9 @@ export function relayField(label, required) {
   const address = () => input.value.replace(/\s/g, "");
   input.addEventListener("input", () =>
     input.setCustomValidity(
-      !input.value || /^\P{Pd}.*:/u.test(address()) ? "" : "Paste the whole address that the relay prints.",
+      !input.value || /^\P{Pd}.*:/u.test(address())
+        ? ""
+        : "Paste the whole relay address. Whoever runs the relay has it.",
     ),
   );
   return { element: h("label", {}, label, input), address };
@@ -66,6 +68,6 @@ export function relayField(label, required) {
 export function historyField(rooms, team = "") {
   const sources = rooms.filter(({ name, kind }) => kind !== "direct" && teamNameOf(name) !== team);
   const select = h("select", {}, ...options([["", "No room"]]), ...options(sources.map(({ name }) => [name, name])));
-  const element = h("label", { hidden: sources.length === 0 }, "Bring along the history of", select);
+  const element = h("label", { hidden: sources.length === 0 }, "Include the earlier messages of", select);
   return { element, option: () => select.value && `--from=${select.value}` };
 }

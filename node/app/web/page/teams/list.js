@@ -49,6 +49,7 @@ export function isTeamHistory(room) {
 export function whyReadOnly(room) {
   const team = findTeam(teamNameOf(room));
   if (team && !team.role) return `${team.name}: ${team.standing}.`;
-  if (isTeamHistory(room)) return "This is history that was brought into the team. You can read it, but not write.";
+  if (isTeamHistory(room))
+    return "These earlier messages were brought into the team. You can read them, but not write here.";
   return team?.archived.includes(room) ? "This room is archived. You can read it, but not write." : "";
 }

@@ -20,7 +20,12 @@ export function membersTab(dialog, name) {
       h("span", { class: online || isOwn ? "dot online" : "dot" }),
       h("bdi", {}, nick),
       h("small", {}, facts.filter(Boolean).join(" · ")),
-      unaware && h("p", { class: "error" }, "has not yet heard of the removal"),
+      unaware &&
+        h(
+          "p",
+          { class: "error" },
+          "Their computer has not yet heard of the removal, so the removed person may still get what they write.",
+        ),
     ];
     if (isOwn) return row(about);
     /** @type {(label: string, line: string) => HTMLElement} */
@@ -29,8 +34,8 @@ export function membersTab(dialog, name) {
       about,
       action("Message", `/msg ${author}`),
       owns && role === "member" && action("Make admin", `/team admin ${name} ${author}`),
-      owns && role === "admin" && action("Undo admin", `/team admin ${name} ${author} --off`),
-      owns && action("Hand over", `/team owner ${name} ${author}`),
+      owns && role === "admin" && action("Remove as admin", `/team admin ${name} ${author} --off`),
+      owns && action("Make owner", `/team owner ${name} ${author}`),
       (owns || (isAdmin(team) && role === "member")) && action("Remove", `/team remove ${name} ${author}`),
     );
   };

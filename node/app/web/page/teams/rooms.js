@@ -1,13 +1,12 @@
 // The rooms of a team, and a new one.
 
 import { button, h, update } from "../dom.js";
+import { LIFETIMES } from "../words.js";
 import { form, historyField, nameField, options, row } from "./fields.js";
 import { isAdmin } from "./list.js";
 
 /** @import { Tab } from "./dialog.js" */
 /** @import { Team } from "../types.js" */
-
-const TIMES = { "": "Off", "1h": "After an hour", "1d": "After a day", "7d": "After a week", "30d": "After 30 days" };
 
 /** @type {Tab} */
 export function roomsTab(dialog, name) {
@@ -26,7 +25,7 @@ export function roomsTab(dialog, name) {
     );
   };
   const [room, history] = [nameField("The room’s name", `${name}/`), historyField(dialog.chat.rooms, name)];
-  const [list, keep] = [h("ul"), h("select", {}, ...options(Object.entries(TIMES)))];
+  const [list, keep] = [h("ul"), h("select", {}, ...options(Object.entries(LIFETIMES)))];
   const creation = form(
     "Create the room",
     () => dialog.run(`/team room ${room.name()} ${history.option()} ${keep.value && `--keep=${keep.value}`}`),

@@ -10,8 +10,8 @@ import { isAdmin } from "./list.js";
 /** @type {Tab} */
 export function settingsTab(dialog, name) {
   const [state, leaving] = [h("div", { class: "between" }), h("div")];
-  const field = relayField("A relay’s address", true);
-  const scope = h("small", {}, "This holds for your computer only. An admin sets the relay for everybody.");
+  const field = relayField("Relay address", true);
+  const scope = h("small", {}, "This applies to your computer only. An admin sets the relay for everybody.");
   const set = async () => {
     if (await dialog.run(`/team via ${name} ${field.address()}`)) setting.reset();
   };
@@ -25,13 +25,13 @@ export function settingsTab(dialog, name) {
         {},
         relay
           ? `The team uses the relay ${relay}.`
-          : "The team has no relay. It needs one to work across the internet.",
+          : "The team has no relay. To chat over the internet it needs one: a computer that all members can reach, and that passes on their encrypted messages.",
       ),
       ...(relay && isAdmin(team) ? [button("Turn off", () => dialog.run(`/team via ${name} off`))] : []),
     ]);
     update(leaving, [role, joining, members.length], () => [
       role === "owner" && members.length > 1
-        ? h("p", {}, "As the owner, you can leave once you have handed the team over, under “Members”.")
+        ? h("p", {}, "You own this team. To leave it, first choose “Make owner” for somebody under “Members”.")
         : button(joining ? "Give up joining" : "Leave the team", () => dialog.run(`/team leave ${name}`)),
     ]);
   };

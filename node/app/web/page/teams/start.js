@@ -44,14 +44,14 @@ export function showStart(chat) {
       ? dialog.run(`/accept ${invitation.value}`, JOINING)
       : dialog.tell(["This is not an invitation. Ask an admin of the team for one, and paste all of it."], true);
   const [team, history] = [nameField("The team’s name"), historyField(chat.rooms)];
-  const relay = relayField("A relay’s address, if it is to work across the internet", false);
+  const relay = relayField("Relay address (optional, to chat over the internet)", false);
   const create = () =>
     dialog.run(`/team create ${team.name()} ${history.option()} ${relay.address() && `--via=${relay.address()}`}`);
   dialog.content.append(
     h(
       "p",
       { class: "dim" },
-      "All members of a team have all its rooms, with their history. Admins invite and remove people.",
+      "Every member of a team can read all its rooms, including earlier messages. Admins invite and remove people.",
     ),
     form("Join the team", join, h("label", {}, "Your invitation", invitation)),
     h("h3", {}, "A new team"),

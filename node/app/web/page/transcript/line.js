@@ -80,7 +80,12 @@ export function renderLine(line, reader) {
     line.exposed && h("div", {}, h("small", {}, "⚠ Written in the old room: whoever was removed can read this")),
     line.after_removal &&
       h("div", {}, h("small", {}, "⚠ Its author may have written this after they left the team or were removed")),
-    line.retired && h("div", {}, h("small", {}, "⚠ By a retired key: somebody else may have written this")),
+    line.retired &&
+      h(
+        "div",
+        {},
+        h("small", {}, "⚠ Sent with a key that its owner has replaced: somebody else may have written this"),
+      ),
     reply &&
       reply.key !== reader.thread &&
       h("button", { class: "quote", click: () => reader.jump(reply.key) }, ...quoted),
@@ -125,10 +130,12 @@ function renderDelivery(delivery) {
   /** @type {(mark: string, title: string) => HTMLElement} */
   const receipt = (mark, title) => h("small", { class: "receipt", role: "img", title, "aria-label": title }, mark);
   if (typeof delivery === "string")
-    return delivery === "carried" ? receipt("→", "Others or a relay carry it, sealed") : null;
+    return delivery === "carried"
+      ? receipt("→", "Will be delivered when they are back. Another computer keeps it encrypted, for a limited time.")
+      : null;
   const { on, of } = delivery.stored;
-  if (on === 0) return receipt("○", "Only on this computer so far");
-  return receipt(on < of ? `✓ ${on}/${of}` : "✓", `Stored by ${on} of ${of} others`);
+  if (on === 0) return receipt("○", "Not delivered yet: it is only on this computer");
+  return receipt(on < of ? `✓ ${on}/${of}` : "✓", `Delivered to ${on} of ${of}`);
 }
 
 /** @type {(line: Line) => string} */

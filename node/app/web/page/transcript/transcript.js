@@ -6,6 +6,7 @@ import { call, tryLater } from "../connection.js";
 import { byId, timeFormat } from "../dom.js";
 import { redrawAroundMedia } from "../files/media.js";
 import { isBy } from "../sender.js";
+import { roomLabel } from "../words.js";
 import { Folding, mayBeLong } from "./folding.js";
 import { isFor, renderLine } from "./line.js";
 import { Selection } from "./selection.js";
@@ -327,7 +328,9 @@ export class Transcript {
       if (!before || had.get(row) !== before || ruled.includes(row.line.key)) this.#separate(row, before?.line);
     });
     this.#rows = rows;
-    this.#log.dataset.start = this.#hasStart ? `This is the beginning of ${this.#reader.room}.` : "";
+    this.#log.dataset.start = this.#hasStart
+      ? `This is the beginning of ${this.#reader.kind === "direct" ? "your messages with " : ""}${roomLabel(this.#reader.room)}.`
+      : "";
     this.#selection.refresh();
     if (focused && !kept.has(focused))
       rows.find((row) => row.line.key === focused.line.key)?.element.focus({ preventScroll: true });
@@ -338,9 +341,9 @@ export class Transcript {
     const isNew = line.key === this.#firstNew;
     const isNewDay = !before || new Date(before.time).toDateString() !== new Date(line.time).toDateString();
     const isOtherRoom = (before?.earlier ?? null) !== line.earlier;
-    const move = isOtherRoom && (line.earlier ? `Written in ${line.earlier}` : `Moved on from ${before?.earlier}`);
+    const move = isOtherRoom && (line.earlier ? `Written in the old room ${line.earlier}` : "The new room begins here");
     const rule = [isNew && "New", move, isNewDay && day(line.time)].filter(Boolean).join(" · ");
-    if (line.earlier) element.dataset.end = `Moved on from ${line.earlier}`;
+    if (line.earlier) element.dataset.end = "The new room begins here";
     if (rule) element.dataset.rule = rule;
     else delete element.dataset.rule;
     const isSameTalk = before?.author === line.author && !before.bot && !line.bot && line.time - before.time < GROUP_MS;

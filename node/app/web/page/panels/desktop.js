@@ -1,0 +1,84 @@
+// The settings of the program on this computer: starting at login, and quitting.
+
+import { call, isConnected } from "../connection.js";
+import { confirm, openDialog, whileOpen } from "../dialogs.js";
+import { button, h, messageOf } from "../dom.js";
+
+function askToQuit() {
+  const effect =
+    "Until you open it again, this page sends and gets no messages, and your phone and guests cannot connect.";
+  confirm("Quit DistributedChat?", effect, "Quit", async () => {
+    await call("quit");
+    const advice = "To get messages again, click the DistributedChat icon, or run “distchat open”.";
+    const { close, closed } = openDialog("DistributedChat has quit", h("p", {}, advice));
+    let wasDown = false;
+    void whileOpen(closed, async () => {
+      if (wasDown && isConnected()) close();
+      wasDown = !isConnected();
+    });
+  });
+}
+
+/** The switch shows only what the system has reported, never what was merely asked for. */
+export class DesktopSection {
+  #switch = h("input", {
+    type: "checkbox",
+    role: "switch",
+    click: (event) => (event.preventDefault(), void this.#set(this.#switch.checked)),
+  });
+  #problem = h("p", { class: "error", role: "alert", hidden: true });
+  #quit = h("p", { class: "between" }, "It keeps running when you close this page", button("Quit", askToQuit));
+  /** Why the last change has failed. */
+  #failure = "";
+  #isBusy = false;
+  #isStale = true;
+  element = h(
+    "section",
+    { hidden: true },
+    h("h3", {}, "This computer"),
+    h("label", { class: "between switch" }, "Start at login", this.#switch),
+    h("small", {}, "DistributedChat starts in the background when you log in, and collects your messages."),
+    this.#problem,
+    this.#quit,
+  );
+
+  /** Has the next `refresh` ask again. Asking runs a program of the system, so it is not done all the time. */
+  expire() {
+    this.#isStale = true;
+  }
+
+  async refresh() {
+    if (!this.#isStale || this.#isBusy) return;
+    this.#isStale = false;
+    const desktop = await call("desktop").catch((error) => {
+      this.expire();
+      throw error;
+    });
+    this.element.hidden = !desktop;
+    if (!desktop) return;
+    this.#switch.checked = desktop.starts_at_login === true;
+    this.#switch.indeterminate = desktop.starts_at_login === null;
+    this.#quit.hidden = !desktop.can_quit;
+    this.#tell(this.#failure || desktop.problem);
+  }
+
+  /** @param {boolean} on */
+  async #set(on) {
+    if (this.#isBusy) return;
+    [this.#isBusy, this.#failure] = [true, ""];
+    try {
+      await call("start-at-login", { on });
+      this.#switch.checked = on;
+    } catch (error) {
+      this.#failure = `It could not be turned ${on ? "on" : "off"}: ${messageOf(error)}`;
+    }
+    this.#tell(this.#failure);
+    this.#isBusy = false;
+    this.expire();
+  }
+
+  /** @param {string | null} problem */
+  #tell(problem) {
+    [this.#problem.textContent, this.#problem.hidden] = [problem, !problem];
+  }
+}

@@ -1,0 +1,25 @@
+// Wording that several parts of the page share.
+
+export const COPIES_STAY =
+  "A hidden copy stays on each member’s computer, and old versions of DistributedChat still show it.";
+
+/** The choices for disappearing messages. */
+export const LIFETIMES = {
+  "": "Off",
+  "1h": "After an hour",
+  "1d": "After a day",
+  "7d": "After a week",
+  "30d": "After 30 days",
+};
+
+/**
+ * Shows `dm/ann` as `@ann`. A bare name could be taken for a public room.
+ * @type {(room: string) => string}
+ */
+export const roomLabel = (room) => room.replace(/^dm\//, "@");
+
+/**
+ * An answer may end in the command that a terminal's user types for it.
+ * @type {(answer: string) => string}
+ */
+export const withoutCommand = (answer) => answer.replace(/ \(\/[^()]*\)$/, "");
