@@ -1,0 +1,53 @@
+name: CI
+
+on: [push, pull_request]
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-latest, macos-latest, windows-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 90
+    steps:
+      # Snapshots and test data are compared byte for byte.
+      - run: git config --global core.autocrlf false
+      - uses: actions/checkout@v5
+      - run: rustup update --no-self-update stable
+      # With CI=true, a test fails if the machine lacks something, such as network namespaces.
+      - run: CI=false CARGO_INCREMENTAL=0 cargo test --locked --no-fail-fast
+        shell: bash
+
+  packages:
+    if: github.ref_type == 'tag'
+    strategy:
+      fail-fast: false
+      matrix:
+        # A program needs the C library that it was built with, or a later one. Raspberry Pi OS 12 has that of bookworm.
+        include:
+          - target: x86_64-unknown-linux-gnu
+            tools: dpkg-dev
+          - target: aarch64-unknown-linux-gnu
+            tools: dpkg-dev gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user
+          - target: x86_64-pc-windows-gnu
+            tools: gcc-mingw-w64-x86-64-win32 zip
+          - target: aarch64-apple-darwin
+            os: macos-latest
+    runs-on: ${{ matrix.os || 'ubuntu-latest' }}
+    container: ${{ matrix.tools && 'rust:1-bookworm' || '' }}
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+      - if: matrix.tools
+        run: apt-get update && apt-get install --yes --no-install-recommends ${{ matrix.tools }}
+      - run: rustup target add ${{ matrix.target }}
+      - run: node/packaging/release --target ${{ matrix.target }}
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.target }}
+          path: target/dist
+          if-no-files-found: error
