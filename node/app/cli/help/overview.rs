@@ -54,7 +54,7 @@ pub(super) fn text(program: &Page) -> String {
     let group = |group: &Group| {
         let everyday = group.everyday.iter().filter_map(|name| program.command(name));
         let lines = String::from_iter(everyday.map(|command| format!("  {:10}{}\n", command.name, command.summary)));
-        section(group.task, &format!("{lines}  {:10}Also: {}\n", "", group.others.join(", ")))
+        section(group.task, &format!("{lines}  More commands: {}\n", group.others.join(", ")))
     };
     format!("{}\n\n{USAGE}\n{}\n{MORE}\n", program.summary, String::from_iter(GROUPS.iter().map(group)))
 }
