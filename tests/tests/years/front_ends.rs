@@ -110,7 +110,7 @@ fn page_moves_a_room_and_makes_one_that_forgets() {
         await page.locator('#room-name', {hasText: 'p/team'}).waitFor();
         await say('a new line');
         await page.locator('.line[data-rule*=\"The new room begins\"]', {hasText: 'a new line'}).waitFor();
-        await page.locator('.line[data-rule*=\"Written in the old room general\"]', {hasText: 'hello from'}).waitFor()",
+        await page.locator('.line[data-rule*=\"Old room: general\"]', {hasText: 'hello from'}).waitFor()",
     );
     let stored = ann.run(
         "await page.locator('#add-room').click();

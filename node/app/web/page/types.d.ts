@@ -11,6 +11,7 @@ export interface Operations {
   "crash": { takes: { room: string }; returns: null };
   "delete-guest-line": { takes: { room: string; key: string }; returns: null };
   "delete-guest-lines": { takes: { author: string }; returns: null };
+  "desktop": { takes: {}; returns: Desktop | null };
   "device-list": { takes: {}; returns: Devices };
   "emoji": { takes: { room?: string | null }; returns: EmojiGroup[] };
   "end-hosting": { takes: {}; returns: null };
@@ -30,6 +31,7 @@ export interface Operations {
   "lines": { takes: { room: string; before?: string | null; after?: string | null }; returns: Lines };
   "link-code": { takes: {}; returns: LinkCode };
   "mark-unread": { takes: { room: string; key: string }; returns: null };
+  "message-count": { takes: { room: string }; returns: number | null };
   "nearby": { takes: { room?: string | null }; returns: NearbyRoom[] };
   "network": { takes: { room: string }; returns: Network };
   "notified": { takes: { key: string }; returns: null };
@@ -39,6 +41,7 @@ export interface Operations {
   "phone-code": { takes: {}; returns: PhoneCode };
   "pins": { takes: { room: string }; returns: Line[] };
   "position": { takes: { room: string; up_to?: string | null }; returns: Position };
+  "quit": { takes: {}; returns: null };
   "refresh": { takes: { room: string; keys: string[] }; returns: Line[] };
   "remove-guest": { takes: { author: string }; returns: null };
   "renew-code": { takes: {}; returns: null };
@@ -49,6 +52,7 @@ export interface Operations {
   "set-notify": { takes: { room: string; level: NotifyLevel }; returns: null };
   "shared-files": { takes: { room: string; before?: string | null }; returns: Lines };
   "sign-out-phones": { takes: {}; returns: null };
+  "start-at-login": { takes: { on: boolean }; returns: null };
   "submit": { takes: { room?: string | null; input: Input; token?: string | null; again?: boolean; answer?: string | null; partner?: string | null }; returns: Output };
   "team-list": { takes: {}; returns: Team[] };
   "thread": { takes: { room: string; key: string; before?: string | null }; returns: Thread };
@@ -63,6 +67,7 @@ export type Bot = { name: string; text: string };
 export type CommandHelp = { usage: string; help: string };
 export type Concern = "direct" | "mention" | "reply" | "thread" | "all" | "here";
 export type Delivery = "unknown" | "carried" | { stored: { on: number; of: number } };
+export type Desktop = { starts_at_login: boolean | null; problem: string | null; can_quit: boolean };
 export type DeviceRow = { text: string; clone: [string, string] | null };
 export type Devices = { rows: DeviceRow[]; is_open: boolean; asking: string | null };
 export type EmojiGroup = { title: string; emoji: [string, string, string[]][] };

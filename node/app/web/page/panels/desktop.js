@@ -37,7 +37,7 @@ export class DesktopSection {
     { hidden: true },
     h("h3", {}, "This computer"),
     h("label", { class: "between switch" }, "Start at login", this.#switch),
-    h("small", {}, "DistributedChat starts in the background when you log in, and collects your messages."),
+    h("small", {}, "With this on, you get messages as soon as you log in, without opening this page."),
     this.#problem,
     this.#quit,
   );

@@ -9,6 +9,11 @@ import { roomLabel } from "../words.js";
 const AUDIENCE = { public: "Open to this network", private: "Private", direct: "Only the two of you" };
 /** @type {Record<string, string>} */
 const UNITS = { m: "minute", h: "hour", d: "day" };
+/** @type {Record<string, string>} This comes first, because a narrow screen cuts off the end. */
+const TROUBLE = {
+  paused: "Paused: the room is full, or the disk is full or broken",
+  failed: "Stopped by an error: see Settings › Network",
+};
 
 /** @type {Room | undefined} */
 let shown;
@@ -20,8 +25,7 @@ const counted = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
 
 /** @type {(room: Room) => string | false} */
 function progress({ sync, state }) {
-  if (state === "paused") return "paused: the disk or the room is full, or the disk has failed";
-  if (state === "failed") return "stopped by an error: see Settings › Network";
+  if (state in TROUBLE) return false;
   if (typeof sync !== "object") return sync === "in_sync" && "up to date";
   // These numbers include reactions and edits, so they are no count of messages.
   const { held, of } = sync.catching_up;
@@ -32,6 +36,7 @@ function progress({ sync, state }) {
 function describe(room) {
   const { name, kind, lifetime } = room;
   const parts = [
+    TROUBLE[room.state],
     teamNameOf(name) ? "The whole team" : AUDIENCE[kind],
     lifetime && `messages disappear after ${counted(parseInt(lifetime), UNITS[lifetime.slice(-1)] ?? "")}`,
     online !== null && `${online ? counted(online, "other") : "nobody else"} online`,

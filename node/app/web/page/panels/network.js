@@ -9,7 +9,7 @@ import { roomLabel } from "../words.js";
 
 const STATES = {
   equal: "up to date",
-  current: "has the newest message",
+  current: "has the latest",
   unconfirmed: "not checked yet",
   elsewhere: "in other rooms",
 };

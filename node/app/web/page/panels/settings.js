@@ -1,9 +1,9 @@
 // The settings, and the way to what is seldom needed.
 
 import { canAskToNotify, canNotify, hasSound, switchSound } from "../attention/notify.js";
-import { call } from "../connection.js";
+import { call, tryLater } from "../connection.js";
 import { openDialog, whileOpen } from "../dialogs.js";
-import { button, h, update } from "../dom.js";
+import { button, h, sleep, update } from "../dom.js";
 import { switchTheme } from "../theme.js";
 import { rename, signOut } from "./account.js";
 import { DesktopSection } from "./desktop.js";
@@ -119,6 +119,8 @@ export async function showSettings(chat) {
       ...(reader.isGuest ? [] : [desktop.element, ...ownerSections(chat, blocked)]),
     ]);
   draw();
+  // A section that appears late would move the buttons under the pointer.
+  if (!reader.isGuest) await Promise.race([desktop.refresh().catch(tryLater), sleep(1000)]);
   const { closed } = openDialog("Settings", content);
   // The user may have changed it in another window.
   addEventListener("focus", () => desktop.expire(), { signal: closed });

@@ -341,9 +341,9 @@ export class Transcript {
     const isNew = line.key === this.#firstNew;
     const isNewDay = !before || new Date(before.time).toDateString() !== new Date(line.time).toDateString();
     const isOtherRoom = (before?.earlier ?? null) !== line.earlier;
-    const move = isOtherRoom && (line.earlier ? `Written in the old room ${line.earlier}` : "The new room begins here");
+    const move = isOtherRoom && (line.earlier ? `Old room: ${line.earlier}` : "The new room begins");
     const rule = [isNew && "New", move, isNewDay && day(line.time)].filter(Boolean).join(" · ");
-    if (line.earlier) element.dataset.end = "The new room begins here";
+    if (line.earlier) element.dataset.end = "The new room begins";
     if (rule) element.dataset.rule = rule;
     else delete element.dataset.rule;
     const isSameTalk = before?.author === line.author && !before.bot && !line.bot && line.time - before.time < GROUP_MS;
