@@ -125,7 +125,7 @@ fn first_commands_of_each_page_work() {
     let [relay, via] = commands("relay.md");
     let relay = server.start(&relay);
     ana.run(&via.replace("ADDRESS", &copy(&relay, "relay.example.org:", 40)));
-    eventually("Bo has the relay", || bo.run("distchat team").screen().contains("relay.example.org"));
+    eventually("Bo has the relay", || bo.run("distchat team via acme").screen().contains("relay.example.org"));
 
     let [peers, doctor] = commands("connecting.md");
     ana.run(&peers).wait_text(&lan.address(1));
@@ -167,7 +167,8 @@ fn first_commands_of_each_page_work() {
     let [remove, members] = commands("leaving.md");
     succeeds(answer(ana.start(&remove), "[y/N]", "y"));
     ana.run(&members).wait_text("owner");
-    eventually("Bo cannot write", || bo.start(&send).wait_exit() == Some(2));
+    eventually("Bo cannot write", || bo.start(&send).wait_exit() != Some(0));
+    bo.start(&send).wait_text("you were removed");
 
     let [backup, restore] = commands("profile.md");
     ana.run(&backup);
