@@ -13,7 +13,7 @@ use distchat_tests::{
 };
 
 const WIDE: (u16, u16) = (100, 30);
-const NARROW: (u16, u16) = (40, 15);
+const NARROW: (u16, u16) = (42, 15);
 const ROOMS: [&str; 2] = ["open-day", "kitchen"];
 
 /// Where the scene is played.

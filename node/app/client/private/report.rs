@@ -227,8 +227,7 @@ impl Private {
             }
             Self::Replaced { room, old } => format!("{room} is a new room now; the old one is {old}"),
             Self::Carried { room, .. } => format!(
-                "{room} is not reachable: your message will be delivered when they are back, by others who cannot \
-                 read it"
+                "{room} is not reachable: others keep your message, encrypted, and pass it on when they are back"
             ),
             Self::Undelivered(room) => {
                 format!(
@@ -394,7 +393,7 @@ pub(crate) fn moved_on(moved: &Move) -> String {
         (false, true) => return format!("{by} moved {room} to a new room{via}"),
         (false, false) => {
             return format!(
-                "{by} removed {removed} by moving {room} to a new room{via}. {removed} can still read this one"
+                "{by} removed {removed} by moving {room} to a new room{via}. {removed} can still read the old one"
             );
         }
         (true, true) => via,
