@@ -49,7 +49,7 @@ pub enum RoomError {
     /// The room is paused, and takes in nothing new. A message that it refuses does not appear when the room resumes.
     /// There is one exception: if the disk fails without saying what it has saved, and the process is killed before the
     /// room resumes, the message may be there after all.
-    #[error("room `{room}` accepts no new messages for now: {why}")]
+    #[error("room `{room}` accepts no new messages: {why}")]
     Paused {
         /// The room.
         room: RoomName,

@@ -104,6 +104,20 @@ fn open_uses_a_page_or_chat_and_gives_way_to_a_daemon() {
 }
 
 #[test]
+fn moved_profile_is_reported_and_not_recreated() {
+    let machine = Machine::loopback();
+    let data = machine.directory().join("profiles");
+    let ann = desktop(&machine).data_dir(&data);
+    run(&ann, "service start --port 0");
+    fs::rename(data.join("ann"), data.join("moved")).unwrap();
+    fails(&ann, "open", 1, "is gone");
+    run(&ann, "service stop");
+    fs::write(data.join(".ann.background/installed.json"), r#"{"program": "distchat", "options": []}"#).unwrap();
+    fails(&ann, "service login", 1, "is gone");
+    assert!(!data.join("ann").exists());
+}
+
+#[test]
 fn failures_reach_the_desktop_and_install_nothing() {
     let machine = Machine::loopback();
     let (ann, taken) = (desktop(&machine), TcpListener::bind("127.0.0.1:0").unwrap());

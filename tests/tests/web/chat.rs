@@ -77,7 +77,8 @@ fn replies_reactions_edits_rooms_and_the_network_view_work() {
     let figures =
         ann.run("await page.getByText('1restarts').waitFor(); return page.locator('.figures b').allTextContents()");
     let number = |at: usize| figures[at].as_str().unwrap().parse::<u64>().unwrap();
-    assert!(number(1) + number(2) >= 2, "Bob's name and text have arrived: {figures}");
+    assert!((2..=4).contains(&(number(1) + number(2))), "Bob's name and text have arrived, once: {figures}");
+    ann.run("await page.getByRole('img', {name: /^Other computers: 1 connected, [01] up to date$/}).waitFor()");
     assert_eq!(number(0), 4, "two texts and two files count; names, the reaction and the edit do not");
     assert_accessible(&mut ann);
 }

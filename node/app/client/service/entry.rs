@@ -82,6 +82,7 @@ WantedBy=default.target
 <dict>
   <key>Label</key><string>{}</string>
   <key>ProgramArguments</key><array>{words}</array>
+  <key>AssociatedBundleIdentifiers</key><string>example.distchat.launcher</string>
   <key>RunAtLoad</key><true/>
   <key>KeepAlive</key><dict><key>Crashed</key><true/></dict>
   <key>ProcessType</key><string>Interactive</string>

@@ -19,7 +19,7 @@ mod systemd;
 #[cfg(unix)]
 mod unix;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use distchat_node::Config;
@@ -94,8 +94,17 @@ impl Service {
         !matches!(self.folder.state(), State::Stopped)
     }
 
+    /// Whether a command waits for the program to start, so that the user has just asked for it.
+    pub(crate) fn is_awaited(&self) -> bool {
+        self.folder.is_awaited()
+    }
+
     pub(crate) fn page(&self) -> Option<Page> {
-        Page::find(&Path::new(&self.data_dir).join(&self.name))
+        Page::find(&self.profile())
+    }
+
+    pub(crate) fn profile(&self) -> PathBuf {
+        Path::new(&self.data_dir).join(&self.name)
     }
 
     /// Returns the arguments of a command for this profile.
@@ -252,6 +261,9 @@ impl Service {
                 progress = Instant::now();
             } else if let Some(page) = self.page() {
                 return Ok(page);
+            } else if matches!(state, State::Serving(_)) && !self.profile().exists() {
+                let remedy = "bring it back, or run `distchat service stop`";
+                return Err(Failure::unexpected(format!("the folder {} is gone: {remedy}", self.profile().display())));
             } else if matches!(state, State::Stopped) && !is_started {
                 self.folder.clear_outcome().and_then(|()| start())?;
                 (progress, is_started) = (Instant::now(), true);

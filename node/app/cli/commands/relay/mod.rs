@@ -123,7 +123,10 @@ impl Relay {
     fn advice(&self, place: &str, metrics: Option<String>) -> Vec<String> {
         let next = match self.quiet {
             true => "`distchat relay --address` prints its address",
-            false => "whoever has this address can use the relay: `distchat private LABEL --via ADDRESS` makes a room",
+            false => {
+                "whoever has this address can use the relay: `distchat team via TEAM ADDRESS` gives it to a team, and \
+                 `distchat private LABEL --via ADDRESS` makes a room"
+            }
         };
         [reach(place), next.to_owned()].into_iter().chain(metrics.map(|url| format!("metrics are at {url}"))).collect()
     }

@@ -22,8 +22,8 @@ pub(in crate::cli) fn run(args: &Args) -> Option<Result<(), Failure>> {
 }
 
 fn log_in(service: &Service, args: &Args) -> Result<(), Failure> {
-    // If a disk is not mounted, a start would make a new person, without the network options that were chosen.
-    if service.installed_options()?.is_none() {
+    // If the profile was moved, or its disk is not mounted, a start would silently make a new person.
+    if service.installed_options()?.is_none() || !(service.profile().exists() || service.is_awaited()) {
         let remedy = format!("bring it back, or run {}", report::command("service remove", args));
         return Err(Failure::unexpected(format!("the folder of the profile that starts at login is gone: {remedy}")));
     }

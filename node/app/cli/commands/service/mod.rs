@@ -82,12 +82,12 @@ impl Control<'_> {
             Action::Start(addresses) => kept::for_now(self.args, addresses.options()?)?,
             _ => Vec::new(),
         };
-        let (config, has_options) = (cli::config(self.args), !options.is_empty());
+        let config = cli::config(self.args);
         let service = blocking(move || Ok(service::Service::new(&config, options, false))).await??;
         match action {
             Action::Install(_) | Action::Start(_) => {
                 Box::pin(self.join_rooms(printer)).await?;
-                let page = Box::pin(self.start(&service, matches!(action, Action::Install(_)), has_options)).await?;
+                let page = Box::pin(self.start(&service, matches!(action, Action::Install(_)))).await?;
                 if opens {
                     self.show(page).await?;
                 }
@@ -126,9 +126,9 @@ impl Control<'_> {
         joining.await.and(context.close().await)
     }
 
-    async fn start(&self, service: &service::Service, installs: bool, has_options: bool) -> Result<Page, Failure> {
+    async fn start(&self, service: &service::Service, installs: bool) -> Result<Page, Failure> {
         let is_new = on(service, |it| !it.is_running() && it.page().is_none()).await?;
-        let attaches = is_new && has_options && running_node(&cli::config(self.args)).await.is_some();
+        let attaches = is_new && running_node(&cli::config(self.args)).await.is_some();
         let page = on(service, if installs { service::Service::install } else { service::Service::start }).await??;
         if let Err(problem) = on(service, service::Service::follow_move).await? {
             self.notice(&problem.message);
@@ -140,7 +140,11 @@ impl Control<'_> {
                 "the page was running already, and keeps its own options until it ends; not applied: {idle}"
             ));
         } else if attaches {
-            self.notice("a chat or daemon is running already, and its network options hold until it ends");
+            self.notice(&format!(
+                "a chat or daemon is running already. When it ends, you stay online without its network options, until \
+                 you run {}",
+                report::command("service stop", self.args)
+            ));
         }
         Ok(page)
     }

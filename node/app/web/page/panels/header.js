@@ -11,7 +11,7 @@ const AUDIENCE = { public: "Open to this network", private: "Private", direct: "
 const UNITS = { m: "minute", h: "hour", d: "day" };
 /** @type {Record<string, string>} This comes first, because a narrow screen cuts off the end. */
 const TROUBLE = {
-  paused: "Paused: the room is full, or the disk is full or broken",
+  paused: "Paused: it takes no new messages",
   failed: "Stopped by an error: see Settings › Network",
 };
 

@@ -38,7 +38,7 @@ function graph({ peers }, isArriving) {
     svg("circle", { r: 16 }),
     svg("text", { y: 36 }, "this computer"),
   );
-  const label = `peer.state === "equal").length} are in sync => Other computers: ${peers.length} connected, ${peers.filter((peer) => peer.state === "equal").length} up to date => peer.state === "equal").length} are in sync`;
+  const label = `Other computers: ${peers.length} connected, ${peers.filter((peer) => peer.state === "equal").length} up to date`;
   return svg("svg", { class: "graph", viewBox: "-260 -130 520 265", role: "img", "aria-label": label }, ...nodes, own);
 }
 
