@@ -34,8 +34,8 @@ fn member_is_told_and_invited_after_35_days() {
     wait_event(&relay.process, "relay");
     let [ann, bob] = [ann, bob].map(|chat| chat.launch().clone().clock("+35d"));
     run(&ann, &["send", "p/team", "a month on"]);
-    assert_has(&finding(&bob, "moved-on").unwrap().to_string(), "without eve");
-    assert_has(&told(&bob, &["send", "p/team", "back again"], "", 0), "without eve");
+    assert_has(&finding(&bob, "moved-on").unwrap().to_string(), "removed eve");
+    assert_has(&told(&bob, &["send", "p/team", "back again"], "", 0), "removed eve");
     run(&bob, &["accept", "p/team"]);
     assert!(run(&bob, &["history", "p/team", "--sync"]).iter().any(|line| line["text"] == "a month on"));
 }

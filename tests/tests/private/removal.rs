@@ -96,14 +96,14 @@ fn script_is_told_of_a_move_until_it_is_dismissed() {
     ann.ask("/remove eve yes", "moved");
     assert_eq!(nicks(&wait_event(&bob, "moved_on")["left_out"]), ["eve"]);
     bob.say("a script goes on");
-    bob.wait_told("without eve", PATIENCE);
+    bob.wait_told("removed eve", PATIENCE);
     eve.wait_text("a script goes on");
     assert!(texts(bob.launch(), "p/team").iter().any(|text| text.contains("new room without eve")), "for releases");
 
     bob.stop();
     let send = || offline(&bob).options(["send", "p/team", "hello"]).run(b"");
     let told = send();
-    assert!(told.code == Some(0) && told.stderr.concat().contains("without eve"), "{told:?}");
+    assert!(told.code == Some(0) && told.stderr.concat().contains("removed eve"), "{told:?}");
     run(&offline(&bob), &["dismiss", "p/team"]);
     assert!(!send().stderr.concat().contains("eve"));
 }
@@ -123,7 +123,7 @@ fn backup_from_before_an_own_removal_refuses_the_old_room_and_then_follows() {
     run(&machine.chat("ann"), &["restore", &backup]);
     run(&machine.chat("ann"), &["tail", "p/team", "--sync"]);
     let told = offline(&ann).options(["send", "p/team", "hello"]).run(b"");
-    assert!(told.code != Some(0) && told.stderr.concat().contains("without eve"), "{told:?}");
+    assert!(told.code != Some(0) && told.stderr.concat().contains("removed eve"), "{told:?}");
 
     [&mut bob, &mut ann].into_iter().for_each(Chat::restart);
     ann.send("/msg bob");
