@@ -484,7 +484,7 @@ fn progress_shows_only_on_a_terminal() {
     for command in [&["export", "general", "-o", path][..], &["import", path], &["verify"]] {
         let mut terminal = Terminal::start(alone(&machine).options(command), (100, 10));
         assert_eq!(terminal.wait_exit(), Some(0), "{command:?}: {}", terminal.screen());
-        let bar = " messages, ";
+        let bar = " of ";
         assert!(String::from_utf8_lossy(&terminal.raw()).contains(bar), "{command:?} shows no bar");
         assert!(!terminal.screen().contains(bar), "{command:?} leaves its bar behind: {}", terminal.screen());
         let piped = ran(alone(&machine), command);
