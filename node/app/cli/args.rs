@@ -3,6 +3,8 @@
 //! A new option needs only a field in [`Args`]. `settings` then reads it from the environment and the file as well, and
 //! `distchat config` shows it with its help text.
 
+mod hints;
+
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -215,7 +217,7 @@ pub(crate) fn parse(line: &[OsString]) -> Result<ArgMatches, Refusal> {
     });
     parsed.map_err(|error| match error.kind() {
         ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => Refusal::Asked(error.to_string()),
-        _ => Refusal::Wrong(in_one_line(&error)),
+        _ => Refusal::Wrong(hints::explain(command(), line, &error).unwrap_or_else(|| in_one_line(&error))),
     })
 }
 
@@ -420,6 +422,12 @@ mod tests {
         refused(&["--no-mdns", "true"], "'true'");
         refused(&["--no-mdns=maybe"], "--no-mdns");
         refused(&["--room"], "--room");
+        refused(&["--name", "x", "quit"], "`distchat service stop`");
+        refused(&["status"], "`distchat service status`");
+        refused(&["service", "disable"], "`distchat service remove`");
+        refused(&["team", "quit"], "unrecognized");
+        refused(&["share", "plan.pdf"], "a room and then a file");
+        refused(&["share", "/tmp/plan.pdf"], "the room comes before the file");
     }
 
     #[test]

@@ -29,3 +29,9 @@ pub(super) fn of(finding: &Finding) -> Option<&'static str> {
         _ => return None,
     })
 }
+
+/// Returns a sentence that replaces a finding which a relay makes harmless. Its cause and remedy would read as a warning.
+pub(super) fn instead_of(finding: &Finding) -> Option<&'static str> {
+    (finding.severity == Severity::Ok && ["nobody-found", "no-network"].contains(&finding.code))
+        .then_some("nobody else was found nearby, as is usual at home; rooms with a relay work from here")
+}

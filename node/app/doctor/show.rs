@@ -23,6 +23,10 @@ pub(crate) fn text(findings: &[Finding], wording: Wording) -> String {
             Severity::Warning => "WARNING",
             Severity::Apart => "ERROR  ",
         };
+        if let Some(sentence) = wording.pick(headline::instead_of(finding), None) {
+            paragraph(&mut text, &format!("{mark}  "), sentence);
+            continue;
+        }
         let (title, headline) = (title(finding), wording.pick(headline::of(finding), None));
         paragraph(&mut text, &format!("{mark}  "), headline.unwrap_or(&title));
         if headline.is_some() {
@@ -83,6 +87,14 @@ fn paragraph(to: &mut String, label: &str, text: &str) {
 mod tests {
     use super::*;
     use crate::doctor::finding::Direction;
+
+    #[test]
+    fn being_alone_with_a_relay_needs_no_remedy() {
+        let found = [Finding::ok("nobody-found", "no nodes were found").fix("check the firewall")];
+        let plain = text(&found, Wording::Plain);
+        assert!(plain.contains("relay") && !plain.contains("nodes") && !plain.contains("firewall"), "{plain}");
+        assert!(text(&found, Wording::Released).contains("no nodes were found"));
+    }
 
     fn finding() -> Finding {
         let long = "word ".repeat(40);

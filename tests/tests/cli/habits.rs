@@ -108,7 +108,7 @@ fn tail_ends_when_its_reader_does() {
 #[ignore = "slow"]
 fn surprises_keep_their_effect_and_are_pointed_out() {
     let machine = Machine::loopback();
-    assert!(says(&run(&machine, &["send", "r", "first"], b""), "r is a new room, and nobody else is in it"));
+    assert!(says(&run(&machine, &["send", "r", "first"], b""), "r is a new room, which anybody on the network"));
     assert_eq!(run(&machine, &["send", "r", "second"], b"").stderr, [""; 0]);
     assert!(says(&run(&machine, &["send", "r", "-"], b"x\n"), "the message is a dash"));
     assert!(says(&run(&machine, &["send", "r", "--nick", "CI", "a"], b""), "now called CI"));

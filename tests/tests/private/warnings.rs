@@ -1,9 +1,10 @@
 //! What commands say when something private is about to become public, and what they never print.
 
-use distchat_tests::{Launch, Machine};
+use distchat_tests::{Launch, Machine, Terminal};
 
 use super::{greet, run, secret, team, texts};
 use crate::common::pair;
+use crate::tui::enter;
 
 /// Returns a profile with `p/team`, and the invitation to that.
 fn profile() -> (Launch, String) {
@@ -111,4 +112,36 @@ fn refusals_and_logs_do_not_repeat_an_invitation() {
             assert!(finished.code != Some(0) && !format!("{finished:?}").contains(secret(&invitation)), "{finished:?}");
         }
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn person_is_asked_before_posting_in_a_new_public_namesake() {
+    let machine = Machine::loopback();
+    let (gus, ana) = (machine.chat("gus").start(), machine.chat("ana").nick("Ana Lopez").start());
+    crate::team::found(&[&gus, &ana], "");
+    let launch = gus.launch().clone().without_rooms().options(["--linger", "0"]);
+    run(&launch, &["private", "plans"]);
+    let start = |line: &str| Terminal::start(launch.clone().plain().options(line.split(' ')), (200, 24));
+    for (line, meant) in [
+        ("send ana secret", "dm/ana-lopez"),
+        ("send @ana-lopez secret", "dm/ana-lopez"),
+        ("send acme secret", "acme/general"),
+        ("send general secret", "acme/general"),
+        ("share plans --as secret", "p/plans"),
+    ] {
+        let mut terminal = start(line);
+        assert!(terminal.wait_text("[y/N]").contains(meant), "{line}");
+        enter(&terminal, "");
+        assert_eq!(terminal.wait_exit(), Some(2));
+    }
+    let mut terminal = start("send ana");
+    terminal.wait_text("[y/N]");
+    terminal.send_bytes(b"y\rtyped\r\x04");
+    assert_eq!(terminal.wait_exit(), Some(0));
+    for line in ["send ana again", "send acme --yes x", "send whales x"] {
+        assert_eq!(start(line).wait_exit(), Some(0), "{line}");
+    }
+    assert_eq!(texts(&launch, "ana"), ["typed", "again"]);
+    assert!(stderr(&launch, &["send", "@ana", "script"], "").contains("dm/ana-lopez"));
 }

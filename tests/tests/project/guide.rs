@@ -109,7 +109,7 @@ fn first_commands_of_each_page_work() {
     ana.run(&open);
     ana.opens_page();
     let _chats = [(&ana, "ana"), (&bo, "bo")].map(|(computer, name)| {
-        let named = answer(computer.start(&chat), &format!("that {name},"), "");
+        let named = answer(computer.start(&chat), &format!("to be {name}"), "");
         answer(named, &format!("{name}·"), "hi")
     });
     ana.gets("general", "<bo> hi");

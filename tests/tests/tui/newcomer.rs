@@ -9,13 +9,25 @@ fn newcomer_takes_the_login_name_and_joins_the_others_with_a_key() {
     let machine = Machine::loopback();
     let bob = machine.chat("bob").room("general").start();
     let ann = sit(machine.chat("default").env("USER", "annie"), SIZE);
-    assert!(bar(&ann.wait_text("Enter makes that annie")).contains("F1 help"));
+    assert!(bar(&ann.wait_text("to be annie")).contains("F1 help"));
     ann.key(Key::Enter);
     ann.wait_text("F4 joins general: others are in general (1)");
     ann.key(Key::F(4));
     wait_room(&ann, "general");
     enter(&ann, "/usr/bin is full :tada:");
     assert_eq!(bob.wait_text("/usr/bin is full 🎉").nick, "annie");
+}
+
+#[test]
+fn name_that_is_typed_first_is_not_posted() {
+    let gus = sit(Machine::loopback().chat("default").env("USER", "gus"), SIZE);
+    enter(&gus, "Gus");
+    gus.wait_text("yes, call me Gus");
+    gus.key(Key::Down);
+    gus.key(Key::Enter);
+    gus.wait_text("your name is now Gus");
+    enter(&gus, "hello");
+    assert!(!gus.wait_text("│ hello").contains("│ Gus"));
 }
 
 /// The emulator of these tests adds up the widths of code points, like tmux.

@@ -1,5 +1,6 @@
 //! What a command works with: the node, the options, and the output.
 
+use std::io::IsTerminal;
 use std::time::Duration;
 
 use distchat_node::RoomName;
@@ -75,7 +76,19 @@ impl Context {
     /// Asks a question, and fails with the text `otherwise` unless the answer is yes.
     pub(super) async fn confirm(&mut self, question: &str, otherwise: &str) -> Result<(), Failure> {
         let is_agreed = self.agrees(question).await?;
-        is_agreed.then_some(()).ok_or_else(|| Failure::usage(format!("{otherwise}: answer y, or give --yes")))
+        require(is_agreed, otherwise)
+    }
+
+    /// Whether a person can see a question, and answer it.
+    pub(super) fn is_watched(&self) -> bool {
+        !self.args.json && std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
+    }
+
+    /// Like [`Self::confirm`] for the first question, but does not read ahead: a message may follow on stdin.
+    pub(super) async fn confirm_at_terminal(&mut self, question: &str, otherwise: &str) -> Result<(), Failure> {
+        self.notice(format!("{question} [y/N]")).await?;
+        let answer = tokio::task::spawn_blocking(|| std::io::stdin().lines().next()?.ok()).await;
+        require(is_yes(answer.ok().flatten().map(Input::Line)), otherwise)
     }
 
     /// Asks a question, and returns whether the answer is yes.
@@ -160,6 +173,10 @@ impl Context {
         self.client.shutdown().await;
         self.printer.stdout.finish().await.map_err(Failure::from)
     }
+}
+
+fn require(is_agreed: bool, otherwise: &str) -> Result<(), Failure> {
+    is_agreed.then_some(()).ok_or_else(|| Failure::usage(format!("{otherwise}: answer y, or give --yes")))
 }
 
 pub(super) fn is_yes(answer: Option<Input>) -> bool {

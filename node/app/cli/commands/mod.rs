@@ -173,7 +173,9 @@ impl Verb {
 
     /// Runs the command, between the warnings about its room.
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        private::warnings::of_rooms(context, self.named_rooms(context)).await?;
+        let asks =
+            matches!(self, Self::Send(send::Send { yes: false, .. }) | Self::Share(files::Share { yes: false, .. }));
+        private::warnings::check_rooms(context, self.named_rooms(context), asks).await?;
         let posts = !matches!(self, Self::Line(line::Verb::Pins(_)))
             && matches!(self, Self::Send(_) | Self::Share(_) | Self::Line(_) | Self::Private(_));
         if posts && self.clone().target_mut().is_some_and(|room| room.is_private() && room.team().is_none()) {

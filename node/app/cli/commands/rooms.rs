@@ -14,7 +14,7 @@ use crate::process::exit::Failure;
 /// List your rooms, and other rooms on this network.
 ///
 /// If distchat is not running yet, this looks for others for up to --linger seconds. Room names are not sent over the
-/// network, so a room that you do not know is listed by a short code.
+/// network, so a room that you do not know is listed without its name.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Rooms {}
 

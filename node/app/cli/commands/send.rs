@@ -46,6 +46,10 @@ pub(crate) struct Send {
     #[arg(long, value_name = "HEX", value_parser = token, conflicts_with = "lines")]
     token: Option<PostToken>,
 
+    /// Do not ask if a new public room is named like a person or another room
+    #[arg(short, long)]
+    pub(super) yes: bool,
+
     /// Wait until N other members have saved the message; only those connected to this computer count
     #[arg(long, value_name = "N", default_value_t = 0)]
     wait: usize,
@@ -144,7 +148,7 @@ impl Send {
         }
         let others = nearby::describe(&nearby::rooms(&context.client, &self.target).await);
         let others = others.map(|others| format!("; {others}")).unwrap_or_default();
-        context.notice(format!("{} is a new room, and nobody else is in it{others}", self.target)).await
+        context.notice(format!("{}, and nobody else is in it{others}", warnings::new_room(&self.target))).await
     }
 
     async fn report(&self, context: &mut Context, said: Option<Message>) -> Result<Option<Key>, Failure> {

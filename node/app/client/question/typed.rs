@@ -1,6 +1,6 @@
-//! Lines that a user hardly means to post: an invitation, a relay's address, a link code, and a misread private command.
+//! Lines that a user hardly means to post: an invitation, a relay's address, a link code, their name, and a misread private command.
 
-use distchat_node::{LinkCode, Post, RoomName};
+use distchat_node::{LinkCode, Post, RoomName, check_nick};
 
 use super::{Question, audience};
 use crate::client::private::{Action, secret};
@@ -19,6 +19,17 @@ pub(crate) fn check(line: &str, command: Option<&Command>, room: Option<&RoomNam
         }
         _ => question.holding(line),
     })
+}
+
+/// Returns the question about the first line of a user without a name, if that may be the name.
+pub(crate) fn own_name(line: &str, command: &Command, room: &RoomName) -> Option<Question> {
+    let Command::Post(Post::Text { text }) = command else { return None };
+    let is_sentence = text.split_whitespace().count() > 3 || text.contains(['?', '!', ':', '/']);
+    let name = check_nick(text).ok().filter(|_| !is_sentence)?;
+    let question = Question::new("your name", format!("You have no name yet. Is \"{name}\" your name?"))
+        .answer(format!("yes, call me {name}"), Command::Nick(name.to_owned()))
+        .answer(format!("no, send it to {}", audience(room)), command.clone());
+    Some(question.holding(line))
 }
 
 /// Returns the warning for a script, whose line takes effect.

@@ -4,6 +4,7 @@
 
 mod action;
 pub(crate) mod confirm;
+mod name;
 pub(crate) mod report;
 pub(crate) mod sync;
 
@@ -36,6 +37,7 @@ pub(crate) async fn run(node: &Client, action: Action) -> Result<Done, Problem> 
     };
     let report = match action {
         Action::Create { team, via, from, .. } => {
+            name::check(&team)?;
             return node.create_team(team, via.as_ref().map(address).transpose()?, from).await.map(Done::Created);
         }
         Action::Room { target, keep, from, .. } => {

@@ -161,6 +161,30 @@ fn answers_go_to_stdout() {
 }
 
 #[test]
+fn people_see_who_can_read_a_room_and_one_line_of_addresses() {
+    let mut view = TextView::new(Clock::utc());
+    let rooms = [(Some("p/x"), "open"), (Some("acme/dev"), "closed"), (Some("x"), "paused"), (None, "closed")].map(
+        |(name, state)| {
+            let room = name.map(|name| RoomName::parse_local(name).unwrap());
+            Row { room, topic: None, messages: 1, peers: 2, state }
+        },
+    );
+    assert_eq!(
+        shown(&mut view, Report::Catalogue { rooms: rooms.into() }),
+        [
+            "p/x: 1 message, 2 online, private",
+            "acme/dev: 1 message, 2 online, team",
+            "x: 1 message, 2 online, public, paused",
+            "a room that you are not in: 2 online"
+        ]
+    );
+    let listen = ["/ip4/127.0.0.1/tcp/1", "/ip4/10.0.0.2/udp/1/quic-v1", "/ip4/10.0.0.2/tcp/1", "/ip6/fd00::2/tcp/1"];
+    let listen = listen.map(|address| address.parse().unwrap()).into();
+    let peers = Report::Peers { peers: Vec::new(), nicks: BTreeMap::new(), listen, far: Vec::new() };
+    assert_eq!(shown(&mut view, peers)[1..], ["your address: 10.0.0.2:1 or [fd00::2]:1"]);
+}
+
+#[test]
 fn errors_are_shown() {
     let mut view = view();
     for (event, expect) in [

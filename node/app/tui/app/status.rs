@@ -123,12 +123,12 @@ fn peers(count: usize) -> String {
 pub(super) fn greeting(app: &App) -> Option<String> {
     let key = app.own.short();
     is_greeted(app).then(|| match offered_nick(app) {
-        Some(login) => format!("you appear as {key}; Enter makes that {login}, /nick NAME any other, F1 shows help"),
+        Some(login) => format!("you appear as {key}; type /nick and your name, or only Enter to be {login}"),
         None => format!("you appear as {key}; /nick NAME changes that, F1 shows help"),
     })
 }
 
-fn is_greeted(app: &App) -> bool {
+pub(super) fn is_greeted(app: &App) -> bool {
     app.greets && app.room().and_then(|room| room.info.as_ref()).is_some_and(|info| info.nick.is_none())
 }
 

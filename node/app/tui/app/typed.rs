@@ -31,7 +31,7 @@ impl App {
         if self.entering {
             return self.notice("the private room is not open yet, so this was not sent", true);
         }
-        let text = self.editor.take();
+        let (text, is_greeted) = (self.editor.take(), status::is_greeted(self));
         self.dismiss_notices();
         self.history.add(&text, self.current.as_ref());
         let (read, room) = (slash::read_typed(emoji::expand(&text)).command(), self.current.clone());
@@ -39,6 +39,9 @@ impl App {
         let open: Vec<RoomName> = self.rooms.iter().map(|room| room.name.clone()).collect();
         let namesake = command.and_then(|command| switch::check_join(&text, command, &open));
         let is_attempt = namesake.is_some() || switch::is_attempt(&text, room.as_ref(), switch::Input::Screen);
+        let own_name = command.filter(|_| is_greeted).and_then(|it| typed::own_name(&text, it, room.as_ref()?));
+        // After cancelling, the next line is still the first.
+        self.greets = own_name.is_some();
         let question = typed::check(&text, command, room.as_ref())
             .or(namesake)
             .or_else(|| room_name::check(&text, command, || open))
@@ -47,7 +50,8 @@ impl App {
                 _ => None,
             })
             .or_else(|| switch::check(&text, command.filter(|_| self.astray)?, room.as_ref()?))
-            .or_else(|| self.alerts.check(&text, command?, room.as_ref()?));
+            .or_else(|| self.alerts.check(&text, command?, room.as_ref()?))
+            .or(own_name);
         // Until it has succeeded.
         self.astray |= is_attempt;
         self.removing = None;
@@ -130,6 +134,7 @@ impl App {
     /// Carries out a command, or prepares the chat for it and passes it to the outbox.
     pub(super) fn command(&mut self, mut command: Command) {
         self.astray &= !command.acts_here();
+        self.greets &= !matches!(command, Command::Post(_) | Command::Nick(_));
         let unselected = self.room().filter(|room| room.selected.is_none());
         let may_cancel_share = self.sharing && unselected.is_some();
         let is_at_newest = unselected.is_some_and(|room| room.thread.is_none() && room.transcript.is_up_to_date());

@@ -542,7 +542,11 @@ fn user_without_a_nick_is_shown_their_key_name() {
         assert!(scene.prose().contains(&greeting), "{}", scene.screen());
         scene.types("hello");
         assert!(scene.prose().contains(&greeting), "{}", scene.screen());
-        scene.press(KeyCode::Enter);
+        // It may be a name, so Enter alone never posts it.
+        (0..3).for_each(|_| scene.press(KeyCode::Enter));
+        assert!(scene.posted().is_empty());
+        [KeyCode::Down, KeyCode::Down, KeyCode::Enter].into_iter().for_each(|key| scene.press(key));
+        assert_eq!(scene.posted(), [Post::text("hello")]);
         assert!(!scene.prose().contains(&greeting));
     }
 }

@@ -1,6 +1,5 @@
 //! `distchat share`: shares files from a script.
 
-use std::io::IsTerminal;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -60,9 +59,9 @@ pub(crate) struct Share {
     #[arg(long)]
     remove_position: bool,
 
-    /// Do not ask if a position cannot be removed
+    /// Do not ask if a position cannot be removed, or a new public room is named like a person or another room
     #[arg(short, long)]
-    yes: bool,
+    pub(in crate::cli::commands) yes: bool,
 
     /// Wait until N other members have downloaded the file
     #[arg(long, value_name = "N", default_value_t = 0)]
@@ -87,6 +86,9 @@ impl Share {
         let Checked { sources, warnings, unchecked } = blocking(move || command.checked_sources()).await?;
         let target = private::destination(context, &self.target).await?;
         private::warnings::of_text(context, &target, &self.caption).await?;
+        if context.is_watched() && target.is_public() && !context.is_stored(&target).await? {
+            context.notice(private::warnings::new_room(&target)).await?;
+        }
         let nick = context.args.session(&context.client).nick;
         let (room, mut files) = (profile::open_as(&context.client, &target, nick.as_deref()).await?, Vec::new());
         for warning in warnings {
@@ -116,8 +118,11 @@ impl Share {
     /// Says that files may keep their position. At a terminal, asks whether to go on.
     async fn warn_unchecked(&self, context: &mut Context, names: &str) -> Result<(), Failure> {
         context.notice(unchecked_warning(names)).await?;
-        let is_watched = !context.args.json && std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
-        if is_watched && !self.yes { context.confirm("share anyway?", "nothing was shared").await } else { Ok(()) }
+        if context.is_watched() && !self.yes {
+            context.confirm("share anyway?", "nothing was shared").await
+        } else {
+            Ok(())
+        }
     }
 
     /// Blocks.

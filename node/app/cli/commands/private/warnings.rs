@@ -1,4 +1,4 @@
-//! Says when a command reaches other people than it was probably meant to. Scripts rely on it, so it is done all the same.
+//! Says when a command reaches other people than it was probably meant to. Scripts rely on it, so only a person is asked.
 
 use distchat_node::{AuthorId, RoomName};
 
@@ -7,28 +7,78 @@ use crate::client::homes::{held_in, report::HomeReport};
 use crate::client::private::via::{self, report::RelayReport};
 use crate::client::private::{report::Private, retired_reader, secret};
 use crate::client::question::switch;
+use crate::client::rpc::Client;
 use crate::client::text::Wording;
 use crate::process::exit::Failure;
 
-/// Warns of each public room whose name looks like an invitation, or like a private room or a conversation of the profile.
-pub(in crate::cli::commands) async fn of_rooms(context: &mut Context, mut rooms: Vec<RoomName>) -> Result<(), Failure> {
+/// Warns of each public room whose name looks like an invitation, a room that is not public, or, if it is new, a person.
+pub(in crate::cli::commands) async fn of_rooms(context: &mut Context, rooms: Vec<RoomName>) -> Result<(), Failure> {
+    check_rooms(context, rooms, false).await
+}
+
+/// Like [`of_rooms`]. With `asks`, a person at a terminal must agree to such a room if it is new.
+pub(in crate::cli::commands) async fn check_rooms(
+    context: &mut Context,
+    mut rooms: Vec<RoomName>,
+    asks: bool,
+) -> Result<(), Failure> {
     rooms.retain(|room| room.is_public());
     if rooms.is_empty() {
         return Ok(());
     }
-    let mut aliases: Vec<_> = context.client.stored_rooms().await?.into_iter().map(|room| room.name).collect();
-    aliases.retain(RoomName::is_alias);
+    let stored = context.client.stored_rooms().await?;
     for room in rooms {
-        let public = format!("{room} is a public room, which anybody on the network can read");
-        // A new room of this name is refused. This one was made before that was so, or lacks the `~`.
-        if has_invitation(room.as_str()) {
-            context.notice(format!("{public}; if it is an invitation, it has a typo: `accept` checks one")).await?;
-        } else if let Some(alias) = switch::namesake(&room, &aliases) {
-            let kind = if alias.is_conversation() { "room for direct messages" } else { "private room" };
-            context.notice(format!("{public}; your {kind} is {alias}")).await?;
+        let is_new = !stored.iter().any(|it| it.name == room && it.messages > 0);
+        let hint = match switch::namesake(&room, stored.iter().map(|it| &it.name)) {
+            // A new room of this name is refused. This one was made before that was so, or lacks the `~`.
+            _ if has_invitation(room.as_str()) => {
+                Some("if it is an invitation, it has a typo: `accept` checks one".to_owned())
+            }
+            Some(alias) => Some(point_to(alias)),
+            None if is_new => Box::pin(unopened_namesake(&context.client, &room)).await,
+            None => None,
+        };
+        let Some(hint) = hint else { continue };
+        context.notice(format!("{room} is a public room, which anybody on the network can read; {hint}")).await?;
+        if asks && is_new && context.is_watched() {
+            context.confirm_at_terminal("post in the public room anyway?", "nothing was sent").await?;
         }
     }
     Ok(())
+}
+
+pub(in crate::cli::commands) fn new_room(room: &RoomName) -> String {
+    format!("{room} is a new room, which anybody on the network can read")
+}
+
+fn point_to(alias: &RoomName) -> String {
+    match alias.team() {
+        Some(_) => format!("your team's room is {alias}"),
+        None if alias.is_conversation() => format!("your room for direct messages is {alias}"),
+        None => format!("your private room is {alias}"),
+    }
+}
+
+/// Points to a team's room or a person of this name, with whom nothing is stored yet. A node of an older release knows of none.
+async fn unopened_namesake(node: &Client, room: &RoomName) -> Option<String> {
+    let teams = node.teams().await.unwrap_or_default();
+    if let Some(alias) = switch::namesake(room, teams.iter().flat_map(|team| &team.rooms)) {
+        return Some(point_to(alias));
+    }
+    let name = room.as_str().trim_matches(|c: char| c.is_ascii_punctuation());
+    let is_known = match node.find_person(name.to_owned()).await {
+        Ok(person) => person.author != node.author(),
+        Err(problem) => ["ambiguous-person", "blocked", "retired"].contains(&&*problem.code),
+    };
+    if let Some(direct) = RoomName::direct(name).ok().filter(|direct| is_known || direct.is_notes()) {
+        return Some(format!("a direct message goes to {direct}"));
+    }
+    // `ana` for Ana Lopez.
+    teams.iter().flat_map(|team| &team.members).filter(|member| !member.own).find_map(|member| {
+        let nick = member.person.nick.as_ref()?.to_lowercase();
+        let words = Vec::from_iter(nick.split_whitespace());
+        words.contains(&name).then(|| format!("a direct message goes to dm/{}", words.join("-")))
+    })
 }
 
 /// Warns of a text with an invitation, unless it goes to one person.
