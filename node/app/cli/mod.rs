@@ -143,21 +143,21 @@ async fn start(
     }
     let view = || if args.json { View::Json { all_events: args.all_events } } else { View::text(args.verb.is_none()) };
     let printer = || Output::start().map(|stdout| Printer::to(stdout, view(), diagnostics.clone())).map_err(no_threads);
+    let control = service::Control::new(args, &diagnostics);
     match args.verb.clone() {
         Some(Verb::Relay(relay)) => return Box::pin(relay.run(&config(args), args.json, signals, &diagnostics)).await,
         Some(verb @ (Verb::Open(_) | Verb::Service(_))) => {
-            let control = service::Control { args, diagnostics: &diagnostics };
             return tokio::select! {
                 result = Box::pin(control.run(printer()?)) => result,
                 () = signals.recv() => verb.interrupted(),
             };
         }
         Some(Verb::Backup(backup)) => {
-            let command = async |job, reports: &mut _| backup.run(job, reports).await;
+            let command = async |job, reports: &mut _| backup.run(job, &control, reports).await;
             return Box::pin(Job::run(config(args), printer()?, signals, command)).await;
         }
         Some(Verb::Restore(restore)) => {
-            let command = async |job, reports: &mut _| Box::pin(restore.run(job, reports)).await;
+            let command = async |job, reports: &mut _| Box::pin(restore.run(job, &control, reports)).await;
             return Box::pin(Job::run(config(args), printer()?, signals, command)).await;
         }
         _ => {}
@@ -166,7 +166,7 @@ async fn start(
     let mut prepared = args.clone();
     if let Some(Verb::Link(link)) = &mut prepared.verb {
         tokio::select! {
-            fetched = link.fetch_key(config(args), &diagnostics) => fetched?,
+            fetched = link.fetch_key(config(args), &control) => fetched?,
             () = signals.recv() => return args.verb.as_ref().map_or(Ok(()), Verb::interrupted),
         }
     }

@@ -2,6 +2,7 @@
 
 pub(super) mod fold;
 pub(crate) mod inbox;
+mod network;
 pub(crate) mod plural;
 pub(crate) mod route;
 mod usage;
@@ -139,7 +140,8 @@ impl TextView {
             }
             Report::Restored { backup: BackupReport { profile, files, .. }, author, directory } => {
                 let (author, place, files) = (author.short(), directory.display(), count(*files, "shared file"));
-                lines.push(data(&format!("profile {profile} of author {author} is restored in {place}, with {files}")));
+                let what = self.wording.pick("your backup".to_owned(), format!("profile {profile} of author {author}"));
+                lines.push(data(&format!("{what} is restored in {place}, with {files}")));
             }
             Report::Damaged { problems } => {
                 lines.extend(problems.iter().map(|wrong| error(&wrong.message)));
@@ -195,7 +197,12 @@ impl TextView {
                 if peers.is_empty() {
                     lines.push(notice("nobody is connected"));
                 }
-                lines.extend(listen.iter().map(|address| notice(&format!("your address: {address}"))));
+                if self.wording == Wording::Plain {
+                    // A notice could overtake the people.
+                    lines.extend(network::own_addresses(listen).as_deref().map(data));
+                } else {
+                    lines.extend(listen.iter().map(|address| notice(&format!("your address: {address}"))));
+                }
             }
             Report::Addresses(addresses) if addresses.is_empty() => lines.push(notice("no address is remembered")),
             Report::Addresses(addresses) => lines.extend(addresses.iter().map(|known| {
@@ -422,7 +429,8 @@ impl TextView {
         let rooms = if rooms.is_empty() { "none of your open rooms".to_owned() } else { rooms.join(", ") };
         let clock = peer.clock_offset_ms.map(|offset| format!(", clock {offset:+} ms")).unwrap_or_default();
         let route = route::describe(peer, far).map(|route| format!(", {route}")).unwrap_or_default();
-        format!("{who} at {}, in {rooms}{clock}{route}", peer.address)
+        let address = self.wording.pick(network::host(&peer.address), peer.address.to_string());
+        format!("{who} at {address}, in {rooms}{clock}{route}")
     }
 }
 
@@ -495,11 +503,14 @@ fn error(text: &str) -> OutputLine {
 }
 
 fn row(row: &Row, wording: Wording) -> String {
+    if wording == Wording::Plain {
+        return visible(&network::room(row)).into_owned();
+    }
     let name = match (&row.room, &row.topic) {
         (Some(name), _) => visible(name.as_str()).into_owned(),
         (None, topic) => format!("(unknown room {})", topic.as_deref().unwrap_or_default()),
     };
-    let peers = wording.pick(format!("{} online", row.peers), count(row.peers as u64, "peer"));
+    let peers = count(row.peers as u64, "peer");
     format!("{name}: {}, {peers}, {}", count(row.messages, "message"), row.state)
 }
 

@@ -45,12 +45,12 @@ fn used_profile_keeps_its_key() {
     let (old, used) = (machine.chat("ann"), machine.chat("bob"));
     run(&used, &["--linger", "0", "send", "general", "mine"]);
     let (before, (_offering, code)) = (author(&used), offer(&old, &["--yes"]));
-    assert_fails(&command(&used, &["link", &code]).run(b""), 2, "has been used, and linking would replace its key");
+    assert_fails(&command(&used, &["link", &code]).run(b""), 2, "already has a profile `bob`: add --set-aside");
     assert_eq!((author(&used), texts(&used, "general")), (before, vec!["mine".to_owned()]));
 
     let without_lines = machine.chat("cem");
     without_lines.clone().room("general").options(["--linger", "0"]).run(b"/topic mine\n");
-    assert_fails(&command(&without_lines, &["link", &code]).run(b""), 2, "has been used");
+    assert_fails(&command(&without_lines, &["link", &code]).run(b""), 2, "already has a profile");
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! `distchat open` and `distchat service`. A program that a failed test leaves ends when its folder is deleted.
 
+mod profiles;
 #[cfg(feature = "full")]
 mod systemd;
 
@@ -64,10 +65,8 @@ fn double_click_starts_one_program_which_stays_until_it_is_stopped() {
     assert_eq!(request(parts(&urls[0]).0, "POST /ticket", &[]).0, 401);
     assert_eq!(run(&ann, "id")["process"], first["process"]);
 
-    let backup = machine.directory().join("backup").display().to_string();
-    run(&ann, &format!("backup {backup}"));
-    for (line, code) in [("retire --yes", 3), ("web --no-open", 3), (&format!("restore {backup}"), 2)] {
-        fails(&ann, line, code, "`distchat service stop --name ann --data-dir ");
+    for line in ["retire --yes", "web --no-open"] {
+        fails(&ann, line, 3, "`distchat service stop --name ann --data-dir ");
     }
     let stopped = run(&ann, "service stop");
     assert!(stopped["process"].is_null() && stopped["url"].is_null() && run(&ann, "id")["process"].is_null());
@@ -100,7 +99,7 @@ fn open_uses_a_page_or_chat_and_gives_way_to_a_daemon() {
     assert_eq!(run(&ann, "send attic --linger 0 hello")["nick"], "Anna");
     assert_eq!(run(&ann, "open")["process"], process);
     assert_signs_in_once(&got(&machine, "xdg-open")[1]);
-    run(&ann, "service stop");
+    fails(&ann, "service stop", 3, &format!("`kill {}`", daemon.pid()));
 }
 
 #[test]

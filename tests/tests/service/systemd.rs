@@ -159,7 +159,8 @@ fn starts_at_login_until_it_is_switched_off() {
     let daemon: u64 = session.systemctl("show --value -p MainPID distchat").parse().unwrap();
     eventually("the daemon has the node", || run(&ann, "id")["process"] == daemon);
     assert_eq!(served(&session, &ann, unit), process);
-    assert!(run(&ann, "service remove")["process"].is_null() && !entry.exists());
+    fails(&ann, "service remove", 3, "still online");
+    assert!(run(&ann, "service status")["process"].is_null() && !entry.exists());
     assert_eq!(session.systemctl("list-units --all --no-legend distchat-*"), "");
     assert_eq!(run(&ann, "id")["process"], daemon);
 

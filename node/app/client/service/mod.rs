@@ -11,6 +11,7 @@ mod folder;
 #[cfg(target_os = "macos")]
 mod launchd;
 mod page;
+mod profiles;
 mod program;
 #[cfg(windows)]
 mod registry;
@@ -30,6 +31,7 @@ use self::folder::{Folder, Launch, Outcome, State};
 #[cfg(target_os = "macos")]
 use self::launchd as login;
 pub(crate) use self::page::Page;
+pub(crate) use self::profiles::{Holder, Profile};
 #[cfg(windows)]
 use self::registry as login;
 #[cfg(all(unix, not(target_os = "macos")))]
@@ -43,6 +45,8 @@ const POLL: Duration = Duration::from_millis(40);
 const QUIT_POLL: Duration = Duration::from_millis(500);
 /// How long a process may take to appear, or to end.
 const PATIENCE: Duration = Duration::from_secs(30);
+/// How long a chat or `tail` that has used the program's node may take to start its own.
+const HANDOVER: Duration = Duration::from_millis(500);
 /// A start may have to migrate or repair a large history.
 const LONGEST_START: Duration = Duration::from_secs(600);
 
@@ -90,6 +94,12 @@ impl Service {
         self.is_background
     }
 
+    /// Whether the program's file has been replaced or moved since this process started.
+    pub(crate) async fn is_outdated(&self) -> bool {
+        let own = self.own.clone();
+        tokio::task::spawn_blocking(move || own.is_replaced()).await.unwrap_or(false)
+    }
+
     pub(crate) fn is_running(&self) -> bool {
         !matches!(self.folder.state(), State::Stopped)
     }
@@ -105,6 +115,16 @@ impl Service {
 
     pub(crate) fn profile(&self) -> PathBuf {
         Path::new(&self.data_dir).join(&self.name)
+    }
+
+    /// Returns the process that keeps the profile online, unless that may be the background program.
+    pub(crate) fn other_holder(&self) -> Option<Holder> {
+        let is_other = |process| self.folder.process().is_some_and(|background| background != process);
+        Holder::of(&self.profile()).filter(|holder| !self.is_running() || holder.process.is_some_and(is_other))
+    }
+
+    pub(crate) fn other_profiles(&self) -> Vec<Profile> {
+        profiles::list(Path::new(&self.data_dir)).into_iter().filter(|profile| profile.name != self.name).collect()
     }
 
     /// Returns the arguments of a command for this profile.
@@ -230,7 +250,7 @@ impl Service {
 
     pub(crate) fn remove(&self) -> Result<(), Problem> {
         let _turn = self.folder.exists().then(|| self.folder.turn()).transpose()?;
-        self.end().and(self.store(None))
+        self.hand_over().and(self.store(None))
     }
 
     /// Returns the page, and starts the program if nothing serves it.
@@ -242,7 +262,18 @@ impl Service {
     /// Returns once the program has let go of the profile.
     pub(crate) fn stop(&self) -> Result<(), Problem> {
         let _turn = self.folder.exists().then(|| self.folder.turn()).transpose()?;
-        self.end()
+        self.hand_over()
+    }
+
+    /// Ends the program, and waits until [`Self::other_holder`] knows whether another process goes on in its place.
+    fn hand_over(&self) -> Result<(), Problem> {
+        let was_running = self.is_running();
+        self.end()?;
+        let ended = Instant::now();
+        while was_running && ended.elapsed() < HANDOVER && self.other_holder().is_none() {
+            std::thread::sleep(POLL);
+        }
+        Ok(())
     }
 
     fn start_entry(&self, launch: &Launch) -> Result<(), Problem> {
@@ -281,8 +312,8 @@ impl Service {
         login::halt(&self.entry(&self.own));
         while self.is_running() {
             if began.elapsed() > PATIENCE {
-                let which = process.map_or("it".to_owned(), |process| format!("process {process}"));
-                return Err(failed(format!("the program in the background does not stop: end {which} yourself")));
+                let remedy = profiles::how_to_end(process, "kill -9");
+                return Err(failed(format!("the program in the background does not stop: {remedy}")));
             }
             self.folder.ask_to_quit()?;
             std::thread::sleep(POLL);

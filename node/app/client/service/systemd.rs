@@ -23,8 +23,9 @@ fn systemctl(arguments: &[&str]) -> Result<(), Problem> {
 fn session() -> Result<(), Problem> {
     systemctl(&["show", "--property=Version"]).map_err(|why| {
         failed(format!(
-            "this login has no systemd session ({why}): log in directly, without sudo or su, or add \
-             `distchat service start` to your desktop's startup programs"
+            "DistributedChat cannot set itself to start at login here. Add `distchat service start` to your desktop's \
+             startup programs instead. If you have switched users with sudo or su, log in directly and try again. \
+             Cause: no systemd session ({why})"
         ))
     })
 }

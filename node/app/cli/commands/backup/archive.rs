@@ -166,6 +166,14 @@ pub(super) fn label(mut file: &File) -> Result<Label, Refused> {
     }
 }
 
+/// Returns the start of one of the profile's files, unchecked, if it can be found.
+pub(super) fn peek(file: &File, name: &str) -> Option<String> {
+    let (mut archive, path) = (tar::Archive::new(file), Path::new(FOLDER).join(name));
+    let mut entries = archive.entries_with_seek().ok()?.map_while(Result::ok);
+    let entry = entries.find(|entry| entry.path().is_ok_and(|found| found == path))?;
+    io::read_to_string(entry.take(MAX_LABEL)).ok()
+}
+
 /// Unpacks the profile's files into a new folder, durably. They count only if this succeeds.
 pub(super) fn unpack(file: &File, into: &Path, advance: Advance<'_>) -> Result<(), Refused> {
     let length = file.metadata().map_err(Refused::Unreadable)?.len().checked_sub(TRAILER).ok_or(Refused::Damaged)?;

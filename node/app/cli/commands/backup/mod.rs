@@ -66,6 +66,11 @@ impl Job {
         }
     }
 
+    /// Waits for something that a signal may cut short, such as an answer.
+    async fn until_signal<T>(&self, work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+        self.stop.run_until_cancelled(work).await.ok_or_else(interrupted)?
+    }
+
     /// Fails once a signal has come.
     fn goes_on(&self) -> io::Result<()> {
         // Not `ErrorKind::Interrupted`, after which readers and writers try again.

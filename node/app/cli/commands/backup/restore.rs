@@ -6,14 +6,17 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use distchat_node::{AuthorId, Config, Node};
+use tokio::task::block_in_place;
 
-use super::archive::{self, Refused};
+use super::archive::{self, Label, Refused};
 use super::scratch::Scratch;
 use super::{FILES, Job, KEY, blocking, interrupted};
-use crate::cli::commands::{export::sync_name, progress::Progress};
+use crate::cli::commands::service::{Control, report};
+use crate::cli::commands::{devices::aside::Consent, export::sync_name, progress::Progress};
 use crate::client::report::{BackupReport, Report};
 use crate::client::rpc::{Step, Wrong};
-use crate::process::exit::{DAMAGED, Failure};
+use crate::client::text::Wording;
+use crate::process::exit::{DAMAGED, Failure, USAGE};
 use crate::process::private;
 
 /// The folders in the scratch folder: the profile, and the copy of it that is verified.
@@ -24,32 +27,45 @@ const RESTORED: &str = "restored";
 
 /// Restore a profile from a backup, and check it.
 ///
-/// The profile must not exist yet. Use --name to restore it under another name.
+/// If the profile exists already, you are asked whether to keep it under another name. It is never overwritten.
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Restore {
     /// A file that `distchat backup` wrote
     #[arg(value_name = "FILE")]
     file: PathBuf,
+
+    /// If this profile exists, keep it under another name, and restore in its place
+    #[arg(long)]
+    set_aside: bool,
 }
 
 impl Restore {
-    pub(crate) async fn run(self, job: Job, reports: &mut Vec<Report>) -> Result<(), Failure> {
-        let (job, unpacked) = blocking(move || self.unpack(&job).map(|unpacked| (job, unpacked))).await?;
+    pub(in crate::cli) async fn run(
+        self,
+        job: Job,
+        control: &Control<'_>,
+        reports: &mut Vec<Report>,
+    ) -> Result<(), Failure> {
+        let opened = block_in_place(|| self.open()).map_err(|why| self.refused(&job, why))?;
+        let consent = match block_in_place(|| is_taken(&job)) {
+            true => Some(job.until_signal(Consent::ask(control, "restore", self.set_aside, USAGE)).await?),
+            false => None,
+        };
+        let (job, unpacked) = blocking(move || self.unpack(&job, opened).map(|unpacked| (job, unpacked))).await?;
         let (scratch, backup) = unpacked;
-        let verified = verify(&job, scratch.path()).await;
-        let directory = job.directory.clone();
-        // Also after a failure, because removing the scratch folder blocks.
-        let verdict = blocking(move || verified.and_then(|verdict| publish(&job, &scratch).map(|()| verdict))).await?;
+        let restoring = async {
+            let verdict = verify(&job, scratch.path()).await?;
+            take_place(&job, &scratch, consent).await.map(|()| verdict)
+        };
+        let restored = restoring.await;
+        block_in_place(|| drop(scratch));
 
-        let Verdict { author, problems, rooms, is_fine } = verdict;
-        let warning = format!(
-            "the backup lacks what you wrote, blocked or joined after {}. Before you write in a room, let it catch up \
-             (`distchat tail ROOM --sync`), or others are told that you write from two places. If the original \
-             profile still runs, each reports the other as a copy",
-            backup.time
-        );
+        let (Verdict { author, problems, rooms, is_fine }, directory) = (restored?, job.directory);
+        let is_for_person = !control.args.json && Wording::of_stdout() == Wording::Plain;
+        let warning = advice(control, &backup.time, is_for_person);
         reports.push(Report::Damaged { problems });
-        reports.extend(rooms);
+        let is_intact = |room: &Report| matches!(room, Report::Judged(judged) if judged.problems.is_empty());
+        reports.extend(rooms.into_iter().filter(|room| !(is_for_person && is_intact(room))));
         reports.extend(crate::client::hooks::names_in(&directory).await.map(|hooks| {
             Report::Notice(format!("the backup's webhooks work again, also those that you have removed since: {hooks}"))
         }));
@@ -64,15 +80,18 @@ impl Restore {
     }
 
     /// Blocks.
-    fn unpack(&self, job: &Job) -> Result<(Scratch, BackupReport), Failure> {
-        let refused = |why| self.refused(job, why);
-        let metadata = self.file.metadata().map_err(Refused::Unreadable).map_err(refused)?;
-        if !metadata.is_file() {
-            return Err(refused(Refused::Foreign));
+    fn open(&self) -> Result<(File, Label), Refused> {
+        if !self.file.metadata().map_err(Refused::Unreadable)?.is_file() {
+            return Err(Refused::Foreign);
         }
-        let file = File::open(&self.file).map_err(Refused::Unreadable).map_err(refused)?;
-        let label = archive::label(&file).map_err(refused)?;
-        check_free(job)?;
+        let file = File::open(&self.file).map_err(Refused::Unreadable)?;
+        archive::label(&file).map(|label| (file, label))
+    }
+
+    /// Blocks.
+    fn unpack(&self, job: &Job, (file, label): (File, Label)) -> Result<(Scratch, BackupReport), Failure> {
+        let refused = |why| self.refused(job, why);
+        let metadata = file.metadata().map_err(Refused::Unreadable).map_err(refused)?;
         let data_dir = job.directory.parent().unwrap_or(Path::new("."));
         let created = private::folder().recursive(true).create(data_dir);
         let scratch = created.and_then(|()| Scratch::beside(&job.directory)).map_err(|error| unwritten(job, &error))?;
@@ -116,18 +135,24 @@ fn unwritten(job: &Job, error: &io::Error) -> Failure {
     Failure::unexpected(format!("{} cannot be written: {error}", job.directory.display()))
 }
 
-/// Fails if there is anything but an empty folder in the profile's place. Blocks.
-fn check_free(job: &Job) -> Result<(), Failure> {
+/// Says what to do next with a backup of this time.
+fn advice(control: &Control<'_>, time: &str, is_for_person: bool) -> String {
+    let open = report::command("open", control.args);
+    let icon = if report::is_second_profile(control.args) { " (the icon opens another profile)" } else { "" };
+    let local = time.parse::<jiff::Timestamp>().ok().filter(|_| is_for_person);
+    let local = local.map(|time| time.to_zoned(jiff::tz::TimeZone::system()).strftime("%Y-%m-%d %H:%M").to_string());
+    format!(
+        "open the chat with {open}{icon}. The backup lacks what you wrote, blocked or joined after {}. Let the newer \
+         messages arrive before you write, and stop using the old computer, or others are told that you write from two \
+         places",
+        local.as_deref().unwrap_or(time)
+    )
+}
+
+/// Whether there is anything but an empty folder in the profile's place. Blocks.
+fn is_taken(job: &Job) -> bool {
     let is_empty = || fs::read_dir(&job.directory).is_ok_and(|mut entries| entries.next().is_none());
-    match job.directory.symlink_metadata() {
-        Ok(metadata) if !metadata.is_dir() || !is_empty() => Err(Failure::usage(format!(
-            "profile `{}` exists, and is never overwritten: restore into another with --name, or stop distchat and \
-             move {} away",
-            job.profile,
-            job.directory.display()
-        ))),
-        _ => Ok(()),
-    }
+    job.directory.symlink_metadata().is_ok_and(|metadata| !metadata.is_dir() || !is_empty())
 }
 
 /// Copies a profile without its folders. Blocks.
@@ -194,6 +219,18 @@ async fn judge(job: &Job, node: &Node, verdict: &mut Verdict) -> Result<(), Fail
     Ok(())
 }
 
+/// Publishes the verified profile. Only now is one that is in its way stopped and set aside.
+async fn take_place(job: &Job, scratch: &Scratch, consent: Option<Consent<'_>>) -> Result<(), Failure> {
+    let Some(consent) = consent else { return block_in_place(|| publish(job, scratch)) };
+    job.until_signal(consent.stop()).await?;
+    let kept = consent.set_aside(&job.directory)?;
+    block_in_place(|| publish(job, scratch)).inspect_err(|_| {
+        if let Err(error) = block_in_place(|| fs::rename(&kept, &job.directory)) {
+            tracing::warn!(%error, "the profile stays in {}", kept.display());
+        }
+    })
+}
+
 /// Gives the unpacked profile its name. Blocks.
 fn publish(job: &Job, scratch: &Scratch) -> Result<(), Failure> {
     job.goes_on().map_err(|_| interrupted())?;
@@ -203,7 +240,8 @@ fn publish(job: &Job, scratch: &Scratch) -> Result<(), Failure> {
         removed => removed,
     };
     if let Err(error) = freed.and_then(|()| fs::rename(scratch.path().join(UNPACKED), &job.directory)) {
-        return check_free(job).and(Err(unwritten(job, &error)));
+        let taken = format!("profile `{}` was created meanwhile: restore again, with --set-aside", job.profile);
+        return Err(if is_taken(job) { Failure::usage(taken) } else { unwritten(job, &error) });
     }
     // The data directory may be new, too.
     job.directory.ancestors().take(2).try_for_each(sync_name).map_err(|error| unwritten(job, &error))

@@ -6,11 +6,12 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use distchat_node::inspect;
+use tokio::task::block_in_place;
 
-use super::archive::{Label, Writer};
+use super::archive::{self, Label, Writer};
 use super::scratch::Scratch;
 use super::{FILES, HISTORY, Job, KEY, blocking};
-use crate::cli::commands::{export::sync_name, progress::Progress};
+use crate::cli::commands::{export::sync_name, progress::Progress, service::Control};
 use crate::client::clock;
 use crate::client::files::secrets::check_no_profile;
 use crate::client::report::{BackupReport, Report};
@@ -36,13 +37,40 @@ pub(crate) struct Backup {
 }
 
 impl Backup {
-    pub(crate) async fn run(self, job: Job, reports: &mut Vec<Report>) -> Result<(), Failure> {
+    pub(in crate::cli) async fn run(
+        self,
+        job: Job,
+        control: &Control<'_>,
+        reports: &mut Vec<Report>,
+    ) -> Result<(), Failure> {
+        if let Some(doubt) = block_in_place(|| self.check(&job).map(|()| self.doubt(&job)))? {
+            let file = self.file.display();
+            match job.until_signal(control.ask(&format!("{file} {doubt}. Replace it for good?"))).await? {
+                Some(true) => {}
+                Some(false) => {
+                    let remedy =
+                        "back up to another file, or use `distchat restore` to bring a backup onto this computer";
+                    return Err(Failure::usage(format!("{file} is unchanged: {remedy}")));
+                }
+                None => control.notice(&format!("{file} {doubt}; --force replaces it")),
+            }
+        }
         reports.extend(blocking(move || self.write(&job)).await?);
         Ok(())
     }
 
+    /// Says what would be replaced, unless that is nothing, or a backup of this identity.
+    fn doubt(&self, job: &Job) -> Option<&'static str> {
+        self.file.metadata().ok().filter(|metadata| metadata.len() > 0)?;
+        let backup = File::open(&self.file).ok().filter(|file| archive::label(file).is_ok());
+        match backup.and_then(|file| archive::peek(&file, KEY)).zip(fs::read_to_string(job.directory.join(KEY)).ok()) {
+            Some((theirs, own)) if theirs.trim().eq_ignore_ascii_case(own.trim()) => None,
+            Some(_) => Some("is the backup of another identity, and may be the only way back into its teams"),
+            None => Some("cannot be recognised as a backup of this identity"),
+        }
+    }
+
     fn write(&self, job: &Job) -> Result<Vec<Report>, Failure> {
-        self.check(job)?;
         let unwritten = |error: io::Error| self.unwritten(&error);
         let scratch = Scratch::beside(&self.file).map_err(unwritten)?;
         let time = clock::rfc3339(jiff::Timestamp::now().as_millisecond().cast_unsigned());

@@ -1,15 +1,14 @@
-//! Moves a used profile out of the way of `distchat link`.
+//! Moves a used profile out of the way of `distchat link` or `distchat restore`.
 
 use std::fs;
-use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 
 use tokio::task::block_in_place;
 
-use crate::cli::commands::{context, export::sync_name};
-use crate::process::diagnostics::Diagnostics;
+use crate::cli::commands::export::sync_name;
+use crate::cli::commands::service::{Control, on, report};
+use crate::client::service::Service;
 use crate::process::exit::Failure;
-use crate::process::input::LONGEST;
 
 /// Returns the first unused name for a profile with this behind it. Blocks.
 pub(super) fn free_path(profile: &Path, suffix: &str) -> PathBuf {
@@ -18,15 +17,75 @@ pub(super) fn free_path(profile: &Path, suffix: &str) -> PathBuf {
     names.map(|name| profile.with_file_name(name)).find(|path| !path.exists()).unwrap_or_default()
 }
 
-/// Asks a person. A script has the option instead.
-pub(super) async fn is_wanted(profile: &str, diagnostics: &Diagnostics) -> Result<bool, Failure> {
-    if !std::io::stdin().is_terminal() {
-        return Ok(false);
+/// The user's consent to stop the background program, and to put another profile in the place of this one.
+pub(in crate::cli) struct Consent<'a> {
+    control: &'a Control<'a>,
+    service: Service,
+    verb: &'static str,
+    /// The exit code of a refusal.
+    code: u8,
+}
+
+impl<'a> Consent<'a> {
+    /// Asks one question, unless `--set-aside` is given. Changes nothing.
+    pub(in crate::cli) async fn ask(
+        control: &'a Control<'a>,
+        verb: &'static str,
+        is_given: bool,
+        code: u8,
+    ) -> Result<Self, Failure> {
+        let service = block_in_place(|| Service::new(&crate::cli::config(control.args), Vec::new(), false))
+            .map_err(|failure| Failure { code, ..failure })?;
+        let is_running = block_in_place(|| service.is_running());
+        let (consent, name) = (Self { control, service, verb, code }, &control.args.name);
+        consent.check_unheld()?;
+        let stop = if is_running { "stop DistributedChat, " } else { "" };
+        let steps = format!("{stop}keep that profile and its messages under another name, and {verb} in its place");
+        let fact = format!("this computer already has a profile `{name}`");
+        if is_given || control.ask(&format!("{fact}. Do you want to {steps}?")).await? == Some(true) {
+            return Ok(consent);
+        }
+        let message = format!("{fact}: add --set-aside to {steps}. To use both, choose another --name");
+        Err(Failure { message, code })
     }
-    diagnostics.say(&format!(
-        "* the profile `{profile}` has been used. Keep it under another name, and link in its place? [y/N]"
-    ));
-    Ok(context::is_yes(context::stdin(LONGEST)?.next().await))
+
+    /// Fails if the profile is held by a process that only the user may end.
+    fn check_unheld(&self) -> Result<(), Failure> {
+        let Some(holder) = block_in_place(|| self.service.other_holder()) else { return Ok(()) };
+        let (name, remedy) = (&self.control.args.name, holder.remedy());
+        let message = format!(
+            "profile `{name}` is in use by {holder}: {remedy}. Then {} again with --set-aside, which keeps that \
+             profile under another name",
+            self.verb
+        );
+        Err(Failure { message, code: self.code })
+    }
+
+    /// Returns once no process holds the profile.
+    pub(in crate::cli) async fn stop(&self) -> Result<(), Failure> {
+        if on(&self.service, Service::is_running).await? {
+            on(&self.service, Service::stop).await??;
+            let open = report::command("open", self.control.args);
+            self.control.notice(&format!("DistributedChat is stopped: afterwards, open it again with {open}"));
+        }
+        self.check_unheld()
+    }
+
+    /// Renames the stopped profile, and returns its new path.
+    pub(in crate::cli) fn set_aside(&self, place: &Path) -> Result<PathBuf, Failure> {
+        let kept = block_in_place(|| free_path(place, &format!("before-{}", self.verb)));
+        let renamed = block_in_place(|| fs::rename(place, &kept).and_then(|()| sync_name(&kept)));
+        renamed.map_err(|error| Failure::unexpected(format!("{} cannot be set aside: {error}", place.display())))?;
+        let name = kept.file_name().unwrap_or_default().to_string_lossy();
+        let command = |words: &str| report::command_for(&name, words, self.control.args);
+        self.control.notice(&format!("after the {}, {} opens the profile that was here", self.verb, command("open")));
+        for room in block_in_place(|| distchat_node::inspect::forgetting(&kept)).unwrap_or_default() {
+            let forget = command(&format!("forget {room}"));
+            self.control
+                .notice(&format!("the disappearing messages of {room} stay there until it runs: {forget} erases them"));
+        }
+        Ok(kept)
+    }
 }
 
 /// A profile under another name. When this is dropped, it gets its own back, unless a device has taken its place.
@@ -37,17 +96,8 @@ pub(super) struct Aside {
 }
 
 impl Aside {
-    pub(super) fn new(place: PathBuf, diagnostics: &Diagnostics) -> Result<Self, Failure> {
-        let kept = block_in_place(|| free_path(&place, "before-link"));
-        let renamed = block_in_place(|| fs::rename(&place, &kept).and_then(|()| sync_name(&kept)));
-        renamed.map_err(|error| Failure::unexpected(format!("{} cannot be set aside: {error}", place.display())))?;
-        let name = kept.file_name().unwrap_or_default().to_string_lossy();
-        diagnostics
-            .say(&format!("* once this device is linked, `distchat --name {name}` opens the profile that was here"));
-        for room in block_in_place(|| distchat_node::inspect::forgetting(&kept)).unwrap_or_default() {
-            let remedy = format!("`distchat --name {name} forget {room}` erases them");
-            diagnostics.say(&format!("* the disappearing messages of {room} stay there until it runs: {remedy}"));
-        }
+    pub(super) fn new(place: PathBuf, consent: &Consent<'_>) -> Result<Self, Failure> {
+        let kept = consent.set_aside(&place)?;
         Ok(Self { place, kept, has_failed: false })
     }
 }

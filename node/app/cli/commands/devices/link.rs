@@ -7,18 +7,19 @@ use distchat_node::{Builder, Config, DeviceError, DeviceId, LinkCode, LinkState,
 use tokio::time::{Instant, sleep};
 
 use super::{
-    aside::{self, Aside},
+    aside::{Aside, Consent},
     copying,
 };
-use crate::cli::commands::context::Context;
+use crate::cli::commands::context::{self, Context};
+use crate::cli::commands::service::Control;
 use crate::client::catch_up;
 use crate::client::devices::report::DeviceReport;
 use crate::client::report::Report;
 use crate::client::rpc::{Client, Problem};
 use crate::client::units::seconds;
-use crate::process::diagnostics::Diagnostics;
 use crate::process::escape::visible;
-use crate::process::exit::Failure;
+use crate::process::exit::{Failure, IN_USE};
+use crate::process::input::LONGEST;
 use crate::process::paste::{self, Expected};
 
 const POLL: Duration = Duration::from_millis(25);
@@ -59,10 +60,11 @@ pub(crate) struct Link {
 
 impl Link {
     /// Does what must be done before the profile's node starts: with a code, gets the key.
-    pub(crate) async fn fetch_key(&mut self, config: Config, diagnostics: &Diagnostics) -> Result<(), Failure> {
+    pub(in crate::cli) async fn fetch_key(&mut self, config: Config, control: &Control<'_>) -> Result<(), Failure> {
+        let diagnostics = control.diagnostics;
         let text = match &self.code[..] {
             [] => return Ok(()),
-            [dash] if dash == "-" => read_code(diagnostics).await?,
+            [dash] if dash == "-" => read_code(control).await?,
             words => words.join(" "),
         };
         let code = LinkCode::read(&text).ok_or(DeviceError::Code)?;
@@ -71,8 +73,10 @@ impl Link {
         };
         let link = || Box::pin(Builder::from(config.clone()).link(&code, self.timeout, asking));
         self.linked = Some(match link().await {
-            Err(DeviceError::Used(name)) if self.set_aside || aside::is_wanted(&name, diagnostics).await? => {
-                let mut aside = Aside::new(super::retire::directory(&config)?, diagnostics)?;
+            Err(obstacle @ (DeviceError::Used(_) | DeviceError::Start(IN_USE, _))) => {
+                let consent = Consent::ask(control, "link", self.set_aside, Failure::from(obstacle).code).await?;
+                consent.stop().await?;
+                let mut aside = Aside::new(super::retire::directory(&config)?, &consent)?;
                 link().await.inspect_err(|_| aside.has_failed = true)?
             }
             linked => linked?,
@@ -178,14 +182,17 @@ impl Link {
     }
 }
 
-async fn read_code(diagnostics: &Diagnostics) -> Result<String, Failure> {
+async fn read_code(control: &Control<'_>) -> Result<String, Failure> {
     let is_unfinished = |text: &str| LinkCode::read(text).is_none() && !has_typo(text);
     let expected = Expected { what: "code", hint: ", and press Enter", is_unfinished, drains_pipe: false };
-    let prompt = async |text| {
-        diagnostics.say(&format!("* {text}"));
+    let prompt = async |text: String| {
+        control.notice(&text);
         Ok(())
     };
-    Ok(paste::read(expected, prompt).await?.unwrap_or_default())
+    let mut stdin = context::stdin(LONGEST)?;
+    let text = paste::read_from(&mut stdin, expected, prompt).await?;
+    control.stdin.set(Some(stdin));
+    Ok(text.unwrap_or_default())
 }
 
 /// Whether an unreadable code has all its nine groups, so that waiting for more is useless.

@@ -1,6 +1,6 @@
 //! The commands for one person's devices.
 
-mod aside;
+pub(super) mod aside;
 mod copying;
 mod link;
 mod retire;

@@ -2,14 +2,16 @@
 
 pub(in crate::cli) mod alert;
 pub(in crate::cli) mod background;
-mod report;
+pub(super) mod report;
 
+use std::cell::Cell;
+use std::io::IsTerminal;
 use std::time::Duration;
 
 use clap::Subcommand;
 
 use super::web::{self, Addresses, Web, opener};
-use super::{Context, Verb};
+use super::{Context, Verb, context};
 use crate::cli::args::Args;
 use crate::cli::{self, kept};
 use crate::client::files::blocking;
@@ -18,7 +20,8 @@ use crate::client::rpc::{Client, FrontEnd, running_node};
 use crate::client::service::{self, Page};
 use crate::process::diagnostics::Diagnostics;
 use crate::process::escape::visible;
-use crate::process::exit::{Failure, IN_USE, USAGE};
+use crate::process::exit::{Failure, IN_USE};
+use crate::process::input::{LONGEST, Stdin};
 use crate::process::output;
 
 /// An opener that has not failed by now is the browser itself.
@@ -50,6 +53,7 @@ enum Action {
     /// Show whether it starts at login, and whether it runs
     Status,
     /// Stop it, and no longer start at login; your messages stay
+    #[command(alias = "uninstall")]
     Remove,
     /// Start it in the background now
     Start(Addresses),
@@ -63,13 +67,19 @@ enum Action {
     Login,
 }
 
-/// What these commands work with. They have no node of their own.
+/// What a command works with while it has no node.
 pub(in crate::cli) struct Control<'a> {
     pub(in crate::cli) args: &'a Args,
     pub(in crate::cli) diagnostics: &'a Diagnostics,
+    /// Stdin, if it was read before the question. It reads ahead, and would take the answer from a second reader.
+    pub(super) stdin: Cell<Option<Stdin>>,
 }
 
-impl Control<'_> {
+impl<'a> Control<'a> {
+    pub(in crate::cli) fn new(args: &'a Args, diagnostics: &'a Diagnostics) -> Self {
+        Self { args, diagnostics, stdin: Cell::new(None) }
+    }
+
     /// Runs `open` or `service`.
     pub(in crate::cli) async fn run(&self, printer: Printer) -> Result<(), Failure> {
         let (action, opens) = match &self.args.verb {
@@ -86,6 +96,7 @@ impl Control<'_> {
         let service = blocking(move || Ok(service::Service::new(&config, options, false))).await??;
         match action {
             Action::Install(_) | Action::Start(_) => {
+                self.confirm_new_identity(&service).await?;
                 Box::pin(self.join_rooms(printer)).await?;
                 let page = Box::pin(self.start(&service, matches!(action, Action::Install(_)))).await?;
                 if opens {
@@ -97,13 +108,41 @@ impl Control<'_> {
             Action::Status | Action::Run(_) | Action::Login => {}
         }
         let status = service.status().await?;
-        let text = if self.args.json { report::json(&status) } else { report::text(&status, self.args) };
+        let mut others =
+            on(&service, |it| report::Others { holder: it.other_holder(), profiles: it.other_profiles() }).await?;
+        let stops = matches!(action, Action::Stop | Action::Remove);
+        let text = if self.args.json {
+            report::json(&status, &others)
+        } else {
+            let shows_online = stops || action == Action::Status;
+            others.profiles.retain(|it| action == Action::Remove || shows_online && it.holder.is_some());
+            report::text(&status, &others, self.args)
+        };
         blocking(move || Ok(output::print(&text))).await??;
-        if action == Action::Stop && status.url.is_some() {
-            let message = "a `distchat web` still serves the page: end it where you have started it".to_owned();
-            return Err(Failure { message, code: IN_USE });
+        let message = match others.holder {
+            _ if stops && status.url.is_some() => {
+                "a `distchat web` still serves the page: press Ctrl+C where you have started it".to_owned()
+            }
+            Some(holder) if stops => format!("you are still online through {holder}: {}", holder.remedy()),
+            _ => return Ok(()),
+        };
+        Err(Failure { message, code: IN_USE })
+    }
+
+    /// `--name` is easily taken for `--nick`.
+    async fn confirm_new_identity(&self, service: &service::Service) -> Result<(), Failure> {
+        if !report::is_second_profile(self.args) || on(service, |it| it.profile().exists() || it.is_running()).await? {
+            return Ok(());
         }
-        Ok(())
+        let name = &self.args.name;
+        self.notice(&format!(
+            "--name {name} creates a separate identity with no teams or messages, which the icon does not open. To set \
+             the name that others see, use --nick {name} instead"
+        ));
+        match self.ask("create a separate identity?").await? {
+            Some(false) => Err(Failure::usage("nothing was created".to_owned())),
+            _ => Ok(()),
+        }
     }
 
     /// Applies `--room` and `--nick` once. At each login, they would undo what the user has changed since.
@@ -163,23 +202,33 @@ impl Control<'_> {
         })
     }
 
-    fn notice(&self, text: &str) {
+    /// Returns whether a person agrees, or `None` for a script.
+    pub(super) async fn ask(&self, question: &str) -> Result<Option<bool>, Failure> {
+        if self.args.json || !std::io::stdin().is_terminal() || !std::io::stderr().is_terminal() {
+            return Ok(None);
+        }
+        self.notice(&format!("{question} [y/N]"));
+        let mut stdin = self.stdin.take().map_or_else(|| context::stdin(LONGEST), Ok)?;
+        Ok(Some(context::is_yes(stdin.next().await)))
+    }
+
+    pub(super) fn notice(&self, text: &str) {
         self.diagnostics.say(&format!("* {}", visible(text)));
     }
 }
 
 /// Does blocking work on the service.
-async fn on<T: Send + 'static>(service: &service::Service, work: fn(&service::Service) -> T) -> Result<T, Failure> {
+pub(super) async fn on<T: Send + 'static>(
+    service: &service::Service,
+    work: fn(&service::Service) -> T,
+) -> Result<T, Failure> {
     let service = service.clone();
     Ok(blocking(move || Ok(work(&service))).await?)
 }
 
 /// Adds the remedy to the failure of a command in whose way the background program is: it has no window to close. Blocks.
 pub(in crate::cli) fn explain(mut failure: Failure, args: &Args) -> Failure {
-    let needs_profile = matches!(
-        (&args.verb, failure.code),
-        (Some(Verb::Retire(_) | Verb::Link(_) | Verb::Web(_)), IN_USE) | (Some(Verb::Restore(_)), USAGE)
-    );
+    let needs_profile = failure.code == IN_USE && matches!(args.verb, Some(Verb::Retire(_) | Verb::Web(_)));
     if needs_profile && service::Service::new(&cli::config(args), Vec::new(), false).is_ok_and(|it| it.is_running()) {
         let [stop, open] = ["service stop", "open"].map(|command| report::command(command, args));
         failure.message +=
