@@ -23,7 +23,12 @@ const page = await context.newPage();
 /** Uncaught errors and dialogs of all pages. Either fails the step. */
 const problems = [];
 context.on("weberror", (error) => problems.push(String(error.error().stack)));
-context.on("dialog", (dialog) => (problems.push(`a script ran: ${dialog.message()}`), dialog.dismiss()));
+context.on("dialog", (dialog) => {
+  // The warning about unsent messages is no problem, and its page may have gone already.
+  if (dialog.type() === "beforeunload") return dialog.accept().catch(() => {});
+  problems.push(`a script ran: ${dialog.message()}`);
+  return dialog.dismiss();
+});
 
 const helpers = {
   page,

@@ -58,7 +58,8 @@ operations! {
             alerts.extend(relay_trouble(&self.web.node, room).await);
             alerts.extend(future(&self.web.node, room).await);
         }
-        Ok(alerts.into_iter().map(shown).collect())
+        let outdated = outdated(self).await;
+        Ok(alerts.into_iter().map(shown).chain(outdated).collect())
     }
 
     #[operation("inbox", Read, page = Owner)]
@@ -79,6 +80,21 @@ operations! {
         }
         Ok(waiting)
     }
+}
+
+async fn outdated(caller: &Caller) -> Option<Alert> {
+    let service = caller.service().ok()?;
+    let stop = if service.is_background() { "Choose Quit in Settings" } else { "Press Ctrl-C in its terminal" };
+    service.is_outdated().await.then(|| Alert {
+        room: None,
+        title: "update",
+        summary: format!(
+            "DistributedChat was updated or moved, but the old version still runs. {stop}, and open it again."
+        ),
+        text: vec!["Closing this page does not end the old version. Your messages and settings stay.".to_owned()],
+        answers: Vec::new(),
+        is_new: false,
+    })
 }
 
 /// The terminal has this and [`future`] in its status lines.

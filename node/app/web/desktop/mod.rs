@@ -2,6 +2,7 @@
 
 pub(super) mod tickets;
 
+use distchat_node::{Delivery, Page, RoomName};
 use serde::Serialize;
 
 use super::access::User;
@@ -9,6 +10,9 @@ use super::calls::Caller;
 use super::lines::escaped;
 use crate::client::rpc::{Problem, operations};
 use crate::client::service::Service;
+
+/// How many of a room's newest lines are searched for undelivered ones.
+const RECENT: usize = 200;
 
 #[derive(Serialize)]
 pub(super) struct Desktop {
@@ -20,11 +24,22 @@ pub(super) struct Desktop {
 
 impl Caller {
     /// A phone gets none, because it could not start the program again.
-    fn service(&self) -> Result<&Service, Problem> {
+    pub(super) fn service(&self) -> Result<&Service, Problem> {
         if !matches!(self.user, User::Owner) {
             return Err(Problem::new("forbidden", "do that on the computer that runs DistributedChat"));
         }
         self.web.service.as_ref().ok_or_else(|| Problem::new("usage", "this needs a profile: start without --memory"))
+    }
+
+    async fn has_undelivered(&self, room: &RoomName) -> Result<bool, Problem> {
+        let room = self.web.room(room);
+        // This wakes no room, but also counts changes of name, and what a relay has.
+        if room.delivered().await? {
+            return Ok(false);
+        }
+        let own = room.lines(Page::Newest(RECENT)).await?.iter().filter(|line| line.own).map(|line| line.key).collect();
+        let lines = room.lines(Page::These(own)).await?;
+        Ok(lines.iter().any(|line| matches!(line.delivery, Some(Delivery::Stored { on: 0, .. }))))
     }
 }
 
@@ -45,6 +60,19 @@ operations! {
     #[operation("start-at-login", Idempotent, page = Owner)]
     fn start_at_login(&self, on: bool) {
         self.service()?.set_at_login(on).await
+    }
+
+    /// Returns the rooms with messages of the user that are only on this computer.
+    #[operation("undelivered-rooms", Read, page = Owner)]
+    fn undelivered_rooms(&self) -> Vec<RoomName> {
+        let mut rooms = Vec::new();
+        for room in self.web.node.rooms() {
+            // A room that has failed delivers nothing, whether the user quits or not.
+            if self.has_undelivered(&room.name).await.unwrap_or(false) {
+                rooms.push(room.name);
+            }
+        }
+        Ok(rooms)
     }
 
     #[operation("quit", Idempotent, page = Owner)]

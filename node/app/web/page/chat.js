@@ -71,6 +71,7 @@ export class Chat {
       if (this.room === from) this.open(to);
     });
     this.#outbox = new Outbox(state.me, this.#partners, {
+      mayStore: (room, text) => this.drafts.mayStore(room, text),
       giveBack: (room, text, thread) =>
         thread ? this.drafts.giveBack(room, text, thread) : this.#composer.giveBack(room, text),
       done: ({ room, input, thread }, output) => {

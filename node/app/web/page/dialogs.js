@@ -66,10 +66,10 @@ export function ask(title, label, choices, ...more) {
   return close;
 }
 
-/** @type {(title: string, explanation: Child, label: string, action: () => unknown) => void} */
+/** @type {(title: string, explanation: Child, label: string, action: () => unknown) => AbortSignal} */
 export function confirm(title, explanation, label, action) {
   const yes = button(label, async () => (await action(), close()), { class: "primary" });
-  const { close } = openDialog(
+  const { close, closed } = openDialog(
     title,
     h("div", {}, explanation),
     h(
@@ -79,6 +79,7 @@ export function confirm(title, explanation, label, action) {
       button("Cancel", () => close()),
     ),
   );
+  return closed;
 }
 
 /**

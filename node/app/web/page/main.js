@@ -9,6 +9,7 @@ import { prepareNotifications } from "./attention/notify.js";
 import { wireControls } from "./controls.js";
 import { followLinks } from "./links.js";
 import { makeDrawer } from "./panels/drawers.js";
+import { showOnline } from "./panels/header.js";
 import { applyTheme } from "./theme.js";
 import { cacheLazyModules } from "./update.js";
 
@@ -46,6 +47,8 @@ async function main() {
     },
     (isUp) => {
       byId("offline").hidden = isUp;
+      document.body.classList.toggle("is-offline", !isUp);
+      if (!isUp) showOnline(null);
       if (isUp) chat?.receive(wasUp ? { push: "reload", room: null } : { push: "inbox" });
       if (isUp) void cacheLazyModules();
       wasUp ||= isUp;

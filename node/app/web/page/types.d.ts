@@ -57,6 +57,7 @@ export interface Operations {
   "team-list": { takes: {}; returns: Team[] };
   "thread": { takes: { room: string; key: string; before?: string | null }; returns: Thread };
   "typing": { takes: { room: string; typing: boolean }; returns: null };
+  "undelivered-rooms": { takes: {}; returns: string[] };
 }
 
 export type About = { topic: string | null; members: Member[]; hint: Hint | null };

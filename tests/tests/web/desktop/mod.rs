@@ -1,4 +1,4 @@
-//! Starting at login, from the page.
+//! Starting at login, upgrading and quitting, from the page.
 
 use std::os::unix::fs::PermissionsExt;
 
@@ -49,4 +49,60 @@ fn start_at_login_shows_the_true_state_and_only_to_the_owner() {
     join(&mut guest, "Cem");
     guest.run("await click('Settings'); await page.getByText('Leave this chat').waitFor()");
     guest.expect("return page.locator('[role=switch]').count()", 0);
+}
+
+#[test]
+#[ignore = "slow"]
+fn upgrade_and_quit_are_explained_and_unsent_text_outlives_its_tab() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let browser = file(&machine.chat("ann"), "xdg-open", b"#!/bin/sh\nprintf %s \"$1\" > \"$0.got\"\n");
+    fs::set_permissions(&browser, fs::Permissions::from_mode(0o755)).unwrap();
+    // The program knows itself by its link in `PATH`, so replacing that link is an upgrade.
+    let link = browser.with_file_name("distchat");
+    std::os::unix::fs::symlink(distchat_tests::binary::distchat(), &link).unwrap();
+    let launch = machine.chat("ann").env("PATH", browser.parent().unwrap().to_str().unwrap());
+    let run = |line: &str| assert_eq!(launch.clone().options(line.split(' ')).run(b"").code, Some(0), "{line}");
+    let click_icon = |port: &str| {
+        run(&format!("open --nick Ann --port {port}"));
+        fs::read_to_string(browser.with_extension("got")).unwrap()
+    };
+    let url = click_icon("0");
+    let mut ann = Browser::open(&machine, &url, DESKTOP);
+    ann.run(
+        "await say('anybody?'); await line('anybody?').getByText('○').waitFor();
+        await say('/private brief --keep 1d'); await page.locator('#room-state').getByText('disappear').waitFor();
+        await page.keyboard.press('Escape');
+        await click('Settings'); await click('Devices'); await page.getByText('distchat link CODE').waitFor(); await click('Close')",
+    );
+    ann.expect("return page.innerText('#alerts')", "");
+    fs::rename(file(&launch, "newer", b""), &link).unwrap();
+    ann.run(
+        "await page.locator('#alerts').getByText(/old version.*Quit/).waitFor();
+        await click('Settings'); await click('Quit'); await page.getByText('in lobby have reached nobody').waitFor()",
+    );
+    let _bob = machine.chat("bob").room("lobby").start();
+    ann.run(
+        "await page.getByText('have reached nobody').waitFor({state: 'hidden'});
+        await click('Quit'); await page.getByText('has quit').waitFor(); await click('Close');
+        await page.locator('#offline').getByText('distchat open').waitFor();
+        await say('fleeting'); await click('lobby');
+        for (const text of ['one', 'p/x~abcdefghijklmnopqrstuvwxyz234567', 'two']) await say(text);
+        await page.fill('#text', 'three')",
+    );
+    ann.expect("return page.innerText('#room-state')", "Not connected · Open to this network");
+    ann.expect("return page.locator('.dot:visible, #people h2:visible').count()", 0);
+    ann.run("await Promise.all([page.waitForEvent('dialog'), page.waitForEvent('close'), page.close({runBeforeUnload: true})])");
+
+    run("service stop");
+    let url = click_icon(parts(&url).0.rsplit(':').next().unwrap());
+    ann.run(&format!(
+        "const tab = await context.newPage(); await tab.goto({});
+        await tab.getByText('was not sent. It is a draft in lobby.').waitFor(); await tab.reload()",
+        js(&url)
+    ));
+    ann.expect("return context.pages()[0].inputValue('#text')", "one\ntwo\nthree");
+    run("service stop");
 }

@@ -40,10 +40,15 @@ export class Drafts extends EventTarget {
     return this.#unstored.get(nameOf(room, thread)) ?? this.#remembered.get(nameOf(room, thread));
   }
 
+  /** @type {(room: string, text: string) => boolean} */
+  mayStore(room, text) {
+    return !hasSecret(text) && !this.#forgets(room);
+  }
+
   /** @type {(room: string, text: string, thread?: string) => void} */
   keep(room, text, thread) {
     const name = nameOf(room, thread);
-    if (hasSecret(text) || (text && this.#forgets(room))) this.#unstored.set(name, text);
+    if (text && !this.mayStore(room, text)) this.#unstored.set(name, text);
     else this.#unstored.delete(name);
     byId("app").toggleAttribute("data-unsaved", this.#unstored.size > 0);
     const stored = this.#unstored.has(name) ? "" : text;

@@ -31,6 +31,9 @@ function upgrade({ draft, ...item }) {
   return { room: item.room, input: { post }, again: Boolean(item.again) };
 }
 
+/** @type {(remembered: Remembered, name: string) => Item[]} */
+const storedItems = (remembered, name) => JSON.parse(remembered.get(name) || "[]").map(upgrade);
+
 /**
  * Has the program carry out an input, and asks its questions. Returns null if the user cancels.
  * @type {(item: Item, again?: boolean) => Promise<Output | null>}
@@ -99,6 +102,8 @@ export class Partners {
 
 export class Outbox {
   #remembered;
+  /** What outlives this tab. */
+  #browser;
   #partners;
   #chat;
   /** @type {Item[]} */
@@ -108,14 +113,43 @@ export class Outbox {
   /**
    * @param {string} me
    * @param {Partners} partners
-   * @param {{giveBack: (room: string, text: string, thread?: string) => void, done: (item: Item, output: Output) => void}} chat
+   * @param {object} chat
+   * @param {(room: string, text: string) => boolean} chat.mayStore
+   * @param {(room: string, text: string, thread?: string) => void} chat.giveBack
+   * @param {(item: Item, output: Output) => void} chat.done
    */
   constructor(me, partners, chat) {
     this.#remembered = new Remembered(me, "sessionStorage");
     this.#partners = partners;
     this.#chat = chat;
-    this.#items = JSON.parse(this.#remembered.get("outbox") || "[]").map(upgrade);
+    this.#browser = new Remembered(me);
+    this.#items = storedItems(this.#remembered, "outbox");
+    window.addEventListener("beforeunload", (event) => this.#items.length > 0 && event.preventDefault());
+    window.addEventListener("pagehide", () => this.#saveUnsent());
+    window.addEventListener("pageshow", () => this.#restoreUnsent());
+    this.#restoreUnsent();
     void this.#send();
+  }
+
+  /** Leaves the waiting texts to the next page. It takes the tab's stored ones, which a guest's signing out has erased. */
+  #saveUnsent() {
+    const own = storedItems(this.#remembered, "outbox").filter(
+      (item) => textOf(item) && this.#chat.mayStore(item.room ?? "", textOf(item)),
+    );
+    if (own.length) this.#browser.set("unsent", JSON.stringify([...storedItems(this.#browser, "unsent"), ...own]));
+  }
+
+  /** The texts of a closed tab become drafts, because days may have passed. After a reload, this tab still sends its own. */
+  #restoreUnsent() {
+    const saved = storedItems(this.#browser, "unsent");
+    if (saved.length) this.#browser.set("unsent", "");
+    const unsent = saved.filter(({ token }) => !this.#items.some((item) => item.token === token));
+    if (!unsent.length) return;
+    const roomOf = (/** @type {Item} */ { room, partner }) => this.#partners.listed(room ?? "", partner);
+    for (const item of unsent.reverse()) this.#chat.giveBack(roomOf(item), textOf(item), item.thread);
+    const places = new Set(unsent.map((item) => `${item.thread ? "a thread of " : ""}${roomLabel(roomOf(item))}`));
+    const fate = unsent.some((item) => item.again) ? "may not have been sent" : "was not sent";
+    toast(`What you wrote before closing the page ${fate}. It is a draft in ${[...places].join(", ")}.`, true);
   }
 
   /** @type {(room: string, input: Input, thread?: string) => void} */

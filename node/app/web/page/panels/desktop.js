@@ -2,20 +2,35 @@
 
 import { call, isConnected } from "../connection.js";
 import { confirm, openDialog, whileOpen } from "../dialogs.js";
-import { button, h, messageOf } from "../dom.js";
+import { button, h, messageOf, update } from "../dom.js";
+import { roomLabel } from "../words.js";
+
+async function quit() {
+  await call("quit");
+  const advice = "To get messages again, click the DistributedChat icon, or run “distchat open”.";
+  const { close, closed } = openDialog("DistributedChat has quit", h("p", {}, advice));
+  let wasDown = false;
+  void whileOpen(closed, async () => {
+    if (wasDown && isConnected()) close();
+    wasDown = !isConnected();
+  });
+}
 
 function askToQuit() {
   const effect =
     "Until you open it again, this page sends and gets no messages, and your phone and guests cannot connect.";
-  confirm("Quit DistributedChat?", effect, "Quit", async () => {
-    await call("quit");
-    const advice = "To get messages again, click the DistributedChat icon, or run “distchat open”.";
-    const { close, closed } = openDialog("DistributedChat has quit", h("p", {}, advice));
-    let wasDown = false;
-    void whileOpen(closed, async () => {
-      if (wasDown && isConnected()) close();
-      wasDown = !isConnected();
-    });
+  const warning = h("p", { class: "banner", role: "alert", hidden: true });
+  const closed = confirm(
+    "Quit DistributedChat?",
+    h("div", { class: "stack" }, warning, h("p", {}, effect)),
+    "Quit",
+    quit,
+  );
+  void whileOpen(closed, async () => {
+    const rooms = (await call("undelivered-rooms")).map(roomLabel).join(", ");
+    const text = `Your messages marked ○ in ${rooms} have reached nobody yet. If you quit, nobody gets them until you open DistributedChat again.`;
+    warning.hidden = !rooms;
+    update(warning, rooms, () => (rooms ? [new Text(text)] : []));
   });
 }
 

@@ -9,7 +9,7 @@ import { button, h, update } from "../dom.js";
 
 /** @type {(device: DeviceRow, command: Command) => HTMLElement} */
 function row({ text, clone }, command) {
-  /** @type {(warning: string, accept: string) => void} */
+  /** @type {(warning: string, accept: string) => unknown} */
   const decide = (warning, accept) => confirm("A copy of your profile", warning, "It is mine", () => command(accept));
   return h("li", {}, h("bdi", {}, text), " ", clone && button("Review", () => decide(clone[0], clone[1])));
 }
@@ -42,5 +42,15 @@ export async function showDevices(command) {
     {},
     "Whoever has one of these devices can read and write as you. If one is lost, replace your key: stop DistributedChat, and run “distchat retire” in a terminal.",
   );
-  await whileOpen(openDialog("Devices", list, link, lost).closed, refresh);
+  const withCode = h(
+    "section",
+    {},
+    h("h3", {}, "Is this the new computer?"),
+    h(
+      "p",
+      {},
+      "Get a code on the computer that you already use. Then run “distchat link CODE” in a terminal here, answer its questions, and open DistributedChat again.",
+    ),
+  );
+  await whileOpen(openDialog("Devices", list, link, lost, withCode).closed, refresh);
 }

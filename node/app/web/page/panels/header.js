@@ -1,5 +1,6 @@
 // The name and the state of the current room.
 
+import { isConnected } from "../connection.js";
 import { byId, h, update } from "../dom.js";
 import { teamNameOf } from "../teams/list.js";
 import { roomLabel } from "../words.js";
@@ -36,11 +37,11 @@ function progress({ sync, state }) {
 function describe(room) {
   const { name, kind, lifetime } = room;
   const parts = [
-    TROUBLE[room.state],
+    isConnected() ? TROUBLE[room.state] : "Not connected",
     teamNameOf(name) ? "The whole team" : AUDIENCE[kind],
     lifetime && `messages disappear after ${counted(parseInt(lifetime), UNITS[lifetime.slice(-1)] ?? "")}`,
-    online !== null && `${online ? counted(online, "other") : "nobody else"} online`,
-    progress(room),
+    isConnected() && online !== null && `${online ? counted(online, "other") : "nobody else"} online`,
+    isConnected() && progress(room),
   ];
   return parts.filter(Boolean).join(" · ");
 }
