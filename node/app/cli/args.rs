@@ -3,8 +3,6 @@
 //! A new option needs only a field in [`Args`]. `settings` then reads it from the environment and the file as well, and
 //! `distchat config` shows it with its help text.
 
-mod hints;
-
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -17,7 +15,7 @@ use distchat_node::{Multiaddr, RoomName};
 use tracing_subscriber::EnvFilter;
 
 use super::commands::Verb;
-use super::help;
+use super::{help, hints};
 use crate::client::address;
 use crate::client::notify::{self, desktop::Notify};
 use crate::client::private::{secret, via::mailbox};

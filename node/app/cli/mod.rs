@@ -5,6 +5,7 @@
 pub(crate) mod args;
 mod commands;
 mod help;
+mod hints;
 mod home;
 mod kept;
 mod settings;

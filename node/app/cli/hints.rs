@@ -29,7 +29,7 @@ pub(super) fn explain(parser: clap::Command, line: &[OsString], error: &clap::Er
         }
         (ErrorKind::ValueValidation, Some(("share", _))) => {
             error.get(ContextKind::InvalidArg).filter(|arg| arg.to_string() == "<ROOM>")?;
-            Some(format!("the room comes before the file: {}", super::in_one_line(error)))
+            Some(format!("the room comes before the file: {}", super::args::in_one_line(error)))
         }
         _ => None,
     }
