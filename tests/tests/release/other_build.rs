@@ -359,7 +359,7 @@ fn release_attaches_to_a_daemon_with_teams() {
     let bob = machine.chat("bob").room("general").start();
     succeeds(this.clone(), &["team", "create", "own"]);
     let (lines, screen) = (released.clone().room("general").start(), sit(released.clone().room("general"), SIZE));
-    wait_company(&screen);
+    screen.wait_text("1 peer · in sync");
     crate::team::found(&[&bob], "");
     bob.ask(&format!("/team invite acme {}", daemon.author()), "team_invitation_sent");
     succeeds(this.clone(), &["accept", &crate::team::invite(&bob)]);
