@@ -6,6 +6,7 @@ mod encoding;
 pub(crate) mod escape;
 pub(crate) mod exit;
 pub(crate) mod input;
+pub(crate) mod job;
 pub(crate) mod listener;
 pub(crate) mod open_files;
 pub(crate) mod output;

@@ -119,12 +119,13 @@ fn refusals_and_logs_do_not_repeat_an_invitation() {
 fn person_is_asked_before_posting_in_a_new_public_namesake() {
     let machine = Machine::loopback();
     let (gus, ana) = (machine.chat("gus").start(), machine.chat("ana").nick("Ana Lopez").start());
-    crate::team::found(&[&gus, &ana], "");
+    let namesake = machine.chat("ruiz").nick("Ana Ruiz").start();
+    crate::team::found(&[&gus, &ana, &namesake], "");
     let launch = gus.launch().clone().without_rooms().options(["--linger", "0"]);
     run(&launch, &["private", "plans"]);
     let start = |line: &str| Terminal::start(launch.clone().plain().options(line.split(' ')), (200, 24));
     for (line, meant) in [
-        ("send ana secret", "dm/ana-lopez"),
+        ("send ana secret", "dm/ana-lopez or dm/ana-ruiz"),
         ("send @ana-lopez secret", "dm/ana-lopez"),
         ("send acme secret", "acme/general"),
         ("send general secret", "acme/general"),
@@ -144,4 +145,16 @@ fn person_is_asked_before_posting_in_a_new_public_namesake() {
     }
     assert_eq!(texts(&launch, "ana"), ["typed", "again"]);
     assert!(stderr(&launch, &["send", "@ana", "script"], "").contains("dm/ana-lopez"));
+}
+
+#[test]
+fn script_in_a_terminal_is_not_asked() {
+    let (launch, _) = profile();
+    let script = "cd; distchat send team hi --linger 0; a=$?; echo other >file; distchat backup file --force; b=$?
+        distchat restore file; c=$?; distchat send team apt install -y jq; echo codes $a $b $c $?";
+    let mut shell = launch.shell("sh");
+    shell.args(["-c", script]);
+    let screen = Terminal::run(launch.clone(), shell, (300, 40)).wait_text("codes 0 0 2 2");
+    assert!(screen.contains("your private room is p/team") && screen.contains("Use only one of the two"));
+    assert_eq!(texts(&launch, "team"), ["hi"]);
 }

@@ -1,6 +1,5 @@
 //! What a command works with: the node, the options, and the output.
 
-use std::io::IsTerminal;
 use std::time::Duration;
 
 use distchat_node::RoomName;
@@ -81,7 +80,7 @@ impl Context {
 
     /// Whether a person can see a question, and answer it.
     pub(super) fn is_watched(&self) -> bool {
-        !self.args.json && std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
+        !self.args.json && crate::process::job::is_typed()
     }
 
     /// Like [`Self::confirm`] for the first question, but does not read ahead: a message may follow on stdin.

@@ -47,7 +47,8 @@ pub(crate) struct Send {
     token: Option<PostToken>,
 
     /// Do not ask if a new public room is named like a person or another room
-    #[arg(short, long)]
+    // Not `-y`, which would vanish from a text such as `apt install -y`.
+    #[arg(long)]
     pub(super) yes: bool,
 
     /// Wait until N other members have saved the message; only those connected to this computer count

@@ -12,7 +12,8 @@ pub(crate) fn check(line: &str, command: Option<&Command>, room: Option<&RoomNam
         .or_else(|| relay_address(line, command?))
         .or_else(|| link_code(line, command?))
         .or_else(|| stray_command(command?))
-        .or_else(|| garbled_command(line, command?))?;
+        .or_else(|| garbled_command(line, command?))
+        .or_else(|| later_command(command?))?;
     Some(match (command.filter(|command| is_published(command)), room) {
         (Some(command), Some(room)) => {
             question.answer(format!("send it anyway, to {}", audience(room)), command.clone()).holding(line)
@@ -118,12 +119,27 @@ fn stray_command(command: &Command) -> Option<Question> {
         Command::Post(Post::Reply { text, .. }) => text.clone(),
         _ => return None,
     };
-    let Typed::Command(meant) = slash::read(text.trim_start().to_owned()) else { return None };
+    let (title, label, meant) = private_command(&text)?;
+    let text = "A command has its slash at the very start of a line. This would be posted in the room.";
+    Some(Question::new(title, text).answer(label, meant))
+}
+
+/// Unsent lines come back as one draft, in which only the first is read as a command.
+fn later_command(command: &Command) -> Option<Question> {
+    let Command::Post(Post::Text { text } | Post::Reply { text, .. }) = command else { return None };
+    let (title, ..) = text.lines().skip(1).find_map(private_command)?;
+    let text = "A command works only at the start of a message. All these lines would be posted in the room.\nSend them \
+         one at a time.";
+    Some(Question::new(title, text))
+}
+
+/// Reads a command that keeps a text out of this room. Returns a question's title and answer with it.
+fn private_command(line: &str) -> Option<(&'static str, String, Command)> {
+    let Typed::Command(meant) = slash::read(line.trim_start().to_owned()) else { return None };
     let (title, label) = match &meant {
         Command::Private(Action::Message { .. }) => ("direct message", "send it as a direct message".to_owned()),
         Command::Join(room) if room.is_alias() => ("another room", format!("go to {room}")),
         _ => return None,
     };
-    let text = "A command has its slash at the very start of a line. This would be posted in the room.";
-    Some(Question::new(title, text).answer(label, meant))
+    Some((title, label, meant))
 }

@@ -94,6 +94,7 @@ fn upgrade_and_quit_are_explained_and_unsent_text_outlives_its_tab() {
     );
     ann.expect("return page.innerText('#room-state')", "Not connected · Open to this network");
     ann.expect("return page.locator('.dot:visible, #people h2:visible').count()", 0);
+    ann.run("context.closedTab = await page.evaluate(() => Object.entries(sessionStorage))");
     ann.run("await Promise.all([page.waitForEvent('dialog'), page.waitForEvent('close'), page.close({runBeforeUnload: true})])");
 
     run("service stop");
@@ -104,5 +105,17 @@ fn upgrade_and_quit_are_explained_and_unsent_text_outlives_its_tab() {
         js(&url)
     ));
     ann.expect("return context.pages()[0].inputValue('#text')", "one\ntwo\nthree");
+
+    // The closed tab is reopened, and must not send what is a draft now.
+    ann.run(
+        "const [tab] = context.pages(); await tab.fill('#text', '');
+        await tab.addInitScript((kept) => kept.forEach((entry) => sessionStorage.setItem(...entry)), context.closedTab);
+        await tab.reload(); await tab.locator('.line', {hasText: 'anybody?'}).waitFor();
+        await tab.locator('#pending p').first().waitFor({state: 'detached'});
+        await tab.fill('#text', 'back soon\\n/msg bob a secret'); await tab.press('#text', 'Enter');
+        await tab.getByText('All these lines would be posted').waitFor()",
+    );
+    let history = launch.clone().options(["history", "lobby"]).run(b"").stdout.concat();
+    assert!(history.contains("anybody?") && !history.contains("\"one\"") && !history.contains("secret"), "{history}");
     run("service stop");
 }

@@ -9,8 +9,9 @@ mod save;
 mod scratch;
 
 use std::cell::Cell;
+use std::fs::{self, File};
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use distchat_node::Config;
 use tokio_util::sync::CancellationToken;
@@ -36,6 +37,13 @@ pub(crate) struct Job {
 }
 
 impl Job {
+    /// Whether a backup has this profile's key, or `None` if either cannot be read. Blocks.
+    fn owns(&self, backup: &Path) -> Option<bool> {
+        let file = File::open(backup).ok().filter(|file| archive::label(file).is_ok())?;
+        let (theirs, own) = (archive::peek(&file, KEY)?, fs::read_to_string(self.directory.join(KEY)).ok()?);
+        Some(theirs.trim().eq_ignore_ascii_case(own.trim()))
+    }
+
     /// Runs a command, and prints its reports. After a signal, waits until it has removed what it has written.
     pub(crate) async fn run(
         config: Config,

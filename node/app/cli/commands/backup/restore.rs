@@ -47,6 +47,12 @@ impl Restore {
         reports: &mut Vec<Report>,
     ) -> Result<(), Failure> {
         let opened = block_in_place(|| self.open()).map_err(|why| self.refused(&job, why))?;
+        if block_in_place(|| job.owns(&self.file)) == Some(true) {
+            control.notice(
+                "this backup is a copy of the profile that is already here, and lacks what happened since it was made. \
+                 Use only one of the two, or others are told that you write from two places",
+            );
+        }
         let consent = match block_in_place(|| is_taken(&job)) {
             true => Some(job.until_signal(Consent::ask(control, "restore", self.set_aside, USAGE)).await?),
             false => None,

@@ -8,7 +8,7 @@ use clap::Args;
 use distchat_node::inspect;
 use tokio::task::block_in_place;
 
-use super::archive::{self, Label, Writer};
+use super::archive::{Label, Writer};
 use super::scratch::Scratch;
 use super::{FILES, HISTORY, Job, KEY, blocking};
 use crate::cli::commands::{export::sync_name, progress::Progress, service::Control};
@@ -62,10 +62,9 @@ impl Backup {
     /// Says what would be replaced, unless that is nothing, or a backup of this identity.
     fn doubt(&self, job: &Job) -> Option<&'static str> {
         self.file.metadata().ok().filter(|metadata| metadata.len() > 0)?;
-        let backup = File::open(&self.file).ok().filter(|file| archive::label(file).is_ok());
-        match backup.and_then(|file| archive::peek(&file, KEY)).zip(fs::read_to_string(job.directory.join(KEY)).ok()) {
-            Some((theirs, own)) if theirs.trim().eq_ignore_ascii_case(own.trim()) => None,
-            Some(_) => Some("is the backup of another identity, and may be the only way back into its teams"),
+        match job.owns(&self.file) {
+            Some(true) => None,
+            Some(false) => Some("is the backup of another identity, and may be the only way back into its teams"),
             None => Some("cannot be recognised as a backup of this identity"),
         }
     }

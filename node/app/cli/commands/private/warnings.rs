@@ -1,5 +1,7 @@
 //! Says when a command reaches other people than it was probably meant to. Scripts rely on it, so only a person is asked.
 
+use std::collections::BTreeSet;
+
 use distchat_node::{AuthorId, RoomName};
 
 use super::Context;
@@ -16,7 +18,7 @@ pub(in crate::cli::commands) async fn of_rooms(context: &mut Context, rooms: Vec
     check_rooms(context, rooms, false).await
 }
 
-/// Like [`of_rooms`]. With `asks`, a person at a terminal must agree to such a room if it is new.
+/// Like [`of_rooms`]. With `asks`, whoever typed the command must agree to such a room if it is new.
 pub(in crate::cli::commands) async fn check_rooms(
     context: &mut Context,
     mut rooms: Vec<RoomName>,
@@ -74,11 +76,13 @@ async fn unopened_namesake(node: &Client, room: &RoomName) -> Option<String> {
         return Some(format!("a direct message goes to {direct}"));
     }
     // `ana` for Ana Lopez.
-    teams.iter().flat_map(|team| &team.members).filter(|member| !member.own).find_map(|member| {
+    let rooms = teams.iter().flat_map(|team| &team.members).filter(|member| !member.own).filter_map(|member| {
         let nick = member.person.nick.as_ref()?.to_lowercase();
         let words = Vec::from_iter(nick.split_whitespace());
-        words.contains(&name).then(|| format!("a direct message goes to dm/{}", words.join("-")))
-    })
+        words.contains(&name).then(|| format!("dm/{}", words.join("-")))
+    });
+    let rooms = Vec::from_iter(BTreeSet::from_iter(rooms));
+    (!rooms.is_empty()).then(|| format!("a direct message goes to {}", rooms.join(" or ")))
 }
 
 /// Warns of a text with an invitation, unless it goes to one person.

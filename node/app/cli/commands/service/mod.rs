@@ -5,7 +5,6 @@ pub(in crate::cli) mod background;
 pub(super) mod report;
 
 use std::cell::Cell;
-use std::io::IsTerminal;
 use std::time::Duration;
 
 use clap::Subcommand;
@@ -204,7 +203,7 @@ impl<'a> Control<'a> {
 
     /// Returns whether a person agrees, or `None` for a script.
     pub(super) async fn ask(&self, question: &str) -> Result<Option<bool>, Failure> {
-        if self.args.json || !std::io::stdin().is_terminal() || !std::io::stderr().is_terminal() {
+        if self.args.json || !crate::process::job::is_typed() {
             return Ok(None);
         }
         self.notice(&format!("{question} [y/N]"));

@@ -14,6 +14,7 @@ import { hasSecret } from "./drafts.js";
 /** @typedef {Operations["submit"]["takes"] & {thread?: string | undefined}} Item `thread` is the one in whose input it was typed. */
 
 const MAX_ITEMS = 100;
+const MAX_DRAFTED = 1000;
 /** After these, it is not known whether the input has arrived. */
 const UNCERTAIN = ["disconnected", "closed", "attach", "node-gone"];
 
@@ -141,15 +142,22 @@ export class Outbox {
 
   /** The texts of a closed tab become drafts, because days may have passed. After a reload, this tab still sends its own. */
   #restoreUnsent() {
+    // A reopened tab still has the texts that another one has made drafts of.
+    const drafted = this.#browser.get("drafted").split(" ").filter(Boolean);
+    this.#items = this.#items.filter(({ token }) => !drafted.includes(token ?? ""));
+    this.#changed();
     const saved = storedItems(this.#browser, "unsent");
     if (saved.length) this.#browser.set("unsent", "");
     const unsent = saved.filter(({ token }) => !this.#items.some((item) => item.token === token));
     if (!unsent.length) return;
+    this.#browser.set("drafted", [...drafted, ...unsent.map(({ token }) => token)].slice(-MAX_DRAFTED).join(" "));
     const roomOf = (/** @type {Item} */ { room, partner }) => this.#partners.listed(room ?? "", partner);
     for (const item of unsent.reverse()) this.#chat.giveBack(roomOf(item), textOf(item), item.thread);
     const places = new Set(unsent.map((item) => `${item.thread ? "a thread of " : ""}${roomLabel(roomOf(item))}`));
     const fate = unsent.some((item) => item.again) ? "may not have been sent" : "was not sent";
-    toast(`What you wrote before closing the page ${fate}. It is a draft in ${[...places].join(", ")}.`, true);
+    const hasLostTarget = unsent.some(({ input, thread }) => !thread && "post" in input && "to" in input.post);
+    const note = hasLostTarget ? " An edit or a reply would now be sent as a new message." : "";
+    toast(`What you wrote before closing the page ${fate}. It is a draft in ${[...places].join(", ")}.${note}`, true);
   }
 
   /** @type {(room: string, input: Input, thread?: string) => void} */
