@@ -248,9 +248,6 @@ impl Node {
         let Shared { store, wakes, .. } = &*inner.shared;
         let access = Box::pin(private::access(&self, name)).await?;
         let (room, lifetime) = (access.name.clone(), access.lineage.lifetime);
-        if lifetime.is_some() && !access.is_replaced {
-            inner.check_forgetting_limit()?;
-        }
         if inner.shared.state.read().state.lifetime(&room) != lifetime {
             inner.change_state(StateChange::Lifetime { room, lifetime })?;
         }

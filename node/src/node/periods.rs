@@ -10,7 +10,7 @@ use futures::future::try_join_all;
 
 use super::{Inner, Node, open_slots};
 use crate::{
-    account::plan,
+    account::{plan, teams},
     model::{error::RoomError, event::Event, file::FileError, line::Change, update::Update},
     room::{Access, OwnPosts, Slot},
     store::{PeriodId, RoomNo, Store},
@@ -19,7 +19,7 @@ use crate::{
 
 /// How often the clock is looked at while there are periods. A timer would notice neither a suspend nor a clock that is set.
 const TICK: Duration = Duration::from_secs(2);
-/// How many rooms that forget may be open, without replaced ones. Each takes seven of the 1,024 tags that a relay allows.
+/// From how many writable rooms that forget the user cannot create another. Each takes seven of the 1,024 tags that a relay allows.
 const MAX_FORGETTING: usize = 100;
 
 /// A stored period of a room, open or not.
@@ -60,12 +60,17 @@ impl Inner {
         open_slots(&self.rooms).into_iter().filter(|slot| slot.access.is_anchor()).collect()
     }
 
+    /// Only for a new room. One that exists always opens: colleagues and other devices add rooms, too.
     pub(super) fn check_forgetting_limit(&self) -> Result<(), RoomError> {
-        let why = || {
-            format!("{MAX_FORGETTING} rooms with disappearing messages are open, which is the limit: leave one first")
-        };
-        let current = self.anchors().iter().filter(|slot| !slot.access.is_replaced).count();
-        if current < MAX_FORGETTING { Ok(()) } else { Err(RoomError::Store(why())) }
+        let (anchors, account) = (self.anchors(), self.account.read());
+        let is_writable =
+            |access: &Access| !access.is_replaced && teams::rooms::refusal(&account, access.lineage.topic).is_none();
+        if anchors.iter().filter(|slot| is_writable(&slot.access)).count() < MAX_FORGETTING {
+            return Ok(());
+        }
+        Err(RoomError::Store(format!(
+            "you have reached the limit of {MAX_FORGETTING} rooms with disappearing messages: leave or archive one first"
+        )))
     }
 
     /// A profile with a retired key is seldom started, so it begins no period: nobody would erase that in time.

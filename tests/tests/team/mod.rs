@@ -5,6 +5,7 @@ mod copies;
 mod intruder;
 mod joining;
 mod killed;
+mod limits;
 mod relays;
 mod removal;
 mod socket;

@@ -124,6 +124,6 @@ pub(super) async fn stop(node: &Node) {
         failed => tracing::warn!(?failed, "direct messages stay in the outbox until the next start"),
     }
     if timeout(LAST_STEP, Box::pin(async { while relays::rounds::round(node, false).await {} })).await.is_err() {
-        tracing::warn!("messages for a relay stay in the outbox until the next start");
+        tracing::warn!("the exchange with a relay is not finished, and goes on at the next start");
     }
 }
