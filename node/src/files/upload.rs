@@ -120,6 +120,8 @@ impl Upload {
         let manifest = Manifest { content: id.content, ..manifest.clone() };
         let _posting = service.posting.lock().await;
         room.check_writable()?;
+        // After a kill, only the period's folder leads the eraser to this copy.
+        room.slot().store.create().await.map_err(|error| room.slot().refused(error))?;
         service.end(&id, Ok(()));
         let role = if guest.is_some() { Role::Fetched } else { Role::Own };
         let add = move |service: &Service| service.catalog.add_upload(id, location, role);

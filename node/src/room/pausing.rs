@@ -41,7 +41,7 @@ impl Slot {
 
     /// Turns the store's error about a change of this room into what the caller is told. A disk error means that the
     /// room is paused.
-    pub(super) fn refused(&self, error: StoreError) -> RoomError {
+    pub(crate) fn refused(&self, error: StoreError) -> RoomError {
         if error.is_displaced() {
             self.paused(error.to_string())
         } else if error.is_of_disk() {

@@ -379,6 +379,11 @@ impl Store {
         .await
     }
 
+    /// Gives a period its folder, which it otherwise gets with its first commit.
+    pub(crate) async fn create(&self) -> Result<(), StoreError> {
+        if self.0.period.is_some() { self.on_writer_once(|_| Ok(())).await } else { Ok(()) }
+    }
+
     /// Queues a commit; waits while the queue is full. Once queued, a commit is carried out whatever happens. If the
     /// future is dropped before that, or the store is closed, the job is dropped together with its `done`.
     pub(crate) async fn submit(&self, job: CommitJob) -> Result<(), Closed> {

@@ -2,7 +2,11 @@
 
 use std::fs;
 
-use distchat_tests::{Machine, is_message, skip};
+use distchat_tests::{
+    Machine,
+    faults::{DiskError, Operations},
+    is_message, skip,
+};
 
 use super::{
     Minutes, assert_refused, files, forgetting_team, found, get, is_on_disk, line, say_after_jump, share, size, whole,
@@ -186,6 +190,27 @@ fn forget_erases_what_was_written_while_the_clock_was_ahead() {
     assert!(is_on_disk(ann.launch(), "zqahead"));
     run(ann.launch(), &["forget", "p/team", "--yes"]);
     assert!(!is_on_disk(ann.launch(), "zqahead"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn forget_erases_a_killed_share_in_an_empty_period() {
+    let machine = Machine::loopback();
+    let Some(disk) = skip::faulty_disk_or_skip(&machine) else { return };
+    let ann = machine.chat("ann").options(["--linger", "0"]);
+    run(&ann, &["private", "team", "--keep", "30d"]);
+    let (periods, copies) = (ann.profile_dir().join("periods"), ann.profile_dir().join("files"));
+    let has_copy = || files(&copies).iter().any(|file| !file.starts_with(copies.join("uploads")));
+    for step in (1..).take_while(|_| !has_copy()) {
+        // As in a later period, in which nobody has written yet.
+        fs::remove_dir_all(&periods).ok();
+        disk.fail(Operations::Changes, DiskError::Kill, step, u64::MAX);
+        let sharing = disk.under(ann.clone()).options(["share", "p/team", "--as", "plan"]).run(b"zqplan");
+        assert_eq!(sharing.code, None, "at change {step}: {sharing:?}");
+    }
+    assert!(is_on_disk(&ann, "zqplan"));
+    run(&ann, &["forget", "p/team", "--yes"]);
+    assert!(!is_on_disk(&ann, "zqplan"));
 }
 
 #[test]
