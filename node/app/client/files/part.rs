@@ -1,10 +1,11 @@
 //! The hidden folder in which a file, or an unpacked archive, grows. Everything here blocks.
 //!
 //! The invariant: it gets its name only when it is whole, and replaces nothing. Once the [`Part`] is dropped, the folder is
-//! removed, even if another thread still writes. That alone does not block.
+//! removed, even if another thread still writes. That alone does not block. What a killed program has left is removed by
+//! the next one that saves something there.
 
 use std::fs::{self, File};
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
@@ -13,6 +14,13 @@ use tempfile::TempDir;
 
 /// How many numbered names are tried if a name is taken.
 const NUMBERS: usize = 10_000;
+const PREFIX: &str = ".distchat-";
+const SUFFIX: &str = ".part";
+/// The file within the folder that its program holds a lock on. It is empty until then.
+const LOCK: &str = "lock";
+
+/// The target that was last searched for abandoned parts, so that a batch of files reads it once.
+static SWEPT: Mutex<Option<PathBuf>> = Mutex::new(None);
 
 /// The threads that remove the folders of cancelled transfers. Unlike those of the runtime, they are waited for at the end.
 static REMOVING: Mutex<Vec<JoinHandle<()>>> = Mutex::new(Vec::new());
@@ -22,12 +30,26 @@ pub(super) struct Part(Writer);
 
 /// Creates things in the folder, as long as that exists.
 #[derive(Clone)]
-pub(super) struct Writer(Arc<Mutex<Option<TempDir>>>);
+pub(super) struct Writer(Arc<Mutex<Option<Locked>>>);
+
+/// The lock is closed first, because some file systems keep an open file.
+struct Locked {
+    _lock: File,
+    folder: TempDir,
+}
 
 impl Part {
     pub(super) fn create(target: &Path) -> io::Result<Self> {
-        let folder = tempfile::Builder::new().prefix(".distchat-").suffix(".part").tempdir_in(target)?;
-        Ok(Self(Writer(Arc::new(Mutex::new(Some(folder))))))
+        let swept = SWEPT.lock().unwrap_or_else(PoisonError::into_inner).replace(target.to_owned());
+        if swept.as_deref() != Some(target) {
+            remove_abandoned(target);
+        }
+        let folder = tempfile::Builder::new().prefix(PREFIX).suffix(SUFFIX).tempdir_in(target)?;
+        let mut lock = File::create(folder.path().join(LOCK))?;
+        if lock.try_lock().is_ok() {
+            lock.write_all(b"\n")?;
+        }
+        Ok(Self(Writer(Arc::new(Mutex::new(Some(Locked { _lock: lock, folder }))))))
     }
 
     pub(super) fn writer(&self) -> Writer {
@@ -53,6 +75,21 @@ impl Drop for Part {
     }
 }
 
+/// Removes the parts whose program has ended. Without a lock, as from an earlier release, that cannot be known.
+fn remove_abandoned(target: &Path) {
+    for entry in fs::read_dir(target).into_iter().flatten().flatten() {
+        let is_part = entry.file_name().to_str().is_some_and(|name| name.starts_with(PREFIX) && name.ends_with(SUFFIX));
+        let (part, lock) = (entry.path(), entry.path().join(LOCK));
+        if is_part
+            && lock.symlink_metadata().is_ok_and(|lock| lock.is_file() && lock.len() > 0)
+            && File::options().write(true).open(&lock).is_ok_and(|lock| lock.try_lock().is_ok())
+            && let Err(error) = fs::remove_dir_all(&part)
+        {
+            tracing::warn!(path = %part.display(), %error, "an unfinished download cannot be removed");
+        }
+    }
+}
+
 /// Waits until the folders of all dropped parts are gone.
 pub(crate) fn wait_removed() {
     let removing = std::mem::take(&mut *REMOVING.lock().unwrap_or_else(PoisonError::into_inner));
@@ -70,7 +107,7 @@ impl Writer {
     /// Runs a short step on the folder, which is not removed meanwhile.
     pub(super) fn with<T>(&self, step: impl FnOnce(&Path) -> io::Result<T>) -> io::Result<T> {
         let folder = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        step(folder.as_ref().ok_or_else(|| io::Error::other("the transfer has ended"))?.path())
+        step(folder.as_ref().ok_or_else(|| io::Error::other("the transfer has ended"))?.folder.path())
     }
 
     /// Creates a file at a path within the folder. It is marked as a download, and is not executable.
@@ -142,4 +179,28 @@ pub(super) fn with_free_name<T>(name: &str, create: impl FnMut(String) -> io::Re
 pub(super) fn numbered(name: &str) -> impl Iterator<Item = String> {
     let (stem, extension) = name.split_at(name.rfind(".tar.").or(name.rfind('.')).unwrap_or(name.len()));
     std::iter::once(name.to_owned()).chain((1..NUMBERS).map(move |number| format!("{stem} ({number}){extension}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_abandoned_parts_are_removed() {
+        let (target, elsewhere) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let running = Part::create(target.path()).unwrap();
+        let (content, _) = running.writer().file(Path::new("content"), 0o666).unwrap();
+        let [killed, released] =
+            ["killed", "released"].map(|name| target.path().join(format!("{PREFIX}{name}{SUFFIX}")));
+        for part in [&killed, &released] {
+            fs::create_dir(part).unwrap();
+            fs::write(part.join("content"), "half").unwrap();
+        }
+        fs::write(killed.join(LOCK), "\n").unwrap();
+        for folder in [&elsewhere, &target] {
+            Part::create(folder.path()).unwrap().remove();
+        }
+        assert_eq!([content, killed, released].map(|path| path.exists()), [true, false, true]);
+        running.remove();
+    }
 }
