@@ -74,3 +74,28 @@ fn addressee_is_asked_for_and_deleted_text_is_not_stored() {
     ann.run("await say('hunter2'); await line('hunter2').waitFor(); await say('/delete'); await line('was deleted').waitFor()");
     assert!(!ann.run(STORED).to_string().contains("hunter2"));
 }
+
+#[test]
+#[ignore = "slow"]
+fn draft_of_several_lines_goes_to_nobody_unasked() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let [lab, _two, node] = namesakes(&machine);
+    let (_server, mut ann) = open(&machine);
+    for (draft, question) in [
+        (r"/msg lab lunch?\n/msg bob a secret", "Send them one at a time"),
+        (r"/me waves\n/msg bob a secret", "would be posted in the room"),
+        (r"/msg lab lunch?\nfor the room", "and none to this room"),
+    ] {
+        ann.run(&format!(
+            "await page.fill('#text', '{draft}'); await page.press('#text', 'Enter');
+            await page.locator('dialog[open]').getByText('{question}').waitFor(); await click('Cancel');
+            await page.waitForFunction(() => text.value === '{draft}')"
+        ));
+    }
+    assert!(!has_contacts(&node) && !texts(node.launch(), "general").concat().contains("secret"));
+    ann.run("await page.press('#text', 'Enter'); await click('send them all to dm/lab')");
+    lab.wait_text("lunch?\nfor the room");
+}

@@ -13,7 +13,8 @@ pub(crate) fn check(line: &str, command: Option<&Command>, room: Option<&RoomNam
         .or_else(|| link_code(line, command?))
         .or_else(|| stray_command(command?))
         .or_else(|| garbled_command(line, command?))
-        .or_else(|| later_command(command?))?;
+        .or_else(|| later_command(line, command?))
+        .or_else(|| later_lines(command?))?;
     Some(match (command.filter(|command| is_published(command)), room) {
         (Some(command), Some(room)) => {
             question.answer(format!("send it anyway, to {}", audience(room)), command.clone()).holding(line)
@@ -125,12 +126,24 @@ fn stray_command(command: &Command) -> Option<Question> {
 }
 
 /// Unsent lines come back as one draft, in which only the first is read as a command.
-fn later_command(command: &Command) -> Option<Question> {
-    let Command::Post(Post::Text { text } | Post::Reply { text, .. }) = command else { return None };
-    let (title, ..) = text.lines().skip(1).find_map(private_command)?;
-    let text = "A command works only at the start of a message. All these lines would be posted in the room.\nSend them \
-         one at a time.";
-    Some(Question::new(title, text))
+fn later_command(line: &str, command: &Command) -> Option<Question> {
+    let (title, ..) = line.lines().skip(1).find_map(private_command)?;
+    let fate = match command {
+        Command::Private(Action::Message { to, .. }) => format!("go to {to}"),
+        command if is_published(command) => "be posted in the room".to_owned(),
+        _ => return None,
+    };
+    let text = "A command works only at the start of a message.";
+    Some(Question::new(title, format!("{text} All these lines would {fate}.\nSend them one at a time.")))
+}
+
+/// In such a draft, the lines behind a `/msg` may be meant for the room.
+fn later_lines(command: &Command) -> Option<Question> {
+    let Command::Private(Action::Message { to, text }) = command else { return None };
+    text.trim().contains('\n').then(|| {
+        Question::new("direct message", format!("All these lines would go to {to}, and none to this room."))
+            .answer(format!("send them all to {to}"), command.clone())
+    })
 }
 
 /// Reads a command that keeps a text out of this room. Returns a question's title and answer with it.
