@@ -4,17 +4,19 @@ use std::io::{self, IsTerminal};
 
 /// Whether the command was typed at a terminal. Only then may it ask a question that earlier releases did not ask.
 pub(crate) fn is_typed() -> bool {
-    io::stdin().is_terminal() && io::stderr().is_terminal() && leads_its_group()
+    io::stdin().is_terminal() && io::stderr().is_terminal() && is_shell_job()
 }
 
 /// An interactive shell gives each job a process group. A script's commands inherit its terminal, but stay in its group.
+/// What `ssh -t` or `docker run -t` starts on a terminal of its own leads the whole session.
 #[cfg(unix)]
-fn leads_its_group() -> bool {
-    rustix::process::getpgrp() == rustix::process::getpid()
+fn is_shell_job() -> bool {
+    use rustix::process::{getpgrp, getpid, getsid};
+    getpgrp() == getpid() && getsid(None).is_ok_and(|session| session != getpid())
 }
 
 /// Windows runs the commands of a batch file exactly like typed ones.
 #[cfg(not(unix))]
-fn leads_its_group() -> bool {
+fn is_shell_job() -> bool {
     false
 }

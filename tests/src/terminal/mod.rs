@@ -44,6 +44,24 @@ impl Terminal {
         Self { launch, child, status: None, line: Some(line) }
     }
 
+    /// Like [`Self::start`], as a job of a shell: as if a person had typed the command.
+    pub fn start_typed(launch: Launch, size: (u16, u16)) -> Self {
+        let launch = launch.on_terminal();
+        let (program, mut shell) = (launch.command(), Command::new("/bin/sh"));
+        // Without the `exit`, the shell would replace itself with the program.
+        shell.args(["-mc", r#""$0" "$@"; exit $?"#]).arg(program.get_program()).args(program.get_args());
+        for (name, value) in program.get_envs() {
+            match value {
+                Some(value) => shell.env(name, value),
+                None => shell.env_remove(name),
+            };
+        }
+        if let Some(folder) = program.get_current_dir() {
+            shell.current_dir(folder);
+        }
+        Self::run(launch, shell, size)
+    }
+
     /// Runs another program on a terminal, such as one that [`Launch::shell`] returns.
     pub fn run(launch: Launch, command: Command, size: (u16, u16)) -> Self {
         let (child, line) = Line::spawn(command, size).unwrap_or_else(|error| panic!("it does not start: {error}"));

@@ -77,7 +77,7 @@ fn position_that_may_stay_is_named_and_a_person_is_asked() {
     fs::write(trip.join("a.avi"), AVI).unwrap();
     let sharing = command(&ann, &["share", "general", "--remove-position"]);
     for (answer, code, shared) in [("n", 2, 0), ("y", 0, 1)] {
-        let mut person = Terminal::start(sharing.clone().options([&trip]), (200, 20));
+        let mut person = Terminal::start_typed(sharing.clone().options([&trip]), (200, 20));
         assert!(person.wait_text("share anyway?").contains(warning));
         enter(&person, answer);
         assert_eq!((person.wait_exit(), states(&ann, "general").len()), (Some(code), shared));

@@ -123,7 +123,7 @@ fn person_is_asked_before_posting_in_a_new_public_namesake() {
     crate::team::found(&[&gus, &ana, &namesake], "");
     let launch = gus.launch().clone().without_rooms().options(["--linger", "0"]);
     run(&launch, &["private", "plans"]);
-    let start = |line: &str| Terminal::start(launch.clone().plain().options(line.split(' ')), (200, 24));
+    let start = |line: &str| Terminal::start_typed(launch.clone().plain().options(line.split(' ')), (200, 24));
     for (line, meant) in [
         ("send ana secret", "dm/ana-lopez or dm/ana-ruiz"),
         ("send @ana-lopez secret", "dm/ana-lopez"),
@@ -140,7 +140,7 @@ fn person_is_asked_before_posting_in_a_new_public_namesake() {
     terminal.wait_text("[y/N]");
     terminal.send_bytes(b"y\rtyped\r\x04");
     assert_eq!(terminal.wait_exit(), Some(0));
-    for line in ["send ana again", "send acme --yes x", "send whales x"] {
+    for line in ["send ana again", "send whales x"] {
         assert_eq!(start(line).wait_exit(), Some(0), "{line}");
     }
     assert_eq!(texts(&launch, "ana"), ["typed", "again"]);
@@ -151,10 +151,17 @@ fn person_is_asked_before_posting_in_a_new_public_namesake() {
 fn script_in_a_terminal_is_not_asked() {
     let (launch, _) = profile();
     let script = "cd; distchat send team hi --linger 0; a=$?; echo other >file; distchat backup file --force; b=$?
-        distchat restore file; c=$?; distchat send team apt install -y jq; echo codes $a $b $c $?";
+        distchat restore file; c=$?; distchat send team apt install -y jq; d=$?
+        distchat send team apt install --yes jq; echo codes $a $b $c $d $?";
     let mut shell = launch.shell("sh");
     shell.args(["-c", script]);
-    let screen = Terminal::run(launch.clone(), shell, (300, 40)).wait_text("codes 0 0 2 2");
+    let screen = Terminal::run(launch.clone(), shell, (300, 40)).wait_text("codes 0 0 2 2 2");
     assert!(screen.contains("your private room is p/team") && screen.contains("Use only one of the two"));
     assert_eq!(texts(&launch, "team"), ["hi"]);
+
+    // As `ssh -t` starts it.
+    run(&launch, &["private", "plans"]);
+    let mut remote = Terminal::start(launch.clone().plain().options(["send", "plans", "hi"]), (300, 40));
+    remote.wait_text("your private room is p/plans");
+    assert_eq!(remote.wait_exit(), Some(0));
 }

@@ -11,7 +11,7 @@ use super::{desktop, fails, run};
 #[track_caller]
 fn answer(launch: &Launch, line: &str, answer: &str, last: &str) -> String {
     let (line, pasted) = line.split_once('\n').unwrap_or((line, ""));
-    let mut terminal = Terminal::start(launch.clone().plain().options(line.split(' ')), (500, 30));
+    let mut terminal = Terminal::start_typed(launch.clone().plain().options(line.split(' ')), (500, 30));
     terminal.send_bytes(pasted.as_bytes());
     terminal.wait_text("[y/N]");
     terminal.type_text(answer);
@@ -71,4 +71,17 @@ fn new_identity_gives_way_to_a_backup_or_link_after_one_question() {
     answer(&ann, &format!("link -\n{code}\r"), "y", "--name ann-before-link");
     assert_eq!(author(&ann), author(&other));
     fails(&ann, &backup, 0, "another identity");
+}
+
+#[test]
+fn profile_with_the_longest_name_opens_after_it_is_set_aside() {
+    let machine = Machine::loopback();
+    let (long, file) = (machine.chat(&"a".repeat(64)), machine.directory().join("backup").display().to_string());
+    run(&machine.chat("owner"), "send lobby hello --linger 0");
+    run(&machine.chat("owner"), &format!("backup {file}"));
+    let before = run(&long, "id")["author"].clone();
+    let restored = long.options(["restore", &file, "--set-aside"]).run(b"");
+    let kept = format!("{}-before-restore", "a".repeat(49));
+    assert!(restored.code == Some(0) && restored.stderr.concat().contains(&format!("--name {kept}")), "{restored:?}");
+    assert_eq!(run(&machine.chat(&kept), "id")["author"], before);
 }

@@ -173,8 +173,7 @@ impl Verb {
 
     /// Runs the command, between the warnings about its room.
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        let asks =
-            matches!(self, Self::Send(send::Send { yes: false, .. }) | Self::Share(files::Share { yes: false, .. }));
+        let asks = matches!(self, Self::Send(_) | Self::Share(files::Share { yes: false, .. }));
         private::warnings::check_rooms(context, self.named_rooms(context), asks).await?;
         let posts = !matches!(self, Self::Line(line::Verb::Pins(_)))
             && matches!(self, Self::Send(_) | Self::Share(_) | Self::Line(_) | Self::Private(_));

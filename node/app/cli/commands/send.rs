@@ -46,11 +46,6 @@ pub(crate) struct Send {
     #[arg(long, value_name = "HEX", value_parser = token, conflicts_with = "lines")]
     token: Option<PostToken>,
 
-    /// Do not ask if a new public room is named like a person or another room
-    // Not `-y`, which would vanish from a text such as `apt install -y`.
-    #[arg(long)]
-    pub(super) yes: bool,
-
     /// Wait until N other members have saved the message; only those connected to this computer count
     #[arg(long, value_name = "N", default_value_t = 0)]
     wait: usize,

@@ -10,10 +10,14 @@ use crate::cli::commands::service::{Control, on, report};
 use crate::client::service::Service;
 use crate::process::exit::Failure;
 
+/// `--name` takes no longer name.
+const MAX_NAME: usize = 64;
+
 /// Returns the first unused name for a profile with this behind it. Blocks.
 pub(super) fn free_path(profile: &Path, suffix: &str) -> PathBuf {
-    let name = format!("{}-{suffix}", profile.file_name().unwrap_or_default().to_string_lossy());
-    let names = std::iter::once(name.clone()).chain((2..u32::MAX).map(|n| format!("{name}-{n}")));
+    let name = profile.file_name().unwrap_or_default().to_string_lossy();
+    let endings = std::iter::once(format!("-{suffix}")).chain((2..u32::MAX).map(|n| format!("-{suffix}-{n}")));
+    let names = endings.map(|ending| format!("{name:.*}{ending}", MAX_NAME - ending.len()));
     names.map(|name| profile.with_file_name(name)).find(|path| !path.exists()).unwrap_or_default()
 }
 
