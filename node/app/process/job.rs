@@ -11,8 +11,10 @@ pub(crate) fn is_typed() -> bool {
 /// What `ssh -t` or `docker run -t` starts on a terminal of its own leads the whole session.
 #[cfg(unix)]
 fn is_shell_job() -> bool {
-    use rustix::process::{getpgrp, getpid, getsid};
-    getpgrp() == getpid() && getsid(None).is_ok_and(|session| session != getpid())
+    use rustix::process::{getpid, setpgid, test_kill_process_group};
+    // In a container, `getpgrp` and `getsid` may return 0, which rustix does not expect. For the leader of a group,
+    // `setpgid` changes nothing, and fails only if that leads its session, too.
+    test_kill_process_group(getpid()).is_ok() && setpgid(None, None).is_ok()
 }
 
 /// Windows runs the commands of a batch file exactly like typed ones.

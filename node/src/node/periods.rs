@@ -10,8 +10,8 @@ use futures::future::try_join_all;
 
 use super::{Inner, Node, open_slots};
 use crate::{
-    account::{plan, teams},
-    model::{error::RoomError, event::Event, file::FileError, line::Change, update::Update},
+    account::plan,
+    model::{error::RoomError, event::Event, file::FileError, line::Change, team::TeamStanding, update::Update},
     room::{Access, OwnPosts, Slot},
     store::{PeriodId, RoomNo, Store},
     util::time::now_ms,
@@ -19,7 +19,7 @@ use crate::{
 
 /// How often the clock is looked at while there are periods. A timer would notice neither a suspend nor a clock that is set.
 const TICK: Duration = Duration::from_secs(2);
-/// From how many writable rooms that forget the user cannot create another. Each takes seven of the 1,024 tags that a relay allows.
+/// From how many current rooms that forget the user cannot create another. Each takes seven of the 1,024 tags that a relay allows.
 const MAX_FORGETTING: usize = 100;
 
 /// A stored period of a room, open or not.
@@ -63,13 +63,17 @@ impl Inner {
     /// Only for a new room. One that exists always opens: colleagues and other devices add rooms, too.
     pub(super) fn check_forgetting_limit(&self) -> Result<(), RoomError> {
         let (anchors, account) = (self.anchors(), self.account.read());
-        let is_writable =
-            |access: &Access| !access.is_replaced && teams::rooms::refusal(&account, access.lineage.topic).is_none();
-        if anchors.iter().filter(|slot| is_writable(&slot.access)).count() < MAX_FORGETTING {
+        let is_of_former_team = |access: &Access| {
+            let record = access.team().and_then(|team| account.teams.get(team));
+            record.is_some_and(|it| matches!(it.standing(account.me), TeamStanding::Removed | TeamStanding::Left))
+        };
+        let current = anchors.iter().filter(|slot| !slot.access.is_replaced && !is_of_former_team(&slot.access));
+        if current.count() < MAX_FORGETTING {
             return Ok(());
         }
         Err(RoomError::Store(format!(
-            "you have reached the limit of {MAX_FORGETTING} rooms with disappearing messages: leave or archive one first"
+            "you have reached the limit of {MAX_FORGETTING} rooms with disappearing messages, archived ones included: \
+             leave one first"
         )))
     }
 

@@ -30,6 +30,6 @@ fn colleagues_room_opens_beyond_the_limit_and_closes_no_other() {
     bob.send("/leave p/own0");
     bob.wait_for("the leave", PATIENCE, |event| event["state"] == "left");
     assert!(creates().stderr.concat().contains("the limit of 100"));
-    run(ann.launch(), &["team", "archive", "acme/late"]);
-    eventually("the archived room does not count", || creates().code == Some(0));
+    remove(&ann, "bob");
+    eventually("the former team's room does not count", || creates().code == Some(0));
 }

@@ -134,7 +134,7 @@ impl Node {
     /// members' disks at most a quarter of that later, or when their nodes next start. The lifetime cannot be changed.
     ///
     /// # Errors
-    /// As for [`Node::create_private`], and if 100 such rooms are open.
+    /// As for [`Node::create_private`], and if the user is in 100 such rooms.
     pub async fn create_forgetting(&self, label: &RoomName, lifetime: Lifetime) -> Result<Room, PrivateError> {
         self.create(label, Some(lifetime), None).await
     }
