@@ -113,7 +113,9 @@ impl Minutes {
 /// Makes `p/team`, which keeps lines for an hour, on the first chat, and lets the others join. Returns its invitation.
 fn forgetting_team(chats: &[&Chat]) -> String {
     chats[0].ask("/private team --keep 1h", "joined");
-    let invitation = run(chats[0].launch(), &["invite", "p/team"])[0]["invitation"].as_str().unwrap().to_owned();
+    let report = run(chats[0].launch(), &["invite", "p/team"]).remove(0);
+    assert_eq!(report["lifetime"], "1h");
+    let invitation = report["invitation"].as_str().unwrap().to_owned();
     chats[1..].iter().for_each(|chat| drop(chat.ask(&format!("/accept {invitation}"), "joined")));
     greet(chats);
     invitation

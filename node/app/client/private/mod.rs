@@ -150,12 +150,13 @@ async fn invite(node: &Client, room: &RoomName, who: Option<Invitees>) -> Result
         invitees::invite(node, room, who).await?
     } else {
         node.visit_room(room).await?;
-        let full_name = node.full_name(room).await?;
+        // This also works while the alias passes to a successor, and the room is not open.
         let text = match node.invitation(room.clone()).await {
-            Err(problem) if problem.code == "node-too-old" => full_name.as_str().to_owned().into(),
+            Err(problem) if problem.code == "node-too-old" => node.full_name(room).await?.as_str().to_owned().into(),
             text => text?,
         };
-        vec![Private::Invitation { room: room.clone(), text, lifetime: full_name.lifetime() }]
+        let lifetime = secret::find(text.expose()).and_then(|found| found.room?.lifetime());
+        vec![Private::Invitation { room: room.clone(), text, lifetime }]
     };
     reports.extend(via::doubts(node, room).await);
     Ok(reports)
