@@ -84,7 +84,7 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: Req
             Done::Thread { result: thread(&node, &room, key, load).await.into(), room, key, number, load }
         }
         Request::Inbox(at_most) => Done::Inbox(inbox::list(&node, at_most).await),
-        Request::MarkInInbox { room, key, unread } => node.mark_in_inbox(room, key, unread).await.err().map(failed)?,
+        Request::MarkInInbox { room, key, unread } => Done::MarkedInInbox(node.mark_in_inbox(room, key, unread).await),
         Request::Seen { room, keys } => {
             let problem = node.mark_seen(room, keys).await.err()?;
             tracing::debug!(%problem, "messages stay unread in the inbox");

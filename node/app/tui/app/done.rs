@@ -58,6 +58,8 @@ pub(crate) enum Done {
     Thread { room: RoomName, key: Key, number: u64, load: Load, result: Box<Result<Thread, Problem>> },
     /// The result of [`Request::Inbox`].
     Inbox(Result<Inbox, Problem>),
+    /// The result of [`Request::MarkInInbox`].
+    MarkedInInbox(Result<(), Problem>),
 }
 
 impl App {
@@ -126,6 +128,12 @@ impl App {
             Done::Listed { source, result } => self.listed(&source, result),
             Done::Thread { room, key, number, load, result } => self.thread_loaded(&room, key, (number, load), *result),
             Done::Inbox(result) => self.inbox.loaded(result),
+            Done::MarkedInInbox(result) => {
+                self.inbox.marked();
+                if let Err(problem) = result {
+                    self.notice(&problem.message, true);
+                }
+            }
         }
     }
 

@@ -27,6 +27,10 @@ pub(super) struct InboxView {
     /// How many more items than at first the user has asked for.
     more: usize,
     pub(super) reload: Reload,
+    /// How many marks are in `listed`, but perhaps not yet in the node. A load would undo them, so none begins.
+    pending_marks: usize,
+    /// Whether the user has marked an item since the last load began.
+    is_load_outdated: bool,
     /// Why the last load has failed.
     problem: Option<Problem>,
     seen: BTreeSet<Key>,
@@ -49,13 +53,23 @@ impl InboxView {
     }
 
     pub(super) fn wanted(&mut self) -> Option<Request> {
-        self.reload.begin().then_some(Request::Inbox(LISTED + self.more))
+        let begins = self.pending_marks == 0 && self.reload.begin();
+        self.is_load_outdated &= !begins;
+        begins.then_some(Request::Inbox(LISTED + self.more))
     }
 
     pub(super) fn loaded(&mut self, result: Result<Inbox, Problem>) {
         self.reload.end();
-        self.problem = result.as_ref().err().cloned();
-        self.listed = result.unwrap_or_default();
+        if !self.is_load_outdated {
+            self.problem = result.as_ref().err().cloned();
+            self.listed = result.unwrap_or_default();
+        }
+    }
+
+    /// Takes note that the node has stored a mark, or has failed to.
+    pub(super) fn marked(&mut self) {
+        self.pending_marks = self.pending_marks.saturating_sub(1);
+        self.reload.is_stale = true;
     }
 
     pub(super) fn tick(&mut self) {
@@ -135,6 +149,8 @@ impl App {
         {
             item.unread = !item.unread;
             let request = Request::MarkInInbox { room: item.room.clone(), key, unread: item.unread };
+            self.inbox.pending_marks += 1;
+            self.inbox.is_load_outdated = true;
             self.request(request);
         }
     }

@@ -1,11 +1,12 @@
 //! Scenes with what people know from other chats.
 
-use crossterm::event::{KeyCode, KeyModifiers};
-use distchat_node::{Event, Form, Line, Message, Page, RoomState, RoomTopic, StateChange};
+use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
+use distchat_node::{Event, Form, Line, Message, Page, RoomState, RoomTopic, StateChange, Update};
 
 use super::scene::{OWN, Scene, member, message, who};
 use crate::client::execute::Outcome;
-use crate::client::report::Report;
+use crate::client::report::{Inbox, Report};
+use crate::client::rpc::Problem;
 use crate::client::slash::Command;
 use crate::client::testing::room_name;
 use crate::tui::app::done::Done;
@@ -175,4 +176,34 @@ fn own_bot_is_news_and_is_deleted_only_on_purpose() {
     enter(&mut scene, "/delete");
     let targets = Vec::from_iter(scene.posted().iter_mut().filter_map(|post| post.target_mut().copied()));
     assert_eq!(targets, [alert.key, typed.key, alert.key]);
+}
+
+#[test]
+fn slow_load_of_the_inbox_does_not_undo_a_mark() {
+    let mention = message(0, 2, "@me look");
+    let item = serde_json::json!({"room": "general", "line": Line::from(mention.clone()), "unread": true});
+    let unread = Inbox { items: vec![serde_json::from_value(item).unwrap()], ..Inbox::default() };
+    let mut scene = Scene::new(80, 24).with_history([mention]);
+    let begins_load = |scene: &mut Scene| {
+        scene.app.want();
+        std::mem::take(&mut scene.app.effects).iter().any(|it| matches!(it, Effect::Request(Request::Inbox(_))))
+    };
+    let shows = |scene: &mut Scene, text: &str| {
+        scene.draw();
+        assert!(scene.screen().contains(text), "{}", scene.screen());
+    };
+    scene.app.done(Done::Inbox(Ok(unread.clone())));
+    scene.app.key(KeyEvent::new(KeyCode::Char('i'), KeyModifiers::ALT));
+    assert!(begins_load(&mut scene));
+    scene.app.key(KeyEvent::from(KeyCode::Tab));
+    scene.app.done(Done::Inbox(Ok(unread.clone())));
+    shows(&mut scene, "○");
+
+    scene.app.update(Update::Inbox { room: room_name("general") });
+    assert!(!begins_load(&mut scene), "the node may not have the mark yet");
+    scene.app.done(Done::MarkedInInbox(Err(Problem::new("store", "the disk is full"))));
+    assert!(begins_load(&mut scene));
+    scene.app.done(Done::Inbox(Ok(unread)));
+    shows(&mut scene, "● mention");
+    shows(&mut scene, "the disk is full");
 }
