@@ -104,6 +104,9 @@ fn people_are_managed_from_their_menu_and_no_command_is_a_dead_end() {
     wait_event(&cem, "moved_on");
 
     let eve = machine.chat("eve").room("general").start();
+    // A conversation is named by the key of somebody whose name has not arrived yet.
+    eve.say("here is Eve");
+    act(&mut ann, "await enter('general'); await line('here is Eve').waitFor()");
     eve.send(&format!("/msg {} psst", author(&machine.chat("ann"))));
     act(&mut ann, "await see('#inbox .card'); await click('Block'); await see('dialog', 'undo this in Settings'); await click('Cancel');
         await click('Block'); await at('dialog .primary').click(); await gone('#inbox .card');
