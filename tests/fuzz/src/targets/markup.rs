@@ -2,7 +2,7 @@
 
 use crate::markup::{MAX_PARTS, SpanStyle, parse};
 
-/// Only markers may be left out, and only `http` and `https` may become links.
+/// Only markers may be left out, and only addresses of the web may become links.
 pub(super) fn run(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes);
     let Some(blocks) = parse(&text) else { return };
@@ -13,6 +13,6 @@ pub(super) fn run(bytes: &[u8]) {
     let is_marker = |c: char| "*_~`>-• \n\t".contains(c);
     assert_eq!(kept.replace(is_marker, ""), text.replace(is_marker, ""));
     for link in spans().filter(|span| span.styles.contains(&SpanStyle::Link)).map(|span| span.text.to_lowercase()) {
-        assert!(link.starts_with("http://") || link.starts_with("https://"), "{link}");
+        assert!(["http://", "https://", "www."].iter().any(|start| link.starts_with(start)), "{link}");
     }
 }
