@@ -134,7 +134,7 @@ impl Liar {
                 Request::Hello(hello)
             }
             Request::Offer(mut offer) if self.does(Fault::BadSignature, hits) => {
-                offer.messages = Blob::cut(bad_signatures(&offer.messages, self.random.below(2)));
+                offer.messages = Blob::cut(bad_signatures(&offer.messages, self.random.chance(0.5)));
                 Request::Offer(offer)
             }
             Request::Offer(mut offer) if self.does(Fault::Garbage, hits) => {
@@ -263,10 +263,7 @@ impl Liar {
         } else if self.does(Fault::WrongRange, hits) {
             page.messages = Blob::cut(self.memory.concat());
         } else if self.does(Fault::BadSignature, hits) {
-            // One with a valid signature may come before them, to deceive code that trusts all if the first one is
-            // valid.
-            let sound = self.random.below(2);
-            page.messages = Blob::cut(bad_signatures(&page.messages, sound));
+            page.messages = Blob::cut(bad_signatures(&page.messages, self.random.chance(0.5)));
         }
         page
     }
@@ -321,7 +318,7 @@ impl Liar {
                     ]
                 }
                 Fault::BadSignature => match random.pick(&self.memory) {
-                    Some(message) => vec![Mischief::All(bad_signatures(message, 0))],
+                    Some(message) => vec![Mischief::All(bad_signatures(message, false))],
                     None => continue,
                 },
                 Fault::Backdated => vec![Mischief::All(self.forge.dated(room, Timestamp(random.between(1, 1 << 50))))],
@@ -345,15 +342,17 @@ impl Liar {
     }
 }
 
-/// Returns the same messages with invalid signatures, except for the first `sound` ones.
-fn bad_signatures(messages: &[u8], sound: usize) -> Vec<u8> {
+/// Returns the same messages with invalid signatures. The newest is checked first, so sparing it deceives code that trusts
+/// all if the first is valid.
+fn bad_signatures(messages: &[u8], spares_newest: bool) -> Vec<u8> {
     let Ok(messages) = Message::decode_all(messages) else { return Vec::new() };
-    let spoil = |(number, message): (usize, &Message)| {
+    let spared = messages.iter().map(Message::key).max().filter(|_| spares_newest);
+    let spoil = |message: &Message| {
         let mut bytes = message.bytes().to_vec();
-        if let Some(last) = bytes.last_mut().filter(|_| number >= sound) {
+        if let Some(last) = bytes.last_mut().filter(|_| Some(message.key()) != spared) {
             *last ^= 1;
         }
         bytes
     };
-    messages.iter().enumerate().flat_map(spoil).collect()
+    messages.iter().flat_map(spoil).collect()
 }
