@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use distchat_crdt::{AuthorLog, Claim, Fingerprint, Key, Message, Room, Signer};
+use distchat_crdt::{AuthorLog, Claim, Fingerprint, Key, Message, Room, Signer, index::Index};
 
 use crate::world::{
     World,
@@ -19,6 +19,18 @@ pub(crate) fn all_equal(world: &World) -> bool {
         let root = room.fingerprint();
         host.disk.backlog() == 0 && *first.get_or_insert(root) == root
     })
+}
+
+/// Checks that each fingerprint depends only on the keys. The next arrival may hide that it does not.
+pub(crate) fn fingerprints(world: &World) -> Result<(), String> {
+    for host in world.correct() {
+        let Some(index) = host.room().map(Room::index) else { continue };
+        let at_once: Index = (0..index.len()).filter_map(|rank| index.select(rank)).collect();
+        if at_once.root() != index.root() {
+            return Err(format!("the fingerprint of {} depends on the order of arrival", host.name()));
+        }
+    }
+    Ok(())
 }
 
 /// Returns what each host holds, in brief.

@@ -11,6 +11,7 @@
 //! * nothing is lost that an author's node had acknowledged, unless the only disks that held it are gone;
 //! * all correct replicas hold the same transcript, byte for byte, with the same fingerprint, heads, holes and forks;
 //! * that took a limited time and a limited number of hellos, and without liars the replicas then come to rest;
+//! * also during the trouble, a fingerprint depends only on the messages that a replica holds;
 //! * no author is made to have said anything that it did not say;
 //! * no correct replica took another for a liar, and each liar cost each correct replica a limited number of bytes.
 //!

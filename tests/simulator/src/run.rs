@@ -12,6 +12,8 @@ pub(crate) const HEALING: Duration = Duration::from_secs(120);
 /// How many hellos a replica may send until then, counted from the last time that a liar wrote something. A replica has
 /// one session with each of its peers, which has four hellos at most, and half as many again in regular rounds.
 const MAX_HELLOS: u64 = 6 * 50;
+/// How often the fingerprints are checked before the repair.
+const SAMPLES: u32 = 8;
 /// How often to check whether they are equal.
 const GLANCE: Duration = Duration::from_millis(250);
 /// How long they must stay equal.
@@ -74,7 +76,10 @@ pub fn run(plan: Plan, trace: Trace) -> Result<Report, Failure> {
 impl World {
     fn run(&mut self) -> Result<Report, String> {
         self.begin();
-        self.run_until(self.plan.repair)?;
+        for sample in 1..=SAMPLES {
+            self.run_until(self.plan.repair * sample / SAMPLES)?;
+            check::fingerprints(self)?;
+        }
         self.repair();
         self.count_hellos();
         let (healed_in, most) = loop {
