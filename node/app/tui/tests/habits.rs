@@ -201,6 +201,12 @@ fn slow_load_of_the_inbox_does_not_undo_a_mark() {
 
     scene.app.update(Update::Inbox { room: room_name("general") });
     assert!(!begins_load(&mut scene), "the node may not have the mark yet");
+    scene.app.done(Done::MarkedInInbox(Ok(())));
+    assert!(begins_load(&mut scene));
+    scene.app.done(Done::Inbox(Ok(unread.clone())));
+
+    // No update follows a mark that fails.
+    scene.app.key(KeyEvent::from(KeyCode::Tab));
     scene.app.done(Done::MarkedInInbox(Err(Problem::new("store", "the disk is full"))));
     assert!(begins_load(&mut scene));
     scene.app.done(Done::Inbox(Ok(unread)));
