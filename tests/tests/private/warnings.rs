@@ -67,6 +67,12 @@ fn text_with_an_invitation_is_sent_with_a_warning() {
     }
     assert_eq!(texts(&ann, "general")[..3], [&*text; 3]);
     assert!(!stderr(&ann, &["send", "general", "back in ~5 minutes"], "").contains("invitation"));
+
+    run(&ann, &["team", "create", "acme"]);
+    let invited = run(&ann, &["team", "invite", "acme"]);
+    let invitation = invited.iter().find_map(|it| it["invitation"].as_str()).unwrap();
+    assert!(stderr(&ann, &["send", "general", invitation], "").contains("`team cancel TEAM INVITATION`"));
+    run(&ann, &["team", "cancel", "acme", invitation]);
 }
 
 #[test]

@@ -84,7 +84,7 @@ pub(crate) async fn run(node: &Client, action: Action) -> Result<Done, Problem> 
                     format!("this computer reaches {team} through {place}; only an admin sets that for everybody")
                 }
                 Some(place) => format!(
-                    "{team} uses the relay {place}, and members follow by themselves; send the address to those who can reach neither a member nor the old relay, for `team via {team} ADDRESS`"
+                    "{team} uses the relay {place}, and members follow by themselves; one who cannot reach the team now needs the address from you, for `team via {team} ADDRESS`"
                 ),
             };
             change(team, TeamChange::Relay(relay), text).await?

@@ -99,7 +99,10 @@ pub(in crate::cli::commands) async fn of_text(
     if room.is_conversation() || !has_invitation(text) {
         return Ok(());
     }
-    let hint = "`invite ROOM WHO` sends one to one person";
+    let hint = match via::invitation::to_team(text) {
+        Ok(Some(_)) => "`team cancel TEAM INVITATION` cancels it",
+        _ => "`invite ROOM WHO` sends one to one person",
+    };
     context.notice(format!("this text has an invitation, which everybody who reads {room} can use; {hint}")).await
 }
 

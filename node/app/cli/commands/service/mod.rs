@@ -179,8 +179,8 @@ impl<'a> Control<'a> {
             ));
         } else if attaches {
             self.notice(&format!(
-                "a chat or daemon is running already. When it ends, you stay online without its network options, until \
-                 you run {}",
+                "distchat is already running in a terminal or as a daemon. When that ends, you stay online until you \
+                 run {}, and its options, such as --no-mdns, no longer apply",
                 report::command("service stop", self.args)
             ));
         }
