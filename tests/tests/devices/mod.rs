@@ -11,10 +11,7 @@ use std::{fs, path::Path};
 use distchat_tests::{Chat, Finished, Launch, PATIENCE};
 use serde_json::Value;
 
-use crate::{
-    common::ask_until,
-    private::{run, wait_event},
-};
+use crate::{common::ask_until, private::wait_event};
 
 fn command(launch: &Launch, words: &[&str]) -> Launch {
     launch.clone().without_rooms().options(words)
@@ -31,7 +28,12 @@ pub(crate) fn offer(old: &Launch, options: &[&str]) -> (Chat, String) {
 /// Makes a profile a device of another one's user.
 pub(crate) fn link(old: &Launch, new: &Launch) {
     let (mut offering, code) = offer(old, &["--yes"]);
-    assert_eq!(run(new, &["link", &code])[0]["event"], "linked");
+    let mut linking = Chat::start(command(new, &["link", &code]));
+    linking.close_input();
+    wait_event(&linking, "linked");
+    assert_eq!(linking.events()[0]["event"], "linked");
+    // It then copies every room, and a test may have a hundred.
+    assert!(linking.wait_exit(5 * PATIENCE).success(), "{}", linking.report());
     assert!(offering.wait_exit(PATIENCE).success(), "{}", offering.report());
 }
 
