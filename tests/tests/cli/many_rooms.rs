@@ -19,8 +19,6 @@ const BYTES_A_ROOM: u64 = 12 * 1024;
 /// How much memory all rooms together may take that are awake at a time, because something was said in them or a peer
 /// came.
 const AWAKE: u64 = 18 * 1024 * 1024;
-/// How much memory a node may take besides its sleeping rooms, with its code.
-const BESIDE_ROOMS: u64 = 96 * 1024 * 1024;
 
 fn name(n: usize) -> String {
     format!("room{n:05}")
@@ -137,6 +135,8 @@ fn messages_arrive_in_sleeping_rooms() {
 #[test]
 #[ignore = "takes some minutes and prints figures"]
 fn node_handles_ten_thousand_rooms() {
+    /// How much memory a node may take besides its sleeping rooms, with its code.
+    const BESIDE_ROOMS: u64 = 96 * 1024 * 1024;
     const ROOMS: usize = 10_000;
     const WITH_TRAFFIC: usize = 1000;
     let _alone = heavy();
