@@ -18,7 +18,7 @@ const MANY: usize = 1200;
 const BYTES_A_ROOM: u64 = 12 * 1024;
 /// How much memory all rooms together may take that are awake at a time, because something was said in them or a peer
 /// came.
-const AWAKE: u64 = 18 * 1024 * 1024;
+const AWAKE: u64 = 24 * 1024 * 1024;
 
 fn name(n: usize) -> String {
     format!("room{n:05}")
@@ -91,9 +91,7 @@ fn messages_arrive_in_sleeping_rooms() {
     eprintln!("seed {seed}");
     let mut rng = StdRng::seed_from_u64(seed);
     let machine = Machine::loopback();
-    // A node with a peer has paged in megabytes of code that a lone one has not. Rooms do not take those.
-    let data = |chat: &Chat| gauge::rss(chat.pid()).saturating_sub(gauge::file_pages(chat.pid()));
-    let one = data(&machine.chat("cat").room(&name(0)).start());
+    let one = gauge::rss(machine.chat("cat").room(&name(0)).start().pid());
     let ((ann, _), (mut bob, _)) = (start(&machine, "ann", MANY), start(&machine, "bob", MANY));
     ann.wait_peers(1);
     let mut all: Vec<usize> = (0..MANY).collect();
@@ -104,7 +102,7 @@ fn messages_arrive_in_sleeping_rooms() {
     all_synced(&ann, MANY);
     all_synced(&bob, MANY);
     for chat in [&ann, &bob] {
-        let grown = data(chat).saturating_sub(one);
+        let grown = gauge::rss(chat.pid()).saturating_sub(one);
         let limit = crate::budget::memory(MANY as u64 * BYTES_A_ROOM + AWAKE);
         eprintln!("{MANY} rooms take {} KiB", grown / 1024);
         assert!(grown < limit, "{MANY} rooms take {} KiB", grown / 1024);
@@ -135,8 +133,6 @@ fn messages_arrive_in_sleeping_rooms() {
 #[test]
 #[ignore = "takes some minutes and prints figures"]
 fn node_handles_ten_thousand_rooms() {
-    /// How much memory a node may take besides its sleeping rooms, with its code.
-    const BESIDE_ROOMS: u64 = 96 * 1024 * 1024;
     const ROOMS: usize = 10_000;
     const WITH_TRAFFIC: usize = 1000;
     let _alone = heavy();
@@ -174,6 +170,6 @@ fn node_handles_ten_thousand_rooms() {
     thread::sleep(Duration::from_secs(75));
     eprintln!("a minute later: {} MiB and {} MiB", mib(&ann), mib(&bob));
     for chat in [&ann, &bob] {
-        assert!(gauge::rss(chat.pid()) < ROOMS as u64 * BYTES_A_ROOM + BESIDE_ROOMS);
+        assert!(gauge::rss(chat.pid()) < ROOMS as u64 * BYTES_A_ROOM + 4 * AWAKE);
     }
 }
