@@ -81,6 +81,7 @@ impl<K: Copy + Ord, T> FairQueue<K, T> {
         self.waiting == 0
     }
 
+    /// Drops all items, and frees the memory.
     pub(super) fn clear(&mut self) {
         *self = Self::default();
     }

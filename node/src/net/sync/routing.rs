@@ -298,12 +298,12 @@ impl Room {
                     }
                 }
                 Err(TrySendError::Full(())) => return false,
-                Err(TrySendError::Closed(())) => {
-                    self.backlog.clear();
-                    self.fair.clear();
-                }
+                Err(TrySendError::Closed(())) => break,
             }
         }
+        // Emptied queues would keep their buffers, some kilobytes for each room, also while it sleeps.
+        self.backlog = VecDeque::new();
+        self.fair.clear();
         true
     }
 }

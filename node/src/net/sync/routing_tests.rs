@@ -97,6 +97,20 @@ fn reliable_inputs_wait_and_come_first() {
 }
 
 #[test]
+fn emptied_backlog_keeps_no_buffer() {
+    let mut rooms = Rooms::default();
+    let (handle, mut inputs) = joined(&mut rooms, 1, 1);
+    for _ in 0..3 {
+        rooms.deliver(handle, NetInput::PeerUp { peer: PeerId::random() });
+    }
+    for _ in 0..3 {
+        inputs.try_recv().unwrap();
+        rooms.flush();
+    }
+    assert_eq!(rooms.rooms[&handle].backlog.capacity(), 0);
+}
+
+#[test]
 fn backlog_of_one_peer_does_not_block_others() {
     let mut rooms = Rooms::default();
     let (handle, mut inputs) = joined(&mut rooms, 1, 1);

@@ -2,7 +2,7 @@
 //!
 //! The invariant: each ticket is given out once, and redeemed at most once.
 
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 
 use distchat_crdt::sync::{Imported, Response, Ticket};
 use tokio::sync::oneshot;
@@ -20,7 +20,8 @@ pub(super) enum Waiter {
 #[derive(Default)]
 pub(super) struct Tickets {
     last: Ticket,
-    waiting: BTreeMap<Ticket, Waiter>,
+    /// Mostly one or two wait. A `BTreeMap` would take space for eleven, in each room that is awake.
+    waiting: HashMap<Ticket, Waiter>,
 }
 
 impl Tickets {
