@@ -421,6 +421,7 @@ mod tests {
         refused(&["--no-mdns=maybe"], "--no-mdns");
         refused(&["--room"], "--room");
         refused(&["--name", "x", "quit"], "`distchat service stop`");
+        refused(&["inbox"], "type /inbox in the chat");
         refused(&["status"], "`distchat service status`");
         refused(&["service", "disable"], "`distchat service remove`");
         refused(&["team", "quit"], "unrecognized");

@@ -10,6 +10,7 @@ const COMMANDS: &[(&[&str], &str)] = &[
     (&["start", "run", "launch"], "`distchat open` opens the chat, and `distchat service start` only goes online"),
     (&["restart"], "run `distchat service stop`, and then `distchat service start`"),
     (&["status"], "`distchat service status` shows whether it runs, and `distchat peers` who is online"),
+    (&["inbox", "mentions"], "type /inbox in the chat, or run `distchat open` and click Inbox"),
     (&["install", "enable", "autostart"], "`distchat service install` starts it at every login"),
     (&["uninstall", "disable"], "`distchat service remove` stops it, and it no longer starts at login"),
 ];

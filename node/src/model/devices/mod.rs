@@ -41,14 +41,19 @@ pub struct Device {
 impl Device {
     /// Says that this is a clone. The text is raw.
     pub fn clone_warning(&self) -> String {
-        format!("{} has your key, but was not linked: it runs a copy of this profile, and can write as you", self.name)
+        format!(
+            "{} has your key, but was not linked, and can write as you: one of the two computers runs a restored backup \
+             or a copy of this profile",
+            self.name
+        )
     }
 
     /// Says what to do about a clone.
     pub fn clone_remedy(&self) -> String {
         format!(
-            "if both machines are yours, accept each on the other (here: `distchat devices --accept {}`); if they are two \
-             people's, each runs `distchat retire` for a key of their own",
+            "if you use both computers, accept each on the other (here: `distchat devices --accept {}`); if one replaces \
+             the other, run `distchat service remove` on the old one, and quit its chat; if they are two people's, each \
+             runs `distchat retire` for a key of their own",
             self.id.map(|id| id.short()).unwrap_or_default()
         )
     }

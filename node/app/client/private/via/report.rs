@@ -90,7 +90,7 @@ impl RelayReport {
 pub(crate) fn state(all @ RoomRelay { room, relay, state, problem, peers, .. }: &RoomRelay) -> String {
     let how = match (state, problem) {
         (_, Some(problem)) => return format!("{room} has a problem with its relay: {problem}"),
-        (RelayState::Connected, _) if *peers == 0 => "connected, and nobody else is there now".to_owned(),
+        (RelayState::Connected, _) if *peers == 0 => "connected, but no other computer in this room is".to_owned(),
         (RelayState::Connected, _) if *peers == 1 => "connected, and so is 1 other computer".to_owned(),
         (RelayState::Connected, _) => format!("connected, and so are {peers} other computers"),
         (RelayState::Connecting, _) => "still connecting".to_owned(),
