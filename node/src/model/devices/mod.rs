@@ -51,9 +51,8 @@ impl Device {
     /// Says what to do about a clone.
     pub fn clone_remedy(&self) -> String {
         format!(
-            "if you use both computers, accept each on the other (here: `distchat devices --accept {}`); if one replaces \
-             the other, run `distchat service remove` on the old one, and quit its chat; if they are two people's, each \
-             runs `distchat retire` for a key of their own",
+            "if both computers are yours, accept each on the other (here: `distchat devices --accept {}`), and let them \
+             catch up before you stop using one; if they are two people's, each runs `distchat retire` for a key of their own",
             self.id.map(|id| id.short()).unwrap_or_default()
         )
     }

@@ -179,8 +179,8 @@ impl<'a> Control<'a> {
             ));
         } else if attaches {
             self.notice(&format!(
-                "distchat is already running in a terminal or as a daemon. When that ends, you stay online until you \
-                 run {}, and its options, such as --no-mdns, no longer apply",
+                "distchat is already running in a terminal or as a daemon. When that ends, its options, such as \
+                 --no-mdns, no longer apply, and you stay online until you run {}",
                 report::command("service stop", self.args)
             ));
         }
