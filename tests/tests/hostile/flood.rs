@@ -204,7 +204,7 @@ const CONNECTIONS: usize = 90;
 #[test]
 #[ignore = "slow"]
 fn ten_thousand_streams_are_bounded() {
-    /// How much memory an open stream may take: some 3 KiB, or some 9 KiB with an offer that has begun, and its share
+    /// How much memory an open stream may take: some 3 KiB, or some 5 KiB with an offer that has begun, and its share
     /// of the connection.
     const A_STREAM: u64 = 8 * 1024;
     let Scene { _alone, _machine, ann, bob, node, memory } = Scene::begin();

@@ -32,8 +32,10 @@ const MAX_QUESTION: usize = 256 * 1024;
 const OFFER: &[u8] = b"\xa1\x65offer";
 /// How deep a frame may be nested. The deepest valid one has about ten levels.
 const MAX_DEPTH: usize = 32;
-/// How much is read at a time, and the size of the pieces in which a frame is held.
+/// The size of the pieces in which a frame is held.
 const PIECE: usize = 16 * 1024;
+/// How much of a piece is allocated before any of it has arrived. It then doubles each time it is full.
+const FIRST_READ: usize = 1024;
 /// How long the length of a request may take to arrive.
 const GRACE: Duration = Duration::from_secs(3);
 /// How many times as long each further [`PIECE`], and the end, may take. Only progress counts, so any length can pass a
@@ -130,8 +132,14 @@ pub(crate) async fn end<T: AsyncRead + Unpin>(io: &mut T) -> io::Result<()> {
 
 /// Reads the next piece of a frame. Memory is allocated for what arrives, not for what was announced.
 async fn read_piece<T: AsyncRead + Unpin>(io: &mut T, missing: usize) -> io::Result<Vec<u8>> {
-    let mut piece = vec![0; PIECE.min(missing)];
-    io.read_exact(&mut piece).await?;
+    let (length, mut piece) = (PIECE.min(missing), Vec::new());
+    while piece.len() < length {
+        let arrived = piece.len();
+        let more = arrived.max(FIRST_READ).min(length - arrived);
+        piece.reserve_exact(more);
+        piece.resize(arrived + more, 0);
+        io.read_exact(&mut piece[arrived..]).await?;
+    }
     Ok(piece)
 }
 

@@ -1,3 +1,8 @@
+use std::{
+    pin::Pin,
+    task::{Context, Poll},
+};
+
 use distchat_crdt::{
     AuthorId, Fingerprint, Key, MessageId, Signature, Timestamp, Topic,
     index::Prefix,
@@ -184,6 +189,28 @@ fn truncated_frame_is_no_offence() {
     }
     let bytes = encode(&responses()[3]).unwrap();
     assert_eq!(read_response(&bytes[..bytes.len() / 2]).unwrap_err().kind(), io::ErrorKind::UnexpectedEof);
+}
+
+/// Sends one byte at a time, and checks how much the reader has allocated for the rest.
+struct Trickle {
+    sent: usize,
+}
+
+impl AsyncRead for Trickle {
+    fn poll_read(mut self: Pin<&mut Self>, _: &mut Context<'_>, buffer: &mut [u8]) -> Poll<io::Result<usize>> {
+        assert!(buffer.len() <= self.sent.max(FIRST_READ), "{} bytes allocated after {}", buffer.len(), self.sent);
+        buffer[0] = self.sent.to_le_bytes()[0];
+        self.sent += 1;
+        Poll::Ready(Ok(1))
+    }
+}
+
+#[test]
+fn piece_grows_with_what_arrives() {
+    for missing in [1, FIRST_READ, FIRST_READ + 1, 5000, PIECE, MAX_FRAME] {
+        let piece = block_on(read_piece(&mut Trickle { sent: 0 }, missing)).unwrap();
+        assert_eq!(piece, Vec::from_iter((0..=255).cycle().take(missing.min(PIECE))));
+    }
 }
 
 #[test]
