@@ -35,7 +35,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use distchat_tests::{Chat, Lan, Machine, gauge, is};
+use distchat_tests::{Chat, Lan, Machine, PATIENCE, gauge, is, is_room};
 use tokio::{runtime::Builder, sync::oneshot};
 
 use crate::{
@@ -118,6 +118,8 @@ pub(crate) struct Memory {
 
 impl Memory {
     pub(crate) fn of(chat: &Chat) -> Self {
+        // A chat is ready before it has opened its room. Without this wait, a varying part of the start would count.
+        chat.wait_for("its room to be open", PATIENCE, |event| is_room(event, "general", "open"));
         gauge::forget_peak(chat.pid());
         Self { pid: chat.pid(), before: gauge::rss(chat.pid()), file_pages: gauge::file_pages(chat.pid()) }
     }
@@ -146,7 +148,7 @@ impl Memory {
 /// Waits until the hostile peers have counted `wanted` of something.
 #[track_caller]
 pub(crate) fn wait_counted(what: &str, counted: &AtomicUsize, wanted: usize) {
-    let deadline = Instant::now() + distchat_tests::PATIENCE;
+    let deadline = Instant::now() + PATIENCE;
     while counted.load(Ordering::Relaxed) < wanted {
         assert!(Instant::now() < deadline, "{counted:?} {what}, not {wanted}");
         thread::sleep(Duration::from_millis(10));
@@ -156,7 +158,7 @@ pub(crate) fn wait_counted(what: &str, counted: &AtomicUsize, wanted: usize) {
 /// Waits until one of the node's own counters has reached `enough`. Returns its value.
 #[track_caller]
 pub(crate) fn wait_counter(chat: &Chat, name: &str, enough: usize) -> u64 {
-    let deadline = Instant::now() + distchat_tests::PATIENCE;
+    let deadline = Instant::now() + PATIENCE;
     loop {
         let counters = chat.ask("/counters", "counters");
         match counters[name].as_u64() {
@@ -210,7 +212,7 @@ pub(crate) fn talk(from: &Chat, to: &Chat, topic: &str, count: usize) {
             }
         });
         let mut heard = 0;
-        to.wait_from(mark, "all that is said", distchat_tests::PATIENCE, |event| {
+        to.wait_from(mark, "all that is said", PATIENCE, |event| {
             heard += usize::from(event["text"].as_str().is_some_and(|text| text.starts_with(topic)));
             heard == count
         });
@@ -233,7 +235,7 @@ impl Waits {
                     from.say(&format!("{topic} {n}"));
                 }
             });
-            to.wait_from(mark, "all that is said", 2 * distchat_tests::PATIENCE, |event| {
+            to.wait_from(mark, "all that is said", 2 * PATIENCE, |event| {
                 let number = event["text"].as_str().and_then(|text| text.strip_prefix(topic)?.trim().parse().ok());
                 if let Some(number) = number.filter(|_| is(event, "message")) {
                     heard.entry(number).or_insert_with(|| due(number).elapsed());
@@ -261,7 +263,7 @@ impl Waits {
 
 /// Waits until both hold the same messages.
 pub(crate) fn agree(one: &Chat, other: &Chat) {
-    let deadline = Instant::now() + distchat_tests::PATIENCE;
+    let deadline = Instant::now() + PATIENCE;
     while one.fingerprint() != other.fingerprint() {
         assert!(Instant::now() < deadline, "{:?} and {:?}", one.fingerprint(), other.fingerprint());
         one.pause(one.mark(), Duration::from_millis(300));
