@@ -6,4 +6,5 @@ mod folders;
 mod guide;
 mod layering;
 mod links;
+mod paths;
 mod security;

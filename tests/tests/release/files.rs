@@ -25,16 +25,12 @@ pub(super) fn parse(line: &str) -> Value {
     serde_json::from_str(line).unwrap()
 }
 
-fn profile() -> Launch {
-    copy_of(&fixture("profile"))
-}
-
-/// Returns a copy of a released profile.
-pub(super) fn copy_of(profile: &Path) -> Launch {
+/// Returns a copy of the released profile.
+pub(super) fn profile() -> Launch {
     let launch = Machine::loopback().chat("ann").options(["--linger", "0"]);
     let directory = launch.profile_dir();
     fs::set_permissions(directory.parent().unwrap(), PermissionsExt::from_mode(0o700)).unwrap();
-    copy_privately(profile, &directory);
+    copy_privately(&fixture("profile"), &directory);
     launch
 }
 

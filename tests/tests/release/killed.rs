@@ -1,6 +1,6 @@
 //! A released profile is whole after a kill at any step of its migration.
 
-use std::{fs, os::unix::fs::PermissionsExt, path::Path, process::Command};
+use std::{fs, os::unix::fs::PermissionsExt, path::Path};
 
 use distchat_tests::{
     Machine,
@@ -9,7 +9,11 @@ use distchat_tests::{
     skip,
 };
 
-use super::files::{copy_privately, output};
+use super::{
+    archive::unpack,
+    files::{copy_privately, output},
+    preview,
+};
 
 /// The other tests check what an undisturbed migration gives.
 fn assert_survives_kills(released: &Path, commands: &[&[&str]]) {
@@ -51,7 +55,8 @@ fn release_0_4() {
 #[ignore = "slow"]
 fn preview() {
     let commands = [HISTORY, &["contacts"], &["history", "p/team"]];
-    assert_survives_kills(&workspace().join("tests/data/release-0.5-preview/profile"), &commands);
+    let released = preview::profile();
+    assert_survives_kills(&released.profile_dir(), &commands);
 }
 
 #[test]
@@ -59,8 +64,19 @@ fn preview() {
 fn release_0_5() {
     // The profile has the address of a relay, so it gets a network of its own.
     let Some(lan) = skip::loopback_or_skip() else { return };
-    let (archive, folder) = (workspace().join("tests/data/release-0.5/data.tar.gz"), lan.host(0).data_dir());
-    assert!(Command::new("tar").arg("-xzf").arg(archive).current_dir(&folder).status().unwrap().success());
+    unpack("release-0.5", lan.host(0));
+    let released = lan.host(0).data_dir().join("ann");
     let commands = [HISTORY, &["contacts"], &["devices"]];
-    lan.on(0, || assert_survives_kills(&folder.join("ann"), &commands));
+    lan.on(0, || assert_survives_kills(&released, &commands));
+}
+
+#[test]
+#[ignore = "slow"]
+fn release_0_6() {
+    // The profile has the port of a webhook, so it gets a network of its own.
+    let Some(lan) = skip::loopback_or_skip() else { return };
+    unpack("release-0.6", lan.host(0));
+    let released = lan.host(0).data_dir().join("ann");
+    let commands: [&[&str]; 3] = [&["history", "acme/general"], &["contacts"], &["team", "members", "acme"]];
+    lan.on(0, || assert_survives_kills(&released, &commands));
 }

@@ -5,6 +5,8 @@ mod api;
 mod other_build;
 
 #[cfg(unix)]
+mod archive;
+#[cfg(unix)]
 mod files;
 #[cfg(target_os = "linux")]
 mod killed;
@@ -14,6 +16,8 @@ mod preview;
 mod state;
 #[cfg(target_os = "linux")]
 mod v0_5;
+#[cfg(target_os = "linux")]
+mod v0_6;
 
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": files, other_build, preview, state);

@@ -18,9 +18,13 @@ fn lan() -> Option<Lan> {
     skip::lan_or_skip(2).inspect(|lan| lan.ip(1, "route del default"))
 }
 
+fn has_command(launch: &Launch, command: &str) -> bool {
+    launch.clone().plain().options(["help", command]).run(b"").code == Some(0)
+}
+
 /// Release 0.4 has none.
 fn has_private_rooms(launch: &Launch) -> bool {
-    launch.clone().plain().options(["help", "private"]).run(b"").code == Some(0)
+    has_command(launch, "private")
 }
 
 #[track_caller]
@@ -84,7 +88,7 @@ fn device_agrees_with_one_of_this_build() {
     let Some(lan) = lan() else { return };
     for (name, is_first) in [("ann", true), ("bob", false)] {
         let [this, other] = [lan.host(0).chat(name), other(lan.host(1).chat(name))].map(|it| it.room(name));
-        if other.clone().plain().options(["help", "link"]).run(b"").code != Some(0) {
+        if !has_command(&other, "link") {
             return;
         }
         if is_first {
@@ -135,9 +139,7 @@ fn starts_at_login() {
 
     let Some(lan) = lan() else { return };
     let bob = other(lan.host(1).chat("bob")).data_dir(lan.host(1).directory().join("R&D's 50% $x"));
-    if std::env::var_os("WINEPREFIX").is_none()
-        || bob.clone().plain().options(["help", "service"]).run(b"").code != Some(0)
-    {
+    if std::env::var_os("WINEPREFIX").is_none() || !has_command(&bob, "service") {
         return;
     }
     // Wine hands its own streams down to the programs that stay, so a pipe would never end.
@@ -268,7 +270,7 @@ fn chat_keeps_the_state_beside_a_released_node() {
     for line in ["/nick Anna", "/leave general", "/join attic", "up here"] {
         enter(&ann, line);
     }
-    ann.wait("her line", |screen| screen.rows().iter().any(|row| row.contains("Anna·") && row.contains("up here")));
+    ann.wait("her line", |screen| screen.rows().iter().any(|row| row.contains("Anna │") && row.contains("up here")));
     stop(&mut ann);
     daemon.stop();
 
@@ -289,7 +291,7 @@ fn typing_disturbs_neither_its_node_nor_its_peers() {
     let _daemon = other(machine.chat("cem")).options(["daemon"]).room("general").start();
     let [ann, cem, dee] = ["ann", "cem", "dee"].map(|name| sit(machine.chat(name).room("general"), SIZE));
     for (terminal, text) in [(&cem, "beside its node"), (&ann, "beside its peer")] {
-        terminal.wait_text("3 online");
+        terminal.wait_text("4 online");
         terminal.type_text(text);
     }
     // From 0.5 on, the other node tells that Cem is typing, too.
@@ -306,17 +308,70 @@ fn typing_disturbs_neither_its_node_nor_its_peers() {
     );
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+#[ignore = "`.ci/full` runs it with a release"]
+fn shares_a_team_whichever_build_owns_it() {
+    use crate::{
+        private::room_of,
+        team::{GENERAL, found},
+        years::is_on_disk,
+    };
+
+    for other_is_owner in [true, false] {
+        let machine = Machine::loopback();
+        let released = other(machine.chat("ann"));
+        // Teams came with release 0.6.
+        if !has_command(&released, "team") {
+            return;
+        }
+        let ann = released.start();
+        let bob = machine.chat("bob").start();
+        let eve = machine.chat("eve").start();
+        let [owner, member] = if other_is_owner { [&ann, &bob] } else { [&bob, &ann] };
+        found(&[owner, member, &eve], "");
+
+        owner.ask("/team remove acme eve --yes", "team_removed");
+        owner.say("swordfish");
+        assert_eq!(room_of(member, "swordfish"), GENERAL);
+        member.say("I have followed");
+        assert_eq!(room_of(owner, "I have followed"), GENERAL);
+        assert!(!is_on_disk(eve.launch(), "swordfish"));
+    }
+}
+
+#[test]
+#[ignore = "`.ci/full` runs it with a release"]
+fn each_resumes_the_cursor_of_the_other() {
+    let machine = Machine::loopback();
+    let this = machine.chat("ann").options(["--linger", "0"]);
+    let released = other(this.clone());
+    // Cursors came with teams, in release 0.6.
+    if !has_command(&released, "team") {
+        return;
+    }
+    // A release cannot open a history that this build has upgraded, so both use this build's node.
+    let _daemon = this.clone().options(["daemon"]).room("general").start();
+    let cursor = machine.directory().join("cursor");
+    let tail = ["tail", "general", "--cursor", cursor.to_str().unwrap()];
+    for (reader, text) in [(&released, "one"), (&this, "two"), (&released, "three")] {
+        succeeds(this.clone(), &["send", "general", text]);
+        let printed = succeeds(reader.clone(), &tail);
+        let message: serde_json::Value = serde_json::from_str(&printed).expect("exactly one message is new");
+        assert_eq!(message["text"], text);
+    }
+}
+
 /// Release 0.5 has private rooms and devices, but no teams.
 #[cfg(target_os = "linux")]
 fn is_just_before_teams(launch: &Launch) -> bool {
-    let has = |command| launch.clone().plain().options(["help", command]).run(b"").code == Some(0);
-    has("link") && !has("team")
+    has_command(launch, "link") && !has_command(launch, "team")
 }
 
 #[cfg(target_os = "linux")]
 #[test]
 #[ignore = "`.ci/full` runs it with a release"]
-fn release_gets_nothing_of_a_team_by_invitation_export_or_link() {
+fn release_without_teams_gets_nothing_of_one_by_invitation_export_or_link() {
     use crate::{
         team::{GENERAL, found, invite},
         years::{attempt, is_on_disk},
@@ -349,7 +404,7 @@ fn release_gets_nothing_of_a_team_by_invitation_export_or_link() {
 #[cfg(target_os = "linux")]
 #[test]
 #[ignore = "`.ci/full` runs it with a release"]
-fn release_attaches_to_a_daemon_with_teams() {
+fn release_without_teams_attaches_to_a_daemon_with_teams() {
     let machine = Machine::loopback();
     let (this, released) = (machine.chat("ann"), other(machine.chat("ann")));
     if !is_just_before_teams(&released) {

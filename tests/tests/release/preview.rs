@@ -6,15 +6,21 @@ use std::{fs, path::PathBuf};
 use distchat_tests::{Key, Launch, Machine, binary::workspace};
 use serde_json::{Value, json};
 
-use super::files::{assert_covers, assert_replays, copy_of, output, parse};
+use super::{
+    archive::unpack,
+    files::{assert_covers, assert_replays, output, parse},
+};
 use crate::tui::{SIZE, sit, wait_room, wait_typed};
 
 fn fixture(name: &str) -> PathBuf {
     workspace().join("tests/data/release-0.5-preview").join(name)
 }
 
-fn profile() -> Launch {
-    copy_of(&fixture("profile"))
+/// Returns a copy of the released profile.
+pub(super) fn profile() -> Launch {
+    let machine = Machine::loopback();
+    unpack("release-0.5-preview", &machine);
+    machine.chat("ann").options(["--linger", "0"])
 }
 
 #[track_caller]
@@ -54,9 +60,9 @@ fn index_loses_what_was_deleted_before_the_upgrade() {
 fn guests_and_their_code_stay_with_their_room() {
     use crate::web::{Server, parts, request};
 
-    let saved: Value = serde_json::from_slice(&fs::read(fixture("profile/web.json")).unwrap()).unwrap();
-    let [token, code, cookie] = [&saved["token"], &saved["code"], &saved["guests"][0]["cookie"]].map(Value::as_str);
     let ann = profile();
+    let saved = parse(&fs::read_to_string(ann.profile_dir().join("web.json")).unwrap());
+    let [token, code, cookie] = [&saved["token"], &saved["code"], &saved["guests"][0]["cookie"]].map(Value::as_str);
     for (room, status) in [("staff", 401), ("general", 204)] {
         let mut server = Server::with_guests(ann.clone(), room);
         let guests = parts(&server.guest_url).0;

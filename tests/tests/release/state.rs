@@ -4,9 +4,12 @@ use std::{fs, thread, time::Duration};
 
 use ciborium::Value;
 use distchat_node::{AuthorId, Key, Node, ProfileState, RoomName};
-use distchat_tests::{Chat, Launch, binary::workspace};
+use distchat_tests::{Chat, Launch};
 
-use super::files::{copy_of, output};
+use super::{
+    files::{self, output},
+    preview,
+};
 use crate::{
     random::Random,
     tui::{SIZE, enter, sit, stop, wait_gone, wait_typed},
@@ -17,13 +20,12 @@ fn field<'a>(value: &'a mut Value, name: &str) -> &'a mut Value {
 }
 
 /// Returns a copy of a released profile, with Bob muted in `general`, and the position that the release left there.
-fn profile(release: &str) -> (Launch, AuthorId, Key) {
-    let released = workspace().join("tests/data").join(release).join("profile");
-    let history = output(&copy_of(&released), &["history", "general"]);
+fn profile(fresh_copy: fn() -> Launch) -> (Launch, AuthorId, Key) {
+    let history = output(&fresh_copy(), &["history", "general"]);
     let bob = history.as_array().unwrap().iter().find(|line| line["nick"] == "bob").unwrap();
     let bob = AuthorId::from_hex(bob["author"].as_str().unwrap()).unwrap();
 
-    let launch = copy_of(&released);
+    let launch = fresh_copy();
     let path = launch.profile_dir().join("chat.cbor");
     let mut chat: Value = ciborium::from_reader(&*fs::read(&path).unwrap()).unwrap();
     let general = field(field(&mut chat, "rooms"), "general");
@@ -46,10 +48,11 @@ fn state(launch: &Launch) -> ProfileState {
 #[test]
 fn takeover_keeps_everything_whenever_it_is_killed() {
     let (mut random, general) = (Random::new(), "general".parse().unwrap());
-    for (release, nick, rooms) in
-        [("release-0.4", Some("änn"), &["general"][..]), ("release-0.5-preview", None, &["lobby", "p/team"])]
-    {
-        let (launch, bob, read) = profile(release);
+    for (release, fresh_copy, nick, rooms) in [
+        ("release-0.4", files::profile as fn() -> Launch, Some("änn"), &["general"][..]),
+        ("release-0.5-preview", preview::profile, None, &["lobby", "p/team"]),
+    ] {
+        let (launch, bob, read) = profile(fresh_copy);
         for longest_ms in [10, 20, 40, 80, 160, 320] {
             let mut daemon = Chat::start(launch.clone().options(["daemon"]));
             thread::sleep(Duration::from_micros(random.below(longest_ms * 1000) as u64));
@@ -65,7 +68,7 @@ fn takeover_keeps_everything_whenever_it_is_killed() {
 
 #[test]
 fn taken_over_mute_can_be_undone_for_good() {
-    let (launch, ..) = profile("release-0.4");
+    let (launch, ..) = profile(files::profile);
     let mut ann = sit(launch.clone(), SIZE);
     assert!(!ann.wait_text("typed before").contains("lunch at noon?"));
     ann.key(distchat_tests::Key::Ctrl('u'));

@@ -1,18 +1,18 @@
 //! What release 0.5 wrote and answered, from `data/release-0.5`, against this build.
 
-use std::{fs, path::PathBuf, process::Command, time::UNIX_EPOCH};
+use std::{fs, path::PathBuf};
 
 use distchat_tests::{Chat, Lan, Launch, binary::workspace, skip};
 use serde_json::json;
 
-use super::files::{assert_replays, output};
+use super::{
+    archive::{later, unpack},
+    files::{assert_replays, output},
+};
 use crate::{
     common::ask_until,
     private::{room_of, texts, wait_event},
 };
-
-/// When the files were written, in seconds since 1970.
-const WRITTEN: i64 = 1_764_590_400;
 
 fn fixture(name: &str) -> PathBuf {
     workspace().join("tests/data/release-0.5").join(name)
@@ -22,34 +22,32 @@ fn fixture(name: &str) -> PathBuf {
 fn host() -> Option<Lan> {
     let lan = skip::lan_or_skip(1).filter(|_| skip::clocks_or_skip())?;
     lan.move_to(0, "192.168.1.5");
-    let mut tar = Command::new("tar");
-    assert!(
-        tar.arg("-xzf").arg(fixture("data.tar.gz")).current_dir(lan.host(0).data_dir()).status().unwrap().success()
-    );
+    unpack("release-0.5", lan.host(0));
     Some(lan)
-}
-
-/// Returns a profile so many days after it was written.
-fn later(lan: &Lan, profile: &str, days: i64) -> Launch {
-    let offset = WRITTEN + days * 86_400 - UNIX_EPOCH.elapsed().unwrap().as_secs().cast_signed();
-    lan.host(0).chat(profile).clock(&format!("{offset:+}")).options(["--linger", "0"])
 }
 
 #[test]
 fn profile_opens_whole_and_forgets_in_time() {
     let Some(lan) = host() else { return };
-    let ann = later(&lan, "ann", 1);
+    let ann = later(lan.host(0), "ann", 1);
     assert_replays(&ann, &fixture("commands.txt"));
     assert_eq!(ann.clone().plain().options(["get", "p/team", "plan.txt", "-o", "-"]).run(b"").stdout, ["the plan"]);
     output(&ann, &["verify"]);
-    assert!(!later(&lan, "ann", 40).options(["history", "p/ops"]).run(b"").stdout.concat().contains("gone in a month"));
+    assert!(
+        !later(lan.host(0), "ann", 40)
+            .options(["history", "p/ops"])
+            .run(b"")
+            .stdout
+            .concat()
+            .contains("gone in a month")
+    );
 }
 
 #[test]
 #[ignore = "slow"]
 fn backup_is_restored() {
     let Some(lan) = host() else { return };
-    let ann = later(&lan, "ann", 1);
+    let ann = later(lan.host(0), "ann", 1);
     let commands: [&[&str]; 7] = [
         &["history", "general"],
         &["history", "p/team"],
@@ -68,7 +66,7 @@ fn backup_is_restored() {
 #[test]
 fn relay_delivers_its_mail_and_devices_still_agree() {
     let Some(lan) = host() else { return };
-    let [relay, ann, laptop] = ["relay", "ann", "laptop"].map(|profile| later(&lan, profile, 1));
+    let [relay, ann, laptop] = ["relay", "ann", "laptop"].map(|profile| later(lan.host(0), profile, 1));
     assert_eq!(texts(&laptop, "p/ops"), ["gone in a month"]);
     let relay = Chat::start(relay.options(["relay"]));
     wait_event(&relay, "relay");

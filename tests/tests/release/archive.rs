@@ -1,0 +1,24 @@
+//! The profiles that are stored as `data.tar.gz`. Unpacked, their paths would be too long for a checkout on Windows.
+
+use std::{fs, os::unix::fs::PermissionsExt, process::Command, time::UNIX_EPOCH};
+
+use distchat_tests::{Launch, Machine, binary::workspace};
+
+/// When the files of releases 0.5 and 0.6 were written, in seconds since 1970.
+const WRITTEN: i64 = 1_764_590_400;
+
+/// Unpacks the archive of a folder in `tests/data`, such as `release-0.5`, into a machine's data directory.
+pub(super) fn unpack(release: &str, machine: &Machine) {
+    let archive = workspace().join("tests/data").join(release).join("data.tar.gz");
+    let data_dir = machine.data_dir();
+    fs::set_permissions(&data_dir, PermissionsExt::from_mode(0o700)).unwrap();
+    let status = Command::new("tar").arg("-xzf").arg(&archive).current_dir(data_dir).status().unwrap();
+    assert!(status.success(), "{} cannot be unpacked", archive.display());
+}
+
+/// Returns a profile of release 0.5 or 0.6 so many days after it was written.
+pub(super) fn later(machine: &Machine, profile: &str, days: i64) -> Launch {
+    let now = UNIX_EPOCH.elapsed().unwrap().as_secs().cast_signed();
+    let offset = WRITTEN + days * 86_400 - now;
+    machine.chat(profile).clock(&format!("{offset:+}")).options(["--linger", "0"])
+}
