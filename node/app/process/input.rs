@@ -155,6 +155,29 @@ fn pump(mut stream: impl Read, limit: usize, lines: &mpsc::Sender<Vec<Input>>) {
     }
 }
 
+/// Waits until stdin has input or has ended, and returns whether that was in time. Blocks.
+#[cfg(unix)]
+pub(crate) fn wait_for_stdin(time: Option<std::time::Duration>) -> bool {
+    use rustix::event::{PollFd, PollFlags, Timespec, poll};
+
+    let stdin = std::io::stdin();
+    let timeout = time.and_then(|time| Timespec::try_from(time).ok());
+    let ready = rustix::io::retry_on_intr(|| poll(&mut [PollFd::new(&stdin, PollFlags::IN)], timeout.as_ref()));
+    // After an error, the read tells what is wrong.
+    ready != Ok(0)
+}
+
+/// Stdin, which ends once nobody receives its lines. A read that went on would take the answer to a later question.
+struct WhileWanted<'a>(&'a mpsc::Sender<Vec<Input>>);
+
+impl Read for WhileWanted<'_> {
+    fn read(&mut self, bytes: &mut [u8]) -> std::io::Result<usize> {
+        #[cfg(unix)]
+        wait_for_stdin(None);
+        if self.0.is_closed() { Ok(0) } else { std::io::stdin().read(bytes) }
+    }
+}
+
 /// Stdin, read by a thread of its own rather than one of the runtime's: a read that never returns must not keep the
 /// program from ending.
 pub(crate) struct Stdin {
@@ -169,7 +192,7 @@ impl Stdin {
         let (sender, batches) = mpsc::channel(QUEUE);
         std::thread::Builder::new()
             .name("stdin".to_owned())
-            .spawn(move || pump(std::io::stdin().lock(), limit, &sender))?;
+            .spawn(move || pump(WhileWanted(&sender), limit, &sender))?;
         Ok(Self { batches, batch: VecDeque::new(), ended: false })
     }
 

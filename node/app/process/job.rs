@@ -2,7 +2,8 @@
 
 use std::io::{self, IsTerminal};
 
-/// Whether the command was typed at a terminal. Only then may it ask a question that earlier releases did not ask.
+/// Whether the command seems to be typed at a terminal. Some scripts pass for that, so it may only ask a
+/// [`Prompt`](super::prompt::Prompt).
 pub(crate) fn is_typed() -> bool {
     io::stdin().is_terminal() && io::stderr().is_terminal() && is_shell_job()
 }

@@ -13,5 +13,6 @@ pub(crate) mod output;
 pub(crate) mod paste;
 pub(crate) mod priority;
 pub(crate) mod private;
+pub(crate) mod prompt;
 pub(crate) mod signals;
 pub(crate) mod system;

@@ -23,19 +23,11 @@ pub(crate) struct Expected {
 
 /// Reads stdin until the text is finished. Returns `None` if there is nothing but spaces.
 pub(crate) async fn read(
-    expected: Expected,
-    prompt: impl AsyncFnMut(String) -> Result<(), Failure>,
-) -> Result<Option<String>, Failure> {
-    let unreadable = |error| Failure::unexpected(format!("stdin cannot be read: {error}"));
-    read_from(&mut Stdin::start(LONGEST).map_err(unreadable)?, expected, prompt).await
-}
-
-/// Like [`read`], for a caller that reads on afterwards.
-pub(crate) async fn read_from(
-    stdin: &mut Stdin,
     Expected { what, hint, is_unfinished, drains_pipe }: Expected,
     mut prompt: impl AsyncFnMut(String) -> Result<(), Failure>,
 ) -> Result<Option<String>, Failure> {
+    let unreadable = |error| Failure::unexpected(format!("stdin cannot be read: {error}"));
+    let mut stdin = Stdin::start(LONGEST).map_err(unreadable)?;
     let is_typed = std::io::stdin().is_terminal();
     if is_typed {
         prompt(format!("paste the {what}{hint}")).await?;

@@ -54,8 +54,6 @@ fn new_identity_gives_way_to_a_backup_or_link_after_one_question() {
     assert!(!ann.profile_dir().exists());
     fails(&ann, "open --port 0", 0, "separate identity");
     let (empty, saved) = (author(&ann), fs::read(&file).unwrap());
-    assert!(answer(&ann, &backup, "", "is unchanged").contains("another identity"));
-    assert!(fs::read(&file).unwrap() == saved);
 
     fs::write(format!("{file}.cut"), &saved[..saved.len() / 2]).unwrap();
     fails(&ann, &format!("{restore}.cut --set-aside"), 9, "cut off");

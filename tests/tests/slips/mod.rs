@@ -4,6 +4,7 @@ mod addressee;
 mod erasing;
 mod invitations;
 mod page;
+mod prompts;
 mod requests;
 mod sharing;
 mod switching;

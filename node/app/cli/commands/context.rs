@@ -1,5 +1,6 @@
 //! What a command works with: the node, the options, and the output.
 
+use std::io::IsTerminal;
 use std::time::Duration;
 
 use distchat_node::RoomName;
@@ -15,13 +16,14 @@ use crate::client::text::Wording;
 use crate::process::exit::Failure;
 use crate::process::input::{Input, LONGEST, Stdin};
 use crate::process::output::Closed;
+use crate::process::prompt::{self, Prompt};
 
 /// The node, options and output of a command.
 pub(crate) struct Context {
     pub(crate) client: Client,
     pub(crate) args: Args,
     pub(super) printer: Printer,
-    /// Stdin, from the first question on. It reads ahead, so all questions share it.
+    /// A piped stdin, from the first question on. It reads ahead, so all questions share it.
     answers: Option<Stdin>,
 }
 
@@ -78,25 +80,36 @@ impl Context {
         require(is_agreed, otherwise)
     }
 
-    /// Whether a person can see a question, and answer it.
+    /// Whether a person seems to be there, who can see a question and answer it.
     pub(super) fn is_watched(&self) -> bool {
         !self.args.json && crate::process::job::is_typed()
     }
 
-    /// Like [`Self::confirm`] for the first question, but does not read ahead: a message may follow on stdin.
-    pub(super) async fn confirm_at_terminal(&mut self, question: &str, otherwise: &str) -> Result<(), Failure> {
-        self.notice(format!("{question} [y/N]")).await?;
-        let answer = tokio::task::spawn_blocking(|| std::io::stdin().lines().next()?.ok()).await;
-        require(is_yes(answer.ok().flatten().map(Input::Line)), otherwise)
+    /// Like [`Self::confirm`], but goes on if nobody answers, as for a script.
+    pub(super) async fn offer_to_stop(&mut self, prompt: Prompt<'_>, otherwise: &str) -> Result<(), Failure> {
+        let answer = prompt.ask(async |text| self.notice(text).await).await?;
+        require(answer.unwrap_or(true), otherwise)
     }
 
     /// Asks a question, and returns whether the answer is yes.
     pub(super) async fn agrees(&mut self, question: &str) -> Result<bool, Failure> {
         self.notice(format!("{question} [y/N]")).await?;
+        if std::io::stdin().is_terminal() {
+            return Ok(prompt::read_answer().await);
+        }
         let mut answers = self.answers.take().map_or_else(|| stdin(LONGEST), Ok)?;
         let answer = answers.next().await;
         self.answers = Some(answers);
-        Ok(is_yes(answer))
+        Ok(matches!(answer, Some(Input::Line(line)) if prompt::is_yes(&line)))
+    }
+
+    /// Like [`Self::agrees`], but silence at a terminal means no.
+    pub(super) async fn agrees_in_time(&mut self, prompt: Prompt<'_>) -> Result<bool, Failure> {
+        if !std::io::stdin().is_terminal() {
+            return self.agrees(prompt.question).await;
+        }
+        let answer = prompt.ask(async |text| self.notice(text).await).await?;
+        Ok(answer.unwrap_or(false))
     }
 
     /// Shows the warnings about the profile. If another program runs the node, that one has shown them.
@@ -174,12 +187,8 @@ impl Context {
     }
 }
 
-fn require(is_agreed: bool, otherwise: &str) -> Result<(), Failure> {
+pub(super) fn require(is_agreed: bool, otherwise: &str) -> Result<(), Failure> {
     is_agreed.then_some(()).ok_or_else(|| Failure::usage(format!("{otherwise}: answer y, or give --yes")))
-}
-
-pub(super) fn is_yes(answer: Option<Input>) -> bool {
-    matches!(answer, Some(Input::Line(answer)) if matches!(&*answer.trim().to_lowercase(), "y" | "yes"))
 }
 
 /// Starts reading stdin, up to a line of more than `limit` bytes.

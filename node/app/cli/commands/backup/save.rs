@@ -44,16 +44,7 @@ impl Backup {
         reports: &mut Vec<Report>,
     ) -> Result<(), Failure> {
         if let Some(doubt) = block_in_place(|| self.check(&job).map(|()| self.doubt(&job)))? {
-            let file = self.file.display();
-            match job.until_signal(control.ask(&format!("{file} {doubt}. Replace it for good?"))).await? {
-                Some(true) => {}
-                Some(false) => {
-                    let remedy =
-                        "back up to another file, or use `distchat restore` to bring a backup onto this computer";
-                    return Err(Failure::usage(format!("{file} is unchanged: {remedy}")));
-                }
-                None => control.notice(&format!("{file} {doubt}; --force replaces it")),
-            }
+            control.notice(&format!("{} {doubt}; --force replaces it", self.file.display()));
         }
         reports.extend(blocking(move || self.write(&job)).await?);
         Ok(())

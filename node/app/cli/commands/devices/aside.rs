@@ -9,6 +9,7 @@ use crate::cli::commands::export::sync_name;
 use crate::cli::commands::service::{Control, on, report};
 use crate::client::service::Service;
 use crate::process::exit::Failure;
+use crate::process::prompt::Prompt;
 
 /// `--name` takes no longer name.
 const MAX_NAME: usize = 64;
@@ -46,7 +47,8 @@ impl<'a> Consent<'a> {
         let stop = if is_running { "stop DistributedChat, " } else { "" };
         let steps = format!("{stop}keep that profile and its messages under another name, and {verb} in its place");
         let fact = format!("this computer already has a profile `{name}`");
-        if is_given || control.ask(&format!("{fact}. Do you want to {steps}?")).await? == Some(true) {
+        let prompt = Prompt { question: &format!("{fact}. Do you want to {steps}?"), fallback: "nothing is changed" };
+        if is_given || control.ask(prompt).await? == Some(true) {
             return Ok(consent);
         }
         let message = format!("{fact}: add --set-aside to {steps}. To use both, choose another --name");

@@ -10,7 +10,7 @@ use super::{
     aside::{Aside, Consent},
     copying,
 };
-use crate::cli::commands::context::{self, Context};
+use crate::cli::commands::context::Context;
 use crate::cli::commands::service::Control;
 use crate::client::catch_up;
 use crate::client::devices::report::DeviceReport;
@@ -19,7 +19,6 @@ use crate::client::rpc::{Client, Problem};
 use crate::client::units::seconds;
 use crate::process::escape::visible;
 use crate::process::exit::{Failure, IN_USE};
-use crate::process::input::LONGEST;
 use crate::process::paste::{self, Expected};
 
 const POLL: Duration = Duration::from_millis(25);
@@ -189,9 +188,7 @@ async fn read_code(control: &Control<'_>) -> Result<String, Failure> {
         control.notice(&text);
         Ok(())
     };
-    let mut stdin = context::stdin(LONGEST)?;
-    let text = paste::read_from(&mut stdin, expected, prompt).await?;
-    control.stdin.set(Some(stdin));
+    let text = paste::read(expected, prompt).await?;
     Ok(text.unwrap_or_default())
 }
 

@@ -25,6 +25,7 @@ use crate::client::report::Report;
 use crate::client::rpc::{Client, FrontEnd, Problem};
 use crate::client::units::Moment;
 use crate::process::exit::{Failure, IN_USE};
+use crate::process::prompt::Prompt;
 
 /// Replace your key after a computer is lost or stolen.
 ///
@@ -192,7 +193,8 @@ impl Retire {
                 break;
             };
             context.notice(moved_on(moved)).await?;
-            if !self.yes && !context.agrees("join their new room first?").await? {
+            let prompt = Prompt { question: "join their new room first?", fallback: "you do not join it" };
+            if !self.yes && !context.agrees_in_time(prompt).await? {
                 break;
             }
             node.accept_invitation(key).await?;

@@ -20,6 +20,7 @@ use crate::client::session::Keeper;
 use crate::client::units;
 use crate::photo::unchecked_warning;
 use crate::process::exit::Failure;
+use crate::process::prompt::Prompt;
 
 /// After how long `--wait` says why it waits for a small file.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -119,7 +120,8 @@ impl Share {
     async fn warn_unchecked(&self, context: &mut Context, names: &str) -> Result<(), Failure> {
         context.notice(unchecked_warning(names)).await?;
         if context.is_watched() && !self.yes {
-            context.confirm("share anyway?", "nothing was shared").await
+            let prompt = Prompt { question: "share anyway?", fallback: "it is shared" };
+            context.offer_to_stop(prompt, "nothing was shared").await
         } else {
             Ok(())
         }

@@ -12,13 +12,14 @@ use crate::client::question::switch;
 use crate::client::rpc::Client;
 use crate::client::text::Wording;
 use crate::process::exit::Failure;
+use crate::process::prompt::Prompt;
 
 /// Warns of each public room whose name looks like an invitation, a room that is not public, or, if it is new, a person.
 pub(in crate::cli::commands) async fn of_rooms(context: &mut Context, rooms: Vec<RoomName>) -> Result<(), Failure> {
     check_rooms(context, rooms, false).await
 }
 
-/// Like [`of_rooms`]. With `asks`, whoever typed the command must agree to such a room if it is new.
+/// Like [`of_rooms`]. With `asks`, whoever typed the command can stop it if such a room is new.
 pub(in crate::cli::commands) async fn check_rooms(
     context: &mut Context,
     mut rooms: Vec<RoomName>,
@@ -43,7 +44,8 @@ pub(in crate::cli::commands) async fn check_rooms(
         let Some(hint) = hint else { continue };
         context.notice(format!("{room} is a public room, which anybody on the network can read; {hint}")).await?;
         if asks && is_new && context.is_watched() {
-            context.confirm_at_terminal("post in the public room anyway?", "nothing was sent").await?;
+            let prompt = Prompt { question: "post in the public room anyway?", fallback: "it is posted there" };
+            context.offer_to_stop(prompt, "nothing was sent").await?;
         }
     }
     Ok(())

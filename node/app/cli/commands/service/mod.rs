@@ -4,13 +4,12 @@ pub(in crate::cli) mod alert;
 pub(in crate::cli) mod background;
 pub(super) mod report;
 
-use std::cell::Cell;
 use std::time::Duration;
 
 use clap::Subcommand;
 
 use super::web::{self, Addresses, Web, opener};
-use super::{Context, Verb, context};
+use super::{Context, Verb};
 use crate::cli::args::Args;
 use crate::cli::{self, kept};
 use crate::client::files::blocking;
@@ -20,8 +19,8 @@ use crate::client::service::{self, Page};
 use crate::process::diagnostics::Diagnostics;
 use crate::process::escape::visible;
 use crate::process::exit::{Failure, IN_USE};
-use crate::process::input::{LONGEST, Stdin};
 use crate::process::output;
+use crate::process::prompt::Prompt;
 
 /// An opener that has not failed by now is the browser itself.
 const OPENING: Duration = Duration::from_secs(5);
@@ -70,13 +69,11 @@ enum Action {
 pub(in crate::cli) struct Control<'a> {
     pub(in crate::cli) args: &'a Args,
     pub(in crate::cli) diagnostics: &'a Diagnostics,
-    /// Stdin, if it was read before the question. It reads ahead, and would take the answer from a second reader.
-    pub(super) stdin: Cell<Option<Stdin>>,
 }
 
 impl<'a> Control<'a> {
     pub(in crate::cli) fn new(args: &'a Args, diagnostics: &'a Diagnostics) -> Self {
-        Self { args, diagnostics, stdin: Cell::new(None) }
+        Self { args, diagnostics }
     }
 
     /// Runs `open` or `service`.
@@ -138,7 +135,7 @@ impl<'a> Control<'a> {
             "--name {name} creates a separate identity with no teams or messages, which the icon does not open. To set \
              the name that others see, use --nick {name} instead"
         ));
-        match self.ask("create a separate identity?").await? {
+        match self.ask(Prompt { question: "create a separate identity?", fallback: "it is created" }).await? {
             Some(false) => Err(Failure::usage("nothing was created".to_owned())),
             _ => Ok(()),
         }
@@ -202,13 +199,15 @@ impl<'a> Control<'a> {
     }
 
     /// Returns whether a person agrees, or `None` for a script.
-    pub(super) async fn ask(&self, question: &str) -> Result<Option<bool>, Failure> {
+    pub(super) async fn ask(&self, prompt: Prompt<'_>) -> Result<Option<bool>, Failure> {
         if self.args.json || !crate::process::job::is_typed() {
             return Ok(None);
         }
-        self.notice(&format!("{question} [y/N]"));
-        let mut stdin = self.stdin.take().map_or_else(|| context::stdin(LONGEST), Ok)?;
-        Ok(Some(context::is_yes(stdin.next().await)))
+        let say = async |text: String| {
+            self.notice(&text);
+            Ok(())
+        };
+        prompt.ask(say).await
     }
 
     pub(super) fn notice(&self, text: &str) {

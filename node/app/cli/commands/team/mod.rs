@@ -17,7 +17,7 @@ use crate::{
         rpc::Problem,
         team::{self, Action, Done, confirm, sync},
     },
-    process::exit::Failure,
+    process::{exit::Failure, prompt::Prompt},
 };
 
 /// How long members who are connected may take, whatever --linger says. A silent one is disconnected before that.
@@ -49,7 +49,9 @@ impl Team {
         if let Some(asked) = confirm::of(&node, &action).await? {
             context.notice(asked.text).await?;
             if !asked.is_given && (std::io::stdin().is_terminal() || matches!(action, Action::Remove { .. })) {
-                context.confirm(&format!("{}?", asked.label), "nothing was changed").await?;
+                let prompt = Prompt { question: &format!("{}?", asked.label), fallback: "nothing is changed" };
+                let is_agreed = context.agrees_in_time(prompt).await?;
+                super::context::require(is_agreed, "nothing was changed")?;
             }
             action = asked.action;
         }

@@ -1,0 +1,91 @@
+//! Reads the answer to a question at a terminal.
+//!
+//! A script can look exactly like a person: it may run in a terminal, as a job of its own. So a question that scripts do
+//! not expect is a [`Prompt`], which gives up unless somebody presses a key.
+
+use std::time::Duration;
+
+/// How long a prompt waits for the first key.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// A question for yes or no that the command can do without.
+#[derive(Clone, Copy)]
+pub(crate) struct Prompt<'a> {
+    pub(crate) question: &'a str,
+    /// What happens without an answer, such as "nothing is changed".
+    pub(crate) fallback: &'a str,
+}
+
+impl Prompt<'_> {
+    /// Returns whether the user agrees, or `None` if nobody answers. `say` shows a notice.
+    pub(crate) async fn ask<E>(self, mut say: impl AsyncFnMut(String) -> Result<(), E>) -> Result<Option<bool>, E> {
+        let Self { question, fallback } = self;
+        if !terminal::can_answer() {
+            return Ok(None);
+        }
+        let seconds = PATIENCE.as_secs();
+        say(format!("{question} [y/N] (after {seconds} seconds without a key, {fallback})")).await?;
+        let has_key = tokio::task::spawn_blocking(|| terminal::has_key_within(PATIENCE)).await.unwrap_or(false);
+        if !has_key {
+            say(format!("no key was pressed for {seconds} seconds, so {fallback}")).await?;
+            return Ok(None);
+        }
+        Ok(Some(read_answer().await))
+    }
+}
+
+/// Reads one line from the terminal, and returns whether it says yes. It does not read ahead: a message may follow.
+pub(crate) async fn read_answer() -> bool {
+    let line = tokio::task::spawn_blocking(|| std::io::stdin().lines().next()?.ok()).await;
+    line.ok().flatten().is_some_and(|line| is_yes(&line))
+}
+
+pub(crate) fn is_yes(answer: &str) -> bool {
+    matches!(&*answer.trim().to_lowercase(), "y" | "yes")
+}
+
+#[cfg(unix)]
+mod terminal {
+    use std::io::stdin;
+    use std::time::Duration;
+
+    use rustix::process::getpgrp;
+    use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcgetpgrp, tcsetattr};
+
+    use crate::process::input::wait_for_stdin;
+
+    /// The system would stop a background job that reads the terminal. And input that is there before the question is
+    /// meant for something else, such as the text of `send`.
+    pub(super) fn can_answer() -> bool {
+        let is_in_background = tcgetpgrp(stdin()).is_ok_and(|foreground| foreground != getpgrp());
+        !is_in_background && !wait_for_stdin(Some(Duration::ZERO))
+    }
+
+    /// Blocks.
+    pub(super) fn has_key_within(time: Duration) -> bool {
+        wait_for_stdin(Some(time)) || has_unfinished_line().unwrap_or(false)
+    }
+
+    /// The terminal keeps a line to itself until Enter, unless its line editing is off.
+    fn has_unfinished_line() -> rustix::io::Result<bool> {
+        let editing = tcgetattr(stdin())?;
+        let mut unedited = editing.clone();
+        unedited.local_modes.remove(LocalModes::ICANON);
+        tcsetattr(stdin(), OptionalActions::Now, &unedited)?;
+        let waiting = rustix::io::ioctl_fionread(stdin());
+        tcsetattr(stdin(), OptionalActions::Now, &editing)?;
+        Ok(waiting? > 0)
+    }
+}
+
+/// On Windows, a prompt waits for its answer. Only the commands of teams have one there: see [`super::job`].
+#[cfg(not(unix))]
+mod terminal {
+    pub(super) fn can_answer() -> bool {
+        true
+    }
+
+    pub(super) fn has_key_within(_time: std::time::Duration) -> bool {
+        true
+    }
+}

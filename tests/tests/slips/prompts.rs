@@ -1,0 +1,72 @@
+//! A script that passes for a person is not stopped by a question.
+
+use super::*;
+
+/// The ways in which a script gives a command a process group of its own. Each runs in an interactive shell.
+const SCRIPTS: [(&str, &str); 4] = [
+    ("exec", r#"sh -c 'exec "$@"' sh "$@""#),
+    ("monitor", r#"sh -c 'set -m; "$@"; exit $?' sh "$@""#),
+    ("function", r#"deploy() { "$@"; }; deploy "$@""#),
+    ("background", r#""$@" & wait $!"#),
+];
+
+fn start(launch: &Launch, script: &str, command: &[&str]) -> Terminal {
+    let mut shell = launch.shell("sh");
+    shell.args(["-mc", &format!("{script}; echo code $?"), "sh", "distchat", "--linger", "0"]).args(command);
+    Terminal::run(launch.clone(), shell, (300, 30))
+}
+
+#[test]
+fn forced_backup_asks_nothing() {
+    let machine = Machine::loopback();
+    let ann = machine.chat("ann");
+    run(&ann, &["send", "general", "hello", "--linger", "0"]);
+    for (name, script) in SCRIPTS {
+        let path = file(&machine, name, b"no backup");
+        let screen = start(&ann, script, &["backup", path.to_str().unwrap(), "--force"]).wait_text("code 0");
+        assert!(screen.contains("--force replaces it") && !screen.contains("[y/N]"), "{screen}");
+        assert_ne!(fs::read(path).unwrap(), b"no backup");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn unanswered_question_gives_up_and_does_what_a_script_gets() {
+    let with_private_room = || {
+        let ann = Machine::loopback().chat("ann");
+        private_room(&ann, "team");
+        ann
+    };
+    let hesitant = with_private_room();
+    let slow = start(&hesitant, SCRIPTS[0].1, &["send", "team", "hi"]);
+    slow.wait_text("[y/N] (after 10 seconds without a key, it is posted there)");
+    slow.type_text("n");
+
+    let sending = SCRIPTS.map(|(name, script)| {
+        let ann = with_private_room();
+        let terminal = start(&ann, script, &["send", "team", "hi"]);
+        (name, ann, terminal)
+    });
+    let reading = with_private_room();
+    let from_stdin = start(&reading, SCRIPTS[0].1, &["send", "team"]);
+    let restoring = with_private_room();
+    let backup = restoring.profile_dir().with_extension("backup");
+    run(&restoring, &["backup", backup.to_str().unwrap()]);
+    let restore = start(&restoring, SCRIPTS[0].1, &["restore", backup.to_str().unwrap()]);
+
+    for (name, ann, terminal) in sending {
+        let screen = terminal.wait_text("code 0");
+        let has_given_up = screen.contains("no key was pressed for 10 seconds, so it is posted there");
+        assert_eq!(has_given_up, name != "background", "{name}: {screen}");
+        assert_eq!(texts(&ann, "team"), ["hi"]);
+    }
+    assert!(restore.wait_text("code 2").contains("so nothing is changed"));
+    from_stdin.wait_text("no key was pressed");
+    from_stdin.send_bytes(b"typed\r\x04");
+    from_stdin.wait_text("code 0");
+    assert_eq!(texts(&reading, "team"), ["typed"]);
+
+    // This one was asked first, and its key has stopped the clock.
+    slow.key(Key::Enter);
+    assert!(slow.wait_text("code 2").contains("nothing was sent"));
+}
