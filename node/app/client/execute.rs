@@ -403,16 +403,12 @@ const MEMBERS: usize = 1_000;
 const NAMED: usize = 16;
 
 /// Returns the line that a post is about: the one whose id begins with these digits, or else its [`DefaultTarget`].
-pub(crate) async fn find_target(
-    room: &Room,
-    post: &Post,
-    id: Option<&str>,
-    skips_muted: bool,
-) -> Result<Line, Problem> {
-    let DefaultTarget { among, looks_further, fits, missing: (what, code), .. } = DefaultTarget::of(post);
+pub(crate) async fn find_target(room: &Room, post: &Post, id: Option<&str>, is_person: bool) -> Result<Line, Problem> {
+    let target = if is_person { DefaultTarget::of(post) } else { DefaultTarget::of_script(post) };
+    let DefaultTarget { among, looks_further, fits, missing: (what, code), .. } = target;
     let is_it = |line: &&Line| {
-        let fits = if id.is_some() && post.is_revision() { slash::is_revisable } else { fits };
-        fits(line) && !(skips_muted && line.muted) && id.is_none_or(|id| line.key.id.to_string().starts_with(id))
+        let is_hidden = is_person && line.muted;
+        fits(line) && !is_hidden && id.is_none_or(|id| line.key.id.to_string().starts_with(id))
     };
     let mut page = room.lines(among).await?;
     loop {
@@ -426,6 +422,15 @@ pub(crate) async fn find_target(
                 let why = format!("this message was written in {earlier}: it can only be deleted, and only there");
                 return Err(Problem::new(code, why));
             }
+            (Some(line), _) if id.is_none() && may_be_of_another_bot(post, line) => {
+                let why = format!(
+                    "nothing was changed, since the latest message is a bot's, and another program may have sent it: \
+                     `--id {}` chooses it, and `distchat history {} --json` has the ids of the others",
+                    line.key.id.short(),
+                    room.name()
+                );
+                return Err(Problem::new(code, why));
+            }
             (Some(line), _) => return Ok(line.clone()),
             (None, Some(first)) => page = room.lines(Page::Before(first.key, slash::LOOK_BACK)).await?,
             (None, None) => break,
@@ -433,6 +438,16 @@ pub(crate) async fn find_target(
     }
     let which = id.map(|id| format!(" and has the id {id}")).unwrap_or_default();
     Err(Problem::new(code, format!("{} has no {what}{which}", room.name())))
+}
+
+/// Whether a script would change a bot's line that need not be its own. Webhooks and other scripts write with the same key.
+/// An edit that names the same bot leaves no doubt.
+fn may_be_of_another_bot(post: &Post, line: &Line) -> bool {
+    match (post, &line.bot) {
+        (Post::Edit { text, .. }, Some(bot)) => !text.starts_with(&bot.prefix()),
+        (Post::Retraction { .. }, Some(_)) => true,
+        _ => false,
+    }
 }
 
 async fn is_forked(room: &Room) -> Result<bool, Problem> {

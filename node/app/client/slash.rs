@@ -496,7 +496,7 @@ pub(crate) fn open_target(post: &mut Post) -> Option<&mut Key> {
     post.target_mut().filter(|target| **target == TARGET)
 }
 
-/// Whether the user can edit or delete a line that they have chosen. It may be their bot's, unlike a [`DefaultTarget`].
+/// Whether the user can edit or delete a line that they have chosen. It may be their bot's.
 pub(crate) fn is_revisable(line: &Line) -> bool {
     line.own && !line.body.is_deleted()
 }
@@ -514,6 +514,7 @@ pub(crate) struct DefaultTarget {
 }
 
 impl DefaultTarget {
+    /// For a person, to whom their bots are somebody else.
     pub(crate) fn of(post: &Post) -> Self {
         let answer = Self {
             among: Page::Newest(LOOK_BACK),
@@ -577,6 +578,16 @@ pub(crate) fn line(post: &Post) -> String {
         Post::Pin { pinned, .. } => if *pinned { "/pin" } else { "/unpin" }.to_owned(),
         Post::Topic { text } => format!("/topic {}", if text.is_empty() { "-" } else { text }),
         _ => String::new(),
+    }
+
+    /// For a script, which may be the bot itself: every line with the profile's key counts as its own.
+    pub(crate) fn of_script(post: &Post) -> Self {
+        let of_person = Self::of(post);
+        match post {
+            Post::Edit { .. } | Post::Retraction { .. } => Self { fits: is_revisable, ..of_person },
+            Post::Pin { .. } => of_person,
+            _ => Self { fits: |line| !line.own && !line.future, ..of_person },
+        }
     }
 }
 

@@ -4,5 +4,6 @@ mod cursor;
 mod guide;
 mod handover;
 mod ids;
+mod latest;
 mod shown;
 mod start;

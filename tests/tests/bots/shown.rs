@@ -76,9 +76,9 @@ fn commands_name_bot_and_owner_and_another_device_notifies() {
     }
 
     let column = |field| Value::from_iter(run(ann, &["history", "general"]).iter().map(|it| it[field].clone()));
-    run(ann, &["delete", "general"]);
-    assert_eq!(column("deleted"), json!([true, null]));
     run(ann, &["delete", "general", "--id", sent["id"].as_str().unwrap()]);
+    assert_eq!(column("deleted"), json!([null, true]));
+    run(ann, &["delete", "general"]);
     assert_eq!([column("deleted"), column("bot")], [json!([true, true]), json!([null, "<bob>"])]);
 }
 

@@ -22,7 +22,7 @@ pub(crate) enum Verb {
     },
     /// Delete your latest message in a room, for everybody
     ///
-    /// The message is no longer shown, but a copy stays on the members' disks.
+    /// The message is no longer shown, but a copy stays on the members' disks. A bot's message needs --id.
     Delete(Selector),
     /// Pin the latest message of a room, for everybody
     Pin(Selector),
