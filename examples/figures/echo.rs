@@ -73,10 +73,9 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) 
     tokio::task::spawn_blocking(work).await.context("the program on the terminal has failed")
 }
 
-/// Whether the screen shows the fingerprint that the room has now.
+/// Whether the program says that it is in sync, and the room agrees.
 fn in_sync(screen: &Screen, room: &Room) -> bool {
-    let hex = room.info().fingerprint.to_string();
-    screen.contains(&format!("{} {}", &hex[..4], &hex[4..8]))
+    screen.contains("in sync") && room.info().sync == distchat_node::SyncState::InSync
 }
 
 /// Lets the program catch up again and again, each time without any history, until enough keys have been pressed.
@@ -170,6 +169,9 @@ async fn arriving(mut typist: Typist, room: &Room, scrolled: bool) -> Result<Typ
     let said = talking.await??;
     let ended = start.elapsed();
 
+    while !room.delivered().await? {
+        tokio::time::sleep(Duration::from_millis(1)).await;
+    }
     let (room, last) = (room.clone(), line(said - 1));
     let last = last.split_inclusive(',').next().unwrap_or_default().to_owned();
     blocking(move || {

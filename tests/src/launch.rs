@@ -244,7 +244,7 @@ impl Launch {
             // A daemon would notify on the desktop of whoever runs the tests.
             .env("DBUS_SESSION_BUS_ADDRESS", "disabled:")
             .env_remove("RUST_LOG");
-        // The program offers the login name as a nick.
+        // A person without a name would get the login name.
         for name in ["USER", "USERNAME", "LOGNAME"] {
             command.env_remove(name);
         }

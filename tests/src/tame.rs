@@ -15,6 +15,9 @@ const SEQUENCES: [&str; 16] = ["m", "A", "B", "C", "D", "E", "F", "G", "H", "d",
 /// Line wrap, the cursor, the mouse (three), its encodings (two), focus, the alternate screen, bracketed paste, frames.
 const MODES: [&str; 11] = ["7", "25", "1000", "1002", "1003", "1006", "1015", "1004", "1049", "2004", "2026"];
 
+/// The question about the background's colour, which the chat asks once at its start.
+pub const BACKGROUND_QUESTION: &[u8] = b"\x1b]11;?\x1b\\";
+
 /// What is allowed in addition to drawing a screen.
 #[derive(Clone, Debug, Default)]
 pub struct Allowed {
@@ -50,6 +53,7 @@ impl Allowed {
 pub fn assert_tame(bytes: &[u8], allowed: &Allowed) {
     let wild: Vec<_> = scan(bytes)
         .into_iter()
+        .filter(|(_, uses)| !(uses.count == 1 && bytes[uses.first.start..].starts_with(BACKGROUND_QUESTION)))
         .filter(|(function, _)| !allowed.allows(function))
         .map(|(function, uses)| {
             let place = uses.first.start.saturating_sub(AROUND)..bytes.len().min(uses.first.end.saturating_add(AROUND));
@@ -85,6 +89,8 @@ mod tests {
             "\x1b]0;title\x1b\\",
             "\x1b]8;;http://x\x1b\\",
             "\x1b]0;never ended",
+            "\x1b]11;red\x1b\\",
+            "\x1b]11;?\x1b\\\x1b]11;?\x1b\\",
             "\x1bP+q544e\x1b\\",
             "\x1b_Ga=T\x1b\\",
             "\x1b[6n",

@@ -145,8 +145,8 @@ pub(crate) struct Args {
     #[arg(long)]
     pub(crate) memory: bool,
 
-    /// Colours for a dark or a light terminal
-    #[arg(long, value_name = "THEME", default_value = "dark")]
+    /// Colours for a dark or a light terminal; `auto` asks the terminal
+    #[arg(long, value_name = "THEME", default_value = "auto")]
     pub(crate) theme: Ground,
 
     /// How to notify you of new messages; if this is not set, `daemon` and `web` show desktop notifications
@@ -334,6 +334,9 @@ impl Args {
         let idle: Vec<&str> = given.iter().filter(|(_, given)| *given).map(|(option, _)| *option).collect();
         let but = if idle.is_empty() { String::new() } else { format!(", which ignores {}", idle.join(" and ")) };
         let nick = self.nick.as_deref().filter(|_| self.nick_is_new);
+        let other = if self.name == "bob" { "ana" } else { "bob" };
+        let second_window =
+            format!("this is a second window of the same person{but}; `--name {other}` starts a second person");
         session::Options {
             rooms: self.rooms.clone(),
             rooms_are_given: self.rooms_are_given,
@@ -342,6 +345,7 @@ impl Args {
             requests: self.requests,
             download_dir: self.download_dir.clone(),
             attached: node.attached_to().map(|process| format!("using the running distchat (process {process}){but}")),
+            second_window: node.is_attached_to_chat().then_some(second_window),
         }
     }
 }

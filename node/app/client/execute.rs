@@ -85,6 +85,13 @@ pub(crate) async fn execute(context: Context, command: Command) -> Outcome {
 }
 
 async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> Result<(), Problem> {
+    let is_owner = context.is_person() && context.guest.is_none();
+    if is_owner
+        && command.shows_name()
+        && let Ok(room) = context.room(None)
+    {
+        profile::take_login_name(&room).await?;
+    }
     let reports = &mut outcome.reports;
     match command {
         Command::Join(name) => join(context, name, outcome).await?,
@@ -117,6 +124,7 @@ async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> R
         Command::Private(action) => in_private(context, action, outcome).await?,
         Command::Team(action) => Box::pin(in_team(context, *action, outcome)).await?,
         Command::Home(action) => reports.push(home(context, action).await?),
+        Command::NewRoomHere => new_room_here(context, outcome).await?,
         Command::Device(action) => reports.push(Report::Device(devices::run(&context.node, action).await?)),
         Command::File(action) => outcome.transfer = Some(action),
         Command::Topic => {
@@ -321,6 +329,15 @@ async fn home(context: &Context, mut action: homes::Action) -> Result<Report, Pr
         }
     }
     homes::run(&context.node, context.current.as_ref(), action).await.map(Report::Home)
+}
+
+async fn new_room_here(context: &Context, outcome: &mut Outcome) -> Result<(), Problem> {
+    let room = context.current.as_ref().ok_or_else(Problem::no_room)?;
+    let new = homes::new_room::choose(&context.node, room).await?;
+    let notice = format!("{new} is open to this network, without the messages of {room}; others type /join {new}");
+    join(context, new, outcome).await?;
+    outcome.reports.push(Report::Notice(notice));
+    Ok(())
 }
 
 async fn message(context: &Context, to: &RoomName, text: String, outcome: &mut Outcome) -> Result<(), Problem> {

@@ -7,7 +7,9 @@ use std::time::{Duration, Instant};
 
 use distchat_node::{Multiaddr, RoomId, RoomName, probe::Prober};
 
-use super::{homes, private::via::mailbox, rpc::Client};
+use super::homes::{self, new_room};
+use super::private::via::mailbox;
+use super::rpc::{Client, Seen};
 
 /// How often a user who is alone looks for other rooms.
 pub(crate) const INTERVAL: Duration = Duration::from_secs(2);
@@ -48,27 +50,34 @@ impl Solitude {
     }
 }
 
-/// Returns rooms that peers are in and this node is not, with their numbers of peers, the largest first. Returns none if
-/// a peer is in `own`, or the node cannot say: this is only a hint.
+/// Returns rooms that peers are in and this node is not, with their numbers of peers, the largest first. Returns none if the
+/// node cannot say: this is only a hint. Peers in `own` hold the user back, so then only a new room of theirs is of use.
 pub(crate) async fn rooms(node: &Client, own: &RoomName) -> Vec<(RoomName, usize)> {
     if own.is_alias() {
         return Vec::new();
     }
-    recognised(node, own.as_str(), Some(own)).await.into_iter().take(SUGGESTED).collect()
+    let seen = node.seen_rooms(SEEN).await.unwrap_or_default();
+    let is_met_in_own = seen.iter().any(|room| room.name.as_ref() == Some(own));
+    let mut rooms = recognised(node, seen, Some(own));
+    if is_met_in_own {
+        rooms.retain(|(name, _)| new_room::names(own).any(|new| new == *name));
+    }
+    rooms.truncate(SUGGESTED);
+    rooms
 }
 
 /// Like [`rooms`], for a user who asks: all that can be named, whether or not the user is alone.
 pub(crate) async fn all_rooms(node: &Client, own: Option<&RoomName>) -> Vec<(RoomName, usize)> {
-    recognised(node, own.filter(|own| !own.is_alias()).map_or("", RoomName::as_str), None).await
+    let seen = node.seen_rooms(SEEN).await.unwrap_or_default();
+    recognised(node, seen, own.filter(|own| !own.is_alias()))
 }
 
-async fn recognised(node: &Client, near: &str, unless_met_in: Option<&RoomName>) -> Vec<(RoomName, usize)> {
-    let seen = node.seen_rooms(SEEN).await.unwrap_or_default();
-    if seen.is_empty() || seen.iter().filter_map(|room| room.name.as_ref()).any(|name| Some(name) == unless_met_in) {
+fn recognised(node: &Client, seen: Vec<Seen>, own: Option<&RoomName>) -> Vec<(RoomName, usize)> {
+    if seen.is_empty() {
         return Vec::new();
     }
-    let guesses: BTreeMap<String, RoomName> =
-        guesses(near).map(|name| (RoomId::of(&name).topic().short(), name)).collect();
+    let names = guesses(own.map_or("", RoomName::as_str)).chain(own.into_iter().flat_map(new_room::names));
+    let guesses: BTreeMap<String, RoomName> = names.map(|name| (RoomId::of(&name).topic().short(), name)).collect();
     let named = seen
         .into_iter()
         .filter_map(|room| Some((room.name.or_else(|| guesses.get(&room.topic).cloned())?, room.peers)));

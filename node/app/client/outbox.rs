@@ -1,8 +1,8 @@
 //! Sends what a user has written, in order, and many messages at a time.
 //!
 //! The invariant: posts reach their rooms in the order given. A command waits until all posts before it are on disk, and
-//! everything after it waits until it is done. So does an edit or a retraction, which reads its line first. The transfer
-//! of a file only begins in its turn.
+//! everything after it waits until it is done. So does an edit or a retraction, which reads its line first, and the first
+//! post of a person without a name. The transfer of a file only begins in its turn.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -14,6 +14,7 @@ use futures::{FutureExt, StreamExt};
 
 use super::execute::{self, Context, Outcome};
 use super::files::transfers::Transfers;
+use super::profile;
 use super::report::Report;
 use super::rpc::{Client, Problem, Room};
 use super::session;
@@ -65,7 +66,8 @@ pub(crate) struct Outbox {
     /// How many commands wait or run.
     commands: usize,
     command_runs: bool,
-    revision_runs: bool,
+    /// Whether the running post asks the node something first, so that a later one could overtake it.
+    slow_post_runs: bool,
     pub(crate) transfers: Transfers,
 }
 
@@ -85,7 +87,7 @@ impl Outbox {
             posts: 0,
             commands: 0,
             command_runs: false,
-            revision_runs: false,
+            slow_post_runs: false,
             transfers: Transfers::default(),
         }
     }
@@ -163,8 +165,8 @@ impl Outbox {
     }
 
     fn start_due(&mut self) {
-        self.revision_runs &= !self.is_idle();
-        while !self.command_runs && !self.revision_runs {
+        self.slow_post_runs &= !self.is_idle();
+        while !self.command_runs && !self.slow_post_runs {
             let is_idle = self.is_idle();
             let is_due = |turn: &mut Turn| match turn {
                 Turn::Post { post, .. } if !post.is_revision() => self.posts < WINDOW,
@@ -203,7 +205,9 @@ impl Outbox {
 
     /// Starts a post, and if it is a short text, those that wait behind it for the same room.
     fn start_posts(&mut self, number: u64, room: RoomName, post: Post) {
-        self.revision_runs = post.is_revision();
+        let is_person = self.asks && self.for_people;
+        let takes_name = is_person && profile::may_lack_name(&self.node, &room);
+        self.slow_post_runs = post.is_revision() || takes_name;
         let most = if is_short_text(&post) && self.node.knows_tokens() { BATCH.min(WINDOW - self.posts) } else { 1 };
         let mut posts = vec![(number, post)];
         let fits =
@@ -221,6 +225,7 @@ impl Outbox {
             let opening = || async { node.open_room(&node.resolve(&room, Vec::new()).await?).await };
             let open = if must_open { Box::pin(opening()).await } else { Ok(Room::new(node.clone(), room.clone())) };
             let posted = match open {
+                Ok(open) if takes_name => Box::pin(post_with_name(&open, &posts)).await,
                 Ok(open) => post_all(&open, &posts).await,
                 Err(problem) => Err(problem),
             };
@@ -239,6 +244,11 @@ impl Outbox {
 
 fn is_short_text(post: &Post) -> bool {
     matches!(post, Post::Text { text } if (1..=SHORT).contains(&text.len()))
+}
+
+async fn post_with_name(room: &Room, posts: &[(u64, Post)]) -> Result<Vec<Message>, Problem> {
+    profile::take_login_name(room).await?;
+    post_all(room, posts).await
 }
 
 /// Posts one post of any kind, or several texts. Returns their lines.

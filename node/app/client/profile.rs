@@ -50,10 +50,41 @@ pub(crate) async fn set_nick(
     Ok(problems)
 }
 
-/// Returns the name that is offered to a user without one.
+/// Returns the name that a person without one gets.
 pub(crate) fn login_name() -> Option<String> {
     let login = ["USER", "LOGNAME", "USERNAME"].iter().find_map(|name| std::env::var(name).ok());
     login.filter(|login| check_nick(login).is_ok())
+}
+
+/// Says how a person without a name will appear.
+pub(crate) fn name_notice(login: Option<&str>, author: AuthorId) -> String {
+    match login {
+        Some(login) => format!("you will appear as {login}; to change that, type /nick and a name"),
+        None => format!("you have no name, and will appear as the code {}; type /nick and a name", author.short()),
+    }
+}
+
+/// Whether [`take_login_name`] may have something to do in a room. This is cheap.
+pub(crate) fn may_lack_name(node: &Client, room: &RoomName) -> bool {
+    node.room_info(room).is_none_or(|info| info.nick.is_none()) && login_name().is_some()
+}
+
+/// Gives a person who has no name their login name. Call it just before they first write, because the node tells it to
+/// everybody at once.
+pub(crate) async fn take_login_name(room: &Room) -> Result<(), Problem> {
+    let node = room.client();
+    let Some(login) = login_name().filter(|_| may_lack_name(node, room.name())) else { return Ok(()) };
+    // The room's summary may lag behind, so this asks its task.
+    let is_nameless = room.members(1).await?.iter().any(|member| member.own && is_nameless(member));
+    if is_nameless && node.profile_state().await?.nick.is_none() {
+        node.change_state(StateChange::Nick(login)).await?;
+    }
+    Ok(())
+}
+
+/// Whether a member goes by the digits of their key.
+pub(crate) fn is_nameless(member: &Member) -> bool {
+    member.nick == member.author.short()
 }
 
 /// Opens a room for a script that posts. A `nick` holds only in this room.

@@ -35,6 +35,8 @@ pub(crate) struct Options {
     pub(crate) requests: bool,
     /// A notice that another process's node is used.
     pub(crate) attached: Option<String>,
+    /// What a person is told in its place, if that process is a chat, too.
+    pub(crate) second_window: Option<String>,
 }
 
 impl Options {

@@ -162,7 +162,10 @@ pub(crate) const COMMANDS: &[Slash] = &[
     slash("/dismiss", "stay in this room, though others moved to a new one", |arg| {
         arg.none(Command::Private(Action::Dismiss))
     }),
-    slash("/here [list|drop]", "trust this network in this room; or list, or drop one", |arg| {
+    slash("/here [new|list|drop]", "trust this network, or open a new room for it", |arg| {
+        if arg.text.eq_ignore_ascii_case("new") {
+            return Ok(Command::NewRoomHere);
+        }
         homes::Action::parse(arg.text).map(Command::Home)
     }),
     slash("/admit WHO", "let in somebody who is waiting for your approval", |arg| {
@@ -375,6 +378,8 @@ pub(crate) enum Command {
     Private(Action),
     Team(Box<super::team::Action>),
     Home(homes::Action),
+    /// Go to a [new room](homes::new_room) for the people on this network.
+    NewRoomHere,
     Device(devices::Action),
     File(files::Action),
     /// Show the topic.
@@ -418,6 +423,20 @@ impl Command {
             Self::Post(post) => !matches!(post, Post::Retraction { .. } | Post::Reaction { .. }),
             Self::Private(action) => matches!(action, Action::Invite(_) | Action::Remove { confirmed: true, .. }),
             command => matches!(command, Self::File(files::Action::Share(_))),
+        }
+    }
+
+    /// Whether others see the user's name by this.
+    pub(crate) fn shows_name(&self) -> bool {
+        use super::team::Action as Team;
+
+        match self {
+            Self::Post(_) | Self::File(files::Action::Share(_)) => true,
+            Self::Private(action) => {
+                matches!(action, Action::Message { .. } | Action::Invite(Some(_)) | Action::Accept(_) | Action::Move(_))
+            }
+            Self::Team(action) => matches!(**action, Team::Create { .. } | Team::Invite { .. }),
+            _ => false,
         }
     }
 
@@ -548,6 +567,16 @@ impl DefaultTarget {
             _ => answer,
         }
     }
+
+    /// For a script, which may be the bot itself: every line with the profile's key counts as its own.
+    pub(crate) fn of_script(post: &Post) -> Self {
+        let of_person = Self::of(post);
+        match post {
+            Post::Edit { .. } | Post::Retraction { .. } => Self { fits: is_revisable, ..of_person },
+            Post::Pin { .. } => of_person,
+            _ => Self { fits: |line| !line.own && !line.future, ..of_person },
+        }
+    }
 }
 
 /// Replaces each `:name:` in a post that was not typed as one line.
@@ -578,16 +607,6 @@ pub(crate) fn line(post: &Post) -> String {
         Post::Pin { pinned, .. } => if *pinned { "/pin" } else { "/unpin" }.to_owned(),
         Post::Topic { text } => format!("/topic {}", if text.is_empty() { "-" } else { text }),
         _ => String::new(),
-    }
-
-    /// For a script, which may be the bot itself: every line with the profile's key counts as its own.
-    pub(crate) fn of_script(post: &Post) -> Self {
-        let of_person = Self::of(post);
-        match post {
-            Post::Edit { .. } | Post::Retraction { .. } => Self { fits: is_revisable, ..of_person },
-            Post::Pin { .. } => of_person,
-            _ => Self { fits: |line| !line.own && !line.future, ..of_person },
-        }
     }
 }
 

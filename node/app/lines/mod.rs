@@ -23,6 +23,7 @@ use crate::client::execute::Outcome;
 use crate::client::outbox::{Finished, Outbox};
 use crate::client::printer::Printer;
 use crate::client::private::report::Private;
+use crate::client::profile;
 use crate::client::question::{Question, switch, typed};
 use crate::client::report::Report;
 use crate::client::rpc::{Client, Events, Notification, Problem};
@@ -202,20 +203,34 @@ impl Session {
             name: self.node.profile().to_owned(),
             listen: self.node.listeners(),
         });
-        if let Some(text) = self.options.attached.take() {
+        let is_person = self.is_typed && self.printer.is_text();
+        let second_window = self.options.second_window.take().filter(|_| is_person);
+        let is_second_window = second_window.is_some();
+        if let Some(text) = second_window.or(self.options.attached.take()) {
             self.printer.say(&Report::Notice(text));
         }
         for warning in self.node.warnings() {
             self.printer.say(&Report::Error { code: "profile".into(), message: warning });
         }
-        let is_person = self.is_typed && self.printer.is_text();
-        if is_person {
+        if is_person && !is_second_window {
             self.solitude = Some(nearby::Solitude::begin().wait(self.node.clone()).boxed());
+        }
+        if is_person {
             self.state = self.node.profile_state().await.map_err(|problem| self.printer.say(&problem.into())).ok();
         }
         // A script's own node has the nick for this run only.
         let nick = self.options.nick.take().filter(|_| is_person || self.node.attached_to().is_some());
-        self.outbox.begin(session::begin(self.node.clone(), self.options.rooms.clone(), nick, is_person));
+        let opening = session::begin(self.node.clone(), self.options.rooms.clone(), nick, is_person);
+        let node = self.node.clone();
+        self.outbox.begin(async move {
+            let mut outcome = opening.await;
+            let is_nameless = outcome.current.as_ref().is_some_and(|room| profile::may_lack_name(&node, room));
+            if is_person && is_nameless {
+                let notice = profile::name_notice(profile::login_name().as_deref(), node.author());
+                outcome.reports.push(Report::Notice(notice));
+            }
+            outcome
+        });
         let stop = loop {
             self.leave_if_done();
             if let Some(stop) = self.step().await {

@@ -14,8 +14,9 @@ use super::app::done::Done;
 use super::app::{App, Effect, Request, draw};
 use super::effects;
 use super::log::LogFile;
-use super::terminal::keyboard::Keyboard;
+use super::terminal::keyboard::{Input, Keyboard};
 use super::terminal::screen::Screen;
+use super::theme::{Ground, Theme};
 use crate::client::memory::{Kept, Memory};
 use crate::client::notify::desktop::{Desktop, Notify};
 use crate::client::outbox::{Finished, Outbox};
@@ -44,6 +45,8 @@ const TYPE_AHEAD: Duration = Duration::from_secs(2);
 const SAVING: Duration = Duration::from_secs(1);
 /// How long the node may take to carry out what was typed, and then to stop.
 const STOPPING: Duration = Duration::from_secs(10);
+
+const NOT_UTF8: &str = "this terminal does not use UTF-8, so your text is read as Latin-1; set the terminal to UTF-8";
 
 /// The chat and everything around it.
 pub(super) struct Chat {
@@ -135,6 +138,9 @@ impl Chat {
         let mut ticks = tokio::time::interval(Duration::from_secs(1));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut goes_on = Ok(true);
+        if self.options.theme == Ground::Auto {
+            goes_on = self.screen.ask_for_background().map(|()| true);
+        }
         while let Ok(true) = goes_on {
             goes_on = self.step(&mut ticks).await;
         }
@@ -231,6 +237,7 @@ impl Chat {
         match notification {
             Notification::Update(update) => self.app.update(update),
             Notification::Gone => {
+                self.app.second_window = None;
                 self.app.notice("the other distchat on this computer has stopped; reconnecting", true)
             }
             Notification::Back => {
@@ -280,7 +287,19 @@ impl Chat {
         self.app.done(done);
     }
 
-    fn input(&mut self, event: Event) -> std::io::Result<()> {
+    fn input(&mut self, input: Input) -> std::io::Result<()> {
+        match input {
+            Input::Event(event) => return self.event(event),
+            // The size in this event is not used.
+            Input::Resized => return self.event(Event::Resize(0, 0)),
+            Input::Background(ground) if self.options.theme == Ground::Auto => self.app.theme = Theme::new(ground),
+            Input::Background(_) => {}
+            Input::NotUtf8 => self.app.notice(NOT_UTF8, true),
+        }
+        Ok(())
+    }
+
+    fn event(&mut self, event: Event) -> std::io::Result<()> {
         if !self.app.entering {
             self.typed = Instant::now();
         }

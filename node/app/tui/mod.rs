@@ -46,17 +46,20 @@ pub(crate) struct Options {
 /// Runs the chat until its user leaves.
 pub(crate) async fn run(
     node: Client,
-    options: Options,
+    mut options: Options,
     signals: Signals,
     logs: Option<mpsc::Receiver<String>>,
 ) -> Result<(), Failure> {
     let failed =
         |error| Failure::unexpected(format!("the terminal cannot be used: {error}; for plain lines, add `| cat`"));
     let plain = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
-    let ground = if plain { Ground::None } else { options.theme };
-    let mut app = App::new(node.author(), Theme::new(ground), Clock::local(), clock::now_millis());
+    if plain {
+        options.theme = Ground::None;
+    }
+    let mut app = App::new(node.author(), Theme::new(options.theme), Clock::local(), clock::now_millis());
     app.login = crate::client::profile::login_name();
-    if let Some(text) = &options.session.attached {
+    app.second_window = options.session.second_window.take();
+    if let (Some(text), None) = (&options.session.attached, &app.second_window) {
         app.notice(text, false);
     }
     let log = remember(&node, &mut app).await;

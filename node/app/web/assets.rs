@@ -88,6 +88,7 @@ pub(super) const SOURCES: Sources = sources![
     "panels/hooks.js",
     "panels/join.js",
     "panels/moderation.js",
+    "panels/own-name.js",
     "panels/network.js",
     "panels/phone.js",
     "panels/room-menu.js",

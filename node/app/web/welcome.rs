@@ -53,7 +53,7 @@ operations! {
         Ok(listed(nearby::all_rooms(&self.web.node, room.as_ref()).await))
     }
 
-    /// Returns the login name, which may be empty, or nothing if the user has chosen a name.
+    /// Returns the name that the user gets with their first message, which may be empty, or nothing if they have one.
     #[operation("offered-name", Read, page = Owner)]
     fn offered_name(&self) -> Option<String> {
         let has_none = self.web.node.profile_state().await?.nick.is_none();

@@ -45,7 +45,7 @@ impl Stage {
 }
 
 fn settled(screen: &Screen) -> bool {
-    screen.contains("2 online") && screen.contains("in sync")
+    screen.contains("3 online") && screen.contains("in sync")
 }
 
 /// Types a line, and waits until the chats in `heard_by` show it. They must look at the same room.

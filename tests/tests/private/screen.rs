@@ -53,7 +53,7 @@ fn direct_message_rings_and_a_click_on_a_name_answers() {
     bob.send("/msg ann just for you");
     let screen = ann.wait_text("dm/bob 1@1");
     ann.wait_bell();
-    let (column, row) = screen.find("bob·").unwrap();
+    let (column, row) = screen.find("bob │").unwrap();
     ann.click(column, row);
     click(&ann, "send a direct message");
     ann.wait_text("just for you");
@@ -85,7 +85,7 @@ fn partner_is_listed_by_name_before_answering() {
     assert_eq!(room_of(&bob, "just for you"), "dm/ann");
     enter(&ann, "/join dm/bob");
     wait_room(&ann, "dm/bob");
-    ann.wait("bob among the members", |screen| screen.contains("just for you") && screen.contains("● bob·"));
+    ann.wait("bob among the members", |screen| screen.contains("just for you") && screen.contains("● bob"));
 }
 
 #[test]

@@ -108,10 +108,8 @@ fn first_commands_of_each_page_work() {
     let [open, chat] = commands("chat.md");
     ana.run(&open);
     ana.opens_page();
-    let _chats = [(&ana, "ana"), (&bo, "bo")].map(|(computer, name)| {
-        let named = answer(computer.start(&chat), &format!("to be {name}"), "");
-        answer(named, &format!("{name}·"), "hi")
-    });
+    let _chats = [(&ana, "ana"), (&bo, "bo")]
+        .map(|(computer, name)| answer(computer.start(&chat), &format!("you will appear as {name}"), "hi"));
     ana.gets("general", "<bo> hi");
     bo.gets("general", "<ana> hi");
 

@@ -143,7 +143,7 @@ fn starts_at_login_until_it_is_switched_off() {
         assert_eq!(served(&session, &ann, unit), process);
     }
     assert_eq!(run(&ann, "service status")["options"], installed["options"]);
-    page.run("await click('Quit'); await click('Quit'); await page.getByText('has quit').waitFor()");
+    page.run("await click('Quit'); await page.getByText('has quit').waitFor()");
     eventually("it ends for good", || session.systemctl(&format!("is-active {unit}")) == "inactive");
 
     session.systemctl(&format!("disable {unit}"));

@@ -39,7 +39,6 @@ fn chat_asks_which_name_is_meant() {
     lab.wait_text("three hi");
     enter(&ann, "/join general");
     enter(&ann, " /msg lab behind a space");
-    answer(&ann, "send it as a direct message");
     lab.wait_text("behind a space");
     assert_eq!(texts(node.launch(), "dm/lab"), ["three hi", "behind a space"]);
 }

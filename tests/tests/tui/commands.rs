@@ -21,9 +21,9 @@ fn action_is_shown_with_its_author() {
     enter(&ann, "/me waves");
     bob.wait_for("it", PATIENCE, |event| is_message(event, "waves") && event["form"] == "action");
     let screen = ann.wait_text(" waves");
-    assert!(screen.contains("* │ ann·"), "{screen}");
+    assert!(screen.contains("* │ ann waves"), "{screen}");
     bob.send("/me waves back");
-    ann.wait("his", |screen| screen.contains("* │ bob·") && screen.contains(" waves back"));
+    ann.wait("his", |screen| screen.contains("* │ bob waves back"));
 }
 
 #[test]
@@ -75,7 +75,7 @@ fn muted_author_is_hidden_until_unmuted() {
     ann.resize(100, 24);
     bob.say("buy this");
     // The chat asks for names at most once a second.
-    ann.wait("it, and his name", |screen| screen.contains("│ buy this") && screen.contains("● bob·"));
+    ann.wait("it, and his name", |screen| screen.contains("│ buy this") && screen.contains("● bob"));
     enter(&ann, "/mute bob");
     ann.wait("nothing of bob's", |screen| screen.contains("hidden now") && !screen.contains("buy this"));
     bob.say("buy that");

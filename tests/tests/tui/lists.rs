@@ -27,7 +27,6 @@ fn people_are_invited_muted_removed_and_blocked_from_menus() {
         [("/private Our Plans", "our-plans", "p/our-plans"), ("/team create Acme Inc", "acme-inc", "acme-inc/general")]
     {
         enter(&ann, typed);
-        click(&ann, &format!("use {name}"));
         wait_room(&ann, room);
         enter(&ann, "/invite");
         ann.wait_text("│ bob·");
@@ -48,15 +47,9 @@ fn people_are_invited_muted_removed_and_blocked_from_menus() {
     }
 
     enter(&ann, "/join #lobby");
-    click(&ann, "use lobby");
-    enter(&ann, "/block bob");
-    ann.wait_text("Block bob?");
-    click(&ann, "› cancel");
-    super::wait_typed(&ann, "/block bob");
-    ann.key(Key::Ctrl('u'));
+    wait_room(&ann, "lobby");
     menu(" block  ");
-    click(&ann, "  block bob");
-    ann.wait_text("blocked");
+    ann.wait_text("bob is blocked");
     menu("unblock");
 }
 

@@ -95,7 +95,7 @@ pub(crate) fn wait_gone(terminal: &Terminal, text: &str) -> Screen {
 
 /// Waits until a peer is connected and both hold the same messages.
 pub(crate) fn wait_company(terminal: &Terminal) -> Screen {
-    terminal.wait("somebody else", |screen| bar(screen).contains("1 online · in sync"))
+    terminal.wait("somebody else", |screen| bar(screen).contains("2 online · in sync"))
 }
 
 /// Waits for a text, and clicks it.

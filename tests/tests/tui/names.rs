@@ -37,7 +37,7 @@ fn a_name_that_looks_like_another_is_marked() {
     ann.wait("the other one, too", |screen| screen.contains("≈ana·"));
     bob.send("/nick carla");
     bob.say("then I am carla");
-    ann.wait_text("carla·");
+    ann.wait_text("carla │");
     bob.say("from now on");
     let screen = ann.wait_text("from now on");
     assert!(!screen.contains("≈carla"), "{screen}");
@@ -45,13 +45,13 @@ fn a_name_that_looks_like_another_is_marked() {
 
 #[test]
 fn user_without_a_nick_is_told_how_to_set_one() {
-    // Only the default profile has no name.
+    // Only the default profile has no name, and these tests have no login name.
     let ann = sit(Machine::loopback().chat("default").options(["--memory"]), SIZE);
-    let screen = ann.wait_text("/nick NAME changes that, F1 shows help");
+    let screen = ann.wait_text("you have no name, and will appear as the code ");
     enter(&ann, "who am I?");
     let after = ann.wait_text("│ who am I?");
-    let (_, row) = screen.find("you appear as").expect("it is in the same sentence");
-    let name = screen.row(row).split("you appear as ").nth(1).and_then(|rest| rest.get(..8)).unwrap().to_owned();
+    let (_, row) = screen.find("the code ").expect("it is in the same sentence");
+    let name = screen.row(row).split("the code ").nth(1).and_then(|rest| rest.get(..8)).unwrap().to_owned();
     assert!(after.contains(&format!("{name} │ who am I?")), "{screen}{after}");
     assert!(!after.contains("/nick"), "{after}");
 }

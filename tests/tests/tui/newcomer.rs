@@ -1,33 +1,148 @@
 //! A new user's first minutes, in any language.
 
-use distchat_tests::{Key, Machine, Terminal};
+use distchat_tests::{Key, Machine, Screen, Terminal, binary::workspace, skip};
 
-use super::{SIZE, bar, enter, sit, wait_company, wait_room, write_down};
+use super::{SIZE, bar, enter, sit, wait_company, wait_room, wait_typed, write_down};
+
+/// Whether the screen has four or more hex digits in a row, of which one is a number.
+fn has_code(screen: &Screen) -> bool {
+    let is_code = |word: &str| {
+        let is_hex = word.len() >= 4 && word.chars().all(|digit| digit.is_ascii_hexdigit());
+        is_hex && word.contains(|digit: char| digit.is_ascii_digit())
+    };
+    // The row above the first message has the year.
+    let mut rows = screen.rows().into_iter().filter(|row| !row.contains('─'));
+    rows.any(|row| row.split(|letter: char| !letter.is_alphanumeric()).any(is_code))
+}
 
 #[test]
-fn newcomer_takes_the_login_name_and_joins_the_others_with_a_key() {
+fn readme_command_and_hello_reach_another_host() {
+    let Some(lan) = skip::lan_or_skip(2) else { return };
+    let readme = std::fs::read_to_string(workspace().join("README.md")).unwrap();
+    let command = readme.split("```sh\n").nth(1).unwrap().lines().next().unwrap();
+    let options = command.strip_prefix("cargo run -- ").unwrap();
+    let [ann, bob] = [(0, "annie"), (1, "bobby")].map(|(host, login)| {
+        let launch = lan.host(host).chat(login).bare().env("USER", login).options(options.split(' '));
+        let terminal = Terminal::start(launch, (120, 24));
+        terminal.wait_text(&format!("you will appear as {login}; to change that, type /nick"));
+        terminal
+    });
+    let first = bob.wait("both", |screen| bar(screen).contains("2 online") && screen.contains("● somebody"));
+    assert!(!first.contains("annie") && !has_code(&first), "{first}");
+
+    enter(&ann, "hello");
+    let greeted = bob.wait("the greeting", |screen| screen.contains("annie │ hello") && screen.contains("● annie"));
+    assert!(!has_code(&greeted), "{greeted}");
+    let sent = ann.wait("her name", |screen| screen.contains("annie │ hello") && !screen.contains("will appear"));
+    assert!(!sent.contains("bobby"), "{sent}");
+}
+
+#[test]
+fn newcomer_joins_the_others_with_a_key_and_stays_nameless_until_writing() {
     let machine = Machine::loopback();
     let bob = machine.chat("bob").room("general").start();
     let ann = sit(machine.chat("default").env("USER", "annie"), SIZE);
-    assert!(bar(&ann.wait_text("to be annie")).contains("F1 help"));
+    assert!(bar(&ann.wait_text("you will appear as annie")).contains("F1 help"));
     ann.key(Key::Enter);
     ann.wait_text("F4 joins general: others are in general (1)");
     ann.key(Key::F(4));
     wait_room(&ann, "general");
-    enter(&ann, "/usr/bin is full :tada:");
-    assert_eq!(bob.wait_text("/usr/bin is full 🎉").nick, "annie");
+    wait_company(&ann);
+    let members = bob.ask("/who", "members");
+    assert!(!members.to_string().contains("annie"), "{members}");
+    ann.send_bytes(b"/usr/bin is full :tada:\r/me sighs\r");
+    assert_eq!(bob.wait_text("sighs").nick, "annie");
+    let history = bob.history();
+    assert_eq!(history[0].text, "/usr/bin is full 🎉");
+    assert_eq!(history[0].nick, "annie");
 }
 
 #[test]
-fn name_that_is_typed_first_is_not_posted() {
-    let gus = sit(Machine::loopback().chat("default").env("USER", "gus"), SIZE);
-    enter(&gus, "Gus");
-    gus.wait_text("yes, call me Gus");
-    gus.key(Key::Down);
-    gus.key(Key::Enter);
-    gus.wait_text("your name is now Gus");
-    enter(&gus, "hello");
-    assert!(!gus.wait_text("│ hello").contains("│ Gus"));
+fn login_name_is_only_for_a_person_without_a_name() {
+    let machine = Machine::loopback();
+    let reader = machine.chat("reader").start();
+    let nameless =
+        |folder: &str| machine.chat("default").data_dir(machine.directory().join(folder)).env("USER", "annie");
+
+    let renamed = sit(nameless("renamed"), SIZE);
+    renamed.send_bytes(b"/nick Gus\rchosen\r");
+    assert_eq!(reader.wait_text("chosen").nick, "Gus");
+
+    let second = sit(machine.chat("bob").env("USER", "annie"), SIZE);
+    enter(&second, "second profile");
+    assert_eq!(reader.wait_text("second profile").nick, "bob");
+
+    let in_lines = Terminal::start(nameless("lines").env("TERM", "dumb"), SIZE);
+    in_lines.wait_text("you will appear as annie");
+    enter(&in_lines, "line mode");
+    assert_eq!(reader.wait_text("line mode").nick, "annie");
+
+    let script = nameless("script").start();
+    script.say("piped");
+    assert_eq!(reader.wait_text("piped").nick, script.author()[..8]);
+}
+
+#[test]
+fn second_window_says_what_it_is_and_how_to_be_a_second_person() {
+    const HINT: &str = "this is a second window of the same person";
+    let machine = Machine::loopback();
+    let launch = machine.chat("default").env("USER", "annie").room("general");
+    let mut first = sit(launch.clone(), (120, 24));
+    let second = sit(launch, (200, 24));
+    second.wait("the hint", |screen| screen.contains(HINT) && screen.contains("`--name bob` starts a second person"));
+    enter(&second, "hello");
+    assert!(!first.wait_text("annie │ hello").contains(HINT));
+    assert!(second.wait_text("annie │ hello").contains(HINT));
+
+    super::stop(&mut first);
+    super::wait_gone(&second, HINT);
+    let bob = sit(machine.chat("bob").room("general"), SIZE);
+    bob.wait_text("annie │ hello");
+    wait_company(&second);
+}
+
+#[test]
+#[ignore = "slow"]
+fn second_window_does_not_advise_the_doctor() {
+    let Some(lan) = skip::lan_or_skip(1) else { return };
+    let Some(elsewhere) = skip::lan_or_skip(1) else { return };
+    let launch = lan.host(0).chat("ann");
+    let _first = sit(launch.clone(), (120, 24));
+    let second = sit(launch, (120, 24));
+    // This chat has started later, so the second window would have said it by then.
+    let later = Terminal::start(elsewhere.host(0).chat("bob"), (120, 24));
+    later.wait_text("run `distchat doctor`");
+    second.type_text("now");
+    let screen = wait_typed(&second, "now");
+    assert!(screen.contains("second window") && !screen.contains("doctor"), "{screen}");
+}
+
+#[test]
+fn latin1_text_arrives_and_the_user_is_told() {
+    let machine = Machine::loopback();
+    let bob = machine.chat("bob").start();
+    let ann = sit(machine.chat("ann"), SIZE);
+    ann.send_bytes(b"Gr\xfc\xdfe");
+    assert!(wait_typed(&ann, "Grüße").contains("this terminal does not use UTF-8"));
+    ann.send_bytes(b"\r\x1b[200~d\xe9j\xe0 vu\x1b[201~\rcaf\xe9\r");
+    for text in ["Grüße", "déjà vu", "café"] {
+        bob.wait_text(text);
+    }
+}
+
+#[test]
+fn rooms_of_a_team_with_a_long_name_are_told_apart() {
+    const ROOMS: &str = "general design dev hr sales random finance legal ops customer-support-europe \
+                         customer-support-asia customer-success";
+    let launch = Machine::loopback().chat("ann");
+    let rooms = ROOMS.split(' ').skip(1).map(|room| format!("/team room northwind-traders-international/{room}"));
+    write_down(launch.clone(), ["/team create northwind-traders-international".to_owned()].into_iter().chain(rooms));
+    let ann = Terminal::start(launch, SIZE);
+    ann.wait("twelve different rooms", |screen| {
+        let sides = screen.rows().into_iter().filter_map(|row| Some(row.split_once('│')?.0.get(2..)?.to_owned()));
+        let labels: std::collections::BTreeSet<String> = sides.filter(|side| side.contains('/')).collect();
+        labels.len() == 12 && screen.contains("/general") && screen.contains("-asia")
+    });
 }
 
 /// The emulator of these tests adds up the widths of code points, like tmux.
@@ -54,7 +169,7 @@ fn people_get_plain_words_and_true_counts_while_a_pipe_keeps_the_released_text()
     let piped = |words: &[&str], input: &[u8]| ann.clone().options(["--linger", "0"]).options(words).run(input);
     for (command, plain, released) in [
         ("usage", "ann [3 messages]", "ann [5 entries]"),
-        ("rooms", "3 messages, 0 online", "3 messages, 0 peers"),
+        ("rooms", "3 messages, nobody else online", "3 messages, 0 peers"),
         ("verify", "all messages are intact", "5 of 5 entries valid"),
     ] {
         let mut terminal = Terminal::start(ann.clone().options(["--linger", "0", command]), SIZE);

@@ -11,7 +11,7 @@ use std::{
 
 use distchat_tests::{
     Chat, Color, Key, Launch, Machine, PATIENCE, Screen, Terminal,
-    tame::{Allowed, assert_tame},
+    tame::{Allowed, BACKGROUND_QUESTION, assert_tame},
 };
 
 use super::{SIZE, enter, sit, stop, wait_company, wait_rings, wait_typed};
@@ -31,10 +31,24 @@ fn alone(change: impl FnOnce(Launch) -> Launch) -> Terminal {
 #[test]
 fn there_are_colours_for_a_light_ground_and_for_a_dark_one() {
     let light = alone(|launch| launch.options(["--theme", "light"]));
-    let dark = alone(|launch| launch);
+    let dark = alone(|launch| launch.options(["--theme", "dark"]));
     // 232 is almost black, 255 almost white.
     assert!(ground(&light.screen()) >= 250, "{}", light.screen());
     assert!(ground(&dark.screen()) <= 238, "{}", dark.screen());
+}
+
+#[test]
+fn colours_follow_the_terminal_unless_they_are_chosen() {
+    const WHITE: &[u8] = b"\x1b]11;rgb:ffff/ffff/ffff\x1b\\";
+    const BLACK: &[u8] = b"\x1b]11;rgb:1e1e/1e1e/1e1e\x07";
+    let is_asked = |terminal: &Terminal| terminal.raw().windows(8).any(|bytes| bytes == BACKGROUND_QUESTION);
+    for (theme, answer, bar) in [("auto", WHITE, 254), ("auto", BLACK, 236), ("auto", b"", 16), ("dark", WHITE, 236)] {
+        let ann = alone(|launch| if theme == "auto" { launch } else { launch.options(["--theme", theme]) });
+        assert_eq!(is_asked(&ann), theme == "auto");
+        // A slow terminal answers while the user types.
+        ann.send_bytes(&[b"hel", answer, b"lo"].concat());
+        assert_eq!(ground(&wait_typed(&ann, "hello")), bar, "{theme}");
+    }
 }
 
 #[test]

@@ -44,7 +44,7 @@ fn on_a_narrow_screen_the_bar_tells_of_other_rooms() {
     let (ann, bob) = pair();
     ann.resize(50, 20);
     bob.say("hello");
-    ann.wait("the count", |screen| screen.row(18).starts_with(" public · rust 1 · 1 online"));
+    ann.wait("the count", |screen| screen.row(18).starts_with(" public · rust 1 · 2 online"));
 }
 
 #[test]

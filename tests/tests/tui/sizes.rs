@@ -13,7 +13,7 @@ const TEXT: &str = "a sentence that is longer than a narrow window, so that it n
 fn resized(ann: &Terminal, columns: u16, rows: u16) -> Screen {
     ann.resize(columns, rows);
     ann.wait(&format!("a screen of {columns} by {rows}"), |screen| {
-        super::title(screen) == "lobby" && bar(screen).contains("1 online · in sync") && typed(screen) == "half a"
+        super::title(screen) == "lobby" && bar(screen).contains("2 online · in sync") && typed(screen) == "half a"
     })
 }
 
@@ -42,7 +42,7 @@ fn everything_stays_visible_and_in_its_place() {
     assert!(prose(&narrow, 2).contains("longer than a narrow window"), "{narrow}");
     assert!(narrow.contains("line 40") && !narrow.contains("line 25") && !narrow.contains("1 lobby"), "{narrow}");
     resized(&ann, 200, 60);
-    let wide = ann.wait_text("● bob·");
+    let wide = ann.wait_text("● bob");
     assert!(wide.contains(TEXT) && wide.contains("1 lobby"), "{wide}");
     // All lines, from the first.
     assert!((1..=40).all(|number| wide.contains(&format!("│ line {number} "))), "{wide}");
@@ -61,12 +61,11 @@ fn members_are_listed_where_there_is_room() {
     ann.type_text("half a");
     assert!(!resized(&ann, 95, 24).contains("● "));
     ann.resize(96, 24);
-    // She is listed by her key until she has said something.
-    ann.wait("both", |screen| screen.contains("● bob·") && screen.rows().concat().matches("● ").count() == 2);
+    ann.wait("both", |screen| screen.contains("● bob") && screen.rows().concat().matches("● ").count() == 2);
     ann.key(Key::F(2));
     ann.wait("no members", |screen| !screen.contains("● "));
     ann.key(Key::F(2));
-    ann.wait_text("● bob·");
+    ann.wait_text("● bob");
 }
 
 #[test]

@@ -10,17 +10,13 @@ use super::{SIZE, bar, enter, sit, transcript, wait_company, write_down};
 fn status_bar_shows_peers_and_sync_state() {
     let machine = Machine::loopback();
     let ann = sit(machine.chat("ann").options(["--memory"]), SIZE);
-    ann.wait("nobody", |screen| bar(screen).starts_with(" alone · "));
+    ann.wait("nobody", |screen| bar(screen).starts_with(" alone"));
     let mut bob = machine.chat("bob").start();
     wait_company(&ann);
     bob.say("hello");
     ann.wait_text("hello");
-    let print = bob.fingerprint().fingerprint;
-    let print = format!("{} {}", &print[..4], &print[4..8]);
-    // The same digits mean the same history.
-    ann.wait("the fingerprint", |screen| bar(screen).contains(&format!("in sync · {print} ")));
     bob.stop();
-    ann.wait("nobody", |screen| bar(screen).starts_with(" alone · "));
+    ann.wait("nobody", |screen| bar(screen).starts_with(" alone"));
 }
 
 #[test]
@@ -39,7 +35,7 @@ fn status_bar_shows_sync_progress() {
     let mut held = 0;
     ann.wait("how far it is", |screen| {
         let bar = bar(screen);
-        let Some((_, said)) = bar.split_once("1 online · catching up ") else { return false };
+        let Some((_, said)) = bar.split_once("2 online · catching up ") else { return false };
         let (here, rest) = said.split_once(" of ").expect("how many there are");
         assert!(rest.starts_with("6,00"), "{bar}");
         held = here.replace(',', "").parse().expect("a number");
@@ -47,7 +43,7 @@ fn status_bar_shows_sync_progress() {
     });
     assert!(held < LINES, "{held}");
     link.open();
-    ann.wait("all", |screen| screen.contains("│ line 6000.") && bar(screen).contains("1 online · in sync"));
+    ann.wait("all", |screen| screen.contains("│ line 6000.") && bar(screen).contains("2 online · in sync"));
 }
 
 #[test]
@@ -123,7 +119,7 @@ fn crashed_room_returns_with_all_messages() {
 #[test]
 fn startup_warnings_are_on_the_screen() {
     let machine = Machine::loopback();
-    let host = machine.chat("ann").start();
+    let host = machine.chat("ann").options(["daemon"]).start();
     let ann = sit(machine.chat("ann"), SIZE);
     ann.wait_text(&format!("using the running distchat (process {})", host.pid()));
 }

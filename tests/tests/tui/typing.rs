@@ -114,7 +114,7 @@ fn a_message_can_have_several_lines() {
 }
 
 #[test]
-fn a_short_paste_goes_in_and_a_long_one_asks_first() {
+fn pasted_lines_are_one_message() {
     let (ann, bob) = heard();
     ann.paste("first\nsecond");
     ann.wait("both lines", |screen| screen.rows().ends_with(&["› first", "  second"].map(str::to_owned)));
@@ -124,14 +124,7 @@ fn a_short_paste_goes_in_and_a_long_one_asks_first() {
     let long = long.join("\n");
     ann.wait("the line empty", |screen| typed(screen).is_empty());
     ann.paste(&long);
-    ann.wait_text("Paste 10 lines?");
-    ann.key(Key::Escape);
-    let screen = wait_gone(&ann, "Paste 10 lines?");
-    assert_eq!(typed(&screen), "", "{screen}");
-    ann.paste(&long);
-    ann.wait_text("Paste 10 lines?");
-    ann.key(Key::Enter);
-    ann.wait("the last of them", |screen| !screen.contains("Paste") && typed(screen) == "pasted 10");
+    ann.wait("the last of them", |screen| screen.contains("10 lines are pasted") && typed(screen) == "pasted 10");
     ann.key(Key::Enter);
     bob.wait_text(&long);
 }

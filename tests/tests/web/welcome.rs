@@ -6,33 +6,47 @@ use super::*;
 
 #[test]
 #[ignore = "slow"]
-fn newcomer_is_asked_for_a_name_until_they_answer_or_decline() {
+fn newcomer_writes_at_once_under_the_login_name_or_chooses_another() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    for (choice, name) in [(None, "annie"), (Some("Ann"), "Ann")] {
+        let machine = Machine::loopback();
+        let server = Server::start(machine.chat("default").env("USER", "annie"), &["--port", "0"]);
+        let bob = machine.chat("bob").room("general").start();
+        let mut ann = Browser::open(&machine, &server.url, DESKTOP);
+        ann.run(
+            "await page.getByText('You will appear as annie.').waitFor(); await page.getByText('Online · 2').waitFor()",
+        );
+        assert_accessible(&mut ann);
+        assert!(!bob.ask("/who", "members").to_string().contains("annie"));
+        if let Some(choice) = choice {
+            ann.run(&format!(
+                "await click('Choose a name'); await page.fill('dialog input', '{choice}'); await page.keyboard.press('Enter');
+                await page.getByText('You are {choice}').waitFor()"
+            ));
+        }
+        ann.run("await say('hello'); await page.locator('#name-note').waitFor({state: 'hidden'})");
+        assert_eq!(bob.wait_text("hello").nick, name);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn leaving_a_room_and_a_name_with_spaces_need_no_question() {
     if !skip::browser_or_skip() {
         return;
     }
     let machine = Machine::loopback();
-    let server = Server::start(machine.chat("default").env("USER", "annie"), &["--port", "0"]);
-    let bob = machine.chat("bob").room("general").start();
-    let asked = "await page.getByText('What is your name?').waitFor(); return page.inputValue('dialog input')";
-    // A line can be sent only while no dialog is open.
-    let unasked = |text: &str| {
-        format!(
-            "await page.reload(); await page.locator('#people li').first().waitFor(); await page.fill('#text', '{text}');
-            await click('Send'); await line('{text}').waitFor(); return page.locator('dialog[open]').count()"
-        )
-    };
+    let server = Server::start(machine.chat("ann"), &["--port", "0"]);
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
-    assert_eq!(ann.run(asked), "annie");
-    assert_accessible(&mut ann);
-    ann.run("await page.keyboard.press('Escape'); await page.waitForFunction(() => Object.keys(localStorage).some((key) => key.endsWith('greeted')))");
-    assert_eq!(ann.run(&unasked("nameless")), 0);
-
-    let another_browser = "await page.evaluate('localStorage.clear()')";
-    ann.run(&format!("{another_browser}; await page.reload(); {asked}"));
-    ann.run("await page.keyboard.type('Ann'); await page.keyboard.press('Enter'); await page.getByText('You are Ann').waitFor()");
-    ann.run(another_browser);
-    assert_eq!(ann.run(&unasked("named")), 0);
-    assert_eq!(bob.wait_text("named").nick, "Ann");
+    ann.run(
+        "await say('/private Our Plans'); await page.locator('#room-name').getByText('p/our-plans').waitFor();
+        await say('kept'); await line('kept').waitFor();
+        await click('Leave'); await page.getByText('and enter p/our-plans').waitFor();
+        await click('Join or create a room'); await page.fill('dialog input', 'p/our-plans'); await page.keyboard.press('Enter');
+        await line('kept').waitFor()",
+    );
 }
 
 #[test]

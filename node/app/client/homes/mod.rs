@@ -1,5 +1,6 @@
 //! What users do with the home networks of a public room, in a chat or with a command.
 
+pub(crate) mod new_room;
 pub(crate) mod report;
 
 use std::collections::BTreeSet;
@@ -36,7 +37,7 @@ impl Action {
             ["drop", number] => Self::Drop(Some(number.parse().map_err(|_| "`/here list` shows the numbers")?)),
             ["guard", "on"] => Self::Guard(true),
             ["guard", "off"] => Self::Guard(false),
-            _ => return Err("/here takes yes, list, drop [NUMBER], guard on, or guard off".to_owned()),
+            _ => return Err("/here takes yes, new, list, drop [NUMBER], guard on, or guard off".to_owned()),
         })
     }
 }

@@ -100,8 +100,10 @@ pub(crate) fn remedy(peer: &HeldPeer, run: &str) -> String {
         _ => (format!("`{run}here {room} --admit {key}`"), format!("{run}here {room}")),
     };
     let everybody = peer.network.as_ref().map(|_| format!(", and `{here}` everybody on this network"));
+    let can_open_room = run == "/" && peer.network.is_some();
+    let new_room = if can_open_room { "; `/here new` opens an empty room to chat with them" } else { "" };
     format!(
-        "{admit} lets them in{}, which merges their room of that name with yours for good",
+        "{admit} lets them in{}, which merges their room of that name with yours for good{new_room}",
         everybody.unwrap_or_default()
     )
 }

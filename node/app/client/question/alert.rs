@@ -23,9 +23,12 @@ use crate::client::slash::{self, Command, Typed};
 const NAMED: usize = 3;
 /// The titles of the questions that appear by themselves.
 pub(crate) const HOME: &str = "trusted network";
+pub(crate) const HELD: &str = "somebody new";
 pub(crate) const LINK: &str = "new device";
 pub(crate) const RELAY: &str = "relay";
 const MOVED: &str = "new room";
+/// The answer about held peers that gives nothing away.
+const NEW_ROOM: &str = "chat with them in a new room";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Alert {
@@ -113,20 +116,38 @@ pub(crate) async fn before_adding_home(node: &Client, room: &RoomName) -> Result
     let homes = node.homes(room.clone()).await?;
     let held = homes::held_in(node, room).await?;
     let is_home = homes.here.iter().all(|here| homes.homes.iter().any(|home| home.matches(here)));
-    let question = match held.is_empty() {
-        false => of_held(room, &held).question(),
-        true if is_home => return Ok(None),
-        true => {
-            let text = format!("This network is {}.\n{}", networks(&homes.here), merging(room));
-            let add = Command::Home(homes::Action::Add { confirmed: true });
-            Question::new(HOME, text).answer(home_label(room), add)
-        }
-    };
-    Ok(Some(Question { title: "trust this network?", ..question }))
+    if !held.is_empty() {
+        return Ok(Some(before_admitting(room, &held)));
+    }
+    let text = format!("This network is {}.\n{}", networks(&homes.here), merging(room));
+    let question = offering_home(Question::new("trust this network?", text), room);
+    Ok((!is_home).then_some(question))
 }
 
-fn home_label(room: &RoomName) -> String {
-    format!("trust everybody on this network in {room} (/here yes)")
+fn before_admitting(room: &RoomName, peers: &[HeldPeer]) -> Question {
+    let mut names: Vec<String> = peers.iter().take(NAMED).map(who).collect();
+    names.extend((peers.len() > NAMED).then(|| format!("{} more", peers.len() - NAMED)));
+    let text = format!("Waiting for your approval: {}.\n{}", names.join(", "), merging(room));
+    let mut question = Question::new("let them in?", text).about(room);
+    for peer in peers.iter().take(NAMED) {
+        let author = peer.person.author;
+        let label = format!("let in {} only (/admit {})", person(&peer.person), author.short());
+        question = question.answer(label, Command::Home(homes::Action::Admit(author.to_string())));
+    }
+    if is_any_here(peers) {
+        question = offering_home(question, room).answer(NEW_ROOM, Command::NewRoomHere);
+    }
+    question
+}
+
+/// Whether one of these is on a network of this computer, and not beyond its router.
+fn is_any_here(peers: &[HeldPeer]) -> bool {
+    peers.iter().any(|peer| peer.network.is_some())
+}
+
+fn offering_home(question: Question, room: &RoomName) -> Question {
+    let label = format!("trust everybody on this network in {room} (/here yes)");
+    question.answer(label, Command::Home(homes::Action::Add { confirmed: true }))
 }
 
 fn merging(room: &RoomName) -> String {
@@ -136,26 +157,20 @@ fn merging(room: &RoomName) -> String {
     )
 }
 
+/// No answer here gives anything away. Letting somebody in does, so that leads to [`before_admitting`].
 fn of_held(room: &RoomName, peers: &[HeldPeer]) -> Alert {
-    let mut names: Vec<String> = peers.iter().take(NAMED).map(who).collect();
-    names.extend((peers.len() > NAMED).then(|| format!("{} more", peers.len() - NAMED)));
-    let text = format!(
-        "Others here are in a room called {room}, too: {}. They need your approval, because they are new to your \
-         room, and not on a trusted network.\n{}",
-        names.join(", "),
-        merging(room),
-    );
-    let admit = |peer: &HeldPeer| {
-        let key = peer.person.author.short();
-        (format!("let in {} only (/admit {key})", person(&peer.person)), format!("/admit {}", peer.person.author))
-    };
-    let mut answers: Vec<_> = peers.iter().take(NAMED).map(admit).collect();
-    answers.extend(peers.iter().any(|peer| peer.network.is_some()).then(|| (home_label(room), "/here yes".to_owned())));
-    answers.push(("make a new private room for the people here".to_owned(), "/private here".to_owned()));
+    let mut answers = Vec::new();
+    let mut text =
+        format!("Somebody new is in a room called {room}, too. They cannot see yours, which is from another network.");
+    if is_any_here(peers) {
+        text += "\nDo you want to chat with them in a new room?";
+        answers.push((NEW_ROOM.to_owned(), "/here new".to_owned()));
+    }
+    answers.push((format!("let them read all of {room}…"), "/here".to_owned()));
     let count = if peers.len() == 1 { "1 person is".to_owned() } else { format!("{} people are", peers.len()) };
     let (summary, is_new) =
         (format!("{count} waiting for your approval to join {room}"), peers.iter().any(|peer| peer.is_new));
-    Alert { title: HOME, room: Some(room.clone()), summary, text, hint: "/here", answers, is_new }
+    Alert { title: HELD, room: Some(room.clone()), summary, text, hint: "/here", answers, is_new }
 }
 
 fn moved(room: RoomName, moves: &[Move]) -> Alert {

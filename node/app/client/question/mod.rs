@@ -60,6 +60,14 @@ impl Question {
     }
 }
 
+/// Returns a person's line as they mean it, where that needs no question: a room's name as other chats write it, or a private
+/// command behind a space. `known` are the rooms that they can see.
+pub(crate) fn as_meant(line: &str, known: &[RoomName]) -> String {
+    let is_command = !line.contains('\n') && typed::is_private_command(line);
+    let line = if is_command { line.trim_start() } else { line };
+    room_name::meant(line, known).unwrap_or_else(|| line.to_owned())
+}
+
 /// Returns the question about a line, if it needs one. `command` is what the line would do, unless it is invalid.
 pub(crate) async fn about_line(
     node: &Client,
@@ -68,7 +76,7 @@ pub(crate) async fn about_line(
     room: Option<&RoomName>,
 ) -> Option<Question> {
     let open = || Vec::from_iter(node.rooms().into_iter().map(|info| info.name));
-    if let Some(question) = typed::check(line, command, room).or_else(|| room_name::check(line, command, open)) {
+    if let Some(question) = typed::check(line, command, room) {
         return Some(question);
     }
     let command = command?;

@@ -1,8 +1,7 @@
-//! Offers a room's name for what people type in other chats: `design-team` for `Design Team`, and `general` for `#general`.
+//! Finds a room's name in what people type in other chats: `design-team` for `Design Team`, and `general` for `#general`.
 
 use distchat_node::RoomName;
 
-use super::{Question, audience};
 use crate::client::private::secret;
 use crate::client::slash::{self, Command, Slash};
 
@@ -41,24 +40,18 @@ pub(crate) fn corrected(line: &str) -> Option<(String, String)> {
     Some((name, line))
 }
 
-/// Returns the question that offers a name. `command` is what the line would do, unless it is invalid.
-pub(crate) fn check(line: &str, command: Option<&Command>, open: impl FnOnce() -> Vec<RoomName>) -> Option<Question> {
-    // A valid line may have options that pass for a part of the name.
-    let (name, corrected) = corrected(line).filter(|_| command.is_none() || line.contains('#'))?;
-    let meant = slash::read(corrected).command().ok()??;
-    // `#general` is a valid name, which may be in use.
-    if let Some(Command::Join(room) | Command::Leave(Some(room))) = command
-        && open().contains(room)
-    {
-        return None;
-    }
-    let label = match &meant {
-        Command::Join(room) => format!("use {}", audience(room)),
-        _ => format!("use {name}"),
+/// Returns a person's line with the name that they mean, if that is another. `known` are the rooms that they can see.
+pub(crate) fn meant(line: &str, known: &[RoomName]) -> Option<String> {
+    let (_, corrected) = corrected(line)?;
+    let is_meant_as_typed = match slash::read(line.to_owned()).command() {
+        // `#general` is a valid name, which may be in use.
+        Ok(Some(Command::Join(room) | Command::Leave(Some(room)))) if known.contains(&room) => true,
+        // A valid line may have options that pass for a part of the name.
+        Ok(_) => !line.contains('#'),
+        Err(_) => false,
     };
-    let text = format!("Names have no spaces, and need no #. Do you mean {name}?");
-    let question = Question::new("name", text).answer(label, meant).holding(line);
-    Some(command.into_iter().fold(question, |question, typed| question.answer("keep it as typed", typed.clone())))
+    let is_valid = slash::read(corrected.clone()).command().is_ok();
+    (is_valid && !is_meant_as_typed).then_some(corrected)
 }
 
 #[cfg(test)]

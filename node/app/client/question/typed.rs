@@ -1,6 +1,6 @@
-//! Lines that a user hardly means to post: an invitation, a relay's address, a link code, their name, and a misread private command.
+//! Lines that a user hardly means to post: an invitation, a relay's address, a link code, and a misread private command.
 
-use distchat_node::{LinkCode, Post, RoomName, check_nick};
+use distchat_node::{LinkCode, Post, RoomName};
 
 use super::{Question, audience};
 use crate::client::private::{Action, secret};
@@ -21,17 +21,6 @@ pub(crate) fn check(line: &str, command: Option<&Command>, room: Option<&RoomNam
         }
         _ => question.holding(line),
     })
-}
-
-/// Returns the question about the first line of a user without a name, if that may be the name.
-pub(crate) fn own_name(line: &str, command: &Command, room: &RoomName) -> Option<Question> {
-    let Command::Post(Post::Text { text }) = command else { return None };
-    let is_sentence = text.split_whitespace().count() > 3 || text.contains(['?', '!', ':', '/']);
-    let name = check_nick(text).ok().filter(|_| !is_sentence)?;
-    let question = Question::new("your name", format!("You have no name yet. Is \"{name}\" your name?"))
-        .answer(format!("yes, call me {name}"), Command::Nick(name.to_owned()))
-        .answer(format!("no, send it to {}", audience(room)), command.clone());
-    Some(question.holding(line))
 }
 
 /// Returns the warning for a script, whose line takes effect.
@@ -144,6 +133,10 @@ fn later_lines(command: &Command) -> Option<Question> {
         Question::new("direct message", format!("All these lines would go to {to}, and none to this room."))
             .answer(format!("send them all to {to}"), command.clone())
     })
+}
+
+pub(super) fn is_private_command(line: &str) -> bool {
+    private_command(line).is_some()
 }
 
 /// Reads a command that keeps a text out of this room. Returns a question's title and answer with it.

@@ -144,6 +144,11 @@ impl Client {
         self.0.host
     }
 
+    /// Whether another process runs the node, and is a chat or serves the page.
+    pub(crate) fn is_attached_to_chat(&self) -> bool {
+        self.attached_to().is_some() && self.remote().is_some_and(|remote| remote.hello.front_end == FrontEnd::Chat)
+    }
+
     pub(crate) fn author(&self) -> AuthorId {
         self.0.author
     }

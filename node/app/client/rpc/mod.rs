@@ -37,7 +37,7 @@ pub(crate) use client::Client;
 pub(crate) use events::{Events, Notification};
 pub(crate) use holder::{OpenError, running_node};
 pub(crate) use operation::{Call, Effect, Operation, PageAccess, encode, operations, verb_of};
-pub(crate) use operations::{TABLES, UPLOAD_PART};
+pub(crate) use operations::{Seen, TABLES, UPLOAD_PART};
 pub(crate) use problem::Problem;
 pub(crate) use room::Room;
 pub(crate) use verified::{Judged, Step, Wrong};

@@ -18,7 +18,8 @@ pub(super) fn room(row: &Row) -> String {
         None => "private",
     };
     let trouble = if ["open", "closed"].contains(&row.state) { String::new() } else { format!(", {}", row.state) };
-    format!("{name}: {}, {} online, {readers}{trouble}", count(row.messages, "message"), row.peers)
+    let others = if row.peers == 0 { "nobody else".to_owned() } else { count(row.peers as u64, "other") };
+    format!("{name}: {}, {others} online, {readers}{trouble}", count(row.messages, "message"))
 }
 
 /// Returns the host of an address.

@@ -172,9 +172,9 @@ fn people_see_who_can_read_a_room_and_one_line_of_addresses() {
     assert_eq!(
         shown(&mut view, Report::Catalogue { rooms: rooms.into() }),
         [
-            "p/x: 1 message, 2 online, private",
-            "acme/dev: 1 message, 2 online, team",
-            "x: 1 message, 2 online, public, paused",
+            "p/x: 1 message, 2 others online, private",
+            "acme/dev: 1 message, 2 others online, team",
+            "x: 1 message, 2 others online, public, paused",
             "a room that you are not in: 2 online"
         ]
     );

@@ -21,6 +21,8 @@ const WAITING: usize = 64;
 #[derive(Debug, Default)]
 pub(in crate::tui) struct Alerts {
     present: Vec<Alert>,
+    /// The new ones about which the user was asked, by title and room.
+    asked: Vec<(&'static str, Option<RoomName>)>,
     is_loading: bool,
     /// Whether something has happened that may have changed them since they were last requested.
     is_stale: bool,
@@ -106,8 +108,9 @@ impl App {
         let is_present = |question: &Question| {
             alerts.iter().any(|alert| (alert.title, &alert.room) == (question.title, &question.room))
         };
-        self.questions
-            .retain(|asked| ![alert::HOME, alert::LINK].contains(&asked.question.title) || is_present(&asked.question));
+        self.questions.retain(|asked| {
+            ![alert::HOME, alert::HELD, alert::LINK].contains(&asked.question.title) || is_present(&asked.question)
+        });
         // One proposal may replace another, so these are compared as a whole.
         let is_proposed = |question: &Question| alerts.iter().any(|alert| alert.question() == *question);
         self.questions.retain(|asked| asked.question.title != alert::RELAY || is_proposed(&asked.question));
@@ -116,11 +119,18 @@ impl App {
             // The answers name their room, which need not be listed.
             self.ask(None, proposal.question());
         }
-        let was_asked =
-            |alert: &Alert| before.iter().any(|old| old.is_new && (old.title, &old.room) == (alert.title, &alert.room));
-        for alert in alerts.iter().filter(|alert| alert.is_new && !was_asked(alert)) {
-            self.effects.extend(alert.room.clone().map(Request::KeepHeld).map(Effect::Request));
-            self.ask(alert.room.clone(), alert.question());
+        // Somebody who waits in several rooms causes one question, in the room on the screen.
+        let was_asked = std::mem::take(&mut self.alerts.asked);
+        for alert in alerts.iter().filter(|alert| alert.is_new) {
+            let subject = (alert.title, alert.room.clone());
+            let is_on_screen = alert.room.is_none() || alert.room == self.current;
+            if was_asked.contains(&subject) {
+                self.alerts.asked.push(subject);
+            } else if is_on_screen {
+                self.alerts.asked.push(subject);
+                self.effects.extend(alert.room.clone().map(Request::KeepHeld).map(Effect::Request));
+                self.ask(alert.room.clone(), alert.question());
+            }
         }
     }
 }

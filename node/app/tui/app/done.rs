@@ -1,6 +1,6 @@
 //! Handles the results of the chat's effects.
 
-use distchat_node::{Contact, Key, Post, ProfileState, RoomName, Thread, Unread};
+use distchat_node::{Contact, Key, Post, ProfileState, RoomName, Standing, Thread, Unread};
 
 use super::items::indexing;
 use super::popup::Popup;
@@ -173,6 +173,11 @@ impl App {
                 self.effects.push(Effect::Bare(lines));
             }
             Private::Joined(_) => self.notice(&note, false),
+            Private::Contact(contact) if contact.standing == Standing::Blocked => {
+                let name = contact.room.label();
+                let effect = "you get no direct messages or invitations from them";
+                self.notice(&format!("{name} is blocked: {effect}; /unblock {name} undoes that"), false);
+            }
             Private::Code { .. } => self.popup = Some(Popup::text("verify", lines)),
             Private::Remaining { room, .. } => match self.removing.take() {
                 Some(author) => self.confirm_removal(room, author, lines.join("\n")),

@@ -7,9 +7,8 @@ use ratatui::layout::{Position, Rect};
 use ratatui::style::{Modifier, Style};
 use ratatui::text::{Line, Span};
 
-use super::App;
 use super::popup::Popup;
-use super::status;
+use super::{App, room_labels, status};
 use crate::client::text::inbox::NO_ROOT;
 use crate::process::escape::visible;
 use crate::tui::transcript::notes::Notes;
@@ -23,6 +22,8 @@ const WITH_MEMBERS: u16 = 96;
 /// The minimum and maximum widths of these lists.
 const ROOMS: (usize, usize) = (12, 18);
 const MEMBERS: (usize, usize) = (12, 20);
+/// On a wide screen, the list of rooms may take one in so many columns.
+const ROOMS_SHARE: u16 = 6;
 /// The maximum height of the text that is being typed.
 const INPUT: usize = 6;
 const NOTICES: usize = 4;
@@ -96,9 +97,9 @@ pub(crate) fn draw(frame: &mut Frame<'_>, app: &mut App) {
     let area = frame.area();
     let shown = app.editor.shown(usize::from(area.width).saturating_sub(columns(PROMPT)));
     let input_rows = shown.rows.len().clamp(1, INPUT);
-    let greeting = status::greeting(app).map(|text| (text, false));
+    let hints = [status::greeting(app), status::second_window(app)].into_iter().flatten().map(|text| (text, false));
     let notices = app.notices.fresh(app.now).map(|notice| (notice.text.clone(), notice.error));
-    let notices: Vec<(String, bool)> = greeting.into_iter().chain(notices).take(NOTICES).collect();
+    let notices: Vec<(String, bool)> = hints.chain(notices).take(NOTICES).collect();
 
     // Divide the screen, from the bottom up.
     let mut left = area;
@@ -112,15 +113,18 @@ pub(crate) fn draw(frame: &mut Frame<'_>, app: &mut App) {
             .map(|room| columns(&visible(room.name.as_str())) + 2 * usize::from(room.is_silenced))
             .max()
             .unwrap_or(0);
-        let width = (widest + 6).clamp(ROOMS.0, ROOMS.1) as u16;
+        let most = ROOMS.1.max(usize::from(area.width / ROOMS_SHARE));
+        let width = (widest + 6).clamp(ROOMS.0, most) as u16;
         side = Rect { width, ..left };
         left = Rect { x: left.x + width + 1, width: left.width - width - 1, ..left };
     }
     let mut members = Rect::ZERO;
     if area.width >= WITH_MEMBERS && app.show_members {
-        let members_here = app.room().map_or(&[][..], |room| room.names.members());
-        let widest = members_here.iter().take(usize::from(left.height)).map(|member| member.nick.chars().count()).max();
-        let width = (widest.unwrap_or(0) + 8).clamp(MEMBERS.0, MEMBERS.1) as u16;
+        let widest = app.room().and_then(|room| {
+            let shown = room.names.members().iter().take(usize::from(left.height));
+            shown.map(|member| columns(&room.names.listed(member))).max()
+        });
+        let width = (widest.unwrap_or(0) + 3).clamp(MEMBERS.0, MEMBERS.1) as u16;
         left.width -= width + 1;
         members = Rect { x: left.right() + 1, width, ..left };
     }
@@ -301,8 +305,8 @@ fn draw_rooms(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rec
         let current = Some(&room.name) == app.current.as_ref();
         let count = status::marks(room);
         let number = if number < 9 { format!("{} ", number + 1) } else { "  ".to_owned() };
-        let name =
-            fit(&visible(room.name.as_str()), usize::from(area.width).saturating_sub(number.len() + columns(&count)));
+        let name_width = usize::from(area.width).saturating_sub(number.len() + columns(&count));
+        let name = room_labels::label(&room.name, app.room_names(), name_width);
         let style = match (current, room.mentions, room.unread) {
             (true, ..) => app.theme.strong,
             (_, 1.., _) => app.theme.mention,
@@ -344,7 +348,7 @@ fn draw_members(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(R
         if member.own {
             name = name.add_modifier(Modifier::BOLD);
         }
-        let text = fit(&names.shown(member.author, &member.nick), usize::from(area.width).saturating_sub(3));
+        let text = fit(&names.listed(member), usize::from(area.width).saturating_sub(3));
         let fork = if member.forked { "⑂" } else { "" };
         let line =
             Line::from(vec![Span::styled(dot, style), Span::styled(text, name), Span::styled(fork, app.theme.warning)]);

@@ -1,7 +1,7 @@
 //! Handles keys, the mouse and pastes.
 
 use crossterm::event::{KeyCode, KeyEvent, KeyEventKind, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
-use distchat_node::{Key, links};
+use distchat_node::{Key, MAX_BODY, links};
 
 use super::draw::{self, Target};
 use super::popup::Popup;
@@ -16,7 +16,7 @@ use crate::tui::transcript::page;
 
 /// How many rows the wheel moves.
 const WHEEL: isize = 3;
-/// The user is asked about pastes of more lines than this.
+/// The user is told how long a paste of more lines than this is, since the input shows only its end.
 const PASTE: usize = 3;
 
 /// What `F1` shows besides the commands.
@@ -259,16 +259,10 @@ impl App {
         match (popup, key.code) {
             (_, KeyCode::Esc) => self.popup = None,
             (_, KeyCode::Char('c')) if key.modifiers.contains(KeyModifiers::CONTROL) => self.popup = None,
-            (Popup::Paste { text }, KeyCode::Enter | KeyCode::Char('y')) => {
-                self.editor.insert(text);
-                self.popup = None;
-            }
             (Popup::List(list), KeyCode::Enter) => {
                 let at = list.at;
                 self.choose(at);
             }
-            (Popup::Paste { .. }, KeyCode::Char('n')) => self.popup = None,
-            (Popup::Paste { .. }, _) => {}
             (popup, KeyCode::Up) => popup.scroll(-1),
             (popup, KeyCode::Down) => popup.scroll(1),
             (popup, KeyCode::PageUp) => popup.scroll(-page),
@@ -291,11 +285,19 @@ impl App {
         let text = text.strip_suffix('\n').unwrap_or(&text);
         self.completion = None;
         self.questions.iter_mut().for_each(|asked| asked.at = 0);
-        if text.lines().count() > PASTE {
-            self.popup = Some(Popup::Paste { text: text.to_owned() });
-        } else if !self.edit_filter(|filter| filter.push_str(text)) {
-            self.editor.insert(text);
-            self.offer_to_share();
+        if text.len() > MAX_BODY {
+            let why = format!("nothing was pasted: it has {} bytes, and a message at most {MAX_BODY}", text.len());
+            return self.notice(&format!("{why}; /share sends a file"), true);
+        }
+        let lines = text.lines().count();
+        if lines <= PASTE && self.edit_filter(|filter| filter.push_str(text)) {
+            return;
+        }
+        self.editor.insert(text);
+        self.offer_to_share();
+        if lines > PASTE {
+            self.popup = None;
+            self.notice(&format!("{lines} lines are pasted; Enter sends them as one message, Ctrl-Z undoes"), false);
         }
     }
 

@@ -14,6 +14,7 @@ mod list;
 mod people;
 mod popup;
 mod question;
+mod room_labels;
 mod rooms;
 mod status;
 mod thread;
@@ -145,10 +146,12 @@ pub(super) struct App {
     /// The first one is on the screen, in place of the popup.
     questions: VecDeque<Asked>,
     pub(super) notices: Notices,
-    /// Whether a user without a name is told how others see them. Ends when the user dismisses the notices.
+    /// Whether the hints for the start are shown. Ends when the user dismisses the notices.
     pub(super) greets: bool,
-    /// The name that is offered to a user without one.
+    /// The name that a user without one gets with their first message.
     pub(super) login: Option<String>,
+    /// What to say while another chat of the same profile runs the node.
+    pub(super) second_window: Option<String>,
     /// How far the own clock is ahead of the others', in milliseconds, if that is worth telling.
     pub(super) clock_off: Option<i64>,
     /// Whether members are shown where there is room for them.
@@ -210,6 +213,7 @@ impl App {
             notices: Notices::default(),
             greets: true,
             login: None,
+            second_window: None,
             clock_off: None,
             show_members: true,
             focused: true,
@@ -247,6 +251,10 @@ impl App {
         self.rooms.iter_mut().find(|room| room.name == *current)
     }
 
+    fn room_names(&self) -> impl Iterator<Item = &RoomName> + Clone {
+        self.rooms.iter().map(|room| &room.name)
+    }
+
     pub(super) fn room_named(&mut self, name: &RoomName) -> Option<&mut RoomView> {
         self.rooms.iter_mut().find(|room| room.name == *name)
     }
@@ -268,6 +276,11 @@ impl App {
                 self.open(info.name.clone());
             }
             if let Some(room) = self.rooms.get_mut(at) {
+                // The status bar counts the members, so they must not wait for the next tick.
+                let has_other_peers = room.info.as_ref().map_or(0, |known| known.peers) != info.peers;
+                if has_other_peers && self.current.as_ref() == Some(&room.name) {
+                    self.effects.push(Effect::Request(Request::Members(room.name.clone())));
+                }
                 room.info = Some(info);
                 due.extend(room.due().into_iter().map(|message| (room.name.clone(), message)));
             }

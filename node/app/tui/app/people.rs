@@ -13,11 +13,6 @@ use crate::process::escape::visible;
 use crate::tui::lists::{Content, Source};
 use crate::tui::transcript::names::named;
 
-pub(super) fn before_blocking(name: &str, who: String) -> Question {
-    let text = format!("Block {name}? You will get no direct messages or invitations from them. /unblock undoes it.");
-    Question::new("block", text).answer(format!("block {name}"), Command::Private(Action::Block(who)))
-}
-
 pub(super) fn invitees(room: &RoomName, content: &Content, filter: &str) -> Vec<Item> {
     let invite = |who: Option<Vec<String>>| match room.team() {
         Some(team) => {
@@ -59,7 +54,7 @@ impl App {
         let Some(room) = self.room() else { return Vec::new() };
         let others = room.names.members().iter().filter(|member| !member.own && fits(&member.nick, filter));
         let others = others.map(|member| {
-            let text = format!("{} {}", if member.online { '●' } else { '○' }, room.names.of(member.author));
+            let text = format!("{} {}", if member.online { '●' } else { '○' }, named(member.author, &member.nick));
             Item::plain(text, Choice::Open(Source::Person(member.author)))
         });
         let invite = || Item::plain("invite somebody", Choice::Open(Source::Invitees(room.name.clone())));
@@ -79,7 +74,7 @@ impl App {
             },
             match self.contacts.iter().any(|it| it.author == author && it.standing == Standing::Blocked) {
                 true => run("unblock", Command::Private(Action::Unblock(key()))),
-                false => Item::plain("block", Choice::Ask(before_blocking(&self.person(author), key()))),
+                false => run("block", Command::Private(Action::Block(key()))),
             },
         ];
         if let Some(team) = room.team() {

@@ -10,7 +10,7 @@ use super::App;
 use super::draw::Target;
 use super::list::{Item, List};
 use super::question::Asked;
-use crate::process::escape::{visible, visible_start};
+use crate::process::escape::visible;
 use crate::tui::wrap::{Piece, columns, fit, span_columns, wrap};
 
 /// How many rows a line can take.
@@ -23,8 +23,6 @@ const BESIDE: usize = 30;
 pub(crate) enum Popup {
     /// Lines to read, already escaped, and the number of the first row that is shown.
     Text { title: String, lines: Vec<String>, top: usize },
-    /// The question whether to paste a long text.
-    Paste { text: String },
     /// Something to choose from.
     List(Box<List>),
     /// A question that waits for its answer.
@@ -45,7 +43,7 @@ impl Popup {
             // The next frame finds out where the last row is.
             Self::Text { top, .. } => *top = top.saturating_add_signed(step),
             Self::List(list) => list.at = list.at.saturating_add_signed(step).min(list.items.len().saturating_sub(1)),
-            Self::Paste { .. } | Self::Question(_) => {}
+            Self::Question(_) => {}
         }
     }
 
@@ -56,7 +54,7 @@ impl Popup {
     }
 
     /// Returns the title and the rows, of at most `width` columns.
-    fn rows(&self, app: &App, width: usize) -> (String, Vec<Row>) {
+    fn rows(&self, width: usize) -> (String, Vec<Row>) {
         let wrapped = |line: &str| {
             let pieces = [(line.to_owned(), Style::new())];
             let (rows, _) = wrap(Vec::new(), vec![Span::raw("  ")], &pieces, width, ROWS);
@@ -68,15 +66,6 @@ impl Popup {
                 // In a narrow popup, the blanks between the columns of a table would take the place of its text.
                 let rows = lines.iter().flat_map(|line| if all_fit { wrapped(line) } else { wrapped(&squeezed(line)) });
                 (title.clone(), rows.collect())
-            }
-            Self::Paste { text } => {
-                let count = text.lines().count();
-                let start = text.lines().take(8).map(|line| visible_start(line, 200));
-                let start = start.chain((count > 8).then(|| "…".to_owned()));
-                let mut rows: Vec<Row> = wrapped(&format!("Paste {count} lines? They become one message.\n")).collect();
-                rows.extend(start.map(|line| (Line::styled(fit(&line, width), app.theme.dim), None)));
-                rows.extend(wrapped("\nEnter pastes them, Esc cancels."));
-                ("paste".to_owned(), rows)
             }
             Self::List(list) if list.items.is_empty() => {
                 (list.title.clone(), wrapped("there is nothing here").collect())
@@ -114,14 +103,13 @@ impl Popup {
             }
             Self::List(list) => showing(list.at),
             Self::Question(asked) => showing(asked.at),
-            Self::Paste { .. } => 0,
         }
     }
 
     /// Draws the popup in the middle of the screen.
     pub(super) fn draw(&mut self, buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rect, Target)>) {
         // On each side, there are a border and a blank.
-        let (title, rows) = self.rows(app, usize::from(area.width).saturating_sub(4));
+        let (title, rows) = self.rows(usize::from(area.width).saturating_sub(4));
         let widest = rows.iter().map(|(row, _)| span_columns(&row.spans)).max().unwrap_or(0).max(columns(&title) + 4);
         let width = u16::try_from(widest + 4).unwrap_or(u16::MAX).clamp(20.min(area.width), area.width);
         let height = u16::try_from(rows.len() + 2).unwrap_or(u16::MAX).min(area.height);

@@ -4,15 +4,17 @@ use distchat_node::{RelayState, RoomRef, RoomState, Standing, SyncState, Trust};
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
-use super::App;
+use super::{App, room_labels};
 use crate::client::private::report::trust;
-use crate::client::{clock, nearby, report};
+use crate::client::{clock, nearby, profile, report};
 use crate::process::escape::visible;
 use crate::tui::room::RoomView;
 use crate::tui::theme::Theme;
 
 /// If fewer messages than this are still to come, the bar does not mention them.
 const FEW: u64 = 50;
+/// How many columns the name of another room may take.
+const OTHER_ROOM: usize = 16;
 
 /// Returns the status bar. On a narrow screen it also shows unread messages in other rooms.
 pub(super) fn line(app: &App, narrow: bool, with_audience: bool) -> Line<'static> {
@@ -35,15 +37,14 @@ pub(super) fn line(app: &App, narrow: bool, with_audience: bool) -> Line<'static
         if narrow {
             for other in app.rooms.iter().filter(|other| other.name != room.name && other.has_news()) {
                 let style = if other.mentions > 0 { theme.mention } else { theme.unread };
-                say(format!("{} {}", visible(other.name.as_str()), news(other)), style);
+                let label = room_labels::label(&other.name, app.room_names(), OTHER_ROOM);
+                say(format!("{label} {}", news(other)), style);
             }
         }
         if room.is_silenced {
             say("silenced".to_owned(), plain);
         }
         room_state(room, app.typists(), theme, &mut say);
-    } else {
-        say(peers(app.peers), plain);
     }
     if let Some(offset_ms) = app.clock_off {
         let direction = if offset_ms < 0 { "behind" } else { "ahead" };
@@ -94,53 +95,50 @@ fn room_state(room: &RoomView, typists: Option<String>, theme: &Theme, say: &mut
             Some(RelayState::Connecting) => say("connecting to the relay".to_owned(), plain),
             Some(_) => say("cut off from the relay: /via".to_owned(), theme.warning),
         },
-        SyncState::Comparing => say(peers(info.peers), plain),
+        SyncState::Comparing => say(online(room), plain),
         SyncState::CatchingUp { held, of } if of.saturating_sub(held) > FEW => {
-            say(peers(info.peers), plain);
+            say(online(room), plain);
             say(format!("catching up {} of {}", thousands(held), thousands(of)), theme.warning);
         }
         SyncState::CatchingUp { .. } | SyncState::InSync => {
-            say(peers(info.peers), plain);
+            say(online(room), plain);
             say("in sync".to_owned(), theme.good);
         }
     }
     if info.missing > 0 {
         say(format!("{} missing", thousands(info.missing)), theme.warning);
     }
-    // In place of the fingerprint, so that it fits on a narrow screen, and takes no row from the transcript.
     if let Some(typists) = typists {
-        return say(typists, plain);
+        say(typists, plain);
     }
-    let hex = info.fingerprint.to_string();
-    say(format!("{} {}", hex.get(..4).unwrap_or_default(), hex.get(4..8).unwrap_or_default()), plain);
 }
 
-fn peers(count: usize) -> String {
-    format!("{count} online")
+/// Counts people, as the list of members does. The user is one of them, on however many computers.
+fn online(room: &RoomView) -> String {
+    match room.names.members().iter().filter(|member| member.online).count() {
+        0 | 1 => "only you online".to_owned(),
+        count => format!("{count} online"),
+    }
 }
 
-/// Tells a user without a name how others see them.
+/// Tells a user without a name how they will appear. The login name is shown until it goes out.
 pub(super) fn greeting(app: &App) -> Option<String> {
-    let key = app.own.short();
-    is_greeted(app).then(|| match offered_nick(app) {
-        Some(login) => format!("you appear as {key}; type /nick and your name, or only Enter to be {login}"),
-        None => format!("you appear as {key}; /nick NAME changes that, F1 shows help"),
-    })
+    let info = app.room()?.info.as_ref()?;
+    let is_nameless = info.nick.is_none() && app.state.nick.is_none();
+    let is_due = app.greets || app.login.is_some();
+    (is_nameless && is_due).then(|| visible(&profile::name_notice(app.login.as_deref(), app.own)).into_owned())
 }
 
-pub(super) fn is_greeted(app: &App) -> bool {
-    app.greets && app.room().and_then(|room| room.info.as_ref()).is_some_and(|info| info.nick.is_none())
-}
-
-/// Returns the name that Enter accepts now.
-pub(super) fn offered_nick(app: &App) -> Option<&str> {
-    app.login.as_deref().filter(|_| is_greeted(app) && app.room().is_some_and(|room| room.selected.is_none()))
+/// Says that this is a second window: at the start, and while that may be why the user is alone.
+pub(super) fn second_window(app: &App) -> Option<String> {
+    let is_alone = app.room().is_some_and(|room| room.is_alone() && room.name.is_public());
+    app.second_window.clone().filter(|_| app.greets || is_alone)
 }
 
 /// Tells a user who is alone where the others are, or how to find out.
 pub(super) fn nearby(app: &App) -> Option<String> {
     let room = app.room().filter(|room| room.is_alone())?;
-    if room.suggests_doctor {
+    if room.suggests_doctor && app.second_window.is_none() {
         return Some(nearby::DOCTOR.to_owned());
     }
     let rooms = &room.nearby;

@@ -2,10 +2,10 @@
 
 use distchat_node::{Key, Page, Post, RoomName};
 
-use super::{App, Effect, Request, people, status};
+use super::{App, Effect, Request};
 use crate::client::emoji;
 use crate::client::private::{Action, moving::Moving, secret};
-use crate::client::question::{room_name, switch, typed};
+use crate::client::question::{self, switch, typed};
 use crate::client::report::COPIES_STAY;
 use crate::client::slash::{self, Command, DefaultTarget};
 use crate::tui::lists::{Content, Source};
@@ -19,39 +19,27 @@ impl App {
     /// Sends the typed message, or carries out the typed command.
     pub(super) fn enter(&mut self) {
         if self.editor.text().trim().is_empty() {
-            if let Some(login) = status::offered_nick(self).map(str::to_owned) {
-                self.dismiss_notices();
-                return self.command(Command::Nick(login));
-            }
             return self.toggle_selected();
         }
         if self.leaving {
             return self.notice("you are leaving, so this is not sent; Ctrl-C leaves at once", true);
         }
         if self.entering {
-            return self.notice("the private room is not open yet, so this was not sent", true);
+            return self.notice("the other room is not open yet, so this was not sent", true);
         }
-        let (text, is_greeted) = (self.editor.take(), status::is_greeted(self));
+        let text = question::as_meant(&self.editor.take(), &self.known_rooms());
         self.dismiss_notices();
         self.history.add(&text, self.current.as_ref());
-        let (read, room) = (slash::read_typed(emoji::expand(&text)).command(), self.current.clone());
+        let read = slash::read_typed(emoji::expand(&text)).command();
         let command = read.as_ref().ok().and_then(Option::as_ref);
-        let open: Vec<RoomName> = self.rooms.iter().map(|room| room.name.clone()).collect();
+        let room = self.current.clone();
+        let open: Vec<RoomName> = self.room_names().cloned().collect();
         let namesake = command.and_then(|command| switch::check_join(&text, command, &open));
         let is_attempt = namesake.is_some() || switch::is_attempt(&text, room.as_ref(), switch::Input::Screen);
-        let own_name = command.filter(|_| is_greeted).and_then(|it| typed::own_name(&text, it, room.as_ref()?));
-        // After cancelling, the next line is still the first.
-        self.greets = own_name.is_some();
         let question = typed::check(&text, command, room.as_ref())
             .or(namesake)
-            .or_else(|| room_name::check(&text, command, || open))
-            .or_else(|| match command? {
-                Command::Private(Action::Block(who)) => Some(people::before_blocking(who, who.clone()).holding(&*text)),
-                _ => None,
-            })
             .or_else(|| switch::check(&text, command.filter(|_| self.astray)?, room.as_ref()?))
-            .or_else(|| self.alerts.check(&text, command?, room.as_ref()?))
-            .or(own_name);
+            .or_else(|| self.alerts.check(&text, command?, room.as_ref()?));
         // Until it has succeeded.
         self.astray |= is_attempt;
         self.removing = None;
@@ -66,6 +54,12 @@ impl App {
             (None, Ok(command)) => command.into_iter().for_each(|command| self.command(command)),
             (None, Err(complaint)) => self.notice(&secret::hide(&complaint.message), true),
         }
+    }
+
+    /// Returns the rooms that are open, joined or suggested.
+    fn known_rooms(&self) -> Vec<RoomName> {
+        let suggested = self.room().into_iter().flat_map(|room| &room.nearby).map(|(name, _)| name);
+        self.room_names().chain(&self.state.joined).chain(suggested).cloned().collect()
     }
 
     pub(super) fn toggle_selected(&mut self) {
@@ -173,7 +167,8 @@ impl App {
             Command::Private(Action::Remove { confirmed: true, .. } | Action::Move(Moving { confirmed: true, .. })) => {
                 (self.astray, self.entering) = (true, true)
             }
-            Command::Private(
+            Command::NewRoomHere
+            | Command::Private(
                 Action::Create(..) | Action::Accept(_) | Action::Message { .. } | Action::Rebind { .. },
             ) => self.entering = true,
             Command::Lines(Page::Newest(ref mut count)) => *count = HISTORY.min(*count),

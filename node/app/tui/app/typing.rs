@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use distchat_node::{AuthorId, RoomName, Typist};
 
 use super::{App, Request};
-use crate::process::escape::visible_start;
 use crate::tui::transcript::names::named;
 
 const RENEWAL_MS: u64 = Typist::RENEWAL.as_secs() * 1000;
@@ -64,7 +63,7 @@ impl App {
         let (authors, _) = self.typing.others.get(&room.name).filter(|(_, at)| self.now.abs_diff(*at) < STALE_MS)?;
         let name = |author: &AuthorId| match room.names.get(author) {
             Some(member) if member.nick_shared => named(*author, &member.nick),
-            Some(member) => visible_start(&member.nick, 32),
+            Some(member) => room.names.listed(member),
             None => "somebody".to_owned(),
         };
         Some(match &authors[..] {

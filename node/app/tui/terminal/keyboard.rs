@@ -6,53 +6,101 @@
 //! delayed the chat by tens of milliseconds.
 
 use std::io;
-use std::time::Duration;
 
 use crossterm::event::Event;
 use tokio::sync::mpsc;
 
-use super::paste;
+use crate::tui::theme::Ground;
 
 /// How many events may wait to be handled. Further ones wait in the terminal.
 const QUEUE: usize = 64;
 
-/// The events from the terminal.
-pub(crate) struct Keyboard(mpsc::Receiver<io::Result<Event>>);
+/// Something from the terminal.
+#[derive(Debug)]
+#[cfg_attr(not(unix), expect(dead_code, reason = "the console of Windows sends only events"))]
+pub(crate) enum Input {
+    Event(Event),
+    Resized,
+    /// The answer to [`Screen::ask_for_background`](super::screen::Screen::ask_for_background).
+    Background(Ground),
+    /// The last text was not UTF-8, and was read as Latin-1.
+    NotUtf8,
+}
+
+/// The input from the terminal.
+pub(crate) struct Keyboard {
+    queue: mpsc::Receiver<io::Result<Input>>,
+    #[cfg(unix)]
+    resizes: tokio::signal::unix::Signal,
+}
 
 impl Keyboard {
-    /// Starts the thread. It ends when the terminal is gone, or with the first event that nobody receives. If no event
+    /// Starts the thread. It ends when the terminal is gone, or with the first input that nobody receives. If none
     /// comes, the thread does not keep the program from ending.
     pub(crate) fn open() -> io::Result<Self> {
-        let (events, queue) = mpsc::channel(QUEUE);
+        let (inputs, queue) = mpsc::channel(QUEUE);
         std::thread::Builder::new().name("keyboard".to_owned()).spawn(move || {
-            let error = loop {
-                match read() {
-                    Ok(read) => {
-                        if read.into_iter().any(|event| events.blocking_send(Ok(event)).is_err()) {
-                            return;
-                        }
-                    }
-                    Err(error) => break error,
-                }
-            };
-            // This fails only if the chat has ended.
-            let _ = events.blocking_send(Err(error));
+            if let Err(error) = forward(&inputs) {
+                // This fails only if the chat has ended.
+                let _ = inputs.blocking_send(Err(error));
+            }
         })?;
-        Ok(Self(queue))
+        Ok(Self {
+            queue,
+            #[cfg(unix)]
+            resizes: tokio::signal::unix::signal(tokio::signal::unix::SignalKind::window_change())?,
+        })
     }
 
-    /// Returns the next event, or `None` when the terminal is gone. Cancel safe.
-    pub(crate) async fn next(&mut self) -> Option<io::Result<Event>> {
-        self.0.recv().await
+    /// Returns the next input, or `None` when the terminal is gone. Cancel safe.
+    pub(crate) async fn next(&mut self) -> Option<io::Result<Input>> {
+        #[cfg(unix)]
+        let resized = self.resizes.recv();
+        #[cfg(not(unix))]
+        let resized = std::future::pending::<Option<()>>();
+        tokio::select! {
+            Some(()) = resized => Some(Ok(Input::Resized)),
+            input = self.queue.recv() => input,
+        }
     }
 }
 
-/// Blocks until there is input.
-fn read() -> io::Result<Vec<Event>> {
-    let first = crossterm::event::read()?;
-    if cfg!(windows) { paste::detect(first, read_within) } else { Ok(vec![first]) }
+/// Passes on the input until the terminal or the chat is gone. Blocks.
+#[cfg(unix)]
+fn forward(inputs: &mpsc::Sender<io::Result<Input>>) -> io::Result<()> {
+    use rustix::io::{Errno, read};
+
+    let mut decoder = super::decoder::Decoder::default();
+    let mut buffer = [0; 1024];
+    loop {
+        // Another program may have left the terminal in the mode in which a read does not wait.
+        crate::process::input::wait_for_stdin(None);
+        let count = match read(io::stdin(), &mut buffer) {
+            Ok(0) | Err(Errno::IO) => return Ok(()),
+            Ok(count) => count,
+            Err(Errno::INTR | Errno::AGAIN) => continue,
+            Err(error) => return Err(error.into()),
+        };
+        let is_cut_off = count == buffer.len();
+        for input in decoder.feed(buffer.get(..count).unwrap_or_default(), is_cut_off) {
+            if inputs.blocking_send(Ok(input)).is_err() {
+                return Ok(());
+            }
+        }
+    }
 }
 
-fn read_within(timeout: Duration) -> io::Result<Option<Event>> {
-    crossterm::event::poll(timeout)?.then(crossterm::event::read).transpose()
+/// Passes on the input until the console or the chat is gone. Blocks.
+#[cfg(windows)]
+fn forward(inputs: &mpsc::Sender<io::Result<Input>>) -> io::Result<()> {
+    use crossterm::event::{poll, read};
+
+    loop {
+        let read_within = |timeout| poll(timeout)?.then(read).transpose();
+        for event in super::paste::detect(read()?, read_within)? {
+            if inputs.blocking_send(Ok(Input::Event(event))).is_err() {
+                return Ok(());
+            }
+        }
+    }
 }

@@ -135,6 +135,12 @@ impl Screen {
         self.stale = true;
     }
 
+    /// Asks for the colour of the background with the next frame. The answer comes among the keys, if the terminal has one.
+    pub(crate) fn ask_for_background(&mut self) -> std::io::Result<()> {
+        // The console of Windows would deliver the answer as typed text.
+        if cfg!(unix) { self.bytes.write_all(b"\x1b]11;?\x1b\\") } else { Ok(()) }
+    }
+
     /// Rings the bell with the next frame.
     pub(crate) fn ring(&mut self) -> std::io::Result<()> {
         self.bytes.write_all(b"\x07")

@@ -24,7 +24,7 @@ fn changes_leave_quiet_lines_that_fold() {
     scene.members[2].online = false;
     scene.members[3].online = true;
     scene.settle();
-    for line in ["ana is now anna·", "bob·4040 left", "carol·7575 joined"] {
+    for line in ["ana is now anna", "bob left", "carol joined"] {
         scene.shows(line);
     }
     let topic = RoomTopic { key: message(9, 3, "").key, author: who(3), text: "whales".into() };
@@ -45,7 +45,7 @@ fn empty_room_shows_who_has_come() {
     let mut scene = Scene::new(80, 24).with_history([]);
     scene.members.push(member(5, "dave", true));
     scene.settle();
-    scene.shows("dave·aaaa joined");
+    scene.shows("dave joined");
 }
 
 #[test]
@@ -103,7 +103,7 @@ fn quotes_lists_and_code_are_drawn_and_the_selected_line_names_who_reacted() {
         assert!(scene.rows().iter().any(|it| it.trim_end().ends_with(row)), "{row}\n{}", scene.screen());
     }
     scene.key(KeyCode::Up, KeyModifiers::CONTROL);
-    scene.shows("+ 1 bob·");
+    scene.shows("+ 1 bob");
 }
 
 #[test]

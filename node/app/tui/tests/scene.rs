@@ -155,7 +155,7 @@ impl Scene {
 
     /// Begins the chat with these options, and returns the rooms that it lists.
     pub(super) fn begin(&mut self, rooms: &[RoomName], rooms_are_given: bool) -> Vec<RoomName> {
-        let (nick, linger, download_dir, requests, attached) = Default::default();
+        let (nick, linger, download_dir, requests, attached, second_window) = Default::default();
         self.app.begin(&Options {
             rooms: rooms.to_vec(),
             rooms_are_given,
@@ -164,6 +164,7 @@ impl Scene {
             download_dir,
             requests,
             attached,
+            second_window,
         });
         std::mem::take(&mut self.app.effects).into_iter().for_each(|effect| self.perform(effect));
         self.app.rooms.iter().map(|room| room.name.clone()).collect()

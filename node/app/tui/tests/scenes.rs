@@ -5,7 +5,7 @@ use std::time::Duration;
 use crossterm::event::{KeyCode, KeyModifiers};
 use distchat_node::{Delivery, Event, Form, Found, Hit, Line, Message, Post, RoomState, RoomTopic, SyncState};
 
-use super::scene::{OWN, Scene, member, message, nick, who};
+use super::scene::{OWN, Scene, member, message, who};
 use crate::client::execute::Outcome;
 use crate::client::report::Report;
 use crate::client::search::Results;
@@ -531,23 +531,23 @@ fn line_both_loaded_and_received_counts_once() {
 }
 
 #[test]
-fn user_without_a_nick_is_shown_their_key_name() {
+fn login_name_is_announced_until_the_user_has_a_name() {
+    const GREETING: &str = "you will appear as annie; to change that, type /nick and a name";
     for width in [80, 40] {
         let mut scene = Scene::new(width, 24);
-        let greeting = format!("you appear as {}; /nick NAME changes that, F1 shows help", who(OWN).short());
+        scene.app.login = Some("annie".to_owned());
         scene.settle();
-        assert!(!scene.prose().contains(&greeting));
+        assert!(!scene.prose().contains(GREETING));
         scene.nick = None;
         scene.settle();
-        assert!(scene.prose().contains(&greeting), "{}", scene.screen());
+        scene.press(KeyCode::Esc);
         scene.types("hello");
-        assert!(scene.prose().contains(&greeting), "{}", scene.screen());
-        // It may be a name, so Enter alone never posts it.
-        (0..3).for_each(|_| scene.press(KeyCode::Enter));
-        assert!(scene.posted().is_empty());
-        [KeyCode::Down, KeyCode::Down, KeyCode::Enter].into_iter().for_each(|key| scene.press(key));
+        assert!(scene.prose().contains(GREETING), "{}", scene.screen());
+        scene.press(KeyCode::Enter);
         assert_eq!(scene.posted(), [Post::text("hello")]);
-        assert!(!scene.prose().contains(&greeting));
+        scene.change_state(distchat_node::StateChange::Nick("annie".to_owned()));
+        scene.settle();
+        assert!(!scene.prose().contains(GREETING));
     }
 }
 
@@ -610,7 +610,7 @@ fn lines_arriving_before_the_history_are_below_the_unread_marker() {
 }
 
 #[test]
-fn a_long_paste_asks_first() {
+fn long_paste_is_counted_and_can_be_undone() {
     let mut scene = Scene::new(80, 24);
     scene.app.paste("one\r\ntwo");
     scene.draw();
@@ -618,11 +618,13 @@ fn a_long_paste_asks_first() {
     scene.shows("  two");
     scene.app.paste("a\nb\nc\nd\n");
     scene.draw();
-    scene.shows("Paste 4 lines?");
-    scene.press(KeyCode::Esc);
-    scene.shows_not("Paste");
+    scene.shows("4 lines are pasted");
+    scene.key(KeyCode::Char('z'), KeyModifiers::CONTROL);
+    assert_eq!(scene.app.editor.text(), "one\ntwo");
+    scene.app.paste(&"x".repeat(distchat_node::MAX_BODY + 1));
+    scene.draw();
+    scene.shows("nothing was pasted: it has 16385 bytes");
     scene.app.paste("a\nb\nc\nd\n");
-    scene.press(KeyCode::Enter);
     scene.press(KeyCode::Enter);
     assert_eq!(scene.posted(), [Post::Text { text: "one\ntwoa\nb\nc\nd".to_owned() }]);
 }
@@ -743,5 +745,5 @@ fn authors_with_the_same_nick_are_told_apart() {
     let scene = busy(120, 30);
     scene.shows(&format!("ana·{}", who(2).short()));
     scene.shows(&format!("≈аna·{}", who(5).short()));
-    scene.shows(&format!("{}·{}", nick(3), &who(3).short()[..4]));
+    scene.shows("bob │ not yet");
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_node::{AuthorId, Line, Member, look};
 
+use crate::client::profile::is_nameless;
 use crate::client::text::with_bot;
 use crate::process::escape::visible_start;
 
@@ -47,14 +48,19 @@ impl Names {
         self.by_look.get(&look(nick)).is_some_and(|others| others.iter().any(|other| *other != author))
     }
 
-    /// Returns a name with the digits that tell its author apart.
+    /// Returns a name, with its author's digits if another looks like it.
     pub(crate) fn shown(&self, author: AuthorId, nick: &str) -> String {
-        let doubtful = self.is_doubtful(author, nick);
-        let mark = if doubtful { "≈" } else { "" };
-        if nick == author.short() {
-            nick.to_owned()
-        } else {
-            format!("{mark}{}·{}", visible_start(nick, 32), tag(author, doubtful))
+        let is_doubtful = self.is_doubtful(author, nick) && nick != author.short();
+        if is_doubtful { format!("≈{}", named(author, nick)) } else { visible_start(nick, 32) }
+    }
+
+    /// Like [`Self::shown`]. The digits of a member without a name mean nothing until they stand beside a message.
+    pub(crate) fn listed(&self, member: &Member) -> String {
+        let is_unknown = is_nameless(member) && member.messages == 0;
+        match (is_unknown, member.own) {
+            (true, true) => "you".to_owned(),
+            (true, false) => "somebody".to_owned(),
+            (false, _) => self.shown(member.author, &member.nick),
         }
     }
 
@@ -69,12 +75,6 @@ impl Names {
 /// Returns a name with its author's digits. For places where it is unknown who else has that name.
 pub(crate) fn named(author: AuthorId, nick: &str) -> String {
     if nick == author.short() { author.short() } else { format!("{}·{}", visible_start(nick, 32), author.short()) }
-}
-
-/// Returns the digits of a key that are shown beside a name.
-pub(super) fn tag(author: AuthorId, doubtful: bool) -> String {
-    let short = author.short();
-    if doubtful { short } else { short.chars().take(4).collect() }
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::ops::RangeBounds;
 
-use distchat_node::{AuthorId, Key, RoomTopic};
+use distchat_node::{AuthorId, Key, Member, RoomTopic};
 
 use super::names::Names;
 use crate::client::report;
@@ -16,8 +16,8 @@ const UNFOLDED: usize = 3;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Note {
-    Joined(AuthorId),
-    Left(AuthorId),
+    Joined(Member),
+    Left(Member),
     Renamed { author: AuthorId, before: String, after: String },
     Topic(RoomTopic),
     Restarted,
@@ -31,8 +31,8 @@ impl Note {
             let (author, known) = (member.author, before.get(&member.author));
             match (known.is_some_and(|known| known.online), member.online) {
                 _ if member.own => {}
-                (false, true) => notes.push(Self::Joined(author)),
-                (true, false) => notes.push(Self::Left(author)),
+                (false, true) => notes.push(Self::Joined(member.clone())),
+                (true, false) => notes.push(Self::Left(member.clone())),
                 _ => {}
             }
             // The first name is no change.
@@ -42,14 +42,16 @@ impl Note {
         }
         // Who has written nothing is no member any more.
         let gone = before.members().iter().filter(|known| known.online && after.get(&known.author).is_none());
-        notes.extend(gone.map(|known| Self::Left(known.author)));
+        notes.extend(gone.cloned().map(Self::Left));
         notes
     }
 
     fn line(&self, names: &Names) -> String {
+        // Their name may have come since, or they may be no member any more.
+        let name = |member: &Member| names.listed(names.get(&member.author).unwrap_or(member));
         match self {
-            Self::Joined(author) => format!("{} joined", names.of(*author)),
-            Self::Left(author) => format!("{} left", names.of(*author)),
+            Self::Joined(member) => format!("{} joined", name(member)),
+            Self::Left(member) => format!("{} left", name(member)),
             Self::Renamed { author, before, after } => {
                 format!("{} is now {}", visible_start(before, 32), names.shown(*author, after))
             }

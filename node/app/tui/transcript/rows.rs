@@ -6,7 +6,7 @@ use distchat_node::{AuthorId, Body, Concern, Delivery, Key, Line, Quote, Reactio
 use ratatui::style::{Modifier, Style};
 use ratatui::text::Span;
 
-use super::names::{self, Names};
+use super::names::Names;
 use super::notes::Notes;
 use super::page::Block;
 use super::styled::{Paragraph, paragraphs};
@@ -27,7 +27,7 @@ const WIDE: usize = 96;
 
 /// The width of the mark of an own line's delivery. It is reserved from the start, so that a mark that comes later moves no row.
 const MARK: usize = 7;
-/// What follows a bot's name, where a person's has the digits of their key.
+/// What follows a bot's name.
 const BOT: &str = " bot";
 
 type Row = ratatui::text::Line<'static>;
@@ -172,11 +172,12 @@ impl Look<'_> {
         (head, vec![Span::raw(" ".repeat(6 + column)), bar])
     }
 
-    /// Returns the author's name, in at most `width` columns.
+    /// Returns the author's name, in at most `width` columns. It has the digits of their key if it may pass for another.
     fn name(&self, line: &Line, width: usize) -> Vec<Span<'static>> {
         let Line { author, nick, nick_shared, own, .. } = line;
         let doubtful = self.names.is_doubtful(*author, nick);
-        let tag = names::tag(*author, doubtful || *nick_shared);
+        let is_unclear = doubtful || *nick_shared;
+        let tag = if is_unclear { format!("·{}", author.short()) } else { String::new() };
         let mut style = self.theme.nick(*author);
         if *own {
             style = style.add_modifier(Modifier::BOLD);
@@ -186,11 +187,11 @@ impl Look<'_> {
         if *nick == author.short() {
             return vec![Span::styled(nick.clone(), style)];
         }
-        let nick = fit(&visible_start(nick, 32), width.saturating_sub(1 + tag.len() + columns(mark)));
+        let nick = fit(&visible_start(nick, 32), width.saturating_sub(columns(&tag) + columns(mark)));
         vec![
             Span::styled(mark, self.theme.warning),
             Span::styled(nick, style),
-            Span::styled(format!("·{tag}"), if doubtful { self.theme.warning } else { self.theme.dim }),
+            Span::styled(tag, if doubtful { self.theme.warning } else { self.theme.dim }),
         ]
     }
 

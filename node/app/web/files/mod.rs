@@ -85,6 +85,7 @@ pub(super) async fn upload(
         check_partner(&site.web, room.name(), partner).await?;
         let (profile, name) = (site.web.node.directory().map(ToOwned::to_owned), name.clone());
         blocking(move || secrets::check_upload(profile.as_deref(), &name, size)).await?;
+        crate::client::profile::take_login_name(&room).await?;
     }
     let shared = token.map(|token| site.web.uploads.cell((user.author(&site.web), token))).unwrap_or_default();
     // A task of its own ends the upload even if the browser goes away.

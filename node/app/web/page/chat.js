@@ -14,6 +14,7 @@ import { coversChat, linesInPanel, makeWayFor, updatePanel } from "./lists/panel
 import { showAlerts } from "./panels/alerts.js";
 import { showHint } from "./panels/hint.js";
 import { showHeader, showOnline } from "./panels/header.js";
+import { showOwnName } from "./panels/own-name.js";
 import { showRooms } from "./panels/sidebar.js";
 import { showMembers } from "./people/members.js";
 import { renderWaiting } from "./people/waiting.js";
@@ -323,7 +324,7 @@ export class Chat {
   #showState() {
     const info = this.#info(this.room);
     showHeader(this.room, info);
-    byId("own-nick").textContent = info?.nick ?? this.state.me.slice(0, 8);
+    showOwnName(this.state, info);
     showRooms(this);
     const unread = this.positions.known.get(this.room)?.unread ?? 0;
     byId("kept-unread").hidden = !unread || !(this.positions.marked.has(this.room) || this.#transcript?.hasSkipped);

@@ -44,11 +44,13 @@ export function viewFor(chat, line) {
 /** @param {Chat} chat */
 export function wireControls(chat) {
   const showSwitcher = async () => (await import("./panels/switcher.js")).showSwitcher(chat);
+  const rename = async () => (await import("./panels/account.js")).rename(chat.reader(), chat.command);
   /** @type {Record<string, (control: HTMLElement) => unknown>} */
   const actions = {
     "add-room": async () => (await import("./panels/join.js")).showJoin(chat.room, chat.command, chat.joinTeam),
     "add-team": async () => (await import("./teams/start.js")).showStart(chat),
-    rename: async () => (await import("./panels/account.js")).rename(chat.reader(), chat.command),
+    rename,
+    "choose-name": rename,
     "show-settings": async () => (await import("./panels/settings.js")).showSettings(chat),
     "show-inbox": () => showInbox(chat),
     "show-switcher": showSwitcher,

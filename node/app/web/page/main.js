@@ -2,7 +2,7 @@
 
 import { Chat } from "./chat.js";
 import { stayConnected } from "./connection.js";
-import { Remembered, attempt, byId, messageOf } from "./dom.js";
+import { byId, messageOf } from "./dom.js";
 import { acceptFiles } from "./files/uploads.js";
 import { logIn, showRefusal } from "./login.js";
 import { prepareNotifications } from "./attention/notify.js";
@@ -23,8 +23,6 @@ function begin(state) {
   const chat = new Chat(state);
 
   if (state.guest) byId("words").setAttribute("aria-label", "Search this room");
-  if (chat.room && chat.reader().nick === null && !new Remembered(state.me).get("greeted"))
-    void attempt(async () => (await import("./panels/account.js")).greet(state.me, chat.command));
   wireControls(chat);
   followLinks(chat);
   prepareNotifications();

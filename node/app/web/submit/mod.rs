@@ -12,6 +12,7 @@ use super::lines::{HexKey, Hit, PAGE, escaped};
 use crate::client::clock::Clock;
 use crate::client::emoji;
 use crate::client::execute::{self, Context};
+use crate::client::nearby;
 use crate::client::private::{Action, secret};
 use crate::client::question::{self, Answer};
 use crate::client::report::{OutputLine, Report};
@@ -70,7 +71,10 @@ operations! {
         partner: Option<AuthorId>,
     ) -> Output {
         let (line, read) = match input {
-            Input::Line(line) => (line.clone(), read(emoji::expand(&line))),
+            Input::Line(line) => {
+                let line = self.as_meant(&line, room.as_ref()).await;
+                (line.clone(), read(emoji::expand(&line)))
+            }
             Input::Post(post) => (slash::line(&post), Ok(Command::Post(slash::with_emoji(post)))),
         };
         if self.user.guest().is_some() {
@@ -98,6 +102,18 @@ operations! {
 }
 
 impl Caller {
+    async fn as_meant(&self, line: &str, room: Option<&RoomName>) -> String {
+        let node = &self.web.node;
+        let mut known = Vec::new();
+        // Only a name with a `#` can be meant as it is typed.
+        if line.starts_with('/') && line.contains('#') {
+            known.extend(node.stored_rooms().await.unwrap_or_default().into_iter().map(|stored| stored.name));
+            known.extend(node.rooms().into_iter().map(|info| info.name));
+            known.extend(nearby::all_rooms(node, room).await.into_iter().map(|(name, _)| name));
+        }
+        question::as_meant(line, &known)
+    }
+
     pub(super) fn context(&self, current: Option<RoomName>) -> Context {
         Context { guest: self.user.guest_id(), ..Context::new(self.web.node.clone(), current) }
     }

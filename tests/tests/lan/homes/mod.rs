@@ -479,9 +479,9 @@ fn chat_asks_once_and_keeps_a_mark() {
     wait_gone(&screen, "public rooms are open on");
 
     sites.lan.join(STRANGER);
-    screen.wait_text("Others here are in a room called general");
+    screen.wait_text("Somebody new is in a room called general");
     screen.key(Key::Enter);
-    wait_gone(&screen, "Others here");
+    wait_gone(&screen, "Somebody new");
     screen.wait_text("1 person is waiting for your approval to join general: /here");
     crate::tui::stop(&mut screen);
 
@@ -495,6 +495,80 @@ fn chat_asks_once_and_keeps_a_mark() {
     wait_gone(&screen, "your approval");
 }
 
+/// Answers the question about a stranger with its first answer, and waits for the new room.
+fn chat_in_a_new_room(terminal: &Terminal) {
+    let question = terminal.wait_text("Do you want to chat with them in a new room?");
+    assert!(!question.contains("undone") && !question.contains("192.168"), "{question}");
+    [Key::Down, Key::Enter].into_iter().for_each(|key| terminal.key(key));
+    wait_new_room(terminal);
+}
+
+fn wait_new_room(terminal: &Terminal) {
+    terminal.wait("the new room", |screen| screen.row(0).starts_with(" general-"));
+}
+
+/// Checks that the two hear each other, and that the classmate has nothing from the laptop's home.
+fn assert_chat_without_history(ann: &Terminal, classmate: &Terminal, profile: &Launch) {
+    enter(ann, "hello");
+    classmate.wait_text("│ hello");
+    enter(classmate, "hi there");
+    ann.wait_text("│ hi there");
+    let general = run(profile, &["history", "general"]);
+    assert!(general.iter().all(|message| message["text"] != "office secret?"), "{general:?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn one_safe_answer_lets_a_laptop_chat_with_a_newcomer() {
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    let (ann, eve) = sites.cafe();
+    drop(eve);
+    let profile = sites.launch(STRANGER, "classmate");
+    let classmate = sit(profile.clone(), SIZE);
+    let ann = Terminal::start(ann.launch().clone(), SIZE);
+    chat_in_a_new_room(&ann);
+    classmate.wait_text("F4 joins general-");
+    classmate.key(Key::F(4));
+    wait_new_room(&classmate);
+    assert_chat_without_history(&ann, &classmate, &profile);
+}
+
+#[test]
+#[ignore = "slow"]
+fn two_laptops_that_give_the_safe_answer_meet_in_one_room() {
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    let (mut ann, mut bob) = sites.office();
+    // The classmate's room has its home in the cafe, and the two meet on a third network.
+    let mut classmate = sites.stranger();
+    talk(&classmate, &sites.launch(CAFE, "flatmate").start(), "at home");
+    ask_until(&classmate, "/here list", "homes", |list| list["homes"].as_array().unwrap().len() == 1);
+    [&mut ann, &mut bob, &mut classmate].into_iter().for_each(Chat::stop);
+    sites.lan.ip(OFFICE, "link set eth0 address 02:00:00:00:00:99");
+    [LAPTOP, STRANGER].into_iter().for_each(|host| sites.go(host, OFFICE));
+
+    let terminals = [&ann, &classmate].map(|chat| Terminal::start(chat.launch().clone(), SIZE));
+    terminals.iter().for_each(chat_in_a_new_room);
+    assert_chat_without_history(&terminals[0], &terminals[1], classmate.launch());
+}
+
+#[test]
+#[ignore = "slow"]
+fn new_room_of_another_network_is_not_used_again() {
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    let (mut ann, _bob) = sites.office();
+    let new_room = |ann: &Chat, text: &str| {
+        ann.send("/join general\n/here new");
+        ann.say_and_wait(text);
+        crate::private::room_of(ann, text)
+    };
+    let at_the_office = new_room(&ann, "first");
+    assert_eq!(new_room(&ann, "again"), at_the_office);
+    ann.stop();
+    sites.go(LAPTOP, CAFE);
+    ann.restart();
+    assert_eq!(new_room(&ann, "elsewhere"), format!("{at_the_office}-2"));
+}
+
 #[test]
 #[ignore = "slow"]
 fn page_offers_to_admit_a_held_stranger() {
@@ -503,7 +577,7 @@ fn page_offers_to_admit_a_held_stranger() {
     let server = Server::start(ann.launch().clone().without_rooms(), &["--port", "0"]);
     let mut page = Browser::open(sites.lan.host(LAPTOP), &server.url, (1280, 800));
     page.run("await page.getByText('1 person is waiting for your approval to join general').waitFor(); await click('Review')");
-    page.run("await page.getByText('This cannot be undone').waitFor()");
+    page.run("await click('let them read all of general…'); await page.getByText('This cannot be undone').waitFor()");
     assert_eq!(page.run("return violations()"), serde_json::json!([]));
     page.run("await page.getByRole('button', {name: 'let in'}).click(); await line('cafe chatter').waitFor()");
     eve.wait_text("office secret?");

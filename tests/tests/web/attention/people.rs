@@ -108,8 +108,7 @@ fn people_are_managed_from_their_menu_and_no_command_is_a_dead_end() {
     eve.say("here is Eve");
     act(&mut ann, "await enter('general'); await line('here is Eve').waitFor()");
     eve.send(&format!("/msg {} psst", author(&machine.chat("ann"))));
-    act(&mut ann, "await see('#inbox .card'); await click('Block'); await see('dialog', 'undo this in Settings'); await click('Cancel');
-        await click('Block'); await at('dialog .primary').click(); await gone('#inbox .card');
+    act(&mut ann, "await see('#inbox .card'); await click('Block'); await see('#toasts', 'undo this in Settings'); await gone('#inbox .card');
         await click('Settings'); await see('dialog button', 'Unblock'); await check(); await at('dialog button', 'Unblock').click();
         await see('dialog', 'blocked nobody'); await click('Close'); await enter('@eve'); await line('psst').waitFor()");
 }

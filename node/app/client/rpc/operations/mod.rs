@@ -25,7 +25,7 @@ pub(crate) use self::files::UPLOAD_PART;
 use self::files::Uploads;
 #[cfg(all(test, unix))]
 pub(super) use self::node::CRASHES;
-pub(super) use self::node::Seen;
+pub(crate) use self::node::Seen;
 use super::operation::Operation;
 use super::problem::Problem;
 use super::visits::{Visitor, Visits};

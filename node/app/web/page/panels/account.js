@@ -1,41 +1,22 @@
 // The user's name, and how a guest leaves.
 
-import { call } from "../connection.js";
 import { ask, confirm } from "../dialogs.js";
-import { Remembered, byId, h } from "../dom.js";
+import { byId, h } from "../dom.js";
 
 /** @import { Command } from "./sidebar.js" */
 
 /**
  * Opens the dialog with a name that typing replaces.
- * @type {(title: string, label: string, name: string, command: Command, note: string) => void}
+ * @type {(reader: import("../transcript/line.js").Reader, command: Command) => void}
  */
-function askName(title, label, name, command, note) {
-  const choices = { [label]: (/** @type {string} */ nick) => command(`/nick ${nick}`) };
-  ask(title, "The name beside your messages", choices, h("small", {}, note));
-  const input = /** @type {HTMLInputElement} */ (byId("dialog").querySelector("input"));
-  input.value = name;
-  input.select();
-}
-
-/** @type {(reader: import("../transcript/line.js").Reader, command: Command) => void} */
 export function rename({ nick, isGuest }, command) {
   const mark = isGuest ? "Others see “(guest)” after it. " : "";
-  askName("Your name", "Change", nick ?? "", command, `${mark}Earlier messages keep your old name.`);
-}
-
-/**
- * Asks a user who has no name for one. Whatever they do with the dialog, this browser does not ask again.
- * @type {(me: string, command: Command) => Promise<void>}
- */
-export async function greet(me, command) {
-  const login = await call("offered-name");
-  // What somebody is typing already must not become their name.
-  const isBusy = document.querySelector("dialog[open]") || /** @type {HTMLTextAreaElement} */ (byId("text")).value;
-  if (login === null || isBusy) return;
-  const note = `Without a name, you appear as ${me.slice(0, 8)}. You can change it at any time, below the list of rooms.`;
-  askName("Welcome! What is your name?", "Continue", login, command, note);
-  byId("dialog").addEventListener("close", () => new Remembered(me).set("greeted", "yes"), { once: true });
+  const note = nick === null ? "You can change it at any time." : `${mark}Earlier messages keep your old name.`;
+  const choices = { Change: (/** @type {string} */ name) => command(`/nick ${name}`) };
+  ask("Your name", "The name beside your messages", choices, h("small", {}, note));
+  const input = /** @type {HTMLInputElement} */ (byId("dialog").querySelector("input"));
+  input.value = nick ?? "";
+  input.select();
 }
 
 /** @type {(me: string) => void} */

@@ -16,7 +16,10 @@ async function quit() {
   });
 }
 
-function askToQuit() {
+/** Quitting is easily undone, so it asks only if a message would be left behind. */
+async function askToQuit() {
+  const undelivered = await call("undelivered-rooms");
+  if (!undelivered.length) return quit();
   const effect =
     "Until you open it again, this page sends and gets no messages, and your phone and guests cannot connect.";
   const warning = h("p", { class: "banner", role: "alert", hidden: true });

@@ -1,7 +1,7 @@
 // The people of the current room.
 
-import { ask, confirm } from "../dialogs.js";
-import { attempt, button, byId, h, update } from "../dom.js";
+import { ask } from "../dialogs.js";
+import { attempt, button, byId, h, toast, update } from "../dom.js";
 import { findTeam, teamNameOf, whyReadOnly } from "../teams/list.js";
 import { roomLabel } from "../words.js";
 
@@ -15,9 +15,11 @@ export function showMembers(chat, members) {
   const team = teamNameOf(room);
   const [isInTeam, canWrite] = [!!findTeam(team)?.role, !whyReadOnly(room)];
   const entry = (/** @type {Member} */ { author, nick, ambiguous, online, muted }) => {
+    const isNameless = nick === author.slice(0, 8);
+    const placeholder = author === me ? "You" : "No name yet";
     const parts = [
       h("span", { class: online ? "dot online" : "dot" }),
-      h("bdi", {}, nick),
+      h("bdi", {}, isNameless ? placeholder : nick),
       ambiguous && h("small", {}, author.slice(0, 8)),
       muted && h("small", {}, "muted"),
     ];
@@ -30,6 +32,12 @@ export function showMembers(chat, members) {
   const section = (/** @type {string} */ title, /** @type {boolean} */ online) => {
     const items = members.filter((member) => member.online === online).map(entry);
     return items.length ? [h("h2", {}, `${title} · ${items.length}`), h("ul", {}, ...items)] : [];
+  };
+  const leave = async () => {
+    await chat.command("/leave", room);
+    const typed = kind === "public" ? "its name" : room;
+    const way = team ? "open it in the team’s list of rooms" : `choose “Join or create a room”, and enter ${typed}`;
+    toast(`The messages of ${roomLabel(room)} stay on this computer. To return, ${way}.`);
   };
   const tools = [
     team && isInTeam && button("Invite somebody", () => openTeam(team, "Invite")),
@@ -48,15 +56,7 @@ export function showMembers(chat, members) {
           "Choose people": (label) => command(`/move ${label}`),
         }),
       ),
-    team
-      ? button("Close this room", () =>
-          confirm(`Close ${room}?`, "You can open it again from the team’s list of rooms.", "Close the room", () =>
-            command("/leave"),
-          ),
-        )
-      : button("Leave", () =>
-          confirm(`Leave ${roomLabel(room)}?`, "Its messages stay on this computer.", "Leave", () => command("/leave")),
-        ),
+    button(team ? "Close this room" : "Leave", () => attempt(leave)),
   ];
   update(byId("members"), [room, kind, members, isInTeam, canWrite], () => [
     h("div", { id: "people" }, ...section("Online", true), ...section("Away", false)),

@@ -4,7 +4,7 @@ import { call } from "../connection.js";
 import { h } from "../dom.js";
 import { openMenu } from "../menu.js";
 import { findTeam, isAdmin, teamNameOf } from "../teams/list.js";
-import { askToBlock } from "./waiting.js";
+import { block } from "./waiting.js";
 
 /** @type {(chat: import("../chat.js").Chat, who: {author: string, nick: string}, anchor: Element) => Promise<void>} */
 export async function showPerson(chat, { author, nick }, anchor) {
@@ -24,7 +24,7 @@ export async function showPerson(chat, { author, nick }, anchor) {
       hasKey && !contact?.blocked && ["Send a message", run("/msg")],
       hasKey && ["Verify…", run("/verify")],
       member?.muted ? ["Unmute", run("/unmute")] : ["Mute in this room", run("/mute")],
-      hasKey && (contact?.blocked ? ["Unblock", run("/unblock")] : ["Block…", () => askToBlock(chat, nick, author)]),
+      hasKey && (contact?.blocked ? ["Unblock", run("/unblock")] : ["Block", () => block(chat, nick, author)]),
       kind === "private" && !team && !!member && ["Remove from the room…", run("/remove")],
       outranks && ["Remove from the team…", run(`/team remove ${team.name}`)],
     ],

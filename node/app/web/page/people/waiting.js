@@ -1,17 +1,18 @@
 // An invitation or a request, which waits for an answer.
 
 import { confirm } from "../dialogs.js";
-import { button, h } from "../dom.js";
+import { button, h, toast } from "../dom.js";
 import { roomLabel } from "../words.js";
 
 /** @import { Chat } from "../chat.js" */
 /** @import { Waiting } from "../types.js" */
 
-/** @type {(chat: Chat, name: string, author: string) => void} */
-export function askToBlock(chat, name, author) {
-  const effect =
-    "You get no more direct messages or invitations from them, and your direct messages with them are hidden. You can undo this in Settings.";
-  confirm(`Block \u2068${name}\u2069?`, effect, "Block", () => chat.command(`/block ${author}`));
+/** @type {(chat: Chat, name: string, author: string) => Promise<void>} */
+export async function block(chat, name, author) {
+  await chat.command(`/block ${author}`);
+  toast(
+    `\u2068${name}\u2069 is blocked: you get no direct messages or invitations from them. You can undo this in Settings.`,
+  );
 }
 
 /** @type {(name: string, author: string, command: Chat["command"]) => void} */
@@ -34,7 +35,7 @@ export function renderWaiting(chat, { room, author, label, moved, id, namesake, 
     }),
     id !== null && button("Decline", () => command(`/decline ${id}`)),
     namesake !== null && button("Use their new key…", () => askToRebind(namesake, author, command)),
-    button("Block", () => askToBlock(chat, room.replace(/^dm\//, ""), author)),
+    button("Block", () => block(chat, room.replace(/^dm\//, ""), author)),
   ];
   const who = [h("bdi", {}, roomLabel(room)), " ", h("small", {}, author.slice(0, 8)), " "];
   return h(
