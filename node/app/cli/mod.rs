@@ -209,7 +209,7 @@ async fn open(mut args: Args, front_end: FrontEnd) -> Result<(Client, Args), Fai
     let client = match front_end {
         FrontEnd::Daemon => Client::start(config, front_end).await?,
         _ if gives_way => Client::follow(config, front_end).await?,
-        FrontEnd::Chat | FrontEnd::Command => Client::open(config, front_end).await?,
+        FrontEnd::Chat | FrontEnd::Page | FrontEnd::Command => Client::open(config, front_end).await?,
     };
     let connect = if client.attached_to().is_some() { args.connect.clone() } else { Vec::new() };
     if args.verb.is_none() || !connect.is_empty() {

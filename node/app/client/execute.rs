@@ -85,13 +85,6 @@ pub(crate) async fn execute(context: Context, command: Command) -> Outcome {
 }
 
 async fn try_to(context: &Context, command: Command, outcome: &mut Outcome) -> Result<(), Problem> {
-    let is_owner = context.is_person() && context.guest.is_none();
-    if is_owner
-        && command.shows_name()
-        && let Ok(room) = context.room(None)
-    {
-        profile::take_login_name(&room).await?;
-    }
     let reports = &mut outcome.reports;
     match command {
         Command::Join(name) => join(context, name, outcome).await?,
@@ -213,6 +206,15 @@ impl Context {
         self.asks && self.for_people
     }
 
+    /// Gives a person without a name their login name. Call it once it is certain that they write something.
+    async fn take_login_name(&self) -> Result<(), Problem> {
+        let is_owner = self.is_person() && self.guest.is_none();
+        match self.room(None) {
+            Ok(room) if is_owner => profile::take_login_name(&room).await,
+            _ => Ok(()),
+        }
+    }
+
     /// Returns the room `name`, or else the current one.
     fn room(&self, name: Option<&RoomName>) -> Result<Room, Problem> {
         let Some(name) = name.or(self.current.as_ref()) else {
@@ -230,6 +232,7 @@ async fn post(context: &Context, mut post: Post, outcome: &mut Outcome) -> Resul
         post.target_mut().into_iter().for_each(|target| *target = line.key);
         notice = confirmation(&post, &line).map(Report::Notice);
     }
+    context.take_login_name().await?;
     outcome.posted = match context.guest {
         Some(guest) => Some(room.post_as(guest, post, context.token).await?).filter(|_| is_line),
         None => room.post_once(post, context.token).await?.map(|line| line.key),
@@ -268,6 +271,9 @@ async fn in_private(context: &Context, action: Action, outcome: &mut Outcome) ->
         outcome.reports.push(Report::Question(question.into()));
         return Ok(());
     }
+    if introduces_user(&context.node, &action).await {
+        context.take_login_name().await?;
+    }
     let mut reports = private::run(&context.node, context.current.as_ref(), action).await?;
     reports.extend(via::try_new(&context.node, &reports, TRY_RELAY).await);
     let notices = private::after_joining(&context.node, &reports, "/").await;
@@ -290,6 +296,17 @@ async fn in_private(context: &Context, action: Action, outcome: &mut Outcome) ->
     Ok(())
 }
 
+/// Whether an action brings the user before new people, who need a name for them.
+async fn introduces_user(node: &Client, action: &Action) -> bool {
+    match action {
+        Action::Invite(Some(_)) => true,
+        Action::Move(moving) => moving.confirmed,
+        Action::Accept(Some(text)) if secret::is_meant(text.expose()) => true,
+        Action::Accept(_) => node.invitations().await.is_ok_and(|invitations| !invitations.is_empty()),
+        _ => false,
+    }
+}
+
 async fn in_team(context: &Context, mut action: team::Action, outcome: &mut Outcome) -> Result<(), Problem> {
     if let Some(asked) = team::confirm::of(&context.node, &action).await? {
         if !asked.is_given && !context.asks {
@@ -304,6 +321,9 @@ async fn in_team(context: &Context, mut action: team::Action, outcome: &mut Outc
             return Ok(());
         }
         action = asked.action;
+    }
+    if matches!(action, team::Action::Create { .. } | team::Action::Invite { .. }) {
+        context.take_login_name().await?;
     }
     match team::run(&context.node, action.clone()).await? {
         team::Done::Created(room) => {
@@ -349,7 +369,12 @@ async fn message(context: &Context, to: &RoomName, text: String, outcome: &mut O
         outcome.reports.push(Report::Notice(format!("{} It is addressed to {to}.", question.text)));
     }
     let mut doubts = Vec::new();
-    outcome.written_to = Some(private::write(&context.node, to, text, &mut doubts).await?);
+    let room = private::open_conversation(&context.node, to, &mut doubts).await?;
+    if context.is_person() {
+        profile::take_login_name(&room).await?;
+    }
+    room.post(Post::text(text)).await?;
+    outcome.written_to = Some(room.name().clone());
     outcome.reports.extend(doubts.into_iter().map(Report::Private));
     Ok(())
 }
@@ -440,11 +465,12 @@ pub(crate) async fn find_target(room: &Room, post: &Post, id: Option<&str>, is_p
                 return Err(Problem::new(code, why));
             }
             (Some(line), _) if id.is_none() && may_be_of_another_bot(post, line) => {
+                let verb = if matches!(post, Post::Edit { .. }) { "edit" } else { "delete" };
+                let name = room.name();
                 let why = format!(
                     "nothing was changed, since the latest message is a bot's, and another program may have sent it: \
-                     `--id {}` chooses it, and `distchat history {} --json` has the ids of the others",
-                    line.key.id.short(),
-                    room.name()
+                     `distchat {verb} {name} --id {}` chooses it, and `distchat history {name} --json` has all ids",
+                    line.key.id.short()
                 );
                 return Err(Problem::new(code, why));
             }

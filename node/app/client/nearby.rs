@@ -51,17 +51,22 @@ impl Solitude {
 }
 
 /// Returns rooms that peers are in and this node is not, with their numbers of peers, the largest first. Returns none if the
-/// node cannot say: this is only a hint. Peers in `own` hold the user back, so then only a new room of theirs is of use.
+/// node cannot say: this is only a hint. If peers are in `own`, too, they have not let the user in. Then it returns only the
+/// [new room](new_room) that they may have opened instead.
 pub(crate) async fn rooms(node: &Client, own: &RoomName) -> Vec<(RoomName, usize)> {
     if own.is_alias() {
         return Vec::new();
     }
     let seen = node.seen_rooms(SEEN).await.unwrap_or_default();
     let is_met_in_own = seen.iter().any(|room| room.name.as_ref() == Some(own));
-    let mut rooms = recognised(node, seen, Some(own));
-    if is_met_in_own {
-        rooms.retain(|(name, _)| new_room::names(own).any(|new| new == *name));
-    }
+    let mut rooms = if is_met_in_own {
+        let new_rooms = new_room::names(node, own).await.unwrap_or_default();
+        let mut rooms = recognised(node, seen, new_rooms.iter().cloned());
+        rooms.retain(|(name, _)| new_rooms.contains(name));
+        rooms
+    } else {
+        recognised(node, seen, guesses(own.as_str()))
+    };
     rooms.truncate(SUGGESTED);
     rooms
 }
@@ -69,14 +74,15 @@ pub(crate) async fn rooms(node: &Client, own: &RoomName) -> Vec<(RoomName, usize
 /// Like [`rooms`], for a user who asks: all that can be named, whether or not the user is alone.
 pub(crate) async fn all_rooms(node: &Client, own: Option<&RoomName>) -> Vec<(RoomName, usize)> {
     let seen = node.seen_rooms(SEEN).await.unwrap_or_default();
-    recognised(node, seen, own.filter(|own| !own.is_alias()))
+    let near = own.filter(|own| !own.is_alias()).map_or("", RoomName::as_str);
+    recognised(node, seen, guesses(near))
 }
 
-fn recognised(node: &Client, seen: Vec<Seen>, own: Option<&RoomName>) -> Vec<(RoomName, usize)> {
+/// Returns the seen rooms that are not open, if the node knows their names or they are among `names`.
+fn recognised(node: &Client, seen: Vec<Seen>, names: impl Iterator<Item = RoomName>) -> Vec<(RoomName, usize)> {
     if seen.is_empty() {
         return Vec::new();
     }
-    let names = guesses(own.map_or("", RoomName::as_str)).chain(own.into_iter().flat_map(new_room::names));
     let guesses: BTreeMap<String, RoomName> = names.map(|name| (RoomId::of(&name).topic().short(), name)).collect();
     let named = seen
         .into_iter()

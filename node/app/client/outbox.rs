@@ -122,6 +122,10 @@ impl Outbox {
         self.waiting.is_empty() && self.is_idle() && self.transfers.is_empty()
     }
 
+    fn is_person(&self) -> bool {
+        self.asks && self.for_people
+    }
+
     fn is_idle(&self) -> bool {
         self.running.is_empty() && self.finished.is_empty()
     }
@@ -156,6 +160,7 @@ impl Outbox {
         self.posts -= usize::from(matches!(finished, Finished::Post { .. }));
         if let Finished::Command { from, outcome } = &mut finished {
             if let Some(action) = outcome.transfer.take() {
+                self.transfers.takes_name = self.is_person();
                 self.transfers.start(&self.node, from.clone(), action);
             }
             self.nick = outcome.nick.take().or(self.nick.take());
@@ -205,8 +210,7 @@ impl Outbox {
 
     /// Starts a post, and if it is a short text, those that wait behind it for the same room.
     fn start_posts(&mut self, number: u64, room: RoomName, post: Post) {
-        let is_person = self.asks && self.for_people;
-        let takes_name = is_person && profile::may_lack_name(&self.node, &room);
+        let takes_name = self.is_person() && profile::may_lack_name(&self.node, &room);
         self.slow_post_runs = post.is_revision() || takes_name;
         let most = if is_short_text(&post) && self.node.knows_tokens() { BATCH.min(WINDOW - self.posts) } else { 1 };
         let mut posts = vec![(number, post)];

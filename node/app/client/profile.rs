@@ -64,9 +64,10 @@ pub(crate) fn name_notice(login: Option<&str>, author: AuthorId) -> String {
     }
 }
 
-/// Whether [`take_login_name`] may have something to do in a room. This is cheap.
+/// Whether the user may have no name for the readers of a room. This is cheap.
 pub(crate) fn may_lack_name(node: &Client, room: &RoomName) -> bool {
-    node.room_info(room).is_none_or(|info| info.nick.is_none()) && login_name().is_some()
+    // Nobody else reads the user's notes.
+    !room.is_notes() && node.room_info(room).is_none_or(|info| info.nick.is_none())
 }
 
 /// Gives a person who has no name their login name. Call it just before they first write, because the node tells it to
@@ -82,8 +83,13 @@ pub(crate) async fn take_login_name(room: &Room) -> Result<(), Problem> {
     Ok(())
 }
 
+/// Whether a member has no name, and no message beside which their digits would mean something.
+pub(crate) fn is_unknown(member: &Member) -> bool {
+    is_nameless(member) && member.messages == 0
+}
+
 /// Whether a member goes by the digits of their key.
-pub(crate) fn is_nameless(member: &Member) -> bool {
+fn is_nameless(member: &Member) -> bool {
     member.nick == member.author.short()
 }
 

@@ -426,20 +426,6 @@ impl Command {
         }
     }
 
-    /// Whether others see the user's name by this.
-    pub(crate) fn shows_name(&self) -> bool {
-        use super::team::Action as Team;
-
-        match self {
-            Self::Post(_) | Self::File(files::Action::Share(_)) => true,
-            Self::Private(action) => {
-                matches!(action, Action::Message { .. } | Action::Invite(Some(_)) | Action::Accept(_) | Action::Move(_))
-            }
-            Self::Team(action) => matches!(**action, Team::Create { .. } | Team::Invite { .. }),
-            _ => false,
-        }
-    }
-
     /// Whether this changes something in the current room.
     pub(crate) fn acts_here(&self) -> bool {
         matches!(
@@ -568,14 +554,10 @@ impl DefaultTarget {
         }
     }
 
-    /// For a script, which may be the bot itself: every line with the profile's key counts as its own.
+    /// A script may be the bot itself, so it must not skip a bot's line and change an earlier one.
     pub(crate) fn of_script(post: &Post) -> Self {
         let of_person = Self::of(post);
-        match post {
-            Post::Edit { .. } | Post::Retraction { .. } => Self { fits: is_revisable, ..of_person },
-            Post::Pin { .. } => of_person,
-            _ => Self { fits: |line| !line.own && !line.future, ..of_person },
-        }
+        if post.is_revision() { Self { fits: is_revisable, ..of_person } } else { of_person }
     }
 }
 

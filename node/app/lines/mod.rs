@@ -220,17 +220,7 @@ impl Session {
         }
         // A script's own node has the nick for this run only.
         let nick = self.options.nick.take().filter(|_| is_person || self.node.attached_to().is_some());
-        let opening = session::begin(self.node.clone(), self.options.rooms.clone(), nick, is_person);
-        let node = self.node.clone();
-        self.outbox.begin(async move {
-            let mut outcome = opening.await;
-            let is_nameless = outcome.current.as_ref().is_some_and(|room| profile::may_lack_name(&node, room));
-            if is_person && is_nameless {
-                let notice = profile::name_notice(profile::login_name().as_deref(), node.author());
-                outcome.reports.push(Report::Notice(notice));
-            }
-            outcome
-        });
+        self.outbox.begin(session::begin(self.node.clone(), self.options.rooms.clone(), nick, is_person));
         let stop = loop {
             self.leave_if_done();
             if let Some(stop) = self.step().await {
@@ -455,12 +445,24 @@ impl Session {
         if self.current != outcome.current && self.printer.is_text() {
             self.hint = outcome.current.clone().map(|room| hint(self.node.clone(), room).boxed());
         }
+        if let Some(room) = outcome.current.as_ref().filter(|room| self.current.as_ref() != Some(room)) {
+            self.announce_name(room);
+        }
         self.current = outcome.current;
         if outcome.quit {
             self.stay = false;
             self.ended = true;
         }
         outcome.failure.map(Stop::Failed)
+    }
+
+    /// Tells a person who has no name in a room how they will appear.
+    fn announce_name(&mut self, room: &RoomName) {
+        let has_no_name = self.state.as_ref().is_some_and(|state| state.nick.is_none());
+        if has_no_name && profile::may_lack_name(&self.node, room) {
+            let notice = profile::name_notice(profile::login_name().as_deref(), self.node.author());
+            self.printer.say(&Report::Notice(notice));
+        }
     }
 
     fn see_to_inputs(&mut self, first: Option<Input>) {

@@ -20,11 +20,13 @@ impl Prompt<'_> {
     /// Returns whether the user agrees, or `None` if nobody answers. `say` shows a notice.
     pub(crate) async fn ask<E>(self, mut say: impl AsyncFnMut(String) -> Result<(), E>) -> Result<Option<bool>, E> {
         let Self { question, fallback } = self;
-        if !terminal::can_answer() {
+        if terminal::is_in_background() {
             return Ok(None);
         }
         let seconds = PATIENCE.as_secs();
-        say(format!("{question} [y/N] (after {seconds} seconds without a key, {fallback})")).await?;
+        let limit = format!(" (after {seconds} seconds without a key, {fallback})");
+        let limit = if terminal::SEES_KEYS { &limit } else { "" };
+        say(format!("{question} [y/N]{limit}")).await?;
         let has_key = tokio::task::spawn_blocking(|| terminal::has_key_within(PATIENCE)).await.unwrap_or(false);
         if !has_key {
             say(format!("no key was pressed for {seconds} seconds, so {fallback}")).await?;
@@ -38,6 +40,14 @@ impl Prompt<'_> {
 pub(crate) async fn read_answer() -> bool {
     let line = tokio::task::spawn_blocking(|| std::io::stdin().lines().next()?.ok()).await;
     line.ok().flatten().is_some_and(|line| is_yes(&line))
+}
+
+/// Whether a line has been entered already.
+pub(crate) fn has_waiting_input() -> bool {
+    #[cfg(unix)]
+    return super::input::wait_for_stdin(Some(Duration::ZERO));
+    #[cfg(not(unix))]
+    false
 }
 
 pub(crate) fn is_yes(answer: &str) -> bool {
@@ -54,11 +64,11 @@ mod terminal {
 
     use crate::process::input::wait_for_stdin;
 
-    /// The system would stop a background job that reads the terminal. And input that is there before the question is
-    /// meant for something else, such as the text of `send`.
-    pub(super) fn can_answer() -> bool {
-        let is_in_background = tcgetpgrp(stdin()).is_ok_and(|foreground| foreground != getpgrp());
-        !is_in_background && !wait_for_stdin(Some(Duration::ZERO))
+    pub(super) const SEES_KEYS: bool = true;
+
+    /// The system would stop a background job that reads the terminal.
+    pub(super) fn is_in_background() -> bool {
+        tcgetpgrp(stdin()).is_ok_and(|foreground| foreground != getpgrp())
     }
 
     /// Blocks.
@@ -81,8 +91,10 @@ mod terminal {
 /// On Windows, a prompt waits for its answer. Only the commands of teams have one there: see [`super::job`].
 #[cfg(not(unix))]
 mod terminal {
-    pub(super) fn can_answer() -> bool {
-        true
+    pub(super) const SEES_KEYS: bool = false;
+
+    pub(super) fn is_in_background() -> bool {
+        false
     }
 
     pub(super) fn has_key_within(_time: std::time::Duration) -> bool {

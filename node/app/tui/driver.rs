@@ -290,8 +290,7 @@ impl Chat {
     fn input(&mut self, input: Input) -> std::io::Result<()> {
         match input {
             Input::Event(event) => return self.event(event),
-            // The size in this event is not used.
-            Input::Resized => return self.event(Event::Resize(0, 0)),
+            Input::Resized => return self.resized(),
             Input::Background(ground) if self.options.theme == Ground::Auto => self.app.theme = Theme::new(ground),
             Input::Background(_) => {}
             Input::NotUtf8 => self.app.notice(NOT_UTF8, true),
@@ -303,7 +302,7 @@ impl Chat {
         if !self.app.entering {
             self.typed = Instant::now();
         }
-        if self.bare.is_some() && matches!(event, Event::Key(_) | Event::Resize(..)) {
+        if self.bare.is_some() && matches!(event, Event::Key(_)) {
             self.bare = None;
             return self.screen.resume();
         }
@@ -313,11 +312,16 @@ impl Chat {
             Event::Paste(text) => self.app.watch_typing(|app| app.paste(&text)),
             Event::FocusGained => self.app.focus(true),
             Event::FocusLost => self.app.focus(false),
-            // The next frame finds out the terminal's size. Even if it is the same as before, the terminal may have
-            // lost content in between.
-            Event::Resize(..) => self.screen.redraw(),
+            Event::Resize(..) => return self.resized(),
         }
         Ok(())
+    }
+
+    /// The next frame finds out the terminal's size. Even if it is the same as before, the terminal may have lost content in
+    /// between.
+    fn resized(&mut self) -> std::io::Result<()> {
+        self.screen.redraw();
+        if self.bare.take().is_some() { self.screen.resume() } else { Ok(()) }
     }
 
     /// Carries out the effects that the chat wants. Returns whether to go on.

@@ -53,7 +53,8 @@ operations! {
             guest.admit_post()?;
             return Ok(Some(HexKey(self.web.room(&room).post_as(guest.saved.id, post, None).await?)));
         }
-        Ok(self.run(self.context(Some(room)), Command::Post(post), None).await?.posted)
+        let context = Context { asks: false, ..self.context(Some(room)) };
+        Ok(self.run(context, Command::Post(post), None).await?.posted)
     }
 
     #[operation("command", Once, page = Owner)]

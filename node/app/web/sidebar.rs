@@ -23,6 +23,8 @@ struct Member {
     author: AuthorId,
     nick: String,
     ambiguous: bool,
+    /// Whether they have neither a name nor a message, so that their digits would say nothing.
+    unknown: bool,
     online: bool,
     guest: bool,
     muted: bool,
@@ -61,7 +63,8 @@ operations! {
             let (author, online) = (member.author, member.online || present.contains(&member.author));
             let muted = self.user.guest().is_none() && self.web.hub.settings().is_muted(room.name(), author);
             let (nick, guest) = (escaped(&member.nick), member.is_guest());
-            Member { author, nick, ambiguous: member.nick_shared, online, guest, muted }
+            let unknown = crate::client::profile::is_unknown(&member);
+            Member { author, nick, ambiguous: member.nick_shared, unknown, online, guest, muted }
         };
         let members = room.members(MEMBERS).await?.into_iter().map(shown).collect();
         Ok(About { topic: room.topic().await?.map(|topic| escaped(&topic.text)), members, hint })

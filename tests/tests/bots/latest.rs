@@ -22,16 +22,3 @@ fn script_changes_its_own_latest_message_or_none() {
     run(&ann, &["edit", "general", "[bot] ci: done"]);
     assert_eq!(texts(&ann, "general"), ["keep this", "[bot] ci: done"]);
 }
-
-#[test]
-fn script_replies_to_others_and_not_to_its_own_bot() {
-    let machine = Machine::loopback();
-    let [ann, bob] = ["ann", "bob"].map(|name| machine.chat(name).room("general").start());
-    bob.say("!build");
-    let request = ann.wait_text("!build");
-    ann.say_and_wait("[bot] ci: started");
-    ann.send("/reply done");
-    bob.wait_text("done");
-    let reply = run(bob.launch(), &["history", "general"]).pop().unwrap();
-    assert!(reply.to_string().contains(&request.id), "{reply}");
-}

@@ -209,7 +209,7 @@ fn stored_hostile_text_is_inert_in_terminal_and_log() {
     let both = machine.chat("ann").room("lobby").room(&heaped_up()).options(["--log", "trace"]);
     let mut ann = Terminal::start(both, (120, 50));
     // The two have much to send each other, so the chat does not say yet that they are in sync.
-    ann.wait("company", |screen| screen.contains("1 online · "));
+    ann.wait("company", |screen| screen.contains("2 online · "));
     say_all(&bob, "lobby");
     enter(&ann, "/who");
     ann.wait("the list", |screen| screen.contains("┌─") && screen.contains("message"));

@@ -70,3 +70,21 @@ fn unanswered_question_gives_up_and_does_what_a_script_gets() {
     slow.key(Key::Enter);
     assert!(slow.wait_text("code 2").contains("nothing was sent"));
 }
+
+#[test]
+fn waiting_input_answers_unless_it_is_the_message() {
+    let ann = Machine::loopback().chat("ann");
+    private_room(&ann, "team");
+    let typed_ahead = |command: &[&str], input: &[u8]| {
+        // The command starts only once the input is there.
+        let terminal = start(&ann, r#"read first; "$@""#, command);
+        terminal.send_bytes(&[b"\r", input].concat());
+        terminal
+    };
+    typed_ahead(&["send", "team", "secret"], b"\r").wait_text("code 2");
+    typed_ahead(&["send", "team"], b"fed\r\x04").wait_text("code 0");
+    assert_eq!(texts(&ann, "team"), ["fed"]);
+
+    run(&ann, &["team", "create", "acme", "--linger", "0"]);
+    typed_ahead(&["team", "leave", "acme"], b"y\r").wait_text("code 0");
+}

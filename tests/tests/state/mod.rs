@@ -36,7 +36,6 @@ fn page_keeps_its_rooms_and_name_across_a_restart() {
     }
     let machine = Machine::loopback();
     let (mut server, mut ann) = page(&machine, machine.chat("default"));
-    ann.run("await page.getByText('What is your name?').waitFor(); await click('Close')");
     ann.run("await say('/nick Ann'); await page.getByText('your name is now Ann').waitFor()");
     for room in ["rust", "attic"] {
         ann.run(&format!(

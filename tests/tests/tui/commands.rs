@@ -127,16 +127,13 @@ fn search_hit_opens_in_any_room() {
         ann.key(Key::Escape);
         wait_gone(&ann, "found");
     }
-    ann.key(Key::Down);
-    let on_hay = |screen: &Screen| {
-        let (column, row) = screen.find("a needle in the hay")?;
-        Some(screen.cell(column, row).bgcolor() != screen.cell(column, row - 1).bgcolor())
-    };
+    let screen = ann.screen();
+    let (column, row) = screen.find("a needle in the hay").unwrap();
     // Either of the two may be listed first.
-    if on_hay(&ann.screen()) != Some(true) {
-        ann.key(Key::Up);
-        ann.wait("it pointed at", |screen| on_hay(screen) == Some(true));
+    if !screen.cell(column, row).inverse() {
+        ann.key(Key::Down);
     }
+    ann.wait("it pointed at", |screen| screen.cell(column, row).inverse());
     ann.key(Key::Enter);
     wait_room(&ann, "rust");
     ann.wait("it", |screen| screen.contains("│ a needle in the hay") && screen.contains("│ line 10."));

@@ -48,6 +48,18 @@ fn newcomer_joins_the_others_with_a_key_and_stays_nameless_until_writing() {
     ann.key(Key::F(4));
     wait_room(&ann, "general");
     wait_company(&ann);
+    for (line, answer) in [
+        ("/msg me a note", "│ a note"),
+        ("/join general", "general  "),
+        ("/share /no/such/file", "/no/such/file"),
+        ("/msg typo hi", "nobody is known as typo"),
+        ("/accept", "you have no invitation"),
+        ("/join general", "general  "),
+    ] {
+        enter(&ann, line);
+        ann.wait(answer, |screen| screen.contains(answer) && super::typed(screen).is_empty());
+    }
+    assert!(ann.screen().contains("you will appear as annie"));
     let members = bob.ask("/who", "members");
     assert!(!members.to_string().contains("annie"), "{members}");
     ann.send_bytes(b"/usr/bin is full :tada:\r/me sighs\r");
@@ -76,6 +88,11 @@ fn login_name_is_only_for_a_person_without_a_name() {
     in_lines.wait_text("you will appear as annie");
     enter(&in_lines, "line mode");
     assert_eq!(reader.wait_text("line mode").nick, "annie");
+
+    let direct = sit(nameless("direct"), SIZE);
+    direct.wait_text("in sync");
+    enter(&direct, &format!("/msg {} for you", reader.author()));
+    assert_eq!(reader.wait_text("for you").nick, "annie");
 
     let script = nameless("script").start();
     script.say("piped");
@@ -186,4 +203,28 @@ fn people_get_plain_words_and_true_counts_while_a_pipe_keeps_the_released_text()
     let chat = sit(ann, SIZE);
     enter(&chat, "/fingerprint");
     chat.wait_text("lobby: 3 messages");
+}
+
+#[test]
+fn colleagues_who_type_the_commands_of_a_team_get_their_login_names() {
+    let machine = Machine::loopback();
+    let [ana, bo] = ["ana", "bo"].map(|login| {
+        let launch = machine.chat("default").data_dir(machine.directory().join(login));
+        launch.env("USER", login).options(["--linger", "0"])
+    });
+    let type_command = |launch: &distchat_tests::Launch, command: &[&str], notice: &str| {
+        let mut terminal = Terminal::start_typed(launch.clone().options(command), (400, 24));
+        terminal.wait_text(notice);
+        assert_eq!(terminal.wait_exit(), Some(0));
+    };
+    let run = crate::private::run;
+    type_command(&ana, &["team", "create", "acme"], "you appear as ana");
+    let invitation = run(&ana, &["team", "invite", "acme"]).remove(0);
+    let _online = ana.clone().start();
+    type_command(&bo, &["accept", invitation["invitation"].as_str().unwrap()], "you appear as bo");
+    let _online = bo.start();
+    crate::files::eventually("bo is a member by name", || {
+        let members = serde_json::Value::from(run(&ana, &["team", "members", "acme"])).to_string();
+        members.contains(r#""bo""#) && members.contains(r#""ana""#)
+    });
 }

@@ -72,7 +72,7 @@ fn a_click_goes_to_a_room_and_selects_a_message() {
 
     let (column, row) = screen.find("line 57.").expect("it is on the screen");
     ann.click(column, row);
-    ann.wait("it selected", |screen| screen.cell(column, row).bgcolor() != screen.cell(column, row - 1).bgcolor());
+    ann.wait("it selected", |screen| screen.cell(column, row).inverse() && !screen.cell(column, row - 1).inverse());
     enter(&ann, "/reply that one");
     ann.wait_text("↪ bob: line 57.");
 }

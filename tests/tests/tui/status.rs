@@ -118,8 +118,12 @@ fn crashed_room_returns_with_all_messages() {
 
 #[test]
 fn startup_warnings_are_on_the_screen() {
-    let machine = Machine::loopback();
-    let host = machine.chat("ann").options(["daemon"]).start();
-    let ann = sit(machine.chat("ann"), SIZE);
-    ann.wait_text(&format!("using the running distchat (process {})", host.pid()));
+    for command in [&["daemon"][..], &["web", "--no-open", "--port", "0"]] {
+        let machine = Machine::loopback();
+        let host = distchat_tests::Chat::start(machine.chat("ann").options(command));
+        host.wait_for("its first event", distchat_tests::PATIENCE, |_| true);
+        let ann = sit(machine.chat("ann"), SIZE);
+        let screen = ann.wait_text(&format!("using the running distchat (process {})", host.pid()));
+        assert!(!screen.contains("second window"), "{screen}");
+    }
 }

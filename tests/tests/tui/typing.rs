@@ -2,7 +2,7 @@
 
 use distchat_tests::{Chat, Key, Machine, Modifier, Terminal};
 
-use super::{SIZE, enter, sit, typed, wait_gone, wait_typed};
+use super::{SIZE, enter, sit, typed, wait_typed};
 
 const ALT_ENTER: Key = Key::With(Modifier::Alt, &Key::Enter);
 

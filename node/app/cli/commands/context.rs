@@ -3,12 +3,13 @@
 use std::io::IsTerminal;
 use std::time::Duration;
 
-use distchat_node::RoomName;
+use distchat_node::{Config, RoomName, StateChange};
 
 use crate::cli::args::Args;
 use crate::client::counts;
 use crate::client::printer::Printer;
 use crate::client::private::{secret, via::mailbox};
+use crate::client::profile;
 use crate::client::report::Report;
 use crate::client::rpc::{Client, Room};
 use crate::client::session::{self, Keeper};
@@ -86,9 +87,15 @@ impl Context {
     }
 
     /// Like [`Self::confirm`], but goes on if nobody answers, as for a script.
-    pub(super) async fn offer_to_stop(&mut self, prompt: Prompt<'_>, otherwise: &str) -> Result<(), Failure> {
+    pub(super) async fn confirm_if_answered(&mut self, prompt: Prompt<'_>, otherwise: &str) -> Result<(), Failure> {
         let answer = prompt.ask(async |text| self.notice(text).await).await?;
         require(answer.unwrap_or(true), otherwise)
+    }
+
+    /// Like [`Self::confirm`], but silence at a terminal means no.
+    pub(super) async fn confirm_in_time(&mut self, prompt: Prompt<'_>, otherwise: &str) -> Result<(), Failure> {
+        let is_agreed = self.agrees_in_time(prompt).await?;
+        require(is_agreed, otherwise)
     }
 
     /// Asks a question, and returns whether the answer is yes.
@@ -110,6 +117,20 @@ impl Context {
         }
         let answer = prompt.ask(async |text| self.notice(text).await).await?;
         Ok(answer.unwrap_or(false))
+    }
+
+    /// Gives a person who has no name their login name, and says so. For a command that brings them to new people.
+    pub(super) async fn take_login_name(&mut self) -> Result<(), Failure> {
+        let node = self.client.clone();
+        // Another profile goes by its own name.
+        let may_lack_name = self.args.nick.is_none() && node.profile() == Config::default().profile;
+        let Some(login) = profile::login_name().filter(|_| may_lack_name && self.is_watched()) else { return Ok(()) };
+        let has_posted_name = node.find_person(node.author().to_string()).await.is_ok_and(|own| own.nick.is_some());
+        if has_posted_name || node.profile_state().await?.nick.is_some() {
+            return Ok(());
+        }
+        node.change_state(StateChange::Nick(login.clone())).await?;
+        self.notice(format!("you appear as {login}; /nick in the chat changes that")).await
     }
 
     /// Shows the warnings about the profile. If another program runs the node, that one has shown them.
@@ -187,7 +208,7 @@ impl Context {
     }
 }
 
-pub(super) fn require(is_agreed: bool, otherwise: &str) -> Result<(), Failure> {
+fn require(is_agreed: bool, otherwise: &str) -> Result<(), Failure> {
     is_agreed.then_some(()).ok_or_else(|| Failure::usage(format!("{otherwise}: answer y, or give --yes")))
 }
 
@@ -200,8 +221,6 @@ pub(super) fn stdin(limit: usize) -> Result<Stdin, Failure> {
 mod tests {
     use std::ffi::OsString;
     use std::io::{ErrorKind, Write};
-
-    use distchat_node::Config;
 
     use super::*;
     use crate::cli::args;

@@ -146,7 +146,7 @@ impl Verb {
     pub(super) fn front_end(&self) -> FrontEnd {
         match self {
             Self::Daemon => FrontEnd::Daemon,
-            Self::Web(_) => FrontEnd::Chat,
+            Self::Web(_) => FrontEnd::Page,
             _ => FrontEnd::Command,
         }
     }
@@ -173,7 +173,12 @@ impl Verb {
 
     /// Runs the command, between the warnings about its room.
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        let asks = matches!(self, Self::Send(_) | Self::Share(files::Share { yes: false, .. }));
+        let asks = match self {
+            // A question would take the message for its answer.
+            Self::Send(send) => !(send.reads_stdin() && crate::process::prompt::has_waiting_input()),
+            Self::Share(share) => !share.yes,
+            _ => false,
+        };
         private::warnings::check_rooms(context, self.named_rooms(context), asks).await?;
         let posts = !matches!(self, Self::Line(line::Verb::Pins(_)))
             && matches!(self, Self::Send(_) | Self::Share(_) | Self::Line(_) | Self::Private(_));

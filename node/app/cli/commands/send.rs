@@ -56,6 +56,10 @@ pub(crate) struct Send {
 }
 
 impl Send {
+    pub(super) fn reads_stdin(&self) -> bool {
+        self.text.is_empty()
+    }
+
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let target = destination(context, &self.target).await?;
         Self { target, ..self.clone() }.send(context).await

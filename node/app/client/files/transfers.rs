@@ -15,6 +15,7 @@ use super::get::Target;
 use super::plan::Plan;
 use super::report::FileReport;
 use super::{Action, Progress, blocking, downloads, find, share};
+use crate::client::profile;
 use crate::client::report::Report;
 use crate::client::rpc::{Client, Problem, Room};
 
@@ -43,6 +44,8 @@ pub(crate) struct Transfers {
     pub(crate) asks: bool,
     /// Whether a person types, or a script.
     pub(crate) is_typed: bool,
+    /// Whether a user without a name gets their login name with a share.
+    pub(crate) takes_name: bool,
 }
 
 impl Default for Transfers {
@@ -58,6 +61,7 @@ impl Default for Transfers {
             download_dir,
             asks: false,
             is_typed: false,
+            takes_name: false,
         }
     }
 }
@@ -148,6 +152,7 @@ impl Transfers {
             stop,
             asks: self.asks,
             is_typed: self.is_typed,
+            takes_name: self.takes_name,
             room: Room::new(node.clone(), room),
             news: self.news.0.clone(),
             leaving: self.leaving.clone(),
@@ -162,6 +167,7 @@ struct Job {
     stop: CancellationToken,
     asks: bool,
     is_typed: bool,
+    takes_name: bool,
     leaving: CancellationToken,
     download_dir: Option<PathBuf>,
 }
@@ -214,6 +220,9 @@ impl Job {
                 let _ = self.news.send(Report::Notice(text)).await;
             }
             let upload = share::upload(&self.room, source, std::mem::take(&mut caption), &self.stop, |_| {}).await?;
+            if self.takes_name {
+                profile::take_login_name(&self.room).await?;
+            }
             let file = share::publish(&self.room, upload, &self.stop).await?;
             reports.push(Report::File(FileReport::Shared { room: self.room.name().clone(), file }.into()));
         }

@@ -23,7 +23,7 @@ use self::roll::Roll;
 use self::via::{Via, report::RelayReport};
 use super::clock;
 pub(crate) use super::rpc::MEMBERS;
-use super::rpc::{Client, Problem};
+use super::rpc::{Client, Problem, Room};
 
 /// What selects all invitations.
 pub(crate) const ALL: &str = "--all";
@@ -111,7 +111,7 @@ pub(crate) async fn run(node: &Client, current: Option<&RoomName>, action: Actio
             return roll.replace(node, room).await;
         }
         Action::Message { to, text } => {
-            write(node, &to, text, &mut reports).await?;
+            open_conversation(node, &to, &mut reports).await?.post(Post::text(text)).await?;
             return Ok(reports);
         }
         Action::Dismiss => {
@@ -162,16 +162,14 @@ async fn invite(node: &Client, room: &RoomName, who: Option<Invitees>) -> Result
     Ok(reports)
 }
 
-/// Sends a direct message, and returns its conversation.
-pub(crate) async fn write(
+/// Opens the conversation with a person, and warns if the user may mean somebody else.
+pub(crate) async fn open_conversation(
     node: &Client,
     to: &RoomName,
-    text: String,
     reports: &mut Vec<Private>,
-) -> Result<RoomName, Problem> {
+) -> Result<Room, Problem> {
     let to = addressee(node, to.as_str(), reports).await?;
-    node.open_room(&to.room).await?.post(Post::text(text)).await?;
-    Ok(to.room)
+    node.open_room(&to.room).await
 }
 
 /// Finds a person, and warns if the user may mean somebody else.

@@ -4,6 +4,7 @@ use distchat_node::RoomName;
 
 use crate::client::private::secret;
 use crate::client::slash::{self, Command, Slash};
+use crate::client::units;
 
 /// Returns the name that is probably meant, unless the text is that name already. It keeps `p/` or `TEAM/`.
 pub(crate) fn suggest(text: &str) -> Option<String> {
@@ -42,6 +43,9 @@ pub(crate) fn corrected(line: &str) -> Option<(String, String)> {
 
 /// Returns a person's line with the name that they mean, if that is another. `known` are the rooms that they can see.
 pub(crate) fn meant(line: &str, known: &[RoomName]) -> Option<String> {
+    if line.contains('\n') || has_stray_option(line) {
+        return None;
+    }
     let (_, corrected) = corrected(line)?;
     let is_meant_as_typed = match slash::read(line.to_owned()).command() {
         // `#general` is a valid name, which may be in use.
@@ -54,9 +58,37 @@ pub(crate) fn meant(line: &str, known: &[RoomName]) -> Option<String> {
     (is_valid && !is_meant_as_typed).then_some(corrected)
 }
 
+/// Whether a part of the name may be an option that lacks its keyword: `/private plans 7d`, or `/move team bot yes`.
+/// What such a line does cannot be undone, so its error only suggests the name.
+fn has_stray_option(line: &str) -> bool {
+    let words: Vec<&str> = line.split_whitespace().collect();
+    let is_confirmed = words.iter().any(|word| ["yes", "-y", "--yes"].contains(&&*word.to_lowercase()));
+    let has_keep = words.iter().any(|word| word.contains("keep"));
+    let has_lifetime = (2..words.len()).any(|at| units::lifetime(&words[at..].join(" ")).is_ok());
+    is_confirmed || (has_lifetime && !has_keep)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn line_is_corrected_only_if_its_meaning_is_clear() {
+        let known = [RoomName::parse("#irc").unwrap()];
+        for (typed, expect) in [
+            ("/join Design Team", Some("/join design-team")),
+            ("/join #general", Some("/join general")),
+            ("/private Our Plans --keep 7 days", Some("/private our-plans --keep 7 days")),
+            ("/join #irc", None),
+            ("/join general\nsee you at five", None),
+            ("/private plans 7d", None),
+            ("/team room acme/plans 7 days", None),
+            ("/move team bot yes", None),
+            ("/move team except bot yes", None),
+        ] {
+            assert_eq!(meant(typed, &known).as_deref(), expect, "{typed}");
+        }
+    }
 
     #[test]
     fn names_are_corrected_and_options_stay() {

@@ -144,9 +144,10 @@ impl Client {
         self.0.host
     }
 
-    /// Whether another process runs the node, and is a chat or serves the page.
+    /// Whether another process runs the node, and is a chat in a terminal.
     pub(crate) fn is_attached_to_chat(&self) -> bool {
-        self.attached_to().is_some() && self.remote().is_some_and(|remote| remote.hello.front_end == FrontEnd::Chat)
+        let is_chat = |remote: Remote| remote.hello.front_end == FrontEnd::Chat && !remote.hello.page;
+        self.attached_to().is_some() && self.remote().is_some_and(is_chat)
     }
 
     pub(crate) fn author(&self) -> AuthorId {

@@ -79,6 +79,7 @@ impl Host {
             level: LEVEL,
             version: env!("CARGO_PKG_VERSION").to_owned(),
             front_end: self.front_end,
+            page: self.front_end == FrontEnd::Page,
             pid: std::process::id(),
             author: self.node.author(),
             profile: self.node.profile().to_owned(),

@@ -54,6 +54,9 @@ pub(super) const GIVE_WAY: &str = "give-way";
 pub(crate) enum FrontEnd {
     /// A chat, on a screen or in lines. It ends when its user leaves.
     Chat,
+    /// The server of the page. On the socket it is a chat, and [`Hello::page`] tells it apart.
+    #[serde(rename = "chat", skip_deserializing)]
+    Page,
     /// A single command, which ends soon.
     Command,
     /// A service, which only runs the node.
@@ -72,6 +75,9 @@ pub(crate) struct Hello {
     pub(super) version: String,
     #[serde(rename = "face")]
     pub(super) front_end: FrontEnd,
+    /// Whether that is the server of the page.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) page: bool,
     pub(super) pid: u32,
     pub(super) author: AuthorId,
     pub(super) profile: String,

@@ -177,6 +177,8 @@ impl App {
                 let name = contact.room.label();
                 let effect = "you get no direct messages or invitations from them";
                 self.notice(&format!("{name} is blocked: {effect}; /unblock {name} undoes that"), false);
+                // The result may be that of another command, such as `/verify`, so it is shown, too.
+                return false;
             }
             Private::Code { .. } => self.popup = Some(Popup::text("verify", lines)),
             Private::Remaining { room, .. } => match self.removing.take() {

@@ -290,14 +290,14 @@ impl App {
             return self.notice(&format!("{why}; /share sends a file"), true);
         }
         let lines = text.lines().count();
-        if lines <= PASTE && self.edit_filter(|filter| filter.push_str(text)) {
-            return;
-        }
-        self.editor.insert(text);
-        self.offer_to_share();
         if lines > PASTE {
             self.popup = None;
             self.notice(&format!("{lines} lines are pasted; Enter sends them as one message, Ctrl-Z undoes"), false);
+        }
+        let went_to_filter = self.edit_filter(|filter| filter.push_str(text));
+        if !went_to_filter {
+            self.editor.insert(text);
+            self.offer_to_share();
         }
     }
 

@@ -54,6 +54,12 @@ impl Decoder {
             [ESCAPE] => self.key(),
             start if BACKGROUND.starts_with(start) => {}
             answer if answer.starts_with(BACKGROUND) => self.answer(byte),
+            // It was Alt-] after all.
+            [ESCAPE, b']', rest @ ..] => {
+                let rest = rest.to_vec();
+                self.pending.clear();
+                self.push_all(&rest, has_more);
+            }
             paste if paste.starts_with(PASTE_START) => self.paste(),
             [0x80..=0xff, ..] => self.character(has_more),
             _ => self.key(),
@@ -180,6 +186,7 @@ mod tests {
     #[test]
     fn sequences_are_no_text() {
         assert_eq!(decoded(&[b"\x1b", b"\x1b[A\x1b[Za"]), "[Esc][Up][BackTab]a");
+        assert_eq!(decoded(&[b"\x1b]", b"\r"]), "[Enter]");
         // An old terminal reports the mouse's column as one byte.
         assert_eq!(decoded(&[b"\x1b[M`\xe9!a"]), "[wheel]a");
     }

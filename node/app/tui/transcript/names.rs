@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_node::{AuthorId, Line, Member, look};
 
-use crate::client::profile::is_nameless;
+use crate::client::profile::is_unknown;
 use crate::client::text::with_bot;
 use crate::process::escape::visible_start;
 
@@ -54,10 +54,9 @@ impl Names {
         if is_doubtful { format!("≈{}", named(author, nick)) } else { visible_start(nick, 32) }
     }
 
-    /// Like [`Self::shown`]. The digits of a member without a name mean nothing until they stand beside a message.
+    /// Like [`Self::shown`], with a word in place of the digits of an [unknown](is_unknown) member.
     pub(crate) fn listed(&self, member: &Member) -> String {
-        let is_unknown = is_nameless(member) && member.messages == 0;
-        match (is_unknown, member.own) {
+        match (is_unknown(member), member.own) {
             (true, true) => "you".to_owned(),
             (true, false) => "somebody".to_owned(),
             (false, _) => self.shown(member.author, &member.nick),

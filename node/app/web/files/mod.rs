@@ -85,7 +85,6 @@ pub(super) async fn upload(
         check_partner(&site.web, room.name(), partner).await?;
         let (profile, name) = (site.web.node.directory().map(ToOwned::to_owned), name.clone());
         blocking(move || secrets::check_upload(profile.as_deref(), &name, size)).await?;
-        crate::client::profile::take_login_name(&room).await?;
     }
     let shared = token.map(|token| site.web.uploads.cell((user.author(&site.web), token))).unwrap_or_default();
     // A task of its own ends the upload even if the browser goes away.
@@ -99,6 +98,9 @@ pub(super) async fn upload(
         if received.is_err() || user.dismissal().is_cancelled() {
             room.client().drop_upload(upload).await?;
             return received.and(Err(FileError::Cancelled.into()));
+        }
+        if user.guest().is_none() {
+            crate::client::profile::take_login_name(&room).await?;
         }
         let mut is_repeat = true;
         let share = || {

@@ -123,8 +123,7 @@ export class Typing {
   /** @param {string} author */
   #nameOf(author) {
     const member = this.#members.find((each) => each.author === author);
-    const digits = author.slice(0, 8);
-    if (!member || member.nick === digits) return "Somebody";
-    return member.ambiguous ? `${member.nick} ${digits}` : member.nick;
+    if (!member || member.unknown) return "Somebody";
+    return member.ambiguous ? `${member.nick} ${author.slice(0, 8)}` : member.nick;
   }
 }

@@ -553,7 +553,7 @@ fn two_laptops_that_give_the_safe_answer_meet_in_one_room() {
 
 #[test]
 #[ignore = "slow"]
-fn new_room_of_another_network_is_not_used_again() {
+fn each_network_has_its_own_new_room() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
     let (mut ann, _bob) = sites.office();
     let new_room = |ann: &Chat, text: &str| {
@@ -566,7 +566,11 @@ fn new_room_of_another_network_is_not_used_again() {
     ann.stop();
     sites.go(LAPTOP, CAFE);
     ann.restart();
-    assert_eq!(new_room(&ann, "elsewhere"), format!("{at_the_office}-2"));
+    let eve = sites.stranger();
+    let at_the_cafe = new_room(&ann, "elsewhere");
+    assert_ne!(at_the_cafe, at_the_office);
+    assert_eq!(new_room(&eve, "me too"), at_the_cafe);
+    ann.wait_text("me too");
 }
 
 #[test]

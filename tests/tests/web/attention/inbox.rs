@@ -13,7 +13,7 @@ fn jumps_and_marks_keep_messages_unread() {
     let machine = Machine::loopback();
     let (_server, bob, mut ann) = scene(&machine);
     act(&mut ann, "await click('Join or create a room'); await page.getByLabel('Room name, or').fill('Design Team'); await click('Join');
-        await at('dialog button', 'design-team').click(); await see('#room-name', 'design-team'); await see('#text:focus')");
+        await see('#room-name', 'design-team'); await see('#text:focus')");
     (1..90).for_each(|number| bob.say(&format!("news {number}")));
     bob.say("<b>needle</b> for @ann");
     act(&mut ann, "await see('#rooms', '90 unread'); await see('#inbox-count', '1'); await told(1);

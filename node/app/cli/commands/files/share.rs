@@ -121,7 +121,7 @@ impl Share {
         context.notice(unchecked_warning(names)).await?;
         if context.is_watched() && !self.yes {
             let prompt = Prompt { question: "share anyway?", fallback: "it is shared" };
-            context.offer_to_stop(prompt, "nothing was shared").await
+            context.confirm_if_answered(prompt, "nothing was shared").await
         } else {
             Ok(())
         }

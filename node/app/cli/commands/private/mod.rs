@@ -161,7 +161,9 @@ impl Verb {
             }
             Self::Accept { who, all } => {
                 let which = if all { Some(private::ALL.to_owned()) } else { pasted::invitation(context, &who).await? };
-                if !which.as_deref().is_some_and(secret::is_meant) {
+                if which.as_deref().is_some_and(secret::is_meant) {
+                    context.take_login_name().await?;
+                } else {
                     fetch_invitations(context).await;
                 }
                 act(context, None, Action::Accept(which.map(Into::into))).await?;

@@ -45,7 +45,7 @@ pub(in crate::cli::commands) async fn check_rooms(
         context.notice(format!("{room} is a public room, which anybody on the network can read; {hint}")).await?;
         if asks && is_new && context.is_watched() {
             let prompt = Prompt { question: "post in the public room anyway?", fallback: "it is posted there" };
-            context.offer_to_stop(prompt, "nothing was sent").await?;
+            context.confirm_if_answered(prompt, "nothing was sent").await?;
         }
     }
     Ok(())

@@ -50,12 +50,14 @@ impl Team {
             context.notice(asked.text).await?;
             if !asked.is_given && (std::io::stdin().is_terminal() || matches!(action, Action::Remove { .. })) {
                 let prompt = Prompt { question: &format!("{}?", asked.label), fallback: "nothing is changed" };
-                let is_agreed = context.agrees_in_time(prompt).await?;
-                super::context::require(is_agreed, "nothing was changed")?;
+                context.confirm_in_time(prompt, "nothing was changed").await?;
             }
             action = asked.action;
         }
 
+        if matches!(action, Action::Create { .. } | Action::Invite { .. }) {
+            context.take_login_name().await?;
+        }
         match team::run(&node, action.clone()).await? {
             Done::Created(room) => {
                 let mut reports = vec![Private::Joined(room)];

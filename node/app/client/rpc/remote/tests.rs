@@ -26,6 +26,7 @@ async fn attach_to_test(level: u32) -> (Remote, Attached, BufReader<Stream>) {
     let node = async {
         let mut stream = socket.accept().await.unwrap();
         let hello = Hello {
+            page: false,
             distchat: VERSION,
             level,
             version: String::new(),

@@ -14,12 +14,11 @@ export function showMembers(chat, members) {
   const command = (/** @type {string} */ line) => attempt(() => chat.command(line, room));
   const team = teamNameOf(room);
   const [isInTeam, canWrite] = [!!findTeam(team)?.role, !whyReadOnly(room)];
-  const entry = (/** @type {Member} */ { author, nick, ambiguous, online, muted }) => {
-    const isNameless = nick === author.slice(0, 8);
-    const placeholder = author === me ? "You" : "No name yet";
+  const entry = (/** @type {Member} */ { author, nick, ambiguous, unknown, online, muted }) => {
+    const placeholder = author === me ? "You" : "Somebody";
     const parts = [
       h("span", { class: online ? "dot online" : "dot" }),
-      h("bdi", {}, isNameless ? placeholder : nick),
+      h("bdi", {}, unknown ? placeholder : nick),
       ambiguous && h("small", {}, author.slice(0, 8)),
       muted && h("small", {}, "muted"),
     ];
