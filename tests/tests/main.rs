@@ -21,6 +21,7 @@
 //! | `release` | compatibility with the releases and with other builds |
 //! | `service` | the icon, the program in the background, and starting at login |
 //! | `slips` | mistakes of an honest user, which must not reach other people |
+//! | `snapshots` | what every command prints and returns: on a pipe, with `--json`, and at a terminal |
 //! | `state` | the name, rooms, reading positions and mutes that all front ends share |
 //! | `team` | teams: joining, roles, and that a removal holds |
 //! | `tui` | the full-screen chat on a pseudo-terminal |
@@ -84,6 +85,8 @@ mod service;
 #[cfg(target_os = "linux")]
 mod slips;
 #[cfg(target_os = "linux")]
+mod snapshots;
+#[cfg(target_os = "linux")]
 mod state;
 #[cfg(target_os = "linux")]
 mod team;
@@ -99,4 +102,4 @@ mod years;
 #[cfg(not(unix))]
 skipped!("skipped: needs the signals, terminals or sockets of Unix": tui);
 #[cfg(not(target_os = "linux"))]
-skipped!("skipped: needs /proc or LD_PRELOAD of Linux": account, bots, devices, files, hooks, hostile, inbox, pins, private, relay, service, slips, state, team, via, web, years);
+skipped!("skipped: needs /proc or LD_PRELOAD of Linux": account, bots, devices, files, hooks, hostile, inbox, pins, private, relay, service, slips, snapshots, state, team, via, web, years);

@@ -8,7 +8,7 @@ use distchat_tests::{Launch, Machine, binary::workspace};
 const WRITTEN: i64 = 1_764_590_400;
 
 /// Unpacks the archive of a folder in `tests/data`, such as `release-0.5`, into a machine's data directory.
-pub(super) fn unpack(release: &str, machine: &Machine) {
+pub(crate) fn unpack(release: &str, machine: &Machine) {
     let archive = workspace().join("tests/data").join(release).join("data.tar.gz");
     let data_dir = machine.data_dir();
     fs::set_permissions(&data_dir, PermissionsExt::from_mode(0o700)).unwrap();
@@ -17,8 +17,12 @@ pub(super) fn unpack(release: &str, machine: &Machine) {
 }
 
 /// Returns a profile of release 0.5 or 0.6 so many days after it was written.
-pub(super) fn later(machine: &Machine, profile: &str, days: i64) -> Launch {
+pub(crate) fn later(machine: &Machine, profile: &str, days: i64) -> Launch {
+    machine.chat(profile).clock(&clock_after(days)).options(["--linger", "0"])
+}
+
+/// Returns the offset of a clock that shows so many days after these profiles were written.
+pub(crate) fn clock_after(days: i64) -> String {
     let now = UNIX_EPOCH.elapsed().unwrap().as_secs().cast_signed();
-    let offset = WRITTEN + days * 86_400 - now;
-    machine.chat(profile).clock(&format!("{offset:+}")).options(["--linger", "0"])
+    format!("{:+}", WRITTEN + days * 86_400 - now)
 }

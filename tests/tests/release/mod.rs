@@ -5,7 +5,7 @@ mod api;
 mod other_build;
 
 #[cfg(unix)]
-mod archive;
+pub(crate) mod archive;
 #[cfg(unix)]
 mod files;
 #[cfg(target_os = "linux")]
