@@ -59,7 +59,8 @@ pub(crate) async fn run(
     let mut app = App::new(node.author(), Theme::new(options.theme), Clock::local(), clock::now_millis());
     app.login = crate::client::profile::login_name();
     app.second_window = options.session.second_window.take();
-    if let (Some(text), None) = (&options.session.attached, &app.second_window) {
+    let is_first_window = app.second_window.is_none();
+    if is_first_window && let Some(text) = &options.session.attached {
         app.notice(text, false);
     }
     let log = remember(&node, &mut app).await;
