@@ -9,12 +9,12 @@ FROM rust:1-slim-bookworm AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends gcc libc6-dev
 WORKDIR /build
 COPY . .
-RUN cargo build --locked --release --package distchat-node --bin distchat
+RUN cargo build --locked --profile packaged --package distchat
 
 FROM debian:bookworm-slim
 RUN useradd --system --no-create-home --home-dir /data distchat \
     && mkdir --mode=700 /data /run/distchat && chown distchat /data /run/distchat
-COPY --from=build /build/target/release/distchat /usr/local/bin/
+COPY --from=build /build/target/packaged/distchat /usr/local/bin/
 USER distchat
 ENV DISTCHAT_DATA_DIR=/data DISTCHAT_RUN_DIR=/run/distchat
 VOLUME /data

@@ -16,7 +16,7 @@ const OPTIONAL = [
   /^(overflow: clip|:dir)$/,
 ];
 
-const page = `${import.meta.dirname}/../../node/app/web/page`;
+const page = `${import.meta.dirname}/../../node/web/page`;
 const faults = new Set();
 let checked = 0;
 

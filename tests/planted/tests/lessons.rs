@@ -1,17 +1,8 @@
 //! The lab's outcomes come from the CRDT, so a bug in it changes them.
 #![allow(clippy::unwrap_used, reason = "a test reports by panicking")]
 
-#[allow(dead_code, unreachable_pub, reason = "the page and the simulator use more of it")]
-#[path = "../../../node/app/lab"]
-mod lab {
-    pub(crate) mod lessons;
-    pub(crate) mod play;
-    pub(crate) mod script;
-    mod world;
-}
-
 use distchat_crdt::plant::Bug;
-use lab::{
+use distchat_lab::{
     lessons::LESSONS,
     play::{checker::Agreement, play},
     script::Design,

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use distchat_crdt::{AuthorLog, Claim, Fingerprint, Key, Message, Room, Signer, index::Index};
 
-use crate::world::{
+use distchat_lab::world::{
     World,
     cheap::Cheap,
     faults::Fault,

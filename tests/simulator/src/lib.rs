@@ -19,18 +19,14 @@
 
 pub mod batch;
 mod check;
-mod draw;
 mod run;
 pub mod scenario;
-#[allow(dead_code, reason = "only the lab observes single steps")]
-#[path = "../../../node/app/lab/world/mod.rs"]
-mod world;
 
 pub use batch::Batch;
-pub use run::{Failure, Report, run};
-pub use world::{
+pub use distchat_lab::world::{
     faults::{Fault, Hits},
     link::Link,
     plan::{Action, HostPlan, Plan, Weather},
     trace::Trace,
 };
+pub use run::{Failure, Report, run};

@@ -2,10 +2,9 @@
 
 use std::{fmt, time::Duration};
 
-use crate::{
-    Fault, Hits, Plan, Trace, check,
-    world::{Event, World, hellos, host::Host},
-};
+use distchat_lab::world::{Event, World, hellos, host::Host};
+
+use crate::{Fault, Hits, Plan, Trace, check};
 
 /// How long after the repair all replicas must be equal at the latest.
 pub(crate) const HEALING: Duration = Duration::from_secs(120);
@@ -68,104 +67,102 @@ impl std::error::Error for Failure {}
 /// If a promise was broken.
 pub fn run(plan: Plan, trace: Trace) -> Result<Report, Failure> {
     let mut world = World::new(plan, trace);
-    let result = world.run();
+    let result = play(&mut world);
     let fail = |what| Failure { seed: world.plan.seed, at: world.now, what };
     result.map_err(fail)
 }
 
-impl World {
-    fn run(&mut self) -> Result<Report, String> {
-        self.begin();
-        for sample in 1..=SAMPLES {
-            self.run_until(self.plan.repair * sample / SAMPLES)?;
-            check::fingerprints(self)?;
+fn play(world: &mut World) -> Result<Report, String> {
+    world.begin();
+    for sample in 1..=SAMPLES {
+        world.run_until(world.plan.repair * sample / SAMPLES)?;
+        check::fingerprints(world)?;
+    }
+    repair(world);
+    world.count_hellos();
+    let (healed_in, most) = loop {
+        if world.now >= world.plan.repair + HEALING {
+            return Err(format!("not equal {HEALING:?} after the repair: {}", check::state(world)));
         }
-        self.repair();
-        self.count_hellos();
-        let (healed_in, most) = loop {
-            if self.now >= self.plan.repair + HEALING {
-                return Err(format!("not equal {HEALING:?} after the repair: {}", check::state(self)));
-            }
-            self.run_until(self.now + GLANCE)?;
-            if check::all_equal(self) {
-                let healed_in = self.now - self.plan.repair;
-                let most = self.correct().map(|host| hellos_since(host, &self.hellos)).max().unwrap_or(0);
-                self.run_until(self.now + REST)?;
-                // A liar may have sent only now what it wrote before.
-                if check::all_equal(self) {
-                    if most > MAX_HELLOS {
-                        return Err(format!("equal after {healed_in:?}, but a replica said {most} hellos"));
-                    }
-                    break (healed_in, most);
+        world.run_until(world.now + GLANCE)?;
+        if check::all_equal(world) {
+            let healed_in = world.now - world.plan.repair;
+            let most = world.correct().map(|host| hellos_since(host, &world.hellos)).max().unwrap_or(0);
+            world.run_until(world.now + REST)?;
+            // A liar may have sent only now what it wrote before.
+            if check::all_equal(world) {
+                if most > MAX_HELLOS {
+                    return Err(format!("equal after {healed_in:?}, but a replica said {most} hellos"));
                 }
+                break (healed_in, most);
             }
-        };
-        if self.hosts.iter().all(|host| host.liar.is_none()) {
-            self.come_to_rest()?;
         }
-        check::at_the_end(self)?;
-        Ok(Report {
-            hits: self.hits.clone(),
-            healed_in,
-            hellos: most,
-            liar_bytes: self.costs.values().copied().max().unwrap_or(0),
-            messages: self.correct().filter_map(Host::room).map(|room| room.index().len()).max().unwrap_or(0) as usize,
-            steps: self.steps,
-        })
+    };
+    if world.hosts.iter().all(|host| host.liar.is_none()) {
+        come_to_rest(world)?;
     }
+    check::at_the_end(world)?;
+    Ok(Report {
+        hits: world.hits.clone(),
+        healed_in,
+        hellos: most,
+        liar_bytes: world.costs.values().copied().max().unwrap_or(0),
+        messages: world.correct().filter_map(Host::room).map(|room| room.index().len()).max().unwrap_or(0) as usize,
+        steps: world.steps,
+    })
+}
 
-    /// Without liars, equal replicas soon have nothing left to do.
-    fn come_to_rest(&mut self) -> Result<(), String> {
-        let end = self.now + HEALING;
-        let busy = |host: &&Host| {
-            let replica = host.process.as_ref().and_then(|process| process.replica.as_ref());
-            !replica.is_some_and(|replica| replica.is_settled())
-        };
-        loop {
-            let busy = self.correct().find(busy).map(Host::name);
-            match busy {
-                None => return Ok(()),
-                Some(host) if self.now >= end => return Err(format!("{host} finds no rest")),
-                Some(_) => self.run_until(self.now + GLANCE)?,
-            }
+/// Without liars, equal replicas soon have nothing left to do.
+fn come_to_rest(world: &mut World) -> Result<(), String> {
+    let end = world.now + HEALING;
+    let busy = |host: &&Host| {
+        let replica = host.process.as_ref().and_then(|process| process.replica.as_ref());
+        !replica.is_some_and(|replica| replica.is_settled())
+    };
+    loop {
+        let busy = world.correct().find(busy).map(Host::name);
+        match busy {
+            None => return Ok(()),
+            Some(host) if world.now >= end => return Err(format!("{host} finds no rest")),
+            Some(_) => world.run_until(world.now + GLANCE)?,
         }
     }
+}
 
-    /// Repairs what can be repaired, and brings back all hosts that can come back.
-    fn repair(&mut self) {
-        self.trace.tell(self.now, || "-- everything is repaired --".to_owned());
-        self.repaired = true;
-        self.network.repair();
-        for host in 0..self.hosts.len() {
-            self.hosts[host].slow_until = Duration::ZERO;
-            if let Some(liar) = &mut self.hosts[host].liar {
-                liar.goes_on();
-            }
-            let drifts = self.hosts[host].ahead_ms(self.now) != self.plan.hosts[host].clock_ms;
-            if drifts && self.plan.hosts[host].drift != 0 {
-                self.hits.hit(Fault::ClockDrift);
-            }
-            if self.hosts[host].ahead_ms(self.now).abs() > 60_000 {
-                self.hits.hit(Fault::ClockOff);
-            }
-            if !self.hosts[host].present && !self.hosts[host].left {
-                self.hosts[host].present = true;
-            }
-            if self.hosts[host].process.is_none() && !self.hosts[host].left {
-                self.power_on(host);
-            }
-            self.restart_by_hand(host);
+/// Repairs what can be repaired, and brings back all hosts that can come back.
+fn repair(world: &mut World) {
+    world.trace.tell(world.now, || "-- everything is repaired --".to_owned());
+    world.repaired = true;
+    world.network.repair();
+    for host in 0..world.hosts.len() {
+        world.hosts[host].slow_until = Duration::ZERO;
+        if let Some(liar) = &mut world.hosts[host].liar {
+            liar.goes_on();
         }
-        // A host that has left may have been the only connection between two others.
-        let staying: Vec<usize> = self.correct().map(|host| host.number).collect();
-        for pair in staying.windows(2) {
-            if let [a, b] = *pair {
-                self.plan.edges.insert((a.min(b), a.max(b)));
-            }
+        let drifts = world.hosts[host].ahead_ms(world.now) != world.plan.hosts[host].clock_ms;
+        if drifts && world.plan.hosts[host].drift != 0 {
+            world.hits.hit(Fault::ClockDrift);
         }
-        for (a, b) in self.plan.edges.clone() {
-            self.at(self.now, Event::TryConnect(a, b));
+        if world.hosts[host].ahead_ms(world.now).abs() > 60_000 {
+            world.hits.hit(Fault::ClockOff);
         }
+        if !world.hosts[host].present && !world.hosts[host].left {
+            world.hosts[host].present = true;
+        }
+        if world.hosts[host].process.is_none() && !world.hosts[host].left {
+            world.power_on(host);
+        }
+        world.restart_by_hand(host);
+    }
+    // A host that has left may have been the only connection between two others.
+    let staying: Vec<usize> = world.correct().map(|host| host.number).collect();
+    for pair in staying.windows(2) {
+        if let [a, b] = *pair {
+            world.plan.edges.insert((a.min(b), a.max(b)));
+        }
+    }
+    for (a, b) in world.plan.edges.clone() {
+        world.at(world.now, Event::TryConnect(a, b));
     }
 }
 

@@ -7,10 +7,9 @@ use std::{
 
 use distchat_crdt::Key;
 
-use crate::{
-    Action, HostPlan, Link, Plan, Trace, Weather, check,
-    world::{World, hellos, host::Host, random::Random},
-};
+use distchat_lab::world::{World, hellos, host::Host, random::Random};
+
+use crate::{Action, HostPlan, Link, Plan, Trace, Weather, check};
 
 const SECOND: Duration = Duration::from_secs(1);
 /// How often a run is looked at.

@@ -8,17 +8,9 @@ use std::{
 
 use distchat_tests::binary::workspace;
 
-/// The folders of each tree, from the top. A folder imports only from those in later groups.
-const LAYERS: [(&str, &[&[&str]]); 2] = [
-    (
-        "node/app",
-        &[&["cli"], &["tui", "lines", "web"], &["doctor"], &["client"], &["lab", "markup", "photo", "process"]],
-    ),
-    (
-        "node/src",
-        &[&["compat"], &["node", "relay"], &["files"], &["room"], &["account", "net", "store"], &["model"], &["util"]],
-    ),
-];
+/// The folders of the library, from the top. A folder imports only from those in later groups.
+const LAYERS: [&[&str]; 7] =
+    [&["compat"], &["node", "relay"], &["files"], &["room"], &["account", "net", "store"], &["model"], &["util"]];
 const MAX_FILES: usize = 20;
 
 /// A path from the crate's root.
@@ -78,24 +70,23 @@ fn imports(tree: &Path) -> Vec<(Module, Module)> {
         }
         imports.extend(found.into_iter().map(|path| (module.clone(), path)));
     }
-    assert!(imports.len() > 100, "only {} imports in {}", imports.len(), tree.display());
+    assert!(imports.len() > 50, "only {} imports in {}", imports.len(), tree.display());
     imports
 }
 
 #[test]
 fn imports_point_down_the_layers() {
-    for (tree, layers) in LAYERS {
-        let layer = |path: &Module| layers.iter().position(|group| group.contains(&&*path[0]));
-        for (from, to) in imports(&workspace().join(tree)) {
-            let is_below = layer(&from).zip(layer(&to)).is_some_and(|(from, to)| from < to);
-            assert!(from[0] == to[0] || is_below, "{tree}: {} imports {}", from.join("::"), to.join("::"));
-        }
+    let layer = |path: &Module| LAYERS.iter().position(|group| group.contains(&&*path[0]));
+    for (from, to) in imports(&workspace().join("node/src")) {
+        let is_below = layer(&from).zip(layer(&to)).is_some_and(|(from, to)| from < to);
+        assert!(from[0] == to[0] || is_below, "{} imports {}", from.join("::"), to.join("::"));
     }
 }
 
 #[test]
 fn sibling_folders_form_no_circle() {
-    for tree in ["crdt/src", "node/app", "node/src"].map(|tree| workspace().join(tree)) {
+    let crates = ["crdt", "node", "node/app", "node/client", "node/lab", "node/tui", "node/web"];
+    for tree in crates.map(|folder| workspace().join(folder).join("src")) {
         let mut edges: BTreeMap<PathBuf, BTreeSet<PathBuf>> = BTreeMap::new();
         for (from, to) in imports(&tree) {
             let Some(depth) = from.iter().zip(&to).position(|(from, to)| from != to) else { continue };

@@ -1,4 +1,4 @@
-//! Dependencies point one way: crdt <- node <- tests <- examples; and crdt <- bench.
+//! Dependencies point one way: crdt <- node <- client <- the front ends <- the program.
 
 use std::{collections::BTreeMap, process::Command};
 
@@ -21,15 +21,25 @@ fn dependencies_point_one_way() {
     let allowed: BTreeMap<&str, &[&str]> = BTreeMap::from([
         ("distchat-crdt", &[][..]),
         ("distchat-node", &["distchat-crdt"]),
-        ("distchat-simulator", &["distchat-crdt", "distchat-node"]),
+        ("distchat-client", &["distchat-crdt", "distchat-node", "distchat-samples"]),
+        ("distchat-lab", &["distchat-crdt", "distchat-node"]),
+        ("distchat-tui", &["distchat-client", "distchat-node", "distchat-samples"]),
+        ("distchat-web", &["distchat-client", "distchat-crdt", "distchat-lab", "distchat-node"]),
+        (
+            "distchat",
+            &["distchat-client", "distchat-lab", "distchat-node", "distchat-samples", "distchat-tui", "distchat-web"],
+        ),
+        ("distchat-samples", &["distchat-node"]),
+        ("distchat-simulator", &["distchat-crdt", "distchat-lab", "distchat-node"]),
         ("distchat-crdt-planted", &[]),
-        ("distchat-planted", &["distchat-crdt-planted", "distchat-node"]),
+        ("distchat-lab-planted", &["distchat-crdt-planted", "distchat-node"]),
+        ("distchat-planted", &["distchat-crdt-planted", "distchat-lab-planted", "distchat-node"]),
         ("distchat-examples", &["distchat-crdt", "distchat-node", "distchat-simulator", "distchat-tests"]),
         ("distchat-hostile", &["distchat-crdt"]),
         ("distchat-tests", &["distchat-crdt", "distchat-hostile", "distchat-node"]),
         ("distchat-soak", &["distchat-crdt", "distchat-hostile", "distchat-tests"]),
         ("distchat-bench", &["distchat-crdt"]),
-        ("distchat-fuzz", &["distchat-crdt", "distchat-node"]),
+        ("distchat-fuzz", &["distchat-client", "distchat-crdt", "distchat-node", "distchat-tui"]),
     ]);
     assert_eq!(
         packages.iter().map(name).find(|name| !allowed.contains_key(name.as_str())),
@@ -61,27 +71,16 @@ fn the_crdt_does_no_input_or_output() {
 #[test]
 fn library_alone_has_no_terminal_dependencies() {
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| env!("CARGO").into());
-    let tree = |features: &[&str]| {
+    let tree = |package: &str| {
         let output = Command::new(&cargo)
-            .args([
-                "tree",
-                "--offline",
-                "--locked",
-                "--edges",
-                "normal",
-                "--prefix",
-                "none",
-                "--package",
-                "distchat-node",
-            ])
-            .args(features)
+            .args(["tree", "--offline", "--locked", "--edges", "normal", "--prefix", "none", "--package", package])
             .current_dir(workspace())
             .output()
             .unwrap();
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         String::from_utf8(output.stdout).unwrap()
     };
-    let (whole, embedded) = (tree(&[]), tree(&["--no-default-features"]));
+    let (whole, embedded) = (tree("distchat"), tree("distchat-node"));
     for package in [
         "axum v",
         "qrcode v",

@@ -31,8 +31,15 @@ pub(super) fn call(browser: &mut Browser, request: Value) -> Value {
 
 /// Returns the verb of each operation of the node and of the page, and whether it is declared for guests.
 fn declared() -> Vec<(String, bool)> {
-    let folders = ["client/rpc/operations", "web", "web/desktop", "web/guests", "web/lists", "web/submit"]
-        .map(|folder| workspace().join("node/app").join(folder));
+    let folders = [
+        "client/src/rpc/operations",
+        "web/src",
+        "web/src/desktop",
+        "web/src/guests",
+        "web/src/lists",
+        "web/src/submit",
+    ]
+    .map(|folder| workspace().join("node").join(folder));
     let files = folders.iter().flat_map(|folder| fs::read_dir(folder).unwrap());
     let source: String = files.filter_map(|file| fs::read_to_string(file.unwrap().path()).ok()).collect();
     let attributes = source.lines().filter_map(|line| line.trim().strip_prefix("#[operation(\""));

@@ -1,8 +1,7 @@
 //! The body of a request to a webhook.
 
+use distchat_client::hooks::payload::{read, split};
 use distchat_node::BotName;
-
-use crate::client::hooks::payload::{read, split};
 
 const MAX: usize = 300;
 

@@ -1,14 +1,9 @@
 //! What a user or a script types: lines, commands, options.
 
+use distchat_client::slash::{self, Typed};
+use distchat_client::stdio::input::{Input, Splitter};
+use distchat_client::units;
 use distchat_node::RoomName;
-
-use crate::{
-    client::{
-        slash::{self, Typed},
-        units,
-    },
-    process::input::{Input, Splitter},
-};
 
 /// Each line must mean something, or be refused with a reason.
 pub(super) fn run(bytes: &[u8]) {

@@ -1,11 +1,8 @@
 //! Text on its way to a user's screen.
 
+use distchat_client::escape;
+use distchat_tui::terminal::gate;
 use ratatui::{buffer::Buffer, layout::Rect, text::Line, widgets::Widget};
-
-use crate::process::escape;
-
-#[path = "../../../../node/app/tui/terminal/gate.rs"]
-mod gate;
 
 /// Nothing may act on the terminal, reorder the text or be invisible, neither in a line nor in a frame of the chat.
 pub(super) fn run(bytes: &[u8]) {

@@ -2,9 +2,8 @@
 
 use std::fmt::Debug;
 
+use distchat_client::rpc::{requests, wire};
 use serde::{Serialize, de::DeserializeOwned};
-
-use crate::client::rpc::{requests, wire};
 
 /// What can be parsed must be written as something that parses to the same value.
 pub(super) fn run(bytes: &[u8]) {

@@ -7,16 +7,15 @@ mod greeting;
 
 use std::sync::LazyLock;
 
+use distchat_client::private::secret;
+use distchat_client::private::via::invitation::to_team;
 use distchat_crdt::{
     AuthorId, Keypair, RoomName, Signer, private,
     team::{Invitation, TeamId, open_parcel},
 };
 
 use self::{error::JoinRefusal, greeting::Greeting};
-use crate::{
-    client::private::{secret, via::invitation::to_team},
-    codec::{decode, encode},
-};
+use crate::codec::{decode, encode};
 
 // `error` needs these only for its texts.
 const MAX_MEMBERS: usize = 0;

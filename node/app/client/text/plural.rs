@@ -1,5 +1,0 @@
-//! Numbers with their nouns.
-
-pub(crate) fn count(n: u64, what: &str) -> String {
-    if n == 1 { format!("1 {what}") } else { format!("{n} {what}s") }
-}

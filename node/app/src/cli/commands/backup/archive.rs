@@ -1,0 +1,218 @@
+//! The format of a backup: a tar archive with a label, the profile's files, and a checksum of all bytes before it.
+//! docs/internals/storage.md describes it. Everything here blocks.
+
+use std::fs::File;
+use std::io::{self, BufReader, BufWriter, ErrorKind, Read, Seek, Write};
+use std::path::{Component, Path, PathBuf};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use data_encoding::HEXLOWER;
+use distchat_client::files::untar;
+use distchat_client::system::owner_only;
+use ring::digest::{Context, SHA256};
+use serde::{Deserialize, Serialize};
+
+use crate::cli::commands::export::sync_name;
+
+const FORMAT: u64 = 1;
+const LABEL: &str = "distchat-backup.json";
+const MAX_LABEL: u64 = 64 << 10;
+const FOLDER: &str = "profile";
+const CHECKSUM: &str = "sha256";
+/// The length of the checksum's entry and the end of the archive.
+const TRAILER: u64 = 2048;
+/// How a bundle begins.
+const BUNDLE: &[u8] = b"\x89dchat\r\n";
+const BUFFER: usize = 256 << 10;
+
+/// Is told how many more bytes are done. An error ends the work.
+pub(super) type Advance<'a> = &'a dyn Fn(u64) -> io::Result<()>;
+
+/// What a backup says about itself.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Label {
+    format: u64,
+    /// The version that wrote it.
+    program: String,
+    profile: String,
+    /// When it was made, in RFC 3339.
+    pub(super) time: String,
+}
+
+impl Label {
+    pub(super) fn new(profile: String, time: String) -> Self {
+        Self { format: FORMAT, program: env!("CARGO_PKG_VERSION").to_owned(), profile, time }
+    }
+}
+
+/// A stream whose bytes are hashed and counted.
+struct Hashed<'a, T> {
+    stream: T,
+    hash: Context,
+    advance: Advance<'a>,
+}
+
+impl<'a, T> Hashed<'a, T> {
+    fn new(stream: T, advance: Advance<'a>) -> Self {
+        Self { stream, hash: Context::new(&SHA256), advance }
+    }
+
+    fn count(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.hash.update(bytes);
+        (self.advance)(bytes.len() as u64).map(|()| bytes.len())
+    }
+
+    /// Returns the content of the checksum's entry.
+    fn checksum(&self) -> String {
+        HEXLOWER.encode(self.hash.clone().finish().as_ref()) + "\n"
+    }
+}
+
+impl<T: Write> Write for Hashed<'_, T> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let written = self.stream.write(bytes)?;
+        self.count(&bytes[..written])
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.stream.flush()
+    }
+}
+
+impl<T: Read> Read for Hashed<'_, T> {
+    fn read(&mut self, bytes: &mut [u8]) -> io::Result<usize> {
+        let read = self.stream.read(bytes)?;
+        self.count(&bytes[..read])
+    }
+}
+
+fn header(size: u64, modified: SystemTime) -> tar::Header {
+    let mut header = tar::Header::new_gnu();
+    header.set_entry_type(tar::EntryType::Regular);
+    header.set_size(size);
+    header.set_mode(0o600);
+    header.set_uid(0);
+    header.set_gid(0);
+    header.set_mtime(modified.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs());
+    header
+}
+
+fn append_text(archive: &mut tar::Builder<impl Write>, name: &str, text: &str) -> io::Result<()> {
+    archive.append_data(&mut header(text.len() as u64, UNIX_EPOCH), name, text.as_bytes())
+}
+
+/// Writes a backup.
+pub(super) struct Writer<'a>(tar::Builder<Hashed<'a, BufWriter<File>>>);
+
+impl<'a> Writer<'a> {
+    pub(super) fn new(file: File, label: &Label, advance: Advance<'a>) -> io::Result<Self> {
+        let mut archive = tar::Builder::new(Hashed::new(BufWriter::with_capacity(BUFFER, file), advance));
+        append_text(&mut archive, LABEL, &(serde_json::to_string(label)? + "\n"))?;
+        Ok(Self(archive))
+    }
+
+    /// Adds a file under its path within the profile.
+    pub(super) fn add(&mut self, name: &Path, file: File) -> io::Result<()> {
+        let metadata = file.metadata()?;
+        let mut content = BufReader::with_capacity(BUFFER, file).take(metadata.len());
+        let mut header = header(metadata.len(), metadata.modified()?);
+        self.0.append_data(&mut header, Path::new(FOLDER).join(name), &mut content)?;
+        if content.limit() > 0 { Err(io::Error::other("it has changed while it was read")) } else { Ok(()) }
+    }
+
+    /// Ends the backup, and makes it durable.
+    pub(super) fn finish(mut self) -> io::Result<File> {
+        let checksum = self.0.get_ref().checksum();
+        append_text(&mut self.0, CHECKSUM, &checksum)?;
+        let file = self.0.into_inner()?.stream.into_inner()?;
+        file.sync_all().map(|()| file)
+    }
+}
+
+/// Why a backup was not unpacked.
+#[derive(Debug)]
+pub(super) enum Refused {
+    /// The file is something else.
+    Foreign,
+    /// The file is what `distchat export` writes.
+    Bundle,
+    /// It has this later format.
+    Newer(u64),
+    /// It is cut off or altered.
+    Damaged,
+    Unreadable(io::Error),
+    Unwritable(io::Error),
+}
+
+/// An error that is not the system's comes from the archive's bytes.
+fn unread(error: io::Error) -> Refused {
+    if error.raw_os_error().is_some() { Refused::Unreadable(error) } else { Refused::Damaged }
+}
+
+/// Reads the label of a backup in a format that this program knows.
+pub(super) fn label(mut file: &File) -> Result<Label, Refused> {
+    let mut start = Vec::new();
+    file.take(MAX_LABEL).read_to_end(&mut start).and_then(|_| file.rewind()).map_err(Refused::Unreadable)?;
+    if !start.starts_with(LABEL.as_bytes()) {
+        let is_bundle = start.starts_with(BUNDLE);
+        return Err(if is_bundle { Refused::Bundle } else { Refused::Foreign });
+    }
+    let mut archive = tar::Archive::new(&start[..]);
+    let first = archive.entries().ok().and_then(|mut entries| entries.next()?.ok());
+    let label: serde_json::Value = first.and_then(|text| serde_json::from_reader(text).ok()).ok_or(Refused::Damaged)?;
+    match label["format"].as_u64() {
+        Some(format) if format > FORMAT => Err(Refused::Newer(format)),
+        _ => serde_json::from_value(label).map_err(|_| Refused::Damaged),
+    }
+}
+
+/// Returns the start of one of the profile's files, unchecked, if it can be found.
+pub(super) fn peek(file: &File, name: &str) -> Option<String> {
+    let (mut archive, path) = (tar::Archive::new(file), Path::new(FOLDER).join(name));
+    let mut entries = archive.entries_with_seek().ok()?.map_while(Result::ok);
+    let entry = entries.find(|entry| entry.path().is_ok_and(|found| found == path))?;
+    io::read_to_string(entry.take(MAX_LABEL)).ok()
+}
+
+/// Unpacks the profile's files into a new folder, durably. They count only if this succeeds.
+pub(super) fn unpack(file: &File, into: &Path, advance: Advance<'_>) -> Result<(), Refused> {
+    let length = file.metadata().map_err(Refused::Unreadable)?.len().checked_sub(TRAILER).ok_or(Refused::Damaged)?;
+    owner_only::folder().create(into).map_err(Refused::Unwritable)?;
+    let (mut read, mut is_label) = (Hashed::new(BufReader::with_capacity(BUFFER, file).take(length), advance), true);
+    untar::for_each(&mut read, unread, |entry| {
+        if std::mem::take(&mut is_label) {
+            return Ok(());
+        }
+        let name = entry.path().map_err(unread)?;
+        let name = name.strip_prefix(FOLDER).ok().filter(|name| is_inside(name));
+        let name = name.filter(|_| entry.header().entry_type().is_file()).map(PathBuf::from).ok_or(Refused::Damaged)?;
+        unpack_file(entry, into, &name)
+    })?;
+    let mut expected = tar::Builder::new(Vec::new());
+    append_text(&mut expected, CHECKSUM, &read.checksum()).map_err(unread)?;
+    let mut trailer = Vec::new();
+    read.stream.into_inner().take(TRAILER + 1).read_to_end(&mut trailer).map_err(unread)?;
+    if trailer == expected.into_inner().map_err(unread)? { Ok(()) } else { Err(Refused::Damaged) }
+}
+
+fn is_inside(name: &Path) -> bool {
+    name.file_name().is_some() && name.components().all(|part| matches!(part, Component::Normal(_)))
+}
+
+fn unpack_file(entry: &mut tar::Entry<'_, impl Read>, into: &Path, name: &Path) -> Result<(), Refused> {
+    let path = into.join(name);
+    let folder = path.parent().unwrap_or(into);
+    let created = owner_only::folder().recursive(true).create(folder);
+    let mut file = match created.and_then(|()| owner_only::file().write(true).create_new(true).open(&path)) {
+        Err(error) if error.kind() == ErrorKind::AlreadyExists => return Err(Refused::Damaged),
+        created => created.map_err(Refused::Unwritable)?,
+    };
+    let mut buffer = vec![0; BUFFER];
+    while let read @ 1.. = entry.read(&mut buffer).map_err(unread)? {
+        file.write_all(&buffer[..read]).map_err(Refused::Unwritable)?;
+    }
+    // The time of a fetched file decides when it is evicted.
+    let modified = UNIX_EPOCH.checked_add(Duration::from_secs(entry.header().mtime().map_err(unread)?));
+    file.set_modified(modified.ok_or(Refused::Damaged)?).and_then(|()| file.sync_all()).map_err(Refused::Unwritable)?;
+    path.ancestors().take(name.components().count()).try_for_each(sync_name).map_err(Refused::Unwritable)
+}

@@ -1,0 +1,106 @@
+//! `distchat backup` and `distchat restore`: a whole profile in one file.
+//!
+//! Neither uses the profile's node. So a backup works beside a node of any release, and neither migrates the history.
+//! Both work in a [`scratch`] folder, from which the result gets its name in one step.
+
+mod archive;
+mod restore;
+mod save;
+mod scratch;
+
+use std::cell::Cell;
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
+
+use distchat_client::exit::Failure;
+use distchat_client::printer::Printer;
+use distchat_client::report::Report;
+use distchat_client::stdio::output::Closed;
+use distchat_client::system::signals::Signals;
+use distchat_node::Config;
+use tokio_util::sync::CancellationToken;
+
+pub(crate) use self::{restore::Restore, save::Backup};
+use super::progress::Progress;
+
+const KEY: &str = "key";
+const HISTORY: &str = "history.sqlite3";
+const FILES: &str = "files";
+
+/// What both commands work with.
+pub(crate) struct Job {
+    profile: String,
+    directory: PathBuf,
+    /// Cancelled by a signal.
+    stop: CancellationToken,
+}
+
+impl Job {
+    /// Whether a backup has this profile's key, or `None` if either cannot be read. Blocks.
+    fn owns(&self, backup: &Path) -> Option<bool> {
+        let file = File::open(backup).ok().filter(|file| archive::label(file).is_ok())?;
+        let (theirs, own) = (archive::peek(&file, KEY)?, fs::read_to_string(self.directory.join(KEY)).ok()?);
+        Some(theirs.trim().eq_ignore_ascii_case(own.trim()))
+    }
+
+    /// Runs a command, and prints its reports. After a signal, waits until it has removed what it has written.
+    pub(crate) async fn run(
+        config: Config,
+        mut printer: Printer,
+        mut signals: Signals,
+        command: impl AsyncFnOnce(Self, &mut Vec<Report>) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        let directory = config.directory().map_err(|error| Failure::usage(error.to_string()))?;
+        let directory = directory.ok_or_else(|| Failure::usage("with --memory, no profile is on disk".to_owned()))?;
+        let (stop, mut reports) = (CancellationToken::new(), Vec::new());
+        let job = Self { profile: config.profile, directory, stop: stop.clone() };
+        let insisted = async {
+            signals.recv().await;
+            stop.cancel();
+            signals.recv().await;
+        };
+        let result = tokio::select! {
+            result = command(job, &mut reports) => result,
+            () = insisted => Err(interrupted()),
+        };
+        if result.is_err() && stop.is_cancelled() {
+            return Err(interrupted());
+        }
+        reports.iter().for_each(|report| printer.say(report));
+        match printer.stdout.finish().await {
+            Err(Closed::ByReader) => result,
+            printed => result.and(printed.map_err(Failure::from)),
+        }
+    }
+
+    /// Waits for something that a signal may cut short, such as an answer.
+    async fn until_signal<T>(&self, work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+        self.stop.run_until_cancelled(work).await.ok_or_else(interrupted)?
+    }
+
+    /// Fails once a signal has come.
+    fn goes_on(&self) -> io::Result<()> {
+        // Not `ErrorKind::Interrupted`, after which readers and writers try again.
+        if self.stop.is_cancelled() { Err(io::Error::other("interrupted")) } else { Ok(()) }
+    }
+
+    /// Returns an [`archive::Advance`] that moves a progress bar, and fails once a signal has come.
+    fn advance(&self, progress: Progress) -> impl Fn(u64) -> io::Result<()> {
+        let done = Cell::new(0);
+        move |bytes| {
+            done.set(done.get() + bytes);
+            progress.advance(done.get());
+            self.goes_on()
+        }
+    }
+}
+
+fn interrupted() -> Failure {
+    Failure::unexpected("the command was interrupted before it was done".to_owned())
+}
+
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, Failure> + Send + 'static) -> Result<T, Failure> {
+    let done = tokio::task::spawn_blocking(work).await;
+    done.map_err(|error| Failure::unexpected(format!("the command failed: {error}; this is a bug in distchat")))?
+}

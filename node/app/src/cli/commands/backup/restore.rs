@@ -1,0 +1,254 @@
+//! `distchat restore`: makes a profile from a backup.
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use distchat_client::exit::{DAMAGED, Failure, USAGE};
+use distchat_client::report::{BackupReport, Report};
+use distchat_client::rpc::{Step, Wrong};
+use distchat_client::system::owner_only;
+use distchat_client::text::Wording;
+use distchat_node::{AuthorId, Config, Node};
+use tokio::task::block_in_place;
+
+use super::archive::{self, Label, Refused};
+use super::scratch::Scratch;
+use super::{FILES, Job, KEY, blocking, interrupted};
+use crate::cli::commands::service::{Control, report};
+use crate::cli::commands::{devices::aside::Consent, export::sync_name, progress::Progress};
+
+/// The folders in the scratch folder: the profile, and the copy of it that is verified.
+const UNPACKED: &str = "profile";
+const TRIAL: &str = "trial";
+/// This file tells the first start that the original profile may have newer decisions.
+const RESTORED: &str = "restored";
+
+/// Restore a profile from a backup, and check it.
+///
+/// If the profile exists already, you are asked whether to keep it under another name. It is never overwritten.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Restore {
+    /// A file that `distchat backup` wrote
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+
+    /// If this profile exists, keep it under another name, and restore in its place
+    #[arg(long)]
+    set_aside: bool,
+}
+
+impl Restore {
+    pub(in crate::cli) async fn run(
+        self,
+        job: Job,
+        control: &Control<'_>,
+        reports: &mut Vec<Report>,
+    ) -> Result<(), Failure> {
+        let opened = block_in_place(|| self.open()).map_err(|why| self.refused(&job, why))?;
+        if block_in_place(|| job.owns(&self.file)) == Some(true) {
+            control.notice(
+                "this backup is a copy of the profile that is already here, and lacks what happened since it was made. \
+                 Use only one of the two, or others are told that you write from two places",
+            );
+        }
+        let consent = match block_in_place(|| is_taken(&job)) {
+            true => Some(job.until_signal(Consent::ask(control, "restore", self.set_aside, USAGE)).await?),
+            false => None,
+        };
+        let (job, unpacked) = blocking(move || self.unpack(&job, opened).map(|unpacked| (job, unpacked))).await?;
+        let (scratch, backup) = unpacked;
+        let restoring = async {
+            let verdict = verify(&job, scratch.path()).await?;
+            take_place(&job, &scratch, consent).await.map(|()| verdict)
+        };
+        let restored = restoring.await;
+        block_in_place(|| drop(scratch));
+
+        let (Verdict { author, problems, rooms, is_fine }, directory) = (restored?, job.directory);
+        let is_for_person = !control.args.json && Wording::of_stdout() == Wording::Plain;
+        let warning = advice(control, &backup.time, is_for_person);
+        reports.push(Report::Damaged { problems });
+        let is_intact = |room: &Report| matches!(room, Report::Judged(judged) if judged.problems.is_empty());
+        reports.extend(rooms.into_iter().filter(|room| !(is_for_person && is_intact(room))));
+        reports.extend(distchat_client::hooks::names_in(&directory).await.map(|hooks| {
+            Report::Notice(format!("the backup's webhooks work again, also those that you have removed since: {hooks}"))
+        }));
+        reports.push(Report::Restored { backup, author, directory });
+        reports.push(Report::Notice(warning));
+        if is_fine {
+            return Ok(());
+        }
+        let message = "the profile is restored, but was damaged when the backup was made: distchat repairs what it can, and \
+             fetches lost messages from other members";
+        Err(Failure { message: message.to_owned(), code: DAMAGED })
+    }
+
+    /// Blocks.
+    fn open(&self) -> Result<(File, Label), Refused> {
+        if !self.file.metadata().map_err(Refused::Unreadable)?.is_file() {
+            return Err(Refused::Foreign);
+        }
+        let file = File::open(&self.file).map_err(Refused::Unreadable)?;
+        archive::label(&file).map(|label| (file, label))
+    }
+
+    /// Blocks.
+    fn unpack(&self, job: &Job, (file, label): (File, Label)) -> Result<(Scratch, BackupReport), Failure> {
+        let refused = |why| self.refused(job, why);
+        let metadata = file.metadata().map_err(Refused::Unreadable).map_err(refused)?;
+        let data_dir = job.directory.parent().unwrap_or(Path::new("."));
+        let created = owner_only::folder().recursive(true).create(data_dir);
+        let scratch = created.and_then(|()| Scratch::beside(&job.directory)).map_err(|error| unwritten(job, &error))?;
+        let advance = job.advance(Progress::bytes("unpacking", Some(metadata.len())));
+        let unpacked = scratch.path().join(UNPACKED);
+        archive::unpack(&file, &unpacked, &advance).map_err(refused)?;
+        if !unpacked.join(KEY).is_file() {
+            return Err(refused(Refused::Damaged));
+        }
+        copy_for_trial(&unpacked, &scratch.path().join(TRIAL)).map_err(|error| unwritten(job, &error))?;
+        let marked = owner_only::file().write(true).create(true).open(unpacked.join(RESTORED));
+        marked.and_then(|_| sync_name(&unpacked.join(RESTORED))).map_err(|error| unwritten(job, &error))?;
+        let rooms = fs::read_dir(unpacked.join(FILES)).into_iter().flatten().flatten();
+        let files = rooms.filter_map(|room| fs::read_dir(room.path()).ok()).flatten().count() as u64;
+        let (file, bytes) = (self.file.display().to_string(), metadata.len());
+        Ok((scratch, BackupReport { file, profile: job.profile.clone(), time: label.time, bytes, files }))
+    }
+
+    fn refused(&self, job: &Job, why: Refused) -> Failure {
+        let file = self.file.display();
+        match why {
+            Refused::Foreign => Failure::usage(format!("{file} is not a file that `distchat backup` wrote")),
+            Refused::Bundle => Failure::usage(format!("{file} is an exported room: read it with `distchat import`")),
+            Refused::Newer(format) => Failure::usage(format!(
+                "{file} is a backup of format {format}: restore it with the newer version that wrote it"
+            )),
+            Refused::Damaged => {
+                let message = format!(
+                    "{file} is cut off or altered, so nothing was restored: use another copy, or take what is left out of \
+                     it with `tar`"
+                );
+                Failure { message, code: DAMAGED }
+            }
+            Refused::Unreadable(error) => Failure::usage(format!("{file} cannot be read: {error}")),
+            Refused::Unwritable(error) => unwritten(job, &error),
+        }
+    }
+}
+
+fn unwritten(job: &Job, error: &io::Error) -> Failure {
+    Failure::unexpected(format!("{} cannot be written: {error}", job.directory.display()))
+}
+
+/// Says what to do next with a backup of this time.
+fn advice(control: &Control<'_>, time: &str, is_for_person: bool) -> String {
+    let open = report::command("open", control.args);
+    let icon = if report::is_second_profile(control.args) { " (the icon opens another profile)" } else { "" };
+    let local = time.parse::<jiff::Timestamp>().ok().filter(|_| is_for_person);
+    let local = local.map(|time| time.to_zoned(jiff::tz::TimeZone::system()).strftime("%Y-%m-%d %H:%M").to_string());
+    format!(
+        "open the chat with {open}{icon}. The backup lacks what you wrote, blocked or joined after {}. Let the newer \
+         messages arrive before you write, and stop using the old computer, or others are told that you write from two \
+         places",
+        local.as_deref().unwrap_or(time)
+    )
+}
+
+/// Whether there is anything but an empty folder in the profile's place. Blocks.
+fn is_taken(job: &Job) -> bool {
+    let is_empty = || fs::read_dir(&job.directory).is_ok_and(|mut entries| entries.next().is_none());
+    job.directory.symlink_metadata().is_ok_and(|metadata| !metadata.is_dir() || !is_empty())
+}
+
+/// Copies a profile without its folders. Blocks.
+fn copy_for_trial(profile: &Path, trial: &Path) -> io::Result<()> {
+    owner_only::folder().create(trial)?;
+    for entry in fs::read_dir(profile)? {
+        let entry = entry?;
+        if entry.file_type()?.is_file() {
+            fs::copy(entry.path(), trial.join(entry.file_name()))?;
+        }
+    }
+    Ok(())
+}
+
+/// What a node says about a profile.
+struct Verdict {
+    author: AuthorId,
+    problems: Vec<Wrong>,
+    rooms: Vec<Report>,
+    is_fine: bool,
+}
+
+/// Has a node without a network open and verify the trial copy. A node migrates what it opens, and the restored profile
+/// must still open in the release that made it.
+async fn verify(job: &Job, scratch: &Path) -> Result<Verdict, Failure> {
+    let reword = |text: String| text.replace(&*scratch.join(TRIAL).to_string_lossy(), &job.directory.to_string_lossy());
+    let config =
+        Config { profile: TRIAL.to_owned(), data_dir: Some(scratch.to_owned()), offline: true, ..Config::default() };
+    let node = Node::start(config).await.map_err(|error| Failure {
+        message: format!("nothing was restored, because the profile would not open: {}", reword(error.to_string())),
+        code: error.exit_code(),
+    })?;
+    let wrong = |text: &String| {
+        let message = format!("in a trial start: {}", reword(text.clone()));
+        Wrong { code: "profile".to_owned(), message, id: None }
+    };
+    let problems: Vec<Wrong> = node.warnings().iter().map(wrong).collect();
+    let mut verdict = Verdict { author: node.author(), is_fine: problems.is_empty(), problems, rooms: Vec::new() };
+    let judged = judge(job, &node, &mut verdict).await;
+    node.shutdown().await;
+    judged.map(|()| verdict)
+}
+
+async fn judge(job: &Job, node: &Node, verdict: &mut Verdict) -> Result<(), Failure> {
+    let failed = |error| Failure::unexpected(format!("nothing was restored, because verifying failed: {error}"));
+    let (mut verification, mut progress) = (node.verify().await.map_err(failed)?, None);
+    while let Some(step) = verification.step().await.map_err(failed)? {
+        job.goes_on().map_err(|_| interrupted())?;
+        match Step::from(step) {
+            Step::Store { problems } => {
+                verdict.is_fine &= problems.is_empty();
+                verdict.problems.extend(problems);
+            }
+            Step::Progress { room, done, of } => {
+                progress.get_or_insert_with(|| Progress::new(room.as_str(), of)).set(done, of);
+            }
+            Step::Room(judged) => {
+                progress = None;
+                verdict.is_fine &= judged.problems.is_empty();
+                verdict.rooms.push(Report::Judged(judged));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Publishes the verified profile. Only now is one that is in its way stopped and set aside.
+async fn take_place(job: &Job, scratch: &Scratch, consent: Option<Consent<'_>>) -> Result<(), Failure> {
+    let Some(consent) = consent else { return block_in_place(|| publish(job, scratch)) };
+    job.until_signal(consent.stop()).await?;
+    let kept = consent.set_aside(&job.directory)?;
+    block_in_place(|| publish(job, scratch)).inspect_err(|_| {
+        if let Err(error) = block_in_place(|| fs::rename(&kept, &job.directory)) {
+            tracing::warn!(%error, "the profile stays in {}", kept.display());
+        }
+    })
+}
+
+/// Gives the unpacked profile its name. Blocks.
+fn publish(job: &Job, scratch: &Scratch) -> Result<(), Failure> {
+    job.goes_on().map_err(|_| interrupted())?;
+    // Both steps fail on a folder that has got anything in it since.
+    let freed = match fs::remove_dir(&job.directory) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+        removed => removed,
+    };
+    if let Err(error) = freed.and_then(|()| fs::rename(scratch.path().join(UNPACKED), &job.directory)) {
+        let taken = format!("profile `{}` was created meanwhile: restore again, with --set-aside", job.profile);
+        return Err(if is_taken(job) { Failure::usage(taken) } else { unwritten(job, &error) });
+    }
+    // The data directory may be new, too.
+    job.directory.ancestors().take(2).try_for_each(sync_name).map_err(|error| unwritten(job, &error))
+}

@@ -1,0 +1,235 @@
+//! `distchat backup`: writes a profile to a file.
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use distchat_client::clock;
+use distchat_client::exit::{DAMAGED, Failure, NOTHING};
+use distchat_client::files::secrets::check_no_profile;
+use distchat_client::report::{BackupReport, Report};
+use distchat_client::system::owner_only;
+use distchat_node::inspect;
+use tokio::task::block_in_place;
+
+use super::archive::{Label, Writer};
+use super::scratch::Scratch;
+use super::{FILES, HISTORY, Job, KEY, blocking};
+use crate::cli::commands::{export::sync_name, progress::Progress, service::Control};
+
+/// Save your whole profile to a file.
+///
+/// distchat can keep running meanwhile. Keep the file safe: it is not encrypted, and contains your secret key.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Backup {
+    /// The file to write
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+
+    /// Leave out the copies of shared files
+    #[arg(long)]
+    no_files: bool,
+
+    /// Replace FILE if it exists, once everything is written
+    #[arg(long)]
+    force: bool,
+}
+
+impl Backup {
+    pub(in crate::cli) async fn run(
+        self,
+        job: Job,
+        control: &Control<'_>,
+        reports: &mut Vec<Report>,
+    ) -> Result<(), Failure> {
+        if let Some(doubt) = block_in_place(|| self.check(&job).map(|()| self.doubt(&job)))? {
+            control.notice(&format!("{} {doubt}; --force replaces it", self.file.display()));
+        }
+        reports.extend(blocking(move || self.write(&job)).await?);
+        Ok(())
+    }
+
+    /// Says what would be replaced, unless that is nothing, or a backup of this identity.
+    fn doubt(&self, job: &Job) -> Option<&'static str> {
+        self.file.metadata().ok().filter(|metadata| metadata.len() > 0)?;
+        match job.owns(&self.file) {
+            Some(true) => None,
+            Some(false) => Some("is the backup of another identity, and may be the only way back into its teams"),
+            None => Some("cannot be recognised as a backup of this identity"),
+        }
+    }
+
+    fn write(&self, job: &Job) -> Result<Vec<Report>, Failure> {
+        let unwritten = |error: io::Error| self.unwritten(&error);
+        let scratch = Scratch::beside(&self.file).map_err(unwritten)?;
+        let time = clock::rfc3339(jiff::Timestamp::now().as_millisecond().cast_unsigned());
+        // The history comes first, so that the other files know all its rooms.
+        let history = self.copy_history(job, &scratch)?;
+        let lack =
+            history.is_none().then(|| Report::Notice("the profile has no history, so the backup has none".to_owned()));
+        let mut sources = Vec::from_iter(history.map(|copy| (PathBuf::from(HISTORY), copy)));
+        // A backup would keep what a room is to forget. Peers still have it.
+        let expiring = || inspect::expiring(&job.directory).map_err(|error| unread(&job.directory, &error));
+        let before = expiring()?;
+        self.list(&job.directory, Path::new(""), &before, &mut sources)?;
+        let after = expiring()?;
+        sources.retain(|(name, _)| after.iter().all(|folder| !name.starts_with(folder)));
+
+        let size = sources.iter().filter_map(|(_, path)| path.metadata().ok()).map(|metadata| metadata.len()).sum();
+        let advance = job.advance(Progress::bytes("writing the backup", Some(size)));
+        let part = scratch.path().join("backup");
+        let file = owner_only::file().write(true).open(&part).map_err(unwritten)?;
+        let mut writer =
+            Writer::new(file, &Label::new(job.profile.clone(), time.clone()), &advance).map_err(unwritten)?;
+        let mut files = 0;
+        for (name, path) in &sources {
+            let source = match File::open(path) {
+                // The node has evicted it.
+                Err(error) if error.kind() == ErrorKind::NotFound && name.starts_with(FILES) => continue,
+                opened => opened.map_err(|error| unread(path, &error))?,
+            };
+            writer.add(name, source).map_err(|error| self.unwritten(&format!("{}: {error}", name.display())))?;
+            files += u64::from(name.starts_with(FILES));
+        }
+        let metadata = writer.finish().and_then(|file| file.metadata()).map_err(unwritten)?;
+        job.goes_on().and_then(|()| self.publish(&part)).map_err(unwritten)?;
+
+        let file = self.file.display().to_string();
+        let readers = if is_private(&metadata) { "" } else { "; its disk lets other users read it" };
+        let warning = format!(
+            "{file} is not encrypted, and has your secret key and your private rooms: keep it to yourself{readers}"
+        );
+        let report = BackupReport { file, profile: job.profile.clone(), time, bytes: metadata.len(), files };
+        Ok([Report::BackedUp(report), Report::Notice(warning)]
+            .into_iter()
+            .chain(lack)
+            .chain(expiring_notice(&job.directory))
+            .collect())
+    }
+
+    /// Refuses what is known to be wrong before any work is done.
+    fn check(&self, job: &Job) -> Result<(), Failure> {
+        let key = job.directory.join(KEY);
+        if !key.try_exists().map_err(|error| unread(&key, &error))? {
+            let message = format!("there is no profile `{}` in {}", job.profile, job.directory.display());
+            return Err(Failure { message, code: NOTHING });
+        }
+        let folder = self.file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+        let folder = folder.canonicalize().map_err(|error| self.unwritten(&error))?;
+        let why = match self.file.symlink_metadata() {
+            _ if self.file == Path::new("-") => "would be stdout, but a backup needs a file: give its name",
+            _ if job.directory.canonicalize().is_ok_and(|profile| folder.starts_with(profile)) => {
+                "is inside the profile, and would be lost with it: choose another place"
+            }
+            _ if check_no_profile(&folder).is_err() => "is inside another profile: choose another place",
+            _ if self.file.is_dir() => "is a folder: give the name of a file in it",
+            Ok(metadata) if !metadata.is_file() => "is not a plain file: choose another name",
+            Ok(_) if !self.force => "exists: choose another name, or replace it with --force",
+            _ => return Ok(()),
+        };
+        Err(Failure::usage(format!("{} {why}", self.file.display())))
+    }
+
+    /// Returns the copy, if there is a history.
+    fn copy_history(&self, job: &Job, scratch: &Scratch) -> Result<Option<PathBuf>, Failure> {
+        let (history, copy) = (job.directory.join(HISTORY), scratch.path().join(HISTORY));
+        let progress = Progress::bytes("copying the history", Some(1));
+        let goes_on = |done, of| {
+            progress.set(done, of);
+            job.goes_on().is_ok()
+        };
+        match inspect::copy_history(&history, &copy, goes_on) {
+            Ok(exists) => Ok(exists.then_some(copy)),
+            Err(error) if error.kind() == ErrorKind::InvalidData => {
+                let message = format!(
+                    "the history {} cannot be copied ({error}): stop distchat, run `distchat verify`, and try again",
+                    history.display()
+                );
+                Err(Failure { message, code: DAMAGED })
+            }
+            Err(error) => Err(self.unwritten(&format!("{HISTORY}: {error}"))),
+        }
+    }
+
+    /// Adds the files of one of the profile's folders, each with its name within the profile and its path.
+    fn list(
+        &self,
+        profile: &Path,
+        folder: &Path,
+        skipped: &[PathBuf],
+        found: &mut Vec<(PathBuf, PathBuf)>,
+    ) -> Result<(), Failure> {
+        let path = profile.join(folder);
+        let failed = |error: io::Error| unread(&path, &error);
+        for entry in fs::read_dir(&path).map_err(failed)? {
+            let entry = entry.map_err(failed)?;
+            let (name, kind) = (folder.join(entry.file_name()), entry.file_type().map_err(failed)?);
+            if is_left_out(&name) || skipped.contains(&name) || self.no_files && name == Path::new(FILES) {
+                continue;
+            }
+            if kind.is_dir() {
+                self.list(profile, &name, skipped, found)?;
+            } else if kind.is_file() {
+                found.push((name, entry.path()));
+            } else {
+                tracing::warn!(path = %entry.path().display(), "this is not a plain file, and is left out");
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives the finished backup its name.
+    fn publish(&self, part: &Path) -> io::Result<()> {
+        if !self.force {
+            // Claims the name. A hard link would do, but USB sticks have none.
+            owner_only::file().write(true).create_new(true).open(&self.file)?;
+        }
+        let renamed = fs::rename(part, &self.file);
+        if renamed.is_err() && !self.force {
+            // The first error says more.
+            let _ = fs::remove_file(&self.file);
+        }
+        renamed.and_then(|()| sync_name(&self.file))
+    }
+
+    fn unwritten(&self, error: &dyn std::fmt::Display) -> Failure {
+        Failure::unexpected(format!("{} was not written: {error}", self.file.display()))
+    }
+}
+
+/// A damaged account is backed up as it is, and the next start reports it. Blocks.
+fn expiring_notice(profile: &Path) -> Option<Report> {
+    let rooms = Vec::from_iter(inspect::forgetting(profile).ok()?.iter().map(ToString::to_string)).join(", ");
+    let text = format!(
+        "the disappearing messages and files of {rooms} are left out; after a restore, members send what is left"
+    );
+    (!rooms.is_empty()).then_some(Report::Notice(text))
+}
+
+fn unread(path: &Path, error: &io::Error) -> Failure {
+    Failure::unexpected(format!("{} cannot be read: {error}", path.display()))
+}
+
+/// Whether an entry of a profile belongs to a running node, is unfinished, or is built anew. The history is copied on its own.
+fn is_left_out(name: &Path) -> bool {
+    let ends_in = |extensions: &[&str]| extensions.iter().any(|end| name.extension().is_some_and(|is| is == *end));
+    if let Ok(shared) = name.strip_prefix(FILES) {
+        return shared == Path::new("uploads") || ends_in(&["part", "wanted"]);
+    }
+    let name = name.to_string_lossy();
+    matches!(&*name, "lock" | "socket")
+        || ["history.", "history-", "search.sqlite3", "distchat.log"].iter().any(|start| name.starts_with(start))
+        || ends_in(&["tmp", "lock"])
+}
+
+#[cfg(unix)]
+fn is_private(metadata: &fs::Metadata) -> bool {
+    std::os::unix::fs::MetadataExt::mode(metadata) & 0o077 == 0
+}
+
+/// The folder's permissions decide there.
+#[cfg(not(unix))]
+fn is_private(_: &fs::Metadata) -> bool {
+    true
+}

@@ -1,0 +1,56 @@
+//! A private folder beside a result, in which that result is made. Everything here blocks.
+//!
+//! It holds a key, so it must not stay behind. Its name follows from the result's: what a killed command has left is
+//! removed by the next one.
+
+use std::ffi::OsString;
+use std::fs::{self, File, TryLockError};
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+
+use distchat_client::system::owner_only;
+
+/// The folder. Dropping it removes it.
+pub(super) struct Scratch {
+    path: PathBuf,
+    lock: Option<File>,
+}
+
+impl Scratch {
+    pub(super) fn beside(result: &Path) -> io::Result<Self> {
+        let mut name = OsString::from(".");
+        name.push(result.file_name().ok_or(ErrorKind::InvalidFilename)?);
+        name.push(".distchat-part");
+        let path = result.with_file_name(name);
+        let lock_path = path.join("lock");
+        if File::open(&lock_path).is_ok_and(|lock| is_taken(&lock)) {
+            return Err(io::Error::new(ErrorKind::ResourceBusy, "another command is writing it"));
+        }
+        match fs::remove_dir_all(&path) {
+            Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
+            _ => owner_only::folder().create(&path)?,
+        }
+        let mut scratch = Self { path, lock: None };
+        scratch.lock = Some(File::create(lock_path)?).filter(|lock| !is_taken(lock));
+        Ok(scratch)
+    }
+
+    pub(super) fn path(&self) -> &Path {
+        &self.path
+    }
+}
+
+impl Drop for Scratch {
+    fn drop(&mut self) {
+        // Some file systems keep an open file.
+        self.lock = None;
+        if let Err(error) = fs::remove_dir_all(&self.path) {
+            tracing::warn!(path = %self.path.display(), %error, "a temporary folder cannot be removed");
+        }
+    }
+}
+
+/// Takes the lock, unless another process has it. A file system without locks is used all the same.
+fn is_taken(lock: &File) -> bool {
+    matches!(lock.try_lock(), Err(TryLockError::WouldBlock))
+}

@@ -1,0 +1,65 @@
+//! `distchat daemon`: runs a node for other programs.
+
+use super::Context;
+use distchat_client::exit::Failure;
+use distchat_client::private;
+use distchat_client::private::report::Private;
+use distchat_client::report::Report;
+use distchat_client::rpc::{Events, Notification};
+use distchat_client::{notify, session};
+use distchat_node::{Event, Update};
+
+/// Runs until a signal ends it, and notifies. Prints only that it runs, and what a person should know.
+pub(super) async fn run(context: &mut Context) -> Result<(), Failure> {
+    let events = context.client.notices().await;
+    notify::beside(context.client.clone(), context.args.notifications(), Box::pin(serve(context, events))).await
+}
+
+async fn serve(context: &mut Context, mut events: Events) -> Result<(), Failure> {
+    let mut rooms = context.args.rooms.clone();
+    if !context.args.rooms_are_given {
+        // Only open rooms notify. The node opens the private ones by itself.
+        let joined = context.client.profile_state().await?.joined.into_iter();
+        rooms.extend(joined.filter(|room| room.is_public() && !context.args.rooms.contains(room)));
+    }
+    let outcome = session::open(context.client.clone(), rooms, None, false).await;
+    context
+        .say(&Report::Ready {
+            author: context.client.author(),
+            peer_id: context.client.peer_id(),
+            name: context.client.profile().to_owned(),
+            listen: context.client.listeners(),
+        })
+        .await?;
+    for report in &outcome.reports {
+        context.say(report).await?;
+    }
+    if let Some(failure) = outcome.failure {
+        return Err(Failure::unexpected(failure));
+    }
+    // No update reports those that came before the start, or during it.
+    for waiting in private::waiting(&context.client).await {
+        if matches!(waiting, Private::Invited(_) | Private::MovedOn(_) | Private::Relay(_)) {
+            context.say(&Report::Private(waiting)).await?;
+        }
+    }
+    while let Some(notification) = events.next().await {
+        let Notification::Update(update) = notification else { continue };
+        let is_news = matches!(
+            update,
+            Update::Request(_)
+                | Update::Invited(_)
+                | Update::Held(_)
+                | Update::Moved(_)
+                | Update::Team { .. }
+                | Update::RelayProposed(_)
+                | Update::Event(
+                    Event::Room { .. } | Event::ClockOff { .. } | Event::Forked { .. } | Event::Warning { .. }
+                )
+        );
+        if is_news && let Some(report) = Report::of(update) {
+            context.say(&report).await?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,127 @@
+//! Moves a used profile out of the way of `distchat link` or `distchat restore`.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use distchat_client::exit::Failure;
+use distchat_client::service::Service;
+use tokio::task::block_in_place;
+
+use crate::cli::commands::export::sync_name;
+use crate::cli::commands::service::{Control, on, report};
+use crate::cli::terminal::prompt::Prompt;
+
+/// `--name` takes no longer name.
+const MAX_NAME: usize = 64;
+
+/// Returns the first unused name for a profile with this behind it. Blocks.
+pub(super) fn free_path(profile: &Path, suffix: &str) -> PathBuf {
+    let name = profile.file_name().unwrap_or_default().to_string_lossy();
+    let endings = std::iter::once(format!("-{suffix}")).chain((2..u32::MAX).map(|n| format!("-{suffix}-{n}")));
+    let names = endings.map(|ending| format!("{name:.*}{ending}", MAX_NAME - ending.len()));
+    names.map(|name| profile.with_file_name(name)).find(|path| !path.exists()).unwrap_or_default()
+}
+
+/// The user's consent to stop the background program, and to put another profile in the place of this one.
+pub(in crate::cli) struct Consent<'a> {
+    control: &'a Control<'a>,
+    service: Service,
+    verb: &'static str,
+    /// The exit code of a refusal.
+    code: u8,
+}
+
+impl<'a> Consent<'a> {
+    /// Asks one question, unless `--set-aside` is given. Changes nothing.
+    pub(in crate::cli) async fn ask(
+        control: &'a Control<'a>,
+        verb: &'static str,
+        is_given: bool,
+        code: u8,
+    ) -> Result<Self, Failure> {
+        let service = block_in_place(|| Service::new(&crate::cli::config(control.args), Vec::new(), false))
+            .map_err(|failure| Failure { code, ..failure })?;
+        let is_running = block_in_place(|| service.is_running());
+        let (consent, name) = (Self { control, service, verb, code }, &control.args.name);
+        consent.check_unheld()?;
+        let stop = if is_running { "stop DistributedChat, " } else { "" };
+        let steps = format!("{stop}keep that profile and its messages under another name, and {verb} in its place");
+        let fact = format!("this computer already has a profile `{name}`");
+        let prompt = Prompt { question: &format!("{fact}. Do you want to {steps}?"), fallback: "nothing is changed" };
+        if is_given || control.ask(prompt).await? == Some(true) {
+            return Ok(consent);
+        }
+        let message = format!("{fact}: add --set-aside to {steps}. To use both, choose another --name");
+        Err(Failure { message, code })
+    }
+
+    /// Fails if the profile is held by a process that only the user may end.
+    fn check_unheld(&self) -> Result<(), Failure> {
+        let Some(holder) = block_in_place(|| self.service.other_holder()) else { return Ok(()) };
+        let (name, remedy) = (&self.control.args.name, holder.remedy());
+        let message = format!(
+            "profile `{name}` is in use by {holder}: {remedy}. Then {} again with --set-aside, which keeps that \
+             profile under another name",
+            self.verb
+        );
+        Err(Failure { message, code: self.code })
+    }
+
+    /// Returns once no process holds the profile.
+    pub(in crate::cli) async fn stop(&self) -> Result<(), Failure> {
+        if on(&self.service, Service::is_running).await? {
+            on(&self.service, Service::stop).await??;
+            let open = report::command("open", self.control.args);
+            self.control.notice(&format!("DistributedChat is stopped: afterwards, open it again with {open}"));
+        }
+        self.check_unheld()
+    }
+
+    /// Renames the stopped profile, and returns its new path.
+    pub(in crate::cli) fn set_aside(&self, place: &Path) -> Result<PathBuf, Failure> {
+        let kept = block_in_place(|| free_path(place, &format!("before-{}", self.verb)));
+        let renamed = block_in_place(|| fs::rename(place, &kept).and_then(|()| sync_name(&kept)));
+        renamed.map_err(|error| Failure::unexpected(format!("{} cannot be set aside: {error}", place.display())))?;
+        let name = kept.file_name().unwrap_or_default().to_string_lossy();
+        let command = |words: &str| report::command_for(&name, words, self.control.args);
+        self.control.notice(&format!("after the {}, {} opens the profile that was here", self.verb, command("open")));
+        for room in block_in_place(|| distchat_node::inspect::forgetting(&kept)).unwrap_or_default() {
+            let forget = command(&format!("forget {room}"));
+            self.control
+                .notice(&format!("the disappearing messages of {room} stay there until it runs: {forget} erases them"));
+        }
+        Ok(kept)
+    }
+}
+
+/// A profile under another name. When this is dropped, it gets its own back, unless a device has taken its place.
+pub(super) struct Aside {
+    place: PathBuf,
+    kept: PathBuf,
+    pub(super) has_failed: bool,
+}
+
+impl Aside {
+    pub(super) fn new(place: PathBuf, consent: &Consent<'_>) -> Result<Self, Failure> {
+        let kept = consent.set_aside(&place)?;
+        Ok(Self { place, kept, has_failed: false })
+    }
+}
+
+impl Drop for Aside {
+    fn drop(&mut self) {
+        let undo = || {
+            // After an interruption, only this tells whether the key has come.
+            if !self.has_failed && self.place.join("account.cbor").exists() {
+                return Ok(());
+            }
+            if self.place.exists() {
+                fs::remove_dir_all(&self.place)?;
+            }
+            fs::rename(&self.kept, &self.place)
+        };
+        if let Err(error) = block_in_place(undo) {
+            tracing::warn!(%error, "the profile stays in {}", self.kept.display());
+        }
+    }
+}

@@ -1,0 +1,222 @@
+//! `distchat link`: shows a code on a device that has the key, and takes it on one that has not.
+
+use std::time::Duration;
+
+use clap::Args;
+use distchat_client::catch_up;
+use distchat_client::devices::report::DeviceReport;
+use distchat_client::escape::visible;
+use distchat_client::exit::{Failure, IN_USE};
+use distchat_client::report::Report;
+use distchat_client::rpc::{Client, Problem};
+use distchat_client::units::seconds;
+use distchat_node::{Builder, Config, DeviceError, DeviceId, LinkCode, LinkState, Linked, SyncState};
+use tokio::time::{Instant, sleep};
+
+use super::{
+    aside::{Aside, Consent},
+    copying,
+};
+use crate::cli::commands::context::Context;
+use crate::cli::commands::service::Control;
+use crate::cli::terminal::paste::{self, Expected};
+
+const POLL: Duration = Duration::from_millis(25);
+/// How long a refusal is kept, so that the other device learns of it.
+const REFUSING: Duration = Duration::from_millis(500);
+/// How long the node goes on for a new device that stays connected, once nothing is sent to it.
+const QUIET: Duration = Duration::from_secs(10);
+/// Files do not show in the state of a room. They get the time that they take at this many bytes a second.
+const SLOW_RATE: u64 = 500_000;
+/// How many public rooms a new device is told of.
+const GRANTED_ROOMS: usize = 200;
+
+/// Use your identity and rooms on a second computer.
+///
+/// Run `distchat link` on the computer you already use: it shows a code. Run `distchat link CODE` on the new one, and
+/// confirm on the first. The new computer gets your secret key, rooms and direct messages.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Link {
+    /// The code that your other computer shows, or `-` to read it from stdin
+    code: Vec<String>,
+
+    /// Link the first computer that has the code, without asking; it can then read and write as you
+    #[arg(short, long)]
+    yes: bool,
+
+    /// If this profile has been used, keep it under another name, and link a new one
+    #[arg(long, requires = "code")]
+    set_aside: bool,
+
+    /// How long to look for your other computer
+    #[arg(long, value_name = "SECS", default_value = "30", value_parser = seconds)]
+    timeout: Duration,
+
+    /// The result of [`Link::fetch_key`].
+    #[arg(skip)]
+    linked: Option<Linked>,
+}
+
+impl Link {
+    /// Does what must be done before the profile's node starts: with a code, gets the key.
+    pub(in crate::cli) async fn fetch_key(&mut self, config: Config, control: &Control<'_>) -> Result<(), Failure> {
+        let diagnostics = control.diagnostics;
+        let text = match &self.code[..] {
+            [] => return Ok(()),
+            [dash] if dash == "-" => read_code(control).await?,
+            words => words.join(" "),
+        };
+        let code = LinkCode::read(&text).ok_or(DeviceError::Code)?;
+        let asking = |name: &str| {
+            diagnostics.say(&format!("* now confirm on your other device that {} is yours", visible(name)))
+        };
+        let link = || Box::pin(Builder::from(config.clone()).link(&code, self.timeout, asking));
+        self.linked = Some(match link().await {
+            Err(obstacle @ (DeviceError::Used(_) | DeviceError::Start(IN_USE, _))) => {
+                let consent = Consent::ask(control, "link", self.set_aside, Failure::from(obstacle).code).await?;
+                consent.stop().await?;
+                let mut aside = Aside::new(super::retire::directory(&config)?, &consent)?;
+                link().await.inspect_err(|_| aside.has_failed = true)?
+            }
+            linked => linked?,
+        });
+        Ok(())
+    }
+
+    pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        match &self.linked {
+            Some(linked) => self.catch_up(context, linked).await,
+            None => self.offer(context).await,
+        }
+    }
+
+    async fn offer(&self, context: &mut Context) -> Result<(), Failure> {
+        let node = context.client.clone();
+        context.say(&Report::Device(DeviceReport::Code(node.offer_link().await?))).await?;
+        let (name, host) = loop {
+            match node.link_state().await? {
+                Some(LinkState::Open) => sleep(POLL).await,
+                Some(LinkState::Asking { name, host }) => break (name, host),
+                _ => {
+                    return Err(Problem::new(
+                        "link-expired",
+                        "the code has expired, so no device was linked: `distchat link` shows a new one",
+                    )
+                    .into());
+                }
+            }
+        };
+        context.say(&Report::Device(DeviceReport::Asking { name: name.clone(), host })).await?;
+        if !self.yes
+            && let Err(refusal) = context.confirm("is that your device?", "the device was not linked").await
+        {
+            node.answer_link(false).await?;
+            sleep(REFUSING).await;
+            return Err(refusal);
+        }
+        let mut rooms = node.rooms_for_devices().await?;
+        // Those that were left count, too. A node of an older release does not name them to the new device.
+        if let Ok(aliases) = node.aliases().await {
+            let others = node.stored_rooms().await?.into_iter().map(|room| room.name);
+            let others = Vec::from_iter(others.filter(|room| room.is_public() && !rooms.contains(room)));
+            if rooms.len() + others.len() > GRANTED_ROOMS {
+                context.notice(format!("you have over {GRANTED_ROOMS} public rooms: those that you have left are not copied, so `export` them")).await?;
+            } else {
+                rooms.extend(others);
+            }
+            rooms.extend(aliases);
+        }
+        for room in rooms {
+            node.visit_room(&room).await?;
+        }
+        node.answer_link(true).await?;
+        let Some(LinkState::Allowed(id)) = node.link_state().await? else { return Err(DeviceError::Gone.into()) };
+        let until = Instant::now() + self.timeout;
+        while is_connected(&node, id).await?.is_none() {
+            if Instant::now() > until {
+                let why = format!(
+                    "{name} has not confirmed the link. If it worked, `distchat devices` lists it once both are \
+                         online"
+                );
+                return Err(Failure::unconfirmed(why));
+            }
+            sleep(POLL).await;
+        }
+        context.mention(&Report::Device(DeviceReport::Linked { name, author: node.author() })).await?;
+        Ok(serve(&node, id).await?)
+    }
+
+    async fn catch_up(&self, context: &mut Context, linked: &Linked) -> Result<(), Failure> {
+        let (node, linger) = (context.client.clone(), context.args.linger);
+        // Another process's node reports its state only to programs that want its events.
+        let _notices = node.notices().await;
+        for address in context.args.connect.clone() {
+            node.connect(address, true).await?;
+        }
+        let report = DeviceReport::Linked { name: linked.from.clone(), author: linked.author };
+        context.mention(&Report::Device(report)).await?;
+        // The envelopes in public rooms must find their contacts, or those would be requests, named by their keys.
+        let (own, until) = (node.contact("me".to_owned()).await?.room, Instant::now() + self.timeout);
+        while node.room_info(&own).is_none_or(|info| info.sync != SyncState::InSync) && Instant::now() < until {
+            sleep(POLL).await;
+        }
+        node.agree_now().await?;
+        for room in &linked.rooms {
+            node.visit_room(room).await?;
+        }
+        if let Err(why) = catch_up::wait(&node, &own, until.saturating_duration_since(Instant::now())).await {
+            return Err(Failure::unconfirmed(format!("{why}: the rest follows when both devices run")));
+        }
+        node.agree_now().await?;
+        for team in node.teams().await? {
+            distchat_client::team::sync::wait(&node, &team.name, until.saturating_duration_since(Instant::now()))
+                .await?;
+        }
+        let rooms = [linked.rooms.clone(), linked.left.clone(), node.aliases().await?].concat();
+        let missing = copying::copy(&node, &rooms, linger).await?;
+        if !missing.is_empty() {
+            let remedy = format!("before you wipe {}, `export` or `get` there what you need", linked.from);
+            context.notice(format!("not copied to this device: {}; {remedy}", missing.join(", "))).await?;
+        }
+        Ok(())
+    }
+}
+
+async fn read_code(control: &Control<'_>) -> Result<String, Failure> {
+    let is_unfinished = |text: &str| LinkCode::read(text).is_none() && !has_typo(text);
+    let expected = Expected { what: "code", hint: ", and press Enter", is_unfinished, drains_pipe: false };
+    let prompt = async |text: String| {
+        control.notice(&text);
+        Ok(())
+    };
+    let text = paste::read(expected, prompt).await?;
+    Ok(text.unwrap_or_default())
+}
+
+/// Whether an unreadable code has all its nine groups, so that waiting for more is useless.
+fn has_typo(text: &str) -> bool {
+    let groups = |digits: &str| digits.split('-').filter(|group| group.len() >= 3).count();
+    LinkCode::find(text).and_then(|digits| text.get(digits)).is_some_and(|digits| groups(digits) >= 9)
+}
+
+/// Returns `None` for a device that is not listed.
+async fn is_connected(node: &Client, id: DeviceId) -> Result<Option<bool>, Problem> {
+    Ok(node.devices().await?.iter().find(|device| device.id == Some(id)).map(|device| device.online))
+}
+
+/// Keeps the node running, and its rooms open, while the new device catches up.
+async fn serve(node: &Client, id: DeviceId) -> Result<(), Problem> {
+    // Another process's node reports its state only to programs that want its events.
+    let (_notices, mut busy) = (node.notices().await, Instant::now());
+    let bytes: u64 = node.usage().await?.iter().map(|room| room.file_bytes).sum();
+    let quiet = QUIET + Duration::from_secs(bytes / SLOW_RATE);
+    loop {
+        sleep(4 * POLL).await;
+        if node.rooms().iter().any(|room| matches!(room.sync, SyncState::Comparing | SyncState::CatchingUp { .. })) {
+            busy = Instant::now();
+        }
+        if is_connected(node, id).await? != Some(true) || busy.elapsed() >= quiet {
+            return Ok(());
+        }
+    }
+}

@@ -1,0 +1,289 @@
+//! `distchat retire`: gives up the profile's key for a new one.
+//!
+//! The new key is made in the profile `NAME.next`, while both nodes are offline. Only then do the folders change their names.
+//! From there on, a file in the new profile says what is left to do, so a command that was interrupted can be repeated.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use clap::Args;
+use distchat_client::catch_up;
+use distchat_client::devices::RETIRING;
+use distchat_client::devices::report::DeviceReport;
+use distchat_client::exit::{Failure, IN_USE};
+use distchat_client::private::report::{Private, moved_on};
+use distchat_client::private::roll::Roll;
+use distchat_client::report::Report;
+use distchat_client::rpc::{Client, FrontEnd, Problem};
+use distchat_client::units::Moment;
+use distchat_node::{
+    AuthorId, Builder, Config, DeviceError, Exclusion, Member, Move, Node, Person, RoomName, Secret, Timestamp,
+};
+use futures::future::join_all;
+use tokio::task::block_in_place;
+
+use super::retiring::{Pending, Retiring};
+use crate::cli::commands::{context::Context, private::tell};
+use crate::cli::terminal::prompt::Prompt;
+
+/// Replace your key after a computer is lost or stolen.
+///
+/// First close everything else that uses this profile.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Retire {
+    /// When the computer was lost, such as 2026-03-01 or 2d; messages written with your old key since then are marked,
+    /// too
+    #[arg(long, value_name = "WHEN", value_parser = Moment::parse)]
+    since: Option<Moment>,
+
+    /// Do not ask; replace each private room with a new one, and invite all its other members
+    #[arg(short, long)]
+    yes: bool,
+}
+
+fn named(config: &Config, profile: String) -> Config {
+    Config { profile, ..config.clone() }
+}
+
+pub(super) fn directory(config: &Config) -> Result<PathBuf, Failure> {
+    Ok(config.directory().map_err(DeviceError::from)?.ok_or(DeviceError::InMemory)?)
+}
+
+impl Retire {
+    /// The context's node is offline, unless it is another program's.
+    pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        let config = crate::cli::config(&context.args);
+        let here = directory(&config)?;
+        if let Some(process) = context.client.attached_to() {
+            let message = format!("profile `{}` is in use by process {process}: stop that first", config.profile);
+            return Err(Failure { message, code: IN_USE });
+        }
+        let next = named(&config, format!("{}.next", config.profile));
+        let there = directory(&next)?;
+        let (made, swapped) = block_in_place(|| (Retiring::read(&there), Retiring::read(&here)));
+        let (made, swapped) = (made?, swapped?);
+        let (needs_swap, is_resumed) = (made.is_some() || swapped.is_none(), made.is_some() || swapped.is_some());
+        let mut retiring = match made.or(swapped) {
+            Some(retiring) => retiring,
+            None => {
+                let old = self.ask(context).await?;
+                context.client.shutdown().await;
+                let (new, rooms) = Box::pin(self.make_successor(context, &config, &next)).await?;
+                block_in_place(|| Retiring::begin(old, new, rooms, &here, &there))?
+            }
+        };
+        context.client.shutdown().await;
+        if needs_swap {
+            block_in_place(|| Retiring::swap(&here, &there))?;
+        }
+        let (old, new, profile) = (retiring.old, retiring.new, retiring.old_profile.clone());
+        context.mention(&Report::Device(DeviceReport::Retired { old, new, profile: profile.clone() })).await?;
+
+        let (mut latest, mut failed) = (BTreeMap::new(), Vec::new());
+        if here.with_file_name(&profile).exists() {
+            context.client = start(context, profile.clone()).await?;
+            spread(context).await?;
+            for room in retiring.rooms() {
+                match self.catch_up(context, &room).await {
+                    Ok(known) => drop(latest.insert(room, known)),
+                    Err(failure) => context.notice(format!("{room} could not catch up: {}", failure.message)).await?,
+                }
+            }
+            failed.extend(Box::pin(super::teams::retire(context, named(&config, profile), config.clone())).await?);
+        }
+        context.client = start(context, config.profile.clone()).await?;
+        spread(context).await?;
+        super::teams::report(context, old).await?;
+        while let Some((room, invited)) = retiring.next_room() {
+            if latest.get(&room).is_some_and(|it| it.is_behind) {
+                failed.push(format!(
+                    "another device of yours has made a newer {room}, which the old key still reads: ask a member there to `remove` {}, \
+                     and to `invite` {new}",
+                    old.short()
+                ));
+            }
+            // The other rooms must move on all the same.
+            if let Err(problem) = self.move_on(context, (&room, invited), latest.remove(&room), old).await? {
+                failed.push(format!("{} ({problem})", still_read(&room, old)));
+            }
+            block_in_place(|| retiring.room_is_done(&here))?;
+        }
+        block_in_place(|| Retiring::end(&here))?;
+        if is_resumed {
+            let (old, new) = (old.short(), new.short());
+            let done = format!(
+                "the interrupted replacement of your key {old} is now finished; to replace {new}, too, run this \
+                     again"
+            );
+            context.notice(done).await?;
+        }
+        context.linger().await;
+        if failed.is_empty() { Ok(()) } else { Err(Failure::unexpected(failed.join("; "))) }
+    }
+
+    /// Explains, and returns the key once the user has agreed to retire it.
+    async fn ask(&self, context: &mut Context) -> Result<AuthorId, Failure> {
+        for line in RETIRING.lines() {
+            context.notice(line.to_owned()).await?;
+        }
+        let old = context.client.author();
+        if let Some(earlier) = context.client.retirements().await?.iter().find(|it| it.author == old) {
+            let keys = earlier.offered.iter().map(AuthorId::short).collect::<Vec<_>>().join(" and ");
+            let advice = "if that key is yours, stop here, and link a new profile to the device that has it. Otherwise your \
+                 contacts see two new keys, and must choose";
+            context.notice(format!("this key has already been replaced by {keys}; {advice}")).await?;
+        }
+        if let Some(profile) = context.client.directory()
+            && let Some(hooks) = distchat_client::hooks::names_in(profile).await
+        {
+            context
+                .notice(format!(
+                    "your webhooks end with this key; `distchat hook add` makes new URLs for them: {hooks}"
+                ))
+                .await?;
+        }
+        if !self.yes {
+            context.confirm(&format!("replace your key {}?", old.short()), "your key stays as it is").await?;
+        }
+        Ok(old)
+    }
+
+    async fn make_successor(
+        &self,
+        context: &mut Context,
+        config: &Config,
+        next: &Config,
+    ) -> Result<(AuthorId, Vec<Pending>), Failure> {
+        let envelopes = !context.args.no_envelopes;
+        let offline = async |config: &Config| -> Result<Node, DeviceError> {
+            Ok(Builder::from(config.clone()).offline(true).conversations(true).envelopes(envelopes).start().await?)
+        };
+        let (old, new) = (offline(config).await?, offline(next).await?);
+        let mut notices = old.subscribe_to_notices();
+        let until = self.since.map_or(Timestamp::MAX, |since| Timestamp::from_millis(since.millis()));
+        let retire = async {
+            let mut rooms = Vec::new();
+            for room in old.retire(&new, until).await? {
+                rooms.push(Pending { alias: room.to_string(), invited: old.invited(&room).await? });
+            }
+            Ok::<_, DeviceError>(rooms)
+        };
+        let rooms = retire.await;
+        tokio::join!(old.shutdown(), new.shutdown());
+        while let Some(update) = notices.next().await {
+            if let Some(distchat_node::Event::Warning { code, message }) = update.into_event()
+                && code != "key-retired"
+            {
+                context.mention(&Report::Error { code: code.to_string().into(), message }).await?;
+            }
+        }
+        Ok((new.author(), rooms?))
+    }
+
+    /// Follows the removals that the old key has not followed yet. Only its profile has their invitations.
+    async fn catch_up(&self, context: &mut Context, room: &RoomName) -> Result<Latest, Failure> {
+        let node = context.client.clone();
+        let before = node.invitation(room.clone()).await?;
+        loop {
+            let moves = Vec::from_iter(node.moves().await?.into_iter().filter(|it| it.room == *room && !it.is_rival));
+            let is_undisputed = |moved: &&Move| moves.iter().all(|it| !it.left_out.contains(&moved.by));
+            let Some((moved, key)) = moves.first().filter(is_undisputed).and_then(|it| Some((it, it.invitation?)))
+            else {
+                break;
+            };
+            context.notice(moved_on(moved)).await?;
+            let prompt = Prompt { question: "join their new room first?", fallback: "you do not join it" };
+            if !self.yes && !context.agrees_in_time(prompt).await? {
+                break;
+            }
+            node.accept_invitation(key).await?;
+        }
+        // Asking for these lets the node follow the moves of the user's other devices.
+        node.successions().await?;
+        node.visit_room(room).await?;
+        if node.invitation(room.clone()).await? != before {
+            // It is no error if nobody is there.
+            let _ = catch_up::wait(&node, room, context.args.linger).await;
+        }
+        let is_behind = node.moves().await?.iter().any(|it| it.room == *room && it.by.author == node.author());
+        let candidates = node.candidates(room, &[], &[]).await?;
+        Ok(Latest { invitation: node.invitation(room.clone()).await?, candidates, is_behind })
+    }
+
+    /// The inner error concerns only this room.
+    async fn move_on(
+        &self,
+        context: &mut Context,
+        (room, invited): (&RoomName, Vec<Person>),
+        latest: Option<Latest>,
+        old: AuthorId,
+    ) -> Result<Result<(), Problem>, Failure> {
+        let roll = match roll(context, room, invited, latest, old).await {
+            Ok(roll) => roll,
+            Err(problem) => return Ok(Err(problem)),
+        };
+        if !self.yes {
+            tell(context, roll.reports(|members| Private::Remaining { room: room.clone(), members })).await?;
+            if !roll.members.is_empty() && !context.agrees("invite these people to the new room?").await? {
+                return context.notice(still_read(room, old)).await.map(Ok);
+            }
+        }
+        let reports = roll.replace(&context.client, room.clone()).await;
+        tell(context, reports.clone().unwrap_or_default()).await?;
+        Ok(reports.map(drop))
+    }
+}
+
+/// A private room as the old profile knows it, after catching up.
+struct Latest {
+    invitation: Secret<String>,
+    candidates: Vec<(Member, Option<Exclusion>)>,
+    /// Whether another device has made a successor whose secret has not come. Members send nothing to a retired key.
+    is_behind: bool,
+}
+
+/// Brings the new profile into the latest room, and returns who moves on from there.
+async fn roll(
+    context: &Context,
+    room: &RoomName,
+    invited: Vec<Person>,
+    latest: Option<Latest>,
+    old: AuthorId,
+) -> Result<Roll, Problem> {
+    let (node, mut removed) = (&context.client, Vec::new());
+    let mut others = Vec::from_iter(invited.iter().map(|person| person.author));
+    if let Some(Latest { invitation, candidates, .. }) = latest {
+        if node.invitation(room.clone()).await? != invitation {
+            let room = node.accept(invitation).await?;
+            // It is no error if nobody is there.
+            let _ = catch_up::wait(node, &room, context.args.linger).await;
+        }
+        others = candidates.iter().map(|(member, _)| member.author).collect();
+        removed.extend(candidates.into_iter().filter(|(_, exclusion)| *exclusion == Some(Exclusion::Removed)));
+    }
+    node.open_room(room).await?;
+    let gone = Vec::from_iter(removed.iter().map(|(member, _)| member.author));
+    let candidates =
+        node.candidates(room, &gone, &others).await?.into_iter().filter(|(member, _)| member.author != old);
+    Ok(candidates.chain(removed).collect())
+}
+
+fn still_read(room: &RoomName, old: AuthorId) -> String {
+    format!("your old key can still read {room}: `distchat remove {room} {}` removes it", old.short())
+}
+
+async fn start(context: &Context, profile: String) -> Result<Client, Failure> {
+    Ok(Client::open(crate::cli::builder(&context.args).profile(profile), FrontEnd::Command).await?)
+}
+
+/// Gives those who are here now the time to hear of the retirement.
+async fn spread(context: &Context) -> Result<(), Failure> {
+    let node = &context.client;
+    for room in node.rooms_for_devices().await? {
+        node.visit_room(&room).await?;
+    }
+    let rooms = node.rooms();
+    // It is no error if nobody is there.
+    join_all(rooms.iter().map(|room| catch_up::wait(node, &room.name, context.args.linger))).await;
+    Ok(())
+}

@@ -1,0 +1,117 @@
+//! A retirement that is under way, in the new profile's `retiring.json`. All of this blocks.
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Write};
+use std::path::Path;
+
+use distchat_client::exit::Failure;
+use distchat_node::{AuthorId, Person, RoomName, inspect};
+use serde::{Deserialize, Serialize};
+
+use super::aside::free_path;
+use crate::cli::commands::export::sync_name;
+
+const FILE: &str = "retiring.json";
+/// Without it, members on other networks would not be told.
+const ADDRESSES: &str = "addresses.cbor";
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Retiring {
+    pub(super) old: AuthorId,
+    pub(super) new: AuthorId,
+    pub(super) old_profile: String,
+    rooms: Vec<Pending>,
+}
+
+/// A private room that has yet to move on.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Pending {
+    pub(super) alias: String,
+    /// Their invitations are in the old key's conversations.
+    pub(super) invited: Vec<Person>,
+}
+
+fn failed(path: &Path) -> impl FnOnce(io::Error) -> Failure {
+    move |error| Failure::unexpected(format!("your key is only partly replaced: {}: {error}", path.display()))
+}
+
+/// Nobody may ever start the old profile again, so nothing that is to expire stays there. The new one has the messages already.
+fn hand_over_expiring(profile: &Path, next: &Path) -> io::Result<()> {
+    for folder in inspect::expiring(profile)? {
+        let (from, to) = (profile.join(&folder), next.join(&folder));
+        match to.parent().filter(|_| folder.starts_with("files")) {
+            _ if !from.exists() => {}
+            Some(files) => {
+                fs::create_dir_all(files)?;
+                fs::set_permissions(files, from.metadata()?.permissions())?;
+                fs::rename(from, to)?;
+            }
+            None => fs::remove_dir_all(from)?,
+        }
+    }
+    Ok(())
+}
+
+impl Retiring {
+    pub(super) fn rooms(&self) -> Vec<RoomName> {
+        self.rooms.iter().flat_map(|room| RoomName::parse_local(&room.alias)).collect()
+    }
+
+    pub(super) fn read(profile: &Path) -> Result<Option<Self>, Failure> {
+        let path = profile.join(FILE);
+        match fs::read(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            read => read.and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)).map_err(failed(&path)),
+        }
+    }
+
+    /// Notes that the profile `next` is ready to replace `profile`.
+    pub(super) fn begin(
+        old: AuthorId,
+        new: AuthorId,
+        rooms: Vec<Pending>,
+        profile: &Path,
+        next: &Path,
+    ) -> Result<Self, Failure> {
+        if profile.join(ADDRESSES).exists() {
+            fs::copy(profile.join(ADDRESSES), next.join(ADDRESSES)).map_err(failed(next))?;
+        }
+        let old_profile = free_path(profile, "retired").file_name().unwrap_or_default().to_string_lossy().into_owned();
+        let retiring = Self { old, new, old_profile, rooms: rooms.into_iter().rev().collect() };
+        retiring.write(next).map(|()| retiring)
+    }
+
+    /// Moves `profile` aside, and gives `next` its name.
+    pub(super) fn swap(profile: &Path, next: &Path) -> Result<(), Failure> {
+        hand_over_expiring(profile, next).map_err(failed(profile))?;
+        fs::rename(profile, free_path(profile, "retired")).map_err(failed(profile))?;
+        fs::rename(next, profile).and_then(|()| sync_name(profile)).map_err(failed(next))
+    }
+
+    pub(super) fn next_room(&self) -> Option<(RoomName, Vec<Person>)> {
+        let Pending { alias, invited } = self.rooms.last()?;
+        Some((RoomName::parse_local(alias).ok()?, invited.clone()))
+    }
+
+    pub(super) fn room_is_done(&mut self, profile: &Path) -> Result<(), Failure> {
+        self.rooms.pop();
+        self.write(profile)
+    }
+
+    pub(super) fn end(profile: &Path) -> Result<(), Failure> {
+        let path = profile.join(FILE);
+        fs::remove_file(&path).and_then(|()| sync_name(&path)).map_err(failed(&path))
+    }
+
+    fn write(&self, profile: &Path) -> Result<(), Failure> {
+        let (path, part) = (profile.join(FILE), profile.join(FILE).with_extension("part"));
+        let mut options = File::options();
+        #[cfg(unix)]
+        std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+        let written = options.write(true).create(true).truncate(true).open(&part).and_then(|mut file| {
+            file.write_all(&serde_json::to_vec(self)?)?;
+            file.sync_all()
+        });
+        written.and_then(|()| fs::rename(&part, &path)).and_then(|()| sync_name(&path)).map_err(failed(&path))
+    }
+}

@@ -1,0 +1,176 @@
+//! `distchat get`: fetches files, and saves them.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use distchat_client::exit::Failure;
+use distchat_client::files::batch::Batch;
+use distchat_client::files::find::{self, Wanted};
+use distchat_client::files::get::Target;
+use distchat_client::files::report::FileReport;
+use distchat_client::files::{Progress, blocking};
+use distchat_client::rpc::{Problem, Room};
+use distchat_client::units;
+use distchat_node::{FileState, RoomName, SharedFile, SyncState};
+use futures::FutureExt;
+use tokio::sync::Notify;
+
+use super::{Bars, mention};
+use crate::cli::commands::{Context, catch_up};
+
+/// How often the room's state is checked while it catches up.
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// Download files from a room.
+///
+/// Each file comes from the members who have it, and is checked. If none of them is online, the command waits. An
+/// interrupted download continues where it stopped. Existing files are never replaced.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Get {
+    /// The room with the files
+    #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+    pub(in crate::cli::commands) target: RoomName,
+
+    /// A file's name, a pattern such as '*.jpg', or at least 8 digits of an id; without any, the newest file
+    #[arg(value_name = "NAME-OR-ID")]
+    which: Vec<String>,
+
+    /// Save all files of the room
+    #[arg(long, conflicts_with = "which")]
+    all: bool,
+
+    /// Unpack a .tar archive, such as a shared folder, into a new folder
+    #[arg(long)]
+    extract: bool,
+
+    /// The folder to save to, the new name of one file, or `-` for stdout
+    #[arg(short, long, value_name = "PATH", default_value = ".")]
+    output: PathBuf,
+
+    /// Give up after this many seconds, and exit with 7
+    #[arg(long, value_name = "SECS", value_parser = units::seconds)]
+    timeout: Option<Duration>,
+}
+
+impl Get {
+    pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        let getting = Box::pin(self.get(context));
+        let why = "the time is up, and the file is not saved; the next `get` goes on from what has arrived";
+        let in_time = tokio::time::timeout(self.timeout.unwrap_or(Duration::MAX), getting).await;
+        in_time.unwrap_or_else(|_| Err(Failure::unconfirmed(why.to_owned())))
+    }
+
+    async fn get(&self, context: &mut Context) -> Result<(), Failure> {
+        let output = self.output.clone();
+        let target = blocking(move || Target::at(output)).await?;
+        let room = context.client.visit_room(&self.target).await?;
+        // The file itself may be on stdout.
+        let is_quiet = matches!(target, Target::Stdout) && context.args.json;
+        let mut batch = Batch::new(self.find(context, &room, &target).await?, target, self.extract)?;
+        while let Some(file) = batch.next_file() {
+            self.save(context, &room, &mut batch, file, is_quiet).await?;
+        }
+        Ok(batch.finish()?)
+    }
+
+    async fn save(
+        &self,
+        context: &mut Context,
+        room: &Room,
+        batch: &mut Batch,
+        file: SharedFile,
+        is_quiet: bool,
+    ) -> Result<(), Failure> {
+        let no_holder = Notify::new();
+        let (mut bars, mut is_told) = (Bars::new(&file.name, Some(file.size)), is_quiet || batch.is_told(&file));
+        let show = |progress| {
+            match progress {
+                Progress::Fetching(FileState::Fetching { done, .. }) => bars.show("fetching", Some(done)),
+                Progress::Saving(done) => bars.show("saving", Some(done)),
+                Progress::NoHolder => {
+                    bars.shown = None;
+                    no_holder.notify_one();
+                }
+                _ => {}
+            }
+            Ok(())
+        };
+        let waiting = || FileReport::NoHolder { room: self.target.clone(), file: file.clone() };
+        let mut getting = Box::pin(batch.save(room, &file, show));
+        let saved = loop {
+            tokio::select! {
+                saved = &mut getting => break saved,
+                () = no_holder.notified(), if !is_told => {
+                    mention(context, waiting()).await?;
+                    is_told = true;
+                }
+            }
+        };
+        drop(getting);
+        drop(bars);
+        // A file that is put off ends its turn at once.
+        if !is_told && no_holder.notified().now_or_never().is_some() {
+            mention(context, waiting()).await?;
+        }
+        let reports =
+            saved.map_err(|problem| if problem.code == "unread" { Failure::unread() } else { problem.into() })?;
+        for report in reports {
+            context.mention(&report).await?;
+        }
+        Ok(())
+    }
+
+    /// Catches up first, unless that cannot change which files are meant.
+    async fn find(&self, context: &Context, room: &Room, target: &Target) -> Result<Wanted, Failure> {
+        let are_ids = |wanted: &Wanted| {
+            let is_id = |id: &String| wanted.files.iter().any(|status| status.file.key.id.to_string().starts_with(id));
+            !self.which.is_empty() && self.which.iter().all(is_id)
+        };
+        if let Ok(wanted) = self.look(room).await
+            && (context.client.attached_to().is_some() || are_ids(&wanted))
+        {
+            return Ok(wanted);
+        }
+        let mut catching_up = Box::pin(catch_up::wait(context, &self.target));
+        let (early, caught_up) = tokio::select! {
+            caught_up = &mut catching_up => (None, caught_up),
+            Some(file) = Box::pin(self.likely_file(context, room, target)) => {
+                // If this fails and the file is meant, saving it reports why.
+                let (began, caught_up) = tokio::join!(room.fetch_file(file.key), catching_up);
+                (began.is_ok().then_some(file), caught_up)
+            }
+        };
+        let wanted = self.look(room).await;
+        if let Some(early) = early
+            && !wanted.iter().flat_map(|wanted| &wanted.files).any(|status| status.file.root == early.root)
+            && let Err(problem) = room.cancel_fetch(early.key).await
+        {
+            tracing::info!(%problem, "the fetch of a file that is no longer meant is not cancelled");
+        }
+        wanted.map_err(|problem| {
+            let Failure { message, code } = problem.into();
+            let why = caught_up.err().map(|failure| format!("; {}", failure.message)).unwrap_or_default();
+            Failure { message: message + &why, code }
+        })
+    }
+
+    async fn look(&self, room: &Room) -> Result<Wanted, Problem> {
+        let (words, all) = (self.which.clone(), self.all);
+        find::among(room, move |files| files.wanted(&words, all)).await
+    }
+
+    /// Returns the one file that has to be fetched, unless a further peer knows a newer one. Catching up waits for such peers,
+    /// and the fetch can use that time.
+    async fn likely_file(&self, context: &Context, room: &Room, target: &Target) -> Option<SharedFile> {
+        // Others may want the same file from a running node, so its fetch could not be cancelled.
+        if context.client.attached_to().is_some() || matches!(target, Target::Stdout) {
+            return None;
+        }
+        while context.client.room_info(&self.target).is_none_or(|info| info.sync != SyncState::InSync) {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+        let status = self.look(room).await.ok().filter(|wanted| !wanted.is_several)?.files.pop()?;
+        (status.state == FileState::Remote && target.check().await.is_ok()).then_some(status.file)
+    }
+}

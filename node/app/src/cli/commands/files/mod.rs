@@ -1,0 +1,67 @@
+//! `distchat share`, `files` and `get`.
+
+mod get;
+mod share;
+
+use clap::Args;
+use distchat_client::escape::visible_start;
+use distchat_client::exit::Failure;
+use distchat_client::files;
+use distchat_client::files::report::FileReport;
+use distchat_client::report::Report;
+use distchat_node::RoomName;
+
+pub(crate) use self::get::Get;
+pub(crate) use self::share::Share;
+use super::Context;
+use super::catch_up::CatchUp;
+use super::progress::Progress;
+
+/// List the files of a room, and which of them are downloaded
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct List {
+    /// The room whose files are listed
+    #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+    pub(super) target: RoomName,
+
+    /// How many of the newest files are listed
+    #[arg(short = 'n', value_name = "N", default_value_t = 1000)]
+    newest: usize,
+
+    #[command(flatten)]
+    catch_up: CatchUp,
+}
+
+impl List {
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        let (room, caught_up) = self.catch_up.open(context, &self.target).await?;
+        context.say(&Report::File(files::list(&room, self.newest).await?.into())).await?;
+        caught_up
+    }
+}
+
+async fn mention(context: &mut Context, report: FileReport) -> Result<(), Failure> {
+    context.mention(&Report::File(report.into())).await
+}
+
+/// A progress bar for each stage of a transfer.
+struct Bars {
+    name: String,
+    size: Option<u64>,
+    shown: Option<(&'static str, Progress)>,
+}
+
+impl Bars {
+    fn new(name: &str, size: Option<u64>) -> Self {
+        Self { name: visible_start(name, 30), size, shown: None }
+    }
+
+    fn show(&mut self, stage: &'static str, done: Option<u64>) {
+        self.shown.take_if(|(shown, _)| *shown != stage);
+        let new = || match done {
+            Some(_) => (stage, Progress::bytes(&format!("{stage} {}", self.name), self.size)),
+            None => (stage, Progress::busy(&format!("{stage} {}", self.name))),
+        };
+        self.shown.get_or_insert_with(new).1.advance(done.unwrap_or(0));
+    }
+}

@@ -1,0 +1,235 @@
+//! `distchat share`: shares files from a script.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use distchat_client::exit::Failure;
+use distchat_client::files::photo::unchecked_warning;
+use distchat_client::files::report::FileReport;
+use distchat_client::files::selection::{self, Filter, Notes};
+use distchat_client::files::source::Source;
+use distchat_client::files::{blocking, share, some};
+use distchat_client::rpc::{Problem, Room};
+use distchat_client::session::Keeper;
+use distchat_client::{profile, units};
+use distchat_node::{AUTO_FETCH, AuthorId, ByteSize, RoomName, SharedFile};
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+use super::{Bars, mention};
+use crate::cli::commands::{Context, private};
+use crate::cli::terminal::prompt::Prompt;
+
+/// After how long `--wait` says why it waits for a small file.
+const PATIENCE: Duration = Duration::from_secs(5);
+/// How many files are named in a warning.
+const NAMED: usize = 20;
+
+/// Share files or folders in a room.
+///
+/// Each file is copied into your profile. Others can download it while you are online, or anybody else who has it.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Share {
+    /// The room: a name, TEAM/ROOM, p/LABEL for a private room, or dm/WHO for a person
+    #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+    pub(in crate::cli::commands) target: RoomName,
+
+    /// A file, a folder (shared as one tar archive), or `-` for stdin
+    #[arg(value_name = "PATH", required_unless_present = "file_name")]
+    paths: Vec<PathBuf>,
+
+    /// The name under which it is shared; without a PATH, stdin is shared
+    #[arg(long = "as", value_name = "NAME")]
+    file_name: Option<String>,
+
+    /// A text about the file
+    #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
+    caption: String,
+
+    /// Leave out the files and folders with this name, path or pattern, such as .git or '*.log'; may be repeated
+    #[arg(long, value_name = "PATTERN")]
+    exclude: Vec<String>,
+
+    /// Leave out what cannot be read, instead of sharing nothing
+    #[arg(long)]
+    skip_unreadable: bool,
+
+    /// Share photos and videos without their GPS position, also those in a folder
+    #[arg(long)]
+    remove_position: bool,
+
+    /// Do not ask if a position cannot be removed, or a new public room is named like a person or another room
+    #[arg(short, long)]
+    pub(in crate::cli::commands) yes: bool,
+
+    /// Wait until N other members have downloaded the file
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    wait: usize,
+
+    /// Stop waiting after this many seconds, and exit with 7
+    #[arg(long, value_name = "SECS", value_parser = units::seconds)]
+    timeout: Option<Duration>,
+}
+
+/// The sources, and what the user should know about them.
+struct Checked {
+    sources: Vec<Source>,
+    warnings: Vec<String>,
+    /// The files that may keep a position that is to be removed.
+    unchecked: Vec<String>,
+}
+
+impl Share {
+    pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        let command = self.clone();
+        let Checked { sources, warnings, unchecked } = blocking(move || command.checked_sources()).await?;
+        let target = private::destination(context, &self.target).await?;
+        private::warnings::of_text(context, &target, &self.caption).await?;
+        if context.is_watched() && target.is_public() && !context.is_stored(&target).await? {
+            context.notice(private::warnings::new_room(&target)).await?;
+        }
+        let nick = context.args.session(&context.client).nick;
+        let (room, mut files) = (profile::open_as(&context.client, &target, nick.as_deref()).await?, Vec::new());
+        for warning in warnings {
+            context.notice(warning).await?;
+        }
+        if !unchecked.is_empty() {
+            self.warn_unchecked(context, &some(unchecked, NAMED)).await?;
+        }
+        for source in sources {
+            let (name, stop) = (source.name.clone(), CancellationToken::new());
+            let mut bars = Bars::new(&name, source.size);
+            let show = move |done| bars.show("reading", Some(done));
+            let upload = share::upload(&room, source, self.caption.clone(), &stop, show).await?;
+            if upload.may_have_position {
+                context.notice(unchecked_warning(&name)).await?;
+            }
+            let mut bars = Bars::new(&name, None);
+            bars.show("hashing", None);
+            let file = share::publish(&room, upload, &stop).await?;
+            drop(bars);
+            mention(context, FileReport::Shared { room: target.clone(), file: file.clone() }).await?;
+            files.push(file);
+        }
+        if self.wait > 0 { self.wait(context, &room, files).await } else { linger(context, &room, files).await }
+    }
+
+    /// Says that files may keep their position. At a terminal, asks whether to go on.
+    async fn warn_unchecked(&self, context: &mut Context, names: &str) -> Result<(), Failure> {
+        context.notice(unchecked_warning(names)).await?;
+        if context.is_watched() && !self.yes {
+            let prompt = Prompt { question: "share anyway?", fallback: "it is shared" };
+            context.confirm_if_answered(prompt, "nothing was shared").await
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Blocks.
+    fn checked_sources(self) -> Result<Checked, Problem> {
+        let filter = Filter::new(&self.exclude, self.skip_unreadable)?;
+        let (sources, notes) = self.sources(&filter)?;
+        filter.check_used(&notes)?;
+        let (mut warnings, mut unchecked) = (notes.notices(), Vec::new());
+        for source in &sources {
+            let positions = source.positions()?;
+            if self.remove_position {
+                unchecked.extend(positions.unchecked);
+                if !positions.archives.is_empty() {
+                    warnings
+                        .push(format!("any photos inside {} keep their GPS position", some(positions.archives, NAMED)));
+                }
+            } else if positions.removable > 0 {
+                let hint = "which tells where it was taken; --remove-position shares photos and videos without it";
+                warnings.push(format!("{} has a GPS position, {hint}", source.name));
+            } else if !positions.unchecked.is_empty() {
+                warnings.push(unchecked_warning(&some(positions.unchecked, NAMED)));
+            }
+        }
+        let sources = sources.into_iter().map(|source| source.without_position(self.remove_position)).collect();
+        Ok(Checked { sources, warnings, unchecked })
+    }
+
+    /// Looks at all paths first, so that a typo shares nothing. Blocks.
+    fn sources(&self, filter: &Filter) -> Result<(Vec<Source>, Notes), Problem> {
+        // The shells of Windows leave patterns to the program. Any other has found that nothing matches.
+        let expand = |path| if cfg!(windows) { selection::expand(path) } else { Ok(vec![path]) };
+        let paths = self.paths.iter().cloned().map(expand).collect::<Result<Vec<_>, _>>()?.concat();
+        let is_stdin = |path: &PathBuf| path.as_os_str() == "-";
+        match (&self.file_name, &paths[..]) {
+            (Some(name), [path]) if !is_stdin(path) => {
+                let (sources, notes) = filter.select(&paths)?;
+                Ok((sources.into_iter().map(|source| source.named(name.clone())).collect(), notes))
+            }
+            (Some(name), [] | [_]) => Ok((vec![Source::stdin(name.clone())?], Notes::default())),
+            (Some(_), _) => Err(Problem::new("usage", "--as names one file, and several are given")),
+            (None, paths) if paths.iter().any(is_stdin) => {
+                Err(Problem::new("usage", "stdin needs a name: give --as NAME"))
+            }
+            (None, paths) => filter.select(paths),
+        }
+    }
+
+    /// Waits for the holders of a file. Says why, if that depends on a person or takes long.
+    async fn holders(
+        &self,
+        context: &mut Context,
+        room: &Room,
+        file: &SharedFile,
+        until: Option<Instant>,
+    ) -> Result<Vec<AuthorId>, Failure> {
+        let (name, size, is_large) = (&file.name, ByteSize(file.size), file.size > AUTO_FETCH);
+        let soon = Instant::now() + if is_large { Duration::ZERO } else { PATIENCE };
+        let holders =
+            share::holders(room, file, self.wait, Some(until.map_or(soon, |until| until.min(soon))), Vec::new())
+                .await?;
+        if holders.len() >= self.wait {
+            return Ok(holders);
+        }
+        let why = if is_large {
+            format!("{name} ({size}) is too large to be downloaded automatically: somebody must download it")
+        } else {
+            format!("too few others have {name} yet: somebody must come online in the room, or download it")
+        };
+        context.notice(format!("{why}, with /get or `distchat get`")).await?;
+        let mut bars = Bars::new(name, None);
+        bars.show("waiting for others to download", None);
+        Ok(share::holders(room, file, self.wait, until, holders).await?)
+    }
+
+    async fn wait(&self, context: &mut Context, room: &Room, files: Vec<SharedFile>) -> Result<(), Failure> {
+        let until = self.timeout.map(|timeout| Instant::now() + timeout);
+        for file in files {
+            let holders = self.holders(context, room, &file, until).await?;
+            if holders.len() < self.wait {
+                let (held, wanted, name) = (holders.len(), self.wait, file.name);
+                return Err(Failure::unconfirmed(format!(
+                    "{held} of {wanted} other members have {name}; the others can download it while distchat runs here"
+                )));
+            }
+            mention(context, FileReport::Holders { room: room.name().clone(), file, holders }).await?;
+        }
+        Ok(())
+    }
+}
+
+/// If the node ends with this command, gives others time to fetch small files, and says which are only here.
+async fn linger(context: &mut Context, room: &Room, files: Vec<SharedFile>) -> Result<(), Failure> {
+    if context.client.attached_to().is_some() {
+        return Ok(());
+    }
+    // A relay keeps no files.
+    context.linger_for(Keeper::Member).await;
+    let time = if room.delivered().await? { context.args.linger } else { Duration::ZERO };
+    let until = Instant::now() + time;
+    for file in files {
+        let until = if file.size <= AUTO_FETCH { until } else { Instant::now() };
+        if share::holders(room, &file, 1, Some(until), Vec::new()).await?.is_empty() {
+            let hint = "others can download it while distchat runs here with the room open; --wait 1 waits until somebody \
+                 has it";
+            context.notice(format!("nobody else has {} yet: {hint}", file.name)).await?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,65 @@
+//! `distchat here`: the home networks of a public room.
+
+use clap::Args;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use distchat_client::catch_up;
+use distchat_client::exit::Failure;
+use distchat_client::homes::{self, Action};
+use distchat_client::report::Report;
+use distchat_node::{AuthorId, RoomName};
+
+use super::Context;
+
+/// Trust this network, so that anybody on it can join a public room.
+///
+/// A room trusts the network on which somebody else first joins it. On other networks, strangers wait for your
+/// approval. If you let them in, their room of that name and yours are merged, with all messages. This cannot be
+/// undone.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+#[command(group = clap::ArgGroup::new("instead").args(["list", "drop", "admit", "guard"]))]
+pub(crate) struct Here {
+    /// The public room
+    #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+    #[arg(required_unless_present = "guard", conflicts_with = "guard")]
+    pub(super) target: Option<RoomName>,
+
+    /// Only list the room's trusted networks, and who is waiting for your approval
+    #[arg(long)]
+    list: bool,
+
+    /// Stop trusting this network, or the one with number N in the list
+    #[arg(long, value_name = "N")]
+    drop: Option<Option<usize>>,
+
+    /// Let in only this person, by key, on any network
+    #[arg(long, value_name = "WHO")]
+    admit: Option<String>,
+
+    /// Whether strangers on other networks need your approval at all
+    #[arg(long, value_parser = PossibleValuesParser::new(["on", "off"]).map(|word| word == "on"))]
+    guard: Option<bool>,
+}
+
+impl Here {
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        let action = match self.clone() {
+            Self { guard: Some(on), .. } => Action::Guard(on),
+            Self { admit: Some(who), .. } => Action::Admit(who),
+            Self { drop: Some(number), .. } => Action::Drop(number),
+            Self { list: true, .. } => Action::List,
+            _ => Action::Add { confirmed: true },
+        };
+        if let Some(room) = &self.target {
+            context.check_stored(room).await?;
+            // Only an open room holds anybody, and a new node has to find them first.
+            let needs_held = matches!(&action, Action::Admit(who) if AuthorId::from_hex(who).is_none());
+            if (needs_held || action == Action::List) && context.client.attached_to().is_none() {
+                context.client.visit_room(room).await?;
+                // It is no error if nobody is there.
+                let _ = catch_up::wait(&context.client, room, context.args.linger).await;
+            }
+        }
+        let report = homes::run(&context.client, self.target.as_ref(), action).await?;
+        context.mention(&Report::Home(report)).await
+    }
+}

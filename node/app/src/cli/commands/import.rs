@@ -1,0 +1,204 @@
+//! `distchat import`: imports rooms from files.
+
+use std::cell::Cell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::io::{BufReader, ErrorKind, Read};
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use distchat_client::exit::Failure;
+use distchat_client::report::Report;
+use distchat_client::rpc::{Bytes, IMPORT_PAGE, Room, listed_len};
+use distchat_node::bundle::{Part, Reader, Tally, author_of};
+use distchat_node::{Imported, RoomName};
+use tokio::sync::mpsc;
+
+use super::Context;
+use super::progress::Progress;
+
+/// How many pages may wait to be imported.
+const QUEUE: usize = 4;
+/// How many bytes without a message are read from a pipe or a device, which may have no end.
+const MAX_GAP: u64 = 64 << 20;
+
+/// Import rooms from files that `export` wrote.
+///
+/// The files may be incomplete, damaged, in any order, or imported before. All valid new messages are added, and the
+/// output says how many were added or skipped.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Import {
+    /// The files to import; `-` is stdin
+    #[arg(required = true, value_name = "FILE")]
+    files: Vec<PathBuf>,
+}
+
+/// Messages of one room.
+struct Page {
+    room: RoomName,
+    messages: Vec<Vec<u8>>,
+}
+
+type Rooms = BTreeMap<RoomName, Imported>;
+
+impl Import {
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        let mut files: Vec<(Tally, Rooms)> = Vec::new();
+        for path in &self.files {
+            files.push(import_file(context, path).await?);
+        }
+        // A message may be vouched for by one that comes later, perhaps in another file. So try again while that brings
+        // anything new.
+        let mut again = true;
+        while again && files.iter().any(|(_, rooms)| rooms.values().any(|imported| imported.unvouched > 0)) {
+            again = false;
+            for (path, (_, rooms)) in self.files.iter().zip(&mut files) {
+                if path.as_os_str() == "-" || rooms.values().all(|imported| imported.unvouched == 0) {
+                    continue;
+                }
+                for (room, more) in import_file(context, path).await?.1 {
+                    let imported = rooms.entry(room).or_default();
+                    again |= more.new > 0;
+                    // The file's other messages are known by now.
+                    imported.new += more.new;
+                    imported.unvouched = imported.unvouched.saturating_sub(more.new);
+                }
+            }
+        }
+        let mut fine = true;
+        for (path, (tally, rooms)) in self.files.iter().zip(files) {
+            let file = path.display().to_string();
+            if tally.intact == 0 && tally.messages == 0 {
+                return Err(Failure::usage(format!("{file} is not an exported room; `distchat export` writes one")));
+            }
+            let bad = |imported: &Imported| imported.unvouched + imported.foreign + imported.malformed;
+            fine &= tally.is_whole() && rooms.values().all(|imported| bad(imported) == 0);
+            context.mention(&Report::Imported { file, tally, rooms: rooms.into_iter().collect() }).await?;
+        }
+        if fine { Ok(()) } else { Err(Failure::damaged()) }
+    }
+}
+
+/// Imports a file.
+async fn import_file(context: &mut Context, path: &Path) -> Result<(Tally, Rooms), Failure> {
+    let (pages, mut receiver) = mpsc::channel(QUEUE);
+    let reading = path.to_owned();
+    let reader = tokio::task::spawn_blocking(move || read(&reading, &pages));
+    let progress = Progress::new(&path.display().to_string(), 0);
+    let (mut rooms, mut opened, mut done) = (Rooms::new(), BTreeMap::<RoomName, Room>::new(), 0);
+    while let Some(Page { room: name, messages }) = receiver.recv().await {
+        let room = match opened.get(&name) {
+            Some(room) => room.clone(),
+            None => {
+                // The other author of a conversation may be known only from its messages.
+                let authors: BTreeSet<_> =
+                    messages.iter().filter(|_| name.is_secret()).filter_map(|bytes| author_of(bytes)).collect();
+                let alias = context.client.resolve(&name, Vec::from_iter(authors)).await?;
+                let room = context.client.open_room(&alias).await?;
+                opened.insert(name, room.clone());
+                room
+            }
+        };
+        done += messages.len() as u64;
+        *rooms.entry(room.name().clone()).or_default() +=
+            room.import(messages.into_iter().map(Bytes).collect()).await?;
+        progress.set(done, done);
+    }
+    match reader.await {
+        Ok(Ok(tally)) => Ok((tally, rooms)),
+        Ok(Err(error)) if error.kind() == ErrorKind::FileTooLarge => {
+            Err(Failure::usage(format!("{} is not an exported room: {error}", path.display())))
+        }
+        Ok(Err(error)) => Err(Failure::unexpected(format!("{} cannot be read: {error}", path.display()))),
+        Err(error) => Err(Failure::unexpected(format!("reading failed: {error}; this is a bug in distchat"))),
+    }
+}
+
+/// Reads a file, in pages of one room each. Blocks.
+fn read(path: &Path, pages: &mpsc::Sender<Page>) -> std::io::Result<Tally> {
+    let file: Box<dyn Read> =
+        if path.as_os_str() == "-" { Box::new(std::io::stdin()) } else { Box::new(File::open(path)?) };
+    let max_gap = if path.is_file() { u64::MAX } else { MAX_GAP };
+    read_pages(BufReader::new(file), max_gap, pages)
+}
+
+/// A source that fails once `left` is used up.
+struct Limited<'a, R> {
+    source: R,
+    left: &'a Cell<u64>,
+}
+
+impl<R: Read> Read for Limited<'_, R> {
+    fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
+        let read = self.source.read(buffer)?;
+        let why =
+            || std::io::Error::new(ErrorKind::FileTooLarge, format!("{} MiB of it hold no message", MAX_GAP >> 20));
+        self.left.set(self.left.get().checked_sub(read as u64).ok_or_else(why)?);
+        Ok(read)
+    }
+}
+
+fn read_pages(source: impl Read, max_gap: u64, pages: &mpsc::Sender<Page>) -> std::io::Result<Tally> {
+    let left = Cell::new(max_gap);
+    let mut reader = Reader::new(Limited { source, left: &left });
+    let (mut page, mut of, mut size) = (Vec::new(), None::<RoomName>, 0);
+    let flush = |page: &mut Vec<Vec<u8>>, of: &Option<RoomName>| {
+        let messages = std::mem::take(page);
+        match of {
+            Some(room) if !messages.is_empty() => {
+                let sent = pages.blocking_send(Page { room: room.clone(), messages });
+                sent.map_err(|_| std::io::Error::other("nobody takes it in"))
+            }
+            _ => Ok(()),
+        }
+    };
+    // What was read before a failure is imported.
+    while let Some(part) = reader.next_part().or_else(|error| flush(&mut page, &of).and(Err(error)))? {
+        left.set(max_gap);
+        let Part::Messages { room, messages } = part else { continue };
+        for message in messages {
+            if of.as_ref() != Some(&room) || size + listed_len(&message) > IMPORT_PAGE {
+                flush(&mut page, &of)?;
+                (of, size) = (Some(room.clone()), 0);
+            }
+            size += listed_len(&message);
+            page.push(message);
+        }
+    }
+    flush(&mut page, &of)?;
+    Ok(*reader.tally())
+}
+
+#[cfg(test)]
+mod tests {
+    use distchat_node::bundle::Writer;
+
+    use super::*;
+    use distchat_samples::room_name;
+
+    #[test]
+    fn import_pages_of_tiny_messages_keep_the_size_limit() {
+        for length in [1, 200, 16 << 10] {
+            let count = (1 << 20) / length;
+            let mut bundle = Writer::new(Vec::new(), room_name("crafted"));
+            let message = vec![7; length];
+            (0..count).for_each(|_| bundle.push(&message).unwrap());
+            let bundle = bundle.finish().unwrap();
+
+            let (pages, mut receiver) = mpsc::channel(QUEUE);
+            let reader = std::thread::spawn(move || read_pages(&*bundle, MAX_GAP, &pages).unwrap());
+            let (mut read, mut lengths) = (0, Vec::new());
+            while let Some(Page { messages, .. }) = receiver.blocking_recv() {
+                read += messages.len();
+                let texts: Vec<String> = messages.iter().map(|message| data_encoding::BASE64.encode(message)).collect();
+                lengths.push(serde_json::to_string(&texts).unwrap().len());
+            }
+            assert_eq!((read, reader.join().unwrap().messages), (count, count as u64));
+            lengths.pop();
+            assert!(
+                lengths.iter().all(|length| (IMPORT_PAGE - (32 << 10)..=IMPORT_PAGE + 1).contains(length)),
+                "{lengths:?}"
+            );
+        }
+    }
+}

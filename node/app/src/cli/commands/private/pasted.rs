@@ -1,0 +1,53 @@
+//! Reads the text with an invitation or a relay's address from stdin. It may be a whole mail.
+
+use distchat_client::exit::Failure;
+use distchat_client::private::{secret, via};
+use distchat_node::RelayAddress;
+
+use crate::cli::commands::context::Context;
+use crate::cli::terminal::paste::{self, Expected};
+
+/// Returns what the arguments of `accept` mean, or `None` for the invitation that was sent to the user.
+pub(super) async fn invitation(context: &mut Context, words: &[String]) -> Result<Option<String>, Failure> {
+    match words {
+        [] => read(context, "invitation", ", or press Enter to accept one that was sent to you", is_unfinished).await,
+        [dash] if dash == "-" => {
+            let text = read(context, "invitation", "", is_unfinished).await?;
+            text.map(Some).ok_or_else(|| Failure::usage("there is no invitation on stdin".to_owned()))
+        }
+        words => Ok(Some(words.join(" "))),
+    }
+}
+
+/// Parses an argument. `-` stands for stdin, which keeps the token out of the shell's history.
+pub(in crate::cli::commands) async fn address(
+    context: &mut Context,
+    argument: &str,
+) -> Result<Box<RelayAddress>, Failure> {
+    let text = match argument {
+        "-" => read(context, "address", " of the relay", |text| via::address(text).is_err()).await?.unwrap_or_default(),
+        _ => argument.to_owned(),
+    };
+    via::address(&text).map_err(Failure::usage)
+}
+
+async fn read(
+    context: &mut Context,
+    what: &'static str,
+    hint: &'static str,
+    is_unfinished: fn(&str) -> bool,
+) -> Result<Option<String>, Failure> {
+    // A relay's address may follow an invitation that looks finished.
+    paste::read(Expected { what, hint, is_unfinished, drains_pipe: true }, async |text| context.notice(text).await)
+        .await
+}
+
+/// A terminal keeps the last line of a paste until Enter is pressed.
+fn is_unfinished(text: &str) -> bool {
+    let is_name = !secret::is_meant(text) && text.split_whitespace().count() <= 1;
+    !is_name
+        && !matches!(via::invitation::to_team(text), Ok(Some(_)))
+        && secret::find(text)
+            .and_then(|found| found.room)
+            .is_none_or(|room| via::invitation::relay(text, &room).is_err())
+}

@@ -1,0 +1,198 @@
+//! `distchat relay`: runs a relay. It opens no profile.
+//!
+//! The invariant: the address, which has the token in it, goes to stdout and nowhere else.
+
+mod limits;
+
+use std::convert::Infallible;
+use std::net::{IpAddr, SocketAddr};
+use std::path::PathBuf;
+
+use clap::Args;
+use distchat_client::escape::visible;
+use distchat_client::exit::Failure;
+use distchat_client::stdio::diagnostics::Diagnostics;
+use distchat_client::stdio::output;
+use distchat_client::system::signals::Signals;
+use distchat_node::relay::{self, RelayError};
+use distchat_node::{Config, Multiaddr, RelayAddress};
+use distchat_web::metrics::{Exporter, Families};
+use libp2p::multiaddr::Protocol;
+use serde_json::json;
+
+use self::limits::Limits;
+
+/// Beside the profiles, whose names cannot begin with a dot.
+const DIRECTORY: &str = ".relay";
+/// The metrics that can fall.
+const GAUGES: [&str; 5] = ["nodes", "circuits", "tags", "stored_items", "stored_bytes"];
+
+/// Connect teams and private rooms across the internet.
+///
+/// Run the relay on a computer that everybody can reach, and open its port for TCP and UDP. It listens on all
+/// interfaces, unless --listen or `listen` in the configuration file says otherwise. It cannot read any messages.
+///
+/// It prints its address, for `team via TEAM ADDRESS` or `via ROOM ADDRESS`. The address stays the same after a
+/// restart. It contains a secret token: whoever has the address can use the relay.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Relay {
+    /// The name or IP address at which others reach this computer, and the port if it is not 7652; needed only the
+    /// first time
+    #[arg(long, value_name = "HOST[:PORT]")]
+    public: Option<String>,
+
+    /// Print the relay's address and exit
+    #[arg(long, conflicts_with_all = ["public", "new_token", "quiet", "metrics"])]
+    address: bool,
+
+    /// Replace the secret token, print the new address and exit; a running relay refuses the old address within 2
+    /// seconds
+    #[arg(long, conflicts_with_all = ["public", "quiet", "metrics"])]
+    new_token: bool,
+
+    /// Do not print the address, for a service whose output is logged
+    #[arg(long)]
+    quiet: bool,
+
+    /// Serve /metrics for Prometheus on IP:PORT, to anybody who can connect there
+    #[arg(long, value_name = "ADDR")]
+    metrics: Option<SocketAddr>,
+
+    #[command(flatten)]
+    limits: Limits,
+}
+
+impl Relay {
+    /// Runs until a signal ends it. Of `options`, only the data directory and the addresses to listen on count.
+    pub(in crate::cli) async fn run(
+        &self,
+        options: &Config,
+        json: bool,
+        mut signals: Signals,
+        diagnostics: &Diagnostics,
+    ) -> Result<(), Failure> {
+        let notice = |text: &str| diagnostics.say(&format!("* {}", visible(text)));
+        let directory = directory(options)?;
+        if self.address || self.new_token {
+            let read = if self.new_token { relay::replace_token } else { relay::address };
+            let address = tokio::task::spawn_blocking(move || read(&directory)).await;
+            let address = address.map_err(|error| Failure::unexpected(error.to_string()))??;
+            if self.new_token {
+                notice(
+                    "the old address no longer works: give each room this one, with `distchat via ROOM ADDRESS`, and each team, with `distchat team via TEAM ADDRESS`",
+                );
+            }
+            return self.print(&address, None, json);
+        }
+        let mut config = relay::Config::new(directory);
+        (config.public, config.listen) = (self.public.clone(), sockets(&options.listen)?);
+        self.limits.apply(&mut config.limits);
+        let exporter = self.metrics.map(Exporter::bind).transpose()?;
+        let relay = tokio::select! {
+            relay = relay::Relay::start(config) => match relay {
+                Err(error @ RelayError::Missing(_)) => return Err(Failure::usage(error.to_string())),
+                relay => relay?,
+            },
+            () = signals.recv() => return Ok(()),
+        };
+        let serving = async {
+            let url = exporter.as_ref().map(Exporter::url);
+            self.print(&relay.address(), url.as_deref(), json)?;
+            self.advice(&relay.address().place(), url).iter().for_each(|text| notice(text));
+            tokio::select! {
+                () = signals.recv() => Ok(()),
+                () = relay.stopped() => Err(Failure::unexpected("the relay keeps crashing; its log says why".to_owned())),
+                never = export(exporter, relay.clone()) => match never {},
+            }
+        };
+        let result = serving.await;
+        tokio::select! {
+            () = relay.shutdown() => {}
+            () = signals.recv() => {}
+        }
+        result
+    }
+
+    fn print(&self, address: &RelayAddress, metrics: Option<&str>, json: bool) -> Result<(), Failure> {
+        let shown = (!self.quiet).then(|| address.expose());
+        let object = json!({"event": "relay", "address": shown, "relay": address.place(), "metrics": metrics});
+        let line = if json { Some(object.to_string()) } else { shown };
+        line.map_or(Ok(()), |line| output::print(&format!("{line}\n")))
+    }
+
+    fn advice(&self, place: &str, metrics: Option<String>) -> Vec<String> {
+        let next = match self.quiet {
+            true => "`distchat relay --address` prints its address",
+            false => {
+                "whoever has this address can use the relay: `distchat team via TEAM ADDRESS` gives it to a team, and \
+                 `distchat private LABEL --via ADDRESS` makes a room"
+            }
+        };
+        [reach(place), next.to_owned()].into_iter().chain(metrics.map(|url| format!("metrics are at {url}"))).collect()
+    }
+}
+
+/// Says who can reach a relay at `HOST:PORT`.
+fn reach(place: &str) -> String {
+    let (host, port) = place.rsplit_once(':').unwrap_or_default();
+    let only = match host.trim_matches(['[', ']']).parse::<IpAddr>() {
+        _ if host == "localhost" => "this machine",
+        Ok(ip) if ip.is_loopback() => "this machine",
+        Ok(IpAddr::V4(ip)) if ip.is_private() || ip.is_link_local() => "this network",
+        Ok(IpAddr::V6(ip)) if ip.is_unique_local() || ip.is_unicast_link_local() => "this network",
+        _ => return format!("the relay runs at {place}: open port {port} for TCP and UDP"),
+    };
+    format!("only {only} can reach {place}: for others, give --public its public name or IP address")
+}
+
+fn directory(options: &Config) -> Result<PathBuf, Failure> {
+    match options.directory() {
+        Ok(Some(profile)) => Ok(profile.with_file_name(DIRECTORY)),
+        Ok(None) => Err(Failure::usage("a relay keeps its key and its mailbox on disk: leave out --memory".to_owned())),
+        Err(error) => Err(Failure { message: error.to_string(), code: error.exit_code() }),
+    }
+}
+
+/// A relay takes each of these for both TCP and UDP.
+fn sockets(addresses: &[Multiaddr]) -> Result<Vec<SocketAddr>, Failure> {
+    let socket = |address: &Multiaddr| match address.iter().collect::<Vec<_>>()[..] {
+        [Protocol::Ip4(ip), Protocol::Tcp(port) | Protocol::Udp(port), ..] => Ok((ip, port).into()),
+        [Protocol::Ip6(ip), Protocol::Tcp(port) | Protocol::Udp(port), ..] => Ok((ip, port).into()),
+        _ => Err(Failure::usage(format!("a relay cannot listen on {address}: give PORT or IP:PORT"))),
+    };
+    let mut sockets = addresses.iter().map(socket).collect::<Result<Vec<SocketAddr>, _>>()?;
+    sockets.sort_unstable();
+    sockets.dedup();
+    Ok(sockets)
+}
+
+async fn export(exporter: Option<Exporter>, relay: relay::Relay) -> Infallible {
+    let measure = move || {
+        let mut families = Families::default();
+        families.add_fields("relay_", &relay.metrics(), &GAUGES);
+        families
+    };
+    if let Some(exporter) = exporter {
+        exporter.serve(measure).await;
+    }
+    std::future::pending().await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn address_that_the_internet_cannot_reach_is_pointed_out() {
+        for (place, start) in [
+            ("localhost:1", "only this machine"),
+            ("[::1]:1", "only this machine"),
+            ("192.168.1.5:1", "only this network"),
+            ("[fd00::5]:1", "only this network"),
+            ("203.0.113.5:1", "the relay runs"),
+            ("example.org:1", "the relay runs"),
+        ] {
+            assert!(reach(place).starts_with(start), "{place}");
+        }
+    }
+}

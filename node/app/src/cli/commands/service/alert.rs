@@ -1,0 +1,62 @@
+//! Shows a failure to somebody who has no terminal. Everything here blocks.
+
+use std::io::IsTerminal;
+use std::process::{Command, Stdio};
+
+use distchat_client::system::System;
+
+use super::{Action, Service, Verb};
+use crate::cli::args;
+
+const TITLE: &str = "DistributedChat";
+const MESSAGE_BOX: &str = "(New-Object -ComObject WScript.Shell).Popup($env:ALERT_TEXT, 0, 'DistributedChat', 16)";
+
+/// Shows the text on the desktop, if the icon or the system has started this process.
+pub(in crate::cli) fn if_unseen(text: &str) {
+    // The command line alone decides, since the failure may be in the configuration file.
+    let Ok(args) = args::parse(&Vec::from_iter(std::env::args_os())).and_then(|it| args::of(&it)) else { return };
+    let has_terminal = std::io::stderr().is_terminal();
+    let is_unseen = match args.verb {
+        // The launchers for the other systems show stderr themselves.
+        Some(Verb::Open(_) | Verb::Service(Service { action: Some(Action::Start(_) | Action::Stop) })) => {
+            System::CURRENT == System::Linux && !has_terminal && !args.json
+        }
+        // On Windows, a console closes with this process, and without one the launcher has started it.
+        Some(Verb::Service(Service { action: Some(Action::Login) })) => has_terminal == cfg!(windows),
+        Some(Verb::Service(Service { action: Some(Action::Run(_)) })) => true,
+        _ => false,
+    };
+    if is_unseen {
+        show(text);
+    }
+}
+
+/// Tries one tool after the other. If there is none, the text is still on stderr.
+fn show(text: &str) {
+    let line = format!("{TITLE}: {text}");
+    let markup = text.replace('&', "&amp;").replace('<', "&lt;").replace('\\', r"\\");
+    let script = "display alert (item 1 of argv) message (item 2 of argv)";
+    let tools: &[(&str, &[&str])] = match System::CURRENT {
+        System::Linux => &[
+            ("notify-send", &["--app-name=distchat", "--urgency=critical", "--", TITLE, &markup]),
+            ("zenity", &["--error", "--no-markup", "--title", TITLE, "--text", &line]),
+            ("kdialog", &["--title", TITLE, "--error", &line]),
+            ("xmessage", &["-center", &line]),
+        ],
+        System::MacOs => &[("osascript", &["-e", "on run argv", "-e", script, "-e", "end run", "--", TITLE, text])],
+        System::Windows => &[("powershell.exe", &["-NoProfile", "-NonInteractive", "-Command", MESSAGE_BOX])],
+    };
+    for (tool, arguments) in tools {
+        let mut command = Command::new(tool);
+        command.args(*arguments).env("ALERT_TEXT", text);
+        if command
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .status()
+            .is_ok_and(|it| it.success())
+        {
+            return;
+        }
+    }
+}

@@ -1,0 +1,50 @@
+//! `distchat service run` and `login`: this process becomes `distchat web`, with the installed options. Everything here blocks.
+
+use std::ffi::OsString;
+
+use distchat_client::exit::Failure;
+use distchat_client::service::Service;
+
+use super::{Action, Verb, report};
+use crate::cli::args::{Args, Refusal};
+use crate::cli::{self, home, kept, settings};
+
+/// Runs the command if it is one of the two.
+pub(in crate::cli) fn run(args: &Args) -> Option<Result<(), Failure>> {
+    let Some(Verb::Service(command)) = &args.verb else { return None };
+    let service = || Service::new(&cli::config(args), Vec::new(), true);
+    match command.action.as_ref()? {
+        Action::Run(addresses) => {
+            Some(service().and_then(|it| it.run(|| serve(&it, kept::for_now(args, addresses.options()?)?))))
+        }
+        Action::Login => Some(service().and_then(|it| log_in(&it, args))),
+        _ => None,
+    }
+}
+
+fn log_in(service: &Service, args: &Args) -> Result<(), Failure> {
+    // If the profile was moved, or its disk is not mounted, a start would silently make a new person.
+    if service.installed_options()?.is_none() || !(service.profile().exists() || service.is_awaited()) {
+        let remedy = format!("bring it back, or run {}", report::command("service remove", args));
+        return Err(Failure::unexpected(format!("the folder of the profile that starts at login is gone: {remedy}")));
+    }
+    // On Windows this process may have a console, which closes only when it ends.
+    if cfg!(windows) { service.start().map(drop) } else { service.run(|| serve(service, Vec::new())) }
+}
+
+fn serve(service: &Service, given: Vec<String>) -> Result<(), Failure> {
+    let installed = service.installed_options()?;
+    let is_unattended = installed.is_some();
+    let options = kept::merge(installed.unwrap_or_default(), given);
+    let line = service.arguments(&["distchat", "web", "--no-open", "--memory=false", "--json=false"], &options);
+    let loaded = settings::load(line.into_iter().map(OsString::from), &|name| std::env::var_os(name), settings::read);
+    let mut args = loaded.map_err(|(Refusal::Asked(why) | Refusal::Wrong(why))| Failure::usage(why))?.args;
+    // Its notice is only about a relative data directory.
+    home::expand_all(&mut args);
+    // Nobody is there to be asked. An answer that the user has given holds.
+    args.home_networks |= is_unattended;
+    if let Some(Verb::Web(web)) = &mut args.verb {
+        web.is_background = true;
+    }
+    cli::execute(args)
+}

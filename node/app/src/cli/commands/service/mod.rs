@@ -1,0 +1,236 @@
+//! `distchat open` and `distchat service`: the page without a terminal.
+
+pub(in crate::cli) mod alert;
+pub(in crate::cli) mod background;
+pub(super) mod report;
+
+use std::time::Duration;
+
+use clap::Subcommand;
+use distchat_client::escape::visible;
+use distchat_client::exit::{Failure, IN_USE};
+use distchat_client::files::blocking;
+use distchat_client::printer::Printer;
+use distchat_client::rpc::{Client, FrontEnd, running_node};
+use distchat_client::service::{self, Page};
+use distchat_client::stdio::diagnostics::Diagnostics;
+use distchat_client::stdio::output;
+
+use super::web::{self, Addresses, Web, opener};
+use super::{Context, Verb};
+use crate::cli::args::Args;
+use crate::cli::terminal::prompt::Prompt;
+use crate::cli::{self, kept};
+
+/// An opener that has not failed by now is the browser itself.
+const OPENING: Duration = Duration::from_secs(5);
+
+/// Open the chat in your browser.
+///
+/// This is what the icon does. It starts DistributedChat in the background, unless the page is served already. Quit in the
+/// page's Settings, or `distchat service stop`, ends it.
+#[derive(clap::Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Open {
+    #[command(flatten)]
+    addresses: Addresses,
+}
+
+/// Start at login, and stay online in the background.
+///
+/// No browser is opened: the icon or `distchat open` shows the page.
+#[derive(clap::Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Service {
+    #[command(subcommand)]
+    action: Option<Action>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
+enum Action {
+    /// Start now and at every login, with the options given here
+    Install(Addresses),
+    /// Show whether it starts at login, and whether it runs
+    Status,
+    /// Stop it, and no longer start at login; your messages stay
+    #[command(alias = "uninstall")]
+    Remove,
+    /// Start it in the background now
+    Start(Addresses),
+    /// Stop it until you open it again, or it starts at login
+    Stop,
+    /// Be the program in the background
+    #[command(hide = true)]
+    Run(Addresses),
+    /// Do what was installed; the system runs this at login
+    #[command(hide = true)]
+    Login,
+}
+
+/// What a command works with while it has no node.
+pub(in crate::cli) struct Control<'a> {
+    pub(in crate::cli) args: &'a Args,
+    pub(in crate::cli) diagnostics: &'a Diagnostics,
+}
+
+impl<'a> Control<'a> {
+    pub(in crate::cli) fn new(args: &'a Args, diagnostics: &'a Diagnostics) -> Self {
+        Self { args, diagnostics }
+    }
+
+    /// Runs `open` or `service`.
+    pub(in crate::cli) async fn run(&self, printer: Printer) -> Result<(), Failure> {
+        let (action, opens) = match &self.args.verb {
+            Some(Verb::Open(open)) => (Action::Start(open.addresses.clone()), true),
+            Some(Verb::Service(Service { action: Some(action) })) => (action.clone(), false),
+            _ => (Action::Status, false),
+        };
+        let options = match &action {
+            Action::Install(addresses) => kept::for_login(self.args, addresses.options()?)?,
+            Action::Start(addresses) => kept::for_now(self.args, addresses.options()?)?,
+            _ => Vec::new(),
+        };
+        let config = cli::config(self.args);
+        let service = blocking(move || Ok(service::Service::new(&config, options, false))).await??;
+        match action {
+            Action::Install(_) | Action::Start(_) => {
+                self.confirm_new_identity(&service).await?;
+                Box::pin(self.join_rooms(printer)).await?;
+                let page = Box::pin(self.start(&service, matches!(action, Action::Install(_)))).await?;
+                if opens {
+                    self.show(page).await?;
+                }
+            }
+            Action::Remove => on(&service, service::Service::remove).await??,
+            Action::Stop => on(&service, service::Service::stop).await??,
+            Action::Status | Action::Run(_) | Action::Login => {}
+        }
+        let status = service.status().await?;
+        let mut others =
+            on(&service, |it| report::Others { holder: it.other_holder(), profiles: it.other_profiles() }).await?;
+        let stops = matches!(action, Action::Stop | Action::Remove);
+        let text = if self.args.json {
+            report::json(&status, &others)
+        } else {
+            let shows_online = stops || action == Action::Status;
+            others.profiles.retain(|it| action == Action::Remove || shows_online && it.holder.is_some());
+            report::text(&status, &others, self.args)
+        };
+        blocking(move || Ok(output::print(&text))).await??;
+        let message = match others.holder {
+            _ if stops && status.url.is_some() => {
+                "a `distchat web` still serves the page: press Ctrl+C where you have started it".to_owned()
+            }
+            Some(holder) if stops => format!("you are still online through {holder}: {}", holder.remedy()),
+            _ => return Ok(()),
+        };
+        Err(Failure { message, code: IN_USE })
+    }
+
+    /// `--name` is easily taken for `--nick`.
+    async fn confirm_new_identity(&self, service: &service::Service) -> Result<(), Failure> {
+        if !report::is_second_profile(self.args) || on(service, |it| it.profile().exists() || it.is_running()).await? {
+            return Ok(());
+        }
+        let name = &self.args.name;
+        self.notice(&format!(
+            "--name {name} creates a separate identity with no teams or messages, which the icon does not open. To set \
+             the name that others see, use --nick {name} instead"
+        ));
+        match self.ask(Prompt { question: "create a separate identity?", fallback: "it is created" }).await? {
+            Some(false) => Err(Failure::usage("nothing was created".to_owned())),
+            _ => Ok(()),
+        }
+    }
+
+    /// Applies `--room` and `--nick` once. At each login, they would undo what the user has changed since.
+    async fn join_rooms(&self, printer: Printer) -> Result<(), Failure> {
+        if !self.args.given.iter().any(|(key, _)| key == "room" || key == "nick") {
+            return Ok(());
+        }
+        let mut args = Args { verb: Some(Verb::Web(Web::default())), ..self.args.clone() };
+        // Only the background program has the network options that were installed.
+        let client = Client::open(cli::builder(&args).offline(true), FrontEnd::Command).await?;
+        let resolved = args.resolve_rooms(&client).await;
+        let mut context = Context::new(client, args, printer);
+        let joining = async {
+            resolved?;
+            context.warn().await?;
+            let named = if context.args.rooms_are_given { context.args.rooms.clone() } else { Vec::new() };
+            super::private::warnings::of_rooms(&mut context, named).await?;
+            web::join_rooms(&mut context, None).await
+        };
+        joining.await.and(context.close().await)
+    }
+
+    async fn start(&self, service: &service::Service, installs: bool) -> Result<Page, Failure> {
+        let is_new = on(service, |it| !it.is_running() && it.page().is_none()).await?;
+        let attaches = is_new && running_node(&cli::config(self.args)).await.is_some();
+        let page = on(service, if installs { service::Service::install } else { service::Service::start }).await??;
+        if let Err(problem) = on(service, service::Service::follow_move).await? {
+            self.notice(&problem.message);
+        }
+        let idle = on(service, service::Service::idle_options).await?;
+        if !idle.is_empty() {
+            let idle = Vec::from_iter(idle.iter().map(|option| kept::key(option))).join(", ");
+            self.notice(&format!(
+                "the page was running already, and keeps its own options until it ends; not applied: {idle}"
+            ));
+        } else if attaches {
+            self.notice(&format!(
+                "distchat is already running in a terminal or as a daemon. When that ends, its options, such as \
+                 --no-mdns, no longer apply, and you stay online until you run {}",
+                report::command("service stop", self.args)
+            ));
+        }
+        Ok(page)
+    }
+
+    async fn show(&self, mut page: Page) -> Result<(), Failure> {
+        let (ticket, plain) = blocking(move || Ok((page.ticket_url()?, page.url()))).await?;
+        if ticket.is_none() {
+            self.notice(
+                "an older `distchat web` serves the page: if you are not signed in, use the link that it has printed",
+            );
+        }
+        let url = ticket.unwrap_or(plain);
+        let opened = tokio::time::timeout(OPENING, opener::open(url.clone())).await.unwrap_or(Ok(()));
+        opened.map_err(|error| {
+            Failure::unexpected(format!("the chat is running, but no browser could be opened ({error}): open {url}"))
+        })
+    }
+
+    /// Returns whether a person agrees, or `None` for a script.
+    pub(super) async fn ask(&self, prompt: Prompt<'_>) -> Result<Option<bool>, Failure> {
+        if self.args.json || !crate::cli::terminal::job::is_typed() {
+            return Ok(None);
+        }
+        let say = async |text: String| {
+            self.notice(&text);
+            Ok(())
+        };
+        prompt.ask(say).await
+    }
+
+    pub(super) fn notice(&self, text: &str) {
+        self.diagnostics.say(&format!("* {}", visible(text)));
+    }
+}
+
+/// Does blocking work on the service.
+pub(super) async fn on<T: Send + 'static>(
+    service: &service::Service,
+    work: fn(&service::Service) -> T,
+) -> Result<T, Failure> {
+    let service = service.clone();
+    Ok(blocking(move || Ok(work(&service))).await?)
+}
+
+/// Adds the remedy to the failure of a command in whose way the background program is: it has no window to close. Blocks.
+pub(in crate::cli) fn explain(mut failure: Failure, args: &Args) -> Failure {
+    let needs_profile = failure.code == IN_USE && matches!(args.verb, Some(Verb::Retire(_) | Verb::Web(_)));
+    if needs_profile && service::Service::new(&cli::config(args), Vec::new(), false).is_ok_and(|it| it.is_running()) {
+        let [stop, open] = ["service stop", "open"].map(|command| report::command(command, args));
+        failure.message +=
+            &format!(". DistributedChat is running in the background: {stop} ends it, and {open} opens it");
+    }
+    failure
+}

@@ -1,0 +1,90 @@
+//! The file of `tail --cursor`.
+
+use std::fs::{self, File, TryLockError};
+use std::io::{self, ErrorKind, Read, Write};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use distchat_client::exit::{Failure, IN_USE};
+use distchat_node::Cursor;
+
+/// A longer file is no cursor.
+const MAX_BYTES: u64 = 512 << 10;
+/// How long the `tail` of a pipeline that was just restarted may take to end.
+const LOCK_WAIT: Duration = Duration::from_secs(2);
+const LOCK_POLL: Duration = Duration::from_millis(50);
+const BYTE_ORDER_MARKS: [&[u8]; 3] = [b"\xef\xbb\xbf", b"\xff\xfe", b"\xfe\xff"];
+
+/// A cursor's file, which no other `tail` uses. Opening and saving block.
+pub(super) struct CursorFile {
+    path: PathBuf,
+    saved: Option<Cursor>,
+    /// A file of its own, because the cursor's is replaced.
+    _lock: File,
+}
+
+impl CursorFile {
+    /// Fails unless the file is missing, empty or a cursor, and can be replaced.
+    pub(super) fn open(path: &Path) -> Result<Self, Failure> {
+        let unusable = |error| Failure::usage(format!("cannot use {} for the cursor: {error}", path.display()));
+        // Nothing is created beside a file that was named by mistake.
+        read(path).map_err(unusable)?;
+        let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
+        let lock = File::options().create(true).write(true).truncate(false).open(beside(&path, "lock"));
+        let (lock, start) = (lock.map_err(unusable)?, Instant::now());
+        while let Err(error) = lock.try_lock() {
+            match error {
+                TryLockError::WouldBlock if start.elapsed() < LOCK_WAIT => std::thread::sleep(LOCK_POLL),
+                TryLockError::WouldBlock => {
+                    let message = format!("another `tail` uses {}: give each its own cursor file", path.display());
+                    return Err(Failure { message, code: IN_USE });
+                }
+                TryLockError::Error(error) => return Err(unusable(error)),
+            }
+        }
+        let saved = read(&path).map_err(unusable)?;
+        let part = beside(&path, "part");
+        fs::write(&part, "\n").and_then(|()| fs::remove_file(&part)).map_err(unusable)?;
+        Ok(Self { path, saved, _lock: lock })
+    }
+
+    pub(super) fn saved(&self) -> Option<&Cursor> {
+        self.saved.as_ref()
+    }
+
+    /// After a crash, the file has this cursor or an earlier one.
+    pub(super) fn save(&mut self, cursor: Cursor) -> Result<(), Failure> {
+        let part = beside(&self.path, "part");
+        let write = |mut file: File| file.write_all(format!("{cursor}\n").as_bytes()).and_then(|()| file.sync_all());
+        File::create(&part).and_then(write).and_then(|()| fs::rename(&part, &self.path)).map_err(|error| {
+            let path = self.path.display();
+            Failure::unexpected(format!("cannot save the cursor in {path}: {error}; the last messages will come again"))
+        })?;
+        self.saved = Some(cursor);
+        Ok(())
+    }
+}
+
+/// The name is hidden, and so is not the `FILE.lock` that a script may hold itself.
+fn beside(path: &Path, extension: &str) -> PathBuf {
+    path.with_file_name(format!(".{}.{extension}", path.file_name().unwrap_or_default().display()))
+}
+
+fn read(path: &Path) -> io::Result<Option<Cursor>> {
+    let names_folder = path.to_string_lossy().ends_with(std::path::is_separator);
+    match fs::metadata(path) {
+        Ok(metadata) if metadata.is_file() => {}
+        Err(error) if error.kind() == ErrorKind::NotFound && !names_folder => return Ok(None),
+        Err(error) => return Err(error),
+        Ok(_) => return Err(io::Error::other("it is not a regular file")),
+    }
+    let mut bytes = Vec::new();
+    File::open(path)?.take(MAX_BYTES).read_to_end(&mut bytes)?;
+    let text = match BYTE_ORDER_MARKS.iter().find_map(|mark| bytes.strip_prefix(*mark)) {
+        // A cursor is ASCII, to which UTF-16 only adds zeros.
+        Some(rest) => String::from_utf8_lossy(rest).replace('\0', ""),
+        None => String::from_utf8_lossy(&bytes).into_owned(),
+    };
+    let cursor = Some(text.trim()).filter(|text| !text.is_empty()).map(str::parse).transpose();
+    cursor.map_err(|_| io::Error::other("its content is not a cursor, and was left as it is; name a new file"))
+}

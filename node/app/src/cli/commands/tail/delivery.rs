@@ -1,0 +1,112 @@
+//! Prints messages, and saves the cursor behind them.
+//!
+//! The invariant: the saved cursor never passes a message that the reader of stdout has not taken. A pipe holds one message at a
+//! time, so a reader that ends has no further ones in its buffers.
+
+use std::time::{Duration, Instant};
+
+use distchat_client::exit::Failure;
+use distchat_client::report::Report;
+use distchat_client::stdio::output;
+use distchat_node::Cursor;
+use tokio::runtime::Handle;
+use tokio::task::block_in_place;
+
+use super::Context;
+use super::cursor_file::CursorFile;
+
+/// How far the file may lag behind the reader. Each save waits for the disk.
+const SAVE_INTERVAL: Duration = Duration::from_millis(100);
+/// How long a signal waits for a message that is being written.
+const UNINTERRUPTED: Duration = Duration::from_secs(1);
+/// A pipe does not signal that it is empty. It is polled, at first faster than the runtime's timers allow.
+const SHORT_POLL: Duration = Duration::from_micros(20);
+const SHORT_POLLS: usize = 16;
+const LONG_POLL: Duration = Duration::from_millis(50);
+/// A reader that takes nothing at all for this long may be waiting for this program to end.
+const STALLED: Duration = Duration::from_secs(5);
+
+pub(super) struct Delivery {
+    file: CursorFile,
+    saved_at: Instant,
+    /// The cursor after the last message that the reader has taken, until it is saved.
+    taken: Option<Cursor>,
+    /// The cursor after the message in the pipe.
+    written: Option<Cursor>,
+    warns_of_stall: bool,
+}
+
+impl Delivery {
+    pub(super) fn new(file: CursorFile) -> Self {
+        Self { file, saved_at: Instant::now(), taken: None, written: None, warns_of_stall: true }
+    }
+
+    /// Prints a message, and waits until the reader has it.
+    pub(super) async fn print(&mut self, context: &mut Context, line: &Report, after: Cursor) -> Result<(), Failure> {
+        context.say(line).await?;
+        // A signal between the write and its confirmation would repeat the message, so this does not yield at once.
+        let writing = tokio::time::timeout(UNINTERRUPTED, context.printer.stdout.finish());
+        match block_in_place(|| Handle::current().block_on(writing)) {
+            Ok(written) => written?,
+            Err(_) => context.printer.stdout.finish().await?,
+        }
+        self.written = Some(after);
+        self.wait_for_reader(context).await?;
+        (self.taken, self.warns_of_stall) = (self.written.take(), false);
+        tokio::task::yield_now().await;
+        self.save_if_due()
+    }
+
+    /// Saves a cursor once the reader has all that was printed.
+    pub(super) async fn commit(&mut self, context: &mut Context, cursor: Cursor) -> Result<(), Failure> {
+        context.printer.stdout.finish().await?;
+        self.written = Some(cursor);
+        self.wait_for_reader(context).await?;
+        self.taken = self.written.take();
+        self.save()
+    }
+
+    async fn wait_for_reader(&mut self, context: &mut Context) -> Result<(), Failure> {
+        let is_taken_soon = |_| {
+            std::thread::sleep(SHORT_POLL);
+            !output::is_unread()
+        };
+        if !output::is_unread() || block_in_place(|| (0..SHORT_POLLS).any(is_taken_soon)) {
+            return Ok(());
+        }
+        let start = Instant::now();
+        while output::is_unread() {
+            self.save_if_due()?;
+            if output::is_reader_gone() {
+                return Err(Failure::unread());
+            }
+            if start.elapsed() > STALLED && std::mem::take(&mut self.warns_of_stall) {
+                context.notice("waiting until stdout is read: the cursor moves only then".to_owned()).await?;
+            }
+            tokio::time::sleep((start.elapsed() / 4).min(LONG_POLL)).await;
+        }
+        Ok(())
+    }
+
+    fn save_if_due(&mut self) -> Result<(), Failure> {
+        if self.saved_at.elapsed() < SAVE_INTERVAL { Ok(()) } else { self.save() }
+    }
+
+    fn save(&mut self) -> Result<(), Failure> {
+        if let Some(cursor) = self.taken.take().filter(|cursor| self.file.saved() != Some(cursor)) {
+            block_in_place(|| self.file.save(cursor))?;
+            self.saved_at = Instant::now();
+        }
+        Ok(())
+    }
+}
+
+/// A signal or a closed pipe ends the command in the middle of a page.
+impl Drop for Delivery {
+    fn drop(&mut self) {
+        self.taken = self.written.take().filter(|_| !output::is_unread()).or(self.taken.take());
+        if let Err(failure) = self.save() {
+            tracing::error!("{}", failure.message);
+        }
+    }
+}

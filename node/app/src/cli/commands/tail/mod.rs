@@ -1,0 +1,325 @@
+//! `distchat tail`: prints the newest messages of a room, and those that follow.
+
+mod cursor_file;
+mod delivery;
+mod resume;
+
+use std::collections::{BTreeSet, HashSet};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use clap::Args;
+use distchat_client::exit::Failure;
+use distchat_client::report::Report;
+use distchat_client::rpc::{Notification, Room};
+use distchat_client::stdio::output;
+use distchat_client::units::Moment;
+use distchat_node::{Change, Event, Key, Line, MessageId, Page, RoomName, Update};
+
+use super::Context;
+use super::catch_up::CatchUp;
+use super::history::{show, show_between};
+
+/// How many messages are kept that a new node reports before it is ready. Further ones are printed at once.
+const BETWEEN: usize = 4096;
+/// How many printed messages with a date in the future are remembered. Beyond that, the latest are printed again after
+/// a gap.
+const AHEAD: usize = 4096;
+/// How many messages are read at once in search of one that is not dated in the future.
+const PAGE: usize = 256;
+/// How many messages that were read are remembered beyond a gap, since a new node may still report them.
+const READ: usize = 65_536;
+
+const MISSED: &str =
+    "tail fell behind, so messages that arrived late may be left out: with --cursor FILE it misses none";
+
+/// Print the newest messages of a room, or follow it with -f.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Tail {
+    /// The room to read
+    #[arg(value_name = "ROOM", value_parser = RoomName::parse_local)]
+    pub(super) target: RoomName,
+
+    /// Start with the newest N messages
+    #[arg(short = 'n', value_name = "N", default_value_t = 10, conflicts_with = "since")]
+    newest: usize,
+
+    /// Start with all messages since WHEN, such as 2h, 1d, today, 09:00 or 2026-11-23
+    #[arg(long, value_name = "WHEN", value_parser = Moment::parse)]
+    since: Option<Moment>,
+
+    /// Keep printing new messages as they arrive; the room need not exist yet
+    #[arg(short, long)]
+    pub(crate) follow: bool,
+
+    /// Resume where the last run with this file ended, and miss no late message; -n and --since apply only to the first run
+    #[arg(long, value_name = "FILE")]
+    cursor: Option<PathBuf>,
+
+    /// With --cursor, also print old messages that arrive because you have joined, or after a gap
+    #[arg(long, requires = "cursor")]
+    history: bool,
+
+    #[command(flatten)]
+    catch_up: CatchUp,
+}
+
+impl Tail {
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        if let Some(path) = &self.cursor {
+            return Box::pin(resume::run(self, context, path)).await;
+        }
+        // Subscribe before reading anything, so that no message is missed in between. But what --sync fetches is history.
+        let is_early = self.follow && !self.catch_up.sync;
+        let early = if is_early { Some(context.client.events_from_start().await) } else { None };
+        let (room, caught_up) = self.open(context).await?;
+        let events = match early {
+            Some(events) => events,
+            None => context.client.events().await,
+        };
+        let mut printed = Printed {
+            is_for_bot: self.follow && !std::io::IsTerminal::is_terminal(&std::io::stdout()),
+            ..Printed::default()
+        };
+        match self.since {
+            Some(since) => {
+                printed.last = since.place();
+                show_between(context, &room, since.place(), None, |line| printed.read(line)).await?;
+            }
+            None => {
+                // Read at least one message, even if none is to be printed: it tells where to continue.
+                let mut lines = room.lines(Page::Newest(self.newest.max(1))).await?;
+                if self.follow {
+                    printed.last = newest_before_now(&room, &lines).await?;
+                }
+                lines.retain(|line| printed.read(line));
+                if self.newest == 0 {
+                    lines.clear();
+                    // If the message has only just arrived, its event prints it.
+                    printed.read.clear();
+                }
+                show(context, &room, lines).await?;
+            }
+        }
+        if !self.follow {
+            return caught_up;
+        }
+        tokio::select! {
+            followed = follow(context, &room, events, printed) => followed,
+            () = output::reader_gone() => Err(Failure::unread()),
+        }
+    }
+
+    /// See [`CatchUp::open`].
+    async fn open(&self, context: &mut Context) -> Result<(Room, Result<(), Failure>), Failure> {
+        let (room, caught_up) = if self.follow && !self.catch_up.sync {
+            // It need not be stored here yet: somebody may begin to write in it.
+            (context.client.visit_room(&self.target).await?, Ok(()))
+        } else {
+            self.catch_up.open(context, &self.target).await?
+        };
+        Ok((room.with_earlier(false), caught_up))
+    }
+}
+
+/// Returns the key of the newest message that is not dated in the future. `newest` holds the newest messages of the
+/// room.
+async fn newest_before_now(room: &Room, newest: &[Line]) -> Result<Key, Failure> {
+    let mut older;
+    let mut page = newest;
+    loop {
+        if let Some(line) = page.iter().rfind(|line| !line.future) {
+            return Ok(line.key);
+        }
+        let Some(first) = page.first() else { return Ok(Key::MIN) };
+        older = room.lines(Page::Before(first.key, PAGE)).await?;
+        page = &older;
+    }
+}
+
+/// What has been printed of a room.
+#[derive(Debug)]
+struct Printed {
+    /// The last printed message, from which to continue after a gap. Never one dated in the future: everything that is
+    /// written until its time comes stands before it.
+    last: Key,
+    /// Printed messages after `last`, which are dated in the future.
+    ahead: BTreeSet<Key>,
+    /// Messages that were read from the room, and whose events may still come.
+    read: HashSet<MessageId>,
+    /// Whether a program may act on the messages. It gets only those of current members.
+    is_for_bot: bool,
+}
+
+impl Default for Printed {
+    fn default() -> Self {
+        Self { last: Key::MIN, ahead: BTreeSet::new(), read: HashSet::new(), is_for_bot: false }
+    }
+}
+
+impl Printed {
+    /// Notes a message that was read from the room. Returns whether to print it.
+    fn read(&mut self, line: &Line) -> bool {
+        self.read.insert(line.key.id);
+        self.mark_printed(line) && !(self.is_for_bot && line.non_member)
+    }
+
+    /// Notes a message that an event reports. Returns whether to print it.
+    fn is_unprinted(&mut self, line: &Line) -> bool {
+        !self.read.remove(&line.key.id) && self.mark_printed(line)
+    }
+
+    /// Marks a message as printed. Returns whether it was not printed before.
+    fn mark_printed(&mut self, line: &Line) -> bool {
+        let new = !self.ahead.contains(&line.key);
+        if line.future {
+            self.ahead.insert(line.key);
+            if self.ahead.len() > AHEAD {
+                self.ahead.pop_last();
+            }
+        } else if line.key > self.last {
+            self.last = line.key;
+            self.ahead = self.ahead.split_off(&line.key);
+            self.ahead.remove(&line.key);
+        }
+        new
+    }
+}
+
+fn is_change_in(event: &Event, name: &RoomName) -> bool {
+    matches!(event, Event::Named { room, .. } | Event::Reacted { room, .. } | Event::Topic { room, .. } if room == name)
+}
+
+/// Prints messages as they arrive, until the node ends.
+async fn follow(
+    context: &mut Context,
+    room: &Room,
+    mut events: distchat_client::rpc::Events,
+    mut printed: Printed,
+) -> Result<(), Failure> {
+    // What a new node reports is held back until the messages missed before it have been read.
+    let mut between: Option<Vec<Arc<Line>>> = None;
+    while let Some(notification) = events.next().await {
+        match notification {
+            Notification::Update(Update::Line { room: name, change: Change::Added(line) }) if name == *room.name() => {
+                if let Some(between) = between.as_mut().filter(|between| between.len() < BETWEEN) {
+                    between.push(line);
+                } else if printed.is_unprinted(&line) {
+                    context.say(&Report::Line { room: name, line }).await?;
+                }
+            }
+            // Read what was missed after the last printed message. Missed messages that were written before it are only
+            // in the history.
+            Notification::Back | Notification::Update(Update::Event(Event::Lagged { .. })) => {
+                if !matches!(notification, Notification::Back) {
+                    context.notice(MISSED.to_owned()).await?;
+                }
+                if printed.read.len() > READ {
+                    printed.read.clear();
+                }
+                show_between(context, room, printed.last, None, |line| printed.read(line)).await?;
+                for line in between.take().into_iter().flatten() {
+                    if printed.is_unprinted(&line) {
+                        context.say(&Report::Line { room: room.name().clone(), line }).await?;
+                    }
+                }
+            }
+            Notification::Update(Update::Event(Event::Warning { code, .. })) if code == "lagged" => {
+                context.notice(MISSED.to_owned()).await?;
+            }
+            Notification::Gone => between = Some(Vec::new()),
+            Notification::Update(update) => show_change(context, room, update).await?,
+        }
+    }
+    Ok(())
+}
+
+/// Prints an update that is no new message, if the user wants it.
+async fn show_change(context: &mut Context, room: &Room, update: Update) -> Result<(), Failure> {
+    match update {
+        Update::Event(event) if context.args.all_events && is_change_in(&event, room.name()) => {
+            context.say(&Report::Event(event)).await
+        }
+        Update::Revised { room: name, revision }
+            if name == *room.name() && (context.args.all_events || context.printer.is_text()) =>
+        {
+            context.say(&Report::Revised { room: name, revision }).await
+        }
+        // A command that runs the node shows all warnings anyway.
+        Update::Event(Event::Warning { code, message })
+            if code == "team-removed" && context.client.attached_to().is_some() =>
+        {
+            context.notice(message).await
+        }
+        _ => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use distchat_node::Timestamp;
+
+    use distchat_node::Config;
+
+    use super::*;
+    use distchat_client::rpc::{Client, FrontEnd};
+    use distchat_samples::line;
+
+    fn future(n: u8) -> Line {
+        let mut ahead = line(n, "eve", "from the future");
+        ahead.future = true;
+        ahead
+    }
+
+    #[test]
+    fn future_dated_message_does_not_hide_later_ones() {
+        let mut printed = Printed::default();
+        let [first, second, third] = [1, 2, 3].map(|n| line(n, "ann", "hi"));
+        assert!(printed.read(&first) && printed.read(&future(9)));
+        // A message that was read is not printed again when its event arrives. Another one is.
+        assert!(!printed.is_unprinted(&first) && printed.is_unprinted(&future(8)));
+        assert_eq!(printed.last, first.key);
+
+        // Events were missed, so everything after `last` is read again. Only what is new is printed.
+        printed.read.clear();
+        assert!(
+            printed.read(&second) && printed.read(&third) && !printed.read(&future(8)) && !printed.read(&future(9))
+        );
+        assert_eq!(printed.last, third.key);
+
+        // The time of message 8 has come.
+        printed.read.clear();
+        assert!(!printed.read(&line(8, "eve", "from the past")) && printed.read(&line(10, "ann", "hi")));
+        assert_eq!(printed.last, line(10, "ann", "hi").key);
+        assert!(printed.ahead.is_empty());
+        // A late message is printed, but `last` does not go back to it.
+        assert!(printed.is_unprinted(&line(4, "bob", "late")));
+        assert_eq!(printed.last, line(10, "ann", "hi").key);
+    }
+
+    #[test]
+    fn flood_of_future_dated_messages_takes_bounded_memory() {
+        let mut printed = Printed::default();
+        for n in 0..=AHEAD {
+            let mut line = future(1);
+            line.key.time = Timestamp::from_millis(n as u64);
+            assert!(printed.is_unprinted(&line));
+        }
+        assert_eq!(printed.ahead.len(), AHEAD);
+    }
+
+    #[tokio::test]
+    async fn resume_point_skips_future_dated_messages() {
+        let config = Config { memory: true, offline: true, ..Config::default() };
+        let client = Client::start(config, FrontEnd::Command).await.unwrap();
+        let room = client.open_room(&RoomName::parse("general").unwrap()).await.unwrap();
+        assert_eq!(newest_before_now(&room, &[]).await.unwrap(), Key::MIN);
+        let said = Line::from(room.post(distchat_node::Post::text("now")).await.unwrap().unwrap());
+        assert_eq!(newest_before_now(&room, std::slice::from_ref(&said)).await.unwrap(), said.key);
+        let mut ahead = future(1);
+        ahead.key.time = Timestamp::MAX;
+        assert_eq!(newest_before_now(&room, &[said.clone(), ahead.clone()]).await.unwrap(), said.key);
+        assert_eq!(newest_before_now(&room, &[ahead]).await.unwrap(), said.key);
+        client.shutdown().await;
+    }
+}

@@ -1,0 +1,130 @@
+//! `tail --cursor`: prints what has arrived since the last run.
+
+use std::collections::HashSet;
+use std::path::Path;
+
+use distchat_client::exit::Failure;
+use distchat_client::report::Report;
+use distchat_client::rpc::{Events, Notification, Problem, Room};
+use distchat_client::stdio::output;
+use distchat_node::{Arrival, ArrivalPage, Cursor, Line, MessageId, Page, Standing, Update};
+use tokio::task::block_in_place;
+
+use super::cursor_file::CursorFile;
+use super::delivery::Delivery;
+use super::{Context, Tail, show, show_between, show_change};
+use crate::cli::commands::private::warnings;
+
+/// How long one request waits for a message.
+const WAIT_MS: u64 = 3_600_000;
+
+pub(super) async fn run(tail: &Tail, context: &mut Context, path: &Path) -> Result<(), Failure> {
+    let file = block_in_place(|| CursorFile::open(path))?;
+    let (room, caught_up) = tail.open(context).await?;
+    let mut events = if tail.follow { Some(context.client.events().await) } else { None };
+    let (saved, mut delivery) = (file.saved().cloned(), Delivery::new(file));
+    let is_request = is_request(&room).await?;
+    if is_request {
+        context
+            .notice(format!("{} is waiting for your approval: its messages come once you `accept` it", room.name()))
+            .await?;
+    }
+    let mut printed = HashSet::new();
+    let mut cursor = match saved {
+        Some(cursor) => cursor,
+        None => {
+            // The end comes first, so that nothing falls between the two.
+            let end = room.arrivals(None, None, 0, false).await?.cursor;
+            if !is_request {
+                printed = show_start(tail, context, &room).await?;
+            }
+            delivery.commit(context, end.clone()).await?;
+            end
+        }
+    };
+    if tail.follow {
+        warnings::of_alerts(context, room.name()).await?;
+    }
+    let mut is_in_gap = false;
+    loop {
+        let page = match &mut events {
+            Some(events) => wait(context, &room, events, read(tail, &room, &cursor)).await?,
+            None => read(tail, &room, &cursor).await?,
+        };
+        if page.gap && !is_in_gap {
+            report_gap(context, &room).await?;
+        }
+        is_in_gap = page.gap && page.has_more;
+        for Arrival { line, cursor, .. } in page.lines {
+            if !printed.remove(&line.key.id) {
+                delivery.print(context, &Report::Line { room: room.name().clone(), line: line.into() }, cursor).await?;
+            }
+        }
+        cursor = page.cursor;
+        delivery.commit(context, cursor.clone()).await?;
+        if !tail.follow && !page.has_more {
+            return caught_up;
+        }
+    }
+}
+
+async fn read(tail: &Tail, room: &Room, after: &Cursor) -> Result<ArrivalPage, Problem> {
+    room.arrivals(Some(after.to_string()), None, if tail.follow { WAIT_MS } else { 0 }, tail.history).await
+}
+
+async fn is_request(room: &Room) -> Result<bool, Problem> {
+    let contacts = if room.name().is_conversation() { room.client().contacts().await? } else { Vec::new() };
+    Ok(contacts.iter().any(|contact| contact.room == *room.name() && contact.standing == Standing::Request))
+}
+
+/// Prints what `-n` or `--since` selects, without the messages that a cursor leaves out. Returns the printed ones.
+async fn show_start(tail: &Tail, context: &mut Context, room: &Room) -> Result<HashSet<MessageId>, Failure> {
+    let mut printed = HashSet::new();
+    let wanted = |line: &Line| !line.non_member && !line.body.is_deleted() && printed.insert(line.key.id);
+    match tail.since {
+        Some(since) => show_between(context, room, since.place(), None, wanted).await?,
+        None => {
+            let lines = room.lines(Page::Newest(tail.newest)).await?;
+            show(context, room, lines.into_iter().filter(wanted).collect()).await?;
+        }
+    }
+    Ok(printed)
+}
+
+/// Waits for a page, and prints the room's other changes meanwhile. The client repeats the request on each new node.
+async fn wait(
+    context: &mut Context,
+    room: &Room,
+    events: &mut Events,
+    page: impl Future<Output = Result<ArrivalPage, Problem>>,
+) -> Result<ArrivalPage, Failure> {
+    let reader_gone = output::reader_gone();
+    tokio::pin!(page, reader_gone);
+    loop {
+        tokio::select! {
+            biased;
+            page = &mut page => return Ok(page?),
+            () = &mut reader_gone => return Err(Failure::unread()),
+            Some(notification) = events.next() => match notification {
+                Notification::Update(Update::Moved(moved)) if moved.room == *room.name() => {
+                    warnings::of_alerts(context, room.name()).await?;
+                }
+                Notification::Update(update) => show_change(context, room, update).await?,
+                Notification::Gone | Notification::Back => {}
+            },
+        }
+    }
+}
+
+async fn report_gap(context: &mut Context, room: &Room) -> Result<(), Failure> {
+    let message = format!(
+        "there is a gap in {}, so messages may be missing or repeated: the history was restored or repaired, messages have \
+         disappeared since, or the cursor is another profile's",
+        room.name()
+    );
+    if !context.printer.is_text() {
+        // Most scripts pick only the messages from stdout.
+        context.notice(message.clone()).await?;
+    }
+    context.say(&Report::Error { code: "gap".into(), message }).await
+}

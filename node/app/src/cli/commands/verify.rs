@@ -1,0 +1,53 @@
+//! `distchat verify`: checks every byte of the histories, or a person's key.
+
+use clap::Args;
+use distchat_client::exit::Failure;
+use distchat_client::private::Action;
+use distchat_client::report::Report;
+use distchat_client::rpc::Step;
+use distchat_node::Trust;
+
+use super::Context;
+use super::progress::Progress;
+
+/// Check who a person is, or check your history for damage
+///
+/// With WHO, shows a code to compare with that person. Without WHO, checks all stored messages.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Verify {
+    /// A name or a key
+    who: Option<String>,
+
+    /// Remember whether both of you saw the same code
+    #[arg(value_parser = ["yes", "no"])]
+    same: Option<String>,
+}
+
+impl Verify {
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        let Some(who) = self.who.clone() else { return histories(context).await };
+        let trust = self.same.as_ref().map(|same| if same == "yes" { Trust::Verified } else { Trust::Mismatch });
+        super::private::act(context, None, Action::Verify(who, trust)).await
+    }
+}
+
+async fn histories(context: &mut Context) -> Result<(), Failure> {
+    let (mut fine, mut progress) = (true, None);
+    while let Some(step) = context.client.verify_step().await? {
+        match step {
+            Step::Store { problems } => {
+                fine &= problems.is_empty();
+                context.mention(&Report::Damaged { problems }).await?;
+            }
+            Step::Progress { room, done, of } => {
+                progress.get_or_insert_with(|| Progress::new(room.as_str(), of)).set(done, of);
+            }
+            Step::Room(judged) => {
+                progress = None;
+                fine &= judged.problems.is_empty();
+                context.mention(&Report::Judged(judged)).await?;
+            }
+        }
+    }
+    if fine { Ok(()) } else { Err(Failure::damaged()) }
+}

@@ -1,0 +1,217 @@
+//! `distchat web`: serves the chat as a web page.
+
+pub(super) mod lab;
+pub(super) mod opener;
+
+use std::io::IsTerminal;
+use std::net::SocketAddr;
+
+use clap::Args;
+use distchat_client::exit::Failure;
+use distchat_client::files::blocking;
+use distchat_client::private::secret;
+use distchat_client::report::Report;
+use distchat_client::service::Service;
+use distchat_client::session;
+use distchat_node::{RoomName, StateChange};
+use distchat_web::{self, CODE_MINUTES, Options, PublicUrl, Server};
+
+use super::Context;
+use super::private::warnings;
+use crate::cli::{self, kept};
+
+/// The light border that a QR code needs, in modules.
+const QUIET_ZONE: usize = 2;
+
+/// Serve the page from this terminal, and let guests in.
+///
+/// The page is served to this computer only, at a URL with a token. Your phone needs a TLS proxy and --public-url.
+#[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Web {
+    /// Do not open the browser
+    #[arg(long)]
+    no_open: bool,
+
+    /// Let people on the network into this public room, with their browsers and a QR code; --public-url is then theirs
+    #[arg(long, value_name = "ROOM", value_parser = public_room)]
+    guests: Option<RoomName>,
+
+    #[command(flatten)]
+    addresses: Addresses,
+
+    /// Whether the icon or the system has started it. Its output then goes to a log, which must get no token.
+    #[arg(skip)]
+    pub(in crate::cli) is_background: bool,
+}
+
+// Where the pages are served. clap would take a doc comment for that of the command.
+#[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Addresses {
+    /// Serve the page on this port instead of 7660
+    #[arg(long, value_name = "PORT")]
+    port: Option<u16>,
+
+    /// Serve your own page through the TLS proxy at this `https://NAME`
+    #[arg(long, value_name = "URL")]
+    public_url: Option<PublicUrl>,
+
+    /// Serve guests at IP:PORT instead of port 7661 of all interfaces
+    #[arg(long, value_name = "ADDR")]
+    guest_listen: Option<SocketAddr>,
+
+    /// Serve guests through the TLS proxy at this `https://NAME`, which leaves --public-url for your own page
+    #[arg(long, value_name = "URL")]
+    guest_public_url: Option<PublicUrl>,
+}
+
+impl Addresses {
+    /// Checks them, and returns them as options for another process.
+    pub(super) fn options(&self) -> Result<Vec<String>, Failure> {
+        if let Some((own, guests)) = self.public_url.as_ref().zip(self.guest_public_url.as_ref())
+            && own.name() == guests.name()
+        {
+            let why = "--public-url and --guest-public-url need different names, because ports share their cookies";
+            return Err(Failure::usage(why.to_owned()));
+        }
+        let options = [
+            self.port.map(|port| format!("--port={port}")),
+            self.public_url.as_ref().map(|url| format!("--public-url={url}")),
+            self.guest_listen.map(|address| format!("--guest-listen={address}")),
+            self.guest_public_url.as_ref().map(|url| format!("--guest-public-url={url}")),
+        ];
+        Ok(options.into_iter().flatten().collect())
+    }
+}
+
+impl Web {
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        let (public_url, guest_public_url) = self.public_urls();
+        let addresses = Addresses { public_url, guest_public_url, ..self.addresses };
+        let service = match self.service(context, addresses.options()?).await {
+            Err(failure) if self.is_background => return Err(failure),
+            // A profile that cannot start at login, such as one in memory, has a page without that switch.
+            service => service.ok(),
+        };
+        if let Some(room) = &self.guests {
+            secret::check_room(&context.client, room).await?;
+            warnings::of_rooms(context, vec![room.clone()]).await?;
+        }
+        let events = context.client.events().await;
+        join_rooms(context, self.guests.clone()).await?;
+        let Addresses { port, public_url, guest_listen, guest_public_url } = addresses;
+        let (guests, background) = (self.guests.clone(), service.clone().filter(Service::is_background));
+        let options = Options { port, public_url, guests, guest_listen, guest_public_url, service };
+        let server = match Box::pin(Server::bind(context.client.clone(), options)).await {
+            // The page is served, as was wanted. The message has its token.
+            Err(problem) if self.is_background && problem.code == "web-in-use" => return Ok(()),
+            bound => bound?,
+        };
+        for notice in server.notices() {
+            context.notice(notice).await?;
+        }
+        if let Some(service) = background {
+            return tokio::select! {
+                ended = Box::pin(server.run(events)) => Ok(ended?),
+                quit = service.serving() => Ok(quit?),
+            };
+        }
+        self.announce(context, &server).await?;
+        let ticket_url = (!self.no_open).then(|| server.ticket_url());
+        let opening = async {
+            if let Some(url) = ticket_url
+                && let Err(error) = opener::open(url).await
+            {
+                context.notice(format!("no browser could be opened ({error}): open the URL yourself")).await?;
+            }
+            std::future::pending().await
+        };
+        tokio::select! {
+            ended = Box::pin(server.run(events)) => Ok(ended?),
+            failed = opening => failed,
+        }
+    }
+
+    async fn service(&self, context: &Context, addresses: Vec<String>) -> Result<Service, Failure> {
+        let (config, options) = (cli::config(&context.args), kept::for_login(&context.args, addresses)?);
+        let is_background = self.is_background;
+        blocking(move || Ok(Service::new(&config, options, is_background))).await?
+    }
+
+    /// Returns the owner's and the guests'. A host who gives only one must not expose their own page by it.
+    fn public_urls(&self) -> (Option<PublicUrl>, Option<PublicUrl>) {
+        match (&self.guests, self.addresses.guest_public_url.clone()) {
+            (Some(_), None) => (None, self.addresses.public_url.clone()),
+            (_, for_guests) => (self.addresses.public_url.clone(), for_guests),
+        }
+    }
+
+    /// Prints the URLs, and at most one QR code.
+    async fn announce(&self, context: &mut Context, server: &Server) -> Result<(), Failure> {
+        let guest_url = server.guest_url().await;
+        // This terminal may be shown to guests, who must not scan the owner's code.
+        let phone_url = if guest_url.is_none() { server.phone_url() } else { None };
+        let urls = Report::Web { url: server.url(), guest_url: guest_url.clone(), phone_url: phone_url.clone() };
+        context.mention(&urls).await?;
+        let (public_url, guest_public_url) = self.public_urls();
+        if let Some(url) = public_url.filter(|_| guest_url.is_some()) {
+            context.notice(format!("{url} is your own page: sign in there with Phone on the page")).await?;
+        }
+        if let (Some(url), None) = (&guest_public_url, &self.addresses.guest_public_url) {
+            let remedy = "to keep it for your phone, give theirs as --guest-public-url";
+            context.notice(format!("{url} is the guests', so its proxy must lead to their port; {remedy}")).await?;
+        }
+        let (url, caption) = match (guest_url, phone_url) {
+            (Some(url), _) if guest_public_url.is_some() => (url, "guests scan this".to_owned()),
+            (Some(url), _) => (url, "guests scan this; their traffic is not encrypted on the network".to_owned()),
+            (None, Some(url)) => {
+                (url, format!("whoever scans this first is signed in as you; it works for {CODE_MINUTES} minutes"))
+            }
+            (None, None) => return Ok(()),
+        };
+        if !context.args.json && std::io::stdout().is_terminal() {
+            context.printer.stdout.push(&draw(&distchat_web::qr_code(&url)));
+            context.notice(caption).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Opens and joins the rooms in which the page begins, and sets the user's name.
+pub(super) async fn join_rooms(context: &mut Context, guests: Option<RoomName>) -> Result<(), Failure> {
+    let chat = context.args.session(&context.client);
+    let state = context.client.profile_state().await?;
+    // A host of guests needs no default room.
+    let has_own = chat.rooms_are_given || !state.joined.is_empty() || guests.is_none();
+    let mut rooms = if has_own { chat.first_rooms(&state) } else { Vec::new() };
+    rooms.splice(..0, guests);
+    let outcome = session::open(context.client.clone(), rooms.clone(), chat.nick, true).await;
+    for room in rooms.into_iter().filter(|room| !state.joined.contains(room)) {
+        context.client.change_state(StateChange::Joined(room)).await?;
+    }
+    for report in outcome.reports.iter().filter(|report| matches!(report, Report::Error { .. })) {
+        context.mention(report).await?;
+    }
+    // Rooms that are only remembered must not keep the page from starting.
+    let failure = outcome.failure.filter(|_| chat.rooms_are_given || state.joined.is_empty());
+    failure.map_or(Ok(()), |failure| Err(Failure::unexpected(failure)))
+}
+
+fn public_room(text: &str) -> Result<RoomName, String> {
+    let room = RoomName::parse_local(text).map_err(|error| error.to_string())?;
+    let is_public = room.is_public();
+    is_public.then_some(room).ok_or_else(|| "guests can be let only into a public room".to_owned())
+}
+
+/// Draws a QR code in black on white, whatever the terminal's colours, with two rows in a line.
+fn draw(rows: &[Vec<bool>]) -> String {
+    let side = rows.len() + 2 * QUIET_ZONE;
+    let module = |x: usize, y: usize| rows.get(y.checked_sub(QUIET_ZONE)?)?.get(x.checked_sub(QUIET_ZONE)?).copied();
+    let cell = |x, y| match [y, y + 1].map(|y| module(x, y) == Some(true)) {
+        [true, true] => '█',
+        [true, false] => '▀',
+        [false, true] => '▄',
+        [false, false] => ' ',
+    };
+    let line = |y| format!("\x1b[30;107m{}\x1b[0m", (0..side).map(|x| cell(x, y)).collect::<String>());
+    (0..side).step_by(2).map(line).collect::<Vec<_>>().join("\n")
+}

@@ -1,0 +1,45 @@
+//! The options that are handed to the background program, each as `--key=value`.
+//!
+//! Those in the configuration file are left out: the program reads that itself, at each start.
+
+use std::path::{Path, PathBuf};
+
+use distchat_client::exit::Failure;
+use distchat_client::service::unicode;
+
+use super::args::Args;
+use super::home;
+
+/// These choose the profile, apply only once, or are about this command's output.
+const NOT_KEPT: [&str; 6] = ["name", "data-dir", "memory", "room", "nick", "json"];
+const PATHS: [&str; 3] = ["config", "run-dir", "download-dir"];
+
+/// Returns `options` and the general ones, for a program with another environment and working directory.
+pub(super) fn for_login(args: &Args, mut options: Vec<String>) -> Result<Vec<String>, Failure> {
+    for (key, value) in args.given.iter().filter(|(key, _)| !NOT_KEPT.contains(&key.as_str())) {
+        let value = if PATHS.contains(&key.as_str()) { absolute(Path::new(value))? } else { value.into() };
+        options.push(format!("--{key}={}", unicode(&value)?));
+    }
+    Ok(options)
+}
+
+/// Like [`for_login`], for a program that inherits the environment. The usual file must not replace an installed `--config`.
+pub(super) fn for_now(args: &Args, options: Vec<String>) -> Result<Vec<String>, Failure> {
+    let is_named = args.config.is_some() || std::env::var_os("DISTCHAT_CONFIG").is_some_and(|it| !it.is_empty());
+    Ok(for_login(args, options)?.into_iter().filter(|option| is_named || key(option) != "--config").collect())
+}
+
+/// A given option replaces all installed values of it.
+pub(super) fn merge(mut installed: Vec<String>, given: Vec<String>) -> Vec<String> {
+    installed.retain(|old| given.iter().all(|new| key(new) != key(old)));
+    [installed, given].concat()
+}
+
+pub(super) fn key(option: &str) -> &str {
+    option.split_once('=').map_or(option, |(key, _)| key)
+}
+
+fn absolute(path: &Path) -> Result<PathBuf, Failure> {
+    let absolute = std::path::absolute(home::expand(path).as_deref().unwrap_or(path));
+    absolute.map_err(|error| Failure::usage(format!("{} cannot be used: {error}", path.display())))
+}

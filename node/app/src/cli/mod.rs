@@ -1,0 +1,321 @@
+//! The command line: reads the options, starts a front end or runs a command, and sets the exit code.
+//!
+//! [`settings`] collects the options of [`args`] from all sources. [`commands`] has one file for each command.
+
+pub(crate) mod args;
+mod commands;
+mod help;
+mod hints;
+mod home;
+mod kept;
+mod priority;
+mod settings;
+mod terminal;
+
+use std::convert::Infallible;
+use std::io::{IsTerminal, Write};
+use std::process::ExitCode;
+
+use distchat_client::escape::visible;
+use distchat_client::exit::Failure;
+use distchat_client::notify;
+use distchat_client::printer::{Printer, View};
+use distchat_client::private::secret;
+use distchat_client::rpc::{Client, Events, FrontEnd, Notification};
+use distchat_client::stdio::diagnostics::Diagnostics;
+use distchat_client::stdio::input::{ENDLESS, Stdin};
+use distchat_client::stdio::output::{self, Output};
+use distchat_client::system::open_files;
+use distchat_client::system::signals::Signals;
+use distchat_node::{AUTO_FETCH, Builder, Config, Event, HomeGuard, Update};
+use tokio::sync::mpsc;
+
+use self::args::Args;
+use self::commands::{Context, Job, Verb, service};
+use crate::lines::Session;
+
+/// The program's user interface.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mode {
+    /// One JSON object a line.
+    Json,
+    /// One message a line.
+    Lines,
+    /// A full-screen chat.
+    Terminal,
+}
+
+impl Mode {
+    fn of(args: &Args) -> Self {
+        if args.json {
+            return Self::Json;
+        }
+        if args.verb.is_some() {
+            return Self::Lines;
+        }
+        if std::io::stdin().is_terminal()
+            && std::io::stdout().is_terminal()
+            && distchat_tui::terminal::screen::is_supported()
+        {
+            Self::Terminal
+        } else {
+            Self::Lines
+        }
+    }
+}
+
+/// Runs the program.
+pub(crate) fn main() -> ExitCode {
+    let Err(failure) = try_main() else { return ExitCode::SUCCESS };
+    // Without a message, the reason has already been reported.
+    if !failure.message.is_empty() {
+        let message = visible(&secret::hide(&failure.message)).into_owned();
+        // `eprintln!` would panic if stderr were closed.
+        let _ = std::io::stderr().lock().write_all(format!("distchat: {message}\n").as_bytes());
+        service::alert::if_unseen(&message);
+    }
+    ExitCode::from(failure.code)
+}
+
+fn try_main() -> Result<(), Failure> {
+    let settings = match settings::load(std::env::args_os(), &|name| std::env::var_os(name), settings::read) {
+        Ok(settings) => settings,
+        Err(args::Refusal::Asked(text)) => return output::print(&text),
+        Err(args::Refusal::Wrong(reason)) => return Err(Failure::usage(reason)),
+    };
+    if settings.args.verb == Some(Verb::Config) {
+        return output::print(&settings.show());
+    }
+    if let Some(text) = settings.args.verb.as_ref().and_then(Verb::answer) {
+        return output::print(&text);
+    }
+    open_files::raise_limit();
+    let mut args = settings.args;
+    if let Some(notice) = home::expand_all(&mut args) {
+        let _ = writeln!(std::io::stderr(), "* {}", visible(&notice));
+    }
+    service::background::run(&args).unwrap_or_else(|| execute(args.clone()).map_err(|it| service::explain(it, &args)))
+}
+
+/// Runs a chat or a command on a runtime of its own.
+fn execute(args: Args) -> Result<(), Failure> {
+    let mut builder = tokio::runtime::Builder::new_multi_thread();
+    if Mode::of(&args) == Mode::Terminal {
+        // The chat itself runs on this thread, the node on those of the runtime.
+        priority::give_way(&mut builder);
+    }
+    let runtime = builder.enable_all().build().map_err(no_threads)?;
+    let result = runtime.block_on(Box::pin(run(args)));
+    // Do not wait for threads that are still blocked, for example by a DNS lookup.
+    runtime.shutdown_background();
+    distchat_client::files::part::wait_removed();
+    result
+}
+
+fn no_threads(error: std::io::Error) -> Failure {
+    Failure::unexpected(format!("the program cannot start its threads: {error}"))
+}
+
+async fn run(args: Args) -> Result<(), Failure> {
+    let mode = Mode::of(&args);
+    let (diagnostics, logs) =
+        Diagnostics::start(&args.log, mode == Mode::Terminal, distchat_tui::terminal::screen::restore)
+            .map_err(no_threads)?;
+    let result = start(&args, mode, diagnostics.clone(), logs).await;
+    diagnostics.finish().await;
+    result
+}
+
+/// Starts the node and the user interface. `logs` receives the lines of the log if the chat shows them.
+async fn start(
+    args: &Args,
+    mode: Mode,
+    diagnostics: Diagnostics,
+    mut logs: Option<mpsc::Receiver<String>>,
+) -> Result<(), Failure> {
+    let mut signals = Signals::listen(mode == Mode::Terminal)
+        .map_err(|error| Failure::unexpected(format!("the program cannot listen for signals: {error}")))?;
+    if let Some(Verb::Doctor(doctor)) = &args.verb {
+        return tokio::select! {
+            result = doctor.run(builder(args), mode == Mode::Json) => result,
+            () = signals.recv() => Verb::Doctor(doctor.clone()).interrupted(),
+        };
+    }
+    if let Some(verb @ Verb::Lab(lab)) = &args.verb {
+        return tokio::select! {
+            result = Box::pin(lab.run(args.json, &diagnostics)) => result,
+            () = signals.recv() => verb.interrupted(),
+        };
+    }
+    let view = || if args.json { View::Json { all_events: args.all_events } } else { View::text(args.verb.is_none()) };
+    let printer = || Output::start().map(|stdout| Printer::to(stdout, view(), diagnostics.clone())).map_err(no_threads);
+    let control = service::Control::new(args, &diagnostics);
+    match args.verb.clone() {
+        Some(Verb::Relay(relay)) => return Box::pin(relay.run(&config(args), args.json, signals, &diagnostics)).await,
+        Some(verb @ (Verb::Open(_) | Verb::Service(_))) => {
+            return tokio::select! {
+                result = Box::pin(control.run(printer()?)) => result,
+                () = signals.recv() => verb.interrupted(),
+            };
+        }
+        Some(Verb::Backup(backup)) => {
+            let command = async |job, reports: &mut _| backup.run(job, &control, reports).await;
+            return Box::pin(Job::run(config(args), printer()?, signals, command)).await;
+        }
+        Some(Verb::Restore(restore)) => {
+            let command = async |job, reports: &mut _| Box::pin(restore.run(job, &control, reports)).await;
+            return Box::pin(Job::run(config(args), printer()?, signals, command)).await;
+        }
+        _ => {}
+    }
+    let front_end = args.verb.as_ref().map_or(FrontEnd::Chat, Verb::front_end);
+    let mut prepared = args.clone();
+    if let Some(Verb::Link(link)) = &mut prepared.verb {
+        tokio::select! {
+            fetched = link.fetch_key(config(args), &control) => fetched?,
+            () = signals.recv() => return args.verb.as_ref().map_or(Ok(()), Verb::interrupted),
+        }
+    }
+    // This runs in a task of its own, since it may wait for the disk, and a signal must end the program at once.
+    let starting = tokio::spawn(open(prepared, front_end));
+    let client = tokio::select! {
+        client = starting => client,
+        () = signals.recv() => return args.verb.as_ref().map_or(Ok(()), Verb::interrupted),
+    };
+    let failure = match client {
+        Ok(Ok((client, args))) if mode == Mode::Terminal => {
+            let (session, theme, mouse, notify) = (args.session(&client), args.theme, !args.no_mouse, args.notify);
+            let chat = Box::pin(distchat_tui::run(
+                client.clone(),
+                distchat_tui::Options { session, theme, mouse, notify },
+                signals,
+                logs,
+            ));
+            return notify::beside(client, args.notifications(), chat).await;
+        }
+        Ok(Ok((client, args))) => return Box::pin(serve(client, &args, view(), signals, diagnostics)).await,
+        Ok(Err(failure)) => failure,
+        Err(error) => Failure::unexpected(format!("starting failed: {error}; this is a bug in distchat")),
+    };
+    // Log lines that were meant for the chat may explain the failure.
+    while let Some(line) = logs.as_mut().and_then(|logs| logs.try_recv().ok()) {
+        let _ = std::io::stderr().lock().write_all(line.as_bytes());
+    }
+    Err(failure)
+}
+
+/// Uses the node that runs for this profile, or starts one. A daemon always starts its own.
+/// Returns the options with the node's names for their rooms.
+async fn open(mut args: Args, front_end: FrontEnd) -> Result<(Client, Args), Failure> {
+    // Nothing of a thief must arrive before the last good messages are named.
+    let config = builder(&args).offline(matches!(args.verb, Some(Verb::Retire(_))));
+    let config = config.defer_rooms(matches!(&args.verb, Some(Verb::History(it)) if !it.syncs()));
+    let gives_way = match &args.verb {
+        Some(Verb::Tail(tail)) => tail.follow,
+        Some(Verb::Web(web)) => web.is_background,
+        _ => false,
+    };
+    let client = match front_end {
+        FrontEnd::Daemon => Client::start(config, front_end).await?,
+        _ if gives_way => Client::follow(config, front_end).await?,
+        FrontEnd::Chat | FrontEnd::Page | FrontEnd::Command => Client::open(config, front_end).await?,
+    };
+    let connect = if client.attached_to().is_some() { args.connect.clone() } else { Vec::new() };
+    if args.verb.is_none() || !connect.is_empty() {
+        // A relay's mail, or the warning about an address, may come before the front end reads events.
+        client.keep_events().await;
+    }
+    for address in connect {
+        client.connect(address, false).await?;
+    }
+    if let Err(problem) = args.resolve_rooms(&client).await {
+        client.shutdown().await;
+        return Err(problem.into());
+    }
+    Ok((client, args))
+}
+
+/// Returns a stream whose thread has started, or else stops the node.
+async fn started<T>(client: &Client, stream: std::io::Result<T>) -> Result<T, Failure> {
+    if stream.is_err() {
+        client.shutdown().await;
+    }
+    stream.map_err(no_threads)
+}
+
+/// Runs a command, or else a chat in lines or JSON.
+async fn serve(
+    client: Client,
+    args: &Args,
+    view: View,
+    mut signals: Signals,
+    diagnostics: Diagnostics,
+) -> Result<(), Failure> {
+    let printer = Printer::to(started(&client, Output::start()).await?, view, diagnostics.clone());
+    let Some(verb) = args.verb.clone() else {
+        let stdin = started(&client, Stdin::start(ENDLESS)).await?;
+        let options = args.session(&client);
+        let chat = Box::pin(Session::new(client.clone(), stdin, printer, signals, options, args.stay).await.run());
+        return notify::beside(client, args.notifications(), chat).await;
+    };
+    // A daemon reports warnings itself, and so does another process whose node this command only uses.
+    let shows_warnings = verb != Verb::Daemon && (client.attached_to().is_none() || !args.connect.is_empty());
+    let warnings = if shows_warnings { Some(client.notices().await) } else { None };
+    let mut context = Context::new(client, args.clone(), printer);
+    let work = async {
+        context.warn().await?;
+        verb.run(&mut context).await
+    };
+    let result = tokio::select! {
+        never = show_warnings(warnings, &verb, &diagnostics) => match never {},
+        result = work => result,
+        () = signals.recv() => verb.interrupted(),
+    };
+    let closed = tokio::select! {
+        closed = context.close() => closed,
+        () = signals.recv() => Ok(()),
+    };
+    result.and(closed)
+}
+
+/// Writes the node's warnings to stderr while a command runs.
+async fn show_warnings(events: Option<Events>, verb: &Verb, diagnostics: &Diagnostics) -> Infallible {
+    if let Some(mut events) = events {
+        while let Some(notification) = events.next().await {
+            if let Notification::Update(Update::Event(Event::Warning { code, message, .. })) = notification
+                && !(code == "invitation-refused" && verb.reports_relay())
+                && !(code.starts_with("relay-") && verb.reports_relay())
+            {
+                diagnostics.say(&format!("* {}", visible(&message)));
+            }
+        }
+    }
+    std::future::pending().await
+}
+
+/// Returns all settings of the node.
+fn builder(args: &Args) -> Builder {
+    let guard = match args.home_networks {
+        _ if args.any_network || args.no_mdns => HomeGuard::Off,
+        true => HomeGuard::On,
+        false => HomeGuard::Undecided,
+    };
+    let builder = Builder::from(config(args)).conversations(true).envelopes(!args.no_envelopes).home_guard(guard);
+    builder.file_quota(args.file_quota).fetch_files_up_to(if args.keep_files { u64::MAX } else { AUTO_FETCH })
+}
+
+/// Returns the library's configuration.
+fn config(args: &Args) -> Config {
+    Config {
+        profile: args.name.clone(),
+        data_dir: args.data_dir.clone(),
+        room_limit: args.room_limit,
+        run_dir: args.run_dir.clone(),
+        memory: args.memory,
+        nick: args.nick.clone(),
+        listen: args.listen.clone(),
+        connect: args.connect.clone(),
+        mdns: !args.no_mdns,
+        ..Config::default()
+    }
+}

@@ -1,0 +1,149 @@
+//! `distchat config`: shows the options in force and where they come from, as a configuration file or as JSON.
+
+use std::ffi::OsString;
+use std::fmt::Write;
+
+use distchat_client::escape;
+use distchat_client::private::secret;
+use serde::Serialize;
+use serde_json::Value;
+
+use super::{Kind, Setting, Settings, Source};
+
+impl Settings {
+    /// Returns what `distchat config` prints. Only the flag `--json` selects JSON: with `json = true` in the file, the
+    /// user can still see what the file could contain.
+    pub(crate) fn show(&self) -> String {
+        let typed = self.options.iter().any(|option| option.key == "json" && option.source == Source::Flag);
+        if typed && self.args.json { self.json() } else { self.toml() }
+    }
+
+    /// Returns a file that puts the same options in force if it is given with `--config`.
+    fn toml(&self) -> String {
+        let mut text = match &self.file.path {
+            Some(path) => format!("# {}", escape::visible(&path.display().to_string())),
+            None => "# There is no home directory for a configuration file".to_owned(),
+        };
+        text.push_str(if self.file.found || self.file.path.is_none() { "\n" } else { " (does not exist)\n" });
+        for option in &self.options {
+            // Writing to a string cannot fail.
+            let _ = writeln!(text, "\n# {}\n{}", option.help, option.toml());
+        }
+        text
+    }
+
+    fn json(&self) -> String {
+        let object = Shown {
+            file: self.file.path.as_ref().map(|path| path.display().to_string()),
+            found: self.file.found,
+            options: self.options.iter().map(Setting::json).collect(),
+        };
+        // This cannot fail: everything in the object can be serialized.
+        let text = serde_json::to_string(&object).map(escape::json).unwrap_or_default();
+        text + "\n"
+    }
+}
+
+impl Setting {
+    pub(super) fn toml(&self) -> String {
+        let key = &self.key;
+        let source = match &self.source {
+            Source::Flag => "flag".to_owned(),
+            Source::Environment(variable) => format!("environment: {variable}"),
+            Source::File(line) => format!("file, line {line}"),
+            Source::Default => "default".to_owned(),
+            Source::Unset => return format!("# {key} is not set"),
+        };
+        let source = if self.has_secret() { format!("{source}; an invitation is left out") } else { source };
+        let value = |value: &OsString| {
+            let text = self.shown(value);
+            match self.kind {
+                Kind::Bool => text,
+                Kind::Number if super::file::is_number(&text) => text,
+                _ => escape::toml(&text),
+            }
+        };
+        let values: Vec<String> = self.values.iter().map(value).collect();
+        let values = if self.kind == Kind::List { format!("[{}]", values.join(", ")) } else { values.concat() };
+        if self.source == Source::Default {
+            // It is commented out, because a later version may have a better default.
+            format!("# {key} = {values}  # {source}")
+        } else if self.is_unicode() {
+            format!("{key} = {values}  # {source}")
+        } else {
+            format!("# {key} = {values} is not Unicode and cannot be in a file  # {source}")
+        }
+    }
+
+    fn json(&self) -> ShownOption<'_> {
+        let value = |value: &OsString| {
+            let text = self.shown(value);
+            let plain = match self.kind {
+                Kind::Bool | Kind::Number => serde_json::from_str(&text).ok(),
+                Kind::Text | Kind::List => None,
+            };
+            plain.unwrap_or_else(|| Value::from(text))
+        };
+        let (source, variable, line) = match &self.source {
+            Source::Flag => (Some("flag"), None, None),
+            Source::Environment(variable) => (Some("environment"), Some(variable.as_str()), None),
+            Source::File(line) => (Some("file"), None, Some(*line)),
+            Source::Default => (Some("default"), None, None),
+            Source::Unset => (None, None, None),
+        };
+        ShownOption {
+            option: &self.key,
+            value: match self.kind {
+                Kind::List => self.values.iter().map(value).collect(),
+                _ => self.values.first().map_or(Value::Null, value),
+            },
+            source,
+            variable,
+            line,
+            lossy: !self.is_unicode(),
+            hidden: self.has_secret(),
+        }
+    }
+
+    /// Returns a value without its secret. An invitation becomes an alias, which is never the name of a public room.
+    fn shown(&self, value: &OsString) -> String {
+        let text = value.to_string_lossy();
+        match secret::find(&text).filter(|_| self.key == "room") {
+            Some(found) => found.room.map_or_else(|| "p/unknown".to_owned(), |room| room.to_string()),
+            None => secret::hide(&text),
+        }
+    }
+
+    fn has_secret(&self) -> bool {
+        self.values.iter().any(|value| secret::find(&value.to_string_lossy()).is_some())
+    }
+
+    fn is_unicode(&self) -> bool {
+        self.values.iter().all(|value| value.to_str().is_some())
+    }
+}
+
+#[derive(Serialize)]
+struct Shown<'a> {
+    file: Option<String>,
+    found: bool,
+    options: Vec<ShownOption<'a>>,
+}
+
+#[derive(Serialize)]
+struct ShownOption<'a> {
+    option: &'a str,
+    /// Null, or an empty array, if the option is not set.
+    value: Value,
+    source: Option<&'static str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    variable: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    line: Option<usize>,
+    /// The value is a path that is not Unicode, and is shown as faithfully as possible.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    lossy: bool,
+    /// An invitation is left out of the value.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    hidden: bool,
+}

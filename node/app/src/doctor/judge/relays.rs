@@ -1,0 +1,94 @@
+//! Whether the relays serve this node, and why peers are not reached directly.
+
+use std::collections::BTreeMap;
+
+use distchat_client::clock;
+use distchat_client::private::report::{after_move, moved_on};
+use distchat_client::private::via::mailbox::is_connected;
+use distchat_node::{FarPeer, Nat, PunchFailure, RelayState, RoomRelay};
+
+use crate::doctor::finding::{Finding, Severity};
+use crate::doctor::observed::Observed;
+
+pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
+    // Rooms at one relay may have different tokens, or one may be full.
+    let mut alike = BTreeMap::<_, (&RoomRelay, Vec<&str>)>::new();
+    for relay in &seen.relays.rooms {
+        alike.entry((&relay.relay, &relay.problem)).or_insert((relay, Vec::new())).1.push(relay.room.as_str());
+    }
+    let relays = alike.values().map(|(relay, rooms)| of_relay(relay, &rooms.join(", ")));
+    let clock = seen.relays.rooms.iter().find_map(of_clock);
+    let moves = seen
+        .relays
+        .moves
+        .iter()
+        .map(|moved| Finding::warning("moved-on", moved_on(moved)).fix(after_move(moved, "distchat ")));
+    relays
+        .chain(clock)
+        .chain(moves)
+        .chain(seen.relays.far.iter().filter_map(|(name, peer)| of_peer(name, peer)))
+        .collect()
+}
+
+/// Somebody who works from home expects nobody on their own network.
+pub(super) fn excuse_solitude(seen: &Observed, findings: &mut [Finding]) {
+    let is_served = seen.relays.rooms.iter().any(is_connected);
+    for finding in findings.iter_mut().filter(|it| is_served && ["nobody-found", "no-network"].contains(&it.code)) {
+        finding.severity = Severity::Ok;
+        finding.title += "; rooms with a relay work all the same";
+    }
+}
+
+fn of_relay(relay: &RoomRelay, rooms: &str) -> Finding {
+    let name = format!("the relay {} of {rooms}", relay.relay);
+    let finding = match relay.state {
+        RelayState::Connected if relay.problem.is_some() => {
+            Finding::warning("relay-refused", format!("{name} answers, but its mailbox has a problem"))
+                .fix("tell whoever runs the relay; members who are online together are not affected")
+        }
+        RelayState::Connected => {
+            let time = relay.round_trip_ms.map(|ms| format!(" in {ms} ms")).unwrap_or_default();
+            let nat = match relay.nat {
+                Some(Nat::KeepsPort) => "; UDP arrives there with its port unchanged",
+                Some(Nat::ChangesPort) => "; the router here changes UDP ports",
+                Some(Nat::NoUdp) => ", but only by TCP, through which fewer routers let a hole be punched",
+                _ => "",
+            };
+            Finding::ok("relay-ok", format!("{name} answers{time}{nat}"))
+        }
+        RelayState::WrongKey | RelayState::WrongToken => {
+            Finding::apart("relay-refused", format!("{name} has another address now"))
+                .fix("get the room's invitation again from a member, and give it to `distchat accept`")
+        }
+        RelayState::Full => Finding::apart("relay-refused", format!("{name} is at a limit"))
+            .fix("ask whoever runs the relay to raise it: `distchat relay --help` lists the limits"),
+        _ => {
+            let online = if relay.relay.starts_with('[') { "has IPv6" } else { "is online" };
+            Finding::apart("relay-unreachable", format!("{name} does not answer")).fix(format!(
+                "check that this machine {online}, that the relay runs, and that its port is open for TCP and UDP"
+            ))
+        }
+    };
+    finding.cause(relay.problem.clone().unwrap_or_default()).with(&relay.relay)
+}
+
+fn of_clock(relay: &RoomRelay) -> Option<Finding> {
+    let about = clock::about(relay.clock_offset_ms?.unsigned_abs());
+    let finding =
+        Finding::warning("relay-clock", format!("this machine's clock and a relay's differ by about {about}"));
+    Some(finding.cause(relay.clock_warning()?).fix("turn on time synchronisation on both").with(&relay.relay))
+}
+
+fn of_peer(name: &str, peer: &FarPeer) -> Option<Finding> {
+    let why = peer.punch_failure.filter(|_| peer.is_relayed)?;
+    let remedy = match why {
+        PunchFailure::OwnUdp => "let UDP out here, and in at the relay",
+        PunchFailure::PeerUdp => "have the peer run `distchat doctor`",
+        PunchFailure::SameRouter => "give --connect the peer's local address",
+        PunchFailure::Firewall => "let UDP pass both firewalls",
+        _ => "have the router keep UDP ports (\"static port\"), or use another network",
+    };
+    let finding = Finding::warning("punch-failed", format!("{name} is reached only through the relay"));
+    let fix = format!("everything works, but files are slower; for a direct connection, {remedy}");
+    Some(finding.cause(why.to_string()).fix(fix).with(peer.peer_id))
+}

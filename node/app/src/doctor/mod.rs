@@ -1,0 +1,167 @@
+//! `distchat doctor`: finds out why nodes do not connect, and what to do about it.
+//!
+//! # How it works
+//! First it observes, then it judges. [`observed`] holds the observations: interfaces and routes ([`interfaces`]), what
+//! multicast does without a peer's help and who answers ([`listening`]), what peers report ([`meeting`]), and the
+//! profile's files ([`files`]). [`judge`] consists of pure functions that turn these into [`Finding`]s: severity,
+//! problem, cause, remedy, interface, direction. [`show`] puts them into words.
+//!
+//! # What can be found out, and how
+//! *Alone.* If this machine's firewall drops outgoing packets, the system refuses to send them. If it drops incoming
+//! ones, an echo is missing: the system loops every multicast packet back to its sender through the machine's own
+//! firewall. Both distinguish "my firewall" from "nobody is there", which look the same to a program that only waits.
+//!
+//! *With a peer.* Any node helps, see [`distchat_node::probe`]. Both sides send multicasts, and both listen for the
+//! other's and for their own. This shows for each direction whether it works, and if not, whether one of the firewalls
+//! or something between the two is to blame. The peer also connects to this machine's port, and tells the time of its
+//! clock, and data goes there and back for some seconds. Peers are found as a node finds them, or given by address with
+//! `--connect`, because where discovery is broken there would be nobody to ask.
+//!
+//! *With neither*, it listens for half a minute for mDNS queries. Their senders are there, but do not hear this
+//! machine.
+//!
+//! # What it leaves alone
+//! A running node of the same profile is not disturbed. The doctor uses a temporary key of its own, answers nobody,
+//! announces nothing, and only reads the history and other files. It dials addresses that the user gave. Of the
+//! addresses found on the network, it dials only those that a node would: of the host that sent them, or private ones
+//! that a reflector passes on. The one exception is a profile with [`relays`]: to test them, its node runs for a moment.
+
+mod files;
+mod finding;
+mod headline;
+mod interfaces;
+mod judge;
+mod listeners;
+mod listening;
+mod meeting;
+mod observed;
+mod relays;
+mod show;
+
+use std::{collections::BTreeSet, net::IpAddr};
+
+use distchat_client::homes::report;
+use distchat_client::rpc::running_node;
+use distchat_node::{
+    Builder, Config, Device, Multiaddr, PeerId, inspect,
+    probe::{Link, Prober, links},
+};
+use tokio::task::spawn_blocking;
+
+pub(crate) use finding::{Finding, worst};
+pub(crate) use show::{json, text};
+
+use observed::{Files, Interface, Observed, Relays, Routes};
+
+/// What can be observed on this machine without sending anything.
+struct Machine {
+    links: Vec<Link>,
+    addresses: BTreeSet<IpAddr>,
+    interfaces: Vec<Interface>,
+    routes: Routes,
+    files: Result<Option<Files>, String>,
+    neighbours: Result<Vec<(PeerId, Vec<Multiaddr>)>, String>,
+    clones: Vec<Device>,
+    has_relays: bool,
+}
+
+/// Examines everything that `config` uses, and returns the findings, worst first. Reports each step to `progress`, as
+/// one line. Takes about ten seconds, and half a minute longer if there is nobody to ask.
+pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn FnMut(&str) + Send)) -> Vec<Finding> {
+    progress("checking this computer's network and files");
+    let about = config.clone();
+    let machine = match spawn_blocking(move || observe(&about)).await {
+        Ok(Ok(machine)) => machine,
+        Ok(Err(error)) => return vec![unknown(&error.to_string())],
+        Err(error) => return vec![unknown(&error.to_string())],
+    };
+    let links = machine.links;
+    progress("listening for other computers");
+    let (mut given, mut undialable, mut unresolved) = (Vec::new(), Vec::new(), Vec::new());
+    for address in &config.connect {
+        match Prober::resolve(address).await.map(|resolved| resolved.into_iter().next()) {
+            Ok(Some(first)) if Prober::destination(&first).is_some() => given.push(first),
+            Ok(_) => undialable.push(address.to_string()),
+            Err(error) => unresolved.push((address.to_string(), error.to_string())),
+        }
+    }
+    let heard = listening::observe(&links, machine.addresses.clone(), config.connect.is_empty(), progress).await;
+    let found = heard.found;
+    if !found.is_empty() || !given.is_empty() {
+        progress("testing connections with other computers");
+    }
+    let running: Vec<Multiaddr> = machine.neighbours.iter().flatten().flat_map(|(_, list)| list.clone()).collect();
+    let peers = meeting::observe(&links, found, &given, meeting::Ports::of(&config, &running)).await;
+    let (connected, held) = running_node(&config).await.unwrap_or_default();
+    let (mut findings, mut relays) = (Vec::new(), Relays::default());
+    if machine.has_relays {
+        progress("testing relays");
+        match relays::observe(node).await {
+            Ok(observed) => relays = observed,
+            Err(why) => findings.push(Finding::warning("unknown", "the relays cannot be tested").cause(why)),
+        }
+    }
+    // A peer that was met through a relay proves nothing about this network.
+    let connected = connected.iter().filter(|peer| relays.far.iter().all(|(_, far)| far.peer_id != peer.peer_id));
+    let connected = connected.filter_map(|peer| Some(Prober::destination(&peer.address)?.0));
+    let files = machine.files.unwrap_or_else(|why| {
+        let title = "there is no directory for the profile: the program cannot start";
+        findings.push(Finding::apart("data-dir", title).cause(why).fix("give a directory with --data-dir"));
+        None
+    });
+    let ips = given.iter().filter_map(|address| Some(Prober::destination(address)?.0));
+    findings.extend(ips.filter(|ip| !ip.is_loopback() && machine.addresses.contains(ip)).map(|ip| {
+        Finding::warning("address-own", format!("{ip} is this machine's own address"))
+            .cause("a connection to it does not cross the network, so it tells nothing about other machines")
+            .fix("give the address that `distchat peers` prints on the other machine")
+    }));
+    findings.extend(judge::judge(&Observed {
+        mdns: config.mdns,
+        undialable,
+        unresolved,
+        connected: connected.filter(|ip| !machine.addresses.contains(ip)).collect(),
+        interfaces: machine.interfaces,
+        routes: machine.routes,
+        multicast_checks: heard.multicast_checks,
+        callers: heard.callers.into_iter().collect(),
+        reflected: heard.reflected,
+        peers,
+        files,
+        neighbours: Some(machine.neighbours.map(|neighbours| neighbours.len())),
+        relays,
+    }));
+    findings.extend(machine.clones.iter().map(|clone| {
+        let cause = "the profile was copied, with a disk image or from a backup, and both copies have run";
+        Finding::warning("clone", clone.clone_warning()).cause(cause).fix(clone.clone_remedy())
+    }));
+    findings.extend(held.iter().map(|peer| {
+        let cause = "rooms of one name on two networks would merge for good";
+        let (who, room) = (report::who(peer), &peer.room);
+        let title = format!("{who} is held back from {room}: a stranger, and not on a home network of the room");
+        Finding::ok("held", title).cause(cause).fix(report::remedy(peer, "distchat ")).with(&peer.address)
+    }));
+    findings
+}
+
+/// Makes the observations that take only a moment. May block.
+fn observe(config: &Config) -> std::io::Result<Machine> {
+    let (interfaces, routes) = interfaces::observe()?;
+    let files = files::observe(config);
+    Ok(Machine {
+        links: links()?,
+        addresses: if_addrs::get_if_addrs()?.iter().map(if_addrs::Interface::ip).collect(),
+        interfaces,
+        routes,
+        has_relays: files.iter().flatten().any(relays::are_used),
+        files,
+        neighbours: inspect::neighbours(config),
+        // The next start reports a list that cannot be read.
+        clones: config.directory().ok().flatten().and_then(|it| inspect::clones(&it).ok()).unwrap_or_default(),
+    })
+}
+
+fn unknown(why: &str) -> Finding {
+    Finding::warning("unknown", "this machine's network interfaces cannot be read")
+        .cause(why)
+        .fix("check that this user may read the network settings")
+}

@@ -1,0 +1,138 @@
+//! Findings in words for people, and as JSON for programs.
+
+use distchat_client::escape;
+use distchat_client::text::Wording;
+
+use super::finding::{Finding, Severity, worst};
+use super::headline;
+
+/// The maximum width of the text.
+const WIDTH: usize = 96;
+
+/// Returns the finding as one JSON object, without a newline.
+pub(crate) fn json(finding: &Finding) -> String {
+    // This cannot fail: there are only strings and names.
+    serde_json::to_string(finding).map(escape::json).unwrap_or_default()
+}
+
+/// Returns the findings as text for people, with a summary at the end.
+pub(crate) fn text(findings: &[Finding], wording: Wording) -> String {
+    let mut text = String::new();
+    for finding in findings {
+        let mark = match finding.severity {
+            Severity::Ok => "ok     ",
+            Severity::Warning => "WARNING",
+            Severity::Apart => "ERROR  ",
+        };
+        if let Some(sentence) = wording.pick(headline::instead_of(finding), None) {
+            paragraph(&mut text, &format!("{mark}  "), sentence);
+            continue;
+        }
+        let (title, headline) = (title(finding), wording.pick(headline::of(finding), None));
+        paragraph(&mut text, &format!("{mark}  "), headline.unwrap_or(&title));
+        if headline.is_some() {
+            paragraph(&mut text, "         saw: ", &title);
+        }
+        if !finding.cause.is_empty() {
+            paragraph(&mut text, "         why: ", &finding.cause);
+        }
+        if !finding.fix.is_empty() {
+            paragraph(&mut text, "         do:  ", &finding.fix);
+        }
+    }
+    let sum = match worst(findings) {
+        Severity::Ok => "No problems found.",
+        Severity::Warning => "No errors found, but see the warnings.",
+        Severity::Apart => wording.pick(
+            "Follow \"do\" under each error, or send this report to whoever looks after your network.",
+            "Something keeps nodes from connecting; see the errors.",
+        ),
+    };
+    text.push('\n');
+    text.push_str(sum);
+    text.push('\n');
+    text
+}
+
+/// Returns the title, with the interface and direction in front if the finding has them.
+fn title(finding: &Finding) -> String {
+    let way = finding.direction.map(|direction| direction.to_string());
+    let about: Vec<String> = finding.interface.iter().cloned().chain(way).collect();
+    if about.is_empty() { finding.title.clone() } else { format!("[{}] {}", about.join(" "), finding.title) }
+}
+
+/// Appends a text behind a label, broken into lines of equal indent.
+fn paragraph(to: &mut String, label: &str, text: &str) {
+    let text = escape::visible(text);
+    let indent = " ".repeat(label.len());
+    let mut line = label.to_owned();
+    let mut empty = true;
+    for word in text.split(' ') {
+        if !empty && line.len() + 1 + word.len() > WIDTH {
+            to.push_str(line.trim_end());
+            to.push('\n');
+            line.clone_from(&indent);
+            empty = true;
+        }
+        if !empty {
+            line.push(' ');
+        }
+        line.push_str(word);
+        empty = false;
+    }
+    to.push_str(line.trim_end());
+    to.push('\n');
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::doctor::finding::Direction;
+
+    #[test]
+    fn being_alone_with_a_relay_needs_no_remedy() {
+        let found = [Finding::ok("nobody-found", "no nodes were found").fix("check the firewall")];
+        let plain = text(&found, Wording::Plain);
+        assert!(plain.contains("relay") && !plain.contains("nodes") && !plain.contains("firewall"), "{plain}");
+        assert!(text(&found, Wording::Released).contains("no nodes were found"));
+    }
+
+    fn finding() -> Finding {
+        let long = "word ".repeat(40);
+        Finding::apart("multicast-in-blocked", "incoming mDNS is blocked")
+            .cause(long.trim_end())
+            .fix("allow \u{1b}[31mit")
+            .on("eth0")
+            .way(Direction::In)
+            .with("10.0.0.1")
+    }
+
+    #[test]
+    fn text_report_is_complete_and_escaped() {
+        let plain = text(&[finding()], Wording::Plain);
+        assert!(plain.contains("finding others automatically\n         saw: [eth0 in] incoming mDNS"), "{plain}");
+        let text = text(&[finding(), Finding::ok("peer", "bob is there")], Wording::Released);
+        assert!(text.starts_with("ERROR    [eth0 in] incoming mDNS is blocked\n         why: word word"), "{text}");
+        assert!(text.contains("\nok       bob is there\n"), "{text}");
+        assert!(text.ends_with("\n\nSomething keeps nodes from connecting; see the errors.\n"), "{text}");
+        assert!(!text.contains('\u{1b}'), "{text:?}");
+        assert!(text.lines().all(|line| line.len() <= WIDTH && line == line.trim_end()), "{text}");
+    }
+
+    #[test]
+    fn json_report_is_one_object() {
+        let value: serde_json::Value = serde_json::from_str(&json(&finding())).unwrap();
+        for (field, expect) in [
+            ("event", "finding"),
+            ("severity", "apart"),
+            ("code", "multicast-in-blocked"),
+            ("interface", "eth0"),
+            ("direction", "in"),
+            ("peer", "10.0.0.1"),
+        ] {
+            assert_eq!(value[field], expect);
+        }
+        let plain: serde_json::Value = serde_json::from_str(&json(&Finding::ok("peer", "x"))).unwrap();
+        assert!(plain["interface"].is_null() && plain["direction"].is_null() && plain["cause"] == "");
+    }
+}

@@ -1,0 +1,85 @@
+//! Leaving: waits until somebody has the messages, stops the node, and shows the remaining output.
+
+use std::time::Duration;
+
+use distchat_client::exit::Failure;
+use distchat_client::outbox::Outbox;
+use distchat_client::rpc::Notification;
+use distchat_client::stdio::output::Closed;
+use distchat_node::{Event, Update};
+use futures::FutureExt;
+use tokio::time::Instant;
+
+use super::{Session, Stop, maybe};
+
+/// How long the node may take to stop while nothing else happens.
+const NODE: Duration = Duration::from_secs(10);
+/// How long the node may take to list the conversations.
+const CONTACTS: Duration = Duration::from_millis(500);
+/// How long to wait for a slow reader after a signal has asked the program to end.
+const READER: Duration = Duration::from_secs(3);
+
+impl Session {
+    /// Stops the node, and shows the remaining output.
+    pub(super) async fn finish(mut self, stop: Stop) -> Result<(), Failure> {
+        let (hurried, mut readable) = (matches!(stop, Stop::Asked), !matches!(stop, Stop::Closed(_)));
+        let mut result = match stop {
+            // The user has been told why.
+            Stop::Done => self.dropped.map_or(Ok(()), |code| Err(Failure { message: String::new(), code })),
+            Stop::Asked => Ok(()),
+            Stop::Closed(closed) => closed.into_result(),
+            Stop::Failed(message) => Err(Failure::unexpected(message)),
+        };
+        // Do not wait for messages that are not yet acknowledged.
+        self.outbox = Outbox::new(self.node.clone());
+        self.receipts = None;
+        // The node cannot say any more which conversations are accepted once it has stopped.
+        if self.holds_requests
+            && readable
+            && let Ok(Ok(contacts)) = tokio::time::timeout(CONTACTS, self.node.contacts()).await
+        {
+            self.release(&contacts);
+        }
+        let node = self.node.clone();
+        let mut shutdown = Some(async move { node.shutdown().await }.boxed());
+        let mut events = true;
+        while shutdown.is_some() || events || (readable && self.printer.stdout.is_pending()) {
+            let until = Instant::now() + if shutdown.is_some() { NODE } else { READER };
+            let pending = readable && self.printer.stdout.is_pending();
+            tokio::select! {
+                () = maybe(&mut shutdown) => {}
+                sent = self.printer.stdout.send(), if pending => if let Err(closed) = sent {
+                    readable = false;
+                    result = result.and(closed.into_result());
+                },
+                event = self.events.next(), if events && !pending => match event {
+                    // A person who leaves does not need to be told that the rooms are left.
+                    Some(Notification::Update(Update::Event(Event::Room { .. }))) if self.printer.is_text() => {}
+                    Some(Notification::Update(update)) if readable => self.admit(update),
+                    Some(_) => {}
+                    None => events = false,
+                },
+                () = self.signals.recv() => {
+                    readable = false;
+                    break;
+                }
+                () = tokio::time::sleep_until(until), if hurried || !pending => {
+                    readable &= !pending;
+                    break;
+                }
+            }
+        }
+        if shutdown.is_some() {
+            result =
+                result.and(Err(Failure::unexpected("distchat ended before it had finished shutting down".to_owned())));
+        }
+        if readable {
+            tokio::select! {
+                finished = self.printer.stdout.finish() => result = result.and(finished.or_else(Closed::into_result)),
+                () = self.signals.recv() => {}
+                () = tokio::time::sleep(READER), if hurried => {}
+            }
+        }
+        result
+    }
+}

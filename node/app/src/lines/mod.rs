@@ -1,0 +1,505 @@
+//! The loop of a chat in lines or in JSON: reads lines and shows events until it is time to leave.
+//!
+//! The loop never waits for a single thing only. While the reader of stdout is slow, it takes in neither lines nor
+//! events; the library then drops the oldest events, and reports that.
+
+mod finish;
+mod requests;
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
+use std::io::IsTerminal;
+use std::time::Duration;
+
+use distchat_client::execute::Outcome;
+use distchat_client::exit::Failure;
+use distchat_client::outbox::{Finished, Outbox};
+use distchat_client::printer::Printer;
+use distchat_client::private::report::Private;
+use distchat_client::question::{Question, switch, typed};
+use distchat_client::report::Report;
+use distchat_client::rpc::{Client, Events, Notification, Problem};
+use distchat_client::session::{self, Options};
+use distchat_client::slash::{self, Command};
+use distchat_client::stdio::input::{Input, Stdin};
+use distchat_client::stdio::output::Closed;
+use distchat_client::system::signals::Signals;
+use distchat_client::{clock, nearby, profile};
+use distchat_node::{AuthorId, Change, Contact, Event, MAX_BODY, Post, ProfileState, RoomName, Update};
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use tokio::time::{Interval, MissedTickBehavior};
+use tokio_util::task::AbortOnDropHandle;
+
+use self::requests::Requests;
+
+/// How many events are formatted before anything else gets its turn.
+const BATCH: usize = 256;
+/// How often the rooms are asked for receipts. Each time, they request them from their peers for longer than this.
+const RENEWED: Duration = Duration::from_secs(5);
+
+/// A running chat.
+pub(crate) struct Session {
+    node: Client,
+    events: Events,
+    stdin: Stdin,
+    printer: Printer,
+    signals: Signals,
+    /// The room that typed lines go to.
+    current: Option<RoomName>,
+    /// Whether a person types, who is stopped in case of doubt. A script is only told.
+    is_typed: bool,
+    /// Whether the running command is meant to enter a private room.
+    entering: bool,
+    /// Whether that has failed, so that the lines behind it are not meant for the current room.
+    astray: bool,
+    /// The rooms that others have moved on from, with what is said about a line for them.
+    moved: BTreeMap<RoomName, String>,
+    /// Whether updates pass [`Self::requests`].
+    holds_requests: bool,
+    requests: Requests,
+    /// Has the mutes of a person. A script gets all messages.
+    state: Option<ProfileState>,
+    options: Options,
+    /// Whether to go on after the end of the input.
+    stay: bool,
+    /// How many lines were read, to say which one was wrong.
+    lines: u64,
+    outbox: Outbox,
+    /// The exit code of the first message that could not be sent.
+    dropped: Option<u8>,
+    /// The input has ended, or the user wants to leave.
+    ended: bool,
+    /// Completes when it is time to leave.
+    leaving: Option<BoxFuture<'static, ()>>,
+    /// Rooms that have synced, and whose missing messages are still to be counted.
+    synced: BTreeSet<RoomName>,
+    missing: Option<BoxFuture<'static, Option<Report>>>,
+    /// Waits until the current room is empty while peers are in another.
+    hint: Option<BoxFuture<'static, Option<Report>>>,
+    /// Waits until a person has been without any peer for long.
+    solitude: Option<BoxFuture<'static, Option<&'static str>>>,
+    /// Requests receipts. Only for programs, which are told who has the messages written here.
+    receipts: Option<BoxFuture<'static, Infallible>>,
+    ticks: Interval,
+}
+
+/// Why the loop has ended.
+enum Stop {
+    /// Everything is done.
+    Done,
+    /// A signal has asked the program to end, so it hurries.
+    Asked,
+    /// Nothing can be written any more.
+    Closed(Closed),
+    /// It makes no sense to continue.
+    Failed(String),
+}
+
+/// Waits for the future, or for ever if there is none. Removes it when it is done.
+async fn maybe<T>(future: &mut Option<BoxFuture<'static, T>>) -> T {
+    let Some(running) = future else { return std::future::pending().await };
+    let result = running.await;
+    *future = None;
+    result
+}
+
+/// Has the rooms request receipts from their peers, until this is dropped. The receipts arrive as events.
+async fn request_receipts(node: Client) -> Infallible {
+    // From the main thread, each room's answer would wake two threads.
+    let requesting = AbortOnDropHandle::<Infallible>::new(tokio::spawn(async move {
+        loop {
+            session::is_delivered(&node, node.rooms()).await;
+            tokio::time::sleep(RENEWED).await;
+        }
+    }));
+    let Err(ended) = requesting.await;
+    match ended.try_into_panic() {
+        Ok(panic) => std::panic::resume_unwind(panic),
+        // The runtime is shutting down.
+        Err(_) => std::future::pending().await,
+    }
+}
+
+/// Returns the room and the author of a line that an update shows.
+fn author_of(update: &Update) -> Option<(&RoomName, AuthorId)> {
+    match update {
+        Update::Line { room, change: Change::Added(line) } => Some((room, line.author)),
+        Update::Revised { room, revision } => Some((room, revision.author)),
+        Update::Shared { room, file } => Some((room, file.author)),
+        _ => None,
+    }
+}
+
+/// Says where the others are, unless somebody comes into this room first.
+async fn hint(node: Client, room: RoomName) -> Option<Report> {
+    loop {
+        tokio::time::sleep(nearby::INTERVAL).await;
+        node.room_info(&room).filter(|info| info.peers == 0)?;
+        if let Some(text) = nearby::kept_out(&node, &room).await {
+            return Some(Report::Notice(text));
+        }
+        if let Some(others) = nearby::describe(&nearby::rooms(&node, &room).await) {
+            return Some(Report::Notice(format!("you are alone in {room}, and {others}: /join ROOM goes there")));
+        }
+    }
+}
+
+impl Session {
+    /// Creates a chat that has not begun.
+    pub(crate) async fn new(
+        node: Client,
+        stdin: Stdin,
+        printer: Printer,
+        signals: Signals,
+        options: Options,
+        stay: bool,
+    ) -> Self {
+        let mut ticks = tokio::time::interval(Duration::from_secs(1));
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let is_typed = std::io::stdin().is_terminal();
+        let mut outbox = Outbox::new(node.clone());
+        (outbox.for_people, outbox.wording, outbox.asks) = (printer.is_text(), printer.wording(), is_typed);
+        outbox.transfers.is_typed = is_typed;
+        outbox.transfers.download_dir.clone_from(&options.download_dir);
+        let requests = Requests::new(&node, &options.rooms).await;
+        Self {
+            is_typed,
+            entering: false,
+            astray: false,
+            moved: BTreeMap::new(),
+            holds_requests: !(options.requests || is_typed && printer.is_text()),
+            requests,
+            state: None,
+            events: node.events().await,
+            receipts: (!printer.is_text()).then(|| request_receipts(node.clone()).boxed()),
+            outbox,
+            node,
+            stdin,
+            printer,
+            signals,
+            current: None,
+            options,
+            stay,
+            lines: 0,
+            dropped: None,
+            hint: None,
+            solitude: None,
+            ended: false,
+            leaving: None,
+            synced: BTreeSet::new(),
+            missing: None,
+            ticks,
+        }
+    }
+
+    /// Opens the rooms, chats, and leaves.
+    pub(crate) async fn run(mut self) -> Result<(), Failure> {
+        self.printer.say(&Report::Ready {
+            author: self.node.author(),
+            peer_id: self.node.peer_id(),
+            name: self.node.profile().to_owned(),
+            listen: self.node.listeners(),
+        });
+        let is_person = self.is_typed && self.printer.is_text();
+        let second_window = self.options.second_window.take().filter(|_| is_person);
+        let is_second_window = second_window.is_some();
+        if let Some(text) = second_window.or(self.options.attached.take()) {
+            self.printer.say(&Report::Notice(text));
+        }
+        for warning in self.node.warnings() {
+            self.printer.say(&Report::Error { code: "profile".into(), message: warning });
+        }
+        if is_person && !is_second_window {
+            self.solitude = Some(nearby::Solitude::begin().wait(self.node.clone()).boxed());
+        }
+        if is_person {
+            self.state = self.node.profile_state().await.map_err(|problem| self.printer.say(&problem.into())).ok();
+        }
+        // A script's own node has the nick for this run only.
+        let nick = self.options.nick.take().filter(|_| is_person || self.node.attached_to().is_some());
+        self.outbox.begin(session::begin(self.node.clone(), self.options.rooms.clone(), nick, is_person));
+        let stop = loop {
+            self.leave_if_done();
+            if let Some(stop) = self.step().await {
+                break stop;
+            }
+        };
+        self.finish(stop).await
+    }
+
+    /// Whether to read more input. After a command, it may be meant for another room.
+    fn takes_input(&self) -> bool {
+        !self.outbox.is_full() && !self.outbox.has_command() && !self.printer.stdout.is_pending()
+    }
+
+    fn take_line(&mut self, line: String) {
+        let (read, room) = (slash::read(line.clone()).command(), self.current.clone());
+        let command = read.as_ref().ok().and_then(Option::as_ref);
+        let input = if self.is_typed { switch::Input::Lines } else { switch::Input::Script };
+        let is_attempt = switch::is_attempt(&line, room.as_ref(), input);
+        if self.is_typed
+            && let Some(question) = typed::check(&line, command, room.as_ref())
+        {
+            self.astray |= is_attempt;
+            return self.hold_back(&question);
+        }
+        if let Some((command, room)) = command.zip(room.as_ref()) {
+            if self.astray && command.acts_here() {
+                let reason = format!("it is meant for a room that did not open; `/join {room}` continues in this one");
+                return self.not_sent(self.lines, "room-not-open".into(), &reason);
+            }
+            if let Some(warning) = self.moved.get(room).filter(|_| command.is_for_readers()).cloned() {
+                if self.is_typed {
+                    return self.not_sent(self.lines, "held-back".into(), &warning);
+                }
+                self.moved.remove(room);
+                self.printer.say(&Report::Notice(warning));
+            }
+            typed::warning(&line, command, room).into_iter().for_each(|text| self.printer.say(&Report::Notice(text)));
+        }
+        match (read, room) {
+            (Ok(None), _) => {}
+            (Err(complaint), _) => {
+                self.astray |= is_attempt;
+                self.printer.say(&complaint.into());
+            }
+            (Ok(Some(Command::Post(Post::Text { text }))), room) => match room {
+                _ if text.len() > MAX_BODY => self.too_long(text.len()),
+                Some(room) if self.node.room(&room).is_some() => self.outbox.post(self.lines, room, Post::text(text)),
+                _ => self.drop_message(Problem::no_room()),
+            },
+            (Ok(Some(command)), room) => {
+                self.entering = is_attempt;
+                self.outbox.command(room, command);
+            }
+        }
+    }
+
+    /// Stops a person. The next line cannot be the answer: it may have been typed already.
+    fn hold_back(&mut self, question: &Question) {
+        self.not_sent(self.lines, "held-back".into(), &question.text.replace('\n', " "));
+    }
+
+    /// Reports a message that was not sent, now and in the exit code.
+    fn drop_message(&mut self, problem: Problem) {
+        self.dropped.get_or_insert(Failure::from(problem.clone()).code);
+        self.printer.say(&problem.into());
+    }
+
+    fn too_long(&mut self, length: usize) {
+        let reason = format!("it has {length} bytes, and the limit is {MAX_BODY}: send it in parts");
+        self.not_sent(self.lines, "too-long".into(), &reason);
+    }
+
+    fn not_sent(&mut self, number: u64, code: Cow<'static, str>, reason: &str) {
+        self.drop_message(Problem { code, message: format!("line {number} was not sent: {reason}") });
+    }
+
+    /// Starts to leave once there is nothing more to do.
+    fn leave_if_done(&mut self) {
+        if !self.ended || self.stay {
+            return;
+        }
+        self.outbox.transfers.leave();
+        if self.outbox.is_empty() && self.leaving.is_none() {
+            self.leaving = Some(self.outbox.linger(self.options.linger));
+        }
+    }
+
+    /// Waits until something happens, and handles it. Returns why to stop, if it is time.
+    async fn step(&mut self) -> Option<Stop> {
+        let ticking = self.printer.needs_tick() || !self.synced.is_empty() || self.requests.is_holding();
+        let (pending, takes_input) = (self.printer.stdout.is_pending(), self.takes_input());
+        // A hint is about peers. The list of another process's node can change without an event.
+        let may_hint = self.hint.is_some() && (self.node.attached_to().is_some() || !self.node.peers().is_empty());
+        tokio::select! {
+            () = self.signals.recv() => return Some(Stop::Asked),
+            sent = self.printer.stdout.send(), if pending => return sent.err().map(Stop::Closed),
+            event = self.events.next(), if !pending && !self.requests.is_full() => match event {
+                Some(first) => self.see_to_events(first),
+                None => return Some(Stop::Failed("distchat has stopped unexpectedly".to_owned())),
+            },
+            contacts = maybe(&mut self.requests.contacts) => self.release(&contacts),
+            Some(finished) = self.outbox.next() => return self.see_to_finished(finished),
+            input = self.stdin.next(), if takes_input => self.see_to_inputs(input),
+            report = maybe(&mut self.missing) => report.iter().for_each(|report| self.printer.say(report)),
+            report = maybe(&mut self.hint), if may_hint => report.iter().for_each(|report| self.printer.say(report)),
+            text = maybe(&mut self.solitude) => text.into_iter().for_each(|text| self.printer.say(&Report::Notice(text.into()))),
+            never = maybe(&mut self.receipts) => match never {},
+            _ = self.ticks.tick(), if ticking && !pending => {
+                self.requests.ask(&self.node);
+                self.printer.tick(clock::now_millis());
+                self.count_missing();
+            }
+            () = maybe(&mut self.leaving) => return Some(Stop::Done),
+        }
+        None
+    }
+
+    fn see_to_events(&mut self, first: Notification) {
+        self.say_event(first);
+        for _ in 1..BATCH {
+            // The next call returns the end again.
+            let Some(Some(event)) = self.events.next().now_or_never() else { break };
+            self.say_event(event);
+        }
+    }
+
+    fn say_event(&mut self, notification: Notification) {
+        match notification {
+            Notification::Update(update) => self.admit(update),
+            Notification::Gone => self.printer.say(&Report::Gone),
+            Notification::Back => self.printer.say(&Report::Back),
+        }
+    }
+
+    /// Shows an update, unless it is held back.
+    fn admit(&mut self, update: Update) {
+        let admitted = if self.holds_requests { self.requests.admit(&self.node, update) } else { Some(update) };
+        admitted.into_iter().for_each(|update| self.say_update(update));
+    }
+
+    fn release(&mut self, contacts: &[Contact]) {
+        self.requests.release(contacts).into_iter().for_each(|update| self.say_update(update));
+    }
+
+    fn say_update(&mut self, update: Update) {
+        match (&mut self.state, &update) {
+            (Some(state), Update::State(change)) => _ = state.apply(change),
+            (Some(state), update) if author_of(update).is_some_and(|(room, author)| state.is_muted(room, author)) => {
+                return;
+            }
+            _ => {}
+        }
+        if let Update::Event(Event::Synced { room, .. }) = &update
+            && self.printer.is_text()
+        {
+            self.synced.insert(room.clone());
+        }
+        Report::of(update).iter().for_each(|report| self.say(report));
+    }
+
+    /// Shows a report, and notes which rooms others have moved on from.
+    fn say(&mut self, report: &Report) {
+        match report {
+            Report::Private(private @ Private::MovedOn(moved)) => {
+                self.moved.extend(private.text("/").1.map(|warning| (moved.room.clone(), warning)));
+            }
+            Report::Private(Private::Replaced { room, .. } | Private::Dismissed(room)) => drop(self.moved.remove(room)),
+            _ => {}
+        }
+        self.printer.say(report);
+    }
+
+    fn see_to_finished(&mut self, mut finished: Finished) -> Option<Stop> {
+        loop {
+            match finished {
+                Finished::Command { outcome, .. } => return self.see_to_outcome(outcome),
+                Finished::Transfer(reports) => reports.into_iter().for_each(|report| match report {
+                    Report::Error { code, message } => self.drop_message(Problem { code, message }),
+                    report => self.printer.say(&report),
+                }),
+                Finished::Post { result: Ok(_), .. } => {}
+                Finished::Post { number, result: Err(error), .. } => {
+                    self.not_sent(number, error.code, &error.message);
+                }
+            }
+            finished = self.outbox.next().now_or_never()??;
+        }
+    }
+
+    /// Counts what is still missing after a sync, for people only: one room at a time, and at most once a second.
+    fn count_missing(&mut self) {
+        if self.missing.is_none()
+            && let Some(name) = self.synced.pop_first()
+            && let Some(room) = self.node.room(&name)
+        {
+            self.missing = Some(Box::pin(async move {
+                let info = room.fingerprint().await.ok()?;
+                Some(Report::Missing { room: name, missing: info.missing })
+            }));
+        }
+    }
+
+    fn see_to_outcome(&mut self, outcome: Outcome) -> Option<Stop> {
+        outcome.entered.iter().chain(&outcome.written_to).for_each(|room| self.requests.want(room));
+        self.release(&[]);
+        self.requests.ask(&self.node);
+        // Show the events that led to the outcome first.
+        if let Some(Some(event)) = self.events.next().now_or_never() {
+            self.see_to_events(event);
+        }
+        let was_entering = std::mem::take(&mut self.entering);
+        for report in &outcome.reports {
+            match report {
+                Report::Question(question) => self.hold_back(question),
+                report => self.say(report),
+            }
+            self.astray |= was_entering && matches!(report, Report::Error { .. });
+        }
+        self.astray &= outcome.entered.is_none();
+        self.dropped = self.dropped.or(outcome.unsent.map(|problem| Failure::from(problem).code));
+        if self.current != outcome.current && self.printer.is_text() {
+            self.hint = outcome.current.clone().map(|room| hint(self.node.clone(), room).boxed());
+        }
+        if let Some(room) = outcome.current.as_ref().filter(|room| self.current.as_ref() != Some(room)) {
+            self.announce_name(room);
+        }
+        self.current = outcome.current;
+        if outcome.quit {
+            self.stay = false;
+            self.ended = true;
+        }
+        outcome.failure.map(Stop::Failed)
+    }
+
+    /// Tells a person who has no name in a room how they will appear.
+    fn announce_name(&mut self, room: &RoomName) {
+        let has_no_name = self.state.as_ref().is_some_and(|state| state.nick.is_none());
+        if has_no_name && profile::may_lack_name(&self.node, room) {
+            let notice = profile::name_notice(profile::login_name().as_deref(), self.node.author());
+            self.printer.say(&Report::Notice(notice));
+        }
+    }
+
+    fn see_to_inputs(&mut self, first: Option<Input>) {
+        self.see_to_input(first);
+        while self.takes_input()
+            && !self.ended
+            && let Some(next) = self.stdin.next().now_or_never()
+        {
+            self.see_to_input(next);
+        }
+    }
+
+    fn see_to_input(&mut self, input: Option<Input>) {
+        match input {
+            None => self.ended = true,
+            // After a request to leave, input is ignored.
+            Some(Input::Line(_) | Input::TooLong(_)) if self.ended => {}
+            Some(Input::Line(line)) => {
+                self.lines += 1;
+                self.take_line(line);
+            }
+            Some(Input::TooLong(length)) => {
+                self.lines += 1;
+                self.too_long(length);
+            }
+            Some(Input::Endless(limit)) => {
+                let reason = format!("it has more than {limit} bytes, so the rest of the input is not read");
+                self.not_sent(self.lines + 1, "too-long".into(), &reason);
+                self.ended = true;
+            }
+            Some(Input::Replaced) => {
+                let message = "the input is not valid UTF-8: invalid bytes were replaced by \u{fffd}".to_owned();
+                self.printer.say(&Report::Error { code: "not-utf8".into(), message });
+            }
+            Some(Input::Broken(message)) => {
+                self.printer.say(&Report::Error { code: "input".into(), message });
+                self.ended = true;
+            }
+        }
+    }
+}

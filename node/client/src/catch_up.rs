@@ -1,0 +1,60 @@
+//! Waiting until a room has what its peers have.
+
+use std::time::Duration;
+
+use distchat_node::{RoomName, RoomState, SyncState};
+use tokio::time::{Instant, sleep};
+
+use super::private::via::mailbox;
+use super::rpc::Client;
+
+/// How often the room's state is checked.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// For how long a room must be in sync. Peers are found at about the same time, and a later one may hold more.
+const SETTLE: Duration = Duration::from_millis(500);
+/// How long a member on the LAN who does not use the relay may take to be found.
+const DISCOVERY: Duration = Duration::from_secs(2);
+/// How long peers may be in the room without a transfer or an agreement.
+const STUCK: Duration = Duration::from_secs(60);
+
+/// Waits until an open room is in sync with its peers, and at most `alone` for the first of them. The error says what has
+/// failed, and why. If no peer comes, a relay's mailbox stands in for them.
+pub async fn wait(node: &Client, name: &RoomName, alone: Duration) -> Result<(), String> {
+    // Another process's node reports its state only to programs that want its events.
+    let _notices = node.notices().await;
+    let mut relays = mailbox::exchange(node, name).await;
+    while relays.iter().any(mailbox::is_fetching) {
+        sleep(POLL_INTERVAL).await;
+        relays = mailbox::exchange(node, name).await;
+    }
+    let has_mail = relays.iter().any(|relay| relay.is_fetched);
+    // The relay knows whether anybody is to be expected from elsewhere.
+    let alone = if has_mail && relays.iter().all(|relay| relay.peers == 0) { alone.min(DISCOVERY) } else { alone };
+    let (mut state, mut since) = (SyncState::Alone, Instant::now());
+    loop {
+        let info = node.room_info(name);
+        let now = info.as_ref().map_or(SyncState::Alone, |info| info.sync);
+        if std::mem::replace(&mut state, now) != now {
+            since = Instant::now();
+        }
+        let why = match state {
+            _ if info.is_some_and(|info| info.state == RoomState::Paused) => {
+                "it is paused: it is full, or its history cannot be written"
+            }
+            SyncState::InSync if since.elapsed() >= SETTLE => return Ok(()),
+            SyncState::Alone if since.elapsed() >= alone && has_mail => return Ok(()),
+            SyncState::Alone if since.elapsed() >= alone && !relays.is_empty() => {
+                "nobody else is online in it, and its relay sends nothing"
+            }
+            SyncState::Alone if since.elapsed() >= alone => "nobody else is online in it",
+            SyncState::Comparing | SyncState::CatchingUp { .. } if since.elapsed() >= STUCK => {
+                "the other computers send nothing"
+            }
+            _ => {
+                sleep(POLL_INTERVAL).await;
+                continue;
+            }
+        };
+        return Err(format!("{name} could not catch up, since {why}"));
+    }
+}

@@ -1,0 +1,78 @@
+//! Counts for people, who see lines. Programs are told of all messages, with changes of name, reactions and topics.
+
+use std::collections::BTreeMap;
+
+use distchat_node::{AuthorId, FingerprintInfo, LineCount, Member, RoomName};
+
+use super::private::report::Private;
+use super::report::Report;
+use super::rpc::Client;
+
+/// Replaces the numbers of messages in a report by those of lines. They stay if the node cannot count lines, like one of
+/// release 0.4.
+pub async fn count_lines(node: &Client, report: &mut Report) {
+    match report {
+        Report::Members { room, members } => of_members(node, room, members).await,
+        Report::Rooms { rooms, .. } => {
+            of_rooms(node, rooms.iter_mut().map(|room| (&room.name, &mut room.messages)).collect()).await
+        }
+        Report::Catalogue { rooms } => {
+            of_rooms(node, rooms.iter_mut().filter_map(|row| Some((row.room.as_ref()?, &mut row.messages))).collect())
+                .await;
+        }
+        _ => {}
+    }
+}
+
+/// Returns a report with numbers of lines, if it is one whose released text counts messages of all kinds.
+pub async fn recount(node: &Client, report: &Report) -> Option<Report> {
+    match report {
+        Report::Fingerprint { room, info } => {
+            let info = FingerprintInfo { messages: in_room(node, room).await?, ..*info };
+            Some(Report::Fingerprint { room: room.clone(), info })
+        }
+        Report::Private(Private::Moving { room, members }) => {
+            let mut members = members.clone();
+            of_members(node, room, &mut members).await;
+            Some(Report::Private(Private::Moving { room: room.clone(), members }))
+        }
+        Report::Usage(rooms) => {
+            let mut rooms = rooms.clone();
+            for usage in &mut rooms {
+                let lines = by_author(node, &usage.room).await?;
+                usage.messages = lines.values().sum();
+                usage
+                    .authors
+                    .iter_mut()
+                    .for_each(|it| it.messages = lines.get(&it.person.author).copied().unwrap_or(0));
+            }
+            Some(Report::Usage(rooms))
+        }
+        _ => None,
+    }
+}
+
+pub async fn in_room(node: &Client, room: &RoomName) -> Option<u64> {
+    Some(by_author(node, room).await?.values().sum())
+}
+
+pub async fn of_members(node: &Client, room: &RoomName, members: &mut [Member]) {
+    let Some(lines) = by_author(node, room).await else { return };
+    members.iter_mut().for_each(|member| member.messages = lines.get(&member.author).copied().unwrap_or(0));
+}
+
+async fn by_author(node: &Client, room: &RoomName) -> Option<BTreeMap<AuthorId, u64>> {
+    let counts = node.line_counts(Some(room.clone())).await.ok()?;
+    Some(counts.iter().map(|count| (count.author, count.lines)).collect())
+}
+
+async fn of_rooms(node: &Client, rooms: Vec<(&RoomName, &mut u64)>) {
+    let Ok(counts) = node.line_counts(None).await else { return };
+    let mut totals = BTreeMap::<RoomName, u64>::new();
+    for LineCount { room, lines, .. } in counts {
+        *totals.entry(room).or_default() += lines;
+    }
+    for (name, count) in rooms {
+        *count = totals.get(name).copied().unwrap_or(0);
+    }
+}

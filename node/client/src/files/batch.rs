@@ -1,0 +1,189 @@
+//! Saves the files that a user has asked for, one after the other. A file that fails or has no holder does not hold up
+//! the others.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use distchat_node::{AuthorId, FileError, FileState, Key, SharedFile};
+use tokio::time::Instant;
+
+use super::find::Wanted;
+use super::get::{self, Mode, Saved, Target};
+use super::pieces::NO_HOLDER;
+use super::report::FileReport;
+use super::{Progress, blocking, extract, part, some};
+use crate::report::Report;
+use crate::rpc::{Problem, Room};
+
+/// The codes of problems that concern one file alone.
+const OF_ONE_FILE: [&str; 9] = [
+    "no-holder",
+    "no-such-file",
+    "wrong-bytes",
+    "wrong-size",
+    "file-quota",
+    "file-too-large",
+    "disk-full",
+    "unreadable",
+    "cancelled",
+];
+/// The code with which a fetch is put off. It never reaches the user.
+const LATER: &str = "later";
+/// How long a file waits for a holder once another has had none. The node goes on looking for one.
+const TURN: Duration = Duration::from_millis(250);
+/// How many entries that were left out are named.
+const NAMED: usize = 10;
+
+pub struct Batch {
+    files: VecDeque<SharedFile>,
+    total: usize,
+    is_several: bool,
+    target: Target,
+    extracts: bool,
+    /// The files that had no holder. They come last, and take turns.
+    put_off: BTreeMap<Key, PutOff>,
+    /// Their senders, whose other files are the least likely to have one.
+    absent: BTreeSet<AuthorId>,
+    /// The code of each failure so far.
+    failures: Vec<std::borrow::Cow<'static, str>>,
+}
+
+struct PutOff {
+    asked: Instant,
+    is_told: bool,
+}
+
+impl Batch {
+    pub fn new(Wanted { mut files, is_several }: Wanted, target: Target, extracts: bool) -> Result<Self, Problem> {
+        let target = match target {
+            Target::File(path) if is_several || extracts => Target::Folder(path),
+            Target::Stdout if files.len() > 1 || extracts => {
+                return Err(Problem::new("usage", "stdout takes one file as it is: give a folder with -o"));
+            }
+            target => target,
+        };
+        // The sort is stable, so of files with one name the newest gets it.
+        let waiting: BTreeSet<String> = files
+            .iter()
+            .filter(|status| status.state != FileState::Held)
+            .map(|status| status.file.name.clone())
+            .collect();
+        files.sort_by_cached_key(|status| (waiting.contains(&status.file.name), status.file.name.clone()));
+        let (total, files) = (files.len(), files.into_iter().map(|status| status.file).collect());
+        let (put_off, absent, failures) = Default::default();
+        Ok(Self { files, total, is_several, target, extracts, put_off, absent, failures })
+    }
+
+    pub fn next_file(&mut self) -> Option<SharedFile> {
+        let at = self.files.iter().position(|file| !self.absent.contains(&file.author));
+        self.files.remove(at.unwrap_or(0))
+    }
+
+    /// Whether an earlier turn of a file has reported [`Progress::NoHolder`].
+    pub fn is_told(&self, file: &SharedFile) -> bool {
+        self.put_off.get(&file.key).is_some_and(|put_off| put_off.is_told)
+    }
+
+    /// Saves the file that [`Self::next_file`] has returned, or puts it off. Returns what the user is told.
+    pub async fn save(
+        &mut self,
+        room: &Room,
+        file: &SharedFile,
+        progress: impl FnMut(Progress) -> Result<(), Problem>,
+    ) -> Result<Vec<Report>, Problem> {
+        let (name, extracts) = (room.name().clone(), self.extracts && extract::stem(&file.name).is_some());
+        let mode = match (extracts, self.is_several) {
+            (true, _) => Mode::Extract,
+            (false, true) => Mode::Once,
+            (false, false) => Mode::Copy,
+        };
+        if let (Target::Folder(folder), Mode::Once) = (&self.target, mode) {
+            let (folder, copy) = (folder.clone(), file.clone());
+            if let Some(path) = blocking(move || Ok(present(&folder, &copy))).await? {
+                return Ok(vec![Report::File(FileReport::Present { room: name, file: file.clone(), path }.into())]);
+            }
+        }
+        let Saved { path, existed, left_out } = match self.take_turn(room, file, mode, progress).await {
+            Err(problem) if problem.code == LATER => return Ok(Vec::new()),
+            Err(Problem { code, message }) if self.total > 1 && self.is_of_one_file(&code).await => {
+                self.failures.push(code.clone());
+                let message =
+                    if message.starts_with(&file.name) { message } else { format!("{}: {message}", file.name) };
+                return Ok(vec![Problem { code, message }.into()]);
+            }
+            saved => saved?,
+        };
+        let mut reports = Vec::new();
+        if !left_out.is_empty() {
+            let why = "links that lead out of the folder or cannot be made here, special files, and sparse files; \
+                       to get them, save the archive without --extract, and unpack it with tar";
+            reports.push(Report::Notice(format!("left out of {}: {} ({why})", file.name, some(left_out, NAMED))));
+        }
+        if self.extracts && !extracts && !self.is_several {
+            reports.push(Report::Notice(format!("{} is no .tar archive, so it is saved as it is", file.name)));
+        }
+        let (room, file) = (name, file.clone());
+        let report = |path| {
+            if existed { FileReport::Present { room, file, path } } else { FileReport::Saved { room, file, path } }
+        };
+        reports.extend(path.map(|path| Report::File(report(path).into())));
+        Ok(reports)
+    }
+
+    /// Saves a file, or fails with [`LATER`] if it has no holder and others wait.
+    async fn take_turn(
+        &mut self,
+        room: &Room,
+        file: &SharedFile,
+        mode: Mode,
+        mut progress: impl FnMut(Progress) -> Result<(), Problem>,
+    ) -> Result<Saved, Problem> {
+        let (now, asked) = (Instant::now(), self.put_off.get(&file.key).map(|put_off| put_off.asked));
+        // The user may have cancelled it between its turns.
+        if asked.is_some()
+            && let Some(status) = room.files_among(vec![file.key]).await?.pop()
+            && matches!(status.state, FileState::Failed { code, .. } if code == FileError::Cancelled.code())
+        {
+            return Err(FileError::Cancelled.into());
+        }
+        let patient_until = match asked {
+            Some(asked) => (asked + NO_HOLDER).max(now + TURN),
+            None if self.put_off.is_empty() => now + NO_HOLDER,
+            None => now + TURN,
+        };
+        let others_wait = !self.files.is_empty();
+        let progress = |step| match step {
+            // The user is told once every file has had a turn.
+            Progress::NoHolder if others_wait => {
+                asked.map_or(Ok(()), |_| progress(step)).and(Err(Problem::new(LATER, "")))
+            }
+            step => progress(step),
+        };
+        let saved = get::get(room, file, &self.target, mode, patient_until, progress).await;
+        if saved.as_ref().is_err_and(|problem| problem.code == LATER) {
+            self.put_off.insert(file.key, PutOff { asked: asked.unwrap_or(now), is_told: asked.is_some() });
+            self.absent.insert(file.author);
+            self.files.push_back(file.clone());
+        }
+        saved
+    }
+
+    async fn is_of_one_file(&self, code: &str) -> bool {
+        // A volume may refuse one name, or one size.
+        OF_ONE_FILE.contains(&code) || code == "unwritable" && self.target.check().await.is_ok()
+    }
+
+    /// Fails with the code of the first failure, if there was one.
+    pub fn finish(self) -> Result<(), Problem> {
+        let message = format!("{} of {} files could not be saved", self.failures.len(), self.total);
+        self.failures.into_iter().next().map_or(Ok(()), |code| Err(Problem { code, message }))
+    }
+}
+
+/// Returns where a folder has this file from an earlier run. Blocks.
+fn present(folder: &Path, file: &SharedFile) -> Option<PathBuf> {
+    let paths = part::numbered(&file.name).map(|name| folder.join(name));
+    std::path::absolute(paths.take_while(|path| path.symlink_metadata().is_ok()).find(|path| get::is_copy(path, file))?)
+        .ok()
+}

@@ -1,0 +1,77 @@
+//! What `--exclude` names. People write it in many ways, and each reading counts: what was shared cannot be taken back.
+
+use std::path::{MAIN_SEPARATOR, Path, PathBuf};
+
+use super::paths;
+use super::pattern::Pattern;
+use crate::rpc::Problem;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Exclusion {
+    pub(super) typed: String,
+    /// For a name, or the end of a path.
+    ends: Vec<Pattern>,
+    /// For the real path.
+    real: Vec<Pattern>,
+}
+
+/// The names of one file or folder.
+pub(super) struct Names<'a> {
+    /// As the user has reached it.
+    pub(super) path: &'a Path,
+    /// Below the folder that is shared.
+    pub(super) within: &'a Path,
+    /// See [`real`].
+    pub(super) real: &'a Path,
+}
+
+impl Exclusion {
+    /// Blocks.
+    pub(super) fn new(typed: &str) -> Result<Self, Problem> {
+        let text = slashed(typed.as_ref());
+        let text = text.trim_start_matches("./").trim_end_matches('/');
+        if text.is_empty() {
+            return Err(Problem::new("usage", "--exclude needs a name or a pattern"));
+        }
+        let (folder, rest) = split_real(&paths::expand(text));
+        // The folder exists, so its name has no wildcards.
+        let escaped = PathBuf::from(glob::Pattern::escape(&slashed(&folder)));
+        let real = readings(&slashed(&folder.join(&rest)), &slashed(&escaped.join(&rest)));
+        Ok(Self { typed: typed.to_owned(), ends: readings(text, text), real })
+    }
+
+    pub(super) fn hidden() -> Self {
+        Self { typed: ".*".to_owned(), ends: readings(".*", ".*"), real: Vec::new() }
+    }
+
+    pub(super) fn matches(&self, names: &Names<'_>) -> bool {
+        let (path, real) = (slashed(names.path), slashed(names.real));
+        // As for rsync and git, `/sub` is at the top of the folder.
+        let from_top = format!("/{}", slashed(names.within));
+        let mut ends = path.match_indices('/').map(|(at, _)| path.split_at(at + 1).1).chain([&*path, &*from_top]);
+        ends.any(|end| self.ends.iter().any(|pattern| pattern.matches(end)))
+            || self.real.iter().any(|pattern| pattern.matches(&real))
+    }
+}
+
+/// `a [1].pdf` is a name as well as a pattern.
+fn readings(name: &str, pattern: &str) -> Vec<Pattern> {
+    [&glob::Pattern::escape(name), pattern].into_iter().filter_map(Pattern::new).collect()
+}
+
+fn slashed(path: &Path) -> String {
+    path.to_string_lossy().replace(MAIN_SEPARATOR, "/")
+}
+
+/// Returns a path as an absolute one, without `..` or links before its name. Blocks.
+pub(super) fn real(path: &Path) -> PathBuf {
+    let (folder, rest) = split_real(path);
+    folder.join(rest)
+}
+
+/// Returns the real path of the last folder that exists above a path, and the rest. Blocks.
+fn split_real(path: &Path) -> (PathBuf, PathBuf) {
+    let path = Path::new(".").join(path);
+    let split = |folder: &Path| Some((folder.canonicalize().ok()?, path.strip_prefix(folder).ok()?.to_owned()));
+    path.ancestors().skip(1).find_map(split).unwrap_or_else(|| (PathBuf::new(), path.clone()))
+}

@@ -1,0 +1,201 @@
+//! Finds the files of a room that a user means by names, ids and patterns.
+
+use std::collections::BTreeSet;
+use std::path::{PathBuf, is_separator};
+
+use distchat_crdt::file::safe_name;
+use distchat_node::{AuthorId, FileStatus, RoomName, SharedFile};
+use unicode_normalization::UnicodeNormalization;
+
+use super::paths;
+use super::pattern::{Pattern, fold};
+use crate::rpc::{Problem, Room};
+
+/// How many of a room's newest files are searched.
+const SEARCHED: usize = 100_000;
+/// How many similar names are offered for one that is not found.
+const SUGGESTED: usize = 3;
+/// The forms in which names are compared, the strictest first.
+const FORMS: [fn(&str) -> String; 3] = [|name| name.nfc().collect(), fold, without_accents];
+
+/// The files of a room, the newest first.
+pub struct Listing {
+    room: RoomName,
+    own: AuthorId,
+    /// Each with its name in all [`FORMS`].
+    files: Vec<(FileStatus, [String; 3])>,
+}
+
+/// The files that a user has asked for.
+#[derive(Debug, Default)]
+pub struct Wanted {
+    pub files: Vec<FileStatus>,
+    /// Whether the words could have meant more than one.
+    pub is_several: bool,
+}
+
+/// The argument of `/get`.
+#[derive(Debug, Default)]
+pub(super) struct Typed {
+    pub(super) wanted: Wanted,
+    pub(super) folder: Option<PathBuf>,
+    pub(super) extracts: bool,
+}
+
+/// Looks something up among the files of a room, on a thread that may block.
+pub async fn among<T: Send + 'static>(
+    room: &Room,
+    find: impl FnOnce(&Listing) -> Result<T, Problem> + Send + 'static,
+) -> Result<T, Problem> {
+    let (files, own, room) = (room.files(SEARCHED).await?, room.own_author(), room.name().clone());
+    let with_forms = |status: FileStatus| {
+        let forms = FORMS.map(|form| form(&status.file.name));
+        (status, forms)
+    };
+    super::blocking(move || find(&Listing { room, own, files: files.into_iter().map(with_forms).collect() })).await
+}
+
+impl Listing {
+    /// Finds what these words mean. Without any: the newest file, by others if there is one.
+    pub fn wanted(&self, words: &[String], all: bool) -> Result<Wanted, Problem> {
+        let mut wanted = Wanted { files: Vec::new(), is_several: all || words.len() > 1 };
+        if words.is_empty() {
+            let files = since_move(self.all().collect());
+            let newest = files.iter().copied().min_by_key(|status| status.file.author == self.own);
+            let newest = newest.ok_or_else(|| Problem::new("no-such-file", format!("{} has no files", self.room)))?;
+            wanted.files = if all { files.into_iter().cloned().collect() } else { vec![newest.clone()] };
+        }
+        for word in words {
+            if let Some(status) = self.named(word)? {
+                wanted.files.push(status.clone());
+                continue;
+            }
+            let matching = self.matching(word);
+            if matching.is_empty() {
+                return Err(self.missing(word));
+            }
+            wanted.files.extend(matching);
+            wanted.is_several = true;
+        }
+        let mut seen = BTreeSet::new();
+        wanted.files.retain(|status| seen.insert((status.file.name.clone(), status.file.root)));
+        Ok(wanted)
+    }
+
+    /// Finds the one file with this name or id.
+    pub(super) fn one(&self, word: &str) -> Result<SharedFile, Problem> {
+        Ok(self.named(word)?.ok_or_else(|| self.missing(word))?.file.clone())
+    }
+
+    /// Reads the argument of `/get`: options, names, and perhaps a folder. A name with spaces needs no quotes. Blocks.
+    pub(super) fn read(&self, text: &str) -> Result<Typed, Problem> {
+        let (mut typed, mut words, mut all, mut rest) = (Typed::default(), Vec::new(), false, text.trim());
+        if let Some(start) = rest.strip_suffix(" --extract") {
+            (rest, typed.extracts) = (start.trim_end(), true);
+        }
+        let is_known = |word: &str| !self.candidates(word).is_empty() || !self.matching(word).is_empty();
+        // Without a name before it, a path to nothing is rather meant as the name.
+        let is_alone = |text: &str, folder: &PathBuf| paths::is_place(text) && folder.is_dir();
+        while !rest.is_empty() {
+            let (word, mut after) = paths::raw_word(rest);
+            if word == "--all" {
+                all = true;
+            } else if word == "--extract" {
+                typed.extracts = true;
+            } else if let Some(folder) =
+                folder(rest).filter(|folder| all || !words.is_empty() || is_alone(rest, folder))
+            {
+                (typed.folder, after) = (Some(folder), "");
+            } else if let Some((name, end)) = paths::prefixes(rest).find(|(start, _)| is_known(start)) {
+                words.push(name.to_owned());
+                after = end;
+            } else if is_known(&word) {
+                words.push(word);
+            } else {
+                return Err(self.missing(rest));
+            }
+            rest = after.trim_start();
+        }
+        if all && !words.is_empty() {
+            return Err(Problem::new("usage", "give either names or --all"));
+        }
+        Ok(Typed { wanted: self.wanted(&words, all)?, ..typed })
+    }
+
+    fn all(&self) -> impl Iterator<Item = &FileStatus> {
+        self.files.iter().map(|(status, _)| status)
+    }
+
+    fn matching(&self, word: &str) -> Vec<FileStatus> {
+        let Some(pattern) = Pattern::in_word(word) else { return Vec::new() };
+        let matching = self.all().filter(|status| pattern.matches(&status.file.name));
+        since_move(matching.collect()).into_iter().cloned().collect()
+    }
+
+    /// Finds the newest file with this name, or with an id that begins with these digits.
+    fn named(&self, word: &str) -> Result<Option<&FileStatus>, Problem> {
+        let found = since_move(self.candidates(word));
+        let Some((newest, older)) = found.split_first() else { return Ok(None) };
+        // Anybody can share something else under the same name.
+        if older.iter().any(|other| other.file.author != newest.file.author && other.file.root != newest.file.root) {
+            let ids: Vec<String> = found.iter().take(10).map(|status| status.file.key.id.short()).collect();
+            let why = format!("several people have shared a file {word}: give one of the ids {}", ids.join(", "));
+            return Err(Problem::new("ambiguous-file", why));
+        }
+        Ok(Some(newest))
+    }
+
+    fn candidates(&self, word: &str) -> Vec<&FileStatus> {
+        let digits = word.to_lowercase();
+        if digits.len() >= 8 && digits.chars().all(|c| c.is_ascii_hexdigit()) {
+            let by_id: Vec<_> =
+                self.all().filter(|status| status.file.key.id.to_string().starts_with(&digits)).collect();
+            if !by_id.is_empty() {
+                return by_id;
+            }
+        }
+        let (bare, mut names) = (word.trim_end_matches('/'), vec![word.to_owned()]);
+        if !bare.is_empty() && !bare.contains(['/', '\\', '*', '?']) {
+            // The names that the sender's file, or folder, got in the room.
+            names.extend([safe_name(bare), safe_name(&format!("{bare}.tar"))]);
+        }
+        let tries = names.iter().flat_map(|name| FORMS.iter().map(|form| form(name)).enumerate());
+        let mut found = tries.map(|(form, name)| {
+            let same = self.files.iter().filter(|(_, forms)| forms.get(form) == Some(&name));
+            same.map(|(status, _)| status).collect::<Vec<_>>()
+        });
+        found.find(|found| !found.is_empty()).unwrap_or_default()
+    }
+
+    fn missing(&self, word: &str) -> Problem {
+        let part = without_accents(word);
+        let similar = self.files.iter().filter(|(_, [.., plain])| plain.contains(&part));
+        let names = BTreeSet::from_iter(similar.map(|(status, _)| status.file.name.clone()));
+        let but = if names.is_empty() {
+            String::new()
+        } else {
+            format!(", but it has {}", super::some(Vec::from_iter(names), SUGGESTED))
+        };
+        Problem::new("no-such-file", format!("{} has no file {word}{but}; `files` lists them", self.room))
+    }
+}
+
+/// Leaves out the files of earlier rooms, unless there are no others. So a script gets what it got before these were listed.
+fn since_move(mut files: Vec<&FileStatus>) -> Vec<&FileStatus> {
+    if files.iter().any(|status| status.earlier.is_none()) {
+        files.retain(|status| status.earlier.is_none());
+    }
+    files
+}
+
+/// Returns the folder that the end of `/get` is: one that exists, or a path. A mistyped name must not become one. Blocks.
+fn folder(text: &str) -> Option<PathBuf> {
+    let (word, after) = paths::word(text);
+    let whole = if after.is_empty() { word.clone() } else { paths::expand(text) };
+    let is_path = word.to_string_lossy().contains(is_separator);
+    (whole.is_dir() || is_path).then_some(whole)
+}
+
+fn without_accents(name: &str) -> String {
+    fold(name).nfd().filter(|c| !('\u{300}'..='\u{36f}').contains(c)).collect()
+}

@@ -1,0 +1,246 @@
+//! Fetches one file, and saves or unpacks it.
+
+use std::fs::File;
+use std::io::{self, Cursor, ErrorKind, Read, Seek, SeekFrom, Write};
+use std::path::{Path, PathBuf};
+
+use bao_tree::blake3::Hasher;
+use distchat_node::SharedFile;
+use futures::TryFutureExt;
+use tokio::sync::mpsc;
+use tokio::time::Instant;
+
+use super::part::{self, Part};
+use super::pieces::{Piece, Pieces, Stop};
+use super::{Progress, blocking, extract, secrets};
+use crate::rpc::{Problem, Room};
+
+/// Where a file is saved.
+#[derive(Clone, Debug)]
+pub enum Target {
+    /// Under its own name, with a number if that is taken.
+    Folder(PathBuf),
+    /// Under this name, which must be free.
+    File(PathBuf),
+    Stdout,
+}
+
+/// How a file is saved.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Mode {
+    Copy,
+    /// Not if the folder has it already.
+    Once,
+    Extract,
+}
+
+/// Where a file has gone.
+#[derive(Debug, Default)]
+pub(super) struct Saved {
+    /// `None` for stdout.
+    pub(super) path: Option<PathBuf>,
+    /// Whether another `get` has saved it there meanwhile.
+    pub(super) existed: bool,
+    /// The entries of an archive that were not unpacked.
+    pub(super) left_out: Vec<String>,
+}
+
+impl Target {
+    /// What a user means by a path. Blocks.
+    pub fn at(path: PathBuf) -> Result<Self, Problem> {
+        match path.to_str() {
+            Some("-") => Ok(Self::Stdout),
+            text if path.is_dir() || text.is_some_and(|text| text.ends_with(std::path::is_separator)) => {
+                Ok(Self::Folder(path))
+            }
+            _ if path.symlink_metadata().is_ok() => Err(unwritable(&path)(ErrorKind::AlreadyExists.into())),
+            _ => Ok(Self::File(path)),
+        }
+    }
+
+    fn path(&self) -> &Path {
+        match self {
+            Self::Folder(path) | Self::File(path) => path,
+            Self::Stdout => "stdout".as_ref(),
+        }
+    }
+
+    /// Fails if nothing can be written there.
+    pub async fn check(&self) -> Result<(), Problem> {
+        in_target(self, |target| target.begin().map(|part| part.iter().for_each(Part::remove))).await
+    }
+
+    /// Blocks.
+    fn begin(&self) -> io::Result<Option<Part>> {
+        match self {
+            Self::Folder(folder) => std::fs::create_dir_all(folder).and_then(|()| Part::create(folder)).map(Some),
+            Self::File(path) => Part::create(path.parent().unwrap_or(path)).map(Some),
+            Self::Stdout => Ok(None),
+        }
+    }
+
+    /// Writes the content into the part, and then gives it its name. Blocks.
+    fn write(&self, part: &part::Writer, mut content: Content, file: &SharedFile, mode: Mode) -> io::Result<Saved> {
+        let name = &file.name;
+        let (whole, name, left_out) = if mode == Mode::Extract {
+            let unpacked = extract::unpack(content, name, part)?;
+            (unpacked.folder, unpacked.name, unpacked.left_out)
+        } else {
+            let (path, mut file) = part.file(Path::new("content"), 0o666)?;
+            content.save_to(&mut file)?;
+            (path, name.clone(), Vec::new())
+        };
+        let place = |path: PathBuf| {
+            let existed = match part.move_out(&whole, &path) {
+                Err(_) if mode == Mode::Once && is_copy(&path, file) => true,
+                moved => moved.map(|()| false)?,
+            };
+            Ok((std::path::absolute(path)?, existed))
+        };
+        let (path, existed) = match self {
+            Self::Folder(folder) => part::with_free_name(&name, |name| place(folder.join(name))),
+            _ => place(self.path().to_owned()),
+        }?;
+        // The file is there by now, and not every folder can be opened or synced.
+        #[cfg(unix)]
+        if let Some(Err(error)) = path.parent().map(|folder| File::open(folder)?.sync_all()) {
+            tracing::info!(path = %path.display(), %error, "the name of a saved file is not synced");
+        }
+        Ok(Saved { path: Some(path), existed, left_out })
+    }
+}
+
+/// Whether a path has the content of a file. Blocks.
+pub(super) fn is_copy(path: &Path, file: &SharedFile) -> bool {
+    let hash = || Some(Hasher::new().update_reader(File::open(path).ok()?).ok()?.finalize());
+    path.metadata().is_ok_and(|there| there.is_file() && there.len() == file.size)
+        && secrets::check_outside(path).is_ok()
+        && hash().is_some_and(|hash| hash == file.root.0)
+}
+
+/// The content of a file, as it comes from the node. Reading blocks, and fails if the content is cut off. Only
+/// [`Content::save_to`] takes the pieces in any order.
+struct Content {
+    pieces: mpsc::Receiver<Piece>,
+    piece: Cursor<Vec<u8>>,
+    /// How many bytes are still to come.
+    left: u64,
+}
+
+impl Content {
+    fn next(&mut self) -> io::Result<Option<Piece>> {
+        if self.left == 0 {
+            return Ok(None);
+        }
+        let piece = self.pieces.blocking_recv().ok_or_else(|| io::Error::other("the transfer has ended"))?;
+        self.left = self.left.saturating_sub(piece.1.len() as u64);
+        Ok(Some(piece))
+    }
+
+    fn copy_to(&mut self, to: &mut impl Write) -> io::Result<()> {
+        while let Some((_, piece)) = self.next()? {
+            to.write_all(&piece)?;
+        }
+        to.flush()
+    }
+
+    fn save_to(&mut self, file: &mut File) -> io::Result<()> {
+        while let Some((offset, piece)) = self.next()? {
+            file.seek(SeekFrom::Start(offset))?;
+            file.write_all(&piece)?;
+            // This has Linux begin to write the piece, so the sync finds little to do, and reuse the memory of the pieces that
+            // are written. It is only advice.
+            #[cfg(target_os = "linux")]
+            let _ = rustix::fs::fadvise(&*file, 0, None, rustix::fs::Advice::DontNeed);
+        }
+        file.sync_all()
+    }
+}
+
+impl Read for Content {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if self.piece.position() == self.piece.get_ref().len() as u64 {
+            self.piece = Cursor::new(self.next()?.unwrap_or_default().1);
+        }
+        self.piece.read(buffer)
+    }
+}
+
+/// Fetches a file, and saves it. If this is cancelled or fails, nothing of it stays in the target. Before
+/// `patient_until`, it is not reported to have no holder.
+pub(super) async fn get(
+    room: &Room,
+    file: &SharedFile,
+    target: &Target,
+    mode: Mode,
+    patient_until: Instant,
+    progress: impl FnMut(Progress) -> Result<(), Problem>,
+) -> Result<Saved, Problem> {
+    // A folder that cannot be written to is an error before the fetch, which may take hours.
+    target.check().await?;
+    let mut pieces = Pieces::new(room, file, patient_until, progress);
+    let mut in_any_order = mode != Mode::Extract && !matches!(target, Target::Stdout);
+    loop {
+        pieces.fetch(in_any_order).await?;
+        match save(&mut pieces, file, target, mode).await {
+            Ok(saved) => return Ok(saved),
+            Err(Stop::Failed(problem)) => return Err(problem),
+            Err(Stop::Stalled) => in_any_order = false,
+        }
+    }
+}
+
+/// Writes the pieces as they come. If they stop, nothing stays in the target.
+async fn save(
+    pieces: &mut Pieces<'_, impl FnMut(Progress) -> Result<(), Problem>>,
+    file: &SharedFile,
+    target: &Target,
+    mode: Mode,
+) -> Result<Saved, Stop> {
+    // It stays here, since the program may end without waiting for the thread that writes.
+    let part = in_target(target, Target::begin).await?;
+    let (sender, receiver) = mpsc::channel(2);
+    let (writer, copy, to) = (part.as_ref().map(Part::writer), file.clone(), target.clone());
+    let mut content = Content { pieces: receiver, piece: Cursor::default(), left: file.size };
+    let writing = blocking(move || {
+        let (name, extracts) = (&copy.name, mode == Mode::Extract);
+        let written = match writer {
+            Some(writer) => to.write(&writer, content, &copy, mode),
+            None => content.copy_to(&mut io::stdout()).map(|()| Saved::default()),
+        };
+        written.map_err(|error| match error.kind() {
+            ErrorKind::InvalidData if extracts => Problem::new(
+                "unreadable",
+                format!("{name} is not unpacked: {error}; without --extract it is saved as it is"),
+            ),
+            _ if extracts => {
+                Problem::new("unwritable", format!("{name} cannot be unpacked into {}: {error}", to.path().display()))
+            }
+            _ => unwritable(to.path())(error),
+        })
+    });
+    let saved = tokio::try_join!(writing.map_err(Stop::Failed), Box::pin(pieces.send(sender)));
+    blocking(move || {
+        part.iter().for_each(Part::remove);
+        Ok(saved.map(|(saved, ())| saved))
+    })
+    .await?
+}
+
+async fn in_target<T: Send + 'static>(
+    target: &Target,
+    work: impl FnOnce(&Target) -> io::Result<T> + Send + 'static,
+) -> Result<T, Problem> {
+    let target = target.clone();
+    blocking(move || work(&target).map_err(unwritable(target.path()))).await
+}
+
+fn unwritable(path: &Path) -> impl FnOnce(io::Error) -> Problem + '_ {
+    move |error| match error.kind() {
+        ErrorKind::AlreadyExists => {
+            Problem::new("file-exists", format!("{} exists, and is not replaced", path.display()))
+        }
+        ErrorKind::BrokenPipe => Problem::new("unread", "the reader has closed the pipe"),
+        _ => Problem::new("unwritable", format!("the file cannot be saved to {}: {error}", path.display())),
+    }
+}

@@ -1,0 +1,79 @@
+//! What users do with files, in a chat or with a command.
+
+pub mod batch;
+mod downloads;
+mod exclusion;
+mod extract;
+pub mod find;
+pub mod get;
+pub mod part;
+pub mod paths;
+pub mod pattern;
+pub mod photo;
+mod pieces;
+mod plan;
+pub mod report;
+pub mod secrets;
+pub mod selection;
+pub mod share;
+pub mod source;
+pub mod transfers;
+pub mod untar;
+
+use std::collections::BTreeMap;
+
+use distchat_node::FileState;
+
+use self::plan::Plan;
+use self::report::FileReport;
+use super::rpc::{Problem, Room};
+
+/// How many members are looked at for the names of senders.
+const MEMBERS: usize = 1_000;
+
+/// A command of the chat.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Action {
+    /// Paths as typed or dropped, and perhaps a caption.
+    Share(String),
+    /// A share that the user has confirmed.
+    Send(Plan),
+    /// Fetch and save the files that this text names, or else the newest.
+    Get(Option<String>),
+    /// Stop the fetch of this file, or else all transfers in the room.
+    Cancel(Option<String>),
+    List,
+}
+
+/// How far a fetch has come.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Progress {
+    Fetching(FileState),
+    /// No holder has been online for a while.
+    NoHolder,
+    /// So many bytes were saved.
+    Saving(u64),
+}
+
+/// Lists the newest files of a room, the oldest of them first.
+pub async fn list(room: &Room, newest: usize) -> Result<FileReport, Problem> {
+    let mut files = room.files(newest).await?;
+    files.reverse();
+    let nicks: BTreeMap<_, _> =
+        room.members(MEMBERS).await?.into_iter().map(|member| (member.author, member.nick)).collect();
+    Ok(FileReport::List { room: room.name().clone(), files, nicks })
+}
+
+/// Joins the first names, and counts the others.
+pub fn some(mut names: Vec<String>, most: usize) -> String {
+    let more = names.len().saturating_sub(most);
+    names.truncate(most);
+    names.extend((more > 0).then(|| format!("and {more} more")));
+    if names.is_empty() { "none".to_owned() } else { names.join(", ") }
+}
+
+pub async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, Problem> + Send + 'static,
+) -> Result<T, Problem> {
+    tokio::task::spawn_blocking(work).await.map_err(|error| Problem::new("crashed", error.to_string()))?
+}

@@ -1,0 +1,206 @@
+//! The hidden folder in which a file, or an unpacked archive, grows. Everything here blocks.
+//!
+//! The invariant: it gets its name only when it is whole, and replaces nothing. Once the [`Part`] is dropped, the folder is
+//! removed, even if another thread still writes. That alone does not block. What a killed program has left is removed by
+//! the next one that saves something there.
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Write};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::thread::{self, JoinHandle};
+
+use tempfile::TempDir;
+
+/// How many numbered names are tried if a name is taken.
+const NUMBERS: usize = 10_000;
+const PREFIX: &str = ".distchat-";
+const SUFFIX: &str = ".part";
+/// The file within the folder that its program holds a lock on. It is empty until then.
+const LOCK: &str = "lock";
+
+/// The target that was last searched for abandoned parts, so that a batch of files reads it once.
+static SWEPT: Mutex<Option<PathBuf>> = Mutex::new(None);
+
+/// The threads that remove the folders of cancelled transfers. Unlike those of the runtime, they are waited for at the end.
+static REMOVING: Mutex<Vec<JoinHandle<()>>> = Mutex::new(Vec::new());
+
+/// Removes the folder when it is dropped.
+pub(super) struct Part(Writer);
+
+/// Creates things in the folder, as long as that exists.
+#[derive(Clone)]
+pub(super) struct Writer(Arc<Mutex<Option<Locked>>>);
+
+/// The lock is closed first, because some file systems keep an open file.
+struct Locked {
+    _lock: File,
+    folder: TempDir,
+}
+
+impl Part {
+    pub(super) fn create(target: &Path) -> io::Result<Self> {
+        let swept = SWEPT.lock().unwrap_or_else(PoisonError::into_inner).replace(target.to_owned());
+        if swept.as_deref() != Some(target) {
+            remove_abandoned(target);
+        }
+        let folder = tempfile::Builder::new().prefix(PREFIX).suffix(SUFFIX).tempdir_in(target)?;
+        let mut lock = File::create(folder.path().join(LOCK))?;
+        if lock.try_lock().is_ok() {
+            lock.write_all(b"\n")?;
+        }
+        Ok(Self(Writer(Arc::new(Mutex::new(Some(Locked { _lock: lock, folder }))))))
+    }
+
+    pub(super) fn writer(&self) -> Writer {
+        self.0.clone()
+    }
+
+    pub(super) fn remove(&self) {
+        self.0.remove();
+    }
+}
+
+impl Drop for Part {
+    fn drop(&mut self) {
+        if self.0.0.try_lock().is_ok_and(|folder| folder.is_none()) {
+            return;
+        }
+        // It may have a million files, and this may be the thread that draws the screen.
+        let writer = self.writer();
+        let Ok(thread) = thread::Builder::new().spawn(move || writer.remove()) else { return self.remove() };
+        let mut removing = REMOVING.lock().unwrap_or_else(PoisonError::into_inner);
+        removing.retain(|thread| !thread.is_finished());
+        removing.push(thread);
+    }
+}
+
+/// Removes the parts whose program has ended. Without a lock, as from an earlier release, that cannot be known.
+fn remove_abandoned(target: &Path) {
+    for entry in fs::read_dir(target).into_iter().flatten().flatten() {
+        let is_part = entry.file_name().to_str().is_some_and(|name| name.starts_with(PREFIX) && name.ends_with(SUFFIX));
+        let (part, lock) = (entry.path(), entry.path().join(LOCK));
+        if is_part
+            && lock.symlink_metadata().is_ok_and(|lock| lock.is_file() && lock.len() > 0)
+            && File::options().write(true).open(&lock).is_ok_and(|lock| lock.try_lock().is_ok())
+            && let Err(error) = fs::remove_dir_all(&part)
+        {
+            tracing::warn!(path = %part.display(), %error, "an unfinished download cannot be removed");
+        }
+    }
+}
+
+/// Waits until the folders of all dropped parts are gone.
+pub fn wait_removed() {
+    let removing = std::mem::take(&mut *REMOVING.lock().unwrap_or_else(PoisonError::into_inner));
+    for thread in removing {
+        // A panic has been reported by its hook.
+        let _ = thread.join();
+    }
+}
+
+impl Writer {
+    fn remove(&self) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).take();
+    }
+
+    /// Runs a short step on the folder, which is not removed meanwhile.
+    pub(super) fn with<T>(&self, step: impl FnOnce(&Path) -> io::Result<T>) -> io::Result<T> {
+        let folder = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        step(folder.as_ref().ok_or_else(|| io::Error::other("the transfer has ended"))?.folder.path())
+    }
+
+    /// Creates a file at a path within the folder. It is marked as a download, and is not executable.
+    pub(super) fn file(&self, within: &Path, mode: u32) -> io::Result<(PathBuf, File)> {
+        let mut options = File::options();
+        #[cfg(unix)]
+        std::os::unix::fs::OpenOptionsExt::mode(&mut options, (mode & 0o666) | 0o600);
+        #[cfg(not(unix))]
+        let _ = mode;
+        self.with(|folder| {
+            let path = folder.join(within);
+            let file = options.write(true).create_new(true).open(&path)?;
+            mark(&path);
+            Ok((path, file))
+        })
+    }
+
+    /// Gives a file or a folder its name, unless that is taken.
+    pub(super) fn move_out(&self, from: &Path, to: &Path) -> io::Result<()> {
+        self.with(|_| {
+            if to.symlink_metadata().is_ok() {
+                return Err(ErrorKind::AlreadyExists.into());
+            }
+            if from.is_dir() {
+                mark(from);
+                return fs::rename(from, to);
+            }
+            // Unlike a rename, a link fails if the name was taken meanwhile. Where there are no hard links, an empty file
+            // reserves the name.
+            fs::hard_link(from, to).or_else(|_| {
+                File::create_new(to)?;
+                fs::rename(from, to).or_else(|error| fs::remove_file(to).and(Err(error)))
+            })
+        })
+    }
+}
+
+/// Tells the system that this came from another machine, so that it warns before it runs it. Not every volume can record that.
+fn mark(path: &Path) {
+    #[cfg(windows)]
+    let marked = {
+        let mut stream = path.as_os_str().to_owned();
+        stream.push(":Zone.Identifier");
+        // Zone 3 is the internet.
+        if path.is_dir() { Ok(()) } else { fs::write(stream, "[ZoneTransfer]\r\nZoneId=3\r\n") }
+    };
+    #[cfg(target_os = "macos")]
+    let marked = {
+        // The fields are flags, time, program, and an optional id.
+        let value = format!("0081;{:08x};distchat;", jiff::Timestamp::now().as_second());
+        rustix::fs::setxattr(path, "com.apple.quarantine", value.as_bytes(), rustix::fs::XattrFlags::empty())
+    };
+    #[cfg(any(windows, target_os = "macos"))]
+    if let Err(error) = marked {
+        tracing::info!(path = %path.display(), %error, "a saved file is not marked as a download");
+    }
+    #[cfg(not(any(windows, target_os = "macos")))]
+    let _ = path;
+}
+
+/// Calls `create` with a name, and then with numbered ones for as long as they are taken.
+pub(super) fn with_free_name<T>(name: &str, create: impl FnMut(String) -> io::Result<T>) -> io::Result<T> {
+    let is_taken =
+        |result: &io::Result<T>| result.as_ref().is_err_and(|error| error.kind() == ErrorKind::AlreadyExists);
+    numbered(name).map(create).find(|result| !is_taken(result)).unwrap_or(Err(ErrorKind::AlreadyExists.into()))
+}
+
+/// Returns a name, and then the same with a number before the extension: `a (1).tar.gz`.
+pub(super) fn numbered(name: &str) -> impl Iterator<Item = String> {
+    let (stem, extension) = name.split_at(name.rfind(".tar.").or(name.rfind('.')).unwrap_or(name.len()));
+    std::iter::once(name.to_owned()).chain((1..NUMBERS).map(move |number| format!("{stem} ({number}){extension}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_abandoned_parts_are_removed() {
+        let (target, elsewhere) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let running = Part::create(target.path()).unwrap();
+        let (content, _) = running.writer().file(Path::new("content"), 0o666).unwrap();
+        let [killed, released] =
+            ["killed", "released"].map(|name| target.path().join(format!("{PREFIX}{name}{SUFFIX}")));
+        for part in [&killed, &released] {
+            fs::create_dir(part).unwrap();
+            fs::write(part.join("content"), "half").unwrap();
+        }
+        fs::write(killed.join(LOCK), "\n").unwrap();
+        for folder in [&elsewhere, &target] {
+            Part::create(folder.path()).unwrap().remove();
+        }
+        assert_eq!([content, killed, released].map(|path| path.exists()), [true, false, true]);
+        running.remove();
+    }
+}

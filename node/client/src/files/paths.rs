@@ -1,0 +1,248 @@
+//! Paths as people type them into a chat, or as terminals paste them when a file is dropped: in quotes, with
+//! backslashes, or as a `file://` URL.
+
+use std::path::{Component, Path, PathBuf};
+
+use super::exclusion::Exclusion;
+use super::pattern::{self, fold};
+use super::selection::{self, Filter};
+use crate::rpc::Problem;
+
+/// How many names are offered for a completion.
+const COMPLETIONS: usize = 200;
+
+/// The argument of `/share`.
+#[derive(Debug, Default)]
+pub(super) struct Split {
+    pub(super) paths: Vec<PathBuf>,
+    pub(super) caption: String,
+    pub(super) filter: Filter,
+    /// Whether a path came from a pattern.
+    pub(super) has_pattern: bool,
+    /// The other reading, if the caption begins with names of files: those, and what follows them.
+    pub(super) doubt: Option<(Vec<PathBuf>, String)>,
+}
+
+/// Splits the argument of `/share` into paths, options and a caption. Blocks.
+///
+/// A path with spaces needs no quotes if it exists. A folder is never guessed: it is the only path and has no caption, or
+/// it stands in quotes. Relative paths and patterns after the first path count if `--` follows them, or if the first
+/// is a pattern and there is no caption: otherwise they may be the first words of the caption.
+pub(super) fn split(text: &str) -> Result<Split, Problem> {
+    let mut split = Split::default();
+    let text = options(text, &mut split.filter)?;
+    if text.is_empty() {
+        return Err(Problem::new("usage", "/share needs a path"));
+    }
+    let literal = prefixes(text).map(|(path, rest)| (expand(path), rest)).find(|(path, _)| path.exists());
+    let matched = || prefixes(text).map(|(path, rest)| (expand(path), rest)).find(|(path, _)| matches_files(path));
+    let readings = || prefixes(text).map(|(path, rest)| (expand(path), rest)).chain([word(text)]);
+    let alike = || readings().find_map(|(path, rest)| Some((pattern::lookalike(&path)?, rest)));
+    let (first, rest) =
+        literal.or_else(matched).or_else(|| (!word(text).0.exists()).then(alike)?).unwrap_or_else(|| word(text));
+    let mut rest = options(rest, &mut split.filter)?;
+    if first.is_dir() && !rest.is_empty() && !is_quoted(text) {
+        let why = format!(
+            "there is no file {text}, so nothing was shared; to share the folder {} with a caption, put it in quotes",
+            first.display()
+        );
+        return Err(Problem::new("unreadable", why));
+    }
+    split.paths = selection::expand(first.clone())?;
+    split.has_pattern = split.paths != [first];
+    let (mut guessed, mut caption, is_list) = (Vec::new(), rest, split.has_pattern);
+    while let Some((paths, after)) = further(rest) {
+        let is_named = is_list || paths == [word(rest).0];
+        let is_certain = is_named && guessed.is_empty() && paths.iter().all(|path| path.is_absolute());
+        rest = options(after, &mut split.filter)?;
+        guessed.extend(paths);
+        if is_certain {
+            split.paths.append(&mut guessed);
+            caption = rest;
+        }
+    }
+    if let Some(option) = stray_option(rest).filter(|_| !rest.starts_with("-- ")) {
+        let hint =
+            "--exclude and --skip-unreadable stand before the caption, and -- before a caption that has an option";
+        return Err(Problem::new("usage", format!("{option} is not understood here, so nothing was shared: {hint}")));
+    }
+    let is_several = is_list || !guessed.is_empty();
+    match rest.strip_prefix("-- ").or((rest == "--" || rest.is_empty() && is_list).then_some("")) {
+        Some(after) if is_several || further(after).is_some() || stray_option(after).is_some() => {
+            split.paths.append(&mut guessed);
+            caption = after;
+        }
+        _ if split.has_pattern && word(rest).0.to_string_lossy().contains("*.") => {
+            return Err(selection::no_match(&word(rest).0));
+        }
+        _ => split.doubt = (!guessed.is_empty()).then(|| (guessed, rest.to_owned())),
+    }
+    Ok(Split { caption: caption.trim().to_owned(), ..split })
+}
+
+/// Finds a word of a caption that is rather a mistyped or misplaced option.
+fn stray_option(caption: &str) -> Option<&str> {
+    let ours = ["--excl", "--exlu", "--skip-unreadable", "--remove-position"];
+    caption.split_whitespace().find(|word| ours.iter().any(|ours| word.starts_with(ours)))
+}
+
+/// Reads the files that the next word stands for, if there are any.
+fn further(text: &str) -> Option<(Vec<PathBuf>, &str)> {
+    let (path, after) = word(text);
+    if path.exists() {
+        return (!path.is_dir() || path.is_absolute() && is_quoted(text)).then(|| (vec![path], after));
+    }
+    // In a caption, `*this*` is emphasis, and `why?` a question.
+    let is_pattern = path.extension().is_some() || path.components().count() > 1;
+    Some((pattern::files(&path), after)).filter(|(paths, _)| is_pattern && !paths.is_empty())
+}
+
+fn matches_files(path: &Path) -> bool {
+    !pattern::files(path).is_empty()
+}
+
+/// Reads the options with which a text begins, and returns the rest.
+fn options<'a>(mut text: &'a str, filter: &mut Filter) -> Result<&'a str, Problem> {
+    loop {
+        let (option, after) = raw_word(text);
+        text = match option.split_once('=').unwrap_or((&option, "")) {
+            ("--skip-unreadable", "") => {
+                filter.skips_unreadable = true;
+                after
+            }
+            ("--remove-position", "") => {
+                let why = "--remove-position is not understood here, so nothing was shared: the full-screen chat asks about \
+                           a position, and `distchat share` has the option";
+                return Err(Problem::new("usage", why));
+            }
+            ("--exclude", value) => {
+                let (value, after) = if value.is_empty() { raw_word(after) } else { (value.to_owned(), after) };
+                filter.excluded.push(Exclusion::new(&value)?);
+                after
+            }
+            _ => return Ok(text.trim()),
+        };
+    }
+}
+
+/// Returns each way to cut a text at a space or at its end, the longest start first.
+pub(super) fn prefixes(text: &str) -> impl Iterator<Item = (&str, &str)> {
+    text.match_indices(' ').map(|(at, _)| at).chain([text.len()]).rev().map(|at| text.split_at(at))
+}
+
+/// Whether the first word says where it ends.
+fn is_quoted(text: &str) -> bool {
+    ["'", "\"", "file://"].iter().any(|start| text.trim_start().starts_with(start))
+}
+
+/// Whether a text begins with a path that cannot be the name of a shared file: `/a`, `~/a`, `./a` or `..`.
+pub fn is_place(text: &str) -> bool {
+    word(text).0.components().next().is_some_and(|first| !matches!(first, Component::Normal(_)))
+}
+
+/// Whether a text looks like the path of a dropped file.
+pub fn is_dropped(text: &str) -> bool {
+    let (path, _) = word(text);
+    !text.contains('\n') && !text.starts_with("//") && path.is_absolute() && path.components().count() > 2
+}
+
+/// Returns the paths that begin with the typed one. Blocks.
+pub fn complete(typed: &str) -> Vec<String> {
+    let (folder, start) = typed.split_at(typed.rfind(std::path::is_separator).map_or(0, |at| at + 1));
+    let entries = std::fs::read_dir(if folder.is_empty() { ".".into() } else { expand(folder) });
+    let fitting = entries.into_iter().flatten().flatten().filter_map(|entry| {
+        let name = entry.file_name().into_string().ok()?;
+        let is_hidden = name.starts_with('.') && start.is_empty();
+        let fits = fold(&name).starts_with(&fold(start)) && !name.contains(char::is_control);
+        (fits && !is_hidden).then(|| format!("{folder}{name}{}", if entry.path().is_dir() { "/" } else { "" }))
+    });
+    let mut paths: Vec<String> = fitting.collect();
+    paths.sort();
+    paths.truncate(COMPLETIONS);
+    paths
+}
+
+/// Returns the path in the home directory, if it begins with `~`.
+pub fn in_home(path: &Path) -> Option<PathBuf> {
+    Some(std::env::home_dir()?.join(path.strip_prefix("~").ok()?))
+}
+
+/// Reads one path as a shell would, and returns the rest.
+pub(super) fn word(text: &str) -> (PathBuf, &str) {
+    let (word, rest) = raw_word(text);
+    (expand(&word), rest)
+}
+
+pub(super) fn raw_word(text: &str) -> (String, &str) {
+    let (mut chars, mut word, mut quote) = (text.trim_start().chars(), String::new(), None);
+    while let Some(c) = chars.next() {
+        match (c, quote) {
+            ('\'' | '"', None) => quote = Some(c),
+            _ if Some(c) == quote => quote = None,
+            ('\\', None) if !cfg!(windows) => word.extend(chars.next()),
+            (_, None) if c.is_ascii_whitespace() => break,
+            _ => word.push(c),
+        }
+    }
+    (word, chars.as_str())
+}
+
+pub(super) fn expand(word: &str) -> PathBuf {
+    let Some(url) = word.strip_prefix("file://") else { return in_home(word.as_ref()).unwrap_or(word.into()) };
+    let mut parts = url.strip_prefix(if cfg!(windows) { "/" } else { "localhost" }).unwrap_or(url).split('%');
+    let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
+    for part in parts {
+        let escape = part.split_at_checked(2).and_then(|(hex, rest)| Some((u8::from_str_radix(hex, 16).ok()?, rest)));
+        let (byte, rest) = escape.unwrap_or((b'%', part));
+        bytes.push(byte);
+        bytes.extend(rest.bytes());
+    }
+    String::from_utf8_lossy(&bytes).into_owned().into()
+}
+
+#[cfg(test)]
+#[cfg(unix)]
+mod tests {
+    use super::*;
+
+    fn split(text: &str) -> (Vec<PathBuf>, String) {
+        let split = super::split(text).unwrap();
+        (split.paths, split.caption)
+    }
+
+    #[test]
+    fn folder_is_never_guessed() {
+        let folder = tempfile::tempdir().unwrap();
+        let (at, file) = (folder.path().display(), folder.path().join("a"));
+        std::fs::write(&file, "").unwrap();
+        for text in [format!("{at} howto.pfd"), format!("{at}/ a"), format!("{at} {at}/a")] {
+            assert!(super::split(&text).is_err(), "{text}");
+        }
+        assert_eq!(split(&format!("{at}/a {at} is full")), (vec![file.clone()], format!("{at} is full")));
+        assert_eq!(split(&format!("{at}/a '{at}'")).0, [&file, folder.path()]);
+        assert_eq!(split(&format!("'{at}' all")), (vec![folder.path().to_owned()], "all".to_owned()));
+        assert_eq!(split(&at.to_string()).0, [folder.path()]);
+    }
+
+    #[test]
+    fn typed_and_dropped_paths_are_understood() {
+        let folder = tempfile::tempdir().unwrap();
+        let at = folder.path().display();
+        let [one, two] = ["Bob's 写真.png", "b"].map(|name| folder.path().join(name));
+        [&one, &two].iter().for_each(|path| std::fs::write(path, "").unwrap());
+        for form in [
+            format!("{at}/Bob's 写真.png"),
+            format!(r"{at}/Bob\'s\ 写真.png"),
+            format!(r"'{at}/Bob'\''s 写真.png'"),
+            format!("\"{at}/Bob's 写真.png\""),
+            format!("file://{at}/Bob%27s%20%E5%86%99真.png"),
+        ] {
+            assert!(is_dropped(&form), "{form}");
+            assert_eq!(split(&format!("{form} it's  me")), (vec![one.clone()], "it's  me".to_owned()), "{form}");
+            assert_eq!(split(&format!("{form} {at}/b ")), (vec![one.clone(), two.clone()], String::new()), "{form}");
+        }
+        assert_eq!(split("missing caption"), (vec!["missing".into()], "caption".to_owned()));
+        assert!(!["/help", "and/or", "// a/b"].into_iter().any(is_dropped));
+        assert_eq!(complete(&format!("{at}/bo")), [format!("{at}/Bob's 写真.png")]);
+    }
+}

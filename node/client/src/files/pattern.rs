@@ -1,0 +1,86 @@
+//! Names and patterns as people type them. It does not matter whether an accent is a character of its own, or which kind
+//! of space a name has. Case matters only where it keeps the user's files from being shared.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use unicode_normalization::UnicodeNormalization;
+
+/// A name with `*`, `?` or `[a-z]`. None of these stands for a `/`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Pattern {
+    glob: glob::Pattern,
+    ignores_case: bool,
+}
+
+impl Pattern {
+    pub(super) fn new(text: &str) -> Option<Self> {
+        Some(Self { glob: glob::Pattern::new(&fold(text)).ok()?, ignores_case: true })
+    }
+
+    /// Returns the pattern that a word is, if it has a wildcard.
+    pub(super) fn in_word(word: &str) -> Option<Self> {
+        word.contains(['*', '?', '[']).then(|| Self::new(word)).flatten()
+    }
+
+    /// The same for the user's own files, where case matters as it does to the system.
+    fn for_disk(word: &str) -> Option<Self> {
+        let pattern = Self::in_word(word)?;
+        if cfg!(any(windows, target_os = "macos")) {
+            return Some(pattern);
+        }
+        Some(Self { glob: glob::Pattern::new(&as_typed(word)).ok()?, ignores_case: false })
+    }
+
+    pub(super) fn matches(&self, name: &str) -> bool {
+        let options = glob::MatchOptions { require_literal_separator: true, ..glob::MatchOptions::new() };
+        self.glob.matches_with(&if self.ignores_case { fold(name) } else { as_typed(name) }, options)
+    }
+}
+
+pub fn fold(name: &str) -> String {
+    as_typed(&name.to_lowercase())
+}
+
+/// Returns what somebody types who reads a name. macOS has a narrow space in the name of every screenshot.
+fn as_typed(name: &str) -> String {
+    let key = |c: char| match c {
+        '\u{ad}' | '\u{200b}' | '\u{2060}' | '\u{feff}' => None,
+        '\u{2010}'..='\u{2014}' | '\u{2212}' => Some('-'),
+        '\u{2018}' | '\u{2019}' => Some('\''),
+        _ if c.is_whitespace() => Some(' '),
+        _ => Some(c),
+    };
+    name.chars().filter_map(key).nfc().collect()
+}
+
+/// Returns the one file whose name looks like that of a path to nothing. Blocks.
+pub(super) fn lookalike(path: &Path) -> Option<PathBuf> {
+    let typed = as_typed(path.file_name()?.to_str()?);
+    let names = fs::read_dir(Path::new(".").join(path.parent()?)).ok()?.flatten().map(|entry| entry.file_name());
+    let mut alike = names.filter(|name| name.to_str().is_some_and(|name| as_typed(name) == typed));
+    Some(path.with_file_name(alike.next()?)).filter(|found| alike.next().is_none() && found.is_file())
+}
+
+/// Returns the files that a path with wildcards stands for, by name. As in a shell, a hidden name needs its dot. Folders
+/// are left out, because they are never guessed. Blocks.
+pub fn files(path: &Path) -> Vec<PathBuf> {
+    let mut found = vec![PathBuf::new()];
+    for part in path.components() {
+        let word = part.as_os_str().to_string_lossy();
+        let pattern = Pattern::for_disk(&word);
+        let below = |folder: &PathBuf| match &pattern {
+            Some(pattern) if !folder.join(part).exists() => {
+                let entries = fs::read_dir(Path::new(".").join(folder)).into_iter().flatten().flatten();
+                let fits = |name: &str| pattern.matches(name) && (word.starts_with('.') || !name.starts_with('.'));
+                let names = entries.map(|entry| entry.file_name()).filter(|name| fits(&name.to_string_lossy()));
+                names.map(|name| folder.join(name)).collect()
+            }
+            _ => vec![folder.join(part)],
+        };
+        found = found.iter().flat_map(below).collect();
+    }
+    found.retain(|path| path.is_file());
+    found.sort();
+    found
+}

@@ -1,0 +1,198 @@
+//! Gets the verified content of a file from the node, piece by piece.
+//!
+//! Pieces are read from the node's copy on disk. If that fails, or the node is of an earlier release or has no disk, the node
+//! passes them on itself. That takes several times as long, but has a damaged copy repaired.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use distchat_node::{CopyOnDisk, CopyReader, FileError, FileState, MAX_READ, SharedFile};
+use tokio::sync::mpsc;
+use tokio::time::{Instant, sleep};
+
+use super::{Progress, blocking};
+use crate::rpc::{Problem, Room};
+
+/// How often the fetch is looked at.
+const POLL_INTERVAL: Duration = Duration::from_millis(40);
+/// After how long without a holder the user is told. A node that has just started has not met its peers yet.
+pub(super) const NO_HOLDER: Duration = Duration::from_secs(3);
+/// How many seconds before the expected end of a fetch saving begins. A kill leaves behind what is being saved, so that
+/// must not take the hours that a fetch may.
+const HEAD_START: u64 = 10;
+/// A smaller file is saved in no time, and only after its fetch.
+const LARGE: u64 = 32 << 20;
+/// The length of all pieces but the last.
+const PIECE: u64 = MAX_READ as u64;
+/// How many pieces are read before the fetch is looked at again.
+const ROUND: usize = 64;
+
+/// An offset, and the bytes that stand there.
+pub(super) type Piece = (u64, Vec<u8>);
+
+/// Why not all pieces were sent.
+pub(super) enum Stop {
+    /// The fetch waits, or has become slow.
+    Stalled,
+    Failed(Problem),
+}
+
+impl From<Problem> for Stop {
+    fn from(problem: Problem) -> Self {
+        Self::Failed(problem)
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Fetch {
+    Stalled,
+    GoesOn,
+    EndsSoon,
+    Held,
+}
+
+pub(super) struct Pieces<'a, P> {
+    room: &'a Room,
+    file: &'a SharedFile,
+    /// Before this, the file is not reported to have no holder.
+    patient_until: Instant,
+    progress: P,
+    fetch: Fetch,
+    copy: Option<Arc<CopyReader>>,
+}
+
+impl<'a, P: FnMut(Progress) -> Result<(), Problem>> Pieces<'a, P> {
+    pub(super) fn new(room: &'a Room, file: &'a SharedFile, patient_until: Instant, progress: P) -> Self {
+        Self { room, file, patient_until, progress, fetch: Fetch::Stalled, copy: None }
+    }
+
+    /// Waits until the node holds the file. If the pieces may come `in_any_order`, waits only until it soon will.
+    pub(super) async fn fetch(&mut self, in_any_order: bool) -> Result<(), Problem> {
+        self.room.fetch_file(self.file.key).await?;
+        loop {
+            match self.follow_fetch().await? {
+                Fetch::Held => return Ok(()),
+                Fetch::EndsSoon if in_any_order && self.file.size >= LARGE => return Ok(()),
+                _ => sleep(POLL_INTERVAL).await,
+            }
+        }
+    }
+
+    /// Sends each piece once, after [`Self::fetch`]. The last one is sent only when the node holds all. Ends early if the
+    /// receiver has failed, or has reached the end of an archive.
+    pub(super) async fn send(&mut self, to: mpsc::Sender<Piece>) -> Result<(), Stop> {
+        let (mut sent, until) = (BTreeSet::new(), Instant::now() + Duration::from_secs(6 * HEAD_START));
+        while self.fetch != Fetch::Held && !to.is_closed() {
+            if self.send_arrived(&to, &mut sent).await < ROUND {
+                sleep(POLL_INTERVAL).await;
+            }
+            match self.follow_fetch().await? {
+                Fetch::Stalled => return Err(Stop::Stalled),
+                Fetch::GoesOn if Instant::now() > until => return Err(Stop::Stalled),
+                _ => {}
+            }
+        }
+        if self.copy.is_none() && self.file.size > PIECE {
+            self.open_copy().await;
+        }
+        let mut done = sent.len() as u64 * PIECE;
+        for offset in (0..self.file.size).step_by(MAX_READ) {
+            if sent.contains(&offset) {
+                continue;
+            }
+            let Ok(place) = to.reserve().await else { break };
+            if offset + PIECE >= self.file.size {
+                // An open copy can still be read when its file is deleted.
+                self.state().await?;
+            }
+            let bytes = self.read(offset).await?;
+            done += bytes.len() as u64;
+            place.send((offset, bytes));
+            (self.progress)(Progress::Saving(done))?;
+        }
+        Ok(())
+    }
+
+    async fn state(&mut self) -> Result<FileState, Problem> {
+        Ok(self.room.files_among(vec![self.file.key]).await?.pop().ok_or(FileError::Unknown)?.state)
+    }
+
+    /// Asks how far the fetch has come, and reports that.
+    async fn follow_fetch(&mut self) -> Result<Fetch, Problem> {
+        let state = self.state().await?;
+        let left = |done| self.file.size.saturating_sub(done);
+        self.fetch = match state {
+            FileState::Held => Fetch::Held,
+            FileState::Fetching { done, rate } if left(done) < rate.saturating_mul(HEAD_START) => Fetch::EndsSoon,
+            FileState::Fetching { .. } => Fetch::GoesOn,
+            _ => Fetch::Stalled,
+        };
+        match state {
+            FileState::Held => {}
+            FileState::Failed { code, message } => return Err(Problem { code: code.into(), message }),
+            // The node may be another one by now.
+            FileState::Remote => self.room.fetch_file(self.file.key).await?,
+            FileState::Waiting { .. } if Instant::now() > self.patient_until => (self.progress)(Progress::NoHolder)?,
+            FileState::Waiting { .. } => {}
+            state => {
+                self.patient_until = Instant::now() + NO_HOLDER;
+                (self.progress)(Progress::Fetching(state))?;
+            }
+        }
+        Ok(self.fetch)
+    }
+
+    /// Sends pieces that have arrived in the copy. Adds their offsets to `sent`, and returns how many they are.
+    async fn send_arrived(&mut self, to: &mpsc::Sender<Piece>, sent: &mut BTreeSet<u64>) -> usize {
+        let held = self.open_copy().await.map(|copy| copy.held).unwrap_or_default();
+        let whole = held.iter().flat_map(|range| range.start.div_ceil(PIECE)..range.end / PIECE);
+        let is_due = |offset: &u64| offset + PIECE < self.file.size && !sent.contains(offset);
+        let due: Vec<u64> = whole.map(|number| number * PIECE).filter(is_due).take(ROUND).collect();
+        let before = sent.len();
+        for offset in due {
+            let Ok(place) = to.reserve().await else { break };
+            let Some(bytes) = self.read_copy(offset).await else { break };
+            place.send((offset, bytes));
+            sent.insert(offset);
+        }
+        sent.len() - before
+    }
+
+    /// Asks the node for its copy, and opens that unless it is open.
+    async fn open_copy(&mut self) -> Option<CopyOnDisk> {
+        let asked = self.room.file_on_disk(self.file.key).await;
+        let copy = asked.inspect_err(|problem| tracing::debug!(%problem, "the node does not name its copy")).ok()??;
+        if self.copy.is_none() {
+            let (path, file) = (copy.path.clone(), self.file.clone());
+            let opened = blocking(move || Ok(CopyReader::open(&path, &file))).await.ok()?;
+            let opened = opened.inspect_err(|error| tracing::debug!(%error, "the node's copy cannot be opened"));
+            self.copy = Some(Arc::new(opened.ok()?));
+        }
+        Some(copy)
+    }
+
+    /// After a failure the copy is closed, because the node may have begun another one.
+    async fn read_copy(&mut self, offset: u64) -> Option<Vec<u8>> {
+        let copy = self.copy.take()?;
+        let (copy, bytes) = blocking(move || Ok(copy.read(offset).ok().map(|bytes| (copy, bytes)))).await.ok()??;
+        self.copy = Some(copy);
+        Some(bytes)
+    }
+
+    async fn read(&mut self, offset: u64) -> Result<Vec<u8>, Problem> {
+        loop {
+            if let Some(bytes) = self.read_copy(offset).await {
+                return Ok(bytes);
+            }
+            match self.room.read_file(self.file.key, offset).await {
+                Err(problem) if [FileError::Damaged.code(), FileError::NotHeld.code()].contains(&&*problem.code) => {
+                    self.patient_until = Instant::now() + NO_HOLDER;
+                    self.fetch(false).await?;
+                    self.open_copy().await;
+                }
+                read => return Ok(read?.0),
+            }
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! What users are told about files, as text and as JSON.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use distchat_node::{AuthorId, ByteSize, FileState, FileStatus, RoomName, SharedFile};
+use serde_json::{Value, json};
+
+use crate::clock::{self, Clock};
+use crate::escape::{visible, visible_start};
+use crate::text::fold::name;
+
+#[derive(Clone, Debug)]
+pub enum FileReport {
+    /// A file has become part of a room.
+    Arrived { room: RoomName, file: SharedFile },
+    /// The state of a fetch has changed.
+    Transfer { room: RoomName, status: FileStatus },
+    /// The user has shared a file.
+    Shared { room: RoomName, file: SharedFile },
+    /// The others who hold a file.
+    Holders { room: RoomName, file: SharedFile, holders: Vec<AuthorId> },
+    /// A fetch waits, since nobody who holds the file is online.
+    NoHolder { room: RoomName, file: SharedFile },
+    /// The user has saved a file, or unpacked it into this folder.
+    Saved { room: RoomName, file: SharedFile, path: PathBuf },
+    /// One of several files was not saved again, since the folder has it.
+    Present { room: RoomName, file: SharedFile, path: PathBuf },
+    /// The files of a room, and the names of their senders.
+    List { room: RoomName, files: Vec<FileStatus>, nicks: BTreeMap<AuthorId, String> },
+}
+
+impl FileReport {
+    /// Returns the lines of data, escaped, and a notice, which is not.
+    pub fn text(&self, clock: &Clock) -> (Vec<String>, Option<String>) {
+        let notice = match self {
+            // Its line is shown, and whoever has asked for it is told the rest.
+            Self::Arrived { .. } | Self::Transfer { .. } => return (vec![], None),
+            Self::Shared { room, file } => {
+                format!("shared {} ({}) in {room}; its id is {}", file.name, ByteSize(file.size), file.key.id.short())
+            }
+            Self::Holders { file, holders, .. } => format!("others who hold {}: {}", file.name, holders.len()),
+            Self::NoHolder { file, .. } => {
+                format!("nobody who has {} is online; the download continues when somebody is", file.name)
+            }
+            Self::Saved { path, .. } => format!("saved {}", path.display()),
+            Self::Present { path, .. } => format!("{} is there already", path.display()),
+            Self::List { room, files, .. } if files.is_empty() => format!("{room} has no files"),
+            Self::List { files, nicks, .. } => {
+                return (files.iter().map(|status| row(status, nicks.get(&status.file.author), clock)).collect(), None);
+            }
+        };
+        (vec![], Some(notice))
+    }
+
+    pub fn json(&self) -> Value {
+        let (event, room, object, more) = match self {
+            Self::Arrived { room, file } => ("file", room, object(file), json!({})),
+            Self::Transfer { room, status } => ("transfer", room, object(&status.file), json!(status.state)),
+            Self::Shared { room, file } => ("shared", room, object(file), json!({})),
+            Self::Holders { room, file, holders } => ("holders", room, object(file), json!({"holders": holders})),
+            Self::NoHolder { room, file } => ("no_holder", room, object(file), json!({})),
+            Self::Saved { room, file, path } => ("saved", room, object(file), json!({"path": path.to_string_lossy()})),
+            Self::Present { room, file, path } => {
+                ("saved", room, object(file), json!({"path": path.to_string_lossy(), "existed": true}))
+            }
+            Self::List { room, files, .. } => {
+                let listed = |FileStatus { file, state, earlier, .. }: &FileStatus| {
+                    let earlier = earlier.as_ref().map_or(json!({}), |room| json!({"earlier": room}));
+                    merge([object(file), json!(state), earlier])
+                };
+                let files: Value = files.iter().map(listed).collect();
+                ("files", room, json!({"files": files}), json!({}))
+            }
+        };
+        merge([json!({"event": event, "room": room}), object, more])
+    }
+}
+
+fn object(SharedFile { key, author, name, size, root, media_type, caption, .. }: &SharedFile) -> Value {
+    let time = clock::rfc3339(key.time.millis());
+    json!({
+        "id": key.id, "author": author, "time": time, "name": name, "size": size, "hash": root,
+        "media_type": media_type, "caption": caption,
+    })
+}
+
+fn merge<const N: usize>(objects: [Value; N]) -> Value {
+    Value::Object(objects.iter().filter_map(Value::as_object).flat_map(Clone::clone).collect())
+}
+
+fn row(FileStatus { file, state, .. }: &FileStatus, nick: Option<&String>, clock: &Clock) -> String {
+    let state = match state {
+        FileState::Held => "here".to_owned(),
+        FileState::Fetching { done, .. } => format!("{} %", percent(*done, file.size)),
+        FileState::Queued => "queued".to_owned(),
+        FileState::Waiting { .. } => "waiting".to_owned(),
+        FileState::Failed { code, .. } if code != "cancelled" => "failed".to_owned(),
+        _ => "-".to_owned(),
+    };
+    let (id, size, at) = (file.key.id.short(), ByteSize(file.size), file.key.time.millis());
+    let who = nick.map_or_else(|| file.author.short(), |nick| name(nick));
+    let what = format!("{} <{who}> {}", visible(&file.name), visible_start(&file.caption, 200));
+    format!("{id}  {}  {size:>6}  {state:<7}  {}", clock.date_time(at), what.trim_end())
+}
+
+pub fn percent(done: u64, of: u64) -> u64 {
+    done.saturating_mul(100) / of.max(1)
+}
+
+/// Says how fast a transfer is, and how long it will take.
+pub fn pace(left: u64, rate: u64) -> String {
+    let time = match left.checked_div(rate) {
+        None => return "starting".to_owned(),
+        Some(seconds @ ..100) => format!("{} s", seconds + 1),
+        Some(seconds @ ..6000) => format!("{} min", seconds.div_ceil(60)),
+        Some(seconds) => format!("{} h", seconds.div_ceil(3600)),
+    };
+    format!("{}/s, {time} left", ByteSize(rate))
+}

@@ -1,0 +1,73 @@
+//! What is never shared: a profile, and its backup. Everything here that takes a path blocks.
+//!
+//! A profile has a key, secrets, and the archive itself while that grows. It is known by its files, so this holds for all
+//! profiles, wherever they are and whichever process uses them.
+//!
+//! The invariant: a path is checked before it is opened. A process that closes any descriptor of a file loses its POSIX locks
+//! on it, and without them another program would delete the write-ahead log of the running history.
+
+use std::fs::{self, File, Metadata};
+use std::io::{self, Read};
+use std::path::Path;
+
+use super::source::unreadable;
+use crate::rpc::Problem;
+
+/// A key is 64 digits, and perhaps the end of a line.
+const KEY_SIZES: std::ops::RangeInclusive<u64> = 64..=66;
+/// How a backup begins: with the name of its first entry.
+const BACKUP: &[u8] = b"distchat-backup.json\0";
+
+/// Refuses a path that leads to a profile, or into one.
+pub(super) fn check_outside(path: &Path) -> Result<(), Problem> {
+    // A pipe has no real path.
+    path.canonicalize().iter().flat_map(|real| real.ancestors()).try_for_each(check_no_profile)
+}
+
+/// Refuses an upload that has the name and size of a key, or of a file of this profile. A browser does not tell the path.
+pub fn check_upload(profile: Option<&Path>, name: &str, size: u64) -> Result<(), Problem> {
+    let mut files = profile.and_then(|profile| fs::read_dir(profile).ok()).into_iter().flatten().flatten();
+    let is_it = |file: fs::DirEntry| file.file_name() == name && file.metadata().is_ok_and(|file| file.len() == size);
+    if (name == "key" && KEY_SIZES.contains(&size)) || files.any(is_it) {
+        return Err(Problem::new(
+            "in-profile",
+            format!("{name} is a file of a profile, with its key and its private rooms"),
+        ));
+    }
+    Ok(())
+}
+
+pub fn check_no_profile(folder: &Path) -> Result<(), Problem> {
+    let has = |name| folder.join(name).is_file();
+    let is_key = |file: Metadata| file.is_file() && KEY_SIZES.contains(&file.len());
+    let has_key = || fs::metadata(folder.join("key")).is_ok_and(is_key);
+    if !(has_key() && ["lock", "history.sqlite3", "account.cbor", "private.cbor"].into_iter().any(has)) {
+        return Ok(());
+    }
+    let why = format!(
+        "{} is a profile, with its key and its private rooms, so nothing was shared: choose something outside of it, or a \
+         folder without it",
+        folder.display()
+    );
+    Err(Problem::new("in-profile", why))
+}
+
+/// Reads enough for [`check_start`].
+pub(super) fn read_start(from: impl Read) -> io::Result<Vec<u8>> {
+    let mut start = Vec::new();
+    from.take(BACKUP.len() as u64).read_to_end(&mut start).map(|_| start)
+}
+
+/// Refuses content that begins as a backup does.
+pub fn check_start(name: impl std::fmt::Display, start: &[u8]) -> Result<(), Problem> {
+    if !start.starts_with(BACKUP) {
+        return Ok(());
+    }
+    let why = format!("{name} is a backup of a profile, with its key and its private rooms, so nothing was shared");
+    Err(Problem::new("in-profile", why))
+}
+
+/// Refuses a file that is a backup. It must be outside of all profiles.
+pub(super) fn check_no_backup(file: &Path) -> Result<(), Problem> {
+    check_start(file.display(), &File::open(file).and_then(read_start).map_err(unreadable(file))?)
+}

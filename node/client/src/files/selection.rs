@@ -1,0 +1,193 @@
+//! Which of the user's files are shared, and which are left out. Everything here blocks.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File, Metadata};
+use std::io;
+use std::path::{Path, PathBuf};
+
+use super::exclusion::{self, Exclusion, Names};
+use super::pattern::{self, Pattern};
+use super::source::{Source, unreadable};
+use super::{secrets, some};
+use crate::rpc::Problem;
+
+/// How many files are named in a notice.
+const NAMED: usize = 8;
+
+/// What is left out.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Filter {
+    pub(super) excluded: Vec<Exclusion>,
+    pub(super) skips_unreadable: bool,
+}
+
+/// What a walk finds at a path.
+pub(super) enum Found {
+    Entry(Metadata),
+    /// By these exclusions, as they were typed.
+    Excluded(Vec<String>),
+    Unreadable(io::Error),
+}
+
+/// The paths that the user may not expect to go, or to stay.
+#[derive(Debug, Default)]
+pub struct Notes {
+    /// These do go.
+    pub(super) hidden: Vec<String>,
+    excluded: Vec<String>,
+    pub(super) unreadable: Vec<String>,
+    /// The exclusions that have matched something.
+    used: BTreeSet<String>,
+}
+
+impl Filter {
+    /// Blocks.
+    pub fn new(excluded: &[String], skips_unreadable: bool) -> Result<Self, Problem> {
+        let excluded = excluded.iter().map(|typed| Exclusion::new(typed)).collect::<Result<_, _>>()?;
+        Ok(Self { excluded, skips_unreadable })
+    }
+
+    /// Returns [`Found::Excluded`], if that is so.
+    fn exclusion(&self, names: &Names<'_>) -> Option<Found> {
+        let matching = self.excluded.iter().filter(|exclusion| exclusion.matches(names));
+        let by: Vec<String> = matching.map(|exclusion| exclusion.typed.clone()).collect();
+        (!by.is_empty()).then_some(Found::Excluded(by))
+    }
+
+    /// Looks at all paths before any is shared, so that a problem with one shares nothing.
+    pub fn select(&self, paths: &[PathBuf]) -> Result<(Vec<Source>, Notes), Problem> {
+        let (mut sources, mut notes) = (Vec::new(), Notes::default());
+        for path in paths {
+            // Of a single folder, the user means what is in it.
+            let may_be_excluded = path.is_file() || paths.len() > 1 && path.is_dir() && path.file_name().is_some();
+            let plain = path.components().as_path();
+            let names = Names { path: plain, within: plain, real: &exclusion::real(path) };
+            if let Some(excluded) = self.exclusion(&names).filter(|_| may_be_excluded) {
+                notes.record("".as_ref(), path, &excluded);
+                continue;
+            }
+            secrets::check_outside(path)?;
+            if let Some(error) = path.is_file().then(|| File::open(path).err()).flatten() {
+                if paths.len() == 1 {
+                    return Err(unreadable(path)(error));
+                }
+                notes.record(path, path, &Found::Unreadable(error));
+            } else {
+                sources.push(Source::at(path.clone(), self, &mut notes)?);
+            }
+        }
+        if sources.is_empty() {
+            return Err(Problem::new(
+                "unreadable",
+                "nothing was shared: all of these files are excluded or unreadable",
+            ));
+        }
+        if !self.skips_unreadable && !notes.unreadable.is_empty() {
+            let files = some(notes.unreadable, NAMED);
+            let why =
+                format!("nothing was shared, since this cannot be read: {files}; --skip-unreadable shares the rest");
+            return Err(Problem::new("unreadable", why));
+        }
+        Ok((sources, notes))
+    }
+
+    /// Refuses an exclusion that has matched nothing. If it is a typo, the file that it means would go out.
+    pub fn check_used(&self, notes: &Notes) -> Result<(), Problem> {
+        let Some(unused) = self.excluded.iter().find(|exclusion| !notes.used.contains(&exclusion.typed)) else {
+            return Ok(());
+        };
+        let hint = "give one name, path or pattern with each --exclude, or leave it out";
+        Err(Problem::new("usage", format!("--exclude {} matches nothing, so nothing was shared: {hint}", unused.typed)))
+    }
+
+    /// Visits the files, folders and links below a folder, by name. Sockets, pipes and devices have no content to share.
+    pub(super) fn walk(
+        &self,
+        folder: &Path,
+        visit: &mut impl FnMut(&Path, Found) -> Result<(), Problem>,
+    ) -> Result<(), Problem> {
+        self.walk_below(folder, folder, visit)
+    }
+
+    fn walk_below(
+        &self,
+        top: &Path,
+        folder: &Path,
+        visit: &mut impl FnMut(&Path, Found) -> Result<(), Problem>,
+    ) -> Result<(), Problem> {
+        secrets::check_no_profile(folder)?;
+        let real = folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
+        let paths = fs::read_dir(folder).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
+        let mut paths: Vec<PathBuf> = paths.map_err(unreadable(folder))?;
+        paths.sort();
+        for path in paths {
+            let (within, name) = (path.strip_prefix(top).unwrap_or(&path), path.file_name().unwrap_or_default());
+            if let Some(excluded) = self.exclusion(&Names { path: &path, within, real: &real.join(name) }) {
+                visit(&path, excluded)?;
+                continue;
+            }
+            match readable(&path) {
+                Err(error) => visit(&path, Found::Unreadable(error))?,
+                Ok(metadata) if metadata.is_dir() => {
+                    visit(&path, Found::Entry(metadata))?;
+                    self.walk_below(top, &path, visit)?;
+                }
+                Ok(metadata) if metadata.is_file() || metadata.is_symlink() => visit(&path, Found::Entry(metadata))?,
+                Ok(_) => {}
+            }
+        }
+        Ok(())
+    }
+}
+
+fn readable(path: &Path) -> io::Result<Metadata> {
+    let metadata = fs::symlink_metadata(path)?;
+    if metadata.is_dir() {
+        fs::read_dir(path)?;
+    } else if metadata.is_file() {
+        File::open(path)?;
+    }
+    Ok(metadata)
+}
+
+impl Notes {
+    /// Records an entry of a folder, if it is worth a word.
+    pub(super) fn record(&mut self, folder: &Path, path: &Path, found: &Found) {
+        let within = path.strip_prefix(folder).unwrap_or(path);
+        let is_hidden = |name: &std::ffi::OsStr| name.as_encoded_bytes().starts_with(b".");
+        match found {
+            Found::Excluded(by) => {
+                self.excluded.push(within.display().to_string());
+                self.used.extend(by.iter().cloned());
+            }
+            Found::Unreadable(error) => self.unreadable.push(format!("{} ({})", path.display(), error.kind())),
+            // A hidden folder stands for all that is in it.
+            Found::Entry(_) if within.iter().position(is_hidden).is_some_and(|at| at + 1 == within.iter().count()) => {
+                self.hidden.push(within.display().to_string());
+            }
+            Found::Entry(_) => {}
+        }
+    }
+
+    pub fn notices(&self) -> Vec<String> {
+        let lists = [
+            ("hidden files are included", &self.hidden, "; --exclude '.*' leaves them out"),
+            ("excluded", &self.excluded, ""),
+            ("left out, since it cannot be read", &self.unreadable, ""),
+        ];
+        let filled = lists.into_iter().filter(|(_, paths, _)| !paths.is_empty());
+        filled.map(|(what, paths, hint)| format!("{what}: {}{hint}", some(paths.clone(), NAMED))).collect()
+    }
+}
+
+/// Returns a path that exists or has no wildcard, or else the files that it matches.
+pub fn expand(path: PathBuf) -> Result<Vec<PathBuf>, Problem> {
+    if path.exists() || Pattern::in_word(&path.to_string_lossy()).is_none() {
+        return Ok(vec![path]);
+    }
+    Some(pattern::files(&path)).filter(|files| !files.is_empty()).ok_or_else(|| no_match(&path))
+}
+
+pub(super) fn no_match(pattern: &Path) -> Problem {
+    Problem::new("unreadable", format!("no file matches {}, so nothing was shared", pattern.display()))
+}

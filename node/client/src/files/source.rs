@@ -1,0 +1,202 @@
+//! What is shared: a file, a folder as one archive, or stdin. Everything here blocks.
+
+use std::collections::VecDeque;
+use std::fs::{self, File, Metadata};
+use std::io::{self, Read, Write};
+use std::path::{Path, PathBuf};
+
+use super::secrets;
+use super::selection::{Filter, Found, Notes};
+use crate::files::photo::{self, PositionFilter};
+use crate::rpc::Problem;
+
+/// How many bytes of a photo are filtered at once.
+const PART: u64 = 256 << 10;
+
+#[derive(Clone, Debug, Default)]
+pub struct Source {
+    pub name: String,
+    /// `None` for stdin, a pipe or a disk. For a folder it is an estimate.
+    pub size: Option<u64>,
+    /// `None` for stdin.
+    pub(super) path: Option<PathBuf>,
+    /// The file itself, or those in the folder.
+    pub(super) files: Vec<PathBuf>,
+    /// How many bytes these have.
+    pub(super) content_size: u64,
+    pub(super) is_folder: bool,
+    filter: Filter,
+    without_position: bool,
+}
+
+/// The GPS positions in a source.
+#[derive(Debug, Default)]
+pub struct Positions {
+    /// How many files have one that can be removed.
+    pub removable: usize,
+    /// The photos and videos that may keep one.
+    pub unchecked: Vec<String>,
+    pub archives: Vec<String>,
+}
+
+impl Source {
+    pub fn stdin(name: String) -> Result<Self, Problem> {
+        // On Linux, this leads to the file that the shell has opened.
+        secrets::check_outside("/dev/stdin".as_ref())?;
+        Ok(Self { name, ..Self::default() })
+    }
+
+    /// Looks at a path outside of all profiles, and records what is left out of a folder.
+    pub(super) fn at(path: PathBuf, filter: &Filter, notes: &mut Notes) -> Result<Self, Problem> {
+        let metadata = fs::metadata(&path).map_err(unreadable(&path))?;
+        #[cfg(unix)]
+        if std::os::unix::fs::FileTypeExt::is_char_device(&metadata.file_type()) {
+            return Err(Problem::new("unreadable", format!("{} is a device, which may never end", path.display())));
+        }
+        // `.` has no name of its own.
+        let named =
+            if path.file_name().is_some() { path.clone() } else { path.canonicalize().map_err(unreadable(&path))? };
+        let name = named.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        let mut source = Self { name, path: Some(path.clone()), filter: filter.clone(), ..Self::default() };
+        if metadata.is_file() {
+            (source.size, source.content_size) = (Some(metadata.len()), metadata.len());
+            source.files.push(path);
+        } else if metadata.is_dir() {
+            source.name.push_str(".tar");
+            source.is_folder = true;
+            let size = source.size.insert(0);
+            filter.walk(&path, &mut |entry, found| {
+                notes.record(&path, entry, &found);
+                if let Found::Entry(metadata) = found {
+                    *size += 512;
+                    if metadata.is_file() {
+                        *size += metadata.len().next_multiple_of(512);
+                        source.content_size += metadata.len();
+                        source.files.push(entry.to_owned());
+                    }
+                }
+                Ok(())
+            })?;
+        }
+        source.files.iter().try_for_each(|file| secrets::check_no_backup(file))?;
+        Ok(source)
+    }
+
+    pub fn named(self, name: String) -> Self {
+        Self { name, ..self }
+    }
+
+    /// Sets whether photos and videos lose their GPS position.
+    pub fn without_position(self, without_position: bool) -> Self {
+        Self { without_position, ..self }
+    }
+
+    /// Looks for GPS positions in its files.
+    pub fn positions(&self) -> Result<Positions, Problem> {
+        let mut positions = Positions::default();
+        for file in &self.files {
+            let findings = photo::inspect(file).map_err(unreadable(file))?;
+            positions.removable += usize::from(findings.has_position);
+            positions.archives.extend(findings.is_archive.then(|| file.display().to_string()));
+            positions.unchecked.extend(findings.is_unchecked.then(|| file.display().to_string()));
+        }
+        Ok(positions)
+    }
+
+    /// Returns whether a pipe, which [`Self::positions`] cannot look into, may have kept a position that was to be removed.
+    pub(super) fn write_to(&self, to: &mut impl Write) -> Result<bool, Problem> {
+        let Some(path) = &self.path else { return self.write_file("stdin".as_ref(), io::stdin().lock(), to) };
+        let before = fs::metadata(path).map_err(unreadable(path))?;
+        if before.is_dir() {
+            return self.write_folder(path, to).map(|()| false);
+        }
+        let is_unchecked = self.write_file(path, File::open(path).map_err(unreadable(path))?, to)?;
+        check_unchanged(path, &before).map(|()| is_unchecked && !before.is_file())
+    }
+
+    fn write_file(&self, name: &Path, file: impl Read, to: &mut impl Write) -> Result<bool, Problem> {
+        if !self.without_position {
+            return copy(name, file, to).map(|()| false);
+        }
+        let mut file = WithoutPosition::new(file);
+        copy(name, &mut file, to).map(|()| file.filter.findings()).map(|it| it.is_unchecked || it.is_archive)
+    }
+
+    fn write_folder(&self, path: &Path, to: &mut impl Write) -> Result<(), Problem> {
+        let top = Path::new(Path::new(&self.name).file_stem().unwrap_or("folder".as_ref()));
+        let mut archive = tar::Builder::new(to);
+        // A link may lead to something that the user does not mean to share.
+        archive.follow_symlinks(false);
+        // Not every tar reads sparse entries.
+        archive.sparse(false);
+        archive.append_dir(top, path).map_err(unreadable(path))?;
+        self.filter.walk(path, &mut |entry, found| {
+            let before = &match found {
+                Found::Entry(metadata) => metadata,
+                Found::Unreadable(error) if !self.filter.skips_unreadable => return Err(unreadable(entry)(error)),
+                Found::Unreadable(_) | Found::Excluded(_) => return Ok(()),
+            };
+            let name = top.join(entry.strip_prefix(path).unwrap_or(entry));
+            let appended = if self.without_position && before.is_file() {
+                let mut header = tar::Header::new_gnu();
+                header.set_metadata(before);
+                File::open(entry).and_then(|file| archive.append_data(&mut header, name, WithoutPosition::new(file)))
+            } else {
+                archive.append_path_with_name(entry, name)
+            };
+            check_unchanged(entry, before).and(appended.map_err(unreadable(entry)))
+        })?;
+        archive.finish().map_err(unreadable(path))
+    }
+}
+
+/// Reads a file without its GPS position. Its length stays.
+struct WithoutPosition<R> {
+    /// `None` after its end.
+    file: Option<R>,
+    filter: PositionFilter,
+    ready: VecDeque<u8>,
+}
+
+impl<R> WithoutPosition<R> {
+    fn new(file: R) -> Self {
+        Self { file: Some(file), filter: PositionFilter::default(), ready: VecDeque::new() }
+    }
+}
+
+impl<R: Read> Read for WithoutPosition<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        while self.ready.is_empty()
+            && let Some(file) = &mut self.file
+        {
+            let mut part = Vec::new();
+            if file.take(PART).read_to_end(&mut part)? > 0 {
+                self.ready = self.filter.push(&part).into();
+            } else {
+                (self.ready, self.file) = (self.filter.finish().into(), None);
+            }
+        }
+        self.ready.read(buffer)
+    }
+}
+
+/// Copies all but a backup. What comes through a pipe cannot be looked at earlier.
+fn copy(name: &Path, mut from: impl Read, to: &mut impl Write) -> Result<(), Problem> {
+    let start = secrets::read_start(&mut from).map_err(unreadable(name))?;
+    secrets::check_start(name.display(), &start)?;
+    io::copy(&mut start.as_slice().chain(from), to).map(drop).map_err(unreadable(name))
+}
+
+fn check_unchanged(path: &Path, before: &Metadata) -> Result<(), Problem> {
+    let version = |metadata: &Metadata| (metadata.len(), metadata.modified().ok());
+    if !before.is_file() || fs::metadata(path).is_ok_and(|after| version(&after) == version(before)) {
+        return Ok(());
+    }
+    let why =
+        format!("{} changed while it was read, so nothing was shared: try again, or share a copy", path.display());
+    Err(Problem::new("source-changed", why))
+}
+
+pub(super) fn unreadable(path: &Path) -> impl FnOnce(io::Error) -> Problem + '_ {
+    move |error| Problem::new("unreadable", format!("{} cannot be read: {error}", path.display()))
+}

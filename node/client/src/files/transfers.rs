@@ -1,0 +1,287 @@
+//! The files that a chat is sharing and saving. They may take hours, so they run beside what is typed next.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::path::PathBuf;
+
+use distchat_node::{AUTO_FETCH, ByteSize, FileError, FileState, RoomName, SharedFile};
+use futures::StreamExt;
+use futures::future::BoxFuture;
+use futures::stream::FuturesUnordered;
+use tokio::sync::mpsc;
+use tokio_util::sync::CancellationToken;
+
+use super::batch::Batch;
+use super::get::Target;
+use super::plan::Plan;
+use super::report::FileReport;
+use super::{Action, Progress, blocking, downloads, find, share};
+use crate::profile;
+use crate::report::Report;
+use crate::rpc::{Client, Problem, Room};
+
+/// How many transfers may run.
+const MOST: usize = 64;
+/// How many files are listed, and looked at for fetches to cancel.
+pub const LISTED: usize = 1_000;
+/// From which size on the user is told that a file is being read.
+const LARGE: u64 = 50_000_000;
+
+pub struct Transfers {
+    running: FuturesUnordered<BoxFuture<'static, Vec<Report>>>,
+    /// What transfers report before they end.
+    news: (mpsc::Sender<Report>, mpsc::Receiver<Report>),
+    /// Cancels the transfers of each room.
+    stops: BTreeMap<RoomName, CancellationToken>,
+    /// Cancels each share, oldest first. A share that ends cancels its own.
+    shares: Vec<(RoomName, CancellationToken)>,
+    /// Cancelled when the user leaves. Nobody waits for a holder then.
+    leaving: CancellationToken,
+    /// The files that were shared last, if others fetch them unasked.
+    shared: VecDeque<(RoomName, SharedFile)>,
+    /// `None` for the usual folder.
+    pub download_dir: Option<PathBuf>,
+    /// Whether the user confirms a doubtful share. Otherwise they are only told.
+    pub asks: bool,
+    /// Whether a person types, or a script.
+    pub is_typed: bool,
+    /// Whether a user without a name gets their login name with a share.
+    pub(crate) takes_name: bool,
+}
+
+impl Default for Transfers {
+    fn default() -> Self {
+        let (running, stops, shares, leaving, shared, download_dir) = Default::default();
+        Self {
+            running,
+            news: mpsc::channel(MOST),
+            stops,
+            shares,
+            leaving,
+            shared,
+            download_dir,
+            asks: false,
+            is_typed: false,
+            takes_name: false,
+        }
+    }
+}
+
+impl Transfers {
+    pub fn is_empty(&self) -> bool {
+        self.running.is_empty()
+    }
+
+    pub fn leave(&self) {
+        self.leaving.cancel();
+    }
+
+    /// Cancels the newest share that is under way in a room. Returns whether there is one.
+    pub(crate) fn cancel_share(&mut self, room: &RoomName) -> bool {
+        let newest = self.shares.iter().rfind(|(to, stop)| to == room && !stop.is_cancelled());
+        newest.inspect(|(_, stop)| stop.cancel()).is_some()
+    }
+
+    /// Drops all transfers. The node goes on with the fetches, also after its next start.
+    pub fn abandon(&mut self) {
+        self.running.clear();
+    }
+
+    /// Waits for something to report. Returns `None` if no transfer runs. Cancel safe.
+    pub async fn next(&mut self) -> Option<Vec<Report>> {
+        let reports = tokio::select! {
+            biased;
+            Some(report) = self.news.1.recv() => vec![report],
+            reports = self.running.next() => {
+                // A transfer may have sent news just before its end.
+                std::iter::from_fn(|| self.news.1.try_recv().ok()).chain(reports?).collect()
+            }
+        };
+        for report in &reports {
+            if let Report::File(report) = report
+                && let FileReport::Shared { room, file } = &**report
+                && file.size <= AUTO_FETCH
+            {
+                self.shared.truncate(MOST);
+                self.shared.push_front((room.clone(), file.clone()));
+            }
+        }
+        Some(reports)
+    }
+
+    /// Waits until somebody else holds each small file that was shared, if the node ends with this program.
+    pub(crate) fn handed_over(&self, node: &Client) -> impl Future<Output = ()> + use<> {
+        let shared = self.shared.iter().filter(|_| node.attached_to().is_none());
+        let shared: Vec<_> = shared.filter_map(|(room, file)| Some((node.room(room)?, file.clone()))).collect();
+        async move {
+            for (room, file) in shared {
+                // This fails if the file was deleted, or the room was left.
+                let _ = share::holders(&room, &file, 1, None, Vec::new()).await;
+            }
+        }
+    }
+
+    pub fn start(&mut self, node: &Client, room: Option<RoomName>, action: Action) {
+        if self.is_empty() {
+            self.stops.clear();
+        }
+        let job = self.job(node, room, &action);
+        self.running.push(Box::pin(async move {
+            let mut reports = Vec::new();
+            let done = async { job?.run(action, &mut reports).await }.await;
+            // `/cancel` and `/delete` have their own answers.
+            reports.extend(done.err().filter(|problem| problem.code != FileError::Cancelled.code()).map(Report::from));
+            reports
+        }));
+    }
+
+    fn job(&mut self, node: &Client, room: Option<RoomName>, action: &Action) -> Result<Job, Problem> {
+        let room = room.ok_or_else(Problem::no_room)?;
+        if self.running.len() >= MOST && !matches!(action, Action::Cancel(_)) {
+            let why = format!("{MOST} transfers run, which is the limit: /cancel stops them");
+            return Err(Problem::new("too-many-transfers", why));
+        }
+        if *action == Action::Cancel(None) {
+            self.stops.remove(&room).inspect(|stop| stop.cancel());
+        }
+        let stop = self.stops.entry(room.clone()).or_default().child_token();
+        self.shares.retain(|(_, stop)| !stop.is_cancelled());
+        if matches!(action, Action::Share(_) | Action::Send(_)) {
+            self.shares.push((room.clone(), stop.clone()));
+        }
+        Ok(Job {
+            stop,
+            asks: self.asks,
+            is_typed: self.is_typed,
+            takes_name: self.takes_name,
+            room: Room::new(node.clone(), room),
+            news: self.news.0.clone(),
+            leaving: self.leaving.clone(),
+            download_dir: self.download_dir.clone(),
+        })
+    }
+}
+
+struct Job {
+    room: Room,
+    news: mpsc::Sender<Report>,
+    stop: CancellationToken,
+    asks: bool,
+    is_typed: bool,
+    takes_name: bool,
+    leaving: CancellationToken,
+    download_dir: Option<PathBuf>,
+}
+
+impl Job {
+    async fn run(self, action: Action, reports: &mut Vec<Report>) -> Result<(), Problem> {
+        let _ended = self.stop.drop_guard_ref();
+        let report = match action {
+            Action::Share(text) => return self.share(text, reports).await,
+            Action::Send(plan) => return self.send(plan, reports).await,
+            Action::Get(text) => return self.get(text.unwrap_or_default()).await,
+            Action::Cancel(which) => self.cancel(which).await?,
+            Action::List => Report::File(super::list(&self.room, LISTED).await?.into()),
+        };
+        reports.push(report);
+        Ok(())
+    }
+
+    async fn share(&self, text: String, reports: &mut Vec<Report>) -> Result<(), Problem> {
+        let line = format!("/share {text}");
+        let (asks, is_typed) = (self.asks, self.is_typed);
+        let (plan, warnings) = self.read_disk(move || Plan::read(&text, asks, is_typed)).await?;
+        if asks && !warnings.lines.is_empty() {
+            reports.push(Report::Question(plan.question(warnings, &self.room).await?.holding(line).into()));
+            return Ok(());
+        }
+        for text in warnings.lines {
+            // The receiver lives as long as this job.
+            let _ = self.news.send(Report::Notice(text)).await;
+        }
+        self.send(plan, reports).await
+    }
+
+    /// Looks at the user's files, which takes long in a large folder.
+    async fn read_disk<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> Result<T, Problem> + Send + 'static,
+    ) -> Result<T, Problem> {
+        let found = self.stop.run_until_cancelled(blocking(work)).await;
+        found.filter(|_| !self.stop.is_cancelled()).unwrap_or(Err(FileError::Cancelled.into()))
+    }
+
+    async fn send(&self, plan: Plan, reports: &mut Vec<Report>) -> Result<(), Problem> {
+        // Only the first file has it.
+        let mut caption = plan.caption.clone();
+        for source in self.read_disk(move || plan.sources()).await? {
+            if let Some(size) = source.size.filter(|size| *size >= LARGE) {
+                let text = format!("reading {} ({}); /cancel stops that", source.name, ByteSize(size));
+                // The receiver lives as long as this job.
+                let _ = self.news.send(Report::Notice(text)).await;
+            }
+            let upload = share::upload(&self.room, source, std::mem::take(&mut caption), &self.stop, |_| {}).await?;
+            if self.takes_name {
+                profile::take_login_name(&self.room).await?;
+            }
+            let file = share::publish(&self.room, upload, &self.stop).await?;
+            reports.push(Report::File(FileReport::Shared { room: self.room.name().clone(), file }.into()));
+        }
+        Ok(())
+    }
+
+    async fn get(&self, text: String) -> Result<(), Problem> {
+        let typed = find::among(&self.room, move |files| files.read(&text)).await?;
+        let usual = self.download_dir.clone();
+        let target = blocking(move || match typed.folder {
+            // `./new.txt` is the new name of one file.
+            Some(path) if path.extension().is_some() => Target::at(path),
+            folder => Ok(Target::Folder(folder.or(usual).unwrap_or_else(downloads::folder))),
+        })
+        .await?;
+        let mut batch = Batch::new(typed.wanted, target, typed.extracts)?;
+        while let Some(file) = batch.next_file() {
+            for report in self.save(&mut batch, file).await? {
+                // The receiver lives as long as this job.
+                let _ = self.news.send(report).await;
+            }
+        }
+        batch.finish()
+    }
+
+    async fn save(&self, batch: &mut Batch, file: SharedFile) -> Result<Vec<Report>, Problem> {
+        let room = self.room.name().clone();
+        let mut untold =
+            (!batch.is_told(&file)).then(|| Report::File(FileReport::NoHolder { room, file: file.clone() }.into()));
+        let progress = |progress| match progress {
+            Progress::NoHolder if self.leaving.is_cancelled() => {
+                let why = format!("nobody who has {} is online, so it is not saved; /get it later", file.name);
+                Err(Problem::new("no-holder", why))
+            }
+            Progress::NoHolder => {
+                untold =
+                    untold.take().and_then(|report| self.news.try_send(report).err()).map(|full| full.into_inner());
+                Ok(())
+            }
+            _ => Ok(()),
+        };
+        let Some(reports) = self.stop.run_until_cancelled(Box::pin(batch.save(&self.room, &file, progress))).await
+        else {
+            return self.room.cancel_fetch(file.key).await.and(Err(FileError::Cancelled.into()));
+        };
+        reports
+    }
+
+    async fn cancel(&self, which: Option<String>) -> Result<Report, Problem> {
+        if let Some(which) = which {
+            let file = find::among(&self.room, move |files| files.one(&which)).await?;
+            self.room.cancel_fetch(file.key).await?;
+            return Ok(Report::Notice(format!("{} is no longer being downloaded", file.name)));
+        }
+        for status in self.room.files(LISTED).await? {
+            if matches!(status.state, FileState::Queued | FileState::Waiting { .. } | FileState::Fetching { .. }) {
+                self.room.cancel_fetch(status.file.key).await?;
+            }
+        }
+        Ok(Report::Notice(format!("all transfers in {} are stopped", self.room.name())))
+    }
+}

@@ -1,0 +1,94 @@
+//! What users do with the home networks of a public room, in a chat or with a command.
+
+pub mod new_room;
+pub mod report;
+
+use std::collections::BTreeSet;
+
+use distchat_node::{AuthorId, HeldPeer, HomeError, PrivateError, RoomName};
+
+use self::report::HomeReport;
+use super::rpc::{Client, Problem};
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Action {
+    /// Make this network a home. A person is asked first, unless they have `confirmed`.
+    Add {
+        confirmed: bool,
+    },
+    List,
+    /// Drop the home with this number in the list, or else this network.
+    Drop(Option<usize>),
+    /// Let in the held peer with this name or key.
+    Admit(String),
+    /// Turn the guard of the whole profile on or off.
+    Guard(bool),
+}
+
+impl Action {
+    /// Parses what follows `/here`.
+    pub fn parse(text: &str) -> Result<Self, String> {
+        let text = text.to_lowercase();
+        Ok(match text.split_whitespace().collect::<Vec<_>>()[..] {
+            [] => Self::Add { confirmed: false },
+            ["yes"] => Self::Add { confirmed: true },
+            ["list"] => Self::List,
+            ["drop"] => Self::Drop(None),
+            ["drop", number] => Self::Drop(Some(number.parse().map_err(|_| "`/here list` shows the numbers")?)),
+            ["guard", "on"] => Self::Guard(true),
+            ["guard", "off"] => Self::Guard(false),
+            _ => return Err("/here takes yes, new, list, drop [NUMBER], guard on, or guard off".to_owned()),
+        })
+    }
+}
+
+/// Carries out an action for the room `current`.
+pub async fn run(node: &Client, current: Option<&RoomName>, action: Action) -> Result<HomeReport, Problem> {
+    let room = || current.cloned().ok_or_else(Problem::no_room);
+    Ok(match action {
+        Action::Guard(on) => node.set_home_guard(on).await.map(|()| HomeReport::Guard(on))?,
+        Action::Add { .. } => HomeReport::Added(node.add_home(room()?).await?),
+        Action::List => list(node, room()?).await?,
+        Action::Drop(number) => {
+            let homes = node.homes(room()?).await?;
+            let home = match number {
+                Some(number) => number.checked_sub(1).and_then(|at| homes.homes.get(at)),
+                None => homes.homes.iter().find(|home| homes.here.iter().any(|here| here.matches(home))),
+            };
+            let home = home.ok_or(HomeError::NoSuchHome(homes.room.clone()))?.clone();
+            node.remove_home(room()?, home.clone()).await?;
+            HomeReport::Dropped { room: homes.room, home }
+        }
+        Action::Admit(who) => {
+            let (room, author) = (room()?, find(&held_in(node, &room()?).await?, &who)?);
+            node.admit_author(room.clone(), author).await?;
+            HomeReport::Admitted { room, author }
+        }
+    })
+}
+
+async fn list(node: &Client, room: RoomName) -> Result<HomeReport, Problem> {
+    let (held, guard) = (held_in(node, &room).await?, node.home_guard().await?);
+    Ok(HomeReport::List { homes: node.homes(room).await?, held, guard })
+}
+
+pub async fn held_in(node: &Client, room: &RoomName) -> Result<Vec<HeldPeer>, Problem> {
+    Ok(node.held_peers().await?.into_iter().filter(|peer| peer.room == *room).collect())
+}
+
+/// Returns the author with this whole key, or the held one with this name or these first digits of a key.
+fn find(held: &[HeldPeer], who: &str) -> Result<AuthorId, Problem> {
+    let wanted = who.trim_start_matches('@').to_lowercase();
+    let is_it = |peer: &&HeldPeer| {
+        wanted.len() >= 8 && peer.person.author.to_string().starts_with(&wanted)
+            || peer.person.nick.as_ref().is_some_and(|nick| nick.to_lowercase() == wanted)
+    };
+    let fitting = held.iter().filter(is_it).map(|peer| peer.person.author).chain(AuthorId::from_hex(&wanted));
+    match Vec::from_iter(fitting.collect::<BTreeSet<_>>()) {
+        authors if authors.len() > 1 => Err(PrivateError::Ambiguous { who: who.to_owned(), authors }.into()),
+        authors => authors.first().copied().ok_or_else(|| {
+            let advice = "give a key from the list of `here`, or the whole one that `distchat id` prints there";
+            Problem::new("unknown-person", format!("nobody of that name or key is waiting for your approval: {advice}"))
+        }),
+    }
+}

@@ -1,0 +1,44 @@
+//! A new public room for people who meet outside of a room's homes, so that they can chat without merging their histories.
+//!
+//! Its name is the room's with a number for the network, such as `general-4172`. So everybody there who asks for one gets the
+//! same, and the chat of a person who is held back can recognise it.
+
+use distchat_node::{HomeError, NetworkId, RoomName};
+
+use crate::rpc::{Client, Problem};
+
+/// How much of a room's name leaves space for the number, in bytes.
+const STEM: usize = 56;
+
+/// Returns the name for each network that this computer is on, or only for those on which somebody is held back.
+pub async fn names(node: &Client, room: &RoomName) -> Result<Vec<RoomName>, Problem> {
+    let networks = node.homes(room.clone()).await?.here;
+    Ok(networks.iter().filter_map(|network| name(room, network)).collect())
+}
+
+/// Returns the new room for this network, which becomes its home.
+pub async fn choose(node: &Client, room: &RoomName) -> Result<RoomName, Problem> {
+    let name = names(node, room).await?.into_iter().next().ok_or(HomeError::NoNetwork)?;
+    // Two networks may have one number. A room with messages has its home, and goes on holding strangers elsewhere.
+    let is_empty = !node.stored_rooms().await?.iter().any(|stored| stored.name == name && stored.messages > 0);
+    if is_empty {
+        node.add_home(name.clone()).await?;
+    }
+    Ok(name)
+}
+
+fn name(room: &RoomName, network: &NetworkId) -> Option<RoomName> {
+    let room = room.as_str();
+    let stem = room.get(..room.floor_char_boundary(STEM))?;
+    RoomName::parse(&format!("{stem}-{}", number(network))).ok()
+}
+
+/// Returns four digits that all computers on a network agree on. They may differ in their IPv6 subnets. Other releases must
+/// get the same digits.
+fn number(network: &NetworkId) -> u32 {
+    let ipv4 = network.subnets.iter().find(|subnet| subnet.contains('.'));
+    let mark = network.gateway.as_ref().or(ipv4).or(network.subnets.first());
+    let bytes = mark.into_iter().flat_map(|mark| mark.bytes());
+    let hash = bytes.fold(0_u32, |hash, byte| hash.wrapping_mul(31).wrapping_add(byte.into()));
+    1000 + hash % 9000
+}

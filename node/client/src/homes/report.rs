@@ -1,0 +1,109 @@
+//! What users are told about home networks, as text and as JSON.
+
+use distchat_node::{AuthorId, HeldPeer, HomeGuard, Homes, NetworkId, RoomName};
+use serde_json::{Value, json};
+
+use crate::escape::visible;
+use crate::private::report::person;
+use crate::text::Wording;
+
+#[derive(Clone, Debug)]
+pub enum HomeReport {
+    Held(Box<HeldPeer>),
+    List { homes: Homes, held: Vec<HeldPeer>, guard: HomeGuard },
+    Added(Homes),
+    Dropped { room: RoomName, home: NetworkId },
+    Admitted { room: RoomName, author: AuthorId },
+    Guard(bool),
+}
+
+impl HomeReport {
+    /// Returns the lines of data, escaped, and a notice, which is not. `run` is what stands before a command's name.
+    pub fn text(&self, run: &str, wording: Wording) -> (Vec<String>, Option<String>) {
+        let notice = match self {
+            Self::Held(peer) => format!("{}; {}", held(peer), remedy(peer, run)),
+            Self::List { homes: Homes { room, homes, here, .. }, held, guard } => {
+                let mark = |home: &NetworkId| if here.iter().any(|here| here.matches(home)) { ", here" } else { "" };
+                let homes_rows = (1..).zip(homes).map(|(number, home)| format!("{number}  {home}{}", mark(home)));
+                let waiting = wording.pick("waiting for your approval", "held back");
+                let rows = homes_rows.chain(held.iter().map(|peer| format!("{waiting}: {}", who(peer))));
+                let notice = match guard {
+                    HomeGuard::On if homes.is_empty() => Some(format!("{room} has no trusted network")),
+                    HomeGuard::On => None,
+                    _ => Some("the check for trusted networks is off, so anybody can join on any network".to_owned()),
+                };
+                return (rows.map(|row| visible(&row).into_owned()).collect(), notice);
+            }
+            Self::Added(Homes { room, here, .. }) => {
+                format!(
+                    "{room} now trusts the network {}: everybody there can read all of it, and write",
+                    networks(here)
+                )
+            }
+            Self::Dropped { room, home } => {
+                format!("{room} no longer trusts the network {home}; those who have joined there are still let in")
+            }
+            Self::Admitted { room, author } => format!("{} may join {room} on any network", author.short()),
+            Self::Guard(true) => {
+                "outside of its trusted networks, new people now need approval to join a public room".to_owned()
+            }
+            Self::Guard(false) => {
+                "anybody can now join your public rooms and read their history, on any network".to_owned()
+            }
+        };
+        (Vec::new(), Some(notice))
+    }
+
+    pub fn json(&self) -> Value {
+        let held = |HeldPeer { room, person, address, network, .. }: &HeldPeer| {
+            let (author, nick) = (person.author, &person.nick);
+            json!({"event": "held", "room": room, "author": author, "nick": nick, "address": address, "network": network})
+        };
+        match self {
+            Self::Held(peer) => held(peer),
+            Self::List { homes: Homes { room, homes, here, .. }, held: peers, guard } => {
+                let peers: Value = peers.iter().map(held).collect();
+                json!({"event": "homes", "room": room, "homes": homes, "here": here, "held": peers, "guard": guard})
+            }
+            Self::Added(Homes { room, here, .. }) => json!({"event": "home_added", "room": room, "networks": here}),
+            Self::Dropped { room, home } => json!({"event": "home_dropped", "room": room, "network": home}),
+            Self::Admitted { room, author } => json!({"event": "admitted", "room": room, "author": author}),
+            Self::Guard(on) => json!({"event": "guard", "on": on}),
+        }
+    }
+}
+
+pub fn networks(networks: &[NetworkId]) -> String {
+    networks.iter().map(ToString::to_string).collect::<Vec<_>>().join(" and ")
+}
+
+/// Names a held peer, and its host.
+pub fn who(peer: &HeldPeer) -> String {
+    let address = peer.address.to_string();
+    format!("{} at {}", person(&peer.person), address.split('/').nth(2).unwrap_or(&address))
+}
+
+/// Says that a peer is held back, and why.
+fn held(peer: &HeldPeer) -> String {
+    format!(
+        "{} is waiting for your approval to join {}: they are new, and not on a trusted network",
+        who(peer),
+        peer.room
+    )
+}
+
+/// Says how a held peer is let in.
+pub fn remedy(peer: &HeldPeer, run: &str) -> String {
+    let (room, key) = (&peer.room, peer.person.author.short());
+    let (admit, here) = match run {
+        "/" => (format!("in {room}, `/admit {key}`"), "/here".to_owned()),
+        _ => (format!("`{run}here {room} --admit {key}`"), format!("{run}here {room}")),
+    };
+    let everybody = peer.network.as_ref().map(|_| format!(", and `{here}` everybody on this network"));
+    let can_open_room = run == "/" && peer.network.is_some();
+    let new_room = if can_open_room { "; `/here new` opens an empty room to chat with them" } else { "" };
+    format!(
+        "{admit} lets them in{}, which merges their room of that name with yours for good{new_room}",
+        everybody.unwrap_or_default()
+    )
+}

@@ -1,0 +1,34 @@
+//! Where hooks are served.
+
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::ops::Range;
+
+use super::error::HookError;
+use crate::http::listener::Listener;
+
+/// Below the ports that systems hand out by themselves.
+const PORTS: Range<u16> = 20_000..30_000;
+const ATTEMPTS: usize = 20;
+
+/// Listens on loopback unless an address is given. A missing port is drawn at random: the first free one may be that of another
+/// profile, whose node is not running now.
+pub(super) fn bind(address: Option<SocketAddr>) -> Result<Listener, HookError> {
+    let bind = |address| Listener::bind(address).map_err(|error| HookError::Listen(address, error));
+    let address = address.unwrap_or((Ipv4Addr::LOCALHOST, 0).into());
+    if address.port() != 0 {
+        return bind(address);
+    }
+    let any = || bind((address.ip(), rand::random_range(PORTS)).into());
+    (1..ATTEMPTS).find_map(|_| any().ok()).map_or_else(any, Ok)
+}
+
+/// Returns the address for a URL. For all interfaces, that is the first one on a network.
+pub(super) async fn reachable(address: SocketAddr) -> SocketAddr {
+    if !address.ip().is_unspecified() {
+        return address;
+    }
+    let interfaces = tokio::task::spawn_blocking(if_addrs::get_if_addrs).await.into_iter().flatten().flatten();
+    let ips =
+        interfaces.filter(|it| !it.is_link_local()).map(|it| it.ip()).filter(|ip| ip.is_ipv4() == address.is_ipv4());
+    (ips.min_by_key(IpAddr::is_loopback).unwrap_or(address.ip()), address.port()).into()
+}

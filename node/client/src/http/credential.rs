@@ -1,0 +1,30 @@
+//! The secrets in URLs and cookies.
+
+use distchat_node::Secret;
+use serde::{Deserialize, Serialize};
+
+/// A secret that an HTTP client shows. A new one is 128 random bits in hex.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Credential(Secret<String>);
+
+impl From<String> for Credential {
+    fn from(secret: String) -> Self {
+        Self(secret.into())
+    }
+}
+
+impl Credential {
+    pub fn random() -> Self {
+        Self(format!("{:032x}", rand::random::<u128>()).into())
+    }
+
+    pub fn expose(&self) -> &str {
+        self.0.expose()
+    }
+
+    /// Takes the same time wherever the two differ.
+    pub fn is(&self, given: &str) -> bool {
+        let own = self.expose();
+        own.len() == given.len() && own.bytes().zip(given.bytes()).fold(0, |differ, (a, b)| differ | (a ^ b)) == 0
+    }
+}

@@ -1,0 +1,56 @@
+//! Removes the text of a message that was deleted or edited from the input history and the drafts, and the
+//! draft of a room that is forgotten.
+
+use std::path::PathBuf;
+
+use super::Memory;
+use crate::emoji;
+
+/// Whether typing this line writes this text: by itself, or behind a command.
+pub fn has_written(line: &str, text: &str) -> bool {
+    let text = text.trim();
+    let is_command = |start: &str| start.starts_with('/') && start.ends_with(|c: char| c == '/' || c.is_whitespace());
+    let fits = |line: &str| line.trim().strip_suffix(text).is_some_and(|start| start.is_empty() || is_command(start));
+    !text.is_empty() && (fits(line) || line.contains(':') && fits(&emoji::expand(line)))
+}
+
+/// Removes texts from the memory in `directory`.
+pub async fn erase(directory: PathBuf, texts: Vec<String>) -> Result<(), String> {
+    let is_it = move |line: &str| texts.iter().any(|text| has_written(line, text));
+    let erase = move |memory: &mut Memory| {
+        memory.typed.retain(|line| !is_it(line));
+        memory.rooms.values_mut().filter(|room| is_it(&room.draft)).for_each(|room| room.draft.clear());
+    };
+    edit(directory, erase).await
+}
+
+/// Removes a room from the memory in `directory`.
+pub async fn forget_room(directory: PathBuf, room: String) -> Result<(), String> {
+    edit(directory, move |memory| drop(memory.rooms.remove(&room))).await
+}
+
+async fn edit(directory: PathBuf, edit: impl FnOnce(&mut Memory) + Send + 'static) -> Result<(), String> {
+    let editing = tokio::task::spawn_blocking(move || {
+        // If the memory cannot be read, the next chat begins a new one.
+        let before = Memory::read(&directory).unwrap_or_default();
+        let mut after = before.clone();
+        edit(&mut after);
+        if after == before { Ok(()) } else { after.write(&before, &directory) }
+    });
+    editing.await.map_err(|error| error.to_string())?
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn line_is_recognized_behind_commands() {
+        for line in ["/x 👍", "//x 👍", "/x :+1: ", "/reply /x 👍", "/msg bob /x 👍", "/share a.png /x 👍"] {
+            assert!(has_written(line, "/x 👍"), "{line}");
+        }
+        for line in ["not ok", "ok then", "/me took", ""] {
+            assert!(!has_written(line, "ok") && !has_written(line, ""), "{line}");
+        }
+    }
+}

@@ -1,0 +1,149 @@
+//! What to suggest to a user who is alone: other rooms, or the doctor.
+//!
+//! Peers tell only the hashes of their rooms. So this guesses: common names, and names near the user's own.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use distchat_node::{Multiaddr, RoomId, RoomName, probe::Prober};
+
+use super::homes::{self, new_room};
+use super::private::via::mailbox;
+use super::rpc::{Client, Seen};
+
+/// How often a user who is alone looks for other rooms.
+pub const INTERVAL: Duration = Duration::from_secs(2);
+const COMMON: &str = "general lobby random chat main team office all everyone dev help support home family class school lan \
+                      party games social test";
+/// The characters that a typo may have left out or replaced.
+const ALPHABET: &str = "abcdefghijklmnopqrstuvwxyz0123456789-_.#";
+/// How many rooms of peers are looked at, and how many are suggested.
+pub const SEEN: usize = 200;
+const SUGGESTED: usize = 3;
+
+/// How long a chat waits for its first peer before it says [`DOCTOR`].
+const LONG_ALONE: Duration = Duration::from_secs(20);
+pub const DOCTOR: &str = "nobody found yet; if others are here, run `distchat doctor`";
+
+/// Since when a chat has waited for its first peer. `None` once it has had one: the network works then.
+pub struct Solitude(Option<Instant>);
+
+impl Solitude {
+    pub fn begin() -> Self {
+        Self(Some(Instant::now()))
+    }
+
+    /// Whether it is time to suggest the doctor. Call it every few seconds. A node without a network expects nobody.
+    pub fn is_long(&mut self, node: &Client) -> bool {
+        self.0 = self.0.filter(|_| node.peers().is_empty());
+        let is_outward = |address: &Multiaddr| Prober::destination(address).is_some_and(|(ip, _)| !ip.is_loopback());
+        self.0.is_some_and(|since| since.elapsed() >= LONG_ALONE) && node.listeners().iter().any(is_outward)
+    }
+
+    /// Waits until [`Self::is_long`], or returns `None` when a peer comes or a relay serves the node.
+    pub async fn wait(mut self, node: Client) -> Option<&'static str> {
+        while !self.is_long(&node) {
+            self.0?;
+            tokio::time::sleep(INTERVAL).await;
+        }
+        (!mailbox::is_served(&node).await).then_some(DOCTOR)
+    }
+}
+
+/// Returns rooms that peers are in and this node is not, with their numbers of peers, the largest first. Returns none if the
+/// node cannot say: this is only a hint. If peers are in `own`, too, they have not let the user in. Then it returns only the
+/// [new room](new_room) that they may have opened instead.
+pub async fn rooms(node: &Client, own: &RoomName) -> Vec<(RoomName, usize)> {
+    if own.is_alias() {
+        return Vec::new();
+    }
+    let seen = node.seen_rooms(SEEN).await.unwrap_or_default();
+    let is_met_in_own = seen.iter().any(|room| room.name.as_ref() == Some(own));
+    let mut rooms = if is_met_in_own {
+        let new_rooms = new_room::names(node, own).await.unwrap_or_default();
+        let mut rooms = recognised(node, seen, new_rooms.iter().cloned());
+        rooms.retain(|(name, _)| new_rooms.contains(name));
+        rooms
+    } else {
+        recognised(node, seen, guesses(own.as_str()))
+    };
+    rooms.truncate(SUGGESTED);
+    rooms
+}
+
+/// Like [`rooms`], for a user who asks: all that can be named, whether or not the user is alone.
+pub async fn all_rooms(node: &Client, own: Option<&RoomName>) -> Vec<(RoomName, usize)> {
+    let seen = node.seen_rooms(SEEN).await.unwrap_or_default();
+    let near = own.filter(|own| !own.is_alias()).map_or("", RoomName::as_str);
+    recognised(node, seen, guesses(near))
+}
+
+/// Returns the seen rooms that are not open, if the node knows their names or they are among `names`.
+fn recognised(node: &Client, seen: Vec<Seen>, names: impl Iterator<Item = RoomName>) -> Vec<(RoomName, usize)> {
+    if seen.is_empty() {
+        return Vec::new();
+    }
+    let guesses: BTreeMap<String, RoomName> = names.map(|name| (RoomId::of(&name).topic().short(), name)).collect();
+    let named = seen
+        .into_iter()
+        .filter_map(|room| Some((room.name.or_else(|| guesses.get(&room.topic).cloned())?, room.peers)));
+    let mut rooms: Vec<_> = named.filter(|(name, _)| node.room(name).is_none()).collect();
+    rooms.sort_by_key(|(_, peers)| std::cmp::Reverse(*peers));
+    rooms
+}
+
+/// Says so if the user is alone in a public room, although peers have been in one of its name for a while. These hold this
+/// node back.
+pub async fn kept_out(node: &Client, room: &RoomName) -> Option<String> {
+    let is_kept_out = async || {
+        // A room that was thinned out is paused, and has no network.
+        let info = node.room_info(room).filter(|info| info.state != distchat_node::RoomState::Paused);
+        info.filter(|info| info.peers == 0 && !room.is_alias() && !node.peers().is_empty())?;
+        let seen = node.seen_rooms(SEEN).await.ok()?.into_iter().find(|seen| seen.name.as_ref() == Some(room))?;
+        (seen.peers > homes::held_in(node, room).await.ok()?.len()).then_some(())
+    };
+    is_kept_out().await?;
+    tokio::time::sleep(INTERVAL).await;
+    is_kept_out().await?;
+    let key = node.author().short();
+    Some(format!(
+        "others here are in a room called {room}, and you need their approval to join: ask one of them to type \
+         `/admit {key}`"
+    ))
+}
+
+/// Says where the others are, unless there is no such room.
+pub fn describe(rooms: &[(RoomName, usize)]) -> Option<String> {
+    let listed: Vec<String> = rooms.iter().map(|(name, peers)| format!("{name} ({peers})")).collect();
+    (!listed.is_empty()).then(|| format!("others are in {}", listed.join(", ")))
+}
+
+/// Returns the common names, and those that differ from `own` by one character or by a swap of two.
+fn guesses(own: &str) -> impl Iterator<Item = RoomName> {
+    let mut names: Vec<String> = COMMON.split(' ').flat_map(|name| [name.to_owned(), format!("#{name}")]).collect();
+    for at in (0..=own.len()).filter(|at| own.is_char_boundary(*at)) {
+        let (before, from) = own.split_at(at);
+        let mut rest = from.chars();
+        let here = rest.next();
+        let after = rest.as_str();
+        names.push(format!("{before}{after}"));
+        names.extend(ALPHABET.chars().flat_map(|c| [format!("{before}{c}{from}"), format!("{before}{c}{after}")]));
+        names.extend(here.zip(rest.next()).map(|(here, next)| format!("{before}{next}{here}{}", rest.as_str())));
+    }
+    names.into_iter().filter_map(|name| RoomName::parse(&name).ok())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn common_and_near_names_are_guessed() {
+        let is_guessed = |own: &str, other: &str| guesses(own).any(|name| name.as_str() == other);
+        for own in ["#whales", "whale", "whlaes", "whalez", "whhales"] {
+            assert!(is_guessed(own, "whales"), "{own}");
+        }
+        assert!(is_guessed("lobby", "general") && is_guessed("会议", "#会议"));
+        assert!(!is_guessed("lobby", "whales"));
+    }
+}

@@ -1,0 +1,93 @@
+//! What a notification says.
+
+use distchat_node::{AuthorId, BotName, Key, RoomName, Update};
+use serde_json::{Value, json};
+
+use crate::escape::{visible, visible_start};
+use crate::private::secret;
+use crate::text::with_bot;
+
+/// How many characters of a text a command gets. So the event fits into a pipe that nobody reads.
+const MAX_TEXT: usize = 1000;
+
+#[derive(Debug)]
+pub(super) struct Event {
+    pub(super) room: RoomName,
+    pub(super) key: Key,
+    pub(super) time: u64,
+    pub(super) author: AuthorId,
+    pub(super) bot: Option<BotName>,
+    /// Otherwise it is an invitation.
+    pub(super) is_line: bool,
+    /// Who and where, in one escaped line.
+    pub(super) title: String,
+    nick: String,
+    reason: Value,
+    text: String,
+}
+
+impl Event {
+    pub(super) fn of(update: Update) -> Option<Self> {
+        match update {
+            Update::Notification { room, line } => {
+                let (key, author) = (line.key, line.author);
+                let digits = if line.nick_shared { format!(" ({})", author.short()) } else { String::new() };
+                let place = if room.is_conversation() { "to you".to_owned() } else { format!("in {room}") };
+                let title = with_bot(&line, visible(&format!("{}{digits} {place}", line.nick)).into_owned());
+                let (reason, text) =
+                    (line.concern.map_or(json!("message"), |it| json!(it)), line.display_text().into_owned());
+                Some(Self {
+                    room,
+                    key,
+                    time: key.time.millis(),
+                    author,
+                    bot: line.bot,
+                    is_line: true,
+                    title,
+                    nick: line.nick,
+                    reason,
+                    text,
+                })
+            }
+            Update::Invited(invitation) => {
+                let (key, author) = (invitation.key, invitation.from.author);
+                let nick = invitation.from.nick.unwrap_or_else(|| author.short());
+                let title = visible(&format!("{nick} invites you to {}", invitation.label)).into_owned();
+                let (room, reason, text) = (invitation.via, json!("invitation"), title.clone());
+                Some(Self {
+                    room,
+                    key,
+                    time: key.time.millis(),
+                    author,
+                    bot: None,
+                    is_line: false,
+                    title,
+                    nick,
+                    reason,
+                    text,
+                })
+            }
+            _ => None,
+        }
+    }
+
+    pub(super) fn excerpt(&self) -> String {
+        visible_start(&secret::hide(&self.text), 200)
+    }
+
+    /// Returns one line of JSON.
+    pub(super) fn json(&self, with_text: bool) -> String {
+        let Self { room, key, time, author, title, nick, reason, text, .. } = self;
+        let mut event = json!({
+            "event": "notification", "reason": reason, "room": room, "id": key.id, "time_ms": time, "author": author, "nick": nick,
+            "title": title,
+        });
+        if let Some(bot) = &self.bot {
+            event["bot"] = bot.as_str().into();
+        }
+        if with_text {
+            event["text"] = secret::hide(text).chars().take(MAX_TEXT).collect::<String>().into();
+        }
+        format!("{event}\n")
+    }
+}

@@ -1,0 +1,124 @@
+//! Notifications that need no window: on the [`desktop`], and by the user's own [`command`].
+
+mod command;
+pub mod desktop;
+mod event;
+pub mod throttle;
+
+use std::time::Duration;
+
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use tokio::sync::{Mutex, Semaphore};
+
+use self::desktop::Desktop;
+use self::event::Event;
+use self::throttle::Throttle;
+use super::clock::now_millis;
+use super::rpc::{Client, Events, Notification};
+
+/// How long an open window has to show a message first.
+const FOR_WINDOWS: Duration = Duration::from_secs(1);
+/// A message older than `OLD_MS` waits this long: another device may yet say that it was read there.
+const FOR_DEVICES: Duration = Duration::from_secs(5);
+const OLD_MS: u64 = 30_000;
+/// How many notifications may wait, and how many commands run at once.
+const MAX_WAITING: usize = 256;
+const MAX_RUNNING: usize = 4;
+
+#[derive(Clone, Debug)]
+pub struct Options {
+    pub desktop: bool,
+    /// Whether it is worth a warning if there is no desktop. A server has none.
+    pub expects_desktop: bool,
+    pub command: Option<String>,
+    /// Whether the command gets the text.
+    pub with_text: bool,
+}
+
+struct Notifier {
+    node: Client,
+    options: Options,
+    desktop: Desktop,
+    throttle: Mutex<Throttle>,
+    running: Semaphore,
+}
+
+/// Notifies while a front end runs. The node's first reader gets its early warnings, so there must be one already.
+pub async fn beside<T>(node: Client, options: Options, mut front_end: impl Future<Output = T> + Unpin) -> T {
+    if !options.desktop && options.command.is_none() {
+        return front_end.await;
+    }
+    let (events, (desktop, throttle)) = (node.more_notices().await, Default::default());
+    let notifier = Notifier { node, options, desktop, throttle, running: Semaphore::new(MAX_RUNNING) };
+    tokio::select! {
+        result = &mut front_end => result,
+        () = Box::pin(notifier.run(events)) => front_end.await,
+    }
+}
+
+impl Notifier {
+    async fn run(&self, mut events: Events) {
+        self.start().await;
+        let mut waiting = FuturesUnordered::new();
+        loop {
+            let notification = tokio::select! {
+                Some(()) = waiting.next() => continue,
+                notification = events.next() => notification,
+            };
+            match notification {
+                Some(Notification::Update(update)) => match Event::of(update) {
+                    Some(event) if waiting.len() < MAX_WAITING => waiting.push(self.notify(event)),
+                    Some(_) => tracing::warn!("too many notifications wait, so one is left out: see the inbox"),
+                    None => {}
+                },
+                Some(Notification::Back) => self.start().await,
+                Some(Notification::Gone) => {}
+                None => return,
+            }
+        }
+    }
+
+    async fn start(&self) {
+        if let Err(problem) = self.node.start_notifications().await
+            && self.options.command.is_some()
+        {
+            tracing::warn!("--notify-command gets no messages: {problem}");
+        }
+    }
+
+    async fn notify(&self, event: Event) {
+        tokio::time::sleep(if event.time + OLD_MS < now_millis() { FOR_DEVICES } else { FOR_WINDOWS }).await;
+        if !self.is_settled(&event).await {
+            tokio::join!(self.on_desktop(&event), self.by_command(&event));
+        }
+    }
+
+    /// Whether the message has been read, deleted or silenced meanwhile. If the node cannot tell, it has not.
+    async fn is_settled(&self, Event { room, key, is_line, .. }: &Event) -> bool {
+        let Some(open) = self.node.room(room).filter(|_| *is_line) else { return false };
+        let lines = open.lines(distchat_node::Page::These(vec![*key])).await;
+        lines.is_ok_and(|lines| !lines.iter().any(|line| line.notifies)) || open.is_unread(*key).await == Ok(false)
+    }
+
+    async fn on_desktop(&self, event: &Event) {
+        if self.options.desktop
+            && self.node.claim_notification(event.key, None).await.unwrap_or(true)
+            && self.throttle.lock().await.admits(event.author, event.bot.is_some(), now_millis())
+            && let Err(why) = self.desktop.clone().show(event.title.clone(), event.excerpt()).await
+            && self.options.expects_desktop
+        {
+            tracing::warn!("{why}");
+        }
+    }
+
+    async fn by_command(&self, event: &Event) {
+        let Some(line) = &self.options.command else { return };
+        if self.node.claim_notification(event.key, Some(line.clone())).await.unwrap_or(true) {
+            let _place = self.running.acquire().await;
+            if let Err(why) = command::run(line.clone(), event.json(self.options.with_text)).await {
+                tracing::warn!("a notification was not delivered: --notify-command {why}");
+            }
+        }
+    }
+}

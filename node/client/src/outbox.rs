@@ -1,0 +1,305 @@
+//! Sends what a user has written, in order, and many messages at a time.
+//!
+//! The invariant: posts reach their rooms in the order given. A command waits until all posts before it are on disk, and
+//! everything after it waits until it is done. So does an edit or a retraction, which reads its line first, and the first
+//! post of a person without a name. The transfer of a file only begins in its turn.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use distchat_node::{Message, Post, RoomName};
+use futures::future::BoxFuture;
+use futures::stream::FuturesOrdered;
+use futures::{FutureExt, StreamExt};
+
+use super::execute::{self, Context, Outcome};
+use super::files::transfers::Transfers;
+use super::profile;
+use super::report::Report;
+use super::rpc::{Client, Problem, Room};
+use super::session;
+use super::slash::Command;
+use super::text::Wording;
+
+/// How many posts may be on their way to the disk, and how many more may wait. The room signs some while the disk takes others.
+const WINDOW: usize = 1024;
+/// How many texts that wait together are posted in one request.
+const BATCH: usize = 256;
+/// A longer text is posted alone. So a batch is within the limits of the room and of the socket, even if it is all escapes.
+const SHORT: usize = 512;
+
+/// A post or command that is done.
+#[derive(Debug)]
+pub enum Finished {
+    /// A post, with the number of its line in the input. The result has its line of the transcript, if it is one.
+    Post { number: u64, room: RoomName, post: Post, result: Result<Option<Message>, Problem> },
+    /// A command that was given in the room `from`.
+    Command { from: Option<RoomName>, outcome: Outcome },
+    /// News of a file that is being shared or saved.
+    Transfer(Vec<Report>),
+}
+
+enum Turn {
+    Post { number: u64, room: RoomName, post: Post },
+    Command { from: Option<RoomName>, command: Command },
+}
+
+pub struct Outbox {
+    node: Client,
+    /// Whether a post opens its room if that is not open. A node that was restarted has only those open that this program
+    /// has opened, and a chat also shows those of other programs.
+    pub opens_rooms: bool,
+    /// Whether people read the results of commands, or a program.
+    pub for_people: bool,
+    pub wording: Wording,
+    /// Whether a person types, or a script. A doubtful command then ends with a question.
+    pub asks: bool,
+    /// The name that a script has chosen.
+    nick: Option<String>,
+    waiting: VecDeque<Turn>,
+    /// Either posts, or one command.
+    running: FuturesOrdered<BoxFuture<'static, Vec<Finished>>>,
+    /// What is done, and not yet returned.
+    finished: VecDeque<Finished>,
+    /// How many posts are running or finished.
+    posts: usize,
+    /// How many commands wait or run.
+    commands: usize,
+    command_runs: bool,
+    /// Whether the running post asks the node something first, so that a later one could overtake it.
+    slow_post_runs: bool,
+    pub transfers: Transfers,
+}
+
+impl Outbox {
+    pub fn new(node: Client) -> Self {
+        let (waiting, running, finished) = Default::default();
+        Self {
+            node,
+            opens_rooms: false,
+            for_people: true,
+            wording: Wording::Plain,
+            asks: false,
+            nick: None,
+            waiting,
+            running,
+            finished,
+            posts: 0,
+            commands: 0,
+            command_runs: false,
+            slow_post_runs: false,
+            transfers: Transfers::default(),
+        }
+    }
+
+    /// Runs the opening of the first rooms like a command, before anything else.
+    pub fn begin(&mut self, opening: impl Future<Output = Outcome> + Send + 'static) {
+        self.commands += 1;
+        self.start_command(None, opening);
+    }
+
+    /// Adds a post. The caller must check [`Self::is_full`] first. It starts in [`Self::next`], together with its neighbours.
+    pub fn post(&mut self, number: u64, room: RoomName, post: Post) {
+        self.waiting.push_back(Turn::Post { number, room, post });
+    }
+
+    pub fn command(&mut self, from: Option<RoomName>, command: Command) {
+        self.commands += 1;
+        self.waiting.push_back(Turn::Command { from, command });
+        self.start_due();
+    }
+
+    pub fn is_full(&self) -> bool {
+        self.waiting.len() >= WINDOW
+    }
+
+    /// Whether a command waits or runs. It may change the current room.
+    pub fn has_command(&self) -> bool {
+        self.commands > 0
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.waiting.is_empty() && self.is_idle() && self.transfers.is_empty()
+    }
+
+    fn is_person(&self) -> bool {
+        self.asks && self.for_people
+    }
+
+    fn is_idle(&self) -> bool {
+        self.running.is_empty() && self.finished.is_empty()
+    }
+
+    /// Gives other nodes this long to get the messages and small files that were sent.
+    pub fn linger(&self, time: Duration) -> BoxFuture<'static, ()> {
+        let files = tokio::time::timeout(time, self.transfers.handed_over(&self.node));
+        futures::future::join(session::linger(self.node.clone(), time, session::Keeper::MemberOrRelay), files)
+            .map(drop)
+            .boxed()
+    }
+
+    /// Drops what has not been started.
+    pub fn discard_waiting(&mut self) {
+        self.waiting.clear();
+        self.commands = usize::from(self.command_runs);
+    }
+
+    /// Waits until the oldest post or command is done. Returns `None` if there is none. Cancel safe.
+    pub async fn next(&mut self) -> Option<Finished> {
+        if self.finished.is_empty() {
+            // Only now, so that the caller could react to the last result first.
+            self.start_due();
+            self.finished = tokio::select! {
+                biased;
+                Some(reports) = self.transfers.next(), if !self.transfers.is_empty() => [Finished::Transfer(reports)].into(),
+                Some(finished) = self.running.next() => finished.into(),
+                else => return None,
+            };
+        }
+        let mut finished = self.finished.pop_front()?;
+        self.posts -= usize::from(matches!(finished, Finished::Post { .. }));
+        if let Finished::Command { from, outcome } = &mut finished {
+            if let Some(action) = outcome.transfer.take() {
+                self.transfers.takes_name = self.is_person();
+                self.transfers.start(&self.node, from.clone(), action);
+            }
+            self.nick = outcome.nick.take().or(self.nick.take());
+            (self.commands, self.command_runs) = (self.commands - 1, false);
+        }
+        Some(finished)
+    }
+
+    fn start_due(&mut self) {
+        self.slow_post_runs &= !self.is_idle();
+        while !self.command_runs && !self.slow_post_runs {
+            let is_idle = self.is_idle();
+            let is_due = |turn: &mut Turn| match turn {
+                Turn::Post { post, .. } if !post.is_revision() => self.posts < WINDOW,
+                Turn::Post { .. } | Turn::Command { .. } => is_idle,
+            };
+            match self.waiting.pop_front_if(is_due) {
+                Some(Turn::Post { number, room, post }) => self.start_posts(number, room, post),
+                Some(Turn::Command { from, command }) => {
+                    // The user means the file, which has no line yet.
+                    if matches!(command, Command::Post(Post::Retraction { .. }))
+                        && from.as_ref().is_some_and(|room| self.transfers.cancel_share(room))
+                    {
+                        let reports = vec![Report::Notice("the share is cancelled; no message was deleted".to_owned())];
+                        let outcome = Outcome { reports, current: from.clone(), ..Outcome::default() };
+                        return self.start_command(from, std::future::ready(outcome));
+                    }
+                    let context = Context::new(self.node.clone(), from.clone());
+                    let context = Context {
+                        for_people: self.for_people,
+                        wording: self.wording,
+                        asks: self.asks,
+                        nick: self.nick.clone(),
+                        ..context
+                    };
+                    self.start_command(from, execute::execute(context, command));
+                }
+                None => return,
+            }
+        }
+    }
+
+    fn start_command(&mut self, from: Option<RoomName>, running: impl Future<Output = Outcome> + Send + 'static) {
+        self.command_runs = true;
+        self.running.push_back(running.map(|outcome| vec![Finished::Command { from, outcome }]).boxed());
+    }
+
+    /// Starts a post, and if it is a short text, those that wait behind it for the same room.
+    fn start_posts(&mut self, number: u64, room: RoomName, post: Post) {
+        let takes_name = self.is_person() && profile::may_lack_name(&self.node, &room);
+        self.slow_post_runs = post.is_revision() || takes_name;
+        let most = if is_short_text(&post) && self.node.knows_tokens() { BATCH.min(WINDOW - self.posts) } else { 1 };
+        let mut posts = vec![(number, post)];
+        let fits =
+            |turn: &mut Turn| matches!(turn, Turn::Post { room: its, post, .. } if *its == room && is_short_text(post));
+        while posts.len() < most
+            && let Some(Turn::Post { number, post, .. }) = self.waiting.pop_front_if(fits)
+        {
+            posts.push((number, post));
+        }
+        self.posts += posts.len();
+        let (node, opens_rooms) = (self.node.clone(), self.opens_rooms);
+        let posting = async move {
+            // Only the node knows for certain whether the room is open.
+            let must_open = opens_rooms && node.room(&room).is_none();
+            let opening = || async { node.open_room(&node.resolve(&room, Vec::new()).await?).await };
+            let open = if must_open { Box::pin(opening()).await } else { Ok(Room::new(node.clone(), room.clone())) };
+            let posted = match open {
+                Ok(open) if takes_name => Box::pin(post_with_name(&open, &posts)).await,
+                Ok(open) => post_all(&open, &posts).await,
+                Err(problem) => Err(problem),
+            };
+            let mut lines = posted.map(Vec::into_iter);
+            let finished = posts.into_iter().map(|(number, post)| {
+                let result = lines.as_mut().map(Iterator::next).map_err(|problem| problem.clone());
+                Finished::Post { number, room: room.clone(), post, result }
+            });
+            finished.collect()
+        };
+        // Posts take effect in the order of their first polls, which is the order in which they are pushed. With tokio's
+        // cooperative budget used up, a first poll could return before the room has seen the post.
+        self.running.push_back(tokio::task::unconstrained(posting).boxed());
+    }
+}
+
+fn is_short_text(post: &Post) -> bool {
+    matches!(post, Post::Text { text } if (1..=SHORT).contains(&text.len()))
+}
+
+async fn post_with_name(room: &Room, posts: &[(u64, Post)]) -> Result<Vec<Message>, Problem> {
+    profile::take_login_name(room).await?;
+    post_all(room, posts).await
+}
+
+/// Posts one post of any kind, or several texts. Returns their lines.
+async fn post_all(room: &Room, posts: &[(u64, Post)]) -> Result<Vec<Message>, Problem> {
+    if let [(_, post)] = posts {
+        return Ok(room.post(post.clone()).await?.into_iter().collect());
+    }
+    let texts =
+        posts.iter().filter_map(|(_, post)| if let Post::Text { text } = post { Some(text.clone()) } else { None });
+    room.post_texts(texts.collect()).await
+}
+
+#[cfg(test)]
+mod tests {
+    use distchat_node::Config;
+
+    use super::*;
+    use crate::rpc::FrontEnd;
+    use distchat_samples::room_name;
+
+    #[tokio::test]
+    async fn posts_and_commands_keep_their_order() {
+        let config = Config { memory: true, offline: true, ..Config::default() };
+        let node = Client::start(config, FrontEnd::Chat).await.unwrap();
+        let (mut outbox, room) = (Outbox::new(node.clone()), room_name("general"));
+        outbox.command(None, Command::Join(room.clone()));
+        let mut lines = Vec::new();
+        for number in 0..3 * WINDOW as u64 {
+            while outbox.is_full() {
+                lines.extend(outbox.next().await);
+            }
+            outbox.post(number, room.clone(), Post::text(number.to_string()));
+            if number == 300 {
+                outbox.command(Some(room.clone()), Command::Nick("ann".into()));
+            }
+        }
+        while let Some(finished) = outbox.next().await {
+            lines.push(finished);
+        }
+        let lines = lines.into_iter().filter_map(|finished| match finished {
+            Finished::Post { result, .. } => result.unwrap(),
+            Finished::Command { .. } | Finished::Transfer(_) => None,
+        });
+        let stored = node.room(&room).unwrap().lines(distchat_node::Page::Newest(4 * WINDOW)).await.unwrap();
+        assert!(lines.map(|line| line.key).eq(stored.iter().map(|line| line.key)));
+        assert!(stored.iter().map(|line| line.body.text().parse::<usize>().unwrap()).eq(0..3 * WINDOW));
+        assert_eq!(stored.iter().position(|line| line.nick == "ann"), Some(301));
+        node.shutdown().await;
+    }
+}

@@ -1,0 +1,83 @@
+//! Formats reports as lines or as JSON, and writes them to stdout and stderr.
+
+use super::clock::Clock;
+use super::json;
+use super::report::{OutputLine, Report};
+use super::text::{TextView, Wording};
+use crate::stdio::diagnostics::Diagnostics;
+use crate::stdio::output::Output;
+
+/// How reports are formatted.
+pub enum View {
+    Json { all_events: bool },
+    Text(Box<TextView>),
+}
+
+impl View {
+    /// Returns a view for people, in their time zone.
+    pub fn text(is_chat: bool) -> Self {
+        let mut view = TextView::new(Clock::local());
+        view.wording = Wording::of_stdout();
+        Self::Text(Box::new(if is_chat { view } else { view.outside_chat() }))
+    }
+}
+
+/// The program's output.
+pub struct Printer {
+    pub stdout: Output,
+    view: View,
+    diagnostics: Diagnostics,
+}
+
+impl Printer {
+    /// Writes data to `stdout`, and notices to `diagnostics`.
+    pub fn to(stdout: Output, view: View, diagnostics: Diagnostics) -> Self {
+        Self { stdout, view, diagnostics }
+    }
+
+    /// Tells the user something.
+    pub fn say(&mut self, report: &Report) {
+        let lines = match &mut self.view {
+            View::Json { all_events } => {
+                let optional = all_events.then(|| json::optional(report)).flatten();
+                optional.map_or_else(|| json::render(report), |line| vec![line])
+            }
+            View::Text(view) => view.render(report),
+        };
+        self.push(lines);
+    }
+
+    fn push(&mut self, lines: Vec<OutputLine>) {
+        for line in lines {
+            match line {
+                OutputLine::Data(text) => self.stdout.push(&text),
+                OutputLine::Notice(text) => self.diagnostics.say(&text),
+            }
+        }
+    }
+
+    /// Whether [`Printer::tick`] has to be called about once a second.
+    pub fn needs_tick(&self) -> bool {
+        matches!(&self.view, View::Text(view) if view.needs_tick())
+    }
+
+    /// Shows what has become due.
+    pub fn tick(&mut self, now_millis: u64) {
+        if let View::Text(view) = &mut self.view {
+            let lines = view.tick(now_millis);
+            self.push(lines);
+        }
+    }
+
+    pub fn wording(&self) -> Wording {
+        match &self.view {
+            View::Text(view) => view.wording,
+            View::Json { .. } => Wording::Released,
+        }
+    }
+
+    /// Whether a person reads the output, who is told more than a program.
+    pub fn is_text(&self) -> bool {
+        matches!(self.view, View::Text(_))
+    }
+}

@@ -1,0 +1,189 @@
+//! Invitations that travel in conversations: choosing which to accept or decline.
+
+use distchat_node::{Contact, Invitation, PrivateError, RoomName, Secret, Standing};
+
+use super::report::Private;
+use super::{allow, is_key, requests};
+use crate::rpc::{Client, Problem};
+
+/// Accepts what `which` selects. Of one person's invitations, that is the newest.
+async fn accept(node: &Client, current: Option<&RoomName>, which: Option<&Secret<String>>) -> Result<Private, Problem> {
+    let (mut invitations, requests) = select(node, current, which).await?;
+    // In a room that was moved, the user means its successor.
+    let is_successor = |it: &Invitation| it.replaces.is_some() && it.replaces.as_ref() == current;
+    if invitations.iter().any(is_successor) {
+        invitations.retain(is_successor);
+    }
+    match (invitations.last(), &requests[..]) {
+        (Some(newest), _) if invitations.iter().all(|other| other.via == newest.via) => {
+            // Successors are accepted in their order, so that each takes over from the one before.
+            let successor = invitations.iter().find(|it| it.label == newest.label && it.replaces.is_some());
+            node.accept_invitation(successor.unwrap_or(newest).key).await.map(Private::Joined)
+        }
+        (None, [request]) => allow(node, request.author).await,
+        (None, []) if which.is_some() => {
+            Err(Problem::new("no-invitation", "there is no such invitation or request; `contacts` lists yours"))
+        }
+        (None, []) => Err(Problem::new(
+            "no-invitation",
+            "you have no invitation or request; if you were given an invitation, paste it after `accept`",
+        )),
+        _ => Err(Problem::new(
+            "usage",
+            "several people are waiting: `contacts` lists them, and `accept WHO` chooses one",
+        )),
+    }
+}
+
+/// Accepts what `which` selects. A room's name follows all its moves, and [`ALL`](super::ALL) those of all rooms.
+pub(super) async fn accept_several(
+    node: &Client,
+    current: Option<&RoomName>,
+    which: Option<&Secret<String>>,
+) -> Result<Vec<Private>, Problem> {
+    let word = which.map_or("", |which| which.expose().trim());
+    let joined = match accept_undisputed(node, |it| word == super::ALL || replaces(it, word)).await {
+        Err(problem) if problem.code == "node-too-old" && word != super::ALL => Vec::new(),
+        joined => joined?,
+    };
+    match (&joined[..], word) {
+        ([], super::ALL) => Err(Problem::new(
+            "no-invitation",
+            "no invitation can be accepted unseen: that needs a known sender, and no competing invitation; `contacts` \
+             lists all",
+        )),
+        ([], _) => Ok(vec![accept(node, current, which).await?]),
+        _ => Ok(joined.into_iter().map(Private::Joined).collect()),
+    }
+}
+
+/// Accepts the oldest first. It leaves the invitations of strangers and of unconfirmed new keys, and those between which the user has
+/// to choose.
+async fn accept_undisputed(node: &Client, is_meant: impl Fn(&Invitation) -> bool) -> Result<Vec<RoomName>, Problem> {
+    let (mut joined, mut failure, contacts) = (Vec::new(), None, node.contacts().await?);
+    for key in Vec::from_iter(node.invitations().await?.iter().filter(|it| is_meant(it)).map(|it| it.key)) {
+        let (invitations, moves) = (node.invitations().await?, node.moves().await?);
+        let Some(invitation) = invitations.iter().find(|it| it.key == key) else { continue };
+        let mut moves = moves.iter().filter(|moved| Some(&moved.room) == invitation.replaces.as_ref());
+        let is_disputed = moves.any(|moved| match moved.invitation {
+            Some(own) if own == key => moved.is_rival,
+            _ => !moved.is_rival && moved.left_out.contains(&invitation.from),
+        });
+        let is_known = contacts.iter().any(|it| it.room == invitation.via && it.standing == Standing::Accepted);
+        let is_offered = node.retirements().await?.iter().any(|it| it.offered.contains(&invitation.from.author));
+        if !is_disputed && (is_known || (invitation.replaces.is_some() && !is_offered)) {
+            match node.accept_invitation(key).await {
+                Ok(room) if joined.contains(&room) => {}
+                Ok(room) => joined.push(room),
+                Err(problem) => failure = Some(problem),
+            }
+        }
+    }
+    let Some(mut problem) = failure else { return Ok(joined) };
+    problem.message.extend(joined.iter().map(|room| format!("; you are in {room} now")));
+    Err(problem)
+}
+
+/// Declines what `which` selects, which must be from one person, and for one label.
+pub(super) async fn decline(
+    node: &Client,
+    current: Option<&RoomName>,
+    which: Option<&Secret<String>>,
+) -> Result<Private, Problem> {
+    let (invitations, _) = select(node, current, which).await?;
+    let Some(newest) = invitations.last() else {
+        return Err(Problem::new("no-invitation", "there is no such invitation; `block WHO` refuses a request"));
+    };
+    if invitations.iter().any(|other| (&other.via, &other.label) != (&newest.via, &newest.label)) {
+        let why = "you have several invitations: `contacts` lists them, and `decline WHO LABEL` chooses one";
+        return Err(Problem::new("usage", why));
+    }
+    for invitation in &invitations {
+        match node.decline_invitation(invitation.key).await {
+            // It was a repetition of an earlier one.
+            Err(problem) if problem.code == "no-invitation" => {}
+            declined => declined?,
+        }
+    }
+    Ok(Private::Declined(newest.clone().into()))
+}
+
+/// Returns the invitations and requests that `which` means: an id, a room, a label, a person, or a person and a label. Without it,
+/// they are those of the current conversation, or else all.
+async fn select(
+    node: &Client,
+    current: Option<&RoomName>,
+    which: Option<&Secret<String>>,
+) -> Result<(Vec<Invitation>, Vec<Contact>), Problem> {
+    let (mut invitations, mut requests) = (node.invitations().await?, requests(node).await?);
+    let from = match which.map(|which| which.expose().trim()) {
+        None => current.filter(|room| room.is_conversation()).cloned(),
+        Some(which) if invitations.iter().any(|it| replaces(it, which)) => {
+            invitations.retain(|it| replaces(it, which));
+            requests.clear();
+            None
+        }
+        Some(which) if invitations.iter().any(|it| is_called(it, which)) => {
+            invitations.retain(|it| is_called(it, which));
+            requests.clear();
+            None
+        }
+        Some(which) if RoomName::parse_local(which).is_ok_and(|name| name.is_alias() && name.is_private()) => {
+            let why = "you have no invitation to this room: it has not come yet, you have accepted or declined it, or you \
+                 have blocked its sender. `contacts` lists your invitations, and a member can `invite` you again";
+            return Err(Problem::new(PrivateError::Invitation.code(), why));
+        }
+        Some(which) => Some(match (sender(node, which).await, which.rsplit_once(' ')) {
+            (Err(_), Some((who, label))) => {
+                invitations.retain(|it| is_called(it, label));
+                requests.clear();
+                sender(node, who).await?
+            }
+            (from, _) => from?,
+        }),
+    };
+    if let Some(from) = &from {
+        invitations.retain(|invitation| invitation.via == *from);
+        requests.retain(|contact| contact.room == *from);
+    }
+    Ok((invitations, requests))
+}
+
+fn replaces(invitation: &Invitation, alias: &str) -> bool {
+    invitation.replaces.as_ref().is_some_and(|room| room.as_str() == alias)
+}
+
+fn is_called(invitation: &Invitation, word: &str) -> bool {
+    let has_id = word.len() >= 8 && invitation.key.id.to_string().starts_with(&word.to_ascii_lowercase());
+    has_id || RoomName::parse_local(word).is_ok_and(|name| !name.is_conversation() && name.label() == invitation.label)
+}
+
+/// Returns the conversation with a person. The text may be a mangled invitation, so an error must not repeat it.
+async fn sender(node: &Client, who: &str) -> Result<RoomName, Problem> {
+    let unknown = |problem: Problem| {
+        let why = format!("{}; if one was sent to you, `contacts` lists from whom", PrivateError::Invitation);
+        if problem.code == "ambiguous-person" { problem } else { Problem::new(PrivateError::Invitation.code(), why) }
+    };
+    match node.find_contact(who.to_owned()).await {
+        Err(problem) if problem.code == "node-too-old" => released_sender(node, who).await.map_err(unknown),
+        found => found.map(|contact| contact.room).map_err(unknown),
+    }
+}
+
+/// A released node makes a contact of whomever it looks up, so this goes by its lists.
+async fn released_sender(node: &Client, who: &str) -> Result<RoomName, Problem> {
+    let name = who.trim_start_matches('@').trim_start_matches("dm/").replace(' ', "-").to_lowercase();
+    let (mut contacts, invitations) = (node.contacts().await?, node.invitations().await?);
+    if let Some(contact) = contacts.iter().find(|contact| contact.room.label() == name) {
+        return Ok(contact.room.clone());
+    }
+    let has_nick =
+        |it: &&Invitation| it.from.nick.as_ref().is_some_and(|it| it.replace(' ', "-").to_lowercase() == name);
+    let called: Vec<_> = invitations.iter().filter(has_nick).map(|it| it.from.author).collect();
+    contacts.retain(|it| called.contains(&it.author) || (is_key(&name) && it.author.to_string().starts_with(&name)));
+    match &contacts[..] {
+        [] => Err(PrivateError::Invitation.into()),
+        [contact] => Ok(contact.room.clone()),
+        _ => Err(PrivateError::Ambiguous { who: name, authors: contacts.iter().map(|it| it.author).collect() }.into()),
+    }
+}

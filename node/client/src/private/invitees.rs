@@ -1,0 +1,113 @@
+//! Whom an invitation is meant for. It cannot be taken back, so a text with two meanings invites nobody.
+
+use distchat_node::{AuthorId, Person, PrivateError, RoomName};
+
+use super::report::{Private, person};
+use super::{addressee, is_key, secret};
+use crate::rpc::{Client, Problem};
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Invitees {
+    /// Each is one person.
+    Listed(Vec<String>),
+    /// One name or several. A name may have spaces and commas in it.
+    Typed(String),
+}
+
+/// What a typed text means.
+enum Reading {
+    Certain(Vec<String>),
+    /// Each word is somebody's name, but together they may be the name of somebody who is not known.
+    Words(Vec<Person>),
+}
+
+/// Invites people. If one of the names is wrong, nobody is invited, and nobody becomes a contact.
+pub(super) async fn invite(node: &Client, room: &RoomName, invitees: Invitees) -> Result<Vec<Private>, Problem> {
+    let names = match invitees {
+        Invitees::Listed(names) => names,
+        Invitees::Typed(text) => match read(node, &text).await? {
+            Reading::Certain(names) => names,
+            Reading::Words(_) => {
+                let (unknown, commas) = (PrivateError::UnknownPerson(text.clone()), parts(&text).join(", "));
+                let why = format!("{unknown}; for several people, write `/invite {commas}`");
+                return Err(refusal(Problem::new(unknown.code(), why)));
+            }
+        },
+    };
+    let mut people = find_all(node, &names).await;
+    if let (Err(problem), [name]) = (&people, &names[..])
+        && problem.code == "node-too-old"
+    {
+        people = Ok(vec![node.contact(name.clone()).await?.author]);
+    }
+    let (mut reports, mut invited) = (Vec::new(), Vec::new());
+    for (name, author) in names.iter().zip(people.map_err(refusal)?) {
+        if !invited.contains(&author) {
+            node.invite(room.clone(), author).await?;
+            invited.push(author);
+            let to = addressee(node, name, &mut reports).await?;
+            reports.push(Private::InvitationSent { room: room.clone(), to });
+        }
+    }
+    Ok(reports)
+}
+
+/// Returns the people whom the words of a text name, if it is in doubt whether these are meant.
+pub(crate) async fn in_doubt(node: &Client, text: &str) -> Option<Vec<Person>> {
+    if let Ok(Reading::Words(people)) = read(node, text).await { Some(people) } else { None }
+}
+
+async fn read(node: &Client, text: &str) -> Result<Reading, Problem> {
+    let (parts, whole) = (parts(text), Reading::Certain(vec![text.to_owned()]));
+    if parts.is_empty() || parts == [text] {
+        return Ok(whole);
+    }
+    let mut found = Vec::new();
+    for part in &parts {
+        found.push(node.find_person(part.clone()).await);
+    }
+    let is_unknown = |found: &Result<Person, Problem>| found.as_ref().is_err_and(|it| it.code == "unknown-person");
+    let is_marked = |part: &String| part.starts_with('@') || is_key(part);
+    match node.find_person(text.to_owned()).await {
+        // A released node takes one name.
+        Err(problem) if problem.code == "node-too-old" && !text.contains(',') => Ok(whole),
+        Err(problem) if problem.code == "node-too-old" => Err(refusal(problem)),
+        Err(problem) if problem.code == "unknown-person" => {
+            if text.contains(',') || parts[1..].iter().all(is_marked) {
+                return Ok(Reading::Certain(parts));
+            }
+            found.into_iter().collect::<Result<_, _>>().map(Reading::Words).map_err(refusal)
+        }
+        _ if found.iter().any(is_unknown) => Ok(whole),
+        Err(problem) => Err(refusal(problem)),
+        Ok(one) => {
+            let marked: Vec<String> = parts.iter().map(|part| format!("@{}", part.replace(' ', "-"))).collect();
+            let (each, key) = (marked.join(" "), one.author.short());
+            let why = format!(
+                "this may mean {}, or {}: write `/invite {key}`, or `/invite {each}`",
+                person(&one),
+                parts.join(" and ")
+            );
+            Err(refusal(Problem::new("ambiguous-person", why)))
+        }
+    }
+}
+
+/// Divides a text at its commas, or else into words.
+fn parts(text: &str) -> Vec<String> {
+    let has_commas = text.contains(',');
+    let parts = text.split(|c: char| if has_commas { c == ',' } else { c.is_whitespace() });
+    parts.map(str::trim).filter(|part| !part.is_empty()).map(str::to_owned).collect()
+}
+
+async fn find_all(node: &Client, names: &[String]) -> Result<Vec<AuthorId>, Problem> {
+    let mut authors = Vec::new();
+    for name in names {
+        authors.push(node.find_person(name.clone()).await?.author);
+    }
+    Ok(authors)
+}
+
+fn refusal(problem: Problem) -> Problem {
+    Problem { message: format!("nobody was invited: {}", secret::hide(&problem.message)), ..problem }
+}

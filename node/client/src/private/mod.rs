@@ -1,0 +1,317 @@
+//! What users do with private rooms and conversations, in a chat or with a command.
+
+mod invitations;
+pub mod invitees;
+mod mail;
+pub mod moving;
+pub mod report;
+pub mod roll;
+pub mod secret;
+pub mod via;
+
+use std::time::Duration;
+
+use distchat_node::{
+    AuthorId, Contact, Invitation, Lifetime, Post, PrivateError, RelayAddress, RoomName, Secret, Standing, TeamError,
+    Trust, safety_code,
+};
+
+use self::invitees::Invitees;
+use self::moving::Moving;
+use self::report::Private;
+use self::roll::Roll;
+use self::via::{Via, report::RelayReport};
+use super::clock;
+pub use super::rpc::MEMBERS;
+use super::rpc::{Client, Problem, Room};
+
+/// What selects all invitations.
+pub const ALL: &str = "--all";
+/// For how long a chat that starts reminds its user of an invitation.
+const REMINDED_MS: u64 = 30 * 24 * 60 * 60 * 1000;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Action {
+    Create(RoomName, Option<Lifetime>, Option<Box<RelayAddress>>),
+    /// About the relay of this room, or else of the current one.
+    Via(Option<RoomName>, Via),
+    /// Send the invitation to these people, or else show it.
+    Invite(Option<Invitees>),
+    /// Accept an invitation that is given whole, or the invitation or request that a name or label selects.
+    Accept(Option<Secret<String>>),
+    /// Decline the invitation that a name or label selects.
+    Decline(Option<Secret<String>>),
+    Remove {
+        who: Vec<String>,
+        confirmed: bool,
+    },
+    Move(Moving),
+    /// Stay in the room, although others have moved on.
+    Dismiss,
+    /// Write in the conversation with this alias.
+    Message {
+        to: RoomName,
+        text: String,
+    },
+    Block(String),
+    Unblock(String),
+    /// Remember the result of comparing the codes, or else show the code.
+    Verify(String, Option<Trust>),
+    /// Move a name to another key.
+    Rebind {
+        name: String,
+        key: String,
+    },
+    Contacts,
+}
+
+/// Carries out an action in the room `current`. A room that the user enters by it is reported as [`Private::Joined`].
+pub async fn run(node: &Client, current: Option<&RoomName>, action: Action) -> Result<Vec<Private>, Problem> {
+    let named = match &action {
+        Action::Via(Some(room), _) => Some(node.resolve(room, Vec::new()).await?),
+        _ => None,
+    };
+    let room = || match named.as_ref().or(current) {
+        Some(room) if room.team().is_some() => Err(TeamError::TeamRoom(room.clone()).into()),
+        Some(room) if room.is_private() => Ok(room),
+        Some(room) => Err(PrivateError::NotPrivate(room.clone()).into()),
+        None => Err(Problem::new("room-not-open", "no private room is open; /private LABEL makes one")),
+    };
+    let mut reports = Vec::new();
+    let report = match action {
+        Action::Create(label, None, None) => Private::Joined(node.create_private(label).await?),
+        Action::Create(label, Some(lifetime), None) => Private::Joined(node.create_forgetting(label, lifetime).await?),
+        Action::Create(label, lifetime, Some(relay)) => {
+            Private::Joined(node.create_via(label, lifetime, *relay).await?)
+        }
+        Action::Via(_, via) => return via.run(node, room()?.clone()).await,
+        Action::Move(moving) => {
+            let room = current.ok_or_else(Problem::no_room)?;
+            let roll = moving.roll(node, room).await?;
+            if !moving.confirmed {
+                return Ok(roll.reports(|members| Private::Moving { room: room.clone(), members }));
+            }
+            return moving.go(node, room, &roll).await;
+        }
+        Action::Invite(who) => return invite(node, room()?, who).await,
+        Action::Accept(Some(text)) if secret::is_meant(text.expose()) => {
+            Private::Joined(via::invitation::accept(node, text).await?)
+        }
+        Action::Accept(Some(text)) if secret::has_token(text.expose()) => {
+            let why = "this is only a relay's address: an invitation begins with the room's label and a `~`";
+            return Err(Problem::new("bad-invitation", why));
+        }
+        Action::Accept(which) => return invitations::accept_several(node, current, which.as_ref()).await,
+        Action::Decline(which) => invitations::decline(node, current, which.as_ref()).await?,
+        Action::Remove { who, confirmed } => {
+            let (room, roll) = (room()?.clone(), Roll::without(node, room()?, &who).await?);
+            if !confirmed {
+                return Ok(roll.reports(|members| Private::Remaining { room, members }));
+            }
+            return roll.replace(node, room).await;
+        }
+        Action::Message { to, text } => {
+            open_conversation(node, &to, &mut reports).await?.post(Post::text(text)).await?;
+            return Ok(reports);
+        }
+        Action::Dismiss => {
+            node.dismiss_moves(room()?.clone()).await?;
+            let (room, successions) = (room()?.clone(), node.successions().await.unwrap_or_default());
+            if successions.iter().any(|it| it.earlier == room) {
+                Private::Unawaited(room)
+            } else {
+                Private::Dismissed(room)
+            }
+        }
+        Action::Block(who) => Private::Contact(node.block(node.contact(who).await?.author).await?),
+        Action::Unblock(who) => allow(node, node.contact(who).await?.author).await?,
+        Action::Verify(who, None) => {
+            let contact = addressee(node, &who, &mut reports).await?;
+            Private::Code { code: safety_code(node.author(), contact.author), contact }
+        }
+        Action::Verify(who, Some(trust)) => {
+            let author = node.contact(who).await?.author;
+            Private::Contact(node.set_trust(author, trust).await?)
+        }
+        Action::Rebind { name, key } => rebind(node, name, key).await?,
+        Action::Contacts => {
+            let list = Private::Contacts { contacts: node.contacts().await?, invitations: node.invitations().await? };
+            let retired =
+                retired(node).await.into_iter().map(|(contact, offered)| Private::Retired { contact, offered });
+            return Ok([list].into_iter().chain(retired).chain(roll::awaited(node).await).collect());
+        }
+    };
+    reports.push(report);
+    Ok(reports)
+}
+
+async fn invite(node: &Client, room: &RoomName, who: Option<Invitees>) -> Result<Vec<Private>, Problem> {
+    let mut reports = if let Some(who) = who {
+        invitees::invite(node, room, who).await?
+    } else {
+        node.visit_room(room).await?;
+        // This also works while the alias passes to a successor, and the room is not open.
+        let text = match node.invitation(room.clone()).await {
+            Err(problem) if problem.code == "node-too-old" => node.full_name(room).await?.as_str().to_owned().into(),
+            text => text?,
+        };
+        let lifetime = secret::find(text.expose()).and_then(|found| found.room?.lifetime());
+        vec![Private::Invitation { room: room.clone(), text, lifetime }]
+    };
+    reports.extend(via::doubts(node, room).await);
+    Ok(reports)
+}
+
+/// Opens the conversation with a person, and warns if the user may mean somebody else.
+pub(crate) async fn open_conversation(
+    node: &Client,
+    to: &RoomName,
+    reports: &mut Vec<Private>,
+) -> Result<Room, Problem> {
+    let to = addressee(node, to.as_str(), reports).await?;
+    node.open_room(&to.room).await
+}
+
+/// Finds a person, and warns if the user may mean somebody else.
+pub async fn addressee(node: &Client, who: &str, reports: &mut Vec<Private>) -> Result<Contact, Problem> {
+    let contact = node.contact(who.to_owned()).await?;
+    if !contact.namesakes.is_empty() || contact.trust == Trust::Mismatch {
+        let name = who.trim().trim_start_matches('@').trim_start_matches("dm/").replace(' ', "-");
+        reports.push(Private::Doubt { contact: contact.clone(), name });
+    }
+    Ok(contact)
+}
+
+async fn allow(node: &Client, author: AuthorId) -> Result<Private, Problem> {
+    node.allow(author).await.map(Private::Contact)
+}
+
+async fn rebind(node: &Client, name: String, key: String) -> Result<Private, Problem> {
+    let (contacts, label) = (node.contacts().await?, RoomName::direct(&name.replace(' ', "-")).ok());
+    let old = contacts.iter().find(|contact| Some(&contact.room) == label.as_ref());
+    if let Some(old) = old.filter(|old| report::nick(old) != old.room.label()) {
+        let command = format!("rebind {} {}", report::nick(old), old.author.short());
+        return Err(Problem::new("usage", format!("the plain name comes first, and then the key: `{command}`")));
+    }
+    // Anybody can take a nick, so only digits count, alone or at the end of an alias.
+    let digits = key.rsplit(['-', '/', '@']).next().unwrap_or_default().to_ascii_lowercase();
+    let new = if is_key(&digits) { Some(node.find_person(key).await?) } else { None };
+    let Some(new) = new.filter(|new| new.author.to_string().starts_with(&digits)) else {
+        return Err(Problem::new(
+            "usage",
+            "this needs a key, not a name: give at least the first 8 digits of the new key",
+        ));
+    };
+    let contact = node.rebind(name, new.author).await?;
+    let was = contacts.iter().find(|it| it.author == new.author).unwrap_or(&contact).room.clone();
+    let is_old = |it: &Contact| it.author != new.author && old.is_some_and(|old| old.author == it.author);
+    let old = node.contacts().await?.into_iter().find(is_old).map(|old| old.room);
+    Ok(Private::Rebound { contact, was, old })
+}
+
+/// Whether a text has enough digits to stand for a key.
+fn is_key(text: &str) -> bool {
+    text.len() >= 8 && text.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
+
+/// Returns what a user who has joined a room, or has invited to one, should know. `run` is what stands before a command's name.
+pub async fn after_joining(node: &Client, reports: &[Private], run: &str) -> Vec<String> {
+    let joined = reports.iter().find_map(|report| if let Private::Joined(room) = report { Some(room) } else { None });
+    if let Some(Private::Invitation { room, .. } | Private::InvitationSent { room, .. }) =
+        reports.iter().find(|it| matches!(it, Private::Invitation { .. } | Private::InvitationSent { .. }))
+    {
+        return Vec::from_iter(
+            roll::earlier_messages(node, room).await.map(|it| format!("a newcomer does not get {it}")),
+        );
+    }
+    let Some(room) = joined else { return Vec::new() };
+    let others =
+        node.invitations().await.unwrap_or_default().into_iter().rfind(|it| it.replaces.is_some() || is_recent(it));
+    let other = others.and_then(|other| Private::Invited(other.into()).text(run).1);
+    let lifetime = node.full_name(room).await.ok().and_then(|name| name.lifetime());
+    let forgets = lifetime.map(|lifetime| {
+        format!("messages and files in {room} disappear after {lifetime}; members can still make copies")
+    });
+    forgets
+        .into_iter()
+        .chain(alias_warning(node, room).await)
+        .chain(other.map(|text| format!("still waiting: {text}")))
+        .collect()
+}
+
+fn is_recent(invitation: &Invitation) -> bool {
+    invitation.key.time.millis() + REMINDED_MS > clock::now_millis()
+}
+
+/// Says so if a room that was joined has not got its label's alias, so that writing there goes elsewhere.
+async fn alias_warning(node: &Client, room: &RoomName) -> Option<String> {
+    // A full name shows itself as the alias of its label.
+    let usual = node.full_name(room).await.ok()?.to_string();
+    (usual != room.as_str() && node.room(&RoomName::parse_local(&usual).ok()?).is_some()).then(|| {
+        format!("{room} is not {usual}, which stays as it is, with its members; if it is no longer in use, leave it")
+    })
+}
+
+/// Lets a private room catch up, so that its newest members are known. Returns a warning if it cannot.
+pub async fn catch_up(node: &Client, room: &RoomName, alone: Duration) -> Result<Option<String>, Problem> {
+    if room.team().is_some() {
+        return Err(TeamError::TeamRoom(room.clone()).into());
+    }
+    if !room.is_private() {
+        return Err(PrivateError::NotPrivate(room.clone()).into());
+    }
+    node.open_room(room).await?;
+    let failure = super::catch_up::wait(node, room, alone).await.err();
+    Ok(failure.map(|why| format!("{why}: whoever has joined lately may be missing here, and then needs an `invite`")))
+}
+
+/// Returns the contacts whose key is retired, with the keys that each offers. A node of an older release knows of none.
+pub async fn retired(node: &Client) -> Vec<(Contact, Vec<AuthorId>)> {
+    let retirements = node.retirements().await.unwrap_or_default();
+    let contacts = if retirements.is_empty() { Vec::new() } else { node.contacts().await.unwrap_or_default() };
+    let offered = |contact: &Contact| Some(retirements.iter().find(|it| it.author == contact.author)?.offered.clone());
+    contacts.into_iter().filter_map(|contact| offered(&contact).map(|offered| (contact, offered))).collect()
+}
+
+/// Returns a retired key that can read an open private room.
+pub async fn retired_reader(node: &Client, room: &RoomName) -> Option<AuthorId> {
+    let retirements = node.retirements().await.ok().filter(|all| room.is_private() && !all.is_empty())?;
+    node.room_info(room)?;
+    let members = node.visit_room(room).await.ok()?.members(MEMBERS).await.ok()?;
+    let others = members.iter().filter(|member| !member.own);
+    others.map(|member| member.author).find(|author| retirements.iter().any(|it| it.author == *author))
+}
+
+/// Says that the user's own key is retired, if it is.
+pub async fn own_retirement(node: &Client) -> Option<String> {
+    let retirement = node.retirements().await.ok()?.into_iter().find(|it| it.author == node.author())?;
+    let offered: Vec<String> = retirement.offered.iter().map(AuthorId::short).collect();
+    Some(format!("your key was replaced by {}: you can no longer write from this profile", offered.join(" or ")))
+}
+
+/// Returns the requests. One under the name of another contact has that as its namesake.
+pub async fn requests(node: &Client) -> Result<Vec<Contact>, Problem> {
+    let contacts = node.contacts().await?;
+    let mut requests: Vec<Contact> = contacts.iter().filter(|it| it.standing == Standing::Request).cloned().collect();
+    for request in &mut requests {
+        let is_namesake =
+            |other: &&Contact| other.author != request.author && other.room.label() == report::nick(request);
+        request.namesakes = contacts.iter().filter(is_namesake).map(|other| other.author).collect();
+    }
+    Ok(requests)
+}
+
+/// Returns the requests, moves, proposals and recent invitations that wait for the user. A node of release 0.4 has none.
+pub async fn waiting(node: &Client) -> Vec<Private> {
+    let requests = requests(node).await.unwrap_or_default().into_iter().map(Private::Request);
+    let invitations =
+        node.invitations().await.unwrap_or_default().into_iter().filter(|it| it.replaces.is_some() || is_recent(it));
+    let moves = node.moves().await.unwrap_or_default().into_iter().map(|moved| Private::MovedOn(moved.into()));
+    let proposals = via::open_proposals(node).await.into_iter().map(|it| RelayReport::Proposed(it.into()));
+    requests
+        .chain(moves)
+        .chain(roll::awaited(node).await)
+        .chain(proposals.map(Private::Relay))
+        .chain(invitations.map(|invitation| Private::Invited(invitation.into())))
+        .collect()
+}

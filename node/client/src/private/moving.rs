@@ -1,0 +1,82 @@
+//! Moving on from any room to a private one, with the people whom the user confirms.
+
+use std::time::Duration;
+
+use distchat_node::{PrivateError, RoomName};
+
+use super::report::Private;
+use super::roll::Roll;
+use crate::catch_up;
+use crate::rpc::{Client, Problem};
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Moving {
+    pub label: RoomName,
+    /// Names or keys. `None` stands for all members.
+    pub with: Option<Vec<String>>,
+    pub without: Vec<String>,
+    pub confirmed: bool,
+}
+
+impl Moving {
+    /// Parses what follows `/move`.
+    pub fn parse(text: &str) -> Result<Self, String> {
+        let mut words: Vec<&str> = text.split([' ', '\t', ',']).filter(|word| !word.is_empty()).collect();
+        let confirmed = words.len() > 1 && words.pop_if(|last| *last == "yes").is_some();
+        let names = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
+        let (label, with, without) = match &words[..] {
+            [label] if !["with", "without"].contains(label) => (label, None, Vec::new()),
+            [label, "with", who @ ..] if !who.is_empty() => (label, Some(names(who)), Vec::new()),
+            [label, "without", who @ ..] if !who.is_empty() => (label, None, names(who)),
+            _ => return Err("write /move LABEL, /move LABEL with WHO, or /move LABEL without WHO".to_owned()),
+        };
+        Ok(Self { label: RoomName::parse_local(label).map_err(|error| error.to_string())?, with, without, confirmed })
+    }
+
+    /// Lets the room catch up, so that its newest members are known. Returns a warning if it cannot.
+    pub async fn catch_up(&self, node: &Client, room: &RoomName, alone: Duration) -> Result<Option<String>, Problem> {
+        if room.is_conversation() {
+            return Err(Problem::new(
+                "not-private",
+                "direct messages cannot be moved: `private LABEL` makes a new room",
+            ));
+        }
+        if self.label.is_conversation() || self.label.is_secret() {
+            return Err(PrivateError::Label.into());
+        }
+        node.open_room(room).await?;
+        let is_full = node.room_info(room).is_some_and(|info| info.state == distchat_node::RoomState::Paused);
+        let failure = if is_full || self.with.is_some() { None } else { catch_up::wait(node, room, alone).await.err() };
+        Ok(failure
+            .map(|why| format!("{why}: whoever has joined lately may be missing here, and then needs an `invite`")))
+    }
+
+    pub async fn roll(&self, node: &Client, room: &RoomName) -> Result<Roll, Problem> {
+        node.check_move(room.clone(), self.label.clone()).await?;
+        match &self.with {
+            Some(with) => Roll::with(node, room, with).await,
+            None => Roll::without(node, room, &self.without).await,
+        }
+    }
+
+    pub async fn go(&self, node: &Client, room: &RoomName, roll: &Roll) -> Result<Vec<Private>, Problem> {
+        let new = node.move_room(room.clone(), self.label.clone(), roll.authors()).await?;
+        let joined = room.is_public().then(|| Private::Joined(new.clone()));
+        Ok(joined.into_iter().chain(roll.reports(|members| Private::Moved { room: new, members })).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stray_word_moves_nobody() {
+        let parsed = Moving::parse("team without bot, eve yes").unwrap();
+        assert_eq!((parsed.with, parsed.without, parsed.confirmed), (None, vec!["bot".into(), "eve".into()], true));
+        assert!(!Moving::parse("yes").unwrap().confirmed);
+        for text in ["team bot yes", "team with yes", "team without", "without bot", "without yes"] {
+            assert!(Moving::parse(text).is_err(), "{text}");
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! Who moves on to a successor. The node decides that; this finds the people whom the user has named.
+
+use distchat_node::{AuthorId, Exclusion, Member, PrivateError, RoomName};
+
+use super::report::Private;
+use crate::rpc::{Client, MEMBERS, Problem};
+
+#[derive(Default)]
+pub struct Roll {
+    pub members: Vec<Member>,
+    /// Who stays behind although the user has not named them.
+    excluded: Vec<(Member, Exclusion)>,
+}
+
+impl FromIterator<(Member, Option<Exclusion>)> for Roll {
+    fn from_iter<T: IntoIterator<Item = (Member, Option<Exclusion>)>>(candidates: T) -> Self {
+        let mut roll = Self::default();
+        for (member, exclusion) in candidates {
+            match exclusion {
+                Some(exclusion) => roll.excluded.push((member, exclusion)),
+                None => roll.members.push(member),
+            }
+        }
+        roll
+    }
+}
+
+impl Roll {
+    /// Everybody but those with these names or keys.
+    pub async fn without(node: &Client, room: &RoomName, names: &[String]) -> Result<Self, Problem> {
+        let removed = find(node, room, names).await?;
+        Ok(node.candidates(room, &removed, &[]).await?.into_iter().collect())
+    }
+
+    /// Only those with these names or keys. Naming somebody overrules another member's removal.
+    pub async fn with(node: &Client, room: &RoomName, names: &[String]) -> Result<Self, Problem> {
+        let (chosen, all) = (find(node, room, names).await?, node.candidates(room, &[], &[]).await?);
+        let named = all.into_iter().filter(|(member, _)| chosen.contains(&member.author));
+        Ok(named.map(|(member, exclusion)| (member, exclusion.filter(|it| *it != Exclusion::Removed))).collect())
+    }
+
+    pub fn authors(&self) -> Vec<AuthorId> {
+        self.members.iter().map(|member| member.author).collect()
+    }
+
+    pub(crate) fn exclusions(&self) -> Option<Private> {
+        (!self.excluded.is_empty()).then(|| Private::Excluded(self.excluded.clone()))
+    }
+
+    /// Returns a report about the members, and then who is excluded.
+    pub fn reports(&self, report: impl FnOnce(Vec<Member>) -> Private) -> Vec<Private> {
+        [report(self.members.clone())].into_iter().chain(self.exclusions()).collect()
+    }
+
+    pub async fn replace(&self, node: &Client, room: RoomName) -> Result<Vec<Private>, Problem> {
+        let room = node.replace_private(room, self.authors()).await?;
+        Ok(self.reports(|members| Private::Moved { room, members }))
+    }
+}
+
+async fn find(node: &Client, room: &RoomName, names: &[String]) -> Result<Vec<AuthorId>, Problem> {
+    node.open_room(room).await?;
+    let members = Vec::from_iter(node.candidates(room, &[], &[]).await?.into_iter().map(|(member, _)| member));
+    let mut authors = Vec::new();
+    for who in names {
+        match pick(room, &members, who) {
+            Err(problem) if problem.code == "unknown-person" && was_member(node, room, who).await => {
+                return Err(Problem { message: format!("{who} has already been removed from {room}"), ..problem });
+            }
+            picked => authors.push(picked?),
+        }
+    }
+    Ok(authors)
+}
+
+async fn was_member(node: &Client, room: &RoomName, who: &str) -> bool {
+    for earlier in earlier_rooms(node, room).await {
+        let mut members = node.members(earlier, MEMBERS).await.unwrap_or_default();
+        members.retain(|member| !member.own);
+        if pick(room, &members, who).is_ok() {
+            return true;
+        }
+    }
+    false
+}
+
+/// Returns the rooms whose messages this one shows. A node of an older release cannot say.
+pub(crate) async fn earlier_rooms(node: &Client, room: &RoomName) -> Vec<RoomName> {
+    let all = if room.is_private() { node.successions().await.unwrap_or_default() } else { Vec::new() };
+    all.into_iter().filter(|it| it.room == *room).map(|it| it.earlier).collect()
+}
+
+/// Names the messages that a room shows from its earlier rooms, if it has any.
+pub async fn earlier_messages(node: &Client, room: &RoomName) -> Option<String> {
+    let names = Vec::from_iter(earlier_rooms(node, room).await.iter().map(RoomName::to_string));
+    (!names.is_empty())
+        .then(|| format!("the messages from before {room} became a new room, which are in {}", names.join(", ")))
+}
+
+/// Returns a report for each earlier room with members who have not followed.
+pub async fn awaited(node: &Client) -> Vec<Private> {
+    let all = node.successions().await.unwrap_or_default();
+    all.into_iter().filter(|it| !it.awaited.is_empty()).map(Private::Awaited).collect()
+}
+
+/// Returns the one of these members who has this name or key.
+pub fn pick(room: &RoomName, members: &[Member], who: &str) -> Result<AuthorId, Problem> {
+    let wanted = who.trim_start_matches('@').to_lowercase();
+    let by_key = |member: &&Member| wanted.len() >= 8 && member.author.to_string().starts_with(&wanted);
+    let by_nick = |member: &&Member| member.nick.to_lowercase().replace(' ', "-") == wanted.replace(' ', "-");
+    let mut authors: Vec<AuthorId> = members.iter().filter(by_key).map(|member| member.author).collect();
+    if authors.is_empty() {
+        authors = members.iter().filter(by_nick).map(|member| member.author).collect();
+    }
+    match authors[..] {
+        [] => Err(Problem::new("unknown-person", format!("{room} has no other member {who}"))),
+        [author] => Ok(author),
+        _ => Err(PrivateError::Ambiguous { who: who.to_owned(), authors }.into()),
+    }
+}

@@ -1,0 +1,290 @@
+//! Recognizes an invitation in a text, also one that was mangled on its way.
+//!
+//! One with a typo opens nothing, but it is as secret as the right one: a few guesses repair it.
+
+use std::ops::Range;
+
+use distchat_node::{LinkCode, RelayAddress, RoomName};
+
+use super::mail::{self, is_dash, is_invisible, is_tilde};
+use crate::rpc::{Client, Problem};
+
+/// How many characters follow the `~`, and how many a label has at most.
+const DIGITS: usize = 32;
+pub(super) const LABEL: usize = 31;
+/// How many follow `~team~`.
+pub(super) const TEAM_DIGITS: usize = 80;
+/// How many characters an encoding or a quotation may make of one.
+const GROWTH: usize = 16;
+
+/// An invitation in a text.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Found {
+    /// The room's full name, unless there is a typo.
+    pub room: Option<RoomName>,
+    /// Where the secret part stands.
+    digits: Range<usize>,
+}
+
+/// Finds the first invitation whose checksum holds, or else the first with a typo.
+pub fn find(text: &str) -> Option<Found> {
+    all(text).min_by_key(|found| found.room.is_none())
+}
+
+/// Whether a text that is given to `accept` is meant as an invitation, and not as somebody's name.
+pub fn is_meant(text: &str) -> bool {
+    mail::decoded(text).any(|(c, _)| c == '~') || find(text).is_some()
+}
+
+/// Returns what follows each whole invitation to a room.
+pub(super) fn behind<'a>(text: &'a str, room: &'a RoomName) -> impl Iterator<Item = &'a str> {
+    all(text).filter(move |found| found.room.as_ref() == Some(room)).filter_map(|found| text.get(found.digits.end..))
+}
+
+/// Whether a text has a relay's address in it, perhaps with a typo.
+pub fn has_token(text: &str) -> bool {
+    RelayAddress::secret_in(text).is_some()
+}
+
+fn all(text: &str) -> impl Iterator<Item = Found> {
+    let separators = mail::decoded(text).filter(|(c, _)| is_tilde(*c) || is_dash(*c) || "_`^".contains(*c));
+    let separated = separators.filter_map(|(separator, at)| {
+        let (before, after) = (text.get(..at.start)?, text.get(at.end..)?);
+        if is_tilde(separator)
+            && before.get(before.len().saturating_sub(5)..).is_some_and(|end| end.eq_ignore_ascii_case("~team"))
+        {
+            // It is to a team. A line break may follow its first digits.
+            let digits =
+                after.char_indices().filter(|(_, c)| !c.is_whitespace()).take_while(|(_, c)| c.is_ascii_alphanumeric());
+            if let Some((last, _)) =
+                digits.take(TEAM_DIGITS).skip(DIGITS).last().filter(|_| whole(before, after, DIGITS).is_none())
+            {
+                return Some(Found { room: None, digits: at.end..at.end + last + 1 });
+            }
+        }
+        // Behind a character in place of the `~`, only the checksum tells an invitation. Prose has more gaps, and is not tried.
+        let (room, length) = match whole(before, after, if is_tilde(separator) { DIGITS } else { 2 }) {
+            Some((room, length)) => (Some(room), length),
+            // Markup may be a part of a public room's name.
+            None if is_tilde(separator) && !text.get(at.start..)?.starts_with(['&', '=']) => (None, mangled(after)?),
+            None => return None,
+        };
+        Some(Found { room, digits: at.end..at.end + length })
+    });
+    let mut all: Vec<Found> = separated.chain(without_tilde(text)).collect();
+    all.sort_by_key(|found| found.digits.start);
+    all.into_iter()
+}
+
+/// Finds the invitations that have lost their `~`, by the checksum of the digits at the end of a word.
+fn without_tilde(text: &str) -> impl Iterator<Item = Found> {
+    let mut length = 0;
+    text.char_indices().chain([(text.len(), ' ')]).filter_map(move |(end, c)| {
+        if is_digit(c) {
+            length += 1;
+            return None;
+        }
+        let start = (std::mem::take(&mut length) >= DIGITS).then(|| end - DIGITS)?;
+        let (room, _) = whole(text.get(..start)?, text.get(start..end)?, 0)?;
+        Some(Found { room: Some(room), digits: start..end })
+    })
+}
+
+/// Whether a text has the part after the `~` alone, which is what a double click selects.
+pub fn has_digits(text: &str) -> bool {
+    let is_random = |word: &str| has_numeral(word) && !word.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let words = text.split_whitespace().filter(|word| word.len() >= DIGITS);
+    let mut words = words.map(|word| word.trim_matches(|c: char| !c.is_alphanumeric()).replace(is_invisible, ""));
+    words.any(|word| word.len() == DIGITS && word.chars().all(is_digit) && is_random(&word))
+}
+
+/// Returns a text without the secrets in it.
+pub fn hide(text: &str) -> String {
+    let (mut hidden, mut done) = (String::new(), 0);
+    for Found { digits, .. } in all(text) {
+        hidden.extend(text.get(done..digits.start).into_iter().flat_map(|between| [between, "…"]));
+        done = done.max(digits.end);
+    }
+    hidden += text.get(done..).unwrap_or_default();
+    while let Some(digits) = RelayAddress::secret_in(&hidden).or_else(|| LinkCode::find(&hidden)) {
+        hidden.replace_range(digits, "…");
+    }
+    hidden
+}
+
+/// Refuses a mangled invitation as the name of a public room, unless the profile has that room already.
+pub async fn check_room(node: &Client, name: &RoomName) -> Result<(), Problem> {
+    if !name.is_public() {
+        return Ok(());
+    }
+    let Some(found) = find(name.as_str()) else { return Ok(()) };
+    if node.stored_rooms().await?.iter().any(|room| room.name == *name) {
+        return Ok(());
+    }
+    let why = match found.room {
+        Some(room) => format!("this is the invitation to {room} with other characters around it: `accept` takes it"),
+        None => "this looks like an invitation with a typo, or a part of one: copy it again".to_owned(),
+    };
+    Err(Problem::new("bad-invitation", format!("no room was opened: {why}")))
+}
+
+fn is_digit(c: char) -> bool {
+    c.is_ascii_alphabetic() || ('2'..='7').contains(&c)
+}
+
+fn has_numeral(word: &str) -> bool {
+    word.contains(|c: char| c.is_ascii_digit())
+}
+
+/// Reads an invitation whose checksum holds, with at most so many gaps between its digits. Returns their length, too.
+fn whole(before: &str, after: &str, mut gaps: usize) -> Option<(RoomName, usize)> {
+    let (mut digits, mut length, mut is_in_gap) = (String::new(), 0, false);
+    for (c, at) in mail::decoded(after).take(GROWTH * DIGITS) {
+        if digits.len() == DIGITS || is_tilde(c) || c.is_alphanumeric() && !is_digit(c) {
+            break;
+        }
+        if is_digit(c) {
+            digits.push(c);
+            length = at.end;
+        } else if !is_in_gap {
+            gaps = gaps.checked_sub(1)?;
+        }
+        is_in_gap = !is_digit(c);
+    }
+    if digits.len() < DIGITS {
+        return None;
+    }
+    let start = before.char_indices().rev().nth(GROWTH * LABEL).map_or(0, |(at, _)| at);
+    mail::originals(before.get(start..)?).iter().find_map(|before| {
+        let mut name = format!("~{digits}");
+        // Only the checksum tells where the label begins. An accent may be a character of its own.
+        before.chars().rev().take(2 * LABEL).find_map(|c| {
+            name.insert(0, c);
+            RoomName::parse(&name).ok().filter(RoomName::is_secret).map(|room| (room, length))
+        })
+    })
+}
+
+/// Returns the length of what looks like digits with a typo, in one or two pieces, or like their first half.
+fn mangled(after: &str) -> Option<usize> {
+    let ascii = |c: char| match c {
+        _ if c.is_ascii() => c,
+        _ if is_dash(c) || c.is_whitespace() => ' ',
+        _ => '?',
+    };
+    let (text, ends): (String, Vec<usize>) =
+        mail::decoded(after).take(2 * DIGITS).map(|(c, at)| (ascii(c), at.end)).unzip();
+    ends.get(mangled_ascii(&text)?.checked_sub(1)?).copied()
+}
+
+fn mangled_ascii(after: &str) -> Option<usize> {
+    let word = |text: &str| text.bytes().take_while(u8::is_ascii_alphanumeric).count();
+    let first = word(after);
+    let gap = after.bytes().skip(first).take(8).take_while(|byte| b" \t\r\n.,;-_=>|".contains(byte)).count();
+    let both = first + gap + word(after.get(first + gap..)?);
+    let fits = |length: usize, digits: Range<usize>, typos: usize| {
+        let text = after.get(..length).unwrap_or_default();
+        let all = text.chars().filter(char::is_ascii_alphanumeric);
+        digits.contains(&all.clone().count())
+            && all.filter(|c| !is_digit(*c)).count() <= typos
+            && (first >= DIGITS - 2 || has_numeral(text))
+    };
+    if fits(first, DIGITS - 2..DIGITS + 8, 2) {
+        Some(first)
+    } else if fits(both, DIGITS - 2..DIGITS + 3, 2) {
+        Some(both)
+    } else {
+        fits(first, DIGITS / 2..DIGITS, 0).then_some(first)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use distchat_crdt::private::{SECRET_LEN, name};
+
+    use super::*;
+
+    fn invitation() -> RoomName {
+        name(&"team".parse().unwrap(), &[0xd7; SECRET_LEN]).unwrap()
+    }
+
+    #[test]
+    fn invitation_is_found_among_other_characters() {
+        let room = invitation();
+        let (whole, (start, end)) = (room.as_str(), room.as_str().split_at(17));
+        for text in [
+            format!("{whole}."),
+            whole.replace('~', "-"),
+            format!("join \"{whole}\", please"),
+            format!("p/{}", whole.to_uppercase()),
+            format!("> {start}\r\n> {end}"),
+            format!("~5 people: {start} {end}"),
+        ] {
+            assert_eq!(find(&text).unwrap().room.as_ref(), Some(&room), "{text}");
+            assert!(!hide(&text).to_lowercase().contains(end), "{text}");
+        }
+        assert_eq!(hide(&format!("{whole} or {whole}.")), "team~… or team~….");
+        assert!(has_digits(&whole[5..]));
+    }
+
+    #[test]
+    fn any_label_is_found_as_mail_leaves_it() {
+        for (label, sent) in [
+            ("q3-plan", "Q3–plan"),
+            ("a--b", "a—b"),
+            ("a–b", "a–b"),
+            ("bob's", "“Bob’s"),
+            ("équipe", "https://example.org/?q=%C3%A9quipe"),
+            ("équipe", "e\u{301}qui\u{ad}pe"),
+            ("50%25", "50%25"),
+            ("a>b", "> a>b"),
+            ("my_team", "my\\_team\\"),
+            ("planning", "> plan-\r\n> > ning"),
+            ("q3-plan", "q3-\n> plan"),
+        ] {
+            let room = name(&label.parse().unwrap(), &[0xd7; SECRET_LEN]).unwrap();
+            let (start, end) = room.as_str().rsplit_once('~').unwrap().1.split_at(9);
+            for tilde in ["~", "%7E", "%257e", "∼", "~\n> "] {
+                for gap in ["", "\u{200b}", "\u{ad}", "=\r\n", "‐\n", "%0D%0A%3E%20", "\n>> ", "\u{a0}"] {
+                    let text = format!("{sent}{tilde}{start}{gap}{end}).");
+                    assert_eq!(find(&text).unwrap().room.as_ref(), Some(&room), "{text}");
+                    let typo = format!("{sent}{}{start}{gap}{}).", tilde.trim_end_matches(['\n', '>', ' ']), &end[1..]);
+                    assert!([text, typo].iter().all(|text| hide(text).ends_with("…).")), "{sent} {tilde:?} {gap:?}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn whole_invitation_is_preferred_to_its_shortened_preview() {
+        let room = invitation();
+        let text = format!("Subject: {}…\n\n{}", &room.as_str()[..25], room.as_str());
+        assert_eq!((find(&text).unwrap().room, &*hide(&text)), (Some(room), "Subject: team~……\n\nteam~…"));
+    }
+
+    #[test]
+    fn every_single_typo_is_found_and_hidden() {
+        let room = invitation();
+        let whole = room.as_str();
+        for at in 5..whole.len() {
+            for typo in ["", "0", "qq", ".", "\n"] {
+                let text = format!("{}{typo}{}", &whole[..at], &whole[at + 1..]);
+                assert!(hide(&text).len() <= "team~….x".len(), "{text:?}");
+            }
+        }
+        assert_eq!(find(&whole[..24]).map(|found| found.room), Some(None));
+    }
+
+    #[test]
+    fn ordinary_tildes_are_no_invitation() {
+        for text in [
+            "~5 minutes ago everybody went for lunch together again",
+            "git reset HEAD~2 internationalization",
+            "https://example.org/~maximilianmustermann/notes",
+            "build~d41d8cd98f00b204e9800998ecf8427e",
+            "ops~production ~/src ~~gone~~ ~é",
+        ] {
+            assert!(find(text).is_none() && !has_digits(text), "{text}");
+        }
+    }
+}

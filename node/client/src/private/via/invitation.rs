@@ -1,0 +1,110 @@
+//! Reads the relay's address behind an invitation's `@`.
+//!
+//! The invariant: an invitation that shows any trace of a relay is accepted with that relay, or not at all. Without it, the
+//! user would wait in an empty room.
+
+use distchat_crdt::team::Invitation;
+use distchat_node::{RelayAddress, RoomName, Secret};
+
+use crate::private::{mail, secret};
+use crate::rpc::{Client, Problem};
+
+/// How many characters end a relay's address.
+const CODE: usize = 80;
+/// How many characters behind the room's secret are searched.
+const REACH: usize = 2_000;
+const TEAM: &str = "~team~";
+
+/// Joins the room whose invitation is in this text.
+pub(in crate::private) async fn accept(node: &Client, text: Secret<String>) -> Result<RoomName, Problem> {
+    if let Some(invitation) = to_team(text.expose())? {
+        // A node of an older release would blame the invitation.
+        node.teams().await?;
+        return node.accept(invitation.expose().into()).await;
+    }
+    let Some(room) = secret::find(text.expose()).and_then(|found| found.room) else { return node.accept(text).await };
+    let Some(relay) = relay(text.expose(), &room)? else { return node.accept(room.as_str().to_owned().into()).await };
+    // A node of an older release would blame the invitation.
+    node.relays().await?;
+    node.accept(format!("{}@{}", room.as_str(), relay.expose()).into()).await
+}
+
+/// Returns the invitation to a team in a text, if one is meant.
+pub fn to_team(text: &str) -> Result<Option<Invitation>, Problem> {
+    let read = |text: &String| {
+        text.to_ascii_lowercase().match_indices(TEAM).find_map(|(at, _)| {
+            let end = at + TEAM.len() + secret::TEAM_DIGITS;
+            // Only the checksum tells where the label begins.
+            let mut starts = text.get(..at)?.char_indices().rev().take(2 * secret::LABEL);
+            let invitation = starts.find_map(|(start, _)| Invitation::read(text.get(start..end)?))?;
+            let rest = text.get(end..)?;
+            let relay = leading(rest);
+            (relay.is_some() || !has_trace(rest)).then_some(Invitation { relay, ..invitation })
+        })
+    };
+    let originals = mail::originals(text);
+    let (found, is_private) = (originals.iter().find_map(read), secret::find(text).is_some_and(|it| it.room.is_some()));
+    // A public room may have such a name.
+    let is_meant =
+        text.chars().count() > distchat_crdt::MAX_ROOM_NAME && originals.iter().any(|it| Invitation::is_meant(it));
+    if found.is_none() && is_meant && !is_private {
+        Err(distchat_node::TeamError::Invitation.into())
+    } else {
+        Ok(found)
+    }
+}
+
+/// Returns the relay that a text names in the invitation to `room`. A mail may have that several times, some of them cut off.
+pub fn relay(text: &str, room: &RoomName) -> Result<Option<RelayAddress>, Problem> {
+    let rests: Vec<String> = secret::behind(text, room).map(|rest| rest.chars().take(REACH).collect()).collect();
+    let found = rests.iter().flat_map(|rest| mail::originals(rest)).find_map(|rest| leading(&rest));
+    if found.is_none() && rests.iter().any(|rest| has_trace(rest)) {
+        let why = "no room was joined: the relay's address, behind the invitation's `@`, is cut off or has a typo; copy \
+                   all of the invitation again";
+        return Err(Problem::new("bad-invitation", why));
+    }
+    Ok(found)
+}
+
+/// Whether a text has an invitation that names a relay, whole or not.
+pub(crate) fn names_relay(text: &str) -> bool {
+    secret::find(text).and_then(|found| found.room).is_some_and(|room| relay(text, &room) != Ok(None))
+}
+
+/// Reads `@ADDRESS` at the start of a text without spaces, where only its length tells the end.
+fn leading(text: &str) -> Option<RelayAddress> {
+    let text = text.strip_prefix('@')?;
+    text.match_indices(':').find_map(|(colon, _)| {
+        let word = text.get(..=colon + CODE)?;
+        // The parser would also take another address that stands further on.
+        word.parse().ok().filter(|address: &RelayAddress| address.expose().eq_ignore_ascii_case(word))
+    })
+}
+
+fn has_trace(rest: &str) -> bool {
+    // Behind a space, the `@` begins a mention.
+    let has_at = !rest.starts_with(" @") && mail::originals(rest).iter().any(|rest| rest.starts_with('@'));
+    has_at || secret::has_token(rest)
+}
+
+#[cfg(test)]
+mod tests {
+    use distchat_crdt::{relay::Token, team::TeamId};
+
+    use super::*;
+
+    #[test]
+    fn invitation_to_a_team_is_found_in_a_mail_and_never_repeated() {
+        let relay = RelayAddress::new("relay.example.org", 7652, [9; 32], Token([7; 15]));
+        let sent = Invitation { label: "acme".into(), team: TeamId([1; 32]), secret: [2; 15], relay };
+        let text = sent.expose();
+        let quoted = format!("Hello,\n> {}\n> {}\n> {}.\nSee you", &text[..50], &text[50..120], &text[120..]);
+        for mail in [quoted, format!("run `distchat accept {text}`"), text.to_uppercase()] {
+            assert_eq!(to_team(&mail), Ok(Some(sent.clone())), "{mail}");
+        }
+        for cut in [&text[..80], &text[..100], &text[1..]] {
+            assert_eq!(to_team(cut).unwrap_err().code, "bad-invitation");
+            assert!(!secret::hide(cut).contains(&text[60..75]));
+        }
+    }
+}

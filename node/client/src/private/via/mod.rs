@@ -1,0 +1,110 @@
+//! `via`: choosing the relay of a private room, and answering another member's choice.
+
+pub mod invitation;
+pub mod mailbox;
+pub mod report;
+
+use std::time::Duration;
+
+use distchat_node::{RelayAddress, RelayProposal, RoomName};
+
+use self::report::RelayReport;
+use super::report::Private;
+use crate::rpc::{Client, Problem};
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Via {
+    Show,
+    Set(Option<Box<RelayAddress>>),
+    /// With `id`, the answer holds only for the proposal whose id begins so: another may have come meanwhile.
+    Answer {
+        yes: bool,
+        id: Option<String>,
+    },
+}
+
+impl Via {
+    /// Parses what follows the room. The error does not repeat the text, which may have a token in it.
+    pub fn parse(text: &str) -> Result<Self, String> {
+        let lower = text.to_ascii_lowercase();
+        match &lower.split_whitespace().collect::<Vec<_>>()[..] {
+            [] => Ok(Self::Show),
+            ["off"] => Ok(Self::Set(None)),
+            [word @ ("yes" | "no"), id @ ..] if id.len() <= 1 && id.iter().all(|id| super::is_key(id)) => {
+                Ok(Self::Answer { yes: *word == "yes", id: id.first().map(|id| (*id).to_owned()) })
+            }
+            _ if !text.contains(':') => Err("give the address that `distchat relay` prints, or yes, no or off".into()),
+            _ => address(text).map(|address| Self::Set(Some(address))),
+        }
+    }
+
+    pub(super) async fn run(self, node: &Client, room: RoomName) -> Result<Vec<Private>, Problem> {
+        node.visit_room(&room).await?;
+        let proposal = node.relay_proposals().await?.into_iter().find(|proposal| proposal.room == room);
+        let reports = match self {
+            Self::Show => {
+                let state = state(node, room).await;
+                [state].into_iter().chain(proposal.map(|it| RelayReport::Proposed(it.into()))).collect()
+            }
+            Self::Set(relay) => {
+                node.open_room(&room).await?.set_relay(relay.map(|relay| *relay)).await?;
+                vec![RelayReport::Set(room)]
+            }
+            Self::Answer { yes, id } => {
+                let none = || Problem::new("no-proposal", format!("nobody has proposed a relay for {room}"));
+                let proposal = proposal.ok_or_else(none)?;
+                if id.is_some_and(|id| !proposal.key.id.to_string().starts_with(&id)) {
+                    let why = format!("{room} has another proposal by now: `via {room}` shows it");
+                    return Err(Problem::new("no-proposal", why));
+                }
+                node.answer_relay(room, proposal.key, yes).await?;
+                vec![RelayReport::Answered { proposal: proposal.into(), yes }]
+            }
+        };
+        Ok(reports.into_iter().map(Private::Relay).collect())
+    }
+}
+
+pub fn address(text: &str) -> Result<Box<RelayAddress>, String> {
+    text.parse::<RelayAddress>().map(Box::new).map_err(|error| error.to_string())
+}
+
+async fn state(node: &Client, room: RoomName) -> RelayReport {
+    RelayReport::State { relay: mailbox::of(node, &room).await.pop().map(Box::new), room }
+}
+
+/// Tries the relay that a room has got by these reports, for at most `patience`, and says what came of it.
+pub async fn try_new(node: &Client, reports: &[Private], patience: Duration) -> Option<Private> {
+    let (room, is_choice) = reports.iter().find_map(|report| match report {
+        Private::Joined(room) => Some((room, false)),
+        Private::Relay(RelayReport::Set(room)) => Some((room, true)),
+        Private::Relay(RelayReport::Answered { proposal, yes: true }) => Some((&proposal.room, true)),
+        _ => None,
+    })?;
+    if !is_choice && mailbox::of(node, room).await.is_empty() {
+        return None;
+    }
+    if reports.iter().any(|report| matches!(report, Private::Relay(RelayReport::Set(_)))) {
+        // The former relay is to get the proposal.
+        mailbox::exchange_within(node, patience).await;
+    } else {
+        // The state tells how far it came.
+        let _ = tokio::time::timeout(patience, mailbox::exchange(node, room)).await;
+    }
+    Some(Private::Relay(state(node, room.clone()).await))
+}
+
+/// Returns the proposals that wait for an answer. A node of an older release has none.
+pub async fn open_proposals(node: &Client) -> Vec<RelayProposal> {
+    node.relay_proposals().await.unwrap_or_default().into_iter().filter(|proposal| !proposal.is_declined).collect()
+}
+
+/// Returns why an invitation to this room may not lead to its members.
+pub(super) async fn doubts(node: &Client, room: &RoomName) -> Option<Private> {
+    let why = if open_proposals(node).await.iter().any(|proposal| proposal.room == *room) {
+        format!("a member has changed the room's relay; answer that (`via {room}`), and invite again")
+    } else {
+        mailbox::of(node, room).await.pop()?.problem?
+    };
+    Some(Private::Relay(RelayReport::Doubt { room: room.clone(), why }))
+}

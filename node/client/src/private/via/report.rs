@@ -1,0 +1,124 @@
+//! What users are told about the relays of their rooms, as text and as JSON. None of it has a token.
+
+use distchat_node::{RelayProposal, RelayState, RoomName, RoomRelay};
+use serde_json::{Value, json};
+
+use crate::private::report::person;
+
+/// What a user must know before they agree to a relay.
+const SEES: &str = "A relay sees members' IP addresses, and when and how much they send, but no text or name";
+
+#[derive(Clone, Debug)]
+pub enum RelayReport {
+    State {
+        room: RoomName,
+        relay: Option<Box<RoomRelay>>,
+    },
+    /// The user has chosen a relay, or none.
+    Set(RoomName),
+    Proposed(Box<RelayProposal>),
+    Answered {
+        proposal: Box<RelayProposal>,
+        yes: bool,
+    },
+    /// The relay has what was sent.
+    Deposited {
+        room: RoomName,
+        relay: String,
+    },
+    /// An invitation may not work.
+    Doubt {
+        room: RoomName,
+        why: String,
+    },
+}
+
+impl RelayReport {
+    /// Not yet escaped. `run` is what stands before a command's name.
+    pub fn notice(&self, run: &str) -> String {
+        match self {
+            Self::State { room, relay: None } => format!("{room} has no relay; `{run}via {room} ADDRESS` gives it one"),
+            Self::State { relay: Some(relay), .. } => state(relay),
+            Self::Set(room) => format!(
+                "the members of {room} are asked to make the same change; whoever cannot be reached needs the \
+                 invitation again (`{run}invite`)"
+            ),
+            Self::Proposed(proposal) => {
+                let (what, via) = (proposed(proposal), format!("{run}via {}", proposal.room));
+                let choices = match proposal.is_declined {
+                    true => format!("You have said no; `{via} yes` still agrees"),
+                    false => format!("`{via} yes` agrees, `{via} no` changes nothing"),
+                };
+                format!("{what}. {}. {choices}", consequence(proposal))
+            }
+            Self::Answered { proposal, yes: true } => format!("{}, and you have agreed", proposed(proposal)),
+            Self::Answered { proposal, yes: false } => {
+                format!("{0} stays as it is here; `{run}via {0} yes` still agrees", proposal.room)
+            }
+            Self::Deposited { room, relay } => format!("the relay {relay} has it, encrypted, and keeps it for {room}"),
+            Self::Doubt { room, why } => format!("the invitation to {room} may not work across the internet: {why}"),
+        }
+    }
+
+    /// Returns the name of the event, and its fields.
+    pub fn json(&self) -> (&'static str, Value) {
+        let fields = |RelayProposal { room, key, by, relay, current, is_new_token, .. }: &RelayProposal, declined| {
+            json!({
+                "room": room, "id": key.id, "by": by, "relay": relay, "current": current,
+                "new_token": is_new_token, "declined": declined,
+            })
+        };
+        match self {
+            Self::State { room, relay: None } => ("via", json!({"room": room, "relay": null})),
+            Self::State { room, relay: Some(relay) } => {
+                let RoomRelay { relay, state, problem, is_deposited, peers, clock_offset_ms, .. } = &**relay;
+                let object = json!({
+                    "room": room, "relay": relay, "state": state, "problem": problem,
+                    "deposited": is_deposited, "peers": peers, "clock_offset_ms": clock_offset_ms,
+                });
+                ("via", object)
+            }
+            Self::Set(room) => ("relay_set", json!({"room": room})),
+            Self::Proposed(proposal) => ("relay_proposed", fields(proposal, proposal.is_declined)),
+            Self::Answered { proposal, yes } => ("relay_answered", fields(proposal, !yes)),
+            Self::Deposited { room, relay } => ("deposited", json!({"room": room, "relay": relay})),
+            Self::Doubt { room, why } => ("relay_doubt", json!({"room": room, "message": why})),
+        }
+    }
+}
+
+pub fn state(all @ RoomRelay { room, relay, state, problem, peers, .. }: &RoomRelay) -> String {
+    let how = match (state, problem) {
+        (_, Some(problem)) => return format!("{room} has a problem with its relay: {problem}"),
+        (RelayState::Connected, _) if *peers == 0 => "connected, but no other computer in this room is".to_owned(),
+        (RelayState::Connected, _) if *peers == 1 => "connected, and so is 1 other computer".to_owned(),
+        (RelayState::Connected, _) => format!("connected, and so are {peers} other computers"),
+        (RelayState::Connecting, _) => "still connecting".to_owned(),
+        _ => "not connected".to_owned(),
+    };
+    let clock = all.clock_warning().map(|warning| format!(". But {warning}")).unwrap_or_default();
+    format!("{room} uses the relay {relay}: {how}{clock}")
+}
+
+/// Says who proposes what.
+pub fn proposed(proposal: &RelayProposal) -> String {
+    let (by, room) = (person(&proposal.by), &proposal.room);
+    match (&proposal.relay, &proposal.current) {
+        (None, _) => format!("{by} has stopped using a relay for {room}"),
+        (Some(relay), _) if proposal.is_new_token => format!("{by} has a new address for {relay}, the relay of {room}"),
+        (Some(relay), None) => format!("{by} proposes the relay {relay} for {room}"),
+        (Some(relay), Some(old)) if relay == old => {
+            format!("{by} proposes a different relay at {relay} for {room}")
+        }
+        (Some(relay), Some(old)) => format!("{by} proposes the relay {relay} for {room}, in place of {old}"),
+    }
+}
+
+/// Says what it means to follow.
+pub fn consequence(proposal: &RelayProposal) -> &'static str {
+    match proposal.relay {
+        None => "Without one, you reach only the members on your own network",
+        Some(_) if proposal.is_new_token => "The relay is the same, but only its newest address works",
+        Some(_) => SEES,
+    }
+}

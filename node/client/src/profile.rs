@@ -1,0 +1,226 @@
+//! The commands that change the profile's state: `/nick`, `/mute`, `/unmute` and `/typing`.
+
+use std::collections::BTreeSet;
+
+use distchat_node::{AuthorId, Member, Page, Post, RoomError, RoomInfo, RoomName, Standing, StateChange, check_nick};
+
+use super::report::Report;
+use super::rpc::{Client, Problem, Room};
+
+/// Among how many members, and how many of the newest lines, a name is looked up.
+const MEMBERS: usize = 1_000;
+const LINES: usize = 200;
+
+/// Turns the signs of typing on or off, and says how they are.
+pub async fn set_typing(node: &Client, on: Option<bool>) -> Result<Report, Problem> {
+    if let Some(on) = on {
+        node.change_state(StateChange::Typing(on)).await?;
+    }
+    let notice = match (node.profile_state().await?.typing_off, node.knows_tokens()) {
+        (true, _) => "typing indicators are off: nobody sees when you type, and you do not see when others do",
+        (false, true) => "typing indicators are on: others see when you type, and you see when they do",
+        (false, false) => "typing indicators are on, but the distchat that is running is an older release: restart it",
+    };
+    Ok(Report::Notice(notice.to_owned()))
+}
+
+/// Posts a name in these rooms. A person's name also goes to all others, before their next post there; a script's does not.
+/// A room that has failed is reported, and does not keep the name from the others.
+pub(crate) async fn set_nick(
+    node: &Client,
+    rooms: Vec<RoomInfo>,
+    nick: &str,
+    is_person: bool,
+) -> Result<Vec<Report>, Problem> {
+    check_nick(nick).map_err(RoomError::from)?;
+    if is_person {
+        node.change_state(StateChange::Nick(nick.to_owned())).await?;
+    }
+    let has_conversation = rooms.iter().any(|info| info.name.is_conversation());
+    let contacts = if has_conversation { node.contacts().await? } else { Vec::new() };
+    // A name must not begin a conversation, or answer a request.
+    let is_silent = |info: &RoomInfo| {
+        let partner = contacts.iter().find(|contact| contact.room == info.name);
+        partner.is_some_and(|partner| info.messages == 0 || partner.standing != Standing::Accepted)
+    };
+    let mut problems = Vec::new();
+    for room in rooms.iter().filter(|info| !is_silent(info)).filter_map(|info| node.room(&info.name)) {
+        problems.extend(room.post(Post::Nick { nick: nick.into() }).await.err().map(Report::from));
+    }
+    Ok(problems)
+}
+
+/// Returns the name that a person without one gets.
+pub fn login_name() -> Option<String> {
+    let login = ["USER", "LOGNAME", "USERNAME"].iter().find_map(|name| std::env::var(name).ok());
+    login.filter(|login| check_nick(login).is_ok())
+}
+
+/// Says how a person without a name will appear.
+pub fn name_notice(login: Option<&str>, author: AuthorId) -> String {
+    match login {
+        Some(login) => format!("you will appear as {login}; to change that, type /nick and a name"),
+        None => format!("you have no name, and will appear as the code {}; type /nick and a name", author.short()),
+    }
+}
+
+/// Whether the user may have no name for the readers of a room. This is cheap.
+pub fn may_lack_name(node: &Client, room: &RoomName) -> bool {
+    // Nobody else reads the user's notes.
+    !room.is_notes() && node.room_info(room).is_none_or(|info| info.nick.is_none())
+}
+
+/// Gives a person who has no name their login name. Call it just before they first write, because the node tells it to
+/// everybody at once.
+pub async fn take_login_name(room: &Room) -> Result<(), Problem> {
+    let node = room.client();
+    let Some(login) = login_name().filter(|_| may_lack_name(node, room.name())) else { return Ok(()) };
+    // The room's summary may lag behind, so this asks its task.
+    let is_nameless = room.members(1).await?.iter().any(|member| member.own && is_nameless(member));
+    if is_nameless && node.profile_state().await?.nick.is_none() {
+        node.change_state(StateChange::Nick(login)).await?;
+    }
+    Ok(())
+}
+
+/// Whether a member has no name, and no message beside which their digits would mean something.
+pub fn is_unknown(member: &Member) -> bool {
+    is_nameless(member) && member.messages == 0
+}
+
+/// Whether a member goes by the digits of their key.
+fn is_nameless(member: &Member) -> bool {
+    member.nick == member.author.short()
+}
+
+/// Opens a room for a script that posts. A `nick` holds only in this room.
+pub async fn open_as(node: &Client, name: &RoomName, nick: Option<&str>) -> Result<Room, Problem> {
+    let room = node.open_room(name).await?;
+    if let Some(nick) = nick {
+        // Another program's node tells the user's name in the room only to clients that want its events.
+        let _notices = node.notices().await;
+        if node.room_info(name).is_none_or(|info| info.nick.as_deref() != Some(nick)) {
+            room.post(Post::Nick { nick: nick.into() }).await?;
+        }
+    }
+    Ok(room)
+}
+
+/// Mutes or unmutes somebody in a room. Without `who`, lists those who are muted.
+pub async fn mute(room: &Room, who: Option<&str>, muted: bool) -> Result<Report, Problem> {
+    let (node, members) = (room.client(), room.members(MEMBERS).await?);
+    let state = node.profile_state().await?;
+    let Some(who) = who else {
+        let nick = |author| members.iter().find(|member| member.author == author).map_or("", |member| &member.nick);
+        let names = state.muted(room.name()).map(|author| format!("{}·{}", nick(author), author.short()));
+        let list = names.reduce(|list, name| format!("{list}, {name}"));
+        return Ok(Report::Notice(format!("muted here: {}", list.as_deref().unwrap_or("nobody"))));
+    };
+    let mut found = called(&members, who);
+    if found.is_empty() {
+        // They may have changed their name since.
+        found.extend(
+            room.lines(Page::Newest(LINES)).await?.iter().filter(|line| line.nick == who).map(|line| line.author),
+        );
+    }
+    let notice = match Vec::from_iter(found)[..] {
+        [] => return Err(Problem::new("unknown-person", format!("nobody here is called {who}; /who lists everybody"))),
+        [author] if author == node.author() => "that is you".to_owned(),
+        [author] if state.is_muted(room.name(), author) == muted => "that changes nothing".to_owned(),
+        [author] => {
+            node.change_state(StateChange::Muted { room: room.name().clone(), author, muted }).await?;
+            let by_key = members.iter().find(|member| member.author.to_string() == who);
+            let who = by_key.map_or(who, |member| &member.nick);
+            format!("{who}'s messages are {}", if muted { "hidden now" } else { "shown again" })
+        }
+        ref several => {
+            let keys = several.iter().map(AuthorId::short).collect::<Vec<_>>().join(", ");
+            let message = format!("there is more than one {who}: use a key instead, one of {keys}");
+            return Err(Problem::new("ambiguous-person", message));
+        }
+    };
+    Ok(Report::Notice(notice))
+}
+
+/// Returns the members with this name, or else those whose key begins with these digits.
+fn called(members: &[Member], who: &str) -> BTreeSet<AuthorId> {
+    let (is_name, digits) = (members.iter().any(|member| member.nick == who), who.to_ascii_lowercase());
+    let fits = |member: &&Member| match is_name {
+        true => member.nick == who,
+        false => digits.len() >= 4 && member.author.to_string().starts_with(&digits),
+    };
+    members.iter().filter(fits).map(|member| member.author).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use distchat_node::{Config, GuestId, RoomState};
+
+    use super::*;
+    use crate::rpc::FrontEnd;
+    use crate::session;
+    use distchat_samples::room_name;
+
+    async fn start() -> Client {
+        Client::start(Config { memory: true, offline: true, ..Config::default() }, FrontEnd::Chat).await.unwrap()
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn failed_room_keeps_no_nick_from_the_others() {
+        let node = start().await;
+        let [first, failed, last] = ["a", "b", "c"].map(room_name);
+        for room in [&first, &failed, &last] {
+            node.open_room(room).await.unwrap();
+        }
+        while node.room_info(&failed).unwrap().state != RoomState::Failed {
+            let _ = node.room(&failed).unwrap().crash().await;
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+        let reports = set_nick(&node, node.rooms(), "ann", true).await.unwrap();
+        assert!(
+            matches!(&reports[..], [Report::Error { code, message }] if code == "room-failed" && message.contains("`b`"))
+        );
+        for room in [&first, &last] {
+            assert_eq!(
+                node.room(room).unwrap().post(Post::text("hi")).await.unwrap().unwrap().nick,
+                "ann",
+                "in {room}"
+            );
+        }
+        // At the next start with this name, only the failed room does not have it.
+        assert_eq!(session::open(node.clone(), Vec::new(), Some("ann".to_owned()), true).await.reports.len(), 1);
+        assert_eq!(set_nick(&node, node.rooms(), "", true).await.unwrap_err().code, "bad-nick");
+        assert_eq!(node.profile_state().await.unwrap().nick.as_deref(), Some("ann"));
+        node.shutdown().await;
+    }
+
+    #[tokio::test]
+    async fn mute_finds_one_other_author_by_name_or_key() {
+        let node = start().await;
+        let room = open_as(&node, &room_name("general"), Some("me")).await.unwrap();
+        for (guest, nick) in [(1, "twin"), (2, "twin"), (3, "old"), (3, "new")] {
+            room.post_as(GuestId(guest), Post::Nick { nick: nick.into() }, None).await.unwrap();
+            room.post_as(GuestId(guest), Post::text("hello"), None).await.unwrap();
+        }
+        let [twin, _, renamed, _] = &room.lines(Page::Newest(4)).await.unwrap()[..] else { panic!() };
+        let (twin, renamed) = (twin.author.short(), renamed.author.short());
+        for (who, muted, expect) in [
+            (None, true, "muted here: nobody"),
+            (Some("eve"), true, "nobody here is called eve"),
+            (Some(&twin[..3]), true, "nobody here is called"),
+            (Some("me"), true, "that is you"),
+            (Some("twin"), true, "there is more than one twin"),
+            (Some("old"), true, "old's messages are hidden now"),
+            (Some("new"), true, "that changes nothing"),
+            (None, true, &format!("muted here: new·{renamed}")),
+            (Some(&twin.to_uppercase()), true, "hidden now"),
+            (Some(&twin), false, "shown again"),
+        ] {
+            let result = format!("{:?}", mute(&room, who, muted).await);
+            assert!(result.contains(expect), "{who:?}: {result}");
+        }
+        node.shutdown().await;
+    }
+}

@@ -1,0 +1,81 @@
+//! `/msg lab two hi` may be meant for `lab` or for `lab two`, and `/invite bob smith` for one person or for two.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use distchat_node::{AuthorId, RoomName};
+
+use super::Question;
+use crate::private::Action;
+use crate::private::invitees::{self, Invitees};
+use crate::private::report::person;
+use crate::rpc::Client;
+use crate::slash::Command;
+
+/// In how many rooms names are looked for. There may be thousands, and each has to be loaded for that.
+const ROOMS: usize = 32;
+const MEMBERS: usize = 1_000;
+/// A name has at most 32 characters.
+const WORDS: usize = 16;
+
+/// Returns the question who is meant, if a name goes on into the text of a direct message.
+pub async fn check(node: &Client, current: Option<&RoomName>, to: &RoomName, text: &str) -> Option<Question> {
+    let (people, first) = (people(node, current).await, to.label());
+    let (mut question, mut meanings) = (Question::new("direct message", ""), Vec::new());
+    let (mut name, mut rest, mut is_longer) = (first.to_owned(), text, false);
+    for _ in 0..WORDS {
+        for (author, shown) in people.get(&name).into_iter().flatten() {
+            let (to, who) = (RoomName::direct(&author.to_string()).ok()?, format!("{shown} ({})", author.short()));
+            question = match rest {
+                "" => question.answer(format!("open your direct messages with {who}"), Command::Join(to)),
+                text => {
+                    let start: String = text.chars().take(40).collect();
+                    let message = Action::Message { to, text: text.to_owned() };
+                    question.answer(format!("to {who}: {start}"), Command::Private(message))
+                }
+            };
+            meanings.push(who);
+            is_longer |= name != first;
+        }
+        let (word, after) = rest.split_once(char::is_whitespace).unwrap_or((rest, ""));
+        if word.is_empty() {
+            break;
+        }
+        (name, rest) = (format!("{name}-{}", word.trim_end_matches([':', ',']).to_lowercase()), after.trim_start());
+    }
+    question.text =
+        format!("This may be meant for {}. A key in place of the name leaves no doubt.", meanings.join(" or "));
+    is_longer.then(|| question.holding(format!("/msg {first} {text}")))
+}
+
+/// Returns the question whether the words after `/invite` are several people, if that is in doubt.
+pub(crate) async fn check_invitees(node: &Client, room: &RoomName, text: &str) -> Option<Question> {
+    let people = invitees::in_doubt(node, text).await?;
+    let keys = people.iter().map(|person| person.author.to_string()).collect();
+    let label = format!("invite {}", people.iter().map(person).collect::<Vec<_>>().join(" and "));
+    let doubt = format!(
+        "Nobody is known as {text}, but each word is a name. Whoever is invited can read all of {room}, for good.\n\
+         Commas between the names leave no doubt."
+    );
+    let invite = Command::Private(Action::Invite(Some(Invitees::Listed(keys))));
+    Some(Question::new("invite", doubt).answer(label, invite).holding(format!("/invite {text}")))
+}
+
+/// Returns the others by their names as `/msg` takes them. What cannot be read now is left out: sending has its own errors.
+pub async fn people(node: &Client, current: Option<&RoomName>) -> BTreeMap<String, BTreeMap<AuthorId, String>> {
+    let mut rooms = node.rooms();
+    rooms.retain(|info| !info.name.is_conversation());
+    rooms.sort_by_key(|info| Reverse((Some(&info.name) == current, info.peers)));
+    let mut people = BTreeMap::<_, BTreeMap<_, _>>::new();
+    for room in rooms.iter().take(ROOMS).filter_map(|info| node.room(&info.name)) {
+        for member in room.members(MEMBERS).await.unwrap_or_default().into_iter().filter(|member| !member.own) {
+            let name = member.nick.split_whitespace().collect::<Vec<_>>().join("-").to_lowercase();
+            people.entry(name).or_default().insert(member.author, member.nick);
+        }
+    }
+    for contact in node.contacts().await.unwrap_or_default() {
+        let name = contact.room.label();
+        people.entry(name.to_owned()).or_default().entry(contact.author).or_insert_with(|| name.to_owned());
+    }
+    people
+}

@@ -1,0 +1,290 @@
+//! Alerts: what stays on the screen until the user decides about it. These are held peers, moves of a private room, proposed
+//! relays, a device that asks for the key, clones, retired keys, and the question whether an older profile wants home networks.
+
+use std::collections::BTreeMap;
+
+use distchat_node::{
+    AuthorId, Contact, Device, DeviceKind, HeldPeer, HomeGuard, LinkState, Move, RelayProposal, RoomName,
+};
+
+use super::Question;
+use crate::devices::report::asking;
+use crate::homes;
+use crate::homes::report::{networks, who};
+use crate::nearby;
+use crate::private::report::{moved_on, moved_on_briefly, nick, person, retired};
+use crate::private::{self, via};
+use crate::rpc::{Client, Problem};
+use crate::slash::{self, Command, Typed};
+
+/// How many held peers or moves a question names.
+const NAMED: usize = 3;
+/// The titles of the questions that appear by themselves.
+pub const HOME: &str = "trusted network";
+pub const HELD: &str = "somebody new";
+pub const LINK: &str = "new device";
+pub const RELAY: &str = "relay";
+const MOVED: &str = "new room";
+/// The answer about held peers that gives nothing away.
+const NEW_ROOM: &str = "chat with them in a new room";
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Alert {
+    pub title: &'static str,
+    /// `None` if it is about the whole profile.
+    pub room: Option<RoomName>,
+    /// One line, and the whole matter in several. No text is escaped yet.
+    pub summary: String,
+    pub text: String,
+    /// The commands to name where only the summary is shown.
+    pub hint: &'static str,
+    /// Each label with the line that a user would type for it.
+    pub answers: Vec<(String, String)>,
+    /// Whether to ask without waiting for the user.
+    pub is_new: bool,
+}
+
+impl Alert {
+    /// Returns one that leaves nothing to decide.
+    pub fn notice(title: &'static str, room: &RoomName, summary: String, text: String) -> Self {
+        Self { title, room: Some(room.clone()), summary, text, hint: "", answers: Vec::new(), is_new: false }
+    }
+
+    pub fn question(&self) -> Question {
+        let question = Question { room: self.room.clone(), ..Question::new(self.title, &*self.text) };
+        self.answers.iter().fold(question, |question, (label, line)| match slash::read(line.clone()) {
+            Typed::Command(command) => question.answer_first(label, command),
+            _ => question,
+        })
+    }
+
+    /// Returns the question about a line, if this alert is about a room that others have moved on from.
+    pub fn check(&self, line: &str, command: &Command, room: &RoomName) -> Option<Question> {
+        (self.title == MOVED && self.room.as_ref() == Some(room) && command.is_for_readers())
+            .then(|| self.question().answer("stay in this room and go ahead anyway", command.clone()).holding(line))
+    }
+}
+
+/// Returns all alerts for a user who is in the room `current`. A node of an older release has few.
+pub async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
+    let kept_out = match current {
+        Some(room) => nearby::kept_out(node, room).await.map(|text| kept_out(room, text)),
+        None => None,
+    };
+    let mut held = BTreeMap::<RoomName, Vec<HeldPeer>>::new();
+    for peer in node.held_peers().await.unwrap_or_default() {
+        held.entry(peer.room.clone()).or_default().push(peer);
+    }
+    let mut alerts = of_moves(node).await;
+    alerts.extend(held.iter().map(|(room, peers)| of_held(room, peers)));
+    alerts.extend(kept_out);
+    // Where somebody has moved on already, that is the remedy.
+    if let Some(room) = current.filter(|room| alerts.iter().all(|alert| alert.room.as_ref() != Some(room))) {
+        alerts.extend(private::retired_reader(node, room).await.map(|key| read_by_retired(room, key)));
+    }
+    alerts.extend(via::open_proposals(node).await.iter().map(proposed_relay));
+    alerts.extend((node.home_guard().await == Ok(HomeGuard::Undecided)).then(undecided));
+    if let Ok(Some(LinkState::Asking { name, host })) = node.link_state().await {
+        alerts.push(link(&name, &host));
+    }
+    let devices = node.devices().await.unwrap_or_default();
+    alerts.extend(devices.iter().find(|device| device.kind == DeviceKind::Clone && device.online).map(clone));
+    alerts.extend(private::retired(node).await.iter().map(|(contact, offered)| retirement(contact, offered)));
+    alerts
+}
+
+pub(crate) async fn of_moves(node: &Client) -> Vec<Alert> {
+    let mut moves = BTreeMap::<RoomName, Vec<Move>>::new();
+    for moved in node.moves().await.unwrap_or_default() {
+        moves.entry(moved.room.clone()).or_default().push(moved);
+    }
+    moves.into_iter().map(|(room, moves)| moved(room, &moves)).collect()
+}
+
+/// Returns the question for a person who has typed `/accept` without a name, if that would switch to a rival successor.
+pub(crate) async fn before_accepting(node: &Client) -> Option<Question> {
+    let mut moves = node.moves().await.ok()?;
+    let room = moves.iter().find(|moved| moved.is_rival && moved.invitation.is_some())?.room.clone();
+    moves.retain(|moved| moved.room == room);
+    Some(moved(room, &moves).question())
+}
+
+/// Returns the question for a person who has typed `/here`.
+pub(crate) async fn before_adding_home(node: &Client, room: &RoomName) -> Result<Option<Question>, Problem> {
+    let homes = node.homes(room.clone()).await?;
+    let held = homes::held_in(node, room).await?;
+    let is_home = homes.here.iter().all(|here| homes.homes.iter().any(|home| home.matches(here)));
+    if !held.is_empty() {
+        return Ok(Some(before_admitting(room, &held)));
+    }
+    let text = format!("This network is {}.\n{}", networks(&homes.here), merging(room));
+    let question = offering_home(Question::new("trust this network?", text), room);
+    Ok((!is_home).then_some(question))
+}
+
+fn before_admitting(room: &RoomName, peers: &[HeldPeer]) -> Question {
+    let mut names: Vec<String> = peers.iter().take(NAMED).map(who).collect();
+    names.extend((peers.len() > NAMED).then(|| format!("{} more", peers.len() - NAMED)));
+    let text = format!("Waiting for your approval: {}.\n{}", names.join(", "), merging(room));
+    let mut question = Question::new("let them in?", text).about(room);
+    for peer in peers.iter().take(NAMED) {
+        let author = peer.person.author;
+        let label = format!("let in {} only (/admit {})", person(&peer.person), author.short());
+        question = question.answer(label, Command::Home(homes::Action::Admit(author.to_string())));
+    }
+    if is_any_here(peers) {
+        question = offering_home(question, room).answer(NEW_ROOM, Command::NewRoomHere);
+    }
+    question
+}
+
+/// Whether one of these is on a network of this computer, and not beyond its router.
+fn is_any_here(peers: &[HeldPeer]) -> bool {
+    peers.iter().any(|peer| peer.network.is_some())
+}
+
+fn offering_home(question: Question, room: &RoomName) -> Question {
+    let label = format!("trust everybody on this network in {room} (/here yes)");
+    question.answer(label, Command::Home(homes::Action::Add { confirmed: true }))
+}
+
+fn merging(room: &RoomName) -> String {
+    format!(
+        "Whoever you let in gets all messages and files of your {room}, and so does everybody in their room. Their \
+         messages reach all your members. This cannot be undone."
+    )
+}
+
+/// No answer here gives anything away. Letting somebody in does, so that leads to [`before_admitting`].
+fn of_held(room: &RoomName, peers: &[HeldPeer]) -> Alert {
+    let mut answers = Vec::new();
+    let mut text =
+        format!("Somebody new is in a room called {room}, too. They cannot see yours, which is from another network.");
+    if is_any_here(peers) {
+        text += "\nDo you want to chat with them in a new room?";
+        answers.push((NEW_ROOM.to_owned(), "/here new".to_owned()));
+    }
+    answers.push((format!("let them read all of {room}…"), "/here".to_owned()));
+    let count = if peers.len() == 1 { "1 person is".to_owned() } else { format!("{} people are", peers.len()) };
+    let (summary, is_new) =
+        (format!("{count} waiting for your approval to join {room}"), peers.iter().any(|peer| peer.is_new));
+    Alert { title: HELD, room: Some(room.clone()), summary, text, hint: "/here", answers, is_new }
+}
+
+fn moved(room: RoomName, moves: &[Move]) -> Alert {
+    let named = || moves.iter().take(NAMED);
+    let mut lines: Vec<String> = named().map(|moved| format!("{}.", moved_on(moved))).collect();
+    if moves.iter().filter(|moved| !moved.is_rival).count() > 1 {
+        lines
+            .push("These are separate rooms. The first is the oldest: if all choose it, you stay together.".to_owned());
+    }
+    let follow = |moved: &Move| {
+        Some((format!("join the new room of {}", person(&moved.by)), format!("/accept {}", moved.invitation?.id)))
+    };
+    let mut answers: Vec<_> = named().filter_map(follow).collect();
+    let is_better = |moved: &Move| moved.invitation.is_some() && (!moved.is_rival || moved.is_earlier);
+    let hint = if moves.iter().any(is_better) { "/accept or /dismiss" } else { "/dismiss" };
+    answers.push((format!("stay in this {room}, and do not ask again (/dismiss)"), "/dismiss".to_owned()));
+    let summary = named().map(moved_on_briefly).collect::<Vec<_>>().join("; ");
+    Alert { title: MOVED, room: Some(room), summary, text: lines.join("\n"), hint, answers, is_new: false }
+}
+
+fn proposed_relay(proposal: &RelayProposal) -> Alert {
+    let RelayProposal { room, key, .. } = proposal;
+    let follow = match proposal.relay {
+        None => "stop using it, too",
+        Some(_) if proposal.is_new_token => "use the new address",
+        Some(_) => "use this relay",
+    };
+    let answers = [(follow, "yes"), ("change nothing", "no")];
+    let answers =
+        answers.map(|(label, word)| (format!("{label} (/via {word})"), format!("/via {room} {word} {}", key.id)));
+    let summary = via::report::proposed(proposal);
+    let text = format!("{summary}.\n{}.", via::report::consequence(proposal));
+    Alert {
+        title: RELAY,
+        room: Some(room.clone()),
+        summary,
+        text,
+        hint: "/via yes or no",
+        answers: answers.into(),
+        is_new: true,
+    }
+}
+
+fn link(name: &str, host: &str) -> Alert {
+    let answers = [("refuse", "/link no"), ("link this device", "/link yes")];
+    let answers = answers.map(|(label, line)| (format!("{label} ({line})"), line.to_owned())).into();
+    let (summary, text) = (format!("{name} asks to be linked"), asking(name, host));
+    Alert { title: LINK, room: None, summary, text, hint: "/link yes or no", answers, is_new: true }
+}
+
+fn clone(clone: &Device) -> Alert {
+    let accept = |id| ("it is mine: share everything with it".to_owned(), format!("/devices accept {id}"));
+    Alert {
+        title: "a copy of your profile",
+        room: None,
+        summary: format!("{} can write as you, but is not a linked device", clone.name),
+        text: format!("{}.\nWhat to do: {}.", clone.clone_warning(), clone.clone_remedy()),
+        hint: "/devices",
+        answers: clone.id.map(accept).into_iter().collect(),
+        is_new: false,
+    }
+}
+
+fn retirement(contact: &Contact, offered: &[AuthorId]) -> Alert {
+    let name = nick(contact);
+    let rebind = |key: &AuthorId| {
+        (format!("use the new key: {name} has told me that {} is theirs", key.short()), format!("/rebind {name} {key}"))
+    };
+    let rivals = if offered.len() > 1 { ", and several keys claim to be the new one" } else { "" };
+    Alert {
+        title: "replaced key",
+        room: Some(contact.room.clone()),
+        summary: format!("this person has replaced their key{rivals}"),
+        text: format!("{}.", retired(contact, offered)),
+        hint: "/contacts",
+        answers: offered.iter().filter(|_| name == contact.room.label()).map(rebind).collect(),
+        is_new: false,
+    }
+}
+
+fn read_by_retired(room: &RoomName, key: AuthorId) -> Alert {
+    let summary = format!("the replaced key {} can still read {room}", key.short());
+    Alert {
+        title: "replaced key",
+        room: Some(room.clone()),
+        text: format!("{summary}. Whoever has that key gets all that is written here."),
+        summary,
+        hint: "/remove it",
+        answers: vec![match room.team() {
+            Some(team) => ("remove it".to_owned(), format!("/team remove {team} {key}")),
+            None => ("move to a new room without it".to_owned(), format!("/remove {key}")),
+        }],
+        is_new: false,
+    }
+}
+
+fn kept_out(room: &RoomName, text: String) -> Alert {
+    let (room, summary) = (Some(room.clone()), "others here have not let you into their room".to_owned());
+    Alert { title: "waiting for approval", room, summary, text, hint: "ask them", answers: Vec::new(), is_new: false }
+}
+
+fn undecided() -> Alert {
+    let text = "A public room such as general is the same room on every network. If you open it in a cafe, a stranger there \
+         gets its whole history, and their messages reach your colleagues.\nEach room can instead trust only the \
+         network on which you use it with others. Elsewhere, new people need your approval.";
+    let answers = [
+        ("ask me outside of trusted networks", "/here guard on"),
+        ("let anybody in, on any network", "/here guard off"),
+    ];
+    Alert {
+        title: HOME,
+        room: None,
+        summary: "your public rooms are open on every network".to_owned(),
+        text: text.to_owned(),
+        hint: "/here guard on or off",
+        answers: answers.map(|(label, line)| (format!("{label} ({line})"), line.to_owned())).into(),
+        is_new: true,
+    }
+}

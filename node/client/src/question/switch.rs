@@ -1,0 +1,118 @@
+//! Attempts to enter a private room or a conversation that go wrong.
+//!
+//! If one fails, the user stays in their room, but may type on without looking, and a script always does. Those lines are meant for
+//! other readers, so they are held back.
+
+use distchat_node::RoomName;
+
+use super::{Question, audience};
+use crate::private::secret;
+use crate::slash::{self, Command, Slash};
+
+/// Where lines come from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Input {
+    Script,
+    /// A person in line mode.
+    Lines,
+    /// A person in the full-screen chat, where `/msg WHO TEXT` enters the conversation.
+    Screen,
+}
+
+/// Whether a line, perhaps with a typo, is meant to enter a private room or a conversation other than the current one.
+pub fn is_attempt(line: &str, current: Option<&RoomName>, input: Input) -> bool {
+    let Some(rest) = line.strip_prefix('/').map(slash::spaced) else { return false };
+    let mut words = rest.split_whitespace().map(str::to_lowercase);
+    let (name, target) = (format!("/{}", words.next().unwrap_or_default()), words.next().unwrap_or_default());
+    let meant = || ["/join", "/private", "/accept", "/msg", "/remove"].into_iter().find(|meant| is_typo(&name, meant));
+    let is_elsewhere =
+        |target: &str| current.is_none_or(|room| room.as_str() != target && !is_typo(target, room.as_str()));
+    match Slash::named(&name).map(Slash::name).or_else(meant) {
+        Some("/private") => true,
+        // A bot may accept everybody who writes, whether or not a request waits.
+        Some("/accept") => input != Input::Script || secret::is_meant(line),
+        Some("/remove") => input != Input::Script && words.next_back().is_some_and(|last| last == "yes"),
+        Some("/msg") => (input == Input::Screen || words.next().is_none()) && is_elsewhere(&format!("dm/{target}")),
+        // No public room has a slash in its name, or a space.
+        Some("/join") if target.contains('/') => is_elsewhere(&target),
+        Some("/join") if ["p", "dm"].contains(&&*target) => words.next().is_some(),
+        Some("/join") => secret::find(line).is_some(),
+        _ => false,
+    }
+}
+
+/// Returns the question about a line behind a failed attempt.
+pub fn check(line: &str, command: &Command, room: &RoomName) -> Option<Question> {
+    let text = format!("The other room did not open, so you are still in {room}.");
+    let question = Question::new("another room", text).holding(line);
+    command.acts_here().then(|| question.answer(format!("go ahead in {}", audience(room)), command.clone()))
+}
+
+/// Returns the private room or the conversation that a public room is named like: without one of the alias's two parts, or
+/// without its slash.
+pub fn namesake<'a>(room: &RoomName, among: impl IntoIterator<Item = &'a RoomName>) -> Option<&'a RoomName> {
+    let letters = |name: &str| name.chars().filter(|c| !c.is_ascii_punctuation()).collect::<String>();
+    let is_meant = |alias: &&RoomName| {
+        let (prefix, label) = alias.as_str().split_once('/').unwrap_or_default();
+        [prefix, label, alias.as_str()].map(letters).contains(&letters(room.as_str()))
+    };
+    among.into_iter().filter(|alias| alias.is_alias() && !room.is_alias()).find(is_meant)
+}
+
+pub(crate) fn namesake_warning(room: &RoomName, alias: &RoomName) -> String {
+    format!("{room} is a public room, which is open to this network; it is not {alias}")
+}
+
+/// Returns the question about a `/join` of a new public room that is named like an open private one.
+pub fn check_join(line: &str, command: &Command, open: &[RoomName]) -> Option<Question> {
+    let Command::Join(room) = command else { return None };
+    let alias = namesake(room, open).filter(|_| !open.contains(room))?.clone();
+    let question = Question::new("public room", namesake_warning(room, &alias)).holding(line);
+    Some(
+        question.answer(format!("go to {alias}"), Command::Join(alias)).answer("open the public room", command.clone()),
+    )
+}
+
+/// Whether two letters are swapped, or one is missing or extra. Names that differ otherwise are often those of siblings,
+/// such as `team1` and `team2`.
+fn is_typo(typed: &str, meant: &str) -> bool {
+    let (typed, meant): (Vec<char>, Vec<char>) = (typed.chars().collect(), meant.chars().collect());
+    let same = typed.iter().zip(&meant).take_while(|(one, other)| one == other).count();
+    match (typed.split_at(same).1, meant.split_at(same).1) {
+        ([a, b, rest @ ..], [c, d, other @ ..]) if (a, b, rest) == (d, c, other) => a.is_alphabetic(),
+        ([extra, rest @ ..], other) | (other, [extra, rest @ ..]) if rest == other => extra.is_alphabetic(),
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn attempts_are_recognized_with_typos() {
+        let team = RoomName::parse_local("p/team").unwrap();
+        for line in [
+            "/join p/board",
+            "/j p/team2",
+            "/jion p/x",
+            "/join p/my team",
+            "/privat x",
+            "/join /board",
+            "/join p board",
+            "/accept",
+            "/mgs bob",
+        ] {
+            assert!(is_attempt(line, Some(&team), Input::Lines), "{line}");
+        }
+        for line in
+            ["/join p/taem", "/join p/tem", "/join p/teamm", "/join a b", "/msg bob hi", "/nick p/x", "join p/x"]
+        {
+            assert!(!is_attempt(line, Some(&team), Input::Lines), "{line}");
+        }
+        assert!(is_attempt("/msg bob hi", Some(&team), Input::Screen));
+        for line in ["/accept", "/accept bob", "/accepts", "/remove eve yes"] {
+            assert!(is_attempt(line, None, Input::Lines) && !is_attempt(line, None, Input::Script), "{line}");
+        }
+    }
+}

@@ -1,0 +1,385 @@
+//! The node as its users see it, whichever process runs it.
+
+use std::borrow::Cow;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use distchat_node::{AuthorId, Builder, Multiaddr, Node, PeerInfo, RoomInfo, RoomName};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use tokio::sync::{oneshot, watch};
+use tokio::task::JoinHandle;
+
+use super::events::{Events, Subscribe};
+use super::holder::{self, Got, OpenError};
+use super::operation::{Effect, Operation};
+use super::operations::{ClientSession, TABLES};
+use super::problem::Problem;
+use super::remote::{Greeted, Order, Remote};
+use super::room::Room;
+use super::server::Server;
+use super::wire::{FrontEnd, Request, State};
+
+/// How long another process's node may take, at shutdown, to take up the last requests.
+const PARTING: Duration = Duration::from_secs(2);
+
+/// The node of a profile, in this process or another. Cloning is cheap.
+#[derive(Clone, Debug)]
+pub struct Client(Arc<Inner>);
+
+#[derive(Debug)]
+struct Inner {
+    author: AuthorId,
+    profile: String,
+    directory: Option<PathBuf>,
+    /// Warnings in addition to those that a node in this process returns itself.
+    warnings: Vec<String>,
+    /// The process that runs the node, if it is another one.
+    host: Option<u32>,
+    behind: watch::Sender<Behind>,
+    server: Mutex<Option<Server>>,
+    /// The task that maintains the connection to another process's node.
+    keeper: Mutex<Option<JoinHandle<()>>>,
+    /// See [`Client::keep_events`].
+    kept_events: Mutex<Option<Events>>,
+    /// See [`Client::events_from_start`]. The socket brings these only once, whichever reader asks first.
+    first_events: Mutex<Option<Events>>,
+}
+
+/// Where the node is.
+#[derive(Clone, Debug)]
+pub(super) enum Behind {
+    Here(Arc<ClientSession>),
+    /// Behind the socket, also if this process is a stand-in.
+    There(Remote),
+    /// There is no node any more, and this is why.
+    Nowhere(Cow<'static, str>),
+}
+
+impl Client {
+    /// Uses the profile's node if it is running, otherwise starts it and lets other programs use it.
+    pub async fn open(config: impl Into<Builder>, front_end: FrontEnd) -> Result<Self, OpenError> {
+        let config = config.into();
+        Ok(match holder::attach_or_start(&config).await? {
+            Got::Here(node) => Self::host(node, front_end, false),
+            Got::There(greeted) => Self::attached(*greeted, None, config, front_end),
+        })
+    }
+
+    /// Like [`Client::open`], for a program that runs unattended. A node that it starts goes to a daemon that asks for it.
+    pub async fn follow(config: Builder, front_end: FrontEnd) -> Result<Self, OpenError> {
+        let mut server = None;
+        let greeted = loop {
+            let host = match holder::attach_or_start(&config).await? {
+                Got::Here(node) => Self::host(node, front_end, true),
+                Got::There(greeted) => break greeted,
+            };
+            server = lock(&host.0.server).take();
+            if server.is_none() {
+                return Ok(host);
+            }
+        };
+        let client = Self::attached(*greeted, server, config, front_end);
+        *lock(&client.0.first_events) = Some(Events::of(&client.0.behind.borrow(), Node::subscribe));
+        Ok(client)
+    }
+
+    /// Starts the node in this process and lets other programs use it. Never uses another process's node.
+    pub async fn start(config: impl Into<Builder>, front_end: FrontEnd) -> Result<Self, OpenError> {
+        Ok(Self::host(holder::start(config.into()).await?, front_end, false))
+    }
+
+    fn host(node: Node, front_end: FrontEnd, is_stand_in: bool) -> Self {
+        let (mut warnings, shared) = (Vec::new(), Arc::default());
+        let server = Server::start(&node, &shared, front_end, is_stand_in).unwrap_or_else(|error| {
+            warnings.push(format!("other programs cannot connect to this distchat: {error}"));
+            None
+        });
+        Self(Arc::new(Inner {
+            author: node.author(),
+            profile: node.profile().to_owned(),
+            directory: node.directory().map(Path::to_owned),
+            warnings,
+            host: None,
+            behind: watch::Sender::new(Behind::Here(Arc::new(ClientSession::new(node, shared)))),
+            server: Mutex::new(server),
+            keeper: Mutex::new(None),
+            kept_events: Mutex::new(None),
+            first_events: Mutex::new(None),
+        }))
+    }
+
+    /// `server` is that of a stand-in.
+    fn attached(greeted: Greeted, server: Option<Server>, config: Builder, front_end: FrontEnd) -> Self {
+        let (remote, mut attached) = greeted.attach(server.is_some());
+        attached.addresses.clone_from(&config.config().connect);
+        let hello = Arc::clone(&remote.hello);
+        let client = Self(Arc::new(Inner {
+            author: hello.author,
+            profile: hello.profile.clone(),
+            directory: Some(attached.directory.clone()),
+            warnings: hello.warnings.clone(),
+            host: server.is_none().then_some(hello.pid),
+            behind: watch::Sender::new(Behind::There(remote)),
+            server: Mutex::new(server),
+            keeper: Mutex::new(None),
+            kept_events: Mutex::new(None),
+            first_events: Mutex::new(None),
+        }));
+        let inner = Arc::clone(&client.0);
+        let keeper = tokio::spawn(async move {
+            let serve = |server| *lock(&inner.server) = Some(server);
+            if let Err(problem) = holder::keep(attached, config, front_end, serve).await {
+                inner.behind.send_replace(Behind::Nowhere(problem.message.into()));
+            }
+        });
+        *lock(&client.0.keeper) = Some(keeper);
+        client
+    }
+
+    /// Returns the process that ran the node when this client began, if it is another one.
+    pub fn attached_to(&self) -> Option<u32> {
+        self.0.host
+    }
+
+    /// Whether another process runs the node, and is a chat in a terminal.
+    pub fn is_attached_to_chat(&self) -> bool {
+        let is_chat = |remote: Remote| remote.hello.front_end == FrontEnd::Chat && !remote.hello.page;
+        self.attached_to().is_some() && self.remote().is_some_and(is_chat)
+    }
+
+    pub fn author(&self) -> AuthorId {
+        self.0.author
+    }
+
+    pub fn profile(&self) -> &str {
+        &self.0.profile
+    }
+
+    pub fn directory(&self) -> Option<&Path> {
+        self.0.directory.as_deref()
+    }
+
+    /// Returns what the user should know about the profile. The caller must show it: a node in this process forgets its
+    /// findings once it has returned them.
+    pub fn warnings(&self) -> Vec<String> {
+        let mut warnings = self.read_state(|node| node.warnings().to_vec(), |_| Vec::new());
+        warnings.extend_from_slice(&self.0.warnings);
+        warnings
+    }
+
+    /// Looks up something that is known without a request.
+    fn read_state<T: Default>(&self, here: impl FnOnce(&Node) -> T, there: impl FnOnce(&State) -> T) -> T {
+        match &*self.0.behind.borrow() {
+            Behind::Here(session) => here(&session.node),
+            Behind::There(remote) => there(&remote.state.borrow()),
+            Behind::Nowhere(_) => T::default(),
+        }
+    }
+
+    pub fn peer_id(&self) -> String {
+        self.read_state(|node| node.peer_id().to_string(), |state| state.peer_id.clone())
+    }
+
+    pub fn listeners(&self) -> Vec<Multiaddr> {
+        self.read_state(Node::listeners, |state| state.listen.clone())
+    }
+
+    pub fn rooms(&self) -> Vec<RoomInfo> {
+        self.read_state(Node::rooms, |state| state.rooms.clone())
+    }
+
+    /// Returns a summary of the open room `name`, without building the list of all rooms, which may be thousands.
+    pub fn room_info(&self, name: &RoomName) -> Option<RoomInfo> {
+        self.read_state(
+            |node| node.room(name).map(|room| room.info()),
+            |state| state.rooms.iter().find(|room| room.name == *name).cloned(),
+        )
+    }
+
+    pub fn peers(&self) -> Vec<PeerInfo> {
+        self.read_state(Node::peers, |state| state.peers.clone())
+    }
+
+    /// Returns the open room `name`.
+    pub fn room(&self, name: &RoomName) -> Option<Room> {
+        let opened = self
+            .read_state(|node| node.room(name).is_some(), |state| state.rooms.iter().any(|room| room.name == *name));
+        opened.then(|| Room::new(self.clone(), name.clone()))
+    }
+
+    pub async fn open_room(&self, name: &RoomName) -> Result<Room, Problem> {
+        self.attend_room(name.clone(), false).await?;
+        Ok(Room::new(self.clone(), name.clone()))
+    }
+
+    /// Opens a room only to read it. Unless somebody else needs the room, the node leaves it when this program ends.
+    pub async fn visit_room(&self, name: &RoomName) -> Result<Room, Problem> {
+        self.attend_room(name.clone(), true).await?;
+        Ok(Room::new(self.clone(), name.clone()))
+    }
+
+    /// Returns the name under which the node reports a room: see [`Node::resolve`].
+    pub async fn resolve(&self, name: &RoomName, authors: Vec<AuthorId>) -> Result<RoomName, Problem> {
+        if name.is_public() {
+            return Ok(name.clone());
+        }
+        self.resolve_alias(name.clone(), authors).await
+    }
+
+    /// Returns the full name of an open room.
+    pub async fn full_name(&self, name: &RoomName) -> Result<RoomName, Problem> {
+        if name.is_alias() { self.full_name_of_alias(name.clone()).await } else { Ok(name.clone()) }
+    }
+
+    /// Returns the session with a node in this process. Stubs call it directly, without JSON.
+    pub(super) fn local_session(&self) -> Option<Arc<ClientSession>> {
+        if let Behind::Here(session) = &*self.0.behind.borrow() { Some(Arc::clone(session)) } else { None }
+    }
+
+    /// What a stub does if the node is not in this process.
+    pub(super) async fn call<T: DeserializeOwned>(
+        &self,
+        verb: &'static str,
+        effect: Effect,
+        arguments: impl Serialize,
+    ) -> Result<T, Problem> {
+        #[derive(Serialize)]
+        struct Fields<T> {
+            r#do: &'static str,
+            #[serde(flatten)]
+            arguments: T,
+        }
+        let json = serde_json::to_string(&Fields { r#do: verb, arguments }).map_err(Problem::invalid_request)?.into();
+        decoded(&Box::pin(self.ask(Request { effect, verb: verb.into(), json, may_be_done: false })).await?)
+    }
+
+    /// Passes on a valid request, and returns its result as JSON.
+    pub async fn forward(&self, effect: Effect, request: &Value) -> Result<String, Problem> {
+        Box::pin(self.ask(Request::new(effect, request))).await
+    }
+
+    /// Whether a post with a token can be repeated.
+    pub fn knows_tokens(&self) -> bool {
+        !matches!(&*self.0.behind.borrow(), Behind::There(remote) if !super::compat::knows_tokens(remote.level()))
+    }
+
+    /// Returns the connection to the node, if another process runs it.
+    pub(super) fn remote(&self) -> Option<Remote> {
+        if let Behind::There(remote) = &*self.0.behind.borrow() { Some(remote.clone()) } else { None }
+    }
+
+    /// Sends a request to the node. Requests take effect in the order in which these futures are first polled.
+    async fn ask(&self, request: Request) -> Result<String, Problem> {
+        let behind = self.0.behind.borrow().clone();
+        match behind {
+            Behind::Here(session) => perform(&session, &request).await,
+            Behind::There(remote) => {
+                let (reply, answer) = oneshot::channel();
+                remote.order(Order { request: request.clone(), reply }).await;
+                let answer =
+                    answer.await.unwrap_or_else(|_| Err(closed("disconnected from the running distchat".into())));
+                if remote.level() > 0 {
+                    return answer;
+                }
+                super::compat::state::complete(self, &request.fields(), answer).await
+            }
+            Behind::Nowhere(why) => Err(closed(why)),
+        }
+    }
+
+    /// Keeps the [events from the start](Client::events_from_start) for the next call of [`Client::events`].
+    pub async fn keep_events(&self) {
+        let events = self.new_events(Node::subscribe_from_start).await;
+        *lock(&self.0.kept_events) = Some(events);
+    }
+
+    /// Returns the events from now on.
+    pub async fn events(&self) -> Events {
+        *lock(&self.0.first_events) = None;
+        self.events_by(Node::subscribe).await
+    }
+
+    /// Like [`Client::events`], with the messages that arrived while this program waited for the node to start.
+    pub async fn events_from_start(&self) -> Events {
+        let first = lock(&self.0.first_events).take();
+        // This also has the node send its events.
+        let later = self.events_by(Node::subscribe_from_start).await;
+        first.unwrap_or(later)
+    }
+
+    /// Like [`Client::events`], for a reader that needs only [notices](Node::subscribe_to_notices).
+    pub async fn notices(&self) -> Events {
+        self.events_by(Node::subscribe_to_notices).await
+    }
+
+    async fn events_by(&self, subscribe: Subscribe) -> Events {
+        if let Some(kept) = lock(&self.0.kept_events).take() {
+            return kept;
+        }
+        self.new_events(subscribe).await
+    }
+
+    /// Like [`Client::notices`], for a second reader, which leaves the kept events to the first.
+    pub(crate) async fn more_notices(&self) -> Events {
+        self.new_events(Node::subscribe_to_notices).await
+    }
+
+    async fn new_events(&self, subscribe: Subscribe) -> Events {
+        let events = Events::of(&self.0.behind.borrow(), subscribe);
+        // The result does not matter: a node in this process needs no such request, and a node that comes back gets it
+        // again.
+        let _ = self.watch().await;
+        events
+    }
+
+    /// Stops the node if it runs in this process; attached programs still get the answers that are under way. Leaves
+    /// another process's node running.
+    pub async fn shutdown(&self) {
+        if matches!(&*self.0.behind.borrow(), Behind::There(_)) {
+            // Requests are taken up in order. So once this one is answered, all earlier ones have been taken up, and
+            // the node completes them even though this program leaves.
+            let _ = tokio::time::timeout(PARTING, self.watch()).await;
+        }
+        let keeper = lock(&self.0.keeper).take();
+        if let Some(keeper) = keeper {
+            keeper.abort();
+            // The error only says that the task was aborted.
+            let _ = keeper.await;
+        }
+        let server = lock(&self.0.server).take();
+        if let Some(server) = server {
+            server.stop().await;
+        }
+        let behind = self.0.behind.borrow().clone();
+        match behind {
+            Behind::Here(session) => session.node.shutdown().await,
+            Behind::There(_) | Behind::Nowhere(_) => {
+                self.0.behind.send_replace(Behind::Nowhere("disconnected from the running distchat".into()));
+            }
+        }
+    }
+}
+
+/// Carries out a request that is JSON already.
+async fn perform(session: &ClientSession, request: &Request) -> Result<String, Problem> {
+    let fields = request.fields();
+    let operation = Operation::find(TABLES, &request.verb).or_else(|| super::compat::released_operation(&fields));
+    operation.ok_or_else(|| Problem::unknown_verb(&request.verb))?.call(&fields)?.perform(session).await
+}
+
+fn decoded<T: DeserializeOwned>(result: &str) -> Result<T, Problem> {
+    let result = serde_json::from_str(result);
+    result.map_err(|error| Problem::new("attach", format!("the running distchat gave an unexpected answer: {error}")))
+}
+
+fn closed(why: Cow<'static, str>) -> Problem {
+    Problem::new("closed", why)
+}
+
+/// Locks a mutex. A poisoned one can be used: nothing that may panic runs while it is locked.
+fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

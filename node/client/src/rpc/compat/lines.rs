@@ -1,0 +1,114 @@
+//! Released versions have messages, revisions and reactions in place of lines. A node answers with these, and a client makes
+//! lines of them.
+
+use distchat_node::{
+    Body, Change, Event, Key, Line, Message, Page, ProfileState, Reaction, Revision, RoomName, Update,
+};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use crate::rpc::operations::ClientSession;
+use crate::rpc::wire::PAGE;
+use crate::rpc::{Problem, Room, operations};
+
+/// Selects messages of a room.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Which {
+    Newest,
+    Before(Key),
+    After(Key),
+}
+
+operations! {
+    impl ClientSession, with stubs;
+
+    /// Returns at most [`PAGE`] messages.
+    #[operation("messages", Read)]
+    fn message_page(&self, room: RoomName, which: Which, count: usize) -> Vec<Message> {
+        let (room, count) = (self.room(room)?, count.min(PAGE));
+        Ok(match which {
+            Which::Newest => room.messages(count).await?,
+            Which::Before(key) => room.messages_before(key, count).await?,
+            Which::After(key) => room.messages_after(key, count).await?,
+        })
+    }
+
+    #[operation("revisions", Read)]
+    fn revisions(&self, room: RoomName, of: Vec<Key>) -> Vec<Revision> {
+        Ok(self.room(room)?.revisions(&of).await?)
+    }
+
+    #[operation("reactions", Read)]
+    fn reactions(&self, room: RoomName, to: Vec<Key>) -> Vec<Reaction> {
+        Ok(self.room(room)?.reactions(&to).await?)
+    }
+}
+
+/// Returns an update of a node of this level, and the change of lines that a released node means by it.
+pub(in crate::rpc) fn updates_of(level: u32, state: &ProfileState, mut update: Update) -> [Option<Update>; 2] {
+    let changed = match &mut update {
+        _ if level > 0 => None,
+        Update::Event(Event::Message { room, message }) => {
+            let mut line = Line::from(Message::clone(message));
+            line.muted = state.is_muted(room, line.author);
+            return [Some(Update::Line { room: room.clone(), change: Change::Added(line.into()) }), None];
+        }
+        Update::Revised { room, revision } => {
+            revision.deleted = revision.text.is_empty();
+            Some(room.clone())
+        }
+        Update::Event(Event::Reacted { room, .. }) | Update::Shared { room, .. } | Update::Transfer { room, .. } => {
+            Some(room.clone())
+        }
+        _ => None,
+    };
+    [Some(update), changed.map(|room| Update::Line { room, change: Change::Reload })]
+}
+
+impl Room {
+    /// Reads a page from a released node. Of the keys of [`Page::These`], it reads the first. The lines have no delivery, and
+    /// quote only lines of the same page.
+    pub(in crate::rpc) async fn released_lines(&self, page: Page) -> Result<Vec<Line>, Problem> {
+        let (which, count) = match page {
+            Page::Newest(count) => (Which::Newest, count),
+            Page::Before(key, count) => (Which::Before(key), count),
+            Page::After(key, count) => (Which::After(key), count),
+            Page::These(ref keys) => (Which::Before(keys.first().map_or(Key::MIN, |key| key.next())), 1),
+            _ => return Err(super::or_too_old(Problem::new("question", ""))),
+        };
+        let mut lines: Vec<Line> = self.message_page(which, count).await?.into_iter().map(Line::from).collect();
+        lines.retain(|line| !matches!(&page, Page::These(keys) if !keys.contains(&line.key)));
+        if let Some(remote) = self.client().remote() {
+            lines.iter_mut().for_each(|line| line.muted = remote.profile.borrow().is_muted(self.name(), line.author));
+        }
+        let keys: Vec<Key> = lines.iter().map(|line| line.key).collect();
+        // Release 0.4 knows neither edits nor files.
+        let revisions = self.revisions(keys.clone()).await.unwrap_or_default();
+        let files = self.files_among(keys.clone()).await.unwrap_or_default();
+        let (reactions, quoted) = (self.reactions(keys).await?, lines.clone());
+        for line in lines.iter_mut().filter(|line| !line.body.is_deleted()) {
+            line.edited = revisions.iter().any(|revision| revision.to == line.key);
+            if let Some(status) = files.iter().find(|status| status.file.key == line.key) {
+                line.body = Body::File(status.clone().into());
+            }
+            if let Some(quote) = &mut line.quote {
+                quote.line = quoted.iter().find(|line| line.key == quote.key).cloned().map(Box::new);
+            }
+            for Reaction { emoji, author, .. } in
+                reactions.iter().filter(|it| it.to == line.key && !it.emoji.is_empty())
+            {
+                match line.reactions.iter_mut().find(|group| group.emoji == *emoji) {
+                    Some(group) => group.authors.push(*author),
+                    None => line.reactions.extend(
+                        serde_json::from_value::<distchat_node::Reactions>(
+                            json!({"emoji": emoji, "authors": [author]}),
+                        )
+                        .ok(),
+                    ),
+                }
+            }
+        }
+        Ok(lines)
+    }
+}

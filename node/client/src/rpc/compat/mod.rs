@@ -1,0 +1,205 @@
+//! What exists only for the clients and nodes of released versions. Only the two ends of the socket use this.
+//!
+//! Release 0.4 cannot decode an alias, so its clients are told nothing about private rooms and conversations. Later
+//! clients ask for these with flags, which that release ignores.
+
+mod candidates;
+mod lines;
+pub(super) mod state;
+pub(super) mod teams;
+mod verbs;
+
+use distchat_node::{Multiaddr, Node, PeerInfo, Query, RoomInfo, RoomName, StateChange, Update};
+use futures::stream::{self, BoxStream, StreamExt};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+pub(super) use self::lines::updates_of;
+pub(super) use self::verbs::released_operation;
+use super::operation::verb_of;
+use super::problem::Problem;
+use super::wire::{FromNode, Request, State};
+
+/// `rooms` and `peers` leave aliases out, and `private` those of teams. If that is any, `teams` has the whole lists.
+#[derive(Serialize, Deserialize)]
+pub(super) struct EncodedState {
+    peer_id: String,
+    rooms: Vec<RoomInfo>,
+    peers: Vec<PeerInfo>,
+    listen: Vec<Multiaddr>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    private: Option<Lists>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    teams: Option<Lists>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Lists {
+    rooms: Vec<RoomInfo>,
+    peers: Vec<PeerInfo>,
+}
+
+impl State {
+    /// Leaves rooms out. Returns the lists as they were, if they have changed.
+    fn hide(&mut self, is_hidden: fn(&RoomName) -> bool) -> Option<Lists> {
+        let Self { rooms, peers, .. } = self;
+        let mut names = rooms.iter().map(|room| &room.name).chain(peers.iter().flat_map(|peer| &peer.rooms));
+        let whole = names.any(is_hidden).then(|| Lists { rooms: rooms.clone(), peers: peers.clone() });
+        rooms.retain(|room| !is_hidden(&room.name));
+        peers.iter_mut().for_each(|peer| peer.rooms.retain(|room| !is_hidden(room)));
+        whole
+    }
+}
+
+impl From<State> for EncodedState {
+    fn from(mut state: State) -> Self {
+        let (teams, private) = (state.hide(|room| room.team().is_some()), state.hide(RoomName::is_alias));
+        let State { peer_id, rooms, peers, listen } = state;
+        Self { peer_id, rooms, peers, listen, private, teams }
+    }
+}
+
+impl From<EncodedState> for State {
+    fn from(EncodedState { peer_id, rooms, peers, listen, private, teams }: EncodedState) -> Self {
+        let Lists { rooms, peers } = teams.or(private).unwrap_or(Lists { rooms, peers });
+        Self { peer_id, rooms, peers, listen }
+    }
+}
+
+/// Which updates a client can decode, as its `watch` says.
+#[derive(Clone, Copy, Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Watcher {
+    /// Without this, it is of release 0.4, and knows only events.
+    updates: bool,
+    /// Without this, it is of the 0.5 preview at most, and knows neither `held`, `moved` nor `state`.
+    alerts: bool,
+    /// Without this, it gets messages in place of lines.
+    lines: bool,
+    /// With this and `lines`, it is told who is typing.
+    presence: bool,
+    /// With this, it is told of proposed relays.
+    relays: bool,
+    /// With this, it is told of the inbox, threads and notifications, and of the changes of state that go with them.
+    inbox: bool,
+    /// With this and `lines`, it first gets what was written since the node's start.
+    from_start: bool,
+    /// With this, it gets what is written while the node stops.
+    pub(super) to_end: bool,
+}
+
+pub(super) type Watched = BoxStream<'static, Update>;
+
+impl Watcher {
+    pub(super) fn watch(self, node: &Node) -> Watched {
+        if self.lines {
+            return if self.from_start { node.subscribe_from_start() } else { node.subscribe() }.boxed();
+        }
+        stream::unfold(node.updates(), async |mut updates| Some((updates.next().await?, updates))).fuse().boxed()
+    }
+
+    /// Returns an update in the form that the client knows, if there is one.
+    pub(super) fn frame(self, update: Update) -> Option<FromNode> {
+        if !self.updates {
+            let event = update.into_event().filter(|event| !event.room().is_some_and(RoomName::is_alias))?;
+            return Some(FromNode::Event { event });
+        }
+        if matches!(update, Update::Presence { .. }) && !self.presence {
+            return None;
+        }
+        if matches!(update, Update::RelayProposed(_)) && !self.relays {
+            return None;
+        }
+        let is_of_inbox = matches!(update, Update::Notification { .. } | Update::Inbox { .. } | Update::Thread { .. })
+            || matches!(
+                update,
+                Update::State(StateChange::Notify { .. } | StateChange::Unread { .. } | StateChange::InboxRead { .. })
+            );
+        if is_of_inbox && !self.inbox {
+            return None;
+        }
+        let is_later = matches!(update, Update::Held(_) | Update::Moved(_) | Update::State(_) | Update::Record { .. });
+        (self.alerts || !is_later).then_some(FromNode::Update { update })
+    }
+}
+
+/// Returns a request as it is sent to a node of this [`super::wire::LEVEL`], unless it is sent as it is.
+pub(super) fn request_for(level: u32, request: &Request) -> Option<Value> {
+    let changes = match (&*request.verb, level) {
+        ("watch", _) => {
+            json!({
+                "updates": true, "alerts": true, "lines": true, "presence": true, "relays": true, "inbox": true,
+                "to_end": true,
+            })
+        }
+        ("stored-rooms" | "seen-rooms" | "verify-step", _) => json!({"private": true}),
+        ("post", 0) => request.fields().get_mut("post")?.take(),
+        ("find", 0) => {
+            let query = Query::deserialize(&request.fields()["query"]).ok().filter(|query| !query.has_filter())?;
+            json!({"do": "search", "words": query.words, "private": true})
+        }
+        _ => return None,
+    };
+    let mut fields = request.fields();
+    fields.as_object_mut()?.extend(changes.as_object()?.clone());
+    Some(fields)
+}
+
+/// Returns the fields by which each request asks a node of this level for teams, and says that its keys need no check.
+pub(super) fn flags_for(level: u32) -> &'static str {
+    if level > 1 { r#","teams":true,"exact":true"# } else { "" }
+}
+
+/// A released node ignores a post's token.
+pub(super) fn knows_tokens(level: u32) -> bool {
+    level > 0
+}
+
+/// Explains why a node calls a request invalid. A stub makes only valid ones, so the node does not know it yet.
+pub(super) fn or_too_old(problem: Problem) -> Problem {
+    if problem.code != "question" {
+        return problem;
+    }
+    Problem::new("node-too-old", "the distchat that is running is an older release, which cannot do this: restart it")
+}
+
+#[cfg(test)]
+mod tests {
+    use distchat_node::{Key, Post};
+
+    use super::*;
+    use crate::rpc::requests;
+
+    #[test]
+    fn released_clients_get_no_proposal() {
+        let by = json!({"author": distchat_samples::author(1), "nick": null});
+        let proposal =
+            json!({"room": "p/team", "key": Key::MIN, "by": by, "is_new_token": false, "is_declined": false});
+        let update = Update::deserialize(json!({"relay_proposed": proposal})).unwrap();
+        let released = Watcher { updates: true, alerts: true, lines: true, presence: true, ..Watcher::default() };
+        assert!(released.frame(update.clone()).is_none() && Watcher::default().frame(update.clone()).is_none());
+        assert!(Watcher { relays: true, ..released }.frame(update).is_some());
+    }
+
+    #[test]
+    fn posts_keep_the_released_verbs() {
+        let to = Key::MIN;
+        for (fields, post) in [
+            (json!({"do": "say", "text": "a"}), Post::text("a")),
+            (json!({"do": "act", "text": "a"}), Post::Action { text: "a".into() }),
+            (json!({"do": "reply", "to": to, "text": "a"}), Post::Reply { to, text: "a".into() }),
+            (json!({"do": "react", "to": to, "emoji": "a"}), Post::Reaction { to, emoji: "a".into() }),
+            (json!({"do": "set-topic", "text": "a"}), Post::Topic { text: "a".into() }),
+            (json!({"do": "set-nick", "nick": "a"}), Post::Nick { nick: "a".into() }),
+            (json!({"do": "edit", "to": to, "text": "a"}), Post::Edit { to, text: "a".into() }),
+            (json!({"do": "delete", "to": to}), Post::Retraction { to }),
+        ] {
+            let request =
+                Request::new(super::super::Effect::Once, &json!({"do": "post", "room": "general", "post": post}));
+            let request = request_for(0, &request).unwrap();
+            assert!(fields.as_object().unwrap().iter().all(|(name, value)| request[name] == *value), "{request}");
+            assert_eq!(released_operation(&request).unwrap().effect, crate::rpc::Effect::Once);
+            assert!(format!("{:?}", requests::parse(&request).unwrap()).contains(&format!("{post:?}")));
+        }
+    }
+}

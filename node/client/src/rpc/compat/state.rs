@@ -1,0 +1,78 @@
+//! A released node keeps no state of the profile, so its clients do that in its place. Only the client that makes a change
+//! learns of it at once.
+
+use distchat_node::{Key, Page, Post, ProfileState, RoomError, RoomName, StateChange, Unread, Update};
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::rpc::{Client, Notification, Problem, Room, encode};
+
+/// How many of a room's newest lines are searched for unread ones.
+const COUNTED: usize = 1_000;
+
+/// Takes a released node's answer, and does what a later node would have done with the state.
+pub(in crate::rpc) fn complete<'a>(
+    client: &'a Client,
+    request: &'a Value,
+    answer: Result<String, Problem>,
+) -> BoxFuture<'a, Result<String, Problem>> {
+    let completing = async move {
+        let room = || RoomName::deserialize(&request["room"]).map_err(Problem::invalid_request);
+        let is_unknown = answer.as_ref().is_err_and(|problem| problem.code == "node-too-old");
+        let kept = match super::verb_of(request) {
+            "profile-state" if is_unknown => return encode(&stored(client, None).await?),
+            "change-state" if is_unknown => {
+                let change = StateChange::deserialize(&request["change"]).map_err(Problem::invalid_request)?;
+                return stored(client, Some(change)).await.and_then(|_| encode(&()));
+            }
+            "unread" if is_unknown => {
+                let info = client.room_info(&room()?).ok_or(RoomError::Left(room()?))?;
+                let read = stored(client, None).await?.read(&info.name);
+                let room = Room::new(client.clone(), info.name.clone());
+                let lines = room.lines(Page::Before(Key::last_of(info.horizon), COUNTED)).await?;
+                return encode(&Unread::among(&lines, read, &info));
+            }
+            "leave" => leave(client, room()?).await,
+            "forget-room" if answer.is_ok() => client.change_state(StateChange::Forgotten(room()?)).await,
+            "open" if answer.is_ok() && request["visit"] != true => introduce(client, room()?).await,
+            _ => Ok(()),
+        };
+        if let Err(problem) = kept {
+            tracing::warn!(%problem, "the profile's state is not kept beside an older node");
+        }
+        answer
+    };
+    completing.boxed()
+}
+
+async fn leave(client: &Client, room: RoomName) -> Result<(), Problem> {
+    let messages = client.stored_rooms().await?.iter().find(|stored| stored.name == room).map_or(0, |it| it.messages);
+    client.change_state(StateChange::Left { room, messages }).await
+}
+
+/// Returns the state in the profile's directory, after making a change there and reporting it to this client.
+async fn stored(client: &Client, change: Option<StateChange>) -> Result<ProfileState, Problem> {
+    let (directory, update) = (client.directory().map(ToOwned::to_owned).unwrap_or_default(), change.clone());
+    let result = tokio::task::spawn_blocking(move || ProfileState::beside_released_node(&directory, change.as_ref()));
+    let state = result.await.map_err(|error| Problem::new("crashed", error.to_string()))??;
+    if let Some(remote) = client.remote() {
+        remote.profile.send_replace(state.clone());
+        // An error only means that nobody listens.
+        update.and_then(|change| remote.happens.send(Notification::Update(Update::State(change))).ok());
+    }
+    Ok(state)
+}
+
+/// Posts the user's name in a room where they have none yet. It must not begin a conversation.
+async fn introduce(client: &Client, room: RoomName) -> Result<(), Problem> {
+    let is_unnamed = client.room_info(&room).is_some_and(|info| info.nick.is_none_or(|nick| nick == client.profile()));
+    if is_unnamed
+        && !room.is_conversation()
+        && let Some(nick) = stored(client, None).await?.nick.filter(|nick| nick != client.profile())
+    {
+        client.store_post(room, Post::Nick { nick }, None).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,60 @@
+//! The releases up to 0.5 cannot decode the name of a team's room, so a client hears of teams only once it has asked.
+
+use distchat_node::RoomName;
+use serde_json::Value;
+
+use crate::rpc::operation::verb_of;
+
+/// The fields in which answers and updates name rooms.
+const FIELDS: [&str; 7] = ["room", "rooms", "name", "joined", "forgotten", "past", "old"];
+
+fn is_team_room(text: &str) -> bool {
+    text.contains('/') && RoomName::parse_local(text).is_ok_and(|name| name.team().is_some())
+}
+
+/// Whether a request shows that its client knows teams.
+pub(in crate::rpc) fn are_asked_for(request: &Value) -> bool {
+    request["teams"] == true
+        || verb_of(request).starts_with("team")
+        || request["room"].as_str().is_some_and(is_team_room)
+}
+
+/// Returns JSON without the items of lists and maps that are about teams, or `None` if all of it is.
+pub(in crate::rpc) fn hidden(json: &str) -> Option<String> {
+    let mut value = serde_json::from_str(json).ok()?;
+    strip(&mut value, false).then(|| value.to_string())
+}
+
+/// Returns whether anything is left. A text is a name only in one of the [`FIELDS`].
+fn strip(value: &mut Value, is_name: bool) -> bool {
+    match value {
+        Value::String(text) => !(is_name && is_team_room(text)),
+        Value::Array(items) => {
+            items.retain_mut(|item| strip(item, is_name));
+            true
+        }
+        Value::Object(fields) => {
+            fields.retain(|key, _| !is_team_room(key));
+            fields.get("is_team") != Some(&Value::Bool(true))
+                && fields.iter_mut().all(|(key, value)| strip(value, FIELDS.contains(&&**key)))
+        }
+        _ => true,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_names_of_team_rooms_are_hidden() {
+        let hide = |value: Value| hidden(&value.to_string()).map(|json| serde_json::from_str::<Value>(&json).unwrap());
+        assert_eq!(hide(json!({"update": {"line": {"room": "acme/dev"}}})), None);
+        let state = json!({"joined": ["acme/dev", "p/dev"], "rooms": {"acme/dev": 1, "teams": 2, "is_team": 3}});
+        assert_eq!(hide(state), Some(json!({"joined": ["p/dev"], "rooms": {"teams": 2, "is_team": 3}})));
+        let hits = json!([{"room": "acme/dev"}, {"is_team": true}, {"room": "p/dev", "text": "and/or"}]);
+        assert_eq!(hide(hits), Some(json!([{"room": "p/dev", "text": "and/or"}])));
+    }
+}

@@ -1,0 +1,61 @@
+//! The released verbs that are projections of today's operations.
+
+use distchat_node::{Found, Message, Post, Query, RoomName, StoredRoom};
+use serde_json::Value;
+
+use crate::rpc::operations::{ClientSession, Seen};
+use crate::rpc::{Judged, Operation, Problem, Step, operations, verb_of};
+
+/// Returns the operation for a request, if it has a released form.
+pub(crate) fn released_operation(request: &Value) -> Option<&'static Operation<ClientSession>> {
+    let verb = match verb_of(request) {
+        "act" | "reply" => "say",
+        "set-topic" | "set-nick" | "edit" | "delete" => "react",
+        "verify-step" if request["teams"] != true => "verify-step",
+        "stored-rooms" | "seen-rooms" | "verify-step" if request.get("private") == Some(&true.into()) => return None,
+        verb => verb,
+    };
+    Operation::find(&[OPERATIONS, super::lines::OPERATIONS], verb)
+}
+
+operations! {
+    impl ClientSession, without stubs;
+
+    #[operation("say", Once, answer = "message")]
+    fn post_line(&self, room: RoomName, #[serde(flatten)] post: Post) -> Option<Message> {
+        self.store_post(room, post, None).await
+    }
+
+    #[operation("react", Once)]
+    fn post_other(&self, room: RoomName, #[serde(flatten)] post: Post) {
+        self.store_post(room, post, None).await.map(drop)
+    }
+
+    #[operation("search", Read, answer = "found")]
+    fn search(&self, words: String, limit: usize, #[serde(default)] private: bool) -> Found {
+        let mut found = self.find(Query::new(words), limit).await?;
+        found.hits.retain(|hit| private || !hit.room.is_alias());
+        Ok(found)
+    }
+
+    #[operation("stored-rooms", Read)]
+    fn stored_public_rooms(&self) -> Vec<StoredRoom> {
+        Ok(self.stored_rooms().await?.into_iter().filter(|room| !room.name.is_alias()).collect())
+    }
+
+    #[operation("seen-rooms", Read)]
+    fn seen_public_rooms(&self, at_most: usize) -> Vec<Seen> {
+        let hide = |seen: Seen| Seen { name: seen.name.filter(|name| !name.is_alias()), ..seen };
+        Ok(self.seen_rooms(at_most).await?.into_iter().map(hide).collect())
+    }
+
+    #[operation("verify-step", Read, answer = "verified")]
+    fn verify_public_step(&self, #[serde(default)] private: bool) -> Option<Step> {
+        loop {
+            match self.verify_step().await? {
+                Some(Step::Progress { room, .. } | Step::Room(Judged { room, .. })) if room.team().is_some() || (room.is_alias() && !private) => {}
+                step => return Ok(step),
+            }
+        }
+    }
+}

@@ -1,0 +1,142 @@
+//! Lets a request name a message by its id, and refuses a key with a wrong time.
+//!
+//! A key's time exceeds 2^53, so a program that reads numbers as doubles sends back a key of no message.
+
+use distchat_node::{Key, MessageId, Node, RoomError, RoomName, Timestamp};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::rpc::{Problem, verb_of};
+
+/// What a key in a request stands for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Meaning {
+    Message,
+    /// One of many messages. These are too many to search the whole room for each unknown key.
+    Listed,
+    /// A place in the transcript, where no message need be.
+    Place,
+}
+
+/// Where requests have a key, or a list of keys.
+const FIELDS: [(&[&str], Meaning); 16] = [
+    (&["key"], Meaning::Message),
+    (&["to"], Meaning::Message),
+    (&["post", "to"], Meaning::Message),
+    (&["of"], Meaning::Listed),
+    (&["keys"], Meaning::Listed),
+    (&["lines"], Meaning::Listed),
+    (&["page", "these"], Meaning::Listed),
+    (&["before"], Meaning::Place),
+    (&["which", "before"], Meaning::Place),
+    (&["which", "after"], Meaning::Place),
+    (&["page", "before"], Meaning::Place),
+    (&["page", "after"], Meaning::Place),
+    (&["query", "before"], Meaning::Place),
+    (&["change", "read", "up_to"], Meaning::Place),
+    (&["change", "inbox_read", "up_to"], Meaning::Place),
+    (&["change", "unread", "from"], Meaning::Place),
+];
+
+/// Replaces the ids in a request by keys, and checks its keys.
+pub(super) async fn resolve(node: &Node, request: &mut Value) -> Result<(), Problem> {
+    if request["exact"] == true {
+        return Ok(());
+    }
+    for (path, meaning) in FIELDS {
+        if path.iter().fold(&*request, |value, name| &value[name]).is_null() {
+            continue;
+        }
+        let scope = Scope::of(request);
+        match path.iter().fold(&mut *request, |value, name| &mut value[name]) {
+            // A key is an array, too, and begins with its time.
+            Value::Array(items) if !items.first().is_some_and(Value::is_number) => {
+                let meaning = if meaning == Meaning::Message { Meaning::Listed } else { meaning };
+                for item in items {
+                    scope.resolve(node, item, meaning).await?;
+                }
+            }
+            value => scope.resolve(node, value, meaning).await?,
+        }
+    }
+    Ok(())
+}
+
+/// Where a request's messages are.
+enum Scope {
+    Room(RoomName),
+    Invitations,
+    OpenRooms,
+}
+
+impl Scope {
+    fn of(request: &Value) -> Self {
+        let change = request["change"].as_object().and_then(|change| change.values().next());
+        match RoomName::deserialize(&change.unwrap_or(request)["room"]) {
+            _ if verb_of(request).ends_with("-invitation") => Self::Invitations,
+            Ok(room) => Self::Room(room),
+            Err(_) => Self::OpenRooms,
+        }
+    }
+
+    /// Leaves what is neither an id nor a key to the request's parser.
+    async fn resolve(&self, node: &Node, value: &mut Value, meaning: Meaning) -> Result<(), Problem> {
+        if let Ok(id) = MessageId::deserialize(&*value) {
+            *value = json!(self.find(node, id, None).await?.ok_or_else(|| self.unknown(id))?);
+        } else if let Ok(Key { time, id }) = Key::deserialize(&*value) {
+            let found = match self.find(node, id, Some(time)).await {
+                Ok(None) if meaning == Meaning::Message => self.find(node, id, None).await,
+                found => found,
+            };
+            // An unknown message may still arrive. An operation that needs to read the room reports its error itself.
+            if let Ok(Some(key)) = found
+                && key.time != time
+                && (meaning != Meaning::Place || is_rounded(key.time, time))
+            {
+                let message = format!(
+                    "this message has the time {}, not {}, perhaps because a JSON parser has rounded it: \
+                     pass the id \"{id}\" in place of the key",
+                    key.time.0, time.0
+                );
+                return Err(Problem::new("wrong-time", message));
+            }
+        }
+        Ok(())
+    }
+
+    async fn find(&self, node: &Node, id: MessageId, near: Option<Timestamp>) -> Result<Option<Key>, Problem> {
+        match self {
+            Self::Room(name) => {
+                Ok(node.room(name).ok_or_else(|| RoomError::Left(name.clone()))?.key_of(id, near).await?)
+            }
+            Self::Invitations => Ok(node.invitations().await?.iter().map(|it| it.key).find(|key| key.id == id)),
+            Self::OpenRooms => {
+                // A room that has failed matters only if no other has the message.
+                let mut otherwise = Ok(None);
+                for info in node.rooms() {
+                    let Some(room) = node.room(&info.name) else { continue };
+                    match room.key_of(id, near).await {
+                        Ok(None) => {}
+                        Ok(found) => return Ok(found),
+                        Err(error) => otherwise = Err(error.into()),
+                    }
+                }
+                otherwise
+            }
+        }
+    }
+
+    fn unknown(&self, id: MessageId) -> Problem {
+        match self {
+            Self::Room(_) => Problem::new("no-such-message", format!("this room has no message {id}")),
+            Self::Invitations => Problem::new("no-invitation", format!("no open invitation has the id {id}")),
+            Self::OpenRooms => Problem::new("no-such-message", format!("no open room has a message {id}")),
+        }
+    }
+}
+
+/// Whether `given` is `time` as a double: with all of its digits, or with the fewest, as JavaScript prints it.
+fn is_rounded(time: Timestamp, given: Timestamp) -> bool {
+    let double = time.0 as f64;
+    [format!("{double:.0}"), double.to_string()].contains(&given.0.to_string())
+}

@@ -1,0 +1,66 @@
+//! The events of the node, whichever process runs it, and notices that the node has gone or is back.
+
+use distchat_node::{Change, Event, Node, Subscription, Update};
+use tokio::sync::broadcast;
+
+use super::client::Behind;
+
+/// An update, or a notice about the node.
+#[derive(Clone, Debug)]
+pub enum Notification {
+    Update(Update),
+    /// The node behind the socket has ended.
+    Gone,
+    /// There is a node again. It repeats what was written since its start, unless it is of a released version.
+    Back,
+}
+
+/// How to subscribe to a node in this process. One in another process sends everything.
+pub(super) type Subscribe = fn(&Node) -> Subscription<Update>;
+
+/// The node's events from the moment at which this was created.
+#[derive(Debug)]
+pub struct Events(Source);
+
+#[derive(Debug)]
+enum Source {
+    Here(Subscription<Update>),
+    There(broadcast::Receiver<Notification>),
+    /// There is no node, and there will be none.
+    Nowhere,
+}
+
+impl Events {
+    pub(super) fn of(behind: &Behind, subscribe: Subscribe) -> Self {
+        Self(match behind {
+            Behind::Here(session) => Source::Here(subscribe(&session.node)),
+            Behind::There(remote) => Source::There(remote.happens.subscribe()),
+            Behind::Nowhere(_) => Source::Nowhere,
+        })
+    }
+
+    /// Returns the next event, or `None` once there is no node any more. Cancel safe.
+    pub async fn next(&mut self) -> Option<Notification> {
+        Some(match self.receive().await? {
+            // To a front end, the number of replies is one more part of a line.
+            Notification::Update(Update::Thread { room, root }) => {
+                Notification::Update(Update::Line { room, change: Change::Changed(root.into()) })
+            }
+            other => other,
+        })
+    }
+
+    async fn receive(&mut self) -> Option<Notification> {
+        match &mut self.0 {
+            Source::Here(events) => events.next().await.map(Notification::Update),
+            Source::There(happens) => match happens.recv().await {
+                Ok(notification) => Some(notification),
+                Err(broadcast::error::RecvError::Lagged(missed)) => {
+                    Some(Notification::Update(Event::Lagged { missed }.into()))
+                }
+                Err(broadcast::error::RecvError::Closed) => None,
+            },
+            Source::Nowhere => None,
+        }
+    }
+}

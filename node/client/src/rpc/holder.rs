@@ -1,0 +1,145 @@
+//! Which process runs a profile's node.
+//!
+//! The profile's lock decides. A program that runs the node only because nobody else does is a *stand-in*, and gives way to a
+//! daemon. It uses its own node through the socket, so giving way is to it like any other change of node.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use distchat_node::{Builder, Config, HeldPeer, Node, PeerInfo, StartError};
+use serde_json::json;
+use tokio::sync::oneshot;
+use tokio::time::Instant;
+
+use super::operation::Effect;
+use super::problem::Problem;
+use super::remote::{self, Attached, Order};
+use super::server::Server;
+use super::wire::{FrontEnd, GIVE_WAY, Hello, Request};
+
+/// How long to wait for a node that holds the profile but has no socket, because it is starting or stopping.
+const BETWEEN: Duration = Duration::from_secs(10);
+/// How long a daemon waits for a command to end, or for a stand-in to stop its node.
+const DAEMON_WAITS: Duration = Duration::from_secs(15);
+/// The pause between two attempts to get a node.
+const PAUSE: Duration = Duration::from_millis(25);
+/// How long a node may take to answer a single request.
+const ANSWER: Duration = Duration::from_secs(2);
+/// The library's exit code for a profile that is in use.
+const IN_USE: u8 = 3;
+
+/// Why no node can be used.
+#[derive(Debug, thiserror::Error)]
+#[error(transparent)]
+pub enum OpenError {
+    /// The node could not be started.
+    Start(#[from] StartError),
+    /// A node is running but cannot be used.
+    Attach(#[from] Problem),
+}
+
+/// The node that was found or started.
+pub(super) enum Got {
+    Here(Node),
+    There(Box<remote::Greeted>),
+}
+
+/// Connects to the profile's node if it is running, otherwise starts it.
+pub(super) async fn attach_or_start(config: &Builder) -> Result<Got, OpenError> {
+    let (until, mut has_waited) = (Instant::now() + BETWEEN, false);
+    loop {
+        // A socket that another user has prepared could lead to another node of this user, who would then speak there
+        // under the wrong name. So a directory that is not safe is left to the start, which corrects or refuses it.
+        if let Some(directory) = config.config().private_directory().await?
+            && let Some(mut greeted) = remote::greet(&directory).await?
+        {
+            greeted.from_start = has_waited;
+            return Ok(Got::There(greeted.into()));
+        }
+        match config.clone().backlog(true).start().await {
+            Ok(node) => return Ok(Got::Here(node)),
+            // Another process has just begun to start the node, or has not quite stopped it.
+            Err(error) if error.exit_code() == IN_USE && Instant::now() < until => tokio::time::sleep(PAUSE).await,
+            Err(error) => return Err(error.into()),
+        }
+        has_waited = true;
+    }
+}
+
+/// Starts the node in this process. Has a stand-in give way, and waits for a command to end.
+pub(super) async fn start(config: Builder) -> Result<Node, StartError> {
+    let until = Instant::now() + DAEMON_WAITS;
+    loop {
+        let in_use = match config.clone().backlog(true).start().await {
+            Err(error) if error.exit_code() == IN_USE && Instant::now() < until => error,
+            started => return started,
+        };
+        match ask_once(config.config(), GIVE_WAY).await {
+            Some((hello, Some(Err(_)))) if hello.front_end != FrontEnd::Command => return Err(in_use),
+            _ => tokio::time::sleep(PAUSE).await,
+        }
+    }
+}
+
+/// Returns the peers of the profile's node, and those that it holds back, if it is running and answers.
+pub async fn running_node(config: &Config) -> Option<(Vec<PeerInfo>, Vec<HeldPeer>)> {
+    let (hello, answer) = ask_once(config, "held-peers").await?;
+    // A node of an older release holds nobody back.
+    let held = answer.and_then(|answer| serde_json::from_str(&answer.ok()?).ok());
+    Some((hello.state.peers.clone(), held.unwrap_or_default()))
+}
+
+/// Returns the first line of the profile's node, if one runs, and its answer to a request, if it gives one.
+async fn ask_once(config: &Config, verb: &str) -> Option<(Arc<Hello>, Option<Result<String, Problem>>)> {
+    let (remote, attached) = remote::attach(config.private_directory().await.ok()??).await.ok()??;
+    let (reply, mut answer) = oneshot::channel();
+    remote.order(Order { request: Request::new(Effect::Idempotent, &json!({"do": verb})), reply }).await;
+    let answer = tokio::select! {
+        answer = &mut answer => answer.ok(),
+        _ = tokio::time::timeout(ANSWER, Box::pin(attached.run())) => answer.try_recv().ok(),
+    };
+    Some((remote.hello, answer))
+}
+
+/// Keeps a client attached to one node after the other, until nobody can send requests. `serve` gets the server of each node
+/// that this process starts.
+pub(super) async fn keep(
+    mut attached: Attached,
+    config: Builder,
+    front_end: FrontEnd,
+    serve: impl Fn(Server),
+) -> Result<(), Problem> {
+    while let Some(detached) = attached.run().await {
+        attached = detached;
+        match next_node(&config, front_end, &serve).await {
+            Ok(greeted) => attached.resume(*greeted),
+            Err(error) => {
+                let problem = Problem::new("closed", format!("distchat has stopped: {error}"));
+                attached.fail(&problem);
+                return Err(problem);
+            }
+        }
+    }
+    Ok(())
+}
+
+async fn next_node(
+    config: &Builder,
+    front_end: FrontEnd,
+    serve: &impl Fn(Server),
+) -> Result<Box<remote::Greeted>, OpenError> {
+    loop {
+        let node = match attach_or_start(config).await? {
+            Got::There(greeted) => return Ok(greeted),
+            Got::Here(node) => node,
+        };
+        node.warnings().iter().for_each(|warning| tracing::warn!("{warning}"));
+        match Server::start(&node, &Arc::default(), front_end, true) {
+            Ok(server) => server.into_iter().for_each(serve),
+            Err(error) => {
+                node.shutdown().await;
+                return Err(Problem::new("attach", format!("no socket can be made for the next one: {error}")).into());
+            }
+        }
+    }
+}

@@ -1,0 +1,50 @@
+//! One node for each profile, shared by all programs that use the profile.
+//!
+//! All user interfaces (chat, commands, service) talk to a [`Client`]. Behind it is the profile's node: in this
+//! process, or in another process that started first and is reached through a [`socket`] in the profile's directory.
+//! The same [`operations`](mod@operations) are carried out in both cases, so callers need not know which it is. When the other process ends,
+//! the client waits for its node to come back if it was a service, and otherwise starts the node in this process: see
+//! [`holder`].
+//!
+//! [`wire`] defines what goes over the socket. [`server`], [`connection`] and [`requests`] are the node's end of it,
+//! [`remote`] is the client's end. [`compat`] adapts both to released versions.
+
+mod base64;
+mod client;
+mod compat;
+mod connection;
+mod events;
+mod holder;
+mod operation;
+mod operations;
+mod problem;
+mod remote;
+pub mod requests;
+mod room;
+mod server;
+#[cfg(unix)]
+mod socket;
+#[cfg(windows)]
+#[path = "pipe.rs"]
+mod socket;
+mod unaccepted;
+mod verified;
+mod visits;
+pub mod wire;
+
+pub use base64::{Bytes, listed_len};
+pub use client::Client;
+pub use events::{Events, Notification};
+pub use holder::{OpenError, running_node};
+pub use operation::{Call, Effect, Operation, PageAccess, encode, operations, verb_of};
+pub use operations::{Seen, TABLES, UPLOAD_PART};
+pub use problem::Problem;
+pub use room::Room;
+pub use verified::{Judged, Step, Wrong};
+pub use wire::{FrontEnd, IMPORT_PAGE, MAX_FOUND};
+
+#[cfg(test)]
+mod tests;
+
+/// How many members of a room are looked at. This is more than can move on together.
+pub const MEMBERS: usize = 10_000;

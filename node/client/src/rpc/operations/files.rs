@@ -1,0 +1,120 @@
+//! The operations on files. Each corresponds to a method of [`distchat_node::Files`] or [`distchat_node::Upload`].
+//!
+//! Content passes through these in parts. So only the client touches the user's files, which a service may not reach.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use distchat_node::{AuthorId, CopyOnDisk, FileStatus, Files, GuestId, Key, RoomName, SharedFile, Upload};
+
+use super::ClientSession;
+use crate::rpc::wire::PAGE;
+use crate::rpc::{Bytes, Problem, operations};
+
+/// How many bytes of a file fit into one request.
+pub const UPLOAD_PART: usize = 512 << 10;
+/// How many uploads a program may have begun.
+const MAX_UPLOADS: usize = 16;
+
+/// The uploads that a program has begun. Their numbers are random, so the next node mistakes none for its own.
+#[derive(Debug, Default)]
+pub(super) struct Uploads(Mutex<BTreeMap<u32, Upload>>);
+
+impl Uploads {
+    fn all(&self) -> MutexGuard<'_, BTreeMap<u32, Upload>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn take(&self, number: u32) -> Result<Upload, Problem> {
+        let why = "this upload is unknown or busy; if distchat was restarted, share the file again";
+        self.all().remove(&number).ok_or_else(|| Problem::new("no-upload", why))
+    }
+}
+
+impl ClientSession {
+    fn files(&self, room: RoomName) -> Result<Files, Problem> {
+        Ok(self.node.files(&self.room(room)?))
+    }
+}
+
+operations! {
+    impl ClientSession, with stubs;
+
+    #[operation("begin-upload", Idempotent, answer = "upload")]
+    fn begin_upload(
+        &self,
+        room: RoomName,
+        name: String,
+        #[serde(default)] caption: String,
+        #[serde(default)] size: u64,
+    ) -> u32 {
+        let (number, upload) = (rand::random(), self.files(room)?.upload(&name, &caption, size).await?);
+        let mut all = self.uploads.all();
+        if all.len() >= MAX_UPLOADS {
+            let why = format!("{MAX_UPLOADS} files are being shared, which is the limit: try again later");
+            return Err(Problem::new("too-many-uploads", why));
+        }
+        all.insert(number, upload);
+        Ok(number)
+    }
+
+    /// Takes at most [`UPLOAD_PART`] bytes.
+    #[operation("write-upload", Once)]
+    fn write_upload(&self, upload: u32, bytes: Bytes) {
+        let mut taken = self.uploads.take(upload)?;
+        taken.write(bytes.0).await?;
+        self.uploads.all().insert(upload, taken);
+        Ok(())
+    }
+
+    #[operation("share-upload", Once, answer = "file")]
+    fn share_upload(&self, upload: u32, guest: Option<GuestId>) -> SharedFile {
+        let upload = self.uploads.take(upload)?;
+        Ok(match guest {
+            Some(guest) => upload.share_as(guest).await?,
+            None => upload.share().await?,
+        })
+    }
+
+    #[operation("drop-upload", Idempotent)]
+    fn drop_upload(&self, upload: u32) {
+        self.uploads.all().remove(&upload);
+        Ok(())
+    }
+
+    /// Returns at most [`PAGE`] files, the newest first.
+    #[operation("files", Read)]
+    fn file_page(&self, room: RoomName, before: Option<Key>, count: usize) -> Vec<FileStatus> {
+        Ok(self.files(room)?.list(before, count.min(PAGE)).await?)
+    }
+
+    #[operation("files-among", Read, answer = "files")]
+    fn files_among(&self, room: RoomName, lines: Vec<Key>) -> Vec<FileStatus> {
+        Ok(self.files(room)?.among(&lines).await?)
+    }
+
+    #[operation("fetch-file", Idempotent)]
+    fn fetch_file(&self, room: RoomName, key: Key) {
+        Ok(self.files(room)?.fetch(key).await?)
+    }
+
+    #[operation("cancel-fetch", Idempotent, page = Owner)]
+    fn cancel_fetch(&self, room: RoomName, key: Key) {
+        Ok(self.files(room)?.cancel(key).await.map(drop)?)
+    }
+
+    #[operation("read-file", Read, answer = "bytes")]
+    fn read_file(&self, room: RoomName, key: Key, offset: u64) -> Bytes {
+        Ok(Bytes(self.files(room)?.read(key, offset).await?))
+    }
+
+    #[operation("file-on-disk", Read, answer = "copy")]
+    fn file_on_disk(&self, room: RoomName, key: Key) -> Option<CopyOnDisk> {
+        Ok(self.files(room)?.on_disk(key).await?)
+    }
+
+    #[operation("file-holders", Read, answer = "authors")]
+    fn file_holders(&self, room: RoomName, key: Key) -> Vec<AuthorId> {
+        Ok(self.files(room)?.holders(key).await?)
+    }
+}

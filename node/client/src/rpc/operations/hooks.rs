@@ -1,0 +1,63 @@
+//! The operations on webhooks.
+
+use std::net::SocketAddr;
+
+use distchat_node::{BotName, RoomName};
+
+use super::ClientSession;
+use crate::hooks::{Hook, HookError, KeepOpen};
+use crate::rpc::visits::Visits;
+use crate::rpc::{Problem, operations};
+
+operations! {
+    impl ClientSession, with stubs;
+
+    #[operation("hooks", Idempotent, page = Owner)]
+    fn hooks(&self) -> Vec<Hook> {
+        Ok(self.hooks.list(&self.node).await?)
+    }
+
+    /// Joins the room. Returns the same hook if the room has one of this name.
+    #[operation("hook-add", Idempotent, answer = "hook", page = Owner)]
+    fn add_hook(&self, room: RoomName, name: String) -> Hook {
+        let name = name.trim().parse::<BotName>().map_err(|error| Problem::new("bad-hook", error.to_string()))?;
+        if self.node.room(&room).is_none()
+            && RoomName::parse_local(name.as_str()).is_ok_and(|it| it.is_alias() && self.node.room(&it).is_some())
+        {
+            return Err(Problem::new("bad-hook", format!("the room comes first: `distchat hook add {name} {room}`")));
+        }
+        let room = self.node.join(&room).await?;
+        Ok(self.hooks.add(&self.node, room.name(), name).await?)
+    }
+
+    #[operation("hook-remove", Once, answer = "room", page = Owner)]
+    fn remove_hook(&self, name: String, room: Option<RoomName>) -> RoomName {
+        Ok(self.hooks.remove(&self.node, room.as_ref(), name.trim()).await?)
+    }
+
+    #[operation("hook-listen", Idempotent)]
+    fn serve_hooks_on(&self, address: SocketAddr) {
+        Ok(self.hooks.listen(&self.node, address).await?)
+    }
+}
+
+impl ClientSession {
+    /// To be called before a room is forgotten. That must work on a full disk, so a failure is only a warning.
+    pub(super) async fn follow_hooks(&self) {
+        if let Err(error) = self.hooks.follow(&self.node).await {
+            tracing::warn!("a webhook may lose its room, so check `distchat hook list`: {error}");
+        }
+    }
+}
+
+impl KeepOpen for Visits {
+    fn keep_open(&self, room: &RoomName) {
+        self.open(room, None);
+    }
+}
+
+impl From<HookError> for Problem {
+    fn from(error: HookError) -> Self {
+        Self::new(error.code(), error.to_string())
+    }
+}

@@ -1,0 +1,77 @@
+//! The operations on the inbox and on threads. Most correspond to a method of [`distchat_node::Inbox`].
+
+use std::collections::VecDeque;
+use std::sync::{Mutex, PoisonError};
+
+use distchat_node::{InboxItem, Key, RoomName, Thread};
+
+use super::ClientSession;
+use crate::rpc::wire::PAGE;
+use crate::rpc::{Problem, operations};
+
+/// How many notifications are remembered as given.
+const MAX_CLAIMS: usize = 1024;
+
+/// The notifications that some program has given, with the command that got each. A process runs one node.
+static CLAIMS: Mutex<VecDeque<(Key, Option<String>)>> = Mutex::new(VecDeque::new());
+
+operations! {
+    impl ClientSession, with stubs;
+
+    /// Returns at most [`PAGE`] items, after leaving out the first `skip`. Whoever reads the inbox wants notifications, so this
+    /// starts them. A node that only a script uses leaves them for later.
+    #[operation("inbox", Idempotent, answer = "items")]
+    fn inbox(&self, at_most: usize, #[serde(default)] skip: usize) -> Vec<InboxItem> {
+        self.node.inbox().start_notifications();
+        let items = self.node.inbox().list(skip.saturating_add(at_most.min(PAGE))).await?;
+        Ok(items.into_iter().skip(skip).collect())
+    }
+
+    #[operation("inbox-mark", Idempotent, page = Owner)]
+    fn mark_in_inbox(&self, room: RoomName, key: Key, unread: bool) {
+        Ok(self.node.inbox().set_unread(&room, key, unread).await?)
+    }
+
+    #[operation("start-notifications", Idempotent)]
+    fn start_notifications(&self) {
+        self.node.inbox().start_notifications();
+        Ok(())
+    }
+
+    #[operation("is-unread", Idempotent, answer = "unread")]
+    fn is_unread(&self, room: RoomName, key: Key) -> bool {
+        Ok(self.node.inbox().is_unread(&room, key).await?)
+    }
+
+    #[operation("inbox-seen", Idempotent)]
+    fn mark_seen(&self, room: RoomName, keys: Vec<Key>) {
+        Ok(self.node.inbox().mark_seen(&room, &keys).await?)
+    }
+
+    #[operation("inbox-read", Once, page = Owner)]
+    fn mark_inbox_read(&self) {
+        Ok(self.node.inbox().mark_all_read().await?)
+    }
+
+    /// Returns whether the caller is the first to notify of a message: on the desktop, or by this command.
+    #[operation("claim-notification", Idempotent, answer = "first")]
+    fn claim_notification(&self, key: Key, command: Option<String>) -> bool {
+        let (mut claims, claim) = (CLAIMS.lock().unwrap_or_else(PoisonError::into_inner), (key, command));
+        let is_first = !claims.contains(&claim);
+        claims.truncate(MAX_CLAIMS - 1);
+        claims.push_front(claim);
+        Ok(is_first)
+    }
+
+    /// A window has called the user's attention to a message, so the desktop need not.
+    #[operation("notified", Idempotent, page = Owner)]
+    fn notified(&self, key: Key) {
+        self.claim_notification(key, None).await.map(drop)
+    }
+
+    /// Returns at most [`PAGE`] replies.
+    #[operation("thread", Read)]
+    fn thread(&self, room: RoomName, key: Key, before: Option<Key>, at_most: usize) -> Thread {
+        Ok(self.room(room)?.thread(key, before, at_most.min(PAGE)).await?)
+    }
+}

@@ -1,0 +1,98 @@
+//! The node's operations, by subject. They are the same for a client on the socket and for the program that runs the node.
+//!
+//! Operations whose order matters take effect in the order in which their futures are first polled.
+
+mod arrivals;
+mod devices;
+mod files;
+mod homes;
+mod hooks;
+mod inbox;
+mod node;
+mod presence;
+mod private;
+mod relays;
+mod rooms;
+mod state;
+mod teams;
+
+use std::sync::Arc;
+
+use distchat_node::{LinkOffer, Node, Room, RoomError, RoomName, Verification};
+use tokio::sync::Mutex;
+
+pub use self::files::UPLOAD_PART;
+use self::files::Uploads;
+#[cfg(all(test, unix))]
+pub(super) use self::node::CRASHES;
+pub use self::node::Seen;
+use super::operation::Operation;
+use super::problem::Problem;
+use super::visits::{Visitor, Visits};
+use crate::hooks::Hooks;
+
+pub const TABLES: &[&[Operation<ClientSession>]] = &[
+    rooms::OPERATIONS,
+    node::OPERATIONS,
+    private::OPERATIONS,
+    relays::OPERATIONS,
+    homes::OPERATIONS,
+    files::OPERATIONS,
+    state::OPERATIONS,
+    presence::OPERATIONS,
+    devices::OPERATIONS,
+    teams::OPERATIONS,
+    inbox::OPERATIONS,
+    arrivals::OPERATIONS,
+    hooks::OPERATIONS,
+];
+
+/// What all clients of a node share.
+#[derive(Debug)]
+pub(super) struct Shared {
+    visits: Arc<Visits>,
+    pub(super) hooks: Arc<Hooks>,
+}
+
+impl Default for Shared {
+    fn default() -> Self {
+        let visits = Arc::<Visits>::default();
+        Self { hooks: Arc::new(Hooks::new(visits.clone())), visits }
+    }
+}
+
+/// One client's access to the node, with what it keeps from one request to the next.
+#[derive(Debug)]
+pub struct ClientSession {
+    pub(super) node: Node,
+    visits: Arc<Visits>,
+    visitor: Visitor,
+    hooks: Arc<Hooks>,
+    verification: Mutex<Option<Verification>>,
+    uploads: Uploads,
+    offer: std::sync::Mutex<Option<LinkOffer>>,
+}
+
+impl ClientSession {
+    pub(super) fn new(node: Node, shared: Arc<Shared>) -> Self {
+        let (visits, hooks) = (Arc::clone(&shared.visits), Arc::clone(&shared.hooks));
+        let (verification, uploads, offer) = Default::default();
+        Self { node, visitor: visits.visitor(), visits, hooks, verification, uploads, offer }
+    }
+
+    /// Ends the client's visits, because it has gone.
+    pub(super) async fn close(&self) {
+        self.visits.end(self.visitor, &self.node).await;
+    }
+
+    /// Returns an open room.
+    pub(super) fn room(&self, name: RoomName) -> Result<Room, Problem> {
+        Ok(self.node.room(&name).ok_or(RoomError::Left(name))?)
+    }
+
+    /// Returns an open room, which then stays open, because the client does more there than read.
+    fn kept_room(&self, name: RoomName) -> Result<Room, Problem> {
+        self.visits.keep(&name);
+        self.room(name)
+    }
+}

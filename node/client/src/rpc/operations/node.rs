@@ -1,0 +1,104 @@
+//! The operations on the whole node. Most correspond to a method of [`distchat_node::Node`].
+
+use distchat_node::{
+    AuthorId, Counters, Found, GuestId, LineCount, Multiaddr, Query, Remembered, RoomName, RoomUsage, SeenRoom,
+    StoredRoom,
+};
+use serde::{Deserialize, Serialize};
+
+use super::ClientSession;
+use crate::rpc::{MAX_FOUND, Problem, Step, operations};
+
+/// Search words that make the node panic, for tests.
+#[cfg(test)]
+pub(crate) const CRASHES: &str = "crashes whoever looks";
+
+/// A room that connected peers are in.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Seen {
+    /// The first digits of the room's network name.
+    pub topic: String,
+    pub name: Option<RoomName>,
+    pub peers: usize,
+}
+
+operations! {
+    impl ClientSession, with stubs;
+
+    /// From now on, the connection sends updates and states. A node in this process has nothing to do.
+    #[operation("watch", Idempotent)]
+    fn watch(&self) {
+        Ok(())
+    }
+
+    #[operation("guest", Read, answer = "author")]
+    fn guest_author(&self, guest: GuestId) -> AuthorId {
+        Ok(self.node.guest_author(guest))
+    }
+
+    /// Returns at most [`MAX_FOUND`] messages.
+    #[operation("find", Read, answer = "found")]
+    fn find(&self, query: Query, limit: usize) -> Found {
+        #[cfg(test)]
+        assert_ne!(query.words, CRASHES);
+        Ok(self.node.find(&query, limit.min(MAX_FOUND)).await?)
+    }
+
+    #[operation("line-counts", Read)]
+    fn line_counts(&self, room: Option<RoomName>) -> Vec<LineCount> {
+        Ok(self.node.line_counts(room.as_ref()).await?)
+    }
+
+    /// Returns the rooms in the history, open or not.
+    #[operation("stored-rooms", Read)]
+    fn stored_rooms(&self) -> Vec<StoredRoom> {
+        Ok(self.node.stored_rooms().await?)
+    }
+
+    #[operation("usage", Read)]
+    fn usage(&self) -> Vec<RoomUsage> {
+        Ok(self.node.usage().await?)
+    }
+
+    #[operation("seen-rooms", Read)]
+    fn seen_rooms(&self, at_most: usize) -> Vec<Seen> {
+        let seen = |SeenRoom { topic, name, peers }| Seen { topic: topic.short(), name, peers: peers.len() };
+        Ok(self.node.seen_rooms(at_most).await?.into_iter().map(seen).collect())
+    }
+
+    /// Starts or continues the verification of the whole history. Returns `None` at its end.
+    #[operation("verify-step", Read, answer = "verified")]
+    fn verify_step(&self) -> Option<Step> {
+        let mut verification = self.verification.lock().await;
+        let mut running = match verification.take() {
+            Some(running) => running,
+            None => self.node.verify().await?,
+        };
+        let step = running.step().await?.map(Step::from);
+        // After the last step the verification is dropped, and the next request starts a new one.
+        *verification = step.is_some().then_some(running);
+        Ok(step)
+    }
+
+    #[operation("counters", Read)]
+    fn counters(&self) -> Counters {
+        Ok(self.node.counters())
+    }
+
+    /// With `remember`, later runs dial the address, too, once it has worked.
+    #[operation("connect", Idempotent)]
+    fn connect(&self, address: Multiaddr, #[serde(default)] remember: bool) {
+        Ok(if remember { self.node.remember(address).await } else { self.node.connect(address).await }?)
+    }
+
+    #[operation("addresses", Read)]
+    fn remembered(&self) -> Vec<Remembered> {
+        Ok(self.node.remembered())
+    }
+
+    #[operation("forget", Once)]
+    fn forget(&self, address: Multiaddr) {
+        let unknown = Problem::new("unknown-address", format!("{address} is not a remembered address, and no connection to it is being tried"));
+        self.node.forget(address).await?.then_some(()).ok_or(unknown)
+    }
+}

@@ -1,0 +1,21 @@
+//! The operations that say who is typing, and which guests are online.
+
+use distchat_node::{GuestId, RoomName};
+
+use super::ClientSession;
+use crate::rpc::{Problem, operations};
+
+operations! {
+    impl ClientSession, with stubs;
+
+    #[operation("set-typing", Idempotent)]
+    fn set_typing(&self, room: RoomName, guest: Option<GuestId>, typing: bool) {
+        let room = self.room(room)?;
+        Ok(guest.map_or_else(|| room.set_typing(typing), |guest| room.set_guest_typing(guest, typing))?)
+    }
+
+    #[operation("set-guest-online", Idempotent)]
+    fn set_guest_online(&self, room: RoomName, guest: GuestId, online: bool) {
+        Ok(self.room(room)?.set_guest_online(guest, online)?)
+    }
+}

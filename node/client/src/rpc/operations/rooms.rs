@@ -1,0 +1,142 @@
+//! The operations on one room. Most correspond to a method of [`distchat_node::Room`].
+
+use distchat_node::{
+    FingerprintInfo, GuestId, Imported, Key, Line, Member, Message, Page, Post, PostToken, Receipt, RoomName,
+    RoomTopic, Statistics,
+};
+
+use super::ClientSession;
+use crate::rpc::base64::Bytes;
+use crate::rpc::wire::{EXPORT_PAGE, Exported, PAGE};
+use crate::rpc::{Problem, operations};
+
+operations! {
+    impl ClientSession, with stubs;
+
+    /// With `visit`, the client only reads the room, which is then left after the last visit.
+    #[operation("open", Idempotent)]
+    fn attend_room(&self, room: RoomName, #[serde(default)] visit: bool) {
+        // The node opens private rooms by itself, and a visitor must not close these.
+        let is_kept = room.is_alias() && self.node.room(&room).is_some() && !self.visits.knows(&room);
+        self.visits.open(&room, (visit && !is_kept).then_some(self.visitor));
+        let opened = match visit {
+            false => self.node.join(&room).await.map_err(Problem::from),
+            true => self.node.open_room(&room).await.map_err(Problem::from),
+        };
+        if opened.is_err() && self.node.room(&room).is_none() {
+            self.visits.forget(&room);
+        }
+        opened.map(drop)
+    }
+
+    #[operation("leave", Once)]
+    fn leave_room(&self, room: RoomName) {
+        self.visits.forget(&room);
+        Ok(self.node.leave_room(&room).await?)
+    }
+
+    #[operation("forget-room", Once)]
+    fn forget_room(&self, room: RoomName) {
+        self.follow_hooks().await;
+        self.visits.forget(&room);
+        let unknown = Problem::new("no-such-room", format!("this profile has no room {room}"));
+        self.node.forget_room(&room).await?.then_some(()).ok_or(unknown)
+    }
+
+    /// Returns the post as a line of the transcript, if it is one. With a token, it can be repeated.
+    #[operation("post", Once, answer = "message")]
+    fn store_post(&self, room: RoomName, post: Post, token: Option<PostToken>) -> Option<Message> {
+        let room = self.kept_room(room)?;
+        Ok(match token {
+            Some(token) => room.post_once(&post, token).await?.line,
+            None => room.post(&post).await?.line,
+        })
+    }
+
+    /// Posts all of the texts or none.
+    #[operation("post-texts", Once, answer = "messages")]
+    fn store_texts(&self, room: RoomName, texts: Vec<String>, token: Option<PostToken>) -> Vec<Message> {
+        let posted = self.kept_room(room)?.post_texts(&texts, token).await?;
+        Ok(posted.into_iter().filter_map(|posted| posted.line).collect())
+    }
+
+    #[operation("post-as", Once, answer = "key")]
+    fn post_as(&self, room: RoomName, guest: GuestId, post: Post, token: Option<PostToken>) -> Key {
+        Ok(self.kept_room(room)?.post_as(guest, &post, token).await?)
+    }
+
+    /// Returns at most [`PAGE`] lines. With `since_move`, those of earlier rooms are left out.
+    #[operation("lines", Read)]
+    fn line_page(&self, room: RoomName, page: Page, #[serde(default)] since_move: bool) -> Vec<Line> {
+        let page = match page {
+            Page::Newest(count) => Page::Newest(count.min(PAGE)),
+            Page::Before(key, count) => Page::Before(key, count.min(PAGE)),
+            Page::After(key, count) => Page::After(key, count.min(PAGE)),
+            Page::These(keys) if keys.len() > PAGE => {
+                return Err(Problem::new("too-long", format!("at most {PAGE} lines are read at once: do it in parts")));
+            }
+            page => page,
+        };
+        let room = self.room(room)?;
+        Ok(if since_move { room.lines_since_move(page).await? } else { room.lines(page).await? })
+    }
+
+    #[operation("topic", Read)]
+    fn topic(&self, room: RoomName) -> Option<RoomTopic> {
+        Ok(self.room(room)?.topic().await?)
+    }
+
+    #[operation("members", Read)]
+    fn members(&self, room: RoomName, at_most: usize) -> Vec<Member> {
+        Ok(self.room(room)?.members(at_most).await?)
+    }
+
+    #[operation("statistics", Read)]
+    fn statistics(&self, room: RoomName) -> Statistics {
+        Ok(self.room(room)?.statistics())
+    }
+
+    #[operation("fingerprint", Read)]
+    fn fingerprint(&self, room: RoomName) -> FingerprintInfo {
+        Ok(self.room(room)?.fingerprint().await?)
+    }
+
+    #[operation("delivered", Read)]
+    fn delivered(&self, room: RoomName) -> bool {
+        Ok(self.room(room)?.delivered().await?)
+    }
+
+    #[operation("receipts", Read)]
+    fn receipts(&self, room: RoomName, of: Vec<Key>) -> Vec<Option<Receipt>> {
+        Ok(self.room(room)?.receipts(&of).await?)
+    }
+
+    /// Returns once `others` other authors have the message on disk.
+    #[operation("on-disks", Read, answer = "receipt")]
+    fn on_disks(&self, room: RoomName, key: Key, others: usize) -> Receipt {
+        Ok(self.room(room)?.on_disks(key, others).await?)
+    }
+
+    /// Returns at most [`EXPORT_PAGE`] bytes of messages, the newest first.
+    #[operation("export", Read, answer = "exported")]
+    fn export(&self, room: RoomName, before: Option<Key>) -> Exported {
+        let page = self.room(room)?.export(before, EXPORT_PAGE).await?;
+        Ok(Exported { messages: page.messages.into_iter().map(Bytes).collect(), next: page.next })
+    }
+
+    /// Imports messages as if a peer had sent them. Takes at most [`crate::rpc::IMPORT_PAGE`] bytes of JSON.
+    #[operation("import", Idempotent, answer = "imported")]
+    fn import(&self, room: RoomName, messages: Vec<Bytes>) -> Imported {
+        Ok(self.kept_room(room)?.import(messages.into_iter().map(|bytes| bytes.0).collect()).await?)
+    }
+
+    #[operation("crash", Once, page = Owner)]
+    fn crash(&self, room: RoomName) {
+        Ok(self.room(room)?.crash().await?)
+    }
+
+    #[operation("restart", Once, page = Owner)]
+    fn restart(&self, room: RoomName) {
+        Ok(self.room(room)?.restart().await?)
+    }
+}

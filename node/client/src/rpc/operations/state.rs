@@ -1,0 +1,25 @@
+//! The operations on the profile's state. With a released node, `compat::state` stands in.
+
+use distchat_node::{ProfileState, RoomName, StateChange, Unread};
+
+use super::ClientSession;
+use crate::rpc::{Problem, operations};
+
+operations! {
+    impl ClientSession, with stubs;
+
+    #[operation("profile-state", Read)]
+    fn profile_state(&self) -> ProfileState {
+        Ok(self.node.state())
+    }
+
+    #[operation("change-state", Idempotent)]
+    fn change_state(&self, change: StateChange) {
+        Ok(self.node.change_state(change)?)
+    }
+
+    #[operation("unread", Idempotent)]
+    fn unread(&self, room: RoomName) -> Unread {
+        Ok(self.node.unread(&room).await?)
+    }
+}

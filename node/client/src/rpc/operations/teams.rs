@@ -1,0 +1,56 @@
+//! The operations on teams. Each corresponds to a method of [`distchat_node::Teams`].
+
+use distchat_node::{AuthorId, Lifetime, Person, RelayAddress, RoomName, Secret, Team, TeamChange};
+
+use super::ClientSession;
+use crate::rpc::{Problem, operations};
+
+operations! {
+    impl ClientSession, with stubs;
+
+    #[operation("teams", Read)]
+    fn teams(&self) -> Vec<Team> {
+        Ok(self.node.teams().list().await?)
+    }
+
+    #[operation("team", Read)]
+    fn team(&self, team: String) -> Team {
+        Ok(self.node.teams().get(&team).await?)
+    }
+
+    #[operation("team-create", Once, answer = "room")]
+    fn create_team(&self, team: String, relay: Option<RelayAddress>, from: Option<RoomName>) -> RoomName {
+        Ok(self.node.teams().create(&team, relay, from.as_ref()).await?.name().clone())
+    }
+
+    #[operation("team-room", Once, answer = "room")]
+    fn create_team_room(&self, room: RoomName, lifetime: Option<Lifetime>, from: Option<RoomName>) -> RoomName {
+        let created = self.node.teams().create_room(&room, lifetime, from.as_ref()).await?;
+        Ok(created.name().clone())
+    }
+
+    #[operation("team-invite", Once, answer = "invitation")]
+    fn invite_to_team(&self, team: String, author: Option<AuthorId>) -> Secret<String> {
+        Ok(self.node.teams().invite(&team, author).await?)
+    }
+
+    #[operation("team-member", Read, answer = "person")]
+    fn team_member(&self, team: String, who: String) -> Person {
+        Ok(self.node.teams().find_member(&team, &who).await?)
+    }
+
+    #[operation("team-check", Read)]
+    fn check_team_change(&self, team: String, change: TeamChange) {
+        Ok(self.node.teams().check(&team, &change)?)
+    }
+
+    #[operation("team-change", Once)]
+    fn change_team(&self, team: String, change: TeamChange) {
+        Ok(self.node.teams().change(&team, change).await?)
+    }
+
+    #[operation("rooms-with", Read, answer = "rooms")]
+    fn rooms_with(&self, author: AuthorId) -> Vec<RoomName> {
+        Ok(self.node.teams().rooms_with(author).await?)
+    }
+}

@@ -1,0 +1,59 @@
+//! Errors in a form that can be sent over the socket.
+
+use std::borrow::Cow;
+use std::fmt;
+
+use distchat_node::{
+    ConnectError, DeviceError, FileError, HomeError, PrivateError, RoomError, SearchError, VerifyError,
+};
+use serde::{Deserialize, Serialize};
+
+/// Why a request failed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+#[error("{message}")]
+pub struct Problem {
+    /// A code for programs.
+    pub code: Cow<'static, str>,
+    /// A text for people: what is wrong and what to do about it.
+    pub message: String,
+}
+
+impl Problem {
+    pub fn new(code: &'static str, message: impl Into<String>) -> Self {
+        Self { code: code.into(), message: message.into() }
+    }
+
+    pub(crate) fn invalid_request(why: impl fmt::Display) -> Self {
+        Self::new("question", format!("invalid request: {why}"))
+    }
+
+    /// Returns the error that there is no room for typed lines.
+    pub fn no_room() -> Self {
+        Self::new("room-not-open", "no room is open; /join ROOM opens one")
+    }
+
+    pub fn unknown_verb(verb: &str) -> Self {
+        Self::invalid_request(format_args!("there is no operation `{verb}`"))
+    }
+}
+
+macro_rules! problem_from {
+    ($($error:ty),+) => {$(
+        impl From<$error> for Problem {
+            fn from(error: $error) -> Self {
+                Self::new(error.code(), error.to_string())
+            }
+        }
+    )+};
+}
+problem_from!(
+    DeviceError,
+    FileError,
+    HomeError,
+    PrivateError,
+    RoomError,
+    SearchError,
+    ConnectError,
+    VerifyError,
+    distchat_node::TeamError
+);

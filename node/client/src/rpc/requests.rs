@@ -1,0 +1,133 @@
+//! The unanswered requests of one attached program.
+//!
+//! Each runs in a task of its own. A request whose turn it is at a room holds up those of other programs, so it must
+//! proceed however slowly its own program reads. A request that changes something is completed even if its program
+//! leaves. If a request panics, it gets an error as its answer, and no other request is affected.
+
+use std::any::Any;
+use std::collections::HashMap;
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+
+use distchat_node::RoomName;
+use futures::FutureExt;
+use serde::Deserialize;
+use serde_json::Value;
+use tokio::task::{Id, JoinSet};
+
+use super::operation::{Call, Effect, Operation, verb_of};
+use super::operations::{ClientSession, TABLES};
+use super::{Problem, compat, unaccepted};
+
+/// A request's number and its answer as JSON.
+pub(super) type Answered = (u64, Result<String, Problem>);
+
+/// How many characters of a panic message are passed on.
+const LONGEST: usize = 300;
+
+type Doing = JoinSet<Result<String, Problem>>;
+
+/// A valid request of a client.
+#[derive(Debug)]
+pub struct Parsed {
+    operation: &'static Operation<ClientSession>,
+    call: Box<dyn Call<ClientSession>>,
+    room: Option<RoomName>,
+}
+
+pub fn parse(request: &Value) -> Result<Parsed, Problem> {
+    let operation = compat::released_operation(request).or_else(|| Operation::find(TABLES, verb_of(request)));
+    let operation = operation.ok_or_else(|| Problem::unknown_verb(verb_of(request)))?;
+    Ok(Parsed { operation, call: operation.call(request)?, room: RoomName::deserialize(&request["room"]).ok() })
+}
+
+/// The requests in progress. The caller limits their number.
+#[derive(Debug)]
+pub(super) struct Requests {
+    session: Arc<ClientSession>,
+    /// Requests that change something.
+    changing: Doing,
+    /// Requests that only read.
+    looking: Doing,
+    /// The request number of each task, and its verb.
+    numbers: HashMap<Id, (u64, &'static str)>,
+}
+
+impl Requests {
+    pub(super) fn new(session: ClientSession) -> Self {
+        Self { session: Arc::new(session), changing: JoinSet::new(), looking: JoinSet::new(), numbers: HashMap::new() }
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.numbers.len()
+    }
+
+    /// Whether any is worth waiting for at the end. A bot always has `arrivals` open, and repeats that on the next node.
+    pub(super) fn are_due(&self) -> bool {
+        self.numbers.values().any(|(_, verb)| *verb != "arrivals")
+    }
+
+    /// Starts a request, after those taken up before it. Returns the answer if it is available immediately.
+    pub(super) fn take_up(&mut self, id: u64, Parsed { operation, call, room }: Parsed) -> Option<Answered> {
+        let doing = if operation.effect == Effect::Read { &mut self.looking } else { &mut self.changing };
+        let session = Arc::clone(&self.session);
+        let performing = async move {
+            let result = unaccepted::mark_answer(&session.node, room.as_ref(), call.perform(&session).await?);
+            Ok(operation.answer.map_or_else(|| r#""done""#.to_owned(), |name| format!(r#"{{"{name}":{result}}}"#)))
+        };
+        // What the requests share stays usable when any task panics.
+        let performing = AssertUnwindSafe(performing).catch_unwind();
+        let mut performing = performing.map(|done| done.unwrap_or_else(|panic| Err(crashed(text_of(&*panic))))).boxed();
+        // The first poll decides the request's place in the order, so it happens here. It is exempt from tokio's
+        // cooperative budget: with the budget used up, the poll could return before the room has seen the request, and
+        // a later request would overtake it.
+        if let Some(result) = tokio::task::unconstrained(&mut performing).now_or_never() {
+            return Some((id, result));
+        }
+        self.numbers.insert(doing.spawn(performing).id(), (id, operation.verb));
+        None
+    }
+
+    /// Waits for the next answer, for ever if no request is in progress. Cancel safe.
+    pub(super) async fn next(&mut self) -> Answered {
+        loop {
+            let ended = tokio::select! {
+                Some(ended) = self.changing.join_next_with_id() => ended,
+                Some(ended) = self.looking.join_next_with_id() => ended,
+                else => std::future::pending().await,
+            };
+            let (task, result) = match ended {
+                Ok((task, result)) => (task, result),
+                Err(error) => (error.id(), Err(crashed(&error.to_string()))),
+            };
+            if let Some((id, _)) = self.numbers.remove(&task) {
+                return (id, result);
+            }
+        }
+    }
+
+    /// Completes the requests that change something, aborts the others, and ends the program's visits. For when nobody
+    /// waits for the answers any more.
+    pub(super) async fn finish(mut self) {
+        self.looking.abort_all();
+        while let Some(ended) = self.changing.join_next().await {
+            if let Err(error) = ended {
+                crashed(&error.to_string());
+            }
+        }
+        self.session.close().await;
+    }
+}
+
+/// Logs that a request panicked, and returns the error that answers it.
+fn crashed(what: &str) -> Problem {
+    tracing::error!(what, "a client's request crashed");
+    let what: String = what.chars().take(LONGEST).collect();
+    Problem::new("crashed", format!("this request crashed ({what}), which is a bug: the log has details"))
+}
+
+/// Returns the message of a panic.
+fn text_of(panic: &(dyn Any + Send)) -> &str {
+    let text = panic.downcast_ref::<&str>().copied().or(panic.downcast_ref::<String>().map(String::as_str));
+    text.unwrap_or("no reason given")
+}

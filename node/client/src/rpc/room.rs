@@ -1,0 +1,113 @@
+//! A room of the client's node, with the methods of [`distchat_node::Room`]. Most are stubs of operations; those here
+//! need several.
+
+use std::path::Path;
+
+use distchat_node::{AuthorId, FileStatus, Key, Line, Message, Page, Post, PostToken, RoomName};
+
+use super::client::Client;
+use super::problem::Problem;
+use super::wire::PAGE;
+use crate::memory::erase::erase;
+
+/// A room that was open when this handle was created.
+#[derive(Clone, Debug)]
+pub struct Room {
+    client: Client,
+    name: RoomName,
+    /// Whether [`Self::lines`] leaves out those of earlier rooms.
+    since_move: bool,
+}
+
+impl Room {
+    pub fn new(client: Client, name: RoomName) -> Self {
+        Self { client, name, since_move: false }
+    }
+
+    /// Says whether lines of earlier rooms are read. A script gets them only if it asks: it may read those rooms, too.
+    /// A team's room always has them.
+    pub fn with_earlier(self, is_wanted: bool) -> Self {
+        Self { since_move: !is_wanted && self.name().team().is_none(), ..self }
+    }
+
+    pub fn name(&self) -> &RoomName {
+        &self.name
+    }
+
+    pub(crate) fn own_author(&self) -> AuthorId {
+        self.client.author()
+    }
+
+    pub fn client(&self) -> &Client {
+        &self.client
+    }
+
+    /// Returns the post as a line of the transcript, if it is one.
+    pub async fn post(&self, post: Post) -> Result<Option<Message>, Problem> {
+        self.post_once(post, None).await
+    }
+
+    /// Like [`Self::post`], with the token of a caller who may try again.
+    pub async fn post_once(&self, post: Post, token: Option<PostToken>) -> Result<Option<Message>, Problem> {
+        if let Post::Edit { to, .. } | Post::Retraction { to } = &post
+            && let Err(problem) = Box::pin(self.erase_typed(*to)).await
+        {
+            tracing::warn!(%problem, "the old text may stay in the chat's input history");
+        }
+        self.store_post(post, token.or_else(|| self.token())).await
+    }
+
+    /// Posts all of the texts or none. A released node cannot do that.
+    pub(crate) async fn post_texts(&self, texts: Vec<String>) -> Result<Vec<Message>, Problem> {
+        self.store_texts(texts, self.token()).await
+    }
+
+    /// Only another process's node can end between a post and its answer.
+    fn token(&self) -> Option<PostToken> {
+        self.client.local_session().is_none().then(PostToken::random)
+    }
+
+    /// Erases an own line from the chat's input history. Its text cannot be read any more once it is changed.
+    async fn erase_typed(&self, key: Key) -> Result<(), String> {
+        let Some(directory) = self.client.directory().map(Path::to_owned) else { return Ok(()) };
+        // A room that cannot be read refuses the post, too, with its own error.
+        let lines = self.lines(Page::These(vec![key])).await.unwrap_or_default();
+        let Some(line) = lines.into_iter().find(|line| line.own) else { return Ok(()) };
+        erase(directory, vec![line.body.text().to_owned()]).await
+    }
+
+    /// Reads any number of lines.
+    pub async fn lines(&self, page: Page) -> Result<Vec<Line>, Problem> {
+        let (mut next, mut pages) = (Some(page), Vec::new());
+        while let Some(page) = next {
+            let lines = match self.line_page(page.clone(), self.since_move).await {
+                Err(problem) if problem.code == "node-too-old" => Box::pin(self.released_lines(page.clone())).await?,
+                lines => lines?,
+            };
+            next = match (page, lines.first().zip(lines.get(PAGE - 1))) {
+                (Page::Newest(count) | Page::Before(_, count), Some((first, _))) if count > PAGE => {
+                    Some(Page::Before(first.key, count - PAGE))
+                }
+                (Page::After(_, count), Some((_, last))) if count > PAGE => Some(Page::After(last.key, count - PAGE)),
+                _ => None,
+            };
+            pages.push(lines);
+        }
+        pages.sort_by_key(|lines| lines.first().map(|line| line.key));
+        Ok(pages.into_iter().flatten().collect())
+    }
+
+    /// Returns at most so many files, the newest first.
+    pub async fn files(&self, newest: usize) -> Result<Vec<FileStatus>, Problem> {
+        let mut files = Vec::<FileStatus>::new();
+        loop {
+            let (before, count) = (files.last().map(|last| last.file.key), newest - files.len());
+            let page = self.file_page(before, count).await?;
+            let is_last = page.len() < PAGE || page.len() >= count;
+            files.extend(page);
+            if is_last {
+                return Ok(files);
+            }
+        }
+    }
+}

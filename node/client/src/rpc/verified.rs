@@ -1,0 +1,65 @@
+//! A verification's reports as the socket and `--json` have them: each problem is a code and a text.
+
+use distchat_node::{Fingerprint, MessageId, RoomName, RoomReport, Verified};
+use serde::{Deserialize, Serialize};
+
+/// A step in verifying a history.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Step {
+    /// Problems of the database itself.
+    Store {
+        problems: Vec<Wrong>,
+    },
+    Progress {
+        room: RoomName,
+        done: u64,
+        of: u64,
+    },
+    Room(Judged),
+}
+
+/// The result of verifying one room.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Judged {
+    pub room: RoomName,
+    pub messages: u64,
+    pub fine: u64,
+    pub fingerprint: Fingerprint,
+    pub problems: Vec<Wrong>,
+    /// How many further problems are not listed.
+    pub(crate) untold: u64,
+}
+
+/// A problem found in a history.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Wrong {
+    /// A code for programs.
+    pub code: String,
+    /// A text for people.
+    pub message: String,
+    /// The message concerned.
+    pub id: Option<MessageId>,
+}
+
+impl From<distchat_node::Problem> for Wrong {
+    fn from(problem: distchat_node::Problem) -> Self {
+        Self { code: problem.fault.code().to_owned(), message: problem.to_string(), id: problem.at.map(|key| key.id) }
+    }
+}
+
+fn wrong(problems: Vec<distchat_node::Problem>) -> Vec<Wrong> {
+    problems.into_iter().map(Wrong::from).collect()
+}
+
+impl From<Verified> for Step {
+    fn from(verified: Verified) -> Self {
+        match verified {
+            Verified::Store { problems } => Self::Store { problems: wrong(problems) },
+            Verified::Progress { room, done, of } => Self::Progress { room, done, of },
+            Verified::Room(RoomReport { room, messages, fine, fingerprint, problems, untold }) => {
+                Self::Room(Judged { room, messages, fine, fingerprint, problems: wrong(problems), untold })
+            }
+        }
+    }
+}

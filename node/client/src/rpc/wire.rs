@@ -1,0 +1,202 @@
+//! What goes over the socket: lines of JSON.
+//!
+//! The side that accepts the connection sends a [`Hello`] first. Then the other side sends requests, one [`Request`] a
+//! line. Each gets one answer, [`FromNode::Answer`] or [`FromNode::Problem`], which carries the request's number.
+//! Answers come in any order. After `watch`, the node's events and state changes are sent in between.
+//!
+//! ```text
+//! < {"distchat":1,"version":"0.1.0","face":"daemon","pid":4711,"author":"c499…","profile":"default", …}
+//! > {"id":1,"do":"open","room":"general"}
+//! < {"id":1,"answer":"done"}
+//! > {"id":2,"do":"post","room":"general","post":{"do":"say","text":"hello"}}
+//! < {"id":2,"answer":{"message":{"id":"8a31…","text":"hello", …}}}
+//! > {"id":3,"do":"topic","room":"rust"}
+//! < {"id":3,"problem":{"code":"room-not-open","message":"room `rust` is not open: join it first"}}
+//! ```
+
+use std::{borrow::Cow, collections::BTreeMap, path::PathBuf, sync::Arc};
+
+use distchat_node::{AuthorId, Event, Key, Multiaddr, PeerInfo, RoomInfo, RoomName, Timestamp, Update};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, value::RawValue};
+
+use super::base64::Bytes;
+use super::compat::EncodedState;
+use super::operation::{Effect, verb_of};
+use super::problem::Problem;
+
+/// The protocol's version. Increased by every change that an older version would not understand.
+pub(super) const VERSION: u32 = 1;
+/// Increased by additions that a client must know of before it uses them. Release 0.4 has level 0, and 0.5 has 1.
+pub(super) const LEVEL: u32 = 2;
+/// Maximum length of a request in bytes. Enough for a text of maximum length with every character escaped.
+pub(super) const MAX_QUESTION: usize = 1 << 20;
+/// Maximum length of a line from the node in bytes. More than [`MAX_FOUND`] messages of maximum length take.
+pub(super) const MAX_ANSWER: usize = 256 << 20;
+/// Maximum size of the messages in one exported page, in bytes. As base64 they take a third more.
+pub(super) const EXPORT_PAGE: usize = 512 << 10;
+/// Maximum size of the messages in one import request, in bytes of JSON as counted by [`super::listed_len`]. This equals
+/// one exported page. The limit applies to the JSON text because a list of many tiny messages consists mostly of quotes
+/// and commas.
+pub const IMPORT_PAGE: usize = EXPORT_PAGE / 3 * 4;
+/// Maximum number of messages in an answer. The client requests further pages.
+pub(super) const PAGE: usize = 256;
+/// Maximum number of search results. Even with messages of maximum length, fully escaped, they fit well into
+/// [`MAX_ANSWER`].
+pub const MAX_FOUND: usize = 1_000;
+
+/// The verb by which a daemon asks for the node.
+pub(super) const GIVE_WAY: &str = "give-way";
+
+/// The kind of program that runs the node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum FrontEnd {
+    /// A chat, on a screen or in lines. It ends when its user leaves.
+    Chat,
+    /// The server of the page. On the socket it is a chat, and [`Hello::page`] tells it apart.
+    #[serde(rename = "chat", skip_deserializing)]
+    Page,
+    /// A single command, which ends soon.
+    Command,
+    /// A service, which only runs the node.
+    Daemon,
+}
+
+/// The first line that the node sends.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Hello {
+    /// The protocol's version: [`VERSION`].
+    pub(super) distchat: u32,
+    /// See [`LEVEL`].
+    #[serde(default)]
+    pub(super) level: u32,
+    /// The program's version.
+    pub(super) version: String,
+    #[serde(rename = "face")]
+    pub(super) front_end: FrontEnd,
+    /// Whether that is the server of the page.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) page: bool,
+    pub(super) pid: u32,
+    pub(super) author: AuthorId,
+    pub(super) profile: String,
+    pub(super) directory: Option<PathBuf>,
+    pub(super) warnings: Vec<String>,
+    pub(super) state: State,
+}
+
+/// The first and only line that a program gets when all places are taken.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(super) struct Full {
+    pub(super) distchat: u32,
+    pub(super) pid: u32,
+    /// How many programs are attached.
+    pub(super) full: usize,
+}
+
+/// The part of the first line that all protocol versions have in common.
+#[derive(Clone, Copy, Debug, Deserialize)]
+pub struct AnyHello {
+    pub(super) distchat: u32,
+    #[serde(default)]
+    pub(super) pid: u32,
+    /// Present if the line is a [`Full`].
+    pub(super) full: Option<usize>,
+}
+
+/// A summary of the node's current state.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "EncodedState", into = "EncodedState")]
+pub struct State {
+    pub(super) peer_id: String,
+    pub(super) rooms: Vec<RoomInfo>,
+    pub(super) peers: Vec<PeerInfo>,
+    pub(super) listen: Vec<Multiaddr>,
+}
+
+impl State {
+    /// Returns a copy without the fields that change as time passes.
+    pub(super) fn timeless(&self) -> Self {
+        let mut state = self.clone();
+        state.rooms.iter_mut().for_each(|room| room.horizon = Timestamp::default());
+        state.peers.iter_mut().for_each(|peer| peer.clock_offset_ms = None);
+        state
+    }
+}
+
+/// A request, without its number.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Request {
+    pub(super) effect: Effect,
+    pub(super) verb: Cow<'static, str>,
+    /// An object with the verb and the arguments. It stays text, because a tree of values would double a post's cost.
+    pub(super) json: Arc<str>,
+    /// Whether an earlier node may have carried it out, so that only its token keeps it from being done twice.
+    pub(super) may_be_done: bool,
+}
+
+impl Request {
+    pub(super) fn new(effect: Effect, fields: &Value) -> Self {
+        Self { effect, verb: verb_of(fields).to_owned().into(), json: fields.to_string().into(), may_be_done: false }
+    }
+
+    pub(super) fn fields(&self) -> Value {
+        serde_json::from_str(&self.json).unwrap_or_default()
+    }
+
+    pub(super) fn room(&self) -> Option<RoomName> {
+        RoomName::deserialize(&self.fields()["room"]).ok()
+    }
+}
+
+/// A [`FromNode::Answer`] whose result is left as text, for the caller to decode.
+#[derive(Debug, Deserialize)]
+pub(super) struct RawAnswer<'a> {
+    pub(super) id: u64,
+    #[serde(borrow)]
+    pub(super) answer: BTreeMap<&'a str, &'a RawValue>,
+}
+
+/// A page of a room's messages, in their encoding between nodes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Exported {
+    pub messages: Vec<Bytes>,
+    /// The key before which the next page begins.
+    pub next: Option<Key>,
+}
+
+/// A line from the node, after the first one.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum FromNode {
+    Answer {
+        id: u64,
+        /// `"done"`, or an object whose one field is the result.
+        answer: Value,
+    },
+    Problem {
+        id: u64,
+        problem: Problem,
+    },
+    Update {
+        update: Update,
+    },
+    /// What a program gets instead if it has not asked for updates, or the node is of release 0.4.
+    Event {
+        event: Event,
+    },
+    State {
+        state: State,
+    },
+    /// The node is shutting down, and this is the last request that it took up. It has not carried out later ones.
+    /// Earlier ones that have no answer by now get none.
+    Bye {
+        // Without this, serde would take a missing field for `None`, and so any other object for a good-bye.
+        #[serde(deserialize_with = "Option::deserialize")]
+        bye: Option<u64>,
+        /// Whether it gives way to a daemon, for which clients should wait.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        daemon: bool,
+    },
+}

@@ -1,0 +1,222 @@
+//! The argument of `/search`: words, and filters such as `in:general`, `from:ana`, `since:1d` and `until:today`.
+
+use std::ops::Range;
+
+use distchat_node::{AuthorId, Found, GUEST_MARK, Key, Member, Page, Query, RoomName, SearchError};
+
+use super::rpc::{Client, Problem, Room};
+use super::units::Moment;
+
+/// How many messages are found at once.
+const FOUND: usize = 200;
+/// Phones make curly ones of those that are typed.
+const QUOTES: [char; 4] = ['"', '“', '”', '„'];
+/// Among how many members of a room a name is looked up, and in how many rooms.
+const MEMBERS: usize = 1_000;
+const ROOMS: usize = 64;
+/// The filters of other chats. Any other word with a colon may be a part of a text.
+const FOREIGN: [&str; 9] = ["has", "is", "to", "with", "on", "during", "before", "after", "mentions"];
+
+/// A page of hits.
+#[derive(Debug)]
+pub struct Results {
+    pub found: Found,
+    /// Whether there are older ones.
+    pub more: bool,
+}
+
+/// Returns the newest hits for a script, to which a filter that matches nothing is no error.
+pub async fn run(node: &Client, text: &str) -> Result<Found, Problem> {
+    Ok(everywhere(node, text, None).await?.0.found)
+}
+
+/// Returns the hits before a place, for a person. One that the current room shows counts as in that room, so that a reply does
+/// not go to an earlier room.
+pub async fn page(
+    node: &Client,
+    current: Option<&RoomName>,
+    text: &str,
+    before: Option<Key>,
+) -> Result<Results, Problem> {
+    let (mut results, unknown) = Box::pin(everywhere(node, text, before)).await?;
+    if let Some(why) = unknown.or_else(|| foreign_filter(text, &results)) {
+        return Err(Problem::new("usage", why));
+    }
+    if let Some(room) = current.filter(|room| room.is_private()).and_then(|room| node.room(room)) {
+        let hits = &mut results.found.hits;
+        let shown = room.lines(Page::These(hits.iter().map(|hit| hit.message.key).collect())).await?;
+        for hit in hits.iter_mut().filter(|hit| shown.iter().any(|line| line.key == hit.message.key)) {
+            hit.room = room.name().clone();
+        }
+    }
+    Ok(results)
+}
+
+/// Searches for somebody who may know of this room only. Neither hits nor errors depend on any other.
+pub async fn page_within(room: &Room, me: AuthorId, text: &str, before: Option<Key>) -> Result<Results, Problem> {
+    let mut query = query(text).map_err(|why| Problem::new("usage", why))?;
+    if query.rooms.iter().any(|named| named != room.name() && !is_short_for(named, room.name())) {
+        return Err(Problem::new("forbidden", format!("you can search only in {}", room.name())));
+    }
+    if query == Query::default() {
+        return Err(SearchError::Empty.into());
+    }
+    (query.rooms, query.before) = (vec![room.name().clone()], before);
+    let authors = match &query.author {
+        None => vec![None],
+        Some(who) if who.eq_ignore_ascii_case("me") => vec![Some(me.to_string())],
+        // The node would also take the names that people have in other rooms.
+        Some(who) => called(&room.members(MEMBERS).await?, who),
+    };
+    let results = by_authors(room.client(), &query, authors).await?;
+    foreign_filter(text, &results).map_or(Ok(results), |why| Err(Problem::new("usage", why)))
+}
+
+/// Returns where a line has the words of a search, in bytes.
+pub fn matches(search: &str, line: &str) -> Vec<Range<usize>> {
+    query(search).map(|query| query.matches(line)).unwrap_or_default()
+}
+
+/// Also says which filter names nothing that this profile knows.
+async fn everywhere(node: &Client, text: &str, before: Option<Key>) -> Result<(Results, Option<String>), Problem> {
+    let (mut query, mut unknown) = (query(text).map_err(|why| Problem::new("usage", why))?, None);
+    query.before = before;
+    for typed in std::mem::take(&mut query.rooms) {
+        let room = node.resolve(&typed, Vec::new()).await?;
+        let stored = Vec::from_iter(node.stored_rooms().await?.into_iter().map(|it| it.name));
+        if !stored.contains(&room) {
+            let meant = Vec::from_iter(stored.into_iter().filter(|name| is_short_for(&typed, name)));
+            unknown = unknown.or(meant.is_empty().then(|| format!("in:{typed}: you have no room of this name")));
+            query.rooms.extend(meant);
+        }
+        query.rooms.push(room);
+    }
+    let authors = match &query.author {
+        None => vec![None],
+        Some(who) if who.eq_ignore_ascii_case("me") => vec![Some(node.author().to_string()), Some(who.clone())],
+        Some(who) => {
+            let authors = authors(node, who).await?;
+            unknown = unknown.or(authors.is_empty().then(|| format!("from:{who}: nobody has this name")));
+            // A guest counts only if their namesake has written nothing of the kind.
+            if authors.len() > 1
+                && authors.contains(&query.author)
+                && !node.find(query.clone(), 1).await?.hits.is_empty()
+            {
+                vec![query.author.clone()]
+            } else {
+                authors
+            }
+        }
+    };
+    Ok((by_authors(node, &query, authors).await?, unknown))
+}
+
+/// Whether a user means a room by its name as lists show it: with a `#`, or without its team.
+fn is_short_for(typed: &RoomName, room: &RoomName) -> bool {
+    let (typed, room) = (typed.as_str(), room.as_str());
+    match typed.strip_prefix('@') {
+        Some(person) => room.strip_prefix("dm/") == Some(person),
+        None => room.rsplit('/').next() == Some(typed.trim_start_matches('#')),
+    }
+}
+
+/// Returns the values of [`Query::author`] that a user means by a name.
+async fn authors(node: &Client, who: &str) -> Result<Vec<Option<String>>, Problem> {
+    let mut found = Vec::new();
+    // People call a guest by the name alone.
+    for name in [who.to_owned(), format!("{who}{GUEST_MARK}")] {
+        let mut query = Query::default();
+        query.author = Some(name);
+        let written = node.find(query.clone(), 1).await?;
+        found.extend((!written.hits.is_empty() || written.indexing.is_some()).then_some(query.author));
+    }
+    let mut members = Vec::new();
+    for room in node.rooms().iter().filter(|_| found.is_empty()).filter_map(|info| node.room(&info.name)).take(ROOMS) {
+        // A room that cannot answer now must not stop a search in the others.
+        members.extend(room.members(MEMBERS).await.unwrap_or_default());
+    }
+    found.extend(called(&members, who));
+    Ok(found)
+}
+
+/// Returns the keys of the members who have this name, or else have it as a first or last name.
+fn called(members: &[Member], who: &str) -> Vec<Option<String>> {
+    let is_exact = members.iter().any(|member| is_called(member, who));
+    let has_word = |member: &Member| member.nick.to_lowercase().split_whitespace().any(|it| it == who.to_lowercase());
+    let meant = members.iter().filter(|member| if is_exact { is_called(member, who) } else { has_word(member) });
+    std::collections::BTreeSet::from_iter(meant.map(|member| Some(member.author.to_string()))).into_iter().collect()
+}
+
+async fn by_authors(node: &Client, query: &Query, authors: Vec<Option<String>>) -> Result<Results, Problem> {
+    let (mut found, mut query) = (Found { hits: Vec::new(), indexing: None }, query.clone());
+    for author in authors {
+        query.author = author;
+        let Found { hits, indexing } = node.find(query.clone(), FOUND + 1).await?;
+        // A released node ignores `before`.
+        found.hits.extend(hits.into_iter().filter(|hit| query.before.is_none_or(|before| hit.message.key < before)));
+        found.hits.sort_by_key(|hit| std::cmp::Reverse(hit.message.key));
+        found.hits.dedup_by_key(|hit| hit.message.key);
+        found.hits.truncate(FOUND + 1);
+        found.indexing = indexing;
+    }
+    let more = found.hits.len() > FOUND;
+    found.hits.truncate(FOUND);
+    Ok(Results { found, more })
+}
+
+/// Explains a search without hits that has a filter of another chat.
+fn foreign_filter(text: &str, results: &Results) -> Option<String> {
+    let mut pairs =
+        text.split_whitespace().filter_map(|word| word.split_once(':')).filter(|_| results.found.hits.is_empty());
+    let (name, _) = pairs.find(|(name, value)| !value.is_empty() && FOREIGN.contains(&&*name.to_lowercase()))?;
+    Some(format!("{name}: is an unknown filter; there are in:, from:, since: and until:"))
+}
+
+/// Whether this is the member's current name, without a guest's mark, or the start of their key.
+fn is_called(member: &Member, who: &str) -> bool {
+    let who = who.to_lowercase();
+    member.nick.trim_end_matches(GUEST_MARK).to_lowercase() == who.trim_end_matches(GUEST_MARK)
+        || (who.len() >= 4 && member.author.to_string().starts_with(&who))
+}
+
+fn query(text: &str) -> Result<Query, String> {
+    let (mut query, mut words) = (Query::default(), Vec::new());
+    let mut rest = text.split_whitespace();
+    while let Some(word) = rest.next() {
+        let moment = |when: String| Moment::parse(&when).map(Moment::millis).map_err(|why| format!("{word}: {why}"));
+        let mut unquoted = |start: &str, what: &str| {
+            let mut value = start.trim_start_matches(QUOTES).to_owned();
+            while start.starts_with(QUOTES) && !value.ends_with(QUOTES) {
+                value = format!("{value} {}", rest.next().ok_or(format!("the {what} lacks its closing quote"))?);
+            }
+            Ok::<_, String>(value.trim_matches(QUOTES).trim().to_owned())
+        };
+        match word.split_once(':').filter(|(_, value)| !value.is_empty()) {
+            Some(("in", room)) => {
+                let room = room.strip_prefix('#').filter(|name| name.contains('/')).unwrap_or(room);
+                query.rooms.push(RoomName::parse_local(room).map_err(|why| format!("{word}: {why}"))?)
+            }
+            Some(("from", who)) if who.starts_with(QUOTES) => query.author = Some(unquoted(who, "name behind from:")?),
+            Some(("from", who)) => query.author = Some(who.trim_start_matches('@').to_owned()),
+            Some(("since", when)) => query.since_ms = Some(moment(unquoted(when, "time behind since:")?)?),
+            Some(("until", when)) => query.until_ms = Some(moment(unquoted(when, "time behind until:")?)?),
+            _ => words.push(word),
+        }
+    }
+    query.words = words.join(" ");
+    Ok(query)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn filters_are_taken_from_the_words() {
+        let parsed = query("from:@ana see http://x in:Rust since:@5 from:").unwrap();
+        assert_eq!((&*parsed.words, parsed.author.as_deref()), ("see http://x from:", Some("ana")));
+        assert_eq!((parsed.rooms[0].as_str(), parsed.since_ms, parsed.until_ms), ("rust", Some(5000), None));
+        assert_eq!(query("since:\"23 Nov 2026\" tea").unwrap().since_ms, query("since:2026-11-23").unwrap().since_ms);
+        assert!(query("until:soon").unwrap_err().starts_with("until:soon: give a duration"));
+    }
+}

@@ -1,0 +1,209 @@
+//! The files through which commands and the background program talk. Everything here blocks.
+//!
+//! They belong to this computer, so they lie beside the profile: no backup has them, and they stay when `retire`, `link` or
+//! `restore` replace it. Only a lock says that a process runs, so nothing that a crash leaves is believed.
+
+use std::fs::{self, File, TryLockError};
+use std::io::{self, ErrorKind, Write};
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use super::{POLL, failed, unusable};
+use crate::rpc::Problem;
+use crate::system::owner_only;
+
+/// Held by the background program until its node has stopped.
+const RUNNING: &str = "running.lock";
+/// Held by the command that starts, stops or installs it.
+const TURN: &str = "turn.lock";
+/// Its process id. It ends when this file is deleted: Windows has no signal for a program without a window.
+const PROCESS: &str = "process";
+const OUTCOME: &str = "outcome.json";
+const INSTALLED: &str = "installed.json";
+/// How often a lock is tried, which others take for a moment to look at it.
+const ATTEMPTS: usize = 25;
+
+/// A program and its options.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Launch {
+    pub(super) program: String,
+    pub(super) modified: Option<SystemTime>,
+    pub(super) options: Vec<String>,
+}
+
+impl Launch {
+    pub(super) fn new(program: String, options: Vec<String>) -> Self {
+        Self { modified: modified(&program), program, options }
+    }
+
+    pub(super) fn is_missing(&self) -> bool {
+        !Path::new(&self.program).is_file()
+    }
+
+    pub(super) fn is_replaced(&self) -> bool {
+        modified(&self.program) != self.modified
+    }
+}
+
+fn modified(program: &str) -> Option<SystemTime> {
+    fs::metadata(program).ok()?.modified().ok()
+}
+
+/// How far the last run has come.
+#[derive(Serialize, Deserialize)]
+pub(super) enum Outcome {
+    Serving(Launch),
+    Failed { code: u8, message: String },
+}
+
+pub(super) enum State {
+    Stopped,
+    /// It is starting or ending.
+    Changing,
+    Serving(Launch),
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Folder(PathBuf);
+
+impl Folder {
+    pub(super) fn beside(profile: &Path, name: &str) -> Result<Self, Problem> {
+        // No profile's name begins with a dot.
+        let path = profile.with_file_name(format!(".{name}.background"));
+        // The options can name a command to run. And `sudo` must leave no files here that lock the user out.
+        #[cfg(unix)]
+        for path in [&path, profile] {
+            use std::os::unix::fs::MetadataExt;
+            if path.metadata().is_ok_and(|it| it.uid() != rustix::process::geteuid().as_raw()) {
+                return Err(failed(format!("{} belongs to another user: run this as that user", path.display())));
+            }
+        }
+        Ok(Self(path))
+    }
+
+    pub(super) fn exists(&self) -> bool {
+        self.0.is_dir()
+    }
+
+    pub(super) fn log(&self) -> PathBuf {
+        self.0.join("log")
+    }
+
+    /// Waits until no other command changes anything, for as long as the result is kept.
+    pub(super) fn turn(&self) -> Result<File, Problem> {
+        self.lock_file(TURN).and_then(|file| file.lock().map(|()| file)).map_err(unusable(&self.0))
+    }
+
+    pub(super) fn is_awaited(&self) -> bool {
+        is_held(&self.0.join(TURN))
+    }
+
+    /// Makes this process the background program, for as long as the result is kept. `None` if another one is.
+    pub(super) fn occupy(&self) -> Result<Option<File>, Problem> {
+        let file = self.lock_file(RUNNING).map_err(unusable(&self.0))?;
+        for _ in 0..ATTEMPTS {
+            match file.try_lock() {
+                Ok(()) => {
+                    return self.clear_outcome().and(self.write(PROCESS, &std::process::id())).map(|()| Some(file));
+                }
+                Err(TryLockError::WouldBlock) => std::thread::sleep(POLL),
+                Err(TryLockError::Error(error)) => return Err(unusable(&self.0)(error)),
+            }
+        }
+        Ok(None)
+    }
+
+    pub(super) fn state(&self) -> State {
+        match (is_held(&self.0.join(RUNNING)), self.outcome()) {
+            (false, _) => State::Stopped,
+            (true, Some(Outcome::Serving(launch))) if !self.is_to_quit() => State::Serving(launch),
+            (true, _) => State::Changing,
+        }
+    }
+
+    pub(super) fn serving(&self) -> Option<Launch> {
+        if let State::Serving(launch) = self.state() { Some(launch) } else { None }
+    }
+
+    pub(super) fn process(&self) -> Option<u32> {
+        self.read(PROCESS).ok()
+    }
+
+    pub(super) fn ask_to_quit(&self) -> Result<(), Problem> {
+        delete(&self.0.join(PROCESS))
+    }
+
+    pub(super) fn is_to_quit(&self) -> bool {
+        matches!(self.0.join(PROCESS).try_exists(), Ok(false))
+    }
+
+    pub(super) fn outcome(&self) -> Option<Outcome> {
+        self.read(OUTCOME).ok()
+    }
+
+    pub(super) fn report(&self, outcome: &Outcome) -> Result<(), Problem> {
+        self.write(OUTCOME, outcome)
+    }
+
+    pub(super) fn clear_outcome(&self) -> Result<(), Problem> {
+        delete(&self.0.join(OUTCOME))
+    }
+
+    pub(super) fn installed(&self) -> Result<Option<Launch>, Problem> {
+        match self.read(INSTALLED) {
+            Ok(launch) => Ok(Some(launch)),
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(failed(format!(
+                "{} cannot be read ({error}): run `distchat service install` or `distchat service remove`",
+                self.0.join(INSTALLED).display()
+            ))),
+        }
+    }
+
+    pub(super) fn install(&self, launch: &Launch) -> Result<(), Problem> {
+        self.write(INSTALLED, launch)
+    }
+
+    pub(super) fn uninstall(&self) -> Result<(), Problem> {
+        delete(&self.0.join(INSTALLED))
+    }
+
+    fn lock_file(&self, name: &str) -> io::Result<File> {
+        owner_only::folder().recursive(true).create(&self.0)?;
+        owner_only::file().write(true).open(self.0.join(name))
+    }
+
+    fn read<T: DeserializeOwned>(&self, name: &str) -> io::Result<T> {
+        Ok(serde_json::from_slice(&fs::read(self.0.join(name))?)?)
+    }
+
+    fn write(&self, name: &str, value: &impl Serialize) -> Result<(), Problem> {
+        replace(&self.0.join(name), &serde_json::to_string(value).map_err(|error| failed(error.to_string()))?)
+    }
+}
+
+/// Whether a process has locked this file.
+pub(super) fn is_held(path: &Path) -> bool {
+    File::open(path).is_ok_and(|file| matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock)))
+}
+
+/// Writes a file whole or not at all.
+pub(super) fn replace(path: &Path, text: &str) -> Result<(), Problem> {
+    let write = || {
+        let mut file = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(path))?;
+        file.write_all(text.as_bytes())?;
+        file.as_file().sync_all()?;
+        Ok(file.persist(path).map(drop)?)
+    };
+    write().map_err(unusable(path))
+}
+
+pub(super) fn delete(path: &Path) -> Result<(), Problem> {
+    match fs::remove_file(path) {
+        Err(error) if error.kind() != ErrorKind::NotFound => Err(unusable(path)(error)),
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,374 @@
+//! The program in the background: `distchat web` without a terminal, started by the icon or at login.
+//!
+//! A profile has at most one. It and the commands that control it meet in a [`folder`], in the same way on all systems.
+//! The system only starts it, by an [`entry`] that [`login`] registers. The entry names nothing but the profile. The other
+//! options are in the folder, so they hold however the program is started.
+//!
+//! Whatever is not async here blocks.
+
+mod entry;
+mod folder;
+#[cfg(target_os = "macos")]
+mod launchd;
+mod page;
+mod profiles;
+mod program;
+#[cfg(windows)]
+mod registry;
+#[cfg(all(unix, not(target_os = "macos")))]
+mod systemd;
+#[cfg(unix)]
+mod unix;
+
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use distchat_node::Config;
+use serde::Serialize;
+
+use self::entry::Entry;
+use self::folder::{Folder, Launch, Outcome, State};
+#[cfg(target_os = "macos")]
+use self::launchd as login;
+pub use self::page::Page;
+pub use self::profiles::{Holder, Profile};
+#[cfg(windows)]
+use self::registry as login;
+#[cfg(all(unix, not(target_os = "macos")))]
+use self::systemd as login;
+use super::files::blocking;
+use super::rpc::{OpenError, Problem};
+use crate::exit::Failure;
+
+const POLL: Duration = Duration::from_millis(40);
+/// How often the program looks whether it is to end.
+const QUIT_POLL: Duration = Duration::from_millis(500);
+/// How long a process may take to appear, or to end.
+const PATIENCE: Duration = Duration::from_secs(30);
+/// How long a chat or `tail` that has used the program's node may take to start its own.
+const HANDOVER: Duration = Duration::from_millis(500);
+/// A start may have to migrate or repair a large history.
+const LONGEST_START: Duration = Duration::from_secs(600);
+
+/// The background program of one profile, whether it runs or not.
+#[derive(Clone, Debug)]
+pub struct Service {
+    name: String,
+    data_dir: String,
+    folder: Folder,
+    /// This process's own program and options.
+    own: Launch,
+    is_background: bool,
+}
+
+#[derive(Clone, Debug, Serialize)]
+pub struct Status {
+    pub starts_at_login: bool,
+    /// The file or registry value that starts it.
+    pub entry: Option<String>,
+    /// Those that were given at the installation.
+    pub options: Vec<String>,
+    pub process: Option<u32>,
+    /// Where any process serves the page. It has no token.
+    pub url: Option<String>,
+    pub problem: Option<String>,
+}
+
+impl Service {
+    /// Each option has the form `--key=value`.
+    pub fn new(config: &Config, options: Vec<String>, is_background: bool) -> Result<Self, Failure> {
+        let why = "with --memory, nothing could find the program again: use `distchat web --memory` instead";
+        let profile = config.directory().map_err(OpenError::from)?.ok_or_else(|| Failure::usage(why.to_owned()))?;
+        let profile = std::path::absolute(&profile).map_err(unusable(&profile))?;
+        Ok(Self {
+            name: config.profile.clone(),
+            data_dir: unicode(profile.parent().unwrap_or(&profile))?,
+            folder: Folder::beside(&profile, &config.profile)?,
+            own: Launch::new(program::own()?, options),
+            is_background,
+        })
+    }
+
+    /// Whether this process is the one in the background.
+    pub fn is_background(&self) -> bool {
+        self.is_background
+    }
+
+    /// Whether the program's file has been replaced or moved since this process started.
+    pub async fn is_outdated(&self) -> bool {
+        let own = self.own.clone();
+        tokio::task::spawn_blocking(move || own.is_replaced()).await.unwrap_or(false)
+    }
+
+    pub fn is_running(&self) -> bool {
+        !matches!(self.folder.state(), State::Stopped)
+    }
+
+    /// Whether a command waits for the program to start, so that the user has just asked for it.
+    pub fn is_awaited(&self) -> bool {
+        self.folder.is_awaited()
+    }
+
+    pub fn page(&self) -> Option<Page> {
+        Page::find(&self.profile())
+    }
+
+    pub fn profile(&self) -> PathBuf {
+        Path::new(&self.data_dir).join(&self.name)
+    }
+
+    /// Returns the process that keeps the profile online, unless that may be the background program.
+    pub fn other_holder(&self) -> Option<Holder> {
+        let is_other = |process| self.folder.process().is_some_and(|background| background != process);
+        Holder::of(&self.profile()).filter(|holder| !self.is_running() || holder.process.is_some_and(is_other))
+    }
+
+    pub fn other_profiles(&self) -> Vec<Profile> {
+        profiles::list(Path::new(&self.data_dir)).into_iter().filter(|profile| profile.name != self.name).collect()
+    }
+
+    /// Returns the arguments of a command for this profile.
+    pub fn arguments(&self, command: &[&str], options: &[String]) -> Vec<String> {
+        let profile = [format!("--name={}", self.name), format!("--data-dir={}", self.data_dir)];
+        command.iter().map(ToString::to_string).chain(profile).chain(options.iter().cloned()).collect()
+    }
+
+    pub fn installed_options(&self) -> Result<Option<Vec<String>>, Problem> {
+        Ok(self.folder.installed()?.map(|launch| launch.options))
+    }
+
+    /// Returns the options of this process which the one that serves the page is not known to have.
+    pub fn idle_options(&self) -> Vec<String> {
+        let theirs = self.folder.serving().map(|launch| launch.options).unwrap_or_default();
+        self.own.options.iter().filter(|option| !theirs.contains(option)).cloned().collect()
+    }
+
+    fn entry(&self, launch: &Launch) -> Entry {
+        let name = entry::name(&self.name, &program::resolved(Path::new(&self.data_dir)));
+        Entry {
+            name,
+            program: program::windowless(&launch.program),
+            arguments: self.arguments(&["service", "login"], &[]),
+        }
+    }
+
+    pub async fn status(&self) -> Result<Status, Problem> {
+        let service = self.clone();
+        blocking(move || service.read_status()).await
+    }
+
+    fn read_status(&self) -> Result<Status, Problem> {
+        let (entry, state) = (self.entry(&self.own), self.folder.state());
+        let (place, installed) = (login::find(&entry)?, self.folder.installed().unwrap_or_default());
+        let broken = place.as_ref().and_then(|_| match &installed {
+            None => Some("its options are lost".to_owned()),
+            Some(launch) if launch.is_missing() => Some(format!("the program is no longer at {}", launch.program)),
+            Some(_) => login::check(&entry).err().map(|problem| problem.message),
+        });
+        // Looking for the page could take its lock from a program that is starting.
+        let page = if matches!(state, State::Changing) { None } else { self.page() };
+        let trouble = match (&state, self.folder.outcome()) {
+            (State::Serving(launch), _) if launch.is_replaced() => Some(
+                "the program was updated or moved, and the old one still runs: quit it, and open it again".to_owned(),
+            ),
+            (State::Stopped, Some(Outcome::Failed { message, .. })) if page.is_none() => {
+                Some(format!("its last run has failed: {message}"))
+            }
+            _ => None,
+        };
+        Ok(Status {
+            starts_at_login: place.is_some() && broken.is_none(),
+            entry: place,
+            options: installed.map(|launch| launch.options).unwrap_or_default(),
+            process: self.folder.process().filter(|_| !matches!(state, State::Stopped)),
+            url: page.map(|page| page.url()),
+            problem: broken.map(|why| format!("{why}; to start at login, run `distchat service install`")).or(trouble),
+        })
+    }
+
+    /// Changes what happens at the next login, and neither starts nor stops anything.
+    pub async fn set_at_login(&self, on: bool) -> Result<(), Problem> {
+        let service = self.clone();
+        blocking(move || {
+            let _turn = service.folder.turn()?;
+            if on { service.register().map(drop) } else { service.store(None) }
+        })
+        .await
+    }
+
+    /// Has this program start at login. Returns what did so before, which stays if this fails.
+    fn register(&self) -> Result<Option<Launch>, Problem> {
+        if self.own.is_missing() {
+            return Err(failed(format!(
+                "the program is no longer at {}: quit it, and open it again",
+                self.own.program
+            )));
+        }
+        login::prepare(&self.entry(&self.own))?;
+        // Installing again is how damaged options are repaired.
+        let before = self.folder.installed().unwrap_or_default();
+        self.store(Some(&self.own)).inspect_err(|_| warn_unless_undone(self.store(before.as_ref())))?;
+        Ok(before)
+    }
+
+    fn store(&self, launch: Option<&Launch>) -> Result<(), Problem> {
+        match launch {
+            Some(launch) => self.folder.install(launch).and_then(|()| login::add(&self.entry(launch))),
+            None => login::remove(&self.entry(&self.own)).and_then(|()| self.folder.uninstall()),
+        }
+    }
+
+    /// Points the entry at this program, if its own has been moved or deleted.
+    pub fn follow_move(&self) -> Result<(), Problem> {
+        let _turn = self.folder.turn()?;
+        let Some(old) = self.folder.installed()?.filter(Launch::is_missing) else { return Ok(()) };
+        let launch = Launch { options: old.options, ..self.own.clone() };
+        let entry = self.entry(&launch);
+        // What the user has switched off in the system stays off.
+        if login::find(&entry)?.is_none() || login::check(&entry).is_err() {
+            return Ok(());
+        }
+        login::add(&entry).and_then(|()| self.folder.install(&launch))
+    }
+
+    /// Registers the program, and has the system start it. If it does not come up, all is put back.
+    pub fn install(&self) -> Result<Page, Failure> {
+        let _turn = self.folder.turn()?;
+        let (running, before) = (self.folder.serving(), self.register()?);
+        let started = self.end().map_err(Failure::from).and_then(|()| self.await_page(|| self.start_entry(&self.own)));
+        started.inspect_err(|_| {
+            warn_unless_undone(self.end().and(self.store(before.as_ref())));
+            if let Some(running) = running {
+                let start = || match before.as_ref().filter(|before| before.options == running.options) {
+                    Some(before) => self.start_entry(before),
+                    None => self.spawn(&running.options),
+                };
+                warn_unless_undone(self.await_page(start).map(drop).map_err(|failure| failed(failure.message)));
+            }
+        })
+    }
+
+    pub fn remove(&self) -> Result<(), Problem> {
+        let _turn = self.folder.exists().then(|| self.folder.turn()).transpose()?;
+        self.hand_over().and(self.store(None))
+    }
+
+    /// Returns the page, and starts the program if nothing serves it.
+    pub fn start(&self) -> Result<Page, Failure> {
+        let _turn = self.folder.turn()?;
+        self.await_page(|| self.spawn(&self.own.options))
+    }
+
+    /// Returns once the program has let go of the profile.
+    pub fn stop(&self) -> Result<(), Problem> {
+        let _turn = self.folder.exists().then(|| self.folder.turn()).transpose()?;
+        self.hand_over()
+    }
+
+    /// Ends the program, and waits until [`Self::other_holder`] knows whether another process goes on in its place.
+    fn hand_over(&self) -> Result<(), Problem> {
+        let was_running = self.is_running();
+        self.end()?;
+        let ended = Instant::now();
+        while was_running && ended.elapsed() < HANDOVER && self.other_holder().is_none() {
+            std::thread::sleep(POLL);
+        }
+        Ok(())
+    }
+
+    fn start_entry(&self, launch: &Launch) -> Result<(), Problem> {
+        login::start(&self.entry(launch)).unwrap_or_else(|| self.spawn(&[]))
+    }
+
+    fn spawn(&self, options: &[String]) -> Result<(), Problem> {
+        program::spawn(&self.own.program, &self.arguments(&["service", "run"], options), &self.folder.log())
+    }
+
+    fn await_page(&self, start: impl Fn() -> Result<(), Problem>) -> Result<Page, Failure> {
+        let (began, mut progress, mut is_started) = (Instant::now(), Instant::now(), false);
+        while began.elapsed() < LONGEST_START && progress.elapsed() < PATIENCE {
+            let state = self.folder.state();
+            if matches!(state, State::Changing) {
+                progress = Instant::now();
+            } else if let Some(page) = self.page() {
+                return Ok(page);
+            } else if matches!(state, State::Serving(_)) && !self.profile().exists() {
+                let remedy = "bring it back, or run `distchat service stop`";
+                return Err(Failure::unexpected(format!("the folder {} is gone: {remedy}", self.profile().display())));
+            } else if matches!(state, State::Stopped) && !is_started {
+                self.folder.clear_outcome().and_then(|()| start())?;
+                (progress, is_started) = (Instant::now(), true);
+            } else if let Some(Outcome::Failed { code, message }) = self.folder.outcome() {
+                return Err(Failure { message, code });
+            }
+            std::thread::sleep(POLL);
+        }
+        let why = "the page has not come up: run `distchat service stop`, and then `distchat web` to see why";
+        Err(Failure::unexpected(why.to_owned()))
+    }
+
+    fn end(&self) -> Result<(), Problem> {
+        let (began, process) = (Instant::now(), self.folder.process());
+        login::halt(&self.entry(&self.own));
+        while self.is_running() {
+            if began.elapsed() > PATIENCE {
+                let remedy = profiles::how_to_end(process, "kill -9");
+                return Err(failed(format!("the program in the background does not stop: {remedy}")));
+            }
+            self.folder.ask_to_quit()?;
+            std::thread::sleep(POLL);
+        }
+        Ok(())
+    }
+
+    /// Asks the program to end, and does not wait for that.
+    pub async fn quit(&self) -> Result<(), Problem> {
+        let folder = self.folder.clone();
+        blocking(move || folder.ask_to_quit()).await
+    }
+
+    /// Runs `serve` as the background program, unless there is one. A failure loses its message if a command waits to show it.
+    pub fn run(&self, serve: impl FnOnce() -> Result<(), Failure>) -> Result<(), Failure> {
+        let Some(_running) = self.folder.occupy()? else { return Ok(()) };
+        program::leave_terminal();
+        serve().map_err(|Failure { message, code }| {
+            let is_told = self.folder.report(&Outcome::Failed { code, message: message.clone() }).is_ok();
+            Failure { message: if is_told && self.folder.is_awaited() { String::new() } else { message }, code }
+        })
+    }
+
+    /// Reports that this process serves the page, and returns when it is asked to end.
+    pub async fn serving(&self) -> Result<(), Problem> {
+        let (folder, outcome) = (self.folder.clone(), Outcome::Serving(self.own.clone()));
+        blocking(move || folder.report(&outcome)).await?;
+        loop {
+            let folder = self.folder.clone();
+            let is_to_quit = blocking(move || Ok(folder.is_to_quit())).await?;
+            // Also before the end, so that a page that has asked gets its answer.
+            tokio::time::sleep(QUIT_POLL).await;
+            if is_to_quit {
+                return Ok(());
+            }
+        }
+    }
+}
+
+fn warn_unless_undone(undone: Result<(), Problem>) {
+    if let Err(problem) = undone {
+        tracing::warn!("not everything could be put back, so check `distchat service status`: {problem}");
+    }
+}
+
+fn failed(message: impl Into<String>) -> Problem {
+    Problem::new("service", message)
+}
+
+fn unusable(path: &Path) -> impl FnOnce(std::io::Error) -> Problem + '_ {
+    move |error| failed(format!("{} cannot be used: {error}", path.display()))
+}
+
+/// Returns a path as it can be written into an entry or the options.
+pub fn unicode(path: &Path) -> Result<String, Problem> {
+    let why = || Problem::new("usage", format!("{} is not Unicode: rename it, or use `distchat web`", path.display()));
+    path.to_str().map(str::to_owned).ok_or_else(why)
+}

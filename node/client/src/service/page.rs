@@ -1,0 +1,70 @@
+//! The page that another process serves for a profile. Everything here blocks.
+
+use std::io::{self, Read, Write};
+use std::net::{Ipv4Addr, SocketAddr, TcpStream};
+use std::path::{Path, PathBuf};
+use std::time::Instant;
+
+use serde::Deserialize;
+
+use super::{PATIENCE, POLL, failed, folder};
+use crate::http::credential::Credential;
+use crate::rpc::Problem;
+
+const LONGEST_RESPONSE: u64 = 8192;
+
+/// What is needed of `web.json`. All releases that have a page write it.
+#[derive(Deserialize)]
+struct Saved {
+    token: Credential,
+    ports: [Option<u16>; 2],
+}
+
+pub struct Page {
+    profile: PathBuf,
+    address: SocketAddr,
+    token: Credential,
+}
+
+impl Page {
+    pub(super) fn find(profile: &Path) -> Option<Self> {
+        // Without the lock, the port may be anybody's by now.
+        folder::is_held(&profile.join("web.lock")).then_some(())?;
+        let Saved { token, ports } = serde_json::from_slice(&std::fs::read(profile.join("web.json")).ok()?).ok()?;
+        Some(Self { profile: profile.to_owned(), address: (Ipv4Addr::LOCALHOST, ports[0]?).into(), token })
+    }
+
+    /// Returns the URL for a browser that is signed in.
+    pub fn url(&self) -> String {
+        format!("http://{}/", self.address)
+    }
+
+    /// Returns a URL that signs in once, since other users can read a browser's command line. An older release has none.
+    pub fn ticket_url(&mut self) -> Result<Option<String>, Problem> {
+        let began = Instant::now();
+        loop {
+            let error = match self.ask_for_ticket() {
+                Ok(ticket) => return Ok(ticket.map(|ticket| format!("{}?token={ticket}", self.url()))),
+                Err(error) => error,
+            };
+            // A server that has just begun has not saved its port yet.
+            std::thread::sleep(POLL);
+            let remedy = "end `distchat web` or run `distchat service stop`, and try again";
+            let silent = failed(format!("the page at {} does not answer ({error}): {remedy}", self.url()));
+            *self = Self::find(&self.profile).filter(|_| began.elapsed() < PATIENCE).ok_or(silent)?;
+        }
+    }
+
+    fn ask_for_ticket(&self) -> io::Result<Option<String>> {
+        let (host, token, mut response) = (self.address, self.token.expose(), String::new());
+        let mut stream = TcpStream::connect_timeout(&host, PATIENCE)?;
+        stream.set_read_timeout(Some(PATIENCE))?;
+        write!(stream, "POST /ticket HTTP/1.0\r\nHost: {host}\r\nAuthorization: Bearer {token}\r\n\r\n")?;
+        stream.take(LONGEST_RESPONSE).read_to_string(&mut response)?;
+        match response.split(' ').nth(1).zip(response.split_once("\r\n\r\n")) {
+            Some(("200", (_, ticket))) => Ok(Some(ticket.to_owned())),
+            Some(("404" | "405", _)) => Ok(None),
+            _ => Err(io::Error::other(response.lines().next().unwrap_or("no response"))),
+        }
+    }
+}

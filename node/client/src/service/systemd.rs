@@ -1,0 +1,80 @@
+//! Starting at login by a user unit of systemd. `launchd` and `registry` have the same functions. They all block.
+
+use std::path::PathBuf;
+
+use super::entry::Entry;
+use super::{failed, folder, unicode, unix};
+use crate::rpc::Problem;
+
+fn unit(entry: &Entry) -> String {
+    format!("{}.service", entry.name)
+}
+
+fn path(entry: &Entry) -> Result<PathBuf, Problem> {
+    let given = std::env::var_os("XDG_CONFIG_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
+    let config = given.map_or_else(|| unix::home().map(|home| home.join(".config")), Ok)?;
+    Ok(config.join("systemd/user").join(unit(entry)))
+}
+
+fn systemctl(arguments: &[&str]) -> Result<(), Problem> {
+    unix::run("systemctl", &[&["--user"], arguments].concat()).map(drop)
+}
+
+fn session() -> Result<(), Problem> {
+    systemctl(&["show", "--property=Version"]).map_err(|why| {
+        failed(format!(
+            "DistributedChat cannot set itself to start at login here. Add `distchat service start` to your desktop's \
+             startup programs instead. If you have switched users with sudo or su, log in directly and try again. \
+             Cause: no systemd session ({why})"
+        ))
+    })
+}
+
+/// Returns where the entry is, if it exists.
+pub(super) fn find(entry: &Entry) -> Result<Option<String>, Problem> {
+    Ok(unix::find(&path(entry)?))
+}
+
+/// Fails if the system will not start an entry that exists.
+pub(super) fn check(entry: &Entry) -> Result<(), Problem> {
+    systemctl(&["is-enabled", &unit(entry)]).map_err(|why| failed(format!("systemd does not have it enabled ({why})")))
+}
+
+/// Fails if it is known that the entry cannot be added. Changes nothing.
+pub(super) fn prepare(entry: &Entry) -> Result<(), Problem> {
+    unix::check_own(&path(entry)?).and_then(|()| session())
+}
+
+pub(super) fn add(entry: &Entry) -> Result<(), Problem> {
+    let path = path(entry)?;
+    unix::write(&path, entry)?;
+    // By its path, because systemd may have another XDG_CONFIG_HOME.
+    systemctl(&["enable", &unicode(&path)?])?;
+    systemctl(&["daemon-reload"])
+}
+
+/// A program that runs goes on.
+pub(super) fn remove(entry: &Entry) -> Result<(), Problem> {
+    let path = path(entry)?;
+    unix::check_own(&path)?;
+    let is_known = path.exists() && session().is_ok();
+    if is_known {
+        systemctl(&["disable", &unit(entry)])?;
+    }
+    folder::delete(&path.with_file_name("default.target.wants").join(unit(entry)))?;
+    folder::delete(&path)?;
+    if is_known { systemctl(&["daemon-reload"]) } else { Ok(()) }
+}
+
+/// Has the system start the entry now. `None` on a system that cannot.
+pub(super) fn start(entry: &Entry) -> Option<Result<(), Problem>> {
+    Some(systemctl(&["restart", &unit(entry)]))
+}
+
+/// Keeps the system from restarting a program that has failed, and has it forget such failures.
+pub(super) fn halt(entry: &Entry) {
+    if matches!(find(entry), Ok(Some(_))) {
+        // These fail if systemd does not run the unit. The caller checks that the program ends.
+        let _ = ["stop", "reset-failed"].map(|verb| systemctl(&[verb, &unit(entry)]));
+    }
+}

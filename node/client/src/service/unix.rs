@@ -1,0 +1,43 @@
+//! What systemd and launchd have in common: an entry is a file, and a tool controls it. Everything here blocks.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use super::entry::{Entry, MARK};
+use super::{failed, folder, unusable};
+use crate::rpc::Problem;
+use crate::system::System;
+
+pub(super) fn home() -> Result<PathBuf, Problem> {
+    std::env::home_dir().filter(|home| home.is_absolute()).ok_or_else(|| failed("there is no home folder: set HOME"))
+}
+
+pub(super) fn find(path: &Path) -> Option<String> {
+    path.exists().then(|| path.display().to_string())
+}
+
+/// Fails if the user has put a file of their own in the entry's place.
+pub(super) fn check_own(path: &Path) -> Result<(), Problem> {
+    if path.exists() && !fs::read_to_string(path).map_err(unusable(path))?.contains(MARK) {
+        return Err(failed(format!("{} was not written by distchat, and stays: move it away first", path.display())));
+    }
+    Ok(())
+}
+
+pub(super) fn write(path: &Path, entry: &Entry) -> Result<(), Problem> {
+    check_own(path)?;
+    fs::create_dir_all(path.parent().unwrap_or(path)).map_err(unusable(path))?;
+    folder::replace(path, &entry.text(System::CURRENT)?)
+}
+
+/// Runs a tool, and returns its output.
+pub(super) fn run(tool: &str, arguments: &[&str]) -> Result<String, Problem> {
+    let output = Command::new(tool).args(arguments).output().map_err(|error| failed(format!("{tool}: {error}")))?;
+    let [out, error] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    if output.status.success() {
+        return Ok(out.into_owned());
+    }
+    let said = Vec::from_iter(error.lines().chain(out.lines())).join(" ");
+    Err(failed(format!("{tool}: {}", if said.is_empty() { output.status.to_string() } else { said })))
+}

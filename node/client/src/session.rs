@@ -1,0 +1,150 @@
+//! How a front end begins and ends: opening the rooms, and waiting until others have its messages.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use distchat_node::{ProfileState, RoomInfo, RoomName};
+
+use super::execute::{self, Outcome};
+use super::private::via::mailbox;
+use super::report::Report;
+use super::rpc::Client;
+use super::{private, profile};
+
+/// How often to check whether the messages have reached somebody.
+const DELIVERY: Duration = Duration::from_millis(50);
+/// How many rooms are asked about their messages at once.
+const ASKED_AT_ONCE: usize = 64;
+
+/// How long a direct message may take to reach its addressee before it is sealed at the end.
+const DIRECT: Duration = Duration::from_millis(1500);
+
+/// The options that all chats have.
+#[derive(Clone, Debug)]
+pub struct Options {
+    pub rooms: Vec<RoomName>,
+    /// Whether the user has named the rooms for this run.
+    pub rooms_are_given: bool,
+    /// The nick that was given for this run.
+    pub nick: Option<String>,
+    /// How long to wait at the end until others have the messages.
+    pub linger: Duration,
+    /// Where files are saved, if not in the usual folder.
+    pub download_dir: Option<PathBuf>,
+    /// Whether a script gets what is written in conversations that are not accepted yet.
+    pub requests: bool,
+    /// A notice that another process's node is used.
+    pub attached: Option<String>,
+    /// What a person is told in its place, if that process is a chat, too.
+    pub second_window: Option<String>,
+}
+
+impl Options {
+    /// Returns the rooms in which a person begins: those given, or else those joined, or else the default ones.
+    pub fn first_rooms(&self, state: &ProfileState) -> Vec<RoomName> {
+        if self.rooms_are_given || state.joined.is_empty() { self.rooms.clone() } else { state.joined.clone() }
+    }
+}
+
+/// Opens rooms. The first one becomes the current room. `nick` is used in all open rooms, and a person's in later ones, too.
+pub async fn open(node: Client, rooms: Vec<RoomName>, nick: Option<String>, is_person: bool) -> Outcome {
+    let mut outcome = Outcome::default();
+    for name in rooms {
+        // There is no event for a room that another program has already opened.
+        outcome.reports.extend(node.room_info(&name).map(Report::Switched));
+        match node.open_room(&name).await {
+            Ok(_) => {
+                outcome.current.get_or_insert(name);
+            }
+            Err(error) => {
+                outcome.failure.get_or_insert_with(|| format!("no room could be opened: {error}"));
+                outcome.reports.push(error.into());
+            }
+        }
+    }
+    if outcome.current.is_some() {
+        outcome.failure = None;
+    }
+    if let Some(nick) = nick {
+        let mut rooms = node.rooms();
+        // A name is a message that stays in the room for good, so it should not be repeated.
+        rooms.retain(|room| room.nick.as_ref() != Some(&nick));
+        outcome
+            .reports
+            .extend(profile::set_nick(&node, rooms, &nick, is_person).await.unwrap_or_else(|why| vec![why.into()]));
+        outcome.nick = Some(nick).filter(|_| !is_person);
+    }
+    outcome
+}
+
+/// Who must have the messages before a program leaves.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Keeper {
+    /// Relays do not matter, because the room is public.
+    Peer,
+    /// A member, and the relay if there is one.
+    Member,
+    /// The room's relay is enough, while no member is connected.
+    MemberOrRelay,
+}
+
+/// Gives other nodes and relays this long to get all messages that were written here.
+pub async fn linger(node: Client, time: Duration, keeper: Keeper) {
+    let delivered = async {
+        while !is_kept(&node, keeper).await {
+            tokio::time::sleep(DELIVERY).await;
+        }
+    };
+    // Either way, the messages are on disk, and are sent when this profile runs again.
+    let _ = tokio::time::timeout(time, handing_over(&node, time, delivered)).await;
+}
+
+/// Waits for something that takes at most `time`. If the node ends with this program, direct messages that are not
+/// delivered soon are sealed meanwhile, early enough for others to fetch the envelopes.
+pub async fn handing_over<T>(node: &Client, time: Duration, waiting: impl Future<Output = T>) -> T {
+    let hand_over = async {
+        tokio::time::sleep(DIRECT.min(time / 2)).await;
+        if node.attached_to().is_none()
+            && let Err(problem) = node.hand_over().await
+        {
+            tracing::warn!(%problem, "direct messages stay here until the next start");
+        }
+        std::future::pending().await
+    };
+    tokio::select! {
+        done = waiting => done,
+        never = hand_over => never,
+    }
+}
+
+/// Opens the first rooms of a chat, and reports the requests and invitations that wait.
+pub async fn begin(node: Client, rooms: Vec<RoomName>, nick: Option<String>, is_person: bool) -> Outcome {
+    let mut outcome = open(node.clone(), rooms, nick, is_person).await;
+    outcome.reports.extend(outcome.current.as_ref().and_then(|room| execute::namesake_notice(&node, room)));
+    outcome.reports.extend(private::waiting(&node).await.into_iter().map(Report::Private));
+    outcome
+}
+
+async fn is_kept(node: &Client, keeper: Keeper) -> bool {
+    let relays = if keeper == Keeper::Peer { Vec::new() } else { node.relays().await.unwrap_or_default() };
+    let is_at_relay = |info: &RoomInfo| {
+        let has_it = relays.iter().any(|relay| relay.room == info.name && relay.is_deposited);
+        has_it && info.peers == 0 && keeper == Keeper::MemberOrRelay
+    };
+    let others = node.rooms().into_iter().filter(|info| !is_at_relay(info)).collect();
+    // Only its author deposits a message, so a member who has it does not replace the relay.
+    is_delivered(node, others).await && !relays.iter().any(mailbox::is_depositing)
+}
+
+/// Whether others have the messages that were written in these rooms. Has them request receipts from their peers.
+pub async fn is_delivered(node: &Client, rooms: Vec<RoomInfo>) -> bool {
+    let mut all = true;
+    // One by one, each room would wake a thread. Through a socket, so many at once would hold up other requests.
+    for some in rooms.chunks(if node.attached_to().is_none() { ASKED_AT_ONCE } else { 1 }) {
+        let some: Vec<_> = some.iter().filter_map(|info| node.room(&info.name)).collect();
+        let asking: Vec<_> = some.iter().map(|room| room.delivered()).collect();
+        // A room that cannot answer now may come back.
+        all &= futures::future::join_all(asking).await.into_iter().all(|answer| answer.unwrap_or(false));
+    }
+    all
+}

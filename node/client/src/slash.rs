@@ -1,0 +1,714 @@
+//! Parses the lines that a user types.
+
+use std::borrow::Cow;
+
+use distchat_node::{Key, Lifetime, Line, LinkCode, Multiaddr, NotifyLevel, Page, Post, RelayAddress, RoomName, Trust};
+
+use super::{
+    address, devices, emoji, files, homes,
+    private::{
+        Action,
+        invitees::Invitees,
+        moving::Moving,
+        secret,
+        via::{self, Via},
+    },
+    question::room_name,
+    rpc::Problem,
+};
+
+/// How many messages `/history` shows by default.
+pub const HISTORY: usize = 50;
+/// The most messages that `/history` shows: they are all held in memory.
+const MAX_HISTORY: usize = 1_000_000;
+
+/// How many lines are searched at once for the target of a post.
+pub const LOOK_BACK: usize = 200;
+
+/// A command: how it is typed, what it does, and how its argument is parsed.
+pub struct Slash {
+    pub usage: &'static str,
+    pub help: &'static str,
+    parse: Parser,
+}
+
+type Parser = fn(Argument<'_>) -> Result<Command, String>;
+
+const fn slash(usage: &'static str, help: &'static str, parse: Parser) -> Slash {
+    Slash { usage, help, parse }
+}
+
+/// Stands for the message that a post is about, until the front end has chosen it.
+const TARGET: Key = Key::MIN;
+
+/// All commands, for parsing, help and completion.
+pub const COMMANDS: &[Slash] = &[
+    slash("/join ROOM", "open a room, or switch to it if it is open", |arg| {
+        let text = arg.given("the name of a room")?;
+        Ok(
+            if via::invitation::names_relay(text)
+                || via::invitation::to_team(text) != Ok(None)
+                || room(text)?.is_secret()
+            {
+                Command::Private(Action::Accept(Some(arg.text.to_owned().into())))
+            } else {
+                Command::Join(room(text)?)
+            },
+        )
+    }),
+    slash("/leave [ROOM]", "leave a room; its history is kept", |arg| {
+        arg.optional().map(room).transpose().map(Command::Leave)
+    }),
+    slash("/me ACTION", "say what you do: `/me waves` shows `* ana waves`", |arg| {
+        Ok(Command::Post(Post::Action { text: arg.given("an action")?.into() }))
+    }),
+    slash("/reply TEXT", "reply to the selected message, or the latest by others", |arg| {
+        Ok(Command::Post(Post::Reply { to: TARGET, text: arg.given("a text")?.into() }))
+    }),
+    slash("/react EMOJI", "react to a message; without EMOJI, undo the reaction", |arg| {
+        Ok(Command::Post(Post::Reaction { to: TARGET, emoji: emoji::expand(arg.text) }))
+    }),
+    slash("/edit TEXT", "change the selected message, or your latest", |arg| {
+        Ok(Command::Post(Post::Edit { to: TARGET, text: arg.text.into() }))
+    }),
+    slash("/delete", "delete the selected message, or your latest", |arg| {
+        arg.none(Command::Post(Post::Retraction { to: TARGET }))
+    }),
+    slash("/pin", "pin the selected message, or the latest, for everybody", |arg| {
+        arg.none(Command::Post(Post::Pin { to: TARGET, pinned: true }))
+    }),
+    slash("/unpin", "unpin the selected message, or the latest pinned one", |arg| {
+        arg.none(Command::Post(Post::Pin { to: TARGET, pinned: false }))
+    }),
+    slash("/pins", "list the pinned messages of the room", |arg| arg.none(Command::Lines(Page::Pinned))),
+    slash("/thread [ID]", "show the thread of the selected message, or the latest", |arg| {
+        arg.id().map(Command::Thread)
+    }),
+    slash("/inbox [read]", "list what concerns you in all rooms; or mark it read", |arg| match arg.text {
+        "" => Ok(Command::Inbox),
+        "read" => Ok(Command::ReadInbox),
+        other => Err(format!("`{other}` is not `read`")),
+    }),
+    slash("/unread [ID]", "mark as unread from the selected or latest message", |arg| arg.id().map(Command::Unread)),
+    slash("/notify [LEVEL]", "what notifies you in this room: all, mentions or none", |arg| {
+        Ok(Command::Notify(match &*arg.text.to_ascii_lowercase() {
+            "" => None,
+            "all" => Some(NotifyLevel::All),
+            "mentions" => Some(NotifyLevel::Mentions),
+            "none" => Some(NotifyLevel::None),
+            _ => return Err(format!("`{}` is not all, mentions or none", arg.text)),
+        }))
+    }),
+    slash("/msg WHO [TEXT]", "write to one person, by name or key; or to `me`", |arg| {
+        let (who, text) = arg.given("a name or a key")?.split_once(char::is_whitespace).unwrap_or((arg.text, ""));
+        let to = RoomName::direct(who).map_err(|error| error.to_string())?;
+        let text = text.trim_start().to_owned();
+        Ok(if text.is_empty() { Command::Join(to) } else { Command::Private(Action::Message { to, text }) })
+    }),
+    slash("/share PATH", "share files or a folder; a caption may follow", |arg| {
+        Ok(Command::File(files::Action::Share(arg.given("a path")?.into())))
+    }),
+    slash("/get [NAME]", "save files: these, --all, the selected or newest", |arg| {
+        Ok(Command::File(files::Action::Get(arg.optional().map(Into::into))))
+    }),
+    slash("/cancel [NAME]", "stop a download, or all transfers in this room", |arg| {
+        Ok(Command::File(files::Action::Cancel(arg.optional().map(Into::into))))
+    }),
+    slash("/files", "list the files of the room", |arg| arg.none(Command::File(files::Action::List))),
+    slash("/topic [TEXT]", "show or set the room's topic; `/topic -` removes it", |arg| {
+        let set = |text: &str| Command::Post(Post::Topic { text: if text == "-" { "" } else { text }.into() });
+        Ok(arg.optional().map_or(Command::Topic, set))
+    }),
+    slash("/search WORDS", "find messages; narrow by in: from: since: until:", |arg| {
+        Ok(Command::Search(arg.given("words")?.into()))
+    }),
+    slash("/who", "list the members of the room, online or not", |arg| arg.none(Command::Who)),
+    slash("/mute [WHO]", "mute a member, by name or key; or list who is muted", |arg| {
+        Ok(Command::Mute(arg.optional().map(Into::into)))
+    }),
+    slash("/unmute WHO", "show a muted member's messages again", |arg| {
+        Ok(Command::Unmute(arg.given("a name or a key")?.into()))
+    }),
+    slash("/team [COMMAND]", "list teams; or create, room, invite, remove, members", |arg| {
+        super::team::Action::parse(arg.text).map(|action| Command::Team(action.into()))
+    }),
+    slash("/private LABEL", "make a private room; add --keep 7d, --via ADDRESS", |arg| {
+        let (rest, relay) = without_relay(arg.given("a label")?)?;
+        let (label, lifetime) = label_and_lifetime(&rest)?;
+        Ok(Command::Private(Action::Create(room(label)?, lifetime, relay)))
+    }),
+    slash("/invite [WHO...]", "invite to this private room, or show the invitation", |arg| {
+        Ok(Command::Private(Action::Invite(arg.optional().map(|text| Invitees::Typed(text.into())))))
+    }),
+    slash("/accept [WHO]", "accept an invitation or a request; or paste one", |arg| {
+        Ok(Command::Private(Action::Accept(arg.optional().map(|text| text.to_owned().into()))))
+    }),
+    slash("/decline [WHO]", "decline an invitation; its room's label may follow", |arg| {
+        Ok(Command::Private(Action::Decline(arg.optional().map(|text| text.to_owned().into()))))
+    }),
+    slash("/remove WHO", "remove somebody: shows who stays; add `yes` to do it", |arg| {
+        let mut who: Vec<String> = arg.given("a name or a key")?.split_whitespace().map(Into::into).collect();
+        let confirmed = who.len() > 1 && who.pop_if(|last| last == "yes").is_some();
+        Ok(Command::Private(Action::Remove { who, confirmed }))
+    }),
+    slash("/move LABEL", "move to a new private room; add with or without WHO", |arg| {
+        Moving::parse(arg.given("a label")?).map(|moving| Command::Private(Action::Move(moving)))
+    }),
+    slash("/via [ADDRESS]", "show or set this private room's relay; or yes, no, off", |arg| {
+        let (first, rest) = arg.text.split_once(char::is_whitespace).unwrap_or((arg.text, ""));
+        let (named, text) = if first.starts_with("p/") { (Some(room(first)?), rest) } else { (None, arg.text) };
+        Ok(Command::Private(Action::Via(named, Via::parse(text)?)))
+    }),
+    slash("/dismiss", "stay in this room, though others moved to a new one", |arg| {
+        arg.none(Command::Private(Action::Dismiss))
+    }),
+    slash("/here [new|list|drop]", "trust this network, or open a new room for it", |arg| {
+        if arg.text.eq_ignore_ascii_case("new") {
+            return Ok(Command::NewRoomHere);
+        }
+        homes::Action::parse(arg.text).map(Command::Home)
+    }),
+    slash("/admit WHO", "let in somebody who is waiting for your approval", |arg| {
+        Ok(Command::Home(homes::Action::Admit(arg.given("a name or a key")?.into())))
+    }),
+    slash("/contacts", "list your contacts, requests and invitations", |arg| {
+        arg.none(Command::Private(Action::Contacts))
+    }),
+    slash("/verify WHO", "show a code to compare in person; then add yes or no", |arg| {
+        let (who, trust) = match arg.given("a name or a key")?.rsplit_once(' ') {
+            Some((who, "yes")) => (who, Some(Trust::Verified)),
+            Some((who, "no")) => (who, Some(Trust::Mismatch)),
+            _ => (arg.text, None),
+        };
+        Ok(Command::Private(Action::Verify(who.into(), trust)))
+    }),
+    slash("/rebind NAME KEY", "use the new key of somebody who reinstalled", |arg| {
+        let (name, key) = arg.given("a name")?.rsplit_once(char::is_whitespace).ok_or("the new key is missing")?;
+        Ok(Command::Private(Action::Rebind { name: name.trim().into(), key: key.into() }))
+    }),
+    slash("/block WHO", "refuse somebody's direct messages", |arg| {
+        Ok(Command::Private(Action::Block(arg.given("a name or a key")?.into())))
+    }),
+    slash("/unblock WHO", "allow somebody's direct messages again", |arg| {
+        Ok(Command::Private(Action::Unblock(arg.given("a name or a key")?.into())))
+    }),
+    slash("/devices", "list your devices, and copies of this profile", |arg| {
+        devices::Action::parse(arg.text).map(Command::Device)
+    }),
+    slash("/link [yes|no]", "link another device of yours; then answer yes or no", |arg| {
+        devices::Action::parse_link(arg.text).map(Command::Device)
+    }),
+    slash("/retire", "what to do if a device is lost", |_| {
+        let how = "To go ahead, stop everything that uses this profile, and run `distchat retire`.";
+        Ok(Command::Explain(format!("{} {how}", devices::RETIRING.lines().next().unwrap_or_default())))
+    }),
+    slash("/rooms", "list the open rooms", |arg| arg.none(Command::Rooms)),
+    slash("/usage", "show what each room takes on disk, and who wrote it", |arg| arg.none(Command::Usage)),
+    slash("/peers", "list the connected computers", |arg| arg.none(Command::Peers)),
+    slash("/counters", "show network counters: received, dropped, refused", |arg| arg.none(Command::Counters)),
+    slash("/connect ADDR", "connect to HOST or HOST:PORT, and remember it", |arg| {
+        address::remote(arg.given("an address")?).map(Command::Connect)
+    }),
+    slash("/addresses", "list the remembered addresses", |arg| arg.none(Command::Addresses)),
+    slash("/forget ADDR", "forget an address, and stop connecting to it", |arg| {
+        let text = arg.given("an address")?;
+        if text.starts_with("p/") || text.starts_with("dm/") || text.contains("--from") {
+            return Err(
+                "/forget takes an address; `distchat forget ROOM` in a shell deletes a room's messages".to_owned()
+            );
+        }
+        address::remote(text).map(Command::Forget)
+    }),
+    slash("/history [N]", "show the newest N messages of the room (default: 50)", |arg| {
+        let newest = arg.optional().map_or(Ok(HISTORY), str::parse);
+        let newest = newest.map_err(|_| format!("`{}` is not a number of messages", arg.text))?;
+        Ok(Command::Lines(Page::Newest(newest.min(MAX_HISTORY))))
+    }),
+    slash("/fingerprint", "show a code that matches if histories are the same", |arg| arg.none(Command::Fingerprint)),
+    slash("/nick NAME", "change the name shown beside your messages", |arg| {
+        Ok(Command::Nick(arg.given("a name")?.into()))
+    }),
+    slash("/typing [on|off]", "show or hide who is typing, including you", |arg| {
+        match &*arg.text.to_ascii_lowercase() {
+            "" => Ok(Command::Typing(None)),
+            word @ ("on" | "off") => Ok(Command::Typing(Some(word == "on"))),
+            _ => Err(format!("`{}` is neither on nor off", arg.text)),
+        }
+    }),
+    slash("/crash [ROOM]", "crash a room on purpose, to see it restart", |arg| {
+        arg.optional().map(room).transpose().map(Command::Crash)
+    }),
+    slash("/restart [ROOM]", "restart a room that has failed", |arg| {
+        arg.optional().map(room).transpose().map(Command::Restart)
+    }),
+    slash("/help [COMMAND]", "this list, or what one command does", |arg| {
+        let Some(name) = arg.optional().map(|name| format!("/{}", name.trim_start_matches('/'))) else {
+            return Ok(Command::Help);
+        };
+        let slash = Slash::named(&name).ok_or_else(|| format!("there is no command {name}"))?;
+        Ok(Command::Explain(format!("{}: {}", slash.usage, slash.help)))
+    }),
+    slash("/quit", "leave the chat", |arg| arg.none(Command::Quit)),
+];
+
+/// The names that people know from other chats.
+const ALIASES: &[(&str, &str)] = &[
+    ("/j", "/join"),
+    ("/part", "/leave"),
+    ("/close", "/leave"),
+    ("/exit", "/quit"),
+    ("/names", "/who"),
+    ("/ignore", "/mute"),
+    ("/query", "/msg"),
+    ("/dm", "/msg"),
+    ("/upload", "/share"),
+    ("/save", "/get"),
+    ("/?", "/help"),
+];
+
+impl Slash {
+    /// Returns the command with this name, which begins with its slash.
+    pub fn named(name: &str) -> Option<&'static Self> {
+        let name = ALIASES.iter().find(|(alias, _)| alias.eq_ignore_ascii_case(name)).map_or(name, |(_, name)| name);
+        COMMANDS.iter().find(|slash| slash.name().eq_ignore_ascii_case(name))
+    }
+
+    pub fn name(&self) -> &'static str {
+        self.usage.split(' ').next().unwrap_or(self.usage)
+    }
+
+    pub fn takes_room(&self) -> bool {
+        self.usage.contains("ROOM")
+    }
+}
+
+/// What follows a command's name.
+struct Argument<'a> {
+    name: &'a str,
+    text: &'a str,
+}
+
+impl<'a> Argument<'a> {
+    fn optional(&self) -> Option<&'a str> {
+        Some(self.text).filter(|text| !text.is_empty())
+    }
+
+    fn given(&self, what: &str) -> Result<&'a str, String> {
+        self.optional().ok_or_else(|| format!("{} needs {what}", self.name))
+    }
+
+    fn id(&self) -> Result<Option<String>, String> {
+        match self.optional() {
+            Some(id) if id.len() < 4 || !id.bytes().all(|digit| digit.is_ascii_hexdigit()) => {
+                Err(format!("`{id}` is not 4 or more digits of a message's id"))
+            }
+            id => Ok(id.map(str::to_ascii_lowercase)),
+        }
+    }
+
+    fn none(&self, command: Command) -> Result<Command, String> {
+        if self.text.is_empty() { Ok(command) } else { Err(format!("{} takes no arguments", self.name)) }
+    }
+}
+
+fn room(text: &str) -> Result<RoomName, String> {
+    RoomName::parse_local(text).map_err(|error| error.to_string())
+}
+
+/// Takes `--via ADDRESS` out of a text.
+fn without_relay(text: &str) -> Result<(String, Option<Box<RelayAddress>>), String> {
+    let mut words: Vec<&str> =
+        text.split(|c: char| c.is_whitespace() || c == '=').filter(|word| !word.is_empty()).collect();
+    let is_via = |word: &&str| word.trim_start_matches(['-', '–', '—']).eq_ignore_ascii_case("via");
+    // A room may be called `via`.
+    let Some(at) = words.iter().rposition(is_via).filter(|at| *at > 0 || !text.starts_with(['v', 'V'])) else {
+        return Ok((text.to_owned(), None));
+    };
+    let relay = via::address(words.get(at + 1).ok_or("--via needs a relay's address")?)?;
+    words.drain(at..=at + 1);
+    Ok((words.join(" "), Some(relay)))
+}
+
+/// Reads `LABEL --keep TIME`, in either order. Phones make a dash of two hyphens.
+fn label_and_lifetime(text: &str) -> Result<(&str, Option<Lifetime>), String> {
+    let words: Vec<&str> =
+        text.split(|c: char| c.is_whitespace() || c == '=').filter(|word| !word.is_empty()).collect();
+    let is_keep = |word: &&str| word.trim_start_matches(['-', '–', '—']).eq_ignore_ascii_case("keep");
+    let (label, time) = match &words[..] {
+        [label, keep, time @ ..] if is_keep(keep) => (*label, time),
+        [keep, time @ .., label] if is_keep(keep) && !time.is_empty() => (*label, time),
+        [keep, ..] if is_keep(keep) && keep.len() > 4 => return Err("--keep needs a time, and a label".to_owned()),
+        _ => return Ok((text, None)),
+    };
+    Ok((label, Some(super::units::lifetime(&time.join(" "))?)))
+}
+
+/// A typed line.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Typed {
+    /// An empty line.
+    Nothing,
+    /// A message to the current room.
+    Text(String),
+    /// A command.
+    Command(Command),
+    /// An invalid command, and what is wrong with it.
+    Wrong(Problem),
+}
+
+impl Typed {
+    /// Returns what the line does, if anything.
+    pub fn command(self) -> Result<Option<Command>, Problem> {
+        match self {
+            Self::Nothing => Ok(None),
+            Self::Text(text) => Ok(Some(Command::Post(Post::text(text)))),
+            Self::Command(command) => Ok(Some(command)),
+            Self::Wrong(problem) => Err(problem),
+        }
+    }
+}
+
+/// A command of the user.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Command {
+    Join(RoomName),
+    Leave(Option<RoomName>),
+    /// Something to write into the current room. If it is about a message, the front end sets its target.
+    Post(Post),
+    Private(Action),
+    Team(Box<super::team::Action>),
+    Home(homes::Action),
+    /// Go to a [new room](homes::new_room) for the people on this network.
+    NewRoomHere,
+    Device(devices::Action),
+    File(files::Action),
+    /// Show the topic.
+    Topic,
+    Search(String),
+    Inbox,
+    ReadInbox,
+    /// Show the thread of the line whose id begins so, or else the latest thread.
+    Thread(Option<String>),
+    /// Mark the room as unread from the line whose id begins so, or else from the latest by others.
+    Unread(Option<String>),
+    /// Set what notifies the user in the room, or say how it is.
+    Notify(Option<NotifyLevel>),
+    Who,
+    Mute(Option<String>),
+    Unmute(String),
+    Rooms,
+    Usage,
+    Peers,
+    Counters,
+    Connect(Multiaddr),
+    Addresses,
+    Forget(Multiaddr),
+    Lines(Page),
+    Fingerprint,
+    Nick(String),
+    /// Turn the signs of typing on or off, or say how they are.
+    Typing(Option<bool>),
+    Crash(Option<RoomName>),
+    Restart(Option<RoomName>),
+    Help,
+    /// Show the help of one command.
+    Explain(String),
+    Quit,
+}
+
+impl Command {
+    /// Whether this gives the current room's readers something new, or new company.
+    pub fn is_for_readers(&self) -> bool {
+        match self {
+            Self::Post(post) => !matches!(post, Post::Retraction { .. } | Post::Reaction { .. }),
+            Self::Private(action) => matches!(action, Action::Invite(_) | Action::Remove { confirmed: true, .. }),
+            command => matches!(command, Self::File(files::Action::Share(_))),
+        }
+    }
+
+    /// Whether this changes something in the current room.
+    pub fn acts_here(&self) -> bool {
+        matches!(
+            self,
+            Self::Post(_)
+                | Self::Leave(None)
+                | Self::Home(homes::Action::Add { .. } | homes::Action::Admit(_))
+                | Self::File(files::Action::Share(_))
+                | Self::Private(Action::Invite(Some(_)) | Action::Remove { confirmed: true, .. })
+                | Self::Private(Action::Via(None, Via::Set(_) | Via::Answer { .. }))
+                | Self::Private(Action::Move(Moving { confirmed: true, .. }))
+        )
+    }
+}
+
+/// Parses a line of the full-screen chat, where `// comment` is meant as written. A script that doubles the slash of
+/// `/ text` sends the same, so line mode cannot make this exception.
+pub fn read_typed(line: String) -> Typed {
+    let is_comment = line.starts_with("//") && line.trim_start_matches('/').starts_with([' ', '\t', '!']);
+    if is_comment { Typed::Text(line) } else { read(line) }
+}
+
+/// Parses a line. One that starts with a slash is a command, unless it looks like a path. Two slashes stand for one.
+pub fn read(line: String) -> Typed {
+    let Some(rest) = line.strip_prefix('/') else {
+        return if line.is_empty() { Typed::Nothing } else { Typed::Text(line) };
+    };
+    if rest.starts_with('/') {
+        return Typed::Text(rest.to_owned());
+    }
+    let rest = &*spaced(rest);
+    let word = rest.split(char::is_whitespace).next().unwrap_or_default();
+    if word.contains(|c: char| !c.is_ascii_alphabetic() && c != '?') || word.is_empty() && !rest.trim().is_empty() {
+        return Typed::Text(line);
+    }
+    parse(rest).map_or_else(Typed::Wrong, Typed::Command)
+}
+
+/// Puts back the space that `joinp/team` lacks. Without it, the line would pass for a path.
+pub(crate) fn spaced(command: &str) -> Cow<'_, str> {
+    match command.strip_prefix("join").filter(|room| room.starts_with("p/") || room.starts_with("dm/")) {
+        Some(room) => format!("join {room}").into(),
+        None => command.into(),
+    }
+}
+
+fn parse(text: &str) -> Result<Command, Problem> {
+    let (word, rest) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
+    let name = format!("/{}", word.to_ascii_lowercase());
+    let Some(slash) = Slash::named(&name) else {
+        let message = format!("there is no command {name}; /help lists them, and // starts a message with a slash");
+        return Err(Problem::new("unknown-command", message));
+    };
+    let parsed = (slash.parse)(Argument { name: &name, text: rest.trim() });
+    parsed.map_err(|why| {
+        let offer = room_name::corrected(&format!("/{text}")).map(|(name, _)| format!("; try {name}"));
+        Problem::new("usage", format!("{why}{}; usage: {}", offer.unwrap_or_default(), slash.usage))
+    })
+}
+
+/// Whether a line has an invitation, a relay's address or a link code in it, perhaps with a typo. Such a line is not remembered.
+pub fn has_secret(line: &str) -> bool {
+    let is_accept = line.to_ascii_lowercase().starts_with("/accept") && secret::is_meant(line);
+    is_accept
+        || secret::has_token(line)
+        || secret::find(line).is_some()
+        || secret::has_digits(line)
+        || LinkCode::find(line).is_some()
+}
+
+/// Returns the target of a post, if it has yet to be chosen.
+pub fn open_target(post: &mut Post) -> Option<&mut Key> {
+    post.target_mut().filter(|target| **target == TARGET)
+}
+
+/// Whether the user can edit or delete a line that they have chosen. It may be their bot's.
+pub fn is_revisable(line: &Line) -> bool {
+    line.own && !line.body.is_deleted()
+}
+
+/// Which line a post is about, if the user has selected none: the newest that fits.
+pub struct DefaultTarget {
+    pub among: Page,
+    /// Whether older lines are searched, too.
+    pub(crate) looks_further: bool,
+    pub fits: fn(&Line) -> bool,
+    /// What such a line is, and the error's code if there is none.
+    pub missing: (&'static str, &'static str),
+    /// What the user is told of that line afterwards, if the post has no line of its own to show it.
+    pub done: Option<&'static str>,
+}
+
+impl DefaultTarget {
+    /// For a person, to whom their bots are somebody else.
+    pub fn of(post: &Post) -> Self {
+        let answer = Self {
+            among: Page::Newest(LOOK_BACK),
+            looks_further: false,
+            fits: |line| !line.is_by_user() && !line.future,
+            missing: ("recent message by others", "nothing-to-answer"),
+            done: None,
+        };
+        match post {
+            Post::Edit { .. } | Post::Retraction { .. } => Self {
+                looks_further: true,
+                fits: |line| line.is_by_user() && !line.body.is_deleted(),
+                missing: ("message of yours that is not deleted", "nothing-to-change"),
+                done: Some(if matches!(post, Post::Edit { .. }) { "changed" } else { "deleted" }),
+                ..answer
+            },
+            Post::Pin { pinned: true, .. } => Self {
+                looks_further: true,
+                fits: |line| !line.body.is_deleted() && !line.future,
+                missing: ("message that can be pinned", "nothing-to-change"),
+                done: Some("pinned"),
+                ..answer
+            },
+            Post::Pin { pinned: false, .. } => Self {
+                among: Page::Pinned,
+                fits: |line| line.pinned,
+                missing: ("message that is pinned", "nothing-to-change"),
+                done: Some("unpinned"),
+                ..answer
+            },
+            _ => answer,
+        }
+    }
+
+    /// A script may be the bot itself, so it must not skip a bot's line and change an earlier one.
+    pub(crate) fn of_script(post: &Post) -> Self {
+        let of_person = Self::of(post);
+        if post.is_revision() { Self { fits: is_revisable, ..of_person } } else { of_person }
+    }
+}
+
+/// Replaces each `:name:` in a post that was not typed as one line.
+pub fn with_emoji(mut post: Post) -> Post {
+    if let Post::Text { text }
+    | Post::Action { text }
+    | Post::Reply { text, .. }
+    | Post::Edit { text, .. }
+    | Post::Reaction { emoji: text, .. } = &mut post
+    {
+        *text = emoji::expand(text);
+    }
+    post
+}
+
+/// Returns the line that a user types for a post.
+pub fn line(post: &Post) -> String {
+    match post {
+        Post::Text { text } if text.starts_with('/') && read_typed(text.clone()) != Typed::Text(text.clone()) => {
+            format!("/{text}")
+        }
+        Post::Text { text } => text.clone(),
+        Post::Action { text } => format!("/me {text}"),
+        Post::Reply { text, .. } => format!("/reply {text}"),
+        Post::Reaction { emoji, .. } => format!("/react {emoji}"),
+        Post::Edit { text, .. } => format!("/edit {text}"),
+        Post::Retraction { .. } => "/delete".to_owned(),
+        Post::Pin { pinned, .. } => if *pinned { "/pin" } else { "/unpin" }.to_owned(),
+        Post::Topic { text } => format!("/topic {}", if text.is_empty() { "-" } else { text }),
+        _ => String::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn room(name: &str) -> RoomName {
+        RoomName::parse(name).unwrap()
+    }
+
+    #[test]
+    fn lines_are_messages_unless_they_start_with_a_slash() {
+        let text = |text: &str| Typed::Text(text.to_owned());
+        for (line, expect) in [
+            ("", Typed::Nothing),
+            ("hello", text("hello")),
+            (" ", text(" ")),
+            (" /join x", text(" /join x")),
+            ("//join x", text("/join x")),
+            ("///", text("//")),
+            ("//usr/bin", text("/usr/bin")),
+            ("/usr/bin is full", text("/usr/bin is full")),
+            ("/swap.img", text("/swap.img")),
+            ("// comment", text("// comment")),
+            ("/// comment", text("/// comment")),
+            ("/* comment */", text("/* comment */")),
+            ("/ is full", text("/ is full")),
+            ("/quit", Typed::Command(Command::Quit)),
+        ] {
+            assert_eq!(read_typed(line.to_owned()), expect, "{line:?}");
+        }
+        assert_eq!(read("// nick".to_owned()), text("/ nick"), "scripts double every slash at the start");
+    }
+
+    #[test]
+    fn commands_are_understood() {
+        for (line, expect) in [
+            ("join General", Command::Join(room("general"))),
+            ("JOIN   general  ", Command::Join(room("general"))),
+            ("j general", Command::Join(room("general"))),
+            ("leave", Command::Leave(None)),
+            ("part rust", Command::Leave(Some(room("rust")))),
+            ("exit", Command::Quit),
+            ("help join", Command::Explain("/join ROOM: open a room, or switch to it if it is open".into())),
+            ("react :+1:", Command::Post(Post::Reaction { to: TARGET, emoji: "👍".into() })),
+            ("me waves  at all", Command::Post(Post::Action { text: "waves  at all".into() })),
+            ("reply yes", Command::Post(Post::Reply { to: TARGET, text: "yes".into() })),
+            ("react", Command::Post(Post::Reaction { to: TARGET, emoji: String::new() })),
+            ("react 👍", Command::Post(Post::Reaction { to: TARGET, emoji: "👍".into() })),
+            ("topic", Command::Topic),
+            ("topic -", Command::Post(Post::Topic { text: String::new() })),
+            ("topic whales and ships", Command::Post(Post::Topic { text: "whales and ships".into() })),
+            ("search two words", Command::Search("two words".to_owned())),
+            ("who", Command::Who),
+            ("private team —keep 7 days", Command::Private(Action::Create(room("team"), "7d".parse().ok(), None))),
+            ("private --keep=1w team", Command::Private(Action::Create(room("team"), "7d".parse().ok(), None))),
+            ("typing", Command::Typing(None)),
+            ("typing OFF", Command::Typing(Some(false))),
+            ("mute", Command::Mute(None)),
+            ("mute ana", Command::Mute(Some("ana".to_owned()))),
+            ("unmute 0707", Command::Unmute("0707".to_owned())),
+            ("rooms", Command::Rooms),
+            ("peers ", Command::Peers),
+            ("counters", Command::Counters),
+            ("connect /ip4/10.0.0.1/tcp/1", Command::Connect("/ip4/10.0.0.1/tcp/1".parse().unwrap())),
+            ("history", Command::Lines(Page::Newest(50))),
+            ("history 0", Command::Lines(Page::Newest(0))),
+            ("history 3", Command::Lines(Page::Newest(3))),
+            ("history 18446744073709551615", Command::Lines(Page::Newest(MAX_HISTORY))),
+            ("fingerprint", Command::Fingerprint),
+            ("nick Ann of Kent", Command::Nick("Ann of Kent".to_owned())),
+            ("crash", Command::Crash(None)),
+            ("crash x", Command::Crash(Some(room("x")))),
+            ("restart\tx", Command::Restart(Some(room("x")))),
+            ("help", Command::Help),
+            ("quit", Command::Quit),
+        ] {
+            if let Command::Post(post) = &expect {
+                assert_eq!(read(super::line(post)), Typed::Command(expect.clone()), "it can be typed again");
+            }
+            assert_eq!(parse(line), Ok(expect), "{line:?}");
+        }
+    }
+
+    #[test]
+    fn invalid_command_is_explained() {
+        for (line, code, expect) in [
+            ("", "unknown-command", "/help"),
+            ("jion x", "unknown-command", "no command /jion"),
+            ("join", "usage", "usage: /join ROOM"),
+            ("join a b", "usage", "space"),
+            ("join a/b/c", "usage", "slash"),
+            ("leave a b", "usage", "usage: /leave"),
+            ("help jion", "usage", "no command /jion"),
+            ("me", "usage", "usage: /me ACTION"),
+            ("unmute", "usage", "usage: /unmute WHO"),
+            ("connect", "usage", "usage: /connect ADDR"),
+            ("connect 10.0.0:1", "usage", "/ip4/192.168.1.20"),
+            ("history x", "usage", "usage: /history [N]"),
+            ("history -1", "usage", "not a number"),
+            ("nick ", "usage", "usage: /nick NAME"),
+            ("crash a b", "usage", "space"),
+            ("private team --keep", "usage", "from 1h"),
+            ("private --keep=7d", "usage", "a label"),
+            ("forget p/team-old --from bot", "usage", "distchat forget"),
+            ("quit now", "usage", "usage: /quit"),
+        ] {
+            let complaint = parse(line).unwrap_err();
+            assert_eq!(complaint.code, code, "{line:?}");
+            assert!(complaint.message.contains(expect), "{line:?}: {}", complaint.message);
+        }
+    }
+
+    #[test]
+    fn help_lists_every_command() {
+        for Slash { usage, .. } in COMMANDS {
+            let word = usage.trim_start_matches('/').split(' ').next().unwrap();
+            let result = parse(word);
+            assert!(!result.is_err_and(|problem| problem.code == "unknown-command"), "{usage}");
+        }
+    }
+}

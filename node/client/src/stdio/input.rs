@@ -1,0 +1,287 @@
+//! Reads lines from stdin, whatever their bytes and length.
+
+use std::collections::VecDeque;
+use std::io::{ErrorKind, Read};
+
+use distchat_node::MAX_BODY;
+use tokio::sync::mpsc;
+
+use super::encoding::Decoder;
+
+const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
+/// The longest line worth keeping: a byte order mark, the slash that protects one at the start of a message, the message,
+/// and a carriage return.
+pub const LONGEST: usize = BYTE_ORDER_MARK.len() + MAX_BODY + 2;
+/// A longer line is taken for one without an end, such as that of `/dev/zero`.
+pub const ENDLESS: usize = 256 << 20;
+/// How many bytes are read at once.
+const CHUNK: usize = 16 * 1024;
+/// How many batches of lines may wait for the session. Then the reading pauses.
+const QUEUE: usize = 2;
+
+/// Something from stdin.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Input {
+    /// A line, without its end.
+    Line(String),
+    /// A line too long to be a message; none of it was kept.
+    TooLong(usize),
+    /// A line has passed this many bytes. Nothing more is read.
+    Endless(usize),
+    /// From here on, bytes that are not UTF-8 have been replaced. Said once.
+    Replaced,
+    /// Stdin cannot be read any further.
+    Broken(String),
+}
+
+/// Splits a stream of bytes into lines. Keeps nothing of a line that is too long.
+///
+/// In a text with line feeds, a lone carriage return is content. Without one in the length of a line, it ends lines.
+#[derive(Debug, Default)]
+pub struct Splitter {
+    decoder: Decoder,
+    line: Vec<u8>,
+    /// Length of the line so far, of which `line` holds all or, if it is too long, nothing.
+    length: usize,
+    /// Whether [`Input::Replaced`] has been reported.
+    replaced: bool,
+    /// The byte that ends lines, once that is known.
+    separator: Option<u8>,
+    /// The text before that.
+    start: Vec<u8>,
+}
+
+impl Splitter {
+    /// Takes more bytes, and appends the lines that they complete to `found`.
+    pub fn feed(&mut self, bytes: &[u8], found: &mut Vec<Input>) {
+        let text = self.decoder.decode(bytes, false);
+        self.split(&text, false, found);
+    }
+
+    fn split(&mut self, text: &[u8], last: bool, found: &mut Vec<Input>) {
+        let Some(separator) = self.separator else {
+            self.start.extend_from_slice(text);
+            let first = self.start.get(..=LONGEST).unwrap_or(&self.start);
+            if first.contains(&b'\n') || first.len() > LONGEST || last {
+                self.separator = Some(if first.contains(&b'\r') && !first.contains(&b'\n') { b'\r' } else { b'\n' });
+                let start = std::mem::take(&mut self.start);
+                self.split(&start, last, found);
+            }
+            return;
+        };
+        // This is much faster than splitting, which matters for long lines.
+        if !text.contains(&separator) {
+            return self.extend(text);
+        }
+        for piece in text.split_inclusive(|byte| *byte == separator) {
+            match piece.strip_suffix(&[separator]) {
+                Some(end) => {
+                    self.extend(end);
+                    self.finish(found);
+                }
+                None => self.extend(piece),
+            }
+        }
+    }
+
+    fn extend(&mut self, piece: &[u8]) {
+        self.length = self.length.saturating_add(piece.len());
+        if self.length <= LONGEST {
+            self.line.extend_from_slice(piece);
+        } else {
+            self.line.clear();
+        }
+    }
+
+    /// Ends the current line.
+    fn finish(&mut self, found: &mut Vec<Input>) {
+        let length = std::mem::take(&mut self.length);
+        let mut line = std::mem::take(&mut self.line);
+        if length > LONGEST {
+            found.push(Input::TooLong(length));
+            return;
+        }
+        while line.pop_if(|byte| *byte == b'\r').is_some() {}
+        // Files that were concatenated have one in the middle, too.
+        if line.starts_with(BYTE_ORDER_MARK) {
+            line.drain(..BYTE_ORDER_MARK.len());
+        }
+        let line = String::from_utf8(line).unwrap_or_else(|error| {
+            if !std::mem::replace(&mut self.replaced, true) {
+                found.push(Input::Replaced);
+            }
+            String::from_utf8_lossy(error.as_bytes()).into_owned()
+        });
+        found.push(Input::Line(line));
+    }
+
+    /// Ends the input, perhaps within a line.
+    pub fn end(&mut self, found: &mut Vec<Input>) {
+        let text = self.decoder.decode(&[], true);
+        self.split(&text, true, found);
+        if self.length > 0 {
+            self.finish(found);
+        }
+    }
+}
+
+/// Reads the stream until it ends, a line passes the limit, or nobody wants more.
+fn pump(mut stream: impl Read, limit: usize, lines: &mpsc::Sender<Vec<Input>>) {
+    let mut splitter = Splitter::default();
+    let mut found = Vec::new();
+    let mut bytes = vec![0; CHUNK];
+    loop {
+        let end = match stream.read(&mut bytes) {
+            Ok(0) => {
+                splitter.end(&mut found);
+                true
+            }
+            Ok(read) => {
+                splitter.feed(bytes.get(..read).unwrap_or_default(), &mut found);
+                found.extend((splitter.length > limit).then_some(Input::Endless(limit)));
+                splitter.length > limit
+            }
+            Err(error) if error.kind() == ErrorKind::Interrupted => continue,
+            Err(error) => {
+                found.push(Input::Broken(format!("stdin cannot be read: {error}")));
+                true
+            }
+        };
+        // Send all lines of a chunk at once: each send wakes the receiver.
+        let gone = !found.is_empty() && lines.blocking_send(std::mem::take(&mut found)).is_err();
+        if end || gone {
+            return;
+        }
+    }
+}
+
+/// Waits until stdin has input or has ended, and returns whether that was in time. Blocks.
+#[cfg(unix)]
+pub fn wait_for_stdin(time: Option<std::time::Duration>) -> bool {
+    use rustix::event::{PollFd, PollFlags, Timespec, poll};
+
+    let stdin = std::io::stdin();
+    let timeout = time.and_then(|time| Timespec::try_from(time).ok());
+    let ready = rustix::io::retry_on_intr(|| poll(&mut [PollFd::new(&stdin, PollFlags::IN)], timeout.as_ref()));
+    // After an error, the read tells what is wrong.
+    ready != Ok(0)
+}
+
+/// Stdin, which ends once nobody receives its lines. A read that went on would take the answer to a later question.
+struct WhileWanted<'a>(&'a mpsc::Sender<Vec<Input>>);
+
+impl Read for WhileWanted<'_> {
+    fn read(&mut self, bytes: &mut [u8]) -> std::io::Result<usize> {
+        #[cfg(unix)]
+        wait_for_stdin(None);
+        if self.0.is_closed() { Ok(0) } else { std::io::stdin().read(bytes) }
+    }
+}
+
+/// Stdin, read by a thread of its own rather than one of the runtime's: a read that never returns must not keep the
+/// program from ending.
+pub struct Stdin {
+    batches: mpsc::Receiver<Vec<Input>>,
+    batch: VecDeque<Input>,
+    ended: bool,
+}
+
+impl Stdin {
+    /// Starts reading, up to a line of more than `limit` bytes.
+    pub fn start(limit: usize) -> std::io::Result<Self> {
+        let (sender, batches) = mpsc::channel(QUEUE);
+        std::thread::Builder::new()
+            .name("stdin".to_owned())
+            .spawn(move || pump(WhileWanted(&sender), limit, &sender))?;
+        Ok(Self { batches, batch: VecDeque::new(), ended: false })
+    }
+
+    /// Waits for the next input. Returns `None` once, at the end, and after that waits for ever. Cancel safe.
+    pub async fn next(&mut self) -> Option<Input> {
+        if self.ended {
+            return std::future::pending().await;
+        }
+        if self.batch.is_empty() {
+            match self.batches.recv().await {
+                Some(batch) => self.batch = batch.into(),
+                None => self.ended = true,
+            }
+        }
+        self.batch.pop_front()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn line(text: &str) -> Input {
+        Input::Line(text.to_owned())
+    }
+
+    /// Checks what the bytes give, whatever the size of the pieces in which they arrive.
+    #[track_caller]
+    fn check(bytes: &[u8], expect: &[Input]) {
+        for size in [1, 2, 3, 7, 4096, usize::MAX] {
+            let mut splitter = Splitter::default();
+            let mut found = Vec::new();
+            for piece in bytes.chunks(size) {
+                splitter.feed(piece, &mut found);
+                assert!(splitter.line.len() <= LONGEST);
+            }
+            splitter.end(&mut found);
+            assert_eq!(found, expect, "in pieces of {size}");
+        }
+    }
+
+    #[test]
+    fn lines_are_cut() {
+        check(b"", &[]);
+        check(b"one\ntwo\n", &[line("one"), line("two")]);
+        check(b"one\r\ntwo\r\r\n\nno end", &[line("one"), line("two"), line(""), line("no end")]);
+        check("zwölf\nБ\n".as_bytes(), &[line("zwölf"), line("Б")]);
+    }
+
+    #[test]
+    fn encodings_and_line_ends_give_the_same_text() {
+        let expect = ["ab 🙂", "", "東京 ਊ", "c"].map(line);
+        for end in ["\n", "\r\n", "\r"] {
+            for mark in ["", "\u{feff}"] {
+                let text = format!("{mark}ab 🙂{end}{end}東京 ਊ{end}c{end}");
+                check(text.as_bytes(), &expect);
+                check(&text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>(), &expect);
+                check(&text.encode_utf16().flat_map(u16::to_be_bytes).collect::<Vec<_>>(), &expect);
+            }
+        }
+        check(b"a\rb\nc\n", &[line("a\rb"), line("c")]);
+        check(b"\xff\xfea\0\0\xd8", &[Input::Replaced, line("a\u{fffd}")]);
+    }
+
+    #[test]
+    fn endless_line_ends_the_reading() {
+        let (sender, mut lines) = mpsc::channel(1);
+        pump(std::io::repeat(0), LONGEST, &sender);
+        assert_eq!(lines.try_recv().unwrap(), [Input::Endless(LONGEST)]);
+    }
+
+    #[test]
+    fn invalid_utf8_is_replaced_with_one_warning() {
+        check(b"a\xffb\n\xc3\nok\n", &[Input::Replaced, line("a\u{fffd}b"), line("\u{fffd}"), line("ok")]);
+    }
+
+    #[test]
+    fn a_line_that_is_too_long_is_counted_and_not_kept() {
+        let long = vec![b'x'; 5 * LONGEST];
+        let most = vec![b'y'; LONGEST];
+        let all = [&long[..], b"\n", &most, b"\nshort\n", &long].concat();
+        let most = line(std::str::from_utf8(&most).unwrap());
+        check(&all, &[Input::TooLong(long.len()), most, line("short"), Input::TooLong(long.len())]);
+    }
+
+    #[test]
+    fn reading_stops_when_nobody_listens() {
+        let (sender, lines) = mpsc::channel(1);
+        drop(lines);
+        pump(std::io::repeat(b'\n'), ENDLESS, &sender);
+    }
+}

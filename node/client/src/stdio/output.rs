@@ -1,0 +1,256 @@
+//! Writes text to stdout and stderr, with threads that do nothing else.
+//!
+//! The reader may be slow, and so may a disk. The queue of text is bounded, and the session takes in nothing new while
+//! it is full.
+
+use std::io::{ErrorKind, Write};
+
+use tokio::sync::{mpsc, oneshot};
+
+use crate::exit::Failure;
+
+/// How many pieces of text may wait for the thread that writes to stdout.
+const QUEUE: usize = 16;
+
+/// Why there is no more output.
+#[derive(Debug)]
+pub enum Closed {
+    /// The reader has gone, as `head` does. Nothing is wrong with that.
+    ByReader,
+    /// Writing failed: the disk is full, say.
+    Failed(std::io::Error),
+}
+
+impl Closed {
+    /// Returns what the end of the output means for a program that has done its work.
+    pub fn into_result(self) -> Result<(), Failure> {
+        if matches!(self, Self::ByReader) { Ok(()) } else { Err(self.into()) }
+    }
+}
+
+impl From<std::io::Error> for Closed {
+    fn from(error: std::io::Error) -> Self {
+        if error.kind() == ErrorKind::BrokenPipe { Self::ByReader } else { Self::Failed(error) }
+    }
+}
+
+impl From<Closed> for Failure {
+    fn from(closed: Closed) -> Self {
+        match closed {
+            Closed::ByReader => Self::unread(),
+            Closed::Failed(error) => Self::unexpected(format!("cannot write to stdout: {error}")),
+        }
+    }
+}
+
+/// Writes a text to stdout at once. It is no error if the reader has closed the pipe, as `head` does. Blocks.
+pub fn print(text: &str) -> Result<(), Failure> {
+    let mut stdout = std::io::stdout().lock();
+    stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()).or_else(|error| Closed::from(error).into_result())
+}
+
+enum Item {
+    Text(String),
+    /// Answered once everything before it has been written.
+    Flush(oneshot::Sender<()>),
+}
+
+/// A stream with a thread that writes to it.
+pub struct Pipe {
+    items: mpsc::Sender<Item>,
+    failure: Option<oneshot::Receiver<std::io::Error>>,
+}
+
+impl Pipe {
+    /// Starts the thread.
+    pub fn start(name: &str, size: usize, stream: impl Write + Send + 'static) -> std::io::Result<Self> {
+        let (items, queue) = mpsc::channel(size);
+        let (report, failure) = oneshot::channel();
+        let work = move || {
+            if let Err(error) = write_all(stream, queue) {
+                // If this fails, nobody is interested in the error any more.
+                let _ = report.send(error);
+            }
+        };
+        std::thread::Builder::new().name(name.to_owned()).spawn(work)?;
+        Ok(Self { items, failure: Some(failure) })
+    }
+
+    /// Sends a text unless the queue is full. Returns whether it was sent.
+    pub fn try_send(&self, text: String) -> bool {
+        self.items.try_send(Item::Text(text)).is_ok()
+    }
+
+    async fn why(&mut self) -> Closed {
+        match self.failure.take() {
+            Some(failure) => failure.await.map_or(Closed::ByReader, Closed::from),
+            None => Closed::ByReader,
+        }
+    }
+
+    /// Waits until everything sent so far has been written. Returns whether it was.
+    pub async fn drained(&self) -> bool {
+        let (sender, done) = oneshot::channel();
+        self.items.send(Item::Flush(sender)).await.is_ok() && done.await.is_ok()
+    }
+}
+
+/// The thread's work: flushes once for all texts that have accumulated.
+fn write_all(mut stream: impl Write, mut queue: mpsc::Receiver<Item>) -> std::io::Result<()> {
+    let mut waiting = Vec::new();
+    while let Some(first) = queue.blocking_recv() {
+        let mut next = Some(first);
+        while let Some(item) = next {
+            match item {
+                Item::Text(text) => stream.write_all(text.as_bytes())?,
+                Item::Flush(done) => waiting.push(done),
+            }
+            next = queue.try_recv().ok();
+        }
+        stream.flush()?;
+        for done in waiting.drain(..) {
+            // If this fails, nobody waits any more.
+            let _ = done.send(());
+        }
+    }
+    Ok(())
+}
+
+/// Returns once stdout is a pipe without a reader. A program that has nothing to write would not notice that otherwise.
+pub async fn reader_gone() {
+    loop {
+        tokio::time::sleep(std::time::Duration::from_millis(250)).await;
+        if is_reader_gone() {
+            return;
+        }
+    }
+}
+
+pub fn is_reader_gone() -> bool {
+    #[cfg(unix)]
+    {
+        use rustix::event::{PollFd, PollFlags, Timespec, poll};
+        let stdout = std::io::stdout();
+        let mut watched = [PollFd::new(&stdout, PollFlags::OUT)];
+        let polled = poll(&mut watched, Some(&Timespec::default()));
+        polled.is_ok() && watched.iter().any(|fd| fd.revents().intersects(PollFlags::ERR | PollFlags::HUP))
+    }
+    #[cfg(not(unix))]
+    false
+}
+
+/// Whether stdout is a pipe with bytes that its reader has not taken. Only Linux is known to tell the writer.
+pub fn is_unread() -> bool {
+    #[cfg(target_os = "linux")]
+    {
+        use rustix::fs::{FileType, fstat};
+        let stdout = std::io::stdout();
+        fstat(&stdout).is_ok_and(|stat| FileType::from_raw_mode(stat.st_mode) == FileType::Fifo)
+            && rustix::io::ioctl_fionread(&stdout).is_ok_and(|bytes| bytes > 0)
+    }
+    #[cfg(not(target_os = "linux"))]
+    false
+}
+
+/// The session's stdout.
+pub struct Output {
+    pending: String,
+    pipe: Pipe,
+}
+
+impl Output {
+    /// Starts its thread.
+    pub fn start() -> std::io::Result<Self> {
+        // Without this buffer, Rust's stdout would flush at every line.
+        let stream = std::io::BufWriter::with_capacity(64 * 1024, std::io::stdout());
+        Self::to(stream)
+    }
+
+    /// Writes to `stream` instead of stdout.
+    pub fn to(stream: impl Write + Send + 'static) -> std::io::Result<Self> {
+        Ok(Self { pending: String::new(), pipe: Pipe::start("stdout", QUEUE, stream)? })
+    }
+
+    /// Adds a line to what will be written.
+    pub fn push(&mut self, line: &str) {
+        self.pending.push_str(line);
+        self.pending.push('\n');
+    }
+
+    /// Whether there is text to send.
+    pub fn is_pending(&self) -> bool {
+        !self.pending.is_empty()
+    }
+
+    /// Discards the text that has not been sent, because nobody reads it.
+    pub fn forget(&mut self) {
+        self.pending.clear();
+    }
+
+    /// Sends the pending text. Cancel safe: nothing is lost or sent twice.
+    pub async fn send(&mut self) -> Result<(), Closed> {
+        if self.is_pending() {
+            let Ok(room) = self.pipe.items.reserve().await else { return Err(self.pipe.why().await) };
+            room.send(Item::Text(std::mem::take(&mut self.pending)));
+        }
+        Ok(())
+    }
+
+    /// Sends the pending text, and waits until everything has been written.
+    pub async fn finish(&mut self) -> Result<(), Closed> {
+        self.send().await?;
+        if self.pipe.drained().await { Ok(()) } else { Err(self.pipe.why().await) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::{Arc, Mutex};
+
+    use super::*;
+
+    /// Stores what is written, or fails.
+    #[derive(Clone, Default)]
+    struct Store(Arc<Mutex<Vec<u8>>>, Option<ErrorKind>);
+
+    impl Write for Store {
+        fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+            match self.1 {
+                Some(kind) => Err(kind.into()),
+                None => self.0.lock().unwrap().write(bytes),
+            }
+        }
+
+        fn flush(&mut self) -> std::io::Result<()> {
+            Ok(())
+        }
+    }
+
+    #[tokio::test]
+    async fn everything_is_written_in_order() {
+        let store = Store::default();
+        let mut output = Output::to(store.clone()).unwrap();
+        let mut expect = String::new();
+        for i in 0..1000 {
+            output.push(&i.to_string());
+            expect += &format!("{i}\n");
+            if i % 3 == 0 {
+                output.send().await.unwrap();
+            }
+        }
+        output.finish().await.unwrap();
+        assert!(!output.is_pending());
+        assert_eq!(String::from_utf8(store.0.lock().unwrap().clone()).unwrap(), expect);
+    }
+
+    #[tokio::test]
+    async fn closed_reader_is_distinguished_from_a_failure() {
+        let mut left = Output::to(Store(Arc::default(), Some(ErrorKind::BrokenPipe))).unwrap();
+        left.push("x");
+        assert!(matches!(left.finish().await, Err(Closed::ByReader)));
+        assert!(matches!(left.finish().await, Err(Closed::ByReader)));
+        let mut full = Output::to(Store(Arc::default(), Some(ErrorKind::StorageFull))).unwrap();
+        full.push("x");
+        assert!(matches!(full.finish().await, Err(Closed::Failed(_))));
+    }
+}

@@ -1,0 +1,20 @@
+//! The limit of open files. Guests' connections and the periods of rooms that forget need many.
+
+/// How many files the process asks to have open. Systems start it with 256 or 1,024.
+const FILES: u64 = 4096;
+
+/// Returns how many files the process may use afterwards.
+#[cfg(unix)]
+pub fn raise_limit() -> u64 {
+    use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+
+    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+    let (current, wanted) = (current.unwrap_or(FILES), maximum.unwrap_or(FILES).min(FILES));
+    let is_raised = current < wanted && setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), maximum }).is_ok();
+    if is_raised { wanted } else { current.min(FILES) }
+}
+
+#[cfg(not(unix))]
+pub fn raise_limit() -> u64 {
+    FILES
+}

@@ -1,0 +1,187 @@
+//! The commands for teams. `distchat team` and `/team` share this grammar.
+
+use clap::{Parser, Subcommand};
+use distchat_node::{Lifetime, RoomName, Secret};
+
+use crate::private::secret;
+use crate::units;
+
+#[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
+pub enum Action {
+    /// List your teams and their rooms
+    List,
+    /// Create a team, with the room TEAM/general; you are its owner
+    Create {
+        /// Its name, such as acme
+        team: String,
+        /// Work across the internet, through the relay with this address; `-` reads it from stdin
+        #[arg(long, value_name = "ADDRESS")]
+        via: Option<Secret<String>>,
+        /// Bring the history of this room into TEAM/general
+        #[arg(long, value_name = "ROOM", value_parser = RoomName::parse_local)]
+        from: Option<RoomName>,
+        /// Do not ask
+        #[arg(short, long)]
+        yes: bool,
+    },
+    /// Create a room, which every member gets
+    Room {
+        /// Its name, such as acme/dev
+        #[arg(value_name = "TEAM/ROOM", value_parser = RoomName::parse_local)]
+        target: RoomName,
+        /// Let messages and files disappear after this time, such as 30d; this cannot be changed later
+        #[arg(long, value_name = "TIME", value_parser = units::lifetime)]
+        keep: Option<Lifetime>,
+        /// Bring the history of this room along, such as p/dev
+        #[arg(long, value_name = "ROOM", value_parser = RoomName::parse_local)]
+        from: Option<RoomName>,
+        /// Do not ask
+        #[arg(short, long)]
+        yes: bool,
+    },
+    /// Invite people to the team
+    ///
+    /// Prints an invitation for one person. With WHO, sends each of these people their own. An invitation works once,
+    /// within a week.
+    Invite {
+        /// The team
+        team: String,
+        /// Names or keys, one in each argument
+        who: Vec<String>,
+    },
+    /// List the invitations that nobody has used yet
+    Invitations {
+        /// The team
+        team: String,
+    },
+    /// Cancel an invitation
+    Cancel {
+        /// The team
+        team: String,
+        /// The invitation, its id, or the name of the invited person
+        which: Secret<String>,
+    },
+    /// List the members and their roles
+    ///
+    /// Also shows whose computer has not yet heard of a removal.
+    Members {
+        /// The team
+        team: String,
+    },
+    /// Show who has joined, left or changed something lately
+    Log {
+        /// The team
+        team: String,
+    },
+    /// Remove people from all rooms of the team
+    Remove {
+        /// The team
+        team: String,
+        /// Names or keys, one in each argument
+        #[arg(required = true)]
+        who: Vec<String>,
+        /// Do not ask
+        #[arg(short, long)]
+        yes: bool,
+    },
+    /// Make a member an admin, who can invite and remove people
+    Admin {
+        /// The team
+        team: String,
+        /// A name or a key
+        who: String,
+        /// Make them an ordinary member again
+        #[arg(long)]
+        off: bool,
+        /// Do not ask
+        #[arg(short, long)]
+        yes: bool,
+    },
+    /// Hand the team over to a member; you stay an admin
+    Owner {
+        /// The team
+        team: String,
+        /// A name or a key
+        who: String,
+        /// Do not ask
+        #[arg(short, long)]
+        yes: bool,
+    },
+    /// Leave the team; you can still read the old messages
+    Leave {
+        /// The team
+        team: String,
+        /// Do not ask
+        #[arg(short, long)]
+        yes: bool,
+    },
+    /// Make a room read-only for everybody
+    Archive {
+        /// The room, such as acme/dev
+        #[arg(value_name = "TEAM/ROOM", value_parser = RoomName::parse_local)]
+        target: RoomName,
+        /// Let members write there again
+        #[arg(long)]
+        off: bool,
+    },
+    /// Show or change the team's relay
+    Via {
+        /// The team
+        team: String,
+        /// A relay's address, `-` to read it from stdin, or `off`
+        address: Option<Secret<String>>,
+    },
+}
+
+#[derive(Parser)]
+#[command(name = "/team", no_binary_name = true, disable_help_flag = true, disable_help_subcommand = true)]
+struct Typed {
+    #[command(subcommand)]
+    action: Option<Action>,
+}
+
+impl Action {
+    /// Reads what follows `/team`.
+    pub fn parse(text: &str) -> Result<Self, String> {
+        // Phones make a dash of two hyphens.
+        let words = text
+            .split_whitespace()
+            .map(|word| word.strip_prefix(['–', '—']).map_or(word.to_owned(), |it| format!("--{it}")));
+        Typed::try_parse_from(words).map(|typed| typed.action.unwrap_or(Self::List)).map_err(|error| {
+            let (error, typed) = (error.to_string(), <Typed as clap::CommandFactory>::command());
+            let cause = error.trim_start_matches("error:").split("\n\n").next().unwrap_or_default().split_whitespace();
+            let commands = Vec::from_iter(typed.get_subcommands().map(clap::Command::get_name)).join(", ");
+            secret::hide(&format!("{}; the commands are {commands}", Vec::from_iter(cause).join(" ")))
+        })
+    }
+
+    /// The existing team that it is about.
+    pub fn team(&self) -> Option<&str> {
+        match self {
+            Self::List | Self::Create { .. } => None,
+            Self::Room { target, .. } | Self::Archive { target, .. } => target.team(),
+            Self::Invite { team, .. }
+            | Self::Invitations { team }
+            | Self::Cancel { team, .. }
+            | Self::Members { team }
+            | Self::Log { team }
+            | Self::Remove { team, .. }
+            | Self::Admin { team, .. }
+            | Self::Owner { team, .. }
+            | Self::Leave { team, .. }
+            | Self::Via { team, .. } => Some(team),
+        }
+    }
+
+    /// Whether the other members have to hear of it.
+    pub fn is_change(&self) -> bool {
+        !matches!(
+            self,
+            Self::List
+                | Self::Invitations { .. }
+                | Self::Members { .. }
+                | Self::Log { .. }
+                | Self::Via { address: None, .. }
+        )
+    }
+}

@@ -1,0 +1,156 @@
+//! What users do with teams, in a chat, on the page or with a command.
+//!
+//! A front end has an [`Action`] [confirmed](confirm), [runs](run) it, and lets it [spread](sync::spread).
+
+mod action;
+pub mod confirm;
+mod name;
+pub mod report;
+pub mod sync;
+
+use distchat_crdt::team::Invitation;
+use distchat_node::{OpenInvitation, RelayAddress, Role, RoomName, Secret, TeamChange, TeamError};
+
+pub use self::{action::Action, report::TeamReport};
+use super::{
+    private::via,
+    rpc::{Client, Problem},
+};
+
+/// What an action has led to.
+pub enum Done {
+    Created(RoomName),
+    Reported(Vec<TeamReport>),
+}
+
+fn team_of(room: &RoomName) -> Result<String, TeamError> {
+    room.team().map(str::to_owned).ok_or_else(|| TeamError::NotTeamRoom(room.clone()))
+}
+
+fn address(text: &Secret<String>) -> Result<RelayAddress, Problem> {
+    via::address(text.expose()).map(|address| *address).map_err(|why| Problem::new("bad-relay", why))
+}
+
+pub async fn run(node: &Client, action: Action) -> Result<Done, Problem> {
+    let change = async |team: String, change, text| {
+        node.change_team(team.clone(), change).await.map(|()| TeamReport::Changed { team, text })
+    };
+    let report = match action {
+        Action::Create { team, via, from, .. } => {
+            name::check(&team)?;
+            return node.create_team(team, via.as_ref().map(address).transpose()?, from).await.map(Done::Created);
+        }
+        Action::Room { target, keep, from, .. } => {
+            return node.create_team_room(target, keep, from).await.map(Done::Created);
+        }
+        Action::List => TeamReport::List(node.teams().await?),
+        Action::Members { team } => TeamReport::Members(node.team(team).await?),
+        Action::Invitations { team } => TeamReport::Invitations(node.team(team).await?),
+        Action::Log { team } => TeamReport::Log(node.team(team).await?),
+        Action::Invite { team, who } if who.is_empty() => {
+            let text = node.invite_to_team(team.clone(), None).await?;
+            TeamReport::Invitation { team, id: Invitation::read(text.expose()).map(|it| it.key()), text }
+        }
+        Action::Invite { team, who } => return invite(node, team, &who).await.map(Done::Reported),
+        Action::Cancel { team, which } => return cancel(node, team, which.expose()).await.map(Done::Reported),
+        Action::Remove { team, who, .. } => return remove(node, team, who).await.map(Done::Reported),
+        Action::Admin { team, who, off, .. } => {
+            let person = node.team_member(team.clone(), who).await?;
+            let (role, what) = if off { (Role::Member, "an ordinary member") } else { (Role::Admin, "an admin") };
+            let text = format!("{} is {what} of {team}", report::name(&person));
+            change(team, TeamChange::Role(person.author, role), text).await?
+        }
+        Action::Owner { team, who, .. } => {
+            let person = node.team_member(team.clone(), who).await?;
+            let text = format!("{} is the owner of {team}", report::name(&person));
+            change(team, TeamChange::Role(person.author, Role::Owner), text).await?
+        }
+        Action::Leave { team, .. } => change(team.clone(), TeamChange::Leave, format!("you have left {team}")).await?,
+        Action::Archive { target, off } => {
+            let text = format!(
+                "{target} is {}",
+                if off { "open again" } else { "archived: members can read it, but not write" }
+            );
+            change(team_of(&target)?, TeamChange::Archive(target, !off), text).await?
+        }
+        Action::Via { team, address: None } => TeamReport::Relay(node.team(team).await?),
+        Action::Via { team, address: Some(text) } => {
+            let relay =
+                (!["off", "none"].contains(&&*text.expose().to_lowercase())).then(|| address(&text)).transpose()?;
+            let before = node.team(team.clone()).await?;
+            let text = match relay.as_ref().map(RelayAddress::place) {
+                None => format!("{team} uses no relay"),
+                Some(place) if before.role < Some(Role::Admin) => {
+                    format!("this computer reaches {team} through {place}; only an admin sets that for everybody")
+                }
+                Some(place) => format!(
+                    "{team} uses the relay {place}, and members follow by themselves; one who cannot reach the team now needs the address from you, for `team via {team} ADDRESS`"
+                ),
+            };
+            change(team, TeamChange::Relay(relay), text).await?
+        }
+    };
+    Ok(Done::Reported(vec![report]))
+}
+
+/// If one of the names is wrong, nobody is invited.
+async fn invite(node: &Client, team: String, who: &[String]) -> Result<Vec<TeamReport>, Problem> {
+    let (members, mut people, mut reports) = (node.team(team.clone()).await?.members, Vec::new(), Vec::new());
+    let refusal = |problem: Problem| Problem { message: format!("nobody was invited: {problem}"), ..problem };
+    for name in who.iter().map(|name| name.trim_end_matches(',')) {
+        let person = node.find_person(name.to_owned()).await.map_err(refusal)?;
+        if members.iter().any(|member| member.person.author == person.author) {
+            return Err(refusal(TeamError::IsMember(report::name(&person)).into()));
+        }
+        people.extend((!people.contains(&person)).then_some(person));
+    }
+    for to in people {
+        node.invite_to_team(team.clone(), Some(to.author)).await?;
+        reports.push(TeamReport::InvitationSent { team: team.clone(), to });
+    }
+    Ok(reports)
+}
+
+async fn cancel(node: &Client, team: String, which: &str) -> Result<Vec<TeamReport>, Problem> {
+    let (key, word) = (Invitation::read(which).map(|it| it.key()), which.trim().trim_start_matches('@').to_lowercase());
+    let is_meant = |it: &OpenInvitation| {
+        Some(it.id) == key
+            || (word.len() >= 8 && it.id.to_string().starts_with(&word))
+            || it.to.as_ref().is_some_and(|to| report::name(to).to_lowercase() == word)
+    };
+    let mut reports = Vec::new();
+    for open in node.team(team.clone()).await?.invitations.into_iter().filter(is_meant) {
+        node.change_team(team.clone(), TeamChange::Cancel(open.id)).await?;
+        reports.push(TeamReport::Changed {
+            team: team.clone(),
+            text: format!("the invitation {} is cancelled", open.id.short()),
+        });
+    }
+    let why = "no such invitation is open: `team invitations` lists those that are. If it was used, `team members` shows who has joined";
+    if reports.is_empty() { Err(Problem::new("no-invitation", why)) } else { Ok(reports) }
+}
+
+async fn remove(node: &Client, team: String, who: Vec<String>) -> Result<Vec<TeamReport>, Problem> {
+    let (before, mut reports) = (node.team(team).await?, Vec::new());
+    for who in who {
+        node.change_team(
+            before.name.clone(),
+            TeamChange::Remove(node.team_member(before.name.clone(), who).await?.author),
+        )
+        .await?;
+    }
+    let all = node.teams().await?;
+    for person in before.members.into_iter().map(|member| member.person) {
+        let shared = all.iter().filter(|team| team.members.iter().any(|it| it.person.author == person.author));
+        let teams = Vec::from_iter(shared.map(|team| team.name.clone()));
+        if !teams.contains(&before.name) {
+            reports.push(TeamReport::Removed {
+                team: before.name.clone(),
+                rooms: node.rooms_with(person.author).await?,
+                person,
+                teams,
+            });
+        }
+    }
+    Ok(reports)
+}

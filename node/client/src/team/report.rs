@@ -1,0 +1,193 @@
+//! What users are told about teams, as text and as JSON.
+
+use distchat_node::{
+    AuthorId, OpenInvitation, Person, Role, RoomName, Secret, Team, TeamEvent, TeamMember, TeamStanding,
+};
+use serde_json::{Value, json};
+
+use crate::clock::{self, Clock};
+use crate::escape::visible;
+
+#[derive(Clone, Debug)]
+pub enum TeamReport {
+    List(Vec<Team>),
+    Members(Team),
+    Invitations(Team),
+    Log(Team),
+    Relay(Team),
+    Invitation {
+        team: String,
+        id: Option<AuthorId>,
+        text: Secret<String>,
+    },
+    InvitationSent {
+        team: String,
+        to: Person,
+    },
+    /// With the rooms and the teams that the user still shares with them.
+    Removed {
+        team: String,
+        person: Person,
+        rooms: Vec<RoomName>,
+        teams: Vec<String>,
+    },
+    /// The user has changed something else.
+    Changed {
+        team: String,
+        text: String,
+    },
+    /// No other member has the user's change yet.
+    Undelivered {
+        team: String,
+        text: String,
+    },
+    /// Anybody has changed something.
+    Event {
+        team: String,
+        event: TeamEvent,
+    },
+}
+
+impl TeamReport {
+    /// Returns escaped rows of data, and a notice. `run` is what stands before a command's name.
+    pub fn text(&self, run: &str, clock: &Clock) -> (Vec<String>, Option<String>) {
+        let notice = |text| (Vec::new(), Some(text));
+        let (rows, notice): (Vec<String>, _) = match self {
+            Self::List(teams) if teams.is_empty() => {
+                notice(format!("you are in no team; `{run}team create NAME` makes one"))
+            }
+            Self::List(teams) => (teams.iter().flat_map(overview).collect(), None),
+            Self::Members(team) if team.role.is_none() => notice(format!("{}: {}", team.name, standing(team))),
+            Self::Members(team) => {
+                let alerts = Vec::from_iter(team.alerts.iter().map(TeamEvent::to_string));
+                (team.members.iter().map(member).collect(), (!alerts.is_empty()).then(|| alerts.join(". ")))
+            }
+            Self::Invitations(team) if team.invitations.is_empty() => {
+                notice(format!("{} has no open invitation", team.name))
+            }
+            Self::Invitations(team) => (team.invitations.iter().map(|it| invitation(it, clock)).collect(), None),
+            Self::Log(team) => {
+                (team.log.iter().map(|event| format!("{}  {event}", clock.date_time(event.time_ms))).collect(), None)
+            }
+            Self::Relay(Team { name, relay: None, .. }) => {
+                notice(format!("{name} has no relay; `{run}team via {name} ADDRESS` sets one"))
+            }
+            Self::Relay(team) => (Vec::from_iter(team.relay.clone()), None),
+            Self::Invitation { team, id, text } => {
+                let cancel =
+                    id.map(|id| format!("; `{run}team cancel {team} {}` ends it", id.short())).unwrap_or_default();
+                (
+                    vec![text.expose().clone()],
+                    Some(format!(
+                        "with this, one person can join {team} within a week, and read all its history: they run `{run}accept`{cancel}"
+                    )),
+                )
+            }
+            Self::InvitationSent { team, to } => {
+                notice(format!("{} ({}) is invited to {team}", name(to), to.author.short()))
+            }
+            Self::Removed { team, person, rooms, teams } => {
+                let shared = Vec::from_iter(
+                    rooms.iter().map(RoomName::to_string).chain(teams.iter().map(|it| format!("the team {it}"))),
+                );
+                let still = if shared.is_empty() {
+                    String::new()
+                } else {
+                    format!("; you still share these with them: {}", shared.join(", "))
+                };
+                notice(format!("you removed {} from {team}{still}", name(person)))
+            }
+            Self::Changed { text, .. } | Self::Undelivered { text, .. } => notice(text.clone()),
+            Self::Event { team, event } => notice(format!("{team}: {event}")),
+        };
+        (rows.iter().map(|row| visible(row).to_string()).collect(), notice)
+    }
+
+    pub fn json(&self) -> Value {
+        let events = |all: &[TeamEvent]| Value::from_iter(all.iter().map(event_json));
+        match self {
+            Self::List(teams) => {
+                let team = |it: &Team| json!({"team": it.name, "standing": it.standing, "role": it.role, "rooms": it.rooms, "archived": it.archived, "relay": it.relay});
+                json!({"event": "teams", "teams": Value::from_iter(teams.iter().map(team))})
+            }
+            Self::Members(team) => {
+                let member = |it: &TeamMember| json!({"author": it.person.author, "nick": it.person.nick, "role": it.role, "online": it.online, "unaware": it.is_unaware});
+                let members = Value::from_iter(team.members.iter().map(member));
+                json!({"event": "team_members", "team": team.name, "standing": team.standing, "members": members, "alerts": events(&team.alerts)})
+            }
+            Self::Invitations(team) => {
+                let open = |it: &OpenInvitation| json!({"id": it.id, "by": it.by, "to": it.to, "expires": clock::rfc3339(it.expires_ms)});
+                json!({"event": "team_invitations", "team": team.name, "invitations": Value::from_iter(team.invitations.iter().map(open))})
+            }
+            Self::Log(team) => json!({"event": "team_log", "team": team.name, "log": events(&team.log)}),
+            Self::Relay(team) => json!({"event": "team_relay", "team": team.name, "relay": team.relay}),
+            Self::Invitation { team, id, text } => {
+                json!({"event": "team_invitation", "team": team, "id": id, "invitation": text})
+            }
+            Self::InvitationSent { team, to } => {
+                json!({"event": "team_invitation_sent", "team": team, "to": to.author})
+            }
+            Self::Removed { team, person, rooms, teams } => {
+                json!({"event": "team_removed", "team": team, "author": person.author, "shared_rooms": rooms, "shared_teams": teams})
+            }
+            Self::Changed { team, text } => json!({"event": "team_changed", "team": team, "message": text}),
+            Self::Undelivered { team, text } => json!({"event": "team_undelivered", "team": team, "message": text}),
+            Self::Event { team, event } => json!({"event": "team", "team": team, "change": event_json(event)}),
+        }
+    }
+}
+
+fn event_json(event: &TeamEvent) -> Value {
+    json!({"time": clock::rfc3339(event.time_ms), "by": event.by, "kind": event.kind, "message": event.to_string()})
+}
+
+pub fn name(person: &Person) -> String {
+    person.nick.clone().unwrap_or_else(|| person.author.short())
+}
+
+pub(super) fn names<'a>(people: impl IntoIterator<Item = &'a Person>) -> String {
+    Vec::from_iter(people.into_iter().map(name)).join(", ")
+}
+
+pub fn role(role: Role) -> &'static str {
+    match role {
+        Role::Owner => "owner",
+        Role::Admin => "admin",
+        _ => "member",
+    }
+}
+
+/// Says what the user is to a team.
+pub fn standing(team: &Team) -> String {
+    match (team.standing, team.role) {
+        (TeamStanding::Refused(why), _) => return why.to_string(),
+        (TeamStanding::Joining, _) => "you join once a member is online",
+        (TeamStanding::Behind, _) => "offline until this computer meets a member who is up to date",
+        (TeamStanding::Left, _) => "you have left; its rooms are read-only",
+        (_, Some(Role::Owner)) => "you are the owner",
+        (_, Some(Role::Admin)) => "you are an admin",
+        (_, Some(_)) => "you are a member",
+        (_, None) => "you were removed; its rooms are read-only",
+    }
+    .to_owned()
+}
+
+fn overview(team: &Team) -> impl Iterator<Item = String> {
+    let room = |room| format!("  {room}{}", if team.archived.contains(room) { " (archived)" } else { "" });
+    [format!("{}: {}", team.name, standing(team))].into_iter().chain(team.rooms.iter().map(room))
+}
+
+fn member(member: &TeamMember) -> String {
+    let notes = [
+        (member.own, ", you"),
+        (member.online && !member.own, ", online"),
+        (member.is_unaware, ", has not yet heard of the last removal"),
+    ];
+    let notes = String::from_iter(notes.into_iter().filter_map(|(is, note)| is.then_some(note)));
+    format!("{}  {}  ({}{notes})", member.person.author.short(), name(&member.person), role(member.role))
+}
+
+fn invitation(it: &OpenInvitation, clock: &Clock) -> String {
+    let to = it.to.as_ref().map_or("whoever has it".to_owned(), name);
+    format!("{}  for {to}, by {}, until {}", it.id.short(), name(&it.by), clock.date_time(it.expires_ms))
+}

@@ -1,0 +1,104 @@
+//! Waiting until this node and the other members know the same about a team.
+
+use std::time::Duration;
+
+use distchat_node::{SyncState, Team, TeamEventKind, TeamStanding};
+use tokio::time::{Instant, sleep};
+
+use super::{Action, TeamReport, report::names};
+use crate::rpc::{Client, Problem};
+
+const POLL: Duration = Duration::from_millis(40);
+/// Peers are found at about the same time, and a later one may know more.
+const SETTLE: Duration = Duration::from_millis(400);
+
+fn has_company(team: &Team) -> bool {
+    team.members.iter().any(|member| member.online && !member.own)
+}
+
+/// Returns the team once it is in sync, or the time is up.
+pub async fn wait(node: &Client, name: &str, patience: Duration) -> Result<Team, Problem> {
+    let (until, has_devices) = (Instant::now() + patience, node.devices().await?.len() > 1);
+    loop {
+        let team = node.team(name.to_owned()).await?;
+        let is_alone = team.members.len() == 1 && team.relay.is_none() && !has_devices;
+        let is_out = matches!(team.standing, TeamStanding::Removed | TeamStanding::Refused(_));
+        if (team.is_in_sync && team.standing != TeamStanding::Joining) || is_alone || is_out || Instant::now() >= until
+        {
+            return Ok(team);
+        }
+        sleep(POLL).await;
+    }
+}
+
+/// Lets a node that was started for a command learn what has changed meanwhile. Returns whether anybody has answered.
+pub async fn catch_up(node: &Client, name: &str, patience: Duration) -> Result<bool, Problem> {
+    if node.attached_to().is_some() {
+        return Ok(true);
+    }
+    let team = wait(node, name, patience).await?;
+    if team.is_in_sync && !team.members.iter().all(|member| member.online) {
+        sleep(SETTLE.min(patience)).await;
+        wait(node, name, patience).await?;
+    }
+    Ok(team.is_in_sync)
+}
+
+/// Waits until the team's rooms have what the connected members have, or nothing has arrived for a while. Returns whether they do.
+pub async fn rooms(node: &Client, name: &str, patience: Duration) -> Result<bool, Problem> {
+    let (mut held, mut since) = (0, Instant::now());
+    loop {
+        let team = node.team(name.to_owned()).await?;
+        let rooms = Vec::from_iter(node.rooms().into_iter().filter(|room| room.name.team() == Some(&team.name)));
+        if std::mem::replace(&mut held, rooms.iter().map(|room| room.messages).sum::<u64>()) != held {
+            since = Instant::now();
+        }
+        let is_done = rooms.iter().all(|room| room.sync == SyncState::InSync);
+        if is_done || !has_company(&team) || since.elapsed() >= patience {
+            return Ok(is_done);
+        }
+        sleep(POLL).await;
+    }
+}
+
+/// Gives the members time to get a change, and says what follows if they have not.
+pub async fn spread(node: &Client, action: &Action, patience: Duration) -> Result<Option<TeamReport>, Problem> {
+    let Some(name) = action.team().filter(|_| action.is_change()) else { return Ok(None) };
+    let team = match node.team(name.to_owned()).await {
+        // The user has given up an invitation.
+        Err(problem) if problem.code == "no-such-team" => return Ok(None),
+        team => team?,
+    };
+    // The last member has nobody to tell.
+    if team.role.is_none()
+        && team.log.last().is_none_or(|it| it.kind != TeamEventKind::Left || it.by.author != node.author())
+    {
+        return Ok(None);
+    }
+    let is_heard = has_company(&team) || team.relay.is_some() || team.role.is_none();
+    let team = wait(node, name, if is_heard { patience } else { Duration::ZERO }).await?;
+    let unaware = names(team.members.iter().filter(|member| member.is_unaware).map(|member| &member.person));
+    let text = match action {
+        Action::Remove { .. } if !unaware.is_empty() => {
+            let how = if team.is_in_sync || has_company(&team) {
+                "when they are online again"
+            } else {
+                "only while distchat runs here, so leave it running"
+            };
+            format!(
+                "{unaware} may not have heard of this yet, and until then whoever was removed can read what they \
+                 write; they hear of it {how}"
+            )
+        }
+        Action::Invite { .. } if team.members.len() == 1 || !team.is_in_sync => {
+            "no other member knows of this invitation, so distchat must be running here when it is accepted".to_owned()
+        }
+        _ if team.is_in_sync || team.members.len() == 1 || has_company(&team) => return Ok(None),
+        _ => {
+            "no other member has heard of this yet: it takes effect for them once they are online while distchat runs \
+             here"
+                .to_owned()
+        }
+    };
+    Ok(Some(TeamReport::Undelivered { team: team.name, text }))
+}

@@ -1,0 +1,552 @@
+//! Formats reports as plain lines for people: for a program behind a pipe, and for commands in the chat.
+
+pub(super) mod fold;
+pub mod inbox;
+mod network;
+pub(crate) mod plural;
+pub mod route;
+mod usage;
+mod wording;
+
+pub use self::plural::count;
+pub use self::wording::Wording;
+
+use std::collections::{BTreeSet, HashMap};
+
+use distchat_node::{
+    AuthorId, ByteSize, Event, FarPeer, Imported, Key, Line, Member, Page, PeerId, PeerInfo, RoomName, RoomState,
+};
+
+use self::fold::{Future, Shown, name};
+use super::clock::{self, Clock};
+use super::report::{self, BackupReport, OutputLine, Report, Row};
+use super::slash::COMMANDS;
+use crate::escape::visible;
+
+/// How many authors' nicks are remembered for the notices.
+const NICKS: usize = 4096;
+
+/// Formats reports as lines, and remembers what it needs for later ones.
+pub struct TextView {
+    clock: Clock,
+    pub(super) wording: Wording,
+    /// What users type before the name of a command.
+    run: &'static str,
+    /// How far this computer's clock is ahead of the others', as far as known.
+    ahead_ms: i64,
+    nicks: HashMap<AuthorId, String>,
+    /// The authors of the connected peers, as far as these have proven who they are.
+    peers: HashMap<PeerId, AuthorId>,
+    /// The open public rooms. Lines of other rooms always name theirs.
+    rooms: BTreeSet<RoomName>,
+    future: Future,
+    shown: Shown,
+    /// The number of missing messages that was reported last.
+    missing: HashMap<RoomName, u64>,
+    /// The earlier room in which the last line of a history was written.
+    earlier: Option<RoomName>,
+}
+
+impl TextView {
+    pub fn new(clock: Clock) -> Self {
+        Self {
+            clock,
+            wording: Wording::Plain,
+            run: "/",
+            ahead_ms: 0,
+            nicks: HashMap::new(),
+            peers: HashMap::new(),
+            rooms: BTreeSet::new(),
+            future: Future::default(),
+            shown: Shown::default(),
+            missing: HashMap::new(),
+            earlier: None,
+        }
+    }
+
+    /// Has hints name the program's commands instead of the chat's.
+    pub(crate) fn outside_chat(self) -> Self {
+        Self { run: "distchat ", ..self }
+    }
+
+    /// Whether [`TextView::tick`] has something to do.
+    pub fn needs_tick(&self) -> bool {
+        !self.future.is_empty()
+    }
+
+    /// Returns what has become due: hidden messages whose time has come, and news about hidden ones.
+    pub fn tick(&mut self, now_millis: u64) -> Vec<OutputLine> {
+        let mut lines = Vec::new();
+        let now = now_millis.saturating_add_signed(self.ahead_ms.saturating_neg());
+        for (room, line) in self.future.due(now) {
+            self.show_once(&room, &line, &mut lines);
+        }
+        lines.extend(self.future.news().into_iter().map(|news| notice(&news)));
+        lines
+    }
+
+    /// Formats a report.
+    pub fn render(&mut self, report: &Report) -> Vec<OutputLine> {
+        let mut lines = Vec::new();
+        match report {
+            Report::Ready { author, peer_id, name, listen } => {
+                lines.push(notice(&format!("profile {name}, author {author}, peer {peer_id}")));
+                lines.extend(listen.iter().map(|address| notice(&format!("listening on {address}"))));
+            }
+            Report::Event(event) => self.event(event, &mut lines),
+            Report::Added { room, line } => self.added(room, line, &mut lines),
+            Report::Line { line, .. } => {
+                let before = std::mem::replace(&mut self.earlier, line.earlier.clone());
+                lines.extend(divider(before.as_ref(), line.earlier.as_ref()).map(|text| notice(&text)));
+                lines.push(OutputLine::Data(self.dated(line)));
+            }
+            Report::Revised { room, revision } if is_recent(revision.key) => {
+                let (who, time) = (self.who(revision.author), self.clock.time(revision.to.time.millis()));
+                lines.push(notice(&match &revision.text {
+                    _ if revision.deleted => format!("{room}: {who} deleted their message of {time}"),
+                    text => format!("{room}: {who} edited their message of {time}: {text}"),
+                }));
+            }
+            Report::Revised { .. } => {}
+            Report::Private(private) => lines.extend(with_notice(private.text_in(self.run, self.wording))),
+            Report::Home(home) => lines.extend(with_notice(home.text(self.run, self.wording))),
+            Report::Hook(hook) => lines.extend(with_notice(hook.text())),
+            Report::Usage(rooms) => lines.extend(usage::rows(rooms, self.wording).into_iter().map(OutputLine::Data)),
+            Report::Device(device) => lines.extend(with_notice(device.text(self.run, &self.clock))),
+            Report::Team(team) => lines.extend(with_notice(team.text(self.run, &self.clock))),
+            Report::File(file) => lines.extend(with_notice(file.text(&self.clock))),
+            Report::Catalogue { rooms } if rooms.is_empty() => lines.push(notice("there are no rooms")),
+            Report::Catalogue { rooms } => {
+                lines.extend(rooms.iter().map(|row| OutputLine::Data(self::row(row, self.wording))))
+            }
+            Report::Imported { file, tally, rooms } => {
+                lines.extend(rooms.iter().map(|(room, it)| OutputLine::Data(imported(room, it, self.wording))));
+                if tally.damaged > 0 {
+                    let places = count(tally.damaged, "place");
+                    lines.push(notice(&format!("{file}: {places} cannot be read; the rest was imported")));
+                }
+                if !tally.is_whole() {
+                    let advice = "so messages may be missing: copy or export it again";
+                    lines.push(notice(&format!("{file} is incomplete, {advice}")));
+                }
+            }
+            Report::Exported { room, messages, file } => {
+                let to = file.as_ref().map(|file| format!(" to {file}")).unwrap_or_default();
+                lines.push(notice(&format!("{room}: {} written{to}", count(*messages, "message"))));
+            }
+            Report::BackedUp(BackupReport { file, profile, bytes, files, .. }) => {
+                let (size, files) = (ByteSize(*bytes), count(*files, "shared file"));
+                lines.push(data(&format!("profile {profile} is saved in {file}: {size}, with {files}")));
+            }
+            Report::Restored { backup: BackupReport { profile, files, .. }, author, directory } => {
+                let (author, place, files) = (author.short(), directory.display(), count(*files, "shared file"));
+                let what = self.wording.pick("your backup".to_owned(), format!("profile {profile} of author {author}"));
+                lines.push(data(&format!("{what} is restored in {place}, with {files}")));
+            }
+            Report::Damaged { problems } => {
+                lines.extend(problems.iter().map(|wrong| error(&wrong.message)));
+            }
+            Report::Judged(judged) => {
+                let plain = if judged.problems.is_empty() { "all messages are intact" } else { "problems were found" };
+                let released = format!("{} of {} valid", judged.fine, Wording::Released.messages(judged.messages));
+                let verdict = self.wording.pick(plain, &released);
+                let (room, print) = (visible(judged.room.as_str()), judged.fingerprint.grouped());
+                lines.push(OutputLine::Data(format!("{room}: {verdict}, fingerprint {print}")));
+                lines.extend(judged.problems.iter().map(|wrong| error(&format!("{room}: {}", wrong.message))));
+                if judged.untold > 0 {
+                    lines.push(error(&format!("{room}: {}", count(judged.untold, "more problem"))));
+                }
+            }
+            Report::Web { url, guest_url, phone_url } => {
+                lines.push(OutputLine::Data(format!("your page: {url}")));
+                lines.extend(guest_url.iter().map(|url| OutputLine::Data(format!("for guests: {url}"))));
+                lines.extend(phone_url.iter().map(|url| OutputLine::Data(format!("for your phone, once: {url}"))));
+            }
+            // The user knows what they have just sent.
+            Report::Posted { .. } => {}
+            Report::OnDisks { receipt, .. } => {
+                let (on, of) = (receipt.on.len(), receipt.of);
+                lines.push(notice(&format!("{on} of {of} other members have it on disk")));
+            }
+            Report::Id { author, profile, directory, process } => {
+                lines.push(OutputLine::Data(format!("author     {author}")));
+                lines.push(OutputLine::Data(format!("profile    {profile}")));
+                let directory = directory.as_ref().map(|directory| directory.display().to_string());
+                let directory = directory.unwrap_or_else(|| "none, everything is in memory".to_owned());
+                lines.push(OutputLine::Data(format!("directory  {}", visible(&directory))));
+                lines.extend(process.map(|process| OutputLine::Data(format!("process    {process}"))));
+            }
+            Report::Lines { room, page: Page::Pinned, lines: pinned } => {
+                lines.extend(pinned.is_empty().then(|| notice(&format!("{room} has no pinned messages"))));
+                // `unpin --id` takes these digits.
+                lines.extend(
+                    pinned.iter().map(|line| OutputLine::Data(format!("{} {}", line.key.id.short(), self.dated(line)))),
+                );
+            }
+            Report::Lines { room, lines: asked, .. } => self.history(room, asked, &mut lines),
+            Report::Fingerprint { room, info } => {
+                let (room, held, missing) =
+                    (visible(room.as_str()), self.wording.messages(info.messages), info.missing);
+                let (full, start) = (info.fingerprint, info.fingerprint.grouped());
+                lines
+                    .push(OutputLine::Data(format!("{room}: {held}, {missing} missing, fingerprint {start} ({full})")));
+            }
+            Report::Peers { peers, nicks, listen, far } => {
+                nicks.iter().for_each(|(author, nick)| self.remember(*author, nick));
+                lines.extend(peers.iter().map(|peer| data(&self.peer(peer, far))));
+                if peers.is_empty() {
+                    lines.push(notice("nobody is connected"));
+                }
+                if self.wording == Wording::Plain {
+                    // A notice could overtake the people.
+                    lines.extend(network::own_addresses(listen).as_deref().map(data));
+                } else {
+                    lines.extend(listen.iter().map(|address| notice(&format!("your address: {address}"))));
+                }
+            }
+            Report::Addresses(addresses) if addresses.is_empty() => lines.push(notice("no address is remembered")),
+            Report::Addresses(addresses) => lines.extend(addresses.iter().map(|known| {
+                let (worked, expires) = (self.clock.date(known.worked_ms), self.clock.date(known.expires_ms));
+                data(&format!("{}  worked {worked}, expires {expires}", known.address))
+            })),
+            Report::Counters(counters) => {
+                let named = serde_json::to_value(counters).unwrap_or_default();
+                let counted = named.as_object().into_iter().flatten().filter(|(_, count)| **count != 0);
+                let before = lines.len();
+                lines.extend(counted.map(|(name, count)| OutputLine::Data(format!("{name:18} {count}"))));
+                if lines.len() == before {
+                    lines.push(notice("all counters are zero"));
+                }
+            }
+            Report::Inbox(listed) => lines.extend(inbox::rows(self, listed)),
+            Report::InboxRead => lines.push(notice("all messages in your inbox are marked as read")),
+            Report::Thread { thread, .. } => lines.extend(inbox::thread(self, thread)),
+            Report::Unread { room, .. } => lines.push(notice(&format!("{room} is marked as unread"))),
+            Report::Notify { room, level } => lines.push(notice(&inbox::level(room, *level))),
+            Report::Found(found) => {
+                // As in the transcript, the newest last.
+                for hit in found.hits.iter().rev() {
+                    let (room, when) = (visible(hit.room.as_str()), self.clock.date_time(hit.message.time.millis()));
+                    let (nick, key) = (name(&hit.message.nick), hit.message.author.short());
+                    let who = if nick == key { format!("<{key}>") } else { format!("<{nick} {key}>") };
+                    let line = Line::from(hit.message.clone());
+                    let (who, text) = (with_bot(&line, who), visible(line.text()));
+                    lines.push(OutputLine::Data(format!("{room} [{when}] {who} {text}")));
+                }
+                if let Some(indexing) = found.indexing {
+                    let (done, of) = (indexing.done, indexing.of);
+                    lines.push(notice(&format!("there may be more: search is still being prepared ({done} of {of})")));
+                } else if found.hits.is_empty() {
+                    lines.push(notice("nothing was found"));
+                }
+            }
+            Report::Members { members, .. } => {
+                let mut members: Vec<&Member> = members.iter().collect();
+                members.sort_by_key(|member| (!member.online, member.nick.to_lowercase(), member.author));
+                lines.extend(members.into_iter().map(|member| OutputLine::Data(self::member(member))));
+            }
+            Report::Rooms { rooms, .. } if rooms.is_empty() => lines.push(notice("no room is open")),
+            Report::Rooms { rooms, current } => {
+                for info in rooms {
+                    let mark = if current.as_ref() == Some(&info.name) { '>' } else { ' ' };
+                    lines.push(OutputLine::Data(format!("{mark} {}", row(&info.into(), self.wording))));
+                }
+            }
+            Report::Switched(info) => {
+                lines.push(notice(&format!("what you type now goes to {}", info.name)));
+            }
+            Report::Gone => lines.push(notice("the other distchat on this computer has stopped; reconnecting")),
+            Report::Back => lines.push(notice("reconnected")),
+            Report::Missing { room, missing } => {
+                let before = self.missing.insert(room.clone(), *missing).unwrap_or(0);
+                if *missing == before {
+                } else if *missing == 0 {
+                    lines.push(notice(&format!("{room}: nothing is missing any more")));
+                } else {
+                    lines.push(notice(&format!("{room}: {} still missing", count(*missing, "message"))));
+                }
+            }
+            Report::Help => {
+                lines.extend(COMMANDS.iter().map(|it| data(&format!("  {:16} {}", it.usage, self.wording.help(it)))));
+                lines.push(data("  Anything else is a message; // at its start stands for a slash."));
+            }
+            Report::Question(question) => lines.extend(question.text.lines().map(notice)),
+            Report::Notice(text) => lines.push(notice(text)),
+            Report::Error { message, .. } => lines.push(error(message)),
+        }
+        lines
+    }
+
+    fn event(&mut self, event: &Event, lines: &mut Vec<OutputLine>) {
+        match event {
+            Event::Room { room, state, .. } => self.room_event(room, state, lines),
+            Event::Peer { peer_id, author, connected: true, .. } => {
+                // A peer that has not proven who it is may not even be a node of ours.
+                if let Some(author) = author
+                    && self.peers.insert(*peer_id, *author).is_none()
+                {
+                    lines.push(notice(&format!("{} connected", self.who(*author))));
+                }
+            }
+            Event::Peer { peer_id, .. } => {
+                if let Some(author) = self.peers.remove(peer_id) {
+                    lines.push(notice(&format!("{} disconnected", self.who(author))));
+                }
+            }
+            Event::Named { author, from, nick, .. }
+                if is_recent(*from) && self.nicks.get(author).is_some_and(|known| known != nick) =>
+            {
+                lines.push(notice(&format!("{} is now {}", self.who(*author), name(nick))));
+                self.remember(*author, nick);
+            }
+            Event::Topic { room, topic } if is_recent(topic.key) => {
+                lines.push(notice(&format!("{room}: {} {}", self.who(topic.author), report::topic(topic))));
+            }
+            // Messages come as lines. A new name appears with the author's next message.
+            Event::Message { .. }
+            | Event::Named { .. }
+            | Event::Reacted { .. }
+            | Event::Receipt { .. }
+            | Event::Topic { .. }
+            | Event::Synced { received: 0, sent: 0, .. } => {}
+            Event::Synced { room, .. } if room.is_conversation() => {}
+            Event::Synced { room, peer_id, .. } => {
+                let who =
+                    self.peers.get(peer_id).map_or_else(|| format!("computer {peer_id}"), |author| self.who(*author));
+                lines.push(notice(&format!("{room}: synced with {who}")));
+            }
+            Event::ClockOff { offset_ms } => {
+                self.ahead_ms = *offset_ms;
+                lines.push(error(&report::clock_off(*offset_ms)));
+            }
+            Event::Forked { room, author } => lines.push(notice(&report::forked(room, &self.who(*author)))),
+            Event::Lagged { missed } => lines.push(error(&report::lagged(*missed))),
+            Event::Warning { code, message } if code == "relay-back" => lines.push(notice(message)),
+            Event::Warning { message, .. } => lines.push(error(message)),
+        }
+    }
+
+    fn room_event(&mut self, room: &RoomName, state: &RoomState, lines: &mut Vec<OutputLine>) {
+        match state {
+            RoomState::Open if room.is_alias() => {}
+            RoomState::Open => {
+                let what = if self.rooms.insert(room.clone()) { "is open" } else { "is no longer paused" };
+                lines.push(notice(&format!("{room} {what}")));
+            }
+            RoomState::Restarted => {
+                self.rooms.extend(Some(room.clone()).filter(|room| !room.is_alias()));
+                lines.push(notice(&format!("{room} was restarted after a crash; nothing was lost")));
+            }
+            RoomState::Paused => {
+                lines.push(error(&format!("{room} is paused: it accepts no new messages, but can be read")));
+            }
+            RoomState::Failed => {
+                lines.push(error(&format!("{room} has failed: it keeps crashing; /restart {room} starts it again")));
+            }
+            RoomState::Left => {
+                self.rooms.remove(room);
+                self.future.forget(room);
+                self.missing.remove(room);
+                lines.push(notice(&format!("you have left {room}; /join {room} opens it again")));
+            }
+        }
+    }
+
+    fn history(&mut self, room: &RoomName, asked: &[Line], lines: &mut Vec<OutputLine>) {
+        if asked.is_empty() {
+            lines.push(notice(&format!("{room} has no messages yet")));
+        }
+        let mut before = None;
+        for line in asked {
+            if self.is_due(room, line) {
+                let after = line.earlier.as_ref();
+                lines.extend(divider(std::mem::replace(&mut before, after), after).map(|text| notice(&text)));
+                // The user asked for it, so it is shown again.
+                self.shown.insert(line.key.id);
+                lines.push(self.timed(room, line));
+            }
+        }
+    }
+
+    fn added(&mut self, room: &RoomName, line: &Line, lines: &mut Vec<OutputLine>) {
+        if self.is_due(room, line) {
+            self.future.release(room, line.key);
+            self.show_once(room, line, lines);
+        }
+    }
+
+    /// Whether to show a line now. Otherwise it is held until its time comes.
+    fn is_due(&mut self, room: &RoomName, line: &Line) -> bool {
+        self.remember(line.author, &line.nick);
+        if line.future && !line.own {
+            self.future.hold(room, line);
+        }
+        !line.future || line.own
+    }
+
+    fn show_once(&mut self, room: &RoomName, line: &Line, lines: &mut Vec<OutputLine>) {
+        if self.shown.insert(line.key.id) {
+            lines.push(self.timed(room, line));
+        }
+    }
+
+    /// Formats a line with its date, for readers who have no other context.
+    pub fn dated(&self, line: &Line) -> String {
+        format!("[{}] {}", self.clock.date_time(line.key.time.millis()), who_what(line, self.wording))
+    }
+
+    fn timed(&self, room: &RoomName, line: &Line) -> OutputLine {
+        let time = self.clock.time(line.key.time.millis());
+        let room = if self.rooms.len() > 1 || room.is_alias() {
+            format!("{} ", visible(room.as_str()))
+        } else {
+            String::new()
+        };
+        OutputLine::Data([&room, "[", &time, "] ", &who_what(line, self.wording)].concat())
+    }
+
+    fn remember(&mut self, author: AuthorId, nick: &str) {
+        if self.nicks.get(&author).is_some_and(|known| known == nick) {
+            return;
+        }
+        if self.nicks.len() >= NICKS {
+            self.nicks.clear();
+        }
+        self.nicks.insert(author, nick.chars().take(64).collect());
+    }
+
+    fn who(&self, author: AuthorId) -> String {
+        match self.nicks.get(&author) {
+            Some(nick) if *nick != author.short() => format!("{} ({})", name(nick), author.short()),
+            _ => author.short(),
+        }
+    }
+
+    fn peer(&self, peer: &PeerInfo, far: &[FarPeer]) -> String {
+        let unknown = self.wording.pick("unknown computer", "unknown peer");
+        let who = peer.author.map_or_else(|| unknown.to_owned(), |author| self.who(author));
+        let rooms: Vec<&str> = peer.rooms.iter().map(RoomName::as_str).collect();
+        let rooms = if rooms.is_empty() { "none of your open rooms".to_owned() } else { rooms.join(", ") };
+        let clock = peer.clock_offset_ms.map(|offset| format!(", clock {offset:+} ms")).unwrap_or_default();
+        let route = route::describe(peer, far).map(|route| format!(", {route}")).unwrap_or_default();
+        let address = self.wording.pick(network::host(&peer.address), peer.address.to_string());
+        format!("{who} at {address}, in {rooms}{clock}{route}")
+    }
+}
+
+/// Whether a message was written in the last minute. A history that arrives has many changes that are no news.
+fn is_recent(key: Key) -> bool {
+    key.time.millis().abs_diff(clock::now_millis()) < 60_000
+}
+
+fn who_what(line: &Line, wording: Wording) -> String {
+    let mut nick = without_brackets(&line.nick);
+    if line.nick_shared {
+        nick = format!("{nick} {}", line.author.short());
+    }
+    let who = if line.body.is_action() { ["* ", &nick].concat() } else { ["<", &nick, ">"].concat() };
+    [&*with_bot(line, who), " ", &visible(&line.display_text()), &marks(line, wording)].concat()
+}
+
+/// Also escapes the characters that end a name. Otherwise a name could forge a text, or another author's line.
+fn without_brackets(nick: &str) -> String {
+    let nick = name(nick);
+    if nick.contains(['<', '>']) { nick.replace('<', "\\u{3c}").replace('>', "\\u{3e}") } else { nick }
+}
+
+/// Puts a line's bot, if any, before the name of its author. The mark comes first, so that a name that is cut keeps it.
+pub fn with_bot(line: &Line, author: String) -> String {
+    match &line.bot {
+        Some(bot) => format!("[bot] {} via {author}", without_brackets(bot.as_str())),
+        None => author,
+    }
+}
+
+/// Returns what stands between two lines that were written in different rooms of one lineage.
+pub fn divider(before: Option<&RoomName>, after: Option<&RoomName>) -> Option<String> {
+    match (before, after) {
+        _ if before == after => None,
+        (_, Some(room)) => Some(format!("written in {room}")),
+        (room, None) => room.map(|room| format!("moved here from {room}")),
+    }
+}
+
+/// Returns what stands behind the text of a line.
+pub fn marks(line: &Line, wording: Wording) -> String {
+    [
+        (line.edited, " (edited)"),
+        (line.pinned, " (pinned)"),
+        (line.retired, wording.pick(" (sent with a replaced key)", " (by a retired key)")),
+        (line.after_removal, " (no longer a member)"),
+        (line.exposed, " (removed members can read this)"),
+    ]
+    .into_iter()
+    .filter_map(|(is, mark)| is.then_some(mark))
+    .collect()
+}
+
+fn with_notice((data, text): (Vec<String>, Option<String>)) -> impl Iterator<Item = OutputLine> {
+    data.into_iter().map(OutputLine::Data).chain(text.map(|text| notice(&text)))
+}
+
+/// Formats data. The text may quote anybody, so it is escaped, as in notices and errors.
+fn data(text: &str) -> OutputLine {
+    OutputLine::Data(visible(text).into_owned())
+}
+
+pub(super) fn notice(text: &str) -> OutputLine {
+    OutputLine::Notice(format!("* {}", visible(text)))
+}
+
+fn error(text: &str) -> OutputLine {
+    OutputLine::Notice(format!("* error: {}", visible(text)))
+}
+
+fn row(row: &Row, wording: Wording) -> String {
+    if wording == Wording::Plain {
+        return visible(&network::room(row)).into_owned();
+    }
+    let name = match (&row.room, &row.topic) {
+        (Some(name), _) => visible(name.as_str()).into_owned(),
+        (None, topic) => format!("(unknown room {})", topic.as_deref().unwrap_or_default()),
+    };
+    let peers = count(row.peers as u64, "peer");
+    format!("{name}: {}, {peers}, {}", count(row.messages, "message"), row.state)
+}
+
+fn imported(room: &RoomName, imported: &Imported, wording: Wording) -> String {
+    // The numbers include reactions, edits and changes of name, which people do not count.
+    let released = format!("{} new, {} known", imported.new, imported.known);
+    let result = wording.pick(if imported.new > 0 { "imported" } else { "nothing new" }, &released);
+    let mut line = format!("{}: {result}", visible(room.as_str()));
+    for (number, what) in [
+        (imported.unvouched, "that cannot be verified"),
+        (imported.foreign, "from another room"),
+        (imported.malformed, "malformed"),
+    ] {
+        if number > 0 {
+            line += &format!(", {number} {what}");
+        }
+    }
+    line
+}
+
+fn member(member: &Member) -> String {
+    let here = match (member.own, member.online) {
+        (true, _) => "you",
+        (false, true) => "online",
+        (false, false) => "offline",
+    };
+    let mut line =
+        format!("{} ({}): {here}, {}", name(&member.nick), member.author.short(), count(member.messages, "message"));
+    if member.missing > 0 {
+        line += &format!(", refers to messages missing here: {}", member.missing);
+    }
+    if member.forked {
+        line += ", writes from more than one device";
+    }
+    line
+}
+
+#[cfg(test)]
+mod tests;

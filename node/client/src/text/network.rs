@@ -1,0 +1,59 @@
+//! Rooms and addresses in plain words. Nothing here is escaped.
+
+use std::net::{IpAddr, SocketAddr};
+
+use distchat_node::Multiaddr;
+use libp2p::multiaddr::Protocol;
+
+use super::count;
+use crate::report::Row;
+
+/// Describes a room. People read "open" and "closed" as who may enter, so this says that instead.
+pub(super) fn room(row: &Row) -> String {
+    let Some(name) = &row.room else { return format!("a room that you are not in: {} online", row.peers) };
+    let readers = match name.team() {
+        Some(_) => "team",
+        None if name.is_conversation() => "direct messages",
+        None if name.is_public() => "public",
+        None => "private",
+    };
+    let trouble = if ["open", "closed"].contains(&row.state) { String::new() } else { format!(", {}", row.state) };
+    let others = if row.peers == 0 { "nobody else".to_owned() } else { count(row.peers as u64, "other") };
+    format!("{name}: {}, {others} online, {readers}{trouble}", count(row.messages, "message"))
+}
+
+/// Returns the host of an address.
+pub(super) fn host(address: &Multiaddr) -> String {
+    match ip(address) {
+        Some(ip) => ip.to_string(),
+        None if is_relayed(address) => "another network".to_owned(),
+        None => address.to_string(),
+    }
+}
+
+/// Says in one line what others can give to `--connect`. Loopback and QUIC are named only if there is nothing else.
+pub(super) fn own_addresses(listen: &[Multiaddr]) -> Option<String> {
+    let tcp = |address: &Multiaddr| match address.iter().nth(1)? {
+        Protocol::Tcp(port) => Some(SocketAddr::new(ip(address)?, port)),
+        _ => None,
+    };
+    let rank = |address: &Multiaddr| (ip(address).is_some_and(|ip| ip.is_loopback()), tcp(address).is_none());
+    let best = listen.iter().map(rank).min()?;
+    let short = |address: &Multiaddr| tcp(address).map_or_else(|| address.to_string(), |it| it.to_string());
+    let shown = Vec::from_iter(listen.iter().filter(|address| rank(address) == best).map(short));
+    Some(format!("your address: {}", shown.join(" or ")))
+}
+
+/// The address of a circuit begins with the IP address of its relay, which does not count.
+fn ip(address: &Multiaddr) -> Option<IpAddr> {
+    match address.iter().next()? {
+        _ if is_relayed(address) => None,
+        Protocol::Ip4(ip) => Some(ip.into()),
+        Protocol::Ip6(ip) => Some(ip.into()),
+        _ => None,
+    }
+}
+
+fn is_relayed(address: &Multiaddr) -> bool {
+    address.iter().any(|part| part == Protocol::P2pCircuit)
+}

@@ -1,0 +1,31 @@
+//! Sizes, durations and dates as people type them. All options and slash commands use these readers.
+//!
+//! Where a text has two common meanings, the error gives a way to write each.
+
+mod date;
+mod duration;
+mod moment;
+mod number;
+mod size;
+
+pub use self::duration::{lifetime, seconds};
+pub use self::moment::Moment;
+pub use self::size::{rate, size};
+
+/// Why a text has no value.
+#[derive(Debug, PartialEq, Eq)]
+enum Unread {
+    Malformed,
+    /// The two things that it may mean.
+    Ambiguous(String, String),
+}
+
+impl Unread {
+    /// `usage` says what a right value looks like.
+    fn explain(self, usage: &str) -> String {
+        match self {
+            Self::Malformed => usage.to_owned(),
+            Self::Ambiguous(one, other) => format!("this is ambiguous: write {one}, or {other}"),
+        }
+    }
+}

@@ -1,0 +1,188 @@
+//! Runs a script on one of the two designs, and records what happens.
+
+pub mod checker;
+pub mod history;
+mod original;
+pub(crate) mod recording;
+pub mod replicas;
+
+use self::checker::Agreement;
+use self::recording::{Conditions, Node, Post, Recording, State, change};
+use super::script::{Action, Design, FIRST_NODES, NAMES, Script};
+
+/// A packet takes between half of this and all of it.
+const LATENCY_MS: u64 = 100;
+/// How long a run goes on at least after its last action.
+const AFTERMATH_MS: u64 = 1000;
+/// How long connected nodes may differ after an action. The simulator allows the same.
+const HEALING_MS: u64 = 120_000;
+const MAX_PACKETS: usize = 20_000;
+
+/// A design. It reads the time and the conditions from the recording, and adds its packets and remarks.
+trait Model {
+    fn next_at(&self) -> Option<u64>;
+    /// Does what is due. Returns whether a node may have changed.
+    fn advance(&mut self, recording: &mut Recording) -> bool;
+    fn node(&self, node: usize) -> Node;
+    /// Sends a post, which may be forged.
+    fn post(&mut self, node: usize, post: usize, recording: &mut Recording);
+    /// Called once a link has changed. What was under way on it is dropped.
+    fn link(&mut self, a: usize, b: usize, recording: &mut Recording);
+    fn drop_packet(&mut self, flight: usize, recording: &mut Recording);
+    fn crash(&mut self, node: usize, recording: &mut Recording);
+    fn power(&mut self, node: usize, on: bool, recording: &mut Recording);
+
+    /// How many messages of a lesson's history the fullest packet has, if they may be nowhere else.
+    fn carried_history(&self, _: &Recording) -> usize {
+        0
+    }
+    /// Whether a post is still on its way somewhere. Only a design that sends what it has not stored needs this.
+    fn carries(&self, _post: usize, _: &Recording) -> bool {
+        false
+    }
+
+    /// Whether it is certain already that waiting will not make the nodes agree.
+    fn is_beyond_repair(&self, _: &Recording) -> bool {
+        false
+    }
+}
+
+/// Runs a script until its outcome is certain. This blocks.
+pub fn play(script: &Script) -> Result<Recording, String> {
+    let mut conditions =
+        Conditions { clocks: vec![0; FIRST_NODES], gossip: true, anti_entropy: true, ..Conditions::default() };
+    if script.lesson.has_history {
+        conditions.cuts.extend((0..history::LACKING).flat_map(|n| [(n, history::LACKING), (history::LACKING, n)]));
+    }
+    let mut recording = Recording { conditions, nodes: vec![Vec::new(); FIRST_NODES], ..Recording::default() };
+    let model: Box<dyn Model> = match script.design {
+        Design::Crdt => Box::new(replicas::Replicas::new(script, &mut recording)),
+        Design::Original => Box::new(original::Original::new(script)),
+    };
+    let mut player = Player { model, recording, deadline: HEALING_MS };
+    player.observe();
+    for (at, action) in &script.actions {
+        player.run_until(*at)?;
+        player.deadline = at + HEALING_MS;
+        player.recording.logged_before.push(player.recording.log.len());
+        if let Err(why) = player.act(action) {
+            player.recording.tell(format!("Nothing happens: {why}"));
+        }
+        player.model.advance(&mut player.recording);
+        player.observe();
+    }
+    player.run_until(player.recording.now + AFTERMATH_MS)?;
+    while player.is_busy() && player.recording.now < player.deadline {
+        player.step(player.deadline)?;
+    }
+    Ok(player.recording)
+}
+
+struct Player {
+    model: Box<dyn Model>,
+    recording: Recording,
+    /// When connected nodes must agree.
+    deadline: u64,
+}
+
+impl Player {
+    fn is_busy(&self) -> bool {
+        let Recording { flights, now, .. } = &self.recording;
+        self.recording.verdict().agreement == Agreement::InFlight || flights.iter().rev().any(|it| it.arrives > *now)
+    }
+
+    fn run_until(&mut self, end: u64) -> Result<(), String> {
+        while self.recording.now < end {
+            self.step(end)?;
+        }
+        Ok(())
+    }
+
+    fn step(&mut self, end: u64) -> Result<(), String> {
+        let deadline = Some(self.deadline).filter(|deadline| *deadline > self.recording.now);
+        self.recording.now = self.model.next_at().into_iter().chain(deadline).fold(end, u64::min);
+        if self.model.advance(&mut self.recording) || self.recording.now == self.deadline {
+            self.observe();
+        }
+        if self.recording.flights.len() > MAX_PACKETS {
+            return Err(format!("the run is too long: it may have {MAX_PACKETS} packets"));
+        }
+        Ok(())
+    }
+
+    fn observe(&mut self) {
+        let (now, recording) = (self.recording.now, &mut self.recording);
+        let nodes: Vec<Node> = (0..recording.nodes.len()).map(|node| self.model.node(node)).collect();
+        let verdict = checker::judge(&*self.model, &nodes, recording, now >= self.deadline);
+        change(&mut recording.verdicts, now, verdict);
+        change(&mut recording.past_conditions, now, recording.conditions.clone());
+        recording.nodes.iter_mut().zip(nodes).for_each(|(changes, node)| change(changes, now, node));
+    }
+
+    /// An action may have become impossible, in the other design or after a change to the past.
+    fn act(&mut self, action: &Action) -> Result<(), String> {
+        match *action {
+            Action::Post(by, ref text) => self.post(by, by, text)?,
+            Action::Forge { by, victim, ref text } => self.post(by, victim, text)?,
+            Action::Link { node, other, up } => {
+                self.present(node.max(other.unwrap_or(0)))?;
+                let others = other.map_or(0..self.recording.nodes.len(), |other| other..other + 1);
+                others.filter(|other| *other != node).for_each(|other| self.link(node, other, up));
+            }
+            Action::Drop { from, to, nth } => {
+                let flight = *self.recording.under_way(from, to).get(nth).ok_or("no such packet is under way")?;
+                self.model.drop_packet(flight, &mut self.recording);
+            }
+            Action::Crash(node) => {
+                self.running(node)?;
+                self.model.crash(node, &mut self.recording);
+            }
+            Action::Power(node, on) => {
+                if (self.present(node)?.state != State::Off) == on {
+                    return Err(format!("{}'s power is that way already", NAMES[node]));
+                }
+                self.model.power(node, on, &mut self.recording);
+            }
+            Action::Clock(node, seconds) => {
+                self.present(node)?;
+                self.recording.conditions.clocks[node] = seconds;
+            }
+            Action::Add => {
+                self.recording.nodes.push(Vec::new());
+                self.recording.conditions.clocks.push(0);
+                self.model.power(self.recording.nodes.len() - 1, true, &mut self.recording);
+            }
+            Action::Gossip(on) => self.recording.conditions.gossip = on,
+            Action::AntiEntropy(on) => self.recording.conditions.anti_entropy = on,
+        }
+        Ok(())
+    }
+
+    fn present(&self, node: usize) -> Result<Node, String> {
+        let is_present = node < self.recording.nodes.len();
+        is_present.then(|| self.model.node(node)).ok_or_else(|| format!("{} has not been added", NAMES[node]))
+    }
+
+    fn running(&self, node: usize) -> Result<Node, String> {
+        let runs = |it: &Node| matches!(it.state, State::Running | State::Writing | State::Copying);
+        Some(self.present(node)?).filter(runs).ok_or_else(|| format!("{}'s task is not running", NAMES[node]))
+    }
+
+    fn post(&mut self, by: usize, author: usize, text: &str) -> Result<(), String> {
+        self.present(author)?;
+        let (seen, recording) = (self.running(by)?.transcript.posts, &mut self.recording);
+        let clock = recording.now.cast_signed() + recording.conditions.clocks[by] * 1000;
+        let (text, forger) = (text.to_owned(), (by != author).then_some(by));
+        recording.posts.push(Post { author, text, forger, clock, seen, acknowledged: None, message: None });
+        self.model.post(by, recording.posts.len() - 1, recording);
+        Ok(())
+    }
+
+    fn link(&mut self, a: usize, b: usize, up: bool) {
+        if self.recording.joins(a, b) != up {
+            let cuts = &mut self.recording.conditions.cuts;
+            *cuts = &*cuts ^ &[(a, b), (b, a)].into();
+            self.model.link(a, b, &mut self.recording);
+        }
+    }
+}

@@ -1,0 +1,221 @@
+//! A model of the original design, a GenServer on each node. It casts a post to each connected node, appends in the order of
+//! arrival, and starts by copying the first node's list.
+//!
+//! Links are TCP connections: reliable and ordered while they are up, and ended by a cut. Otherwise the model favours the design:
+//! it reconnects at once, its supervisor never gives up, and two starting nodes never wait for each other.
+
+use std::collections::BTreeSet;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+
+use super::recording::{Cargo, Flight, Node, Recording, State, Transcript};
+use super::{LATENCY_MS, Model, history};
+use crate::script::{FIRST_NODES, NAMES, Script};
+use crate::world::random::Random;
+
+/// What a dropped packet costs a TCP connection.
+const RETRANSMISSION_MS: u64 = 200;
+
+#[derive(Clone, Default)]
+enum Server {
+    #[default]
+    Off,
+    /// Posts wait in the mailbox until the list has come.
+    Copying {
+        from: usize,
+        mailbox: Vec<usize>,
+    },
+    Running(Transcript),
+}
+
+pub(super) struct Original {
+    servers: [Server; NAMES.len()],
+    /// The flights under way, each after its time of arrival.
+    queue: BTreeSet<(u64, usize)>,
+    random: Random,
+}
+
+impl Original {
+    pub(super) fn new(script: &Script) -> Self {
+        let server = |node| {
+            let earlier =
+                if script.lesson.has_history { history::LENGTH - usize::from(node == history::LACKING) } else { 0 };
+            if node < FIRST_NODES { Server::Running(Transcript { earlier, posts: Vec::new() }) } else { Server::Off }
+        };
+        Self {
+            servers: std::array::from_fn(server),
+            queue: BTreeSet::new(),
+            random: Random::new(script.seed.into(), 1),
+        }
+    }
+
+    fn send(&mut self, from: usize, to: usize, cargo: Cargo, delay: u64, recording: &mut Recording) {
+        let soonest = recording.now + delay + self.random.between(LATENCY_MS / 2, LATENCY_MS);
+        let ahead = self.flights(recording).filter(|it| (it.from, it.to) == (from, to));
+        let arrives = ahead.map(|it| it.arrives).fold(soonest, u64::max);
+        self.queue.insert((arrives, recording.flights.len()));
+        recording.flights.push(Flight { from, to, sent: recording.now, arrives, dropped: None, cargo });
+    }
+
+    /// Returns what is under way, in the order of arrival.
+    fn flights<'a>(&'a self, recording: &'a Recording) -> impl Iterator<Item = &'a Flight> {
+        self.queue.iter().map(|(_, flight)| &recording.flights[*flight])
+    }
+
+    /// Returns the lists under way, each with its receiver. One that was sent arrives even if its sender crashes.
+    fn lists<'a>(&'a self, recording: &'a Recording) -> impl Iterator<Item = (usize, &'a Transcript)> {
+        self.flights(recording)
+            .filter_map(|it| if let Cargo::List(list) = &it.cargo { Some((it.to, list)) } else { None })
+    }
+
+    /// Takes packets off the network, and returns what they held.
+    fn lose(&mut self, recording: &mut Recording, is_lost: impl Fn(usize, &Flight) -> bool) -> Vec<Cargo> {
+        let lost: Vec<_> = self.queue.extract_if(.., |(_, n)| is_lost(*n, &recording.flights[*n])).collect();
+        lost.iter().for_each(|(_, n)| recording.flights[*n].dropped = Some(recording.now));
+        lost.iter().map(|(_, n)| recording.flights[*n].cargo.clone()).collect()
+    }
+
+    /// Ends a server and its call for a list.
+    fn stop(&mut self, node: usize, recording: &mut Recording) {
+        self.servers[node] = Server::Off;
+        self.lose(recording, |_, it| match it.cargo {
+            Cargo::GetList => it.from == node,
+            Cargo::List(_) => it.to == node,
+            _ => false,
+        });
+    }
+
+    fn is_running(&self, node: usize) -> bool {
+        matches!(self.servers[node], Server::Running(_))
+    }
+
+    fn start(&mut self, node: usize, recording: &mut Recording) {
+        if let Some(from) = (0..NAMES.len()).find(|other| recording.joins(node, *other) && self.is_running(*other)) {
+            recording.tell(format!("{} starts, and asks for {}'s list", NAMES[node], NAMES[from]));
+            self.servers[node] = Server::Copying { from, mailbox: Vec::new() };
+            self.send(node, from, Cargo::GetList, 0, recording);
+        } else {
+            recording.tell(format!("{} starts alone, with an empty list", NAMES[node]));
+            self.servers[node] = Server::Running(Transcript::default());
+        }
+    }
+
+    /// A call fails when its server or its link is gone, and the supervisor starts the caller again.
+    fn fail_calls(&mut self, recording: &mut Recording) {
+        for node in 0..NAMES.len() {
+            if let Server::Copying { from, .. } = self.servers[node]
+                && !(recording.joins(node, from) && self.is_running(from))
+                && self.lists(recording).all(|(to, _)| to != node)
+            {
+                self.stop(node, recording);
+                self.start(node, recording);
+            }
+        }
+    }
+
+    fn arrive(&mut self, flight: usize, recording: &mut Recording) {
+        let Flight { from, to, ref cargo, .. } = recording.flights[flight];
+        match (cargo.clone(), self.servers[to].clone()) {
+            (Cargo::Cast(post), _) => self.post(to, post, recording),
+            (Cargo::GetList, Server::Running(list)) => self.send(to, from, Cargo::List(list), 0, recording),
+            (Cargo::List(list), Server::Copying { mailbox, .. }) => {
+                self.servers[to] = Server::Running(list);
+                mailbox.into_iter().for_each(|post| self.post(to, post, recording));
+            }
+            _ => {}
+        }
+    }
+}
+
+impl Model for Original {
+    fn next_at(&self) -> Option<u64> {
+        self.queue.first().map(|(at, _)| *at)
+    }
+
+    fn advance(&mut self, recording: &mut Recording) -> bool {
+        while let Some((_, flight)) = self.queue.first().copied().filter(|(at, _)| *at <= recording.now) {
+            self.queue.pop_first();
+            self.arrive(flight, recording);
+        }
+        true
+    }
+
+    fn node(&self, node: usize) -> Node {
+        let (state, transcript) = match &self.servers[node] {
+            Server::Off => (State::Off, Transcript::default()),
+            Server::Copying { .. } => (State::Copying, Transcript::default()),
+            Server::Running(list) => (State::Running, list.clone()),
+        };
+        let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(&transcript);
+        Node { state, transcript, fingerprint: (state == State::Running).then(|| format!("{:08x}", hash >> 32)) }
+    }
+
+    /// Appends a post. Its sender also casts it.
+    fn post(&mut self, node: usize, post: usize, recording: &mut Recording) {
+        match &mut self.servers[node] {
+            Server::Off => return,
+            Server::Copying { mailbox, .. } => return mailbox.push(post),
+            Server::Running(list) => list.posts.push(post),
+        }
+        match recording.posts[post].forger {
+            // A cast promises nothing, so the acknowledgement is that the author sees the message.
+            None if recording.posts[post].author == node => recording.acknowledge(post),
+            Some(forger) if forger == node => {}
+            _ => return,
+        }
+        for to in 0..NAMES.len() {
+            if recording.joins(node, to) && !matches!(self.servers[to], Server::Off) {
+                self.send(node, to, Cargo::Cast(post), 0, recording);
+            }
+        }
+    }
+
+    fn link(&mut self, a: usize, b: usize, recording: &mut Recording) {
+        self.lose(recording, |_, it| [(a, b), (b, a)].contains(&(it.from, it.to)));
+        self.fail_calls(recording);
+    }
+
+    fn drop_packet(&mut self, flight: usize, recording: &mut Recording) {
+        let Flight { from, to, .. } = recording.flights[flight];
+        recording.tell("TCP sends the packet again, and later ones wait behind it".to_owned());
+        for cargo in self.lose(recording, |n, it| n >= flight && (it.from, it.to) == (from, to)) {
+            self.send(from, to, cargo, RETRANSMISSION_MS, recording);
+        }
+    }
+
+    fn crash(&mut self, node: usize, recording: &mut Recording) {
+        self.stop(node, recording);
+        self.fail_calls(recording);
+        self.start(node, recording);
+    }
+
+    fn power(&mut self, node: usize, on: bool, recording: &mut Recording) {
+        if on {
+            return self.start(node, recording);
+        }
+        self.stop(node, recording);
+        self.lose(recording, |_, it| it.to == node);
+        self.fail_calls(recording);
+    }
+
+    fn carries(&self, post: usize, recording: &Recording) -> bool {
+        self.servers.iter().any(|it| matches!(it, Server::Copying { mailbox, .. } if mailbox.contains(&post)))
+            || self.flights(recording).any(|it| matches!(it.cargo, Cargo::Cast(cast) if cast == post))
+            || self.lists(recording).any(|(_, list)| list.posts.contains(&post))
+    }
+
+    fn carried_history(&self, recording: &Recording) -> usize {
+        self.lists(recording).map(|(_, list)| list.earlier).max().unwrap_or(0)
+    }
+
+    /// Lists only grow, so two that differ with all casts appended will always differ.
+    fn is_beyond_repair(&self, recording: &Recording) -> bool {
+        let mut servers = self.servers.clone();
+        for flight in self.flights(recording) {
+            if let (Cargo::Cast(post), Server::Running(list)) = (&flight.cargo, &mut servers[flight.to]) {
+                list.posts.push(*post);
+            }
+        }
+        let mut lists = servers.iter().filter_map(|it| if let Server::Running(list) = it { Some(list) } else { None });
+        lists.next().is_some_and(|first| lists.any(|list| list != first))
+    }
+}

@@ -1,0 +1,129 @@
+//! Everything that happened in a run. Times are milliseconds since its start.
+
+use std::collections::BTreeSet;
+
+use distchat_crdt::Message;
+
+use super::checker::Verdict;
+use crate::world::Packet;
+
+#[derive(Default)]
+pub struct Recording {
+    pub now: u64,
+    pub posts: Vec<Post>,
+    pub(crate) flights: Vec<Flight>,
+    pub log: Vec<(u64, String)>,
+    /// For each action, how many lines of the log came before it.
+    pub(crate) logged_before: Vec<usize>,
+    /// How many of the simulator's demands were broken. The log names them.
+    pub violations: usize,
+    /// As they are now.
+    pub(crate) conditions: Conditions,
+    pub(crate) past_conditions: Changes<Conditions>,
+    pub nodes: Vec<Changes<Node>>,
+    pub(crate) verdicts: Changes<Verdict>,
+}
+
+/// The values of something, each with the time from which it held.
+pub(crate) type Changes<T> = Vec<(u64, T)>;
+
+pub(super) fn change<T: PartialEq>(changes: &mut Changes<T>, now: u64, value: T) {
+    if changes.last().is_none_or(|(_, last)| *last != value) {
+        changes.push((now, value));
+    }
+}
+
+/// What the learner has set, whatever the design.
+#[derive(Clone, Default, PartialEq)]
+pub(crate) struct Conditions {
+    /// Both directions of each link that is cut.
+    pub cuts: BTreeSet<(usize, usize)>,
+    /// How many seconds each node's clock is ahead.
+    pub clocks: Vec<i64>,
+    pub(crate) gossip: bool,
+    pub(crate) anti_entropy: bool,
+}
+
+/// A message that was posted or forged. Others name it by its place in [`Recording::posts`].
+pub struct Post {
+    pub author: usize,
+    pub text: String,
+    pub(crate) forger: Option<usize>,
+    /// What the sender's clock showed.
+    pub clock: i64,
+    /// The sender's transcript at that time.
+    pub seen: Vec<usize>,
+    pub acknowledged: Option<u64>,
+    /// The original design has none.
+    pub message: Option<Message>,
+}
+
+/// A packet's way.
+pub(crate) struct Flight {
+    pub from: usize,
+    pub to: usize,
+    pub sent: u64,
+    pub arrives: u64,
+    pub dropped: Option<u64>,
+    pub cargo: Cargo,
+}
+
+#[derive(Clone)]
+pub(crate) enum Cargo {
+    /// A replica's packet, and the world's number for it.
+    Real(u64, Packet),
+    Cast(usize),
+    GetList,
+    List(Transcript),
+}
+
+#[derive(Clone, Default, PartialEq, Eq, Hash)]
+pub struct Transcript {
+    /// How many messages of the long history precede the posts.
+    pub earlier: usize,
+    pub posts: Vec<usize>,
+}
+
+#[derive(Clone, PartialEq)]
+pub struct Node {
+    pub state: State,
+    pub transcript: Transcript,
+    pub fingerprint: Option<String>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum State {
+    Running,
+    Writing,
+    /// It waits for the first node's list.
+    Copying,
+    Crashed,
+    /// The supervisor has given up.
+    Failed,
+    Off,
+}
+
+impl Recording {
+    pub(super) fn tell(&mut self, what: String) {
+        self.log.push((self.now, what));
+    }
+
+    pub(super) fn joins(&self, a: usize, b: usize) -> bool {
+        a != b && !self.conditions.cuts.contains(&(a, b))
+    }
+
+    /// Returns the flights that are under way in one direction, the oldest first.
+    pub(super) fn under_way(&self, from: usize, to: usize) -> Vec<usize> {
+        let is_meant = |it: &Flight| (it.from, it.to) == (from, to) && it.dropped.is_none() && it.arrives > self.now;
+        (0..self.flights.len()).filter(|n| is_meant(&self.flights[*n])).collect()
+    }
+
+    pub(super) fn acknowledge(&mut self, post: usize) {
+        self.posts[post].acknowledged = Some(self.now);
+    }
+
+    /// Returns the checker's latest verdict.
+    pub fn verdict(&self) -> Verdict {
+        self.verdicts.last().map(|(_, verdict)| *verdict).unwrap_or_default()
+    }
+}

@@ -1,0 +1,213 @@
+//! This project's design: the real replicas, in the simulator's world.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use distchat_crdt::sync::{Input, Verdict};
+use distchat_crdt::{Draft, Key, Message, MessageId, Signer, Timestamp, kind};
+
+use super::recording::{Cargo, Flight, Node, Recording, State, Transcript};
+use super::{LATENCY_MS, Model, history};
+use crate::script::{FIRST_NODES, NAMES, Script};
+use crate::world::forge::Unsigned;
+use crate::world::host::{Host, START_MS, room_id};
+use crate::world::observe::{Note, Switches};
+use crate::world::plan::{Action, HostPlan, Plan, Weather};
+use crate::world::trace::Trace;
+use crate::world::{Frame, World};
+
+/// The nodes meet before the recording begins.
+const WARM_UP_MS: u64 = 15_000;
+/// What a right clock shows when the recording begins.
+pub(crate) const ORIGIN_MS: u64 = START_MS + WARM_UP_MS;
+/// Slow enough to pull the power meanwhile.
+const DISK: Duration = Duration::from_millis(40);
+
+pub(super) struct Replicas {
+    world: World,
+    posts: BTreeMap<MessageId, usize>,
+    /// The hashes of forged frames.
+    forgeries: BTreeSet<u64>,
+}
+
+impl Replicas {
+    pub(super) fn new(script: &Script, recording: &mut Recording) -> Self {
+        let host = |n| HostPlan { present: n < FIRST_NODES, clock_ms: 0, drift: 0, disk: DISK, liar: false };
+        let plan = Plan {
+            seed: script.seed.into(),
+            hosts: (0..NAMES.len()).map(host).collect(),
+            edges: (0..NAMES.len()).flat_map(|b| (0..b).map(move |a| (a, b))).collect(),
+            weather: Weather { latency: Duration::from_millis(LATENCY_MS), ..Weather::FAIR },
+            links: BTreeMap::new(),
+            actions: Vec::new(),
+            repair: Duration::MAX,
+        };
+        let mut world = World::new(plan, Trace::silent());
+        if script.lesson.has_history {
+            (0..FIRST_NODES).for_each(|node| world.hosts[node].disk.durable = history::disk(node).clone());
+        }
+        recording.conditions.cuts.iter().for_each(|(from, to)| world.network.cut(*from, *to));
+        world.begin();
+        let mut replicas = Self { world, posts: BTreeMap::new(), forgeries: BTreeSet::new() };
+        replicas.advance(recording);
+        replicas
+    }
+
+    fn record(&mut self, note: Note, recording: &mut Recording) {
+        match note {
+            Note::Sent { number, from, to, arrives, packet } => {
+                let (sent, arrives, cargo) = (recording.now, millis(arrives), Cargo::Real(number, packet));
+                recording.flights.push(Flight { from, to, sent, arrives, dropped: None, cargo });
+            }
+            Note::Signed(messages) => messages.into_iter().for_each(|message| self.name_last_post(message, recording)),
+            Note::Acknowledged(messages) => {
+                for post in messages.iter().filter_map(|message| self.posts.get(&message.id())) {
+                    recording.acknowledge(*post);
+                    recording.tell(format!("“{}” is acknowledged", recording.posts[*post].text));
+                }
+            }
+            Note::Judged { host, frame, verdict } if self.forgeries.contains(&frame) => {
+                let verb = if verdict == Verdict::Accept { "accepts" } else { "refuses" };
+                recording.tell(format!("{} {verb} the forged message", NAMES[host]));
+            }
+            Note::Synced { host, peer, received, sent } if received + sent > 0 => {
+                recording.tell(format!("{} has synced with {}: got {received}, gave {sent}", NAMES[host], NAMES[peer]));
+            }
+            Note::Restarted { host, by_hand } => {
+                let who = if by_hand { "The supervisor had given up. A person" } else { "The supervisor" };
+                recording.tell(format!("{who} restarts {}'s task from the disk", NAMES[host]));
+            }
+            Note::Judged { .. } | Note::Synced { .. } => {}
+        }
+    }
+
+    /// A replica signs at once, so a new message is always that of the last post.
+    fn name_last_post(&mut self, message: Message, recording: &mut Recording) {
+        let post = recording.posts.len() - 1;
+        self.posts.insert(message.id(), post);
+        recording.posts[post].message = Some(message);
+    }
+
+    /// Rewrites the victim's first message that the forger has, or else makes one up.
+    fn forge(&mut self, node: usize, post: usize, recording: &mut Recording) {
+        let (post, host) = (&recording.posts[post], &self.world.hosts[node]);
+        let mut seen = post.seen.iter().map(|seen| &recording.posts[*seen]);
+        let genuine = seen.find(|seen| seen.author == post.author).and_then(|seen| seen.message.as_ref());
+        let draft = Draft {
+            room: room_id(),
+            seq: genuine.map_or(0, Message::seq),
+            time: genuine.map_or(Timestamp::from_millis(host.clock(self.world.now).wall_ms), Message::time),
+            prev: genuine.and_then(Message::prev),
+            seen: Vec::new(),
+            kind: kind::TEXT,
+            body: post.text.clone().into_bytes(),
+        };
+        match draft.sign(&Unsigned(self.world.hosts[post.author].author.author())) {
+            Ok(message) if self.posts.contains_key(&message.id()) => {
+                recording.tell("Nothing happens: this very message exists already".to_owned());
+            }
+            Ok(message) => {
+                let frame = Frame::new(message.bytes().to_vec());
+                self.forgeries.insert(frame.hash);
+                self.world.spread((node, host.incarnation), None, Arc::new(frame));
+                self.name_last_post(message, recording);
+            }
+            Err(error) => recording.tell(format!("Nothing happens: {error}")),
+        }
+    }
+
+    /// Changes whenever a node does, and is cheaper than comparing transcripts.
+    fn outline(&self) -> Vec<(u32, usize, usize)> {
+        self.world.hosts.iter().map(|host| (host.tasks, host.disk.backlog(), host.disk.durable.bodies.len())).collect()
+    }
+}
+
+/// Returns the first millisecond of the recording that includes this time of the world.
+fn millis(time: Duration) -> u64 {
+    (time.as_nanos().div_ceil(1_000_000) as u64).saturating_sub(WARM_UP_MS)
+}
+
+fn state(host: &Host) -> State {
+    match &host.process {
+        None => State::Off,
+        Some(process) if process.failed => State::Failed,
+        Some(process) if process.replica.is_none() => State::Crashed,
+        Some(_) if host.disk.backlog() > 0 => State::Writing,
+        Some(_) => State::Running,
+    }
+}
+
+impl Model for Replicas {
+    fn next_at(&self) -> Option<u64> {
+        self.world.next_at().map(millis)
+    }
+
+    fn advance(&mut self, recording: &mut Recording) -> bool {
+        let (before, conditions) = ((self.outline(), recording.violations), &recording.conditions);
+        self.world.switches = Switches { gossip: conditions.gossip, anti_entropy: conditions.anti_entropy };
+        for (node, seconds) in conditions.clocks.iter().enumerate() {
+            let change = seconds * 1000 - self.world.hosts[node].clock_ms;
+            if change != 0 {
+                self.world.act(Action::SetClock(node, change));
+            }
+        }
+        let end = Duration::from_millis(WARM_UP_MS + recording.now);
+        while let Some(broken) = self.world.broken.take().or_else(|| self.world.run_until(end).err()) {
+            recording.violations += 1;
+            recording.tell(format!("An invariant is broken: {broken}"));
+        }
+        for note in self.world.notes.replace(Vec::new()).unwrap_or_default() {
+            self.record(note, recording);
+        }
+        before != (self.outline(), recording.violations)
+    }
+
+    fn node(&self, node: usize) -> Node {
+        let host = &self.world.hosts[node];
+        let bodies = &host.disk.durable.bodies;
+        let recent = bodies.range(Key::last_of(Timestamp::from_millis(history::END_MS))..);
+        let posts: Vec<usize> = recent.filter_map(|(key, _)| self.posts.get(&key.id).copied()).collect();
+        let transcript = Transcript { earlier: bodies.len() - posts.len(), posts };
+        Node { state: state(host), transcript, fingerprint: host.room().map(|room| room.fingerprint().short()) }
+    }
+
+    fn post(&mut self, node: usize, post: usize, recording: &mut Recording) {
+        if recording.posts[post].forger.is_some() {
+            return self.forge(node, post, recording);
+        }
+        let (ticket, body) = (self.world.ticket(), recording.posts[post].text.clone().into_bytes());
+        self.world.input(node, Input::Say { ticket, said: vec![(kind::TEXT, body)] });
+    }
+
+    fn link(&mut self, a: usize, b: usize, recording: &mut Recording) {
+        for (from, to) in [(a, b), (b, a)] {
+            self.world.act(if recording.joins(a, b) { Action::Mend(from, to) } else { Action::Cut(from, to) });
+            recording.under_way(from, to).into_iter().for_each(|flight| self.drop_packet(flight, recording));
+        }
+    }
+
+    fn drop_packet(&mut self, flight: usize, recording: &mut Recording) {
+        recording.flights[flight].dropped = Some(recording.now);
+        if let Cargo::Real(number, _) = recording.flights[flight].cargo {
+            self.world.lose(number);
+        }
+    }
+
+    fn crash(&mut self, node: usize, recording: &mut Recording) {
+        self.world.act(Action::CrashTask(node));
+        if state(&self.world.hosts[node]) == State::Failed {
+            recording.tell(format!("{}'s supervisor gives up: the task has crashed too often", NAMES[node]));
+        }
+    }
+
+    fn power(&mut self, node: usize, on: bool, recording: &mut Recording) {
+        if on {
+            return self.world.power_on(node);
+        }
+        if self.world.hosts[node].disk.backlog() > 0 {
+            recording.tell(format!("{}'s disk was in the middle of a write", NAMES[node]));
+        }
+        self.world.crash(node, None);
+    }
+}

@@ -1,0 +1,282 @@
+//! The world of one run: its time, the events to come, and the loop that lets them happen.
+//!
+//! The lessons run in it, and so does the simulator in `tests/simulator`.
+
+mod act;
+pub mod cheap;
+pub mod disk;
+mod draw;
+mod drive;
+pub mod faults;
+pub(crate) mod forge;
+pub mod host;
+mod liar;
+pub mod link;
+mod network;
+pub mod observe;
+pub mod plan;
+pub mod random;
+mod receipts;
+pub mod trace;
+
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet, BinaryHeap},
+    sync::Arc,
+    time::Duration,
+};
+
+use distchat_crdt::{
+    Key,
+    sync::{Input, Request, Response},
+};
+
+use self::{
+    faults::Hits,
+    host::Host,
+    liar::Liar,
+    network::Network,
+    observe::{Note, Switches},
+    plan::Plan,
+    random::Random,
+    trace::Trace,
+};
+
+/// Something that is going to happen.
+pub enum Event {
+    /// A packet arrives, if both processes are still the same.
+    Arrive { from: (usize, u32), to: (usize, u32), packet: Packet },
+    /// A process learns that it is connected to another, or that it no longer is.
+    Connected { at: (usize, u32), other: (usize, u32), up: bool },
+    /// The transport gives up on a request.
+    Unanswered { at: (usize, u32), peer: (usize, u32), id: u64 },
+    /// The oldest commit on its way is on disk.
+    Written { host: usize, cut: u32 },
+    /// Data has been read for a task.
+    Read { at: (usize, u32), task: u32, input: Input },
+    /// A replica's deadline.
+    Tick { at: (usize, u32) },
+    /// The plan's next action.
+    Act(usize),
+    /// A host's power is back.
+    PowerOn(usize),
+    /// A crashed task is started again.
+    TaskOn { at: (usize, u32), by_hand: bool },
+    /// Two hosts try to connect.
+    TryConnect(usize, usize),
+    /// A liar does something of its own accord.
+    Mischief(usize),
+}
+
+/// What hosts send to each other.
+#[derive(Clone)]
+pub enum Packet {
+    Frame(Arc<Frame>),
+    Request { ticket: u64, request: Request },
+    Response { id: u64, response: Response },
+}
+
+/// A gossip frame, with the hash by which it is recognised.
+pub struct Frame {
+    pub bytes: Vec<u8>,
+    pub hash: u64,
+}
+
+/// A request that waits for its answer.
+pub struct Call {
+    pub(crate) asker: (usize, u32),
+    pub(crate) answerer: (usize, u32),
+    pub id: u64,
+}
+
+/// The messages for which promises were made.
+#[derive(Default)]
+pub struct Ledger {
+    /// Everything that correct authors ever signed.
+    pub signed: BTreeSet<Key>,
+    /// Everything that an author was told is on disk.
+    pub acknowledged: BTreeSet<Key>,
+    /// How many bytes all messages in the world have, including those of liars.
+    pub bytes: usize,
+}
+
+pub struct World {
+    pub plan: Plan,
+    pub now: Duration,
+    queue: BinaryHeap<Reverse<(Duration, u64)>>,
+    events: BTreeMap<u64, Event>,
+    next: u64,
+    pub hosts: Vec<Host>,
+    /// How often each host's disk has lost its unfinished commits. This tells whether a commit is from before such a
+    /// loss.
+    pub cuts: Vec<u32>,
+    pub network: Network,
+    pub random: Random,
+    pub calls: BTreeMap<u64, Call>,
+    pub ledger: Ledger,
+    pub hits: Hits,
+    pub trace: Trace,
+    /// What has happened since an observer last took this. `None` if nobody observes.
+    pub notes: Option<Vec<Note>>,
+    pub(crate) switches: Switches,
+    pub repaired: bool,
+    /// The bytes of answers and frames that each liar cost each correct host.
+    pub costs: BTreeMap<(usize, usize), usize>,
+    /// How often each host was connected to each other one.
+    pub meetings: BTreeMap<(usize, usize), usize>,
+    /// How many hellos each host had sent when the count began.
+    pub hellos: Vec<u64>,
+    pub steps: u64,
+    /// When virtual time begins, for real code that needs an `Instant`.
+    pub(crate) epoch: tokio::time::Instant,
+    /// The first promise that was broken.
+    pub(crate) broken: Option<String>,
+}
+
+impl World {
+    pub fn new(plan: Plan, trace: Trace) -> Self {
+        let hosts: Vec<Host> = plan
+            .hosts
+            .iter()
+            .enumerate()
+            .map(|(n, host)| {
+                let liar = host.liar.then(|| Liar::new(n, Random::new(plan.seed, 1000 + n as u64)));
+                Host::new(n, host, liar)
+            })
+            .collect();
+        let network = Network::new(plan.weather, &plan.links, Random::new(plan.seed, 1));
+        Self {
+            now: Duration::ZERO,
+            queue: BinaryHeap::new(),
+            events: BTreeMap::new(),
+            next: 0,
+            cuts: vec![0; hosts.len()],
+            hosts,
+            network,
+            random: Random::new(plan.seed, 2),
+            calls: BTreeMap::new(),
+            ledger: Ledger::default(),
+            hits: Hits::default(),
+            trace,
+            notes: None,
+            switches: Switches { gossip: true, anti_entropy: true },
+            repaired: false,
+            costs: BTreeMap::new(),
+            meetings: BTreeMap::new(),
+            hellos: Vec::new(),
+            steps: 0,
+            epoch: tokio::time::Instant::now(),
+            broken: None,
+            plan,
+        }
+    }
+
+    pub fn begin(&mut self) {
+        for host in 0..self.hosts.len() {
+            if self.hosts[host].present {
+                self.power_on(host);
+            }
+            if self.hosts[host].liar.is_some() {
+                self.after(Duration::from_secs(1), Event::Mischief(host));
+            }
+        }
+        for n in 0..self.plan.actions.len() {
+            let at = self.plan.actions[n].0;
+            self.at(at, Event::Act(n));
+        }
+    }
+
+    /// Begins to count hellos: everything is repaired, or a liar has written something again.
+    pub fn count_hellos(&mut self) {
+        self.hellos = self.hosts.iter().map(hellos).collect();
+    }
+
+    /// Returns the hosts that tell the truth and have not left.
+    pub fn correct(&self) -> impl Iterator<Item = &Host> {
+        self.hosts.iter().filter(|host| host.liar.is_none() && !host.left)
+    }
+
+    /// Stops early at a broken promise. Another call goes on from there.
+    pub fn run_until(&mut self, end: Duration) -> Result<(), String> {
+        while let Some(Reverse((at, number))) = self.queue.peek().copied() {
+            if at > end {
+                break;
+            }
+            self.queue.pop();
+            self.now = self.now.max(at);
+            if let Some(event) = self.events.remove(&number) {
+                self.happen(event);
+            }
+            if let Some(broken) = self.broken.take() {
+                return Err(broken);
+            }
+        }
+        self.now = end;
+        Ok(())
+    }
+
+    pub fn at(&mut self, at: Duration, event: Event) {
+        self.next += 1;
+        if let Event::Arrive { from, to, packet } = &event {
+            let number = self.next;
+            self.note(|| Note::Sent { number, from: from.0, to: to.0, arrives: at, packet: packet.clone() });
+        }
+        self.queue.push(Reverse((at, self.next)));
+        self.events.insert(self.next, event);
+    }
+
+    pub(crate) fn after(&mut self, wait: Duration, event: Event) {
+        self.at(self.now + wait, event);
+    }
+
+    pub(crate) fn ticket(&mut self) -> u64 {
+        self.next += 1;
+        self.next
+    }
+
+    /// Notes a broken promise. Only the first one counts.
+    pub(crate) fn demand(&mut self, holds: bool, what: impl FnOnce() -> String) {
+        if !holds && self.broken.is_none() {
+            self.broken = Some(what());
+        }
+    }
+
+    /// Returns whether this process is still running.
+    pub fn runs(&self, (host, incarnation): (usize, u32)) -> bool {
+        self.hosts[host].incarnation == incarnation && self.hosts[host].process.is_some()
+    }
+
+    fn happen(&mut self, event: Event) {
+        match event {
+            Event::Arrive { from, to, packet } => self.arrive(from, to, packet),
+            Event::Connected { at, other, up } => self.connected(at, other, up),
+            Event::Unanswered { at, peer, id } => self.unanswered(at, peer, id),
+            Event::Written { host, cut } => self.written(host, cut),
+            Event::Read { at, task, input } => {
+                let wanted = self.hosts[at.0].process.is_some() && self.hosts[at.0].tasks == task;
+                if self.runs(at) && wanted {
+                    self.input(at.0, input);
+                }
+            }
+            Event::Tick { at } => self.tick(at),
+            Event::Act(n) => {
+                if !self.repaired {
+                    let action = self.plan.actions[n].1.clone();
+                    self.act(action);
+                }
+            }
+            Event::PowerOn(host) => {
+                if self.hosts[host].process.is_none() && !self.hosts[host].left && self.hosts[host].present {
+                    self.power_on(host);
+                }
+            }
+            Event::TaskOn { at, by_hand } => self.task_on(at, by_hand),
+            Event::TryConnect(a, b) => self.try_connect(a, b),
+            Event::Mischief(host) => self.mischief(host),
+        }
+    }
+}
+
+pub fn hellos(host: &Host) -> u64 {
+    host.process.as_ref().map_or(0, |process| process.hellos)
+}

@@ -1,0 +1,124 @@
+//! The network between hosts. Each direction of each pair is separate.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use super::{
+    faults::{Fault, Hits},
+    link::{Link, Queue},
+    plan::Weather,
+    random::Random,
+};
+
+/// The longest time that a packet is under way.
+pub(crate) const MAX_DELAY: Duration = Duration::from_secs(10);
+
+/// How long the transport waits for a packet behind slow links.
+const MAX_QUEUED: Duration = Duration::from_secs(60);
+
+/// The network's faults, and when its last packets arrive.
+pub struct Network {
+    weather: Weather,
+    cuts: BTreeSet<(usize, usize)>,
+    random: Random,
+    /// When the last packet of each direction arrives.
+    last_arrival: BTreeMap<(usize, usize), Duration>,
+    /// The links of limited bandwidth, by host: from it, and to it.
+    up: BTreeMap<usize, Queue>,
+    down: BTreeMap<usize, Queue>,
+    /// How many bytes have been sent.
+    bytes: usize,
+}
+
+impl Network {
+    /// Creates a network with this weather and these links, and with nothing cut.
+    pub fn new(weather: Weather, links: &BTreeMap<usize, Link>, random: Random) -> Self {
+        let queues = || links.iter().map(|(host, link)| (*host, Queue::new(*link))).collect();
+        let (cuts, last_arrival) = (BTreeSet::new(), BTreeMap::new());
+        Self { weather, cuts, random, last_arrival, up: queues(), down: queues(), bytes: 0 }
+    }
+
+    /// Returns how many bytes have been sent.
+    pub fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// Makes packets from one host to another vanish from now on.
+    pub(crate) fn cut(&mut self, from: usize, to: usize) {
+        self.cuts.insert((from, to));
+    }
+
+    /// Lets packets from one host to another pass again.
+    pub(crate) fn mend(&mut self, from: usize, to: usize) {
+        self.cuts.remove(&(from, to));
+    }
+
+    /// Ends all faults.
+    pub fn repair(&mut self) {
+        self.cuts.clear();
+        self.weather = Weather::FAIR;
+        self.up.clear();
+        self.down.clear();
+    }
+
+    /// Ends all cuts.
+    pub(crate) fn mend_all(&mut self) {
+        self.cuts.clear();
+    }
+
+    /// Returns whether packets pass in both directions.
+    pub(crate) fn joins(&self, a: usize, b: usize) -> bool {
+        !self.cuts.contains(&(a, b)) && !self.cuts.contains(&(b, a))
+    }
+
+    /// Returns when a packet that is sent now arrives: not at all, once, or twice.
+    pub fn send(
+        &mut self,
+        now: Duration,
+        (from, to): (usize, usize),
+        bytes: usize,
+        hits: &mut Hits,
+    ) -> [Option<Duration>; 2] {
+        self.bytes += bytes;
+        if self.cuts.contains(&(from, to)) {
+            hits.hit(if self.cuts.contains(&(to, from)) { Fault::Partitioned } else { Fault::OneWay });
+            return [None; 2];
+        }
+        if self.random.chance(self.weather.loss) {
+            hits.hit(Fault::Lost);
+            return [None; 2];
+        }
+        let queues = self.up.get_mut(&from).into_iter().chain(self.down.get_mut(&to));
+        let passed = queues.fold(now, |at, queue| queue.pass(at, bytes));
+        if passed - now > Duration::from_secs(1) {
+            hits.hit(Fault::SlowLink);
+        }
+        if passed - now > MAX_QUEUED {
+            return [None; 2];
+        }
+        let first = passed + self.under_way(hits);
+        let last = self.last_arrival.entry((from, to)).or_default();
+        if first < *last {
+            hits.hit(Fault::Reordered);
+        }
+        *last = first.max(*last);
+        let again = self.random.chance(self.weather.duplication).then(|| {
+            hits.hit(Fault::Duplicated);
+            passed + self.under_way(hits)
+        });
+        [Some(first), again]
+    }
+
+    fn under_way(&mut self, hits: &mut Hits) -> Duration {
+        if self.random.chance(self.weather.delay) {
+            let delay = MAX_DELAY.mul_f64(self.random.share());
+            if delay > Duration::from_secs(1) {
+                hits.hit(Fault::Delayed);
+            }
+            return delay;
+        }
+        self.weather.latency.mul_f64(0.5 + self.random.share() / 2.)
+    }
+}

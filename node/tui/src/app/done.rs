@@ -1,0 +1,289 @@
+//! Handles the results of the chat's effects.
+
+use distchat_client::devices::report::{DeviceReport, how_to_link};
+use distchat_client::escape::visible;
+use distchat_client::execute::Outcome;
+use distchat_client::files::report::FileReport;
+use distchat_client::private::report::Private;
+use distchat_client::question::alert::Alert;
+use distchat_client::report::{Inbox, OutputLine, Report};
+use distchat_client::rpc::Problem;
+use distchat_client::search::Results;
+use distchat_client::slash;
+use distchat_node::{Contact, Key, Post, ProfileState, RoomName, Standing, Thread, Unread};
+
+use super::items::indexing;
+use super::popup::Popup;
+use super::{App, Effect, Request};
+use crate::lists::{Content, Source};
+use crate::room::Fetched;
+use crate::transcript::{Load, Loaded};
+
+/// The result of an effect.
+#[derive(Debug)]
+pub(crate) enum Done {
+    /// The result of [`Request::Load`].
+    Loaded { room: RoomName, number: u64, result: Result<Loaded, Problem> },
+    /// The result of [`Request::Count`]. `None` if it failed.
+    Counted { room: RoomName, unread: Option<Unread> },
+    /// Something else that was asked about a room.
+    Fetched(RoomName, Fetched),
+    /// The profile's state.
+    State(ProfileState),
+    /// The people with whom the user has a conversation.
+    Contacts(Vec<Contact>),
+    /// What waits for a decision of the user.
+    Alerts(Vec<Alert>),
+    /// A post has failed.
+    NotPosted { room: RoomName, post: Post, why: String },
+    /// A command, given in the room `from`, was carried out.
+    Ran { from: Option<RoomName>, outcome: Outcome },
+    /// The candidates for [`Request::CompletePath`].
+    Paths { before: String, from: usize, paths: Vec<String> },
+    /// News of a file that is being shared or saved.
+    Transfer(Vec<Report>),
+    /// The typed lines that another program has erased.
+    Erased(Vec<String>),
+    /// The result of [`Request::Open`].
+    Opened(Outcome),
+    /// There is a node again, and the rooms are open, except for these problems.
+    Back(Vec<String>),
+    /// Something went wrong that the user should know about.
+    Failed(String),
+    /// The results of a search.
+    Found { words: String, results: Results },
+    /// The result of [`Request::List`].
+    Listed { source: Source, result: Result<Content, Problem> },
+    /// The result of [`Request::Thread`].
+    Thread { room: RoomName, key: Key, number: u64, load: Load, result: Box<Result<Thread, Problem>> },
+    /// The result of [`Request::Inbox`].
+    Inbox(Result<Inbox, Problem>),
+    /// The result of [`Request::MarkInInbox`].
+    MarkedInInbox(Result<(), Problem>),
+}
+
+impl App {
+    /// Handles the result of an effect.
+    pub(crate) fn done(&mut self, done: Done) {
+        match done {
+            Done::Loaded { room: name, number, result } => {
+                // A room that is not open any more leaves the screen by itself.
+                let problem = result.as_ref().err().filter(|problem| problem.code != "room-not-open").cloned();
+                let (looking, now) = (self.focused && self.current.as_ref() == Some(&name), self.now);
+                if let Some(room) = self.room_named(&name) {
+                    room.loaded(number, result.ok(), now);
+                    if looking && room.transcript.is_following() {
+                        room.read_all();
+                    }
+                }
+                if let Some(problem) = problem {
+                    self.notice(&format!("the history cannot be shown: {problem}"), true);
+                }
+            }
+            Done::Counted { room, unread } => {
+                self.counting -= 1;
+                if let Some((room, unread)) = self.room_named(&room).zip(unread) {
+                    room.end_count(unread);
+                }
+            }
+            Done::State(state) => {
+                self.rooms.iter_mut().for_each(|room| room.follow(&state));
+                self.note_lifetimes();
+                self.state = state;
+                self.inbox.reload.is_stale = true;
+            }
+            Done::Fetched(room, fetched) => {
+                let now = self.now;
+                if let Some(room) = self.room_named(&room) {
+                    room.take(fetched, now);
+                }
+            }
+            Done::Contacts(contacts) => self.contacts = contacts,
+            Done::Alerts(alerts) => self.set_alerts(alerts),
+            Done::NotPosted { room, post, why } => self.not_posted(&room, post, &why),
+            Done::Ran { from, outcome } => {
+                self.load_alerts();
+                self.effects.extend(self.unopened.pop_front().map(Request::Open).map(Effect::Request));
+                self.ran(from, outcome);
+            }
+            Done::Paths { before, from, paths } => self.completed(&before, from, paths),
+            Done::Transfer(reports) => self.ran(None, Outcome { reports, ..Outcome::default() }),
+            Done::Erased(lines) => self.erase(|line| lines.iter().any(|erased| erased == line)),
+            Done::Opened(outcome) => {
+                self.effects.extend(self.unopened.pop_front().map(Request::Open).map(Effect::Request));
+                self.ran(None, outcome);
+            }
+            Done::Back(problems) => {
+                self.notice("reconnected", false);
+                self.refresh_rooms();
+                problems.iter().for_each(|problem| self.notice(problem, true));
+            }
+            Done::Failed(problem) => self.notice(&problem, true),
+            Done::Found { words, results } if results.found.hits.is_empty() => {
+                self.notice(&format!("nothing was found for {words}{}", indexing(results.found.indexing)), false);
+            }
+            Done::Found { words, results } => {
+                self.open_list(Source::Search { words, pages: 1 }, Content::Hits(results))
+            }
+            Done::Listed { source, result } => self.listed(&source, result),
+            Done::Thread { room, key, number, load, result } => self.thread_loaded(&room, key, (number, load), *result),
+            Done::Inbox(result) => self.inbox.loaded(result),
+            Done::MarkedInInbox(result) => {
+                self.inbox.marked();
+                if let Err(problem) = result {
+                    self.notice(&problem.message, true);
+                }
+            }
+        }
+    }
+
+    /// Takes the result of the last command that was under way. If a private room was being entered, it is that one's.
+    pub(crate) fn last_command_done(&mut self, outcome: &Outcome) {
+        if std::mem::take(&mut self.entering) {
+            self.astray &=
+                outcome.reports.iter().any(|report| matches!(report, Report::Error { .. } | Report::Question(_)));
+        }
+    }
+
+    /// Gives the user back a text that could not be sent, and selects what it answers, unless another text is being
+    /// typed.
+    fn not_posted(&mut self, name: &RoomName, mut post: Post, why: &str) {
+        let (text, to) = (slash::line(&post), post.target_mut().copied());
+        let is_current = self.current.as_ref() == Some(name);
+        if let Some(room) = self.rooms.iter_mut().find(|room| room.name == *name)
+            && if is_current { self.editor.is_empty() } else { room.draft.is_empty() }
+        {
+            // Newer messages may have come, and the text must not answer one of them.
+            room.selected = to.or(room.selected);
+            if is_current { self.editor.insert(&text) } else { room.draft = text }
+        }
+        self.notice(&format!("that was not sent: {why}"), true);
+    }
+
+    /// Shows a result that needs a form of its own. Returns false for others.
+    fn show_private(&mut self, private: &Private) -> bool {
+        self.rooms.iter_mut().for_each(|room| room.names_stale = true);
+        let (mut lines, note) = private.text("/");
+        let note = note.unwrap_or_default();
+        lines.extend([String::new(), visible(&note).into_owned()]);
+        match private {
+            // It can be copied there, and does not stay among the notices.
+            Private::Invitation { .. } => {
+                lines.push("Any key returns.".to_owned());
+                self.effects.push(Effect::Bare(lines));
+            }
+            Private::Joined(_) => self.notice(&note, false),
+            Private::Contact(contact) if contact.standing == Standing::Blocked => {
+                let name = contact.room.label();
+                let effect = "you get no direct messages or invitations from them";
+                self.notice(&format!("{name} is blocked: {effect}; /unblock {name} undoes that"), false);
+                // The result may be that of another command, such as `/verify`, so it is shown, too.
+                return false;
+            }
+            Private::Code { .. } => self.popup = Some(Popup::text("verify", lines)),
+            Private::Remaining { room, .. } => match self.removing.take() {
+                Some(author) => self.confirm_removal(room, author, lines.join("\n")),
+                None => {
+                    lines.push("To go ahead, repeat the command with `yes` at the end.".to_owned());
+                    self.popup = Some(Popup::text("remove", lines));
+                }
+            },
+            _ => return false,
+        }
+        true
+    }
+
+    /// Whether a report is about a move of the room on the screen, which has a row for that.
+    pub(super) fn is_marked(&self, report: &Report) -> bool {
+        matches!(report, Report::Private(Private::MovedOn(moved)) if self.current.as_ref() == Some(&moved.room) && !moved.is_rival)
+    }
+
+    /// Shows a report that is not shown as its text. Returns false for others.
+    fn show(&mut self, report: &Report, from: Option<&RoomName>) -> bool {
+        match report {
+            // These are visible.
+            Report::Switched(_) => {}
+            _ if self.is_marked(report) => {}
+            Report::Question(question) => self.ask(question.room.as_ref().or(from).cloned(), (**question).clone()),
+            Report::Lines { room, page, lines } if !lines.is_empty() => {
+                self.open_list(Source::Lines(room.clone(), page.clone()), Content::Lines(lines.clone()));
+            }
+            Report::Thread { room, thread } if self.current.as_ref() == Some(room) => self.open_thread(thread.key),
+            Report::Private(private) => return self.show_private(private),
+            // It can be copied there, and does not stay among the notices.
+            Report::Device(DeviceReport::Code(code)) => {
+                let rows = [code.expose(), "", &how_to_link(), "Any key returns to the chat, which then asks you."];
+                self.effects.push(Effect::Bare(rows.map(str::to_owned).into()));
+            }
+            Report::Team(report) => {
+                let distchat_client::team::TeamReport::Invitation { text, .. } = &**report else { return false };
+                let notice = report.text("/", &distchat_client::clock::Clock::local()).1.unwrap_or_default();
+                self.effects.push(Effect::Bare(
+                    [text.expose(), "", &notice, "Any key returns to the chat."].map(str::to_owned).into(),
+                ));
+            }
+            Report::File(file) => match &**file {
+                FileReport::List { room, files, .. } if !files.is_empty() => {
+                    self.open_list(Source::Files(room.clone()), Content::Files(file.clone()));
+                }
+                _ => return false,
+            },
+            _ => return false,
+        }
+        true
+    }
+
+    fn ran(&mut self, from: Option<RoomName>, mut outcome: Outcome) {
+        if let Some(conversation) = outcome.written_to.take() {
+            (outcome.entered, outcome.current) = (Some(conversation.clone()), Some(conversation));
+        }
+        let mut data = Vec::new();
+        for report in &outcome.reports {
+            if self.show(report, from.as_ref()) {
+                continue;
+            }
+            let error = matches!(report, Report::Error { .. });
+            for line in self.text.render(report) {
+                match line {
+                    OutputLine::Data(text) => data.push(text),
+                    OutputLine::Notice(text) => self.notice(text.trim_start_matches("* "), error),
+                }
+            }
+        }
+        match data.len() {
+            0 => {}
+            1 => self.notice(&data.concat(), false),
+            _ => self.popup = Some(Popup::text("", data)),
+        }
+        if let Some(closed) = &outcome.closed {
+            let has_failed = outcome.reports.iter().any(|report| matches!(report, Report::Error { .. }));
+            if has_failed
+                && self.current.as_ref() == Some(closed)
+                && let Some(back) = self.came_from.take()
+                && self.room_named(&back).is_some()
+            {
+                self.switch(&back);
+                self.astray = true;
+            }
+            self.close(closed);
+        }
+        // A conversation that has got another alias has closed under the old one.
+        let has_moved = outcome.entered.is_some() && from.as_ref().is_some_and(|from| self.room_named(from).is_none());
+        // There was no event if another program has opened the room.
+        if let Some(entered) = outcome.entered.filter(|entered| self.room_named(entered).is_none()) {
+            self.open(entered);
+        }
+        // If the user has gone to another room in the meantime, they stay there.
+        if let Some(current) = &outcome.current
+            && (self.current == from || has_moved)
+        {
+            self.switch(current);
+        }
+        if let Some(problem) = outcome.failure {
+            self.notice(&problem, true);
+        }
+        if outcome.quit {
+            self.effects.push(Effect::Leave);
+        }
+    }
+}

@@ -1,0 +1,243 @@
+//! Handles the events of the library.
+
+use std::sync::Arc;
+
+use distchat_client::escape::visible_start;
+use distchat_client::private::report::Private;
+use distchat_client::question::Question;
+use distchat_client::report::{self, Report};
+use distchat_node::{AuthorId, Change, Event, Line, RoomName, RoomState, Update};
+
+use super::{App, Request};
+use crate::transcript::notes::Note;
+
+impl App {
+    pub(crate) fn update(&mut self, update: Update) {
+        self.inbox.follow(&update);
+        let report = match update {
+            Update::Notification { room, line } => return self.notification(&room, line),
+            Update::Transfer { room, .. } => return self.files_changed(&room),
+            Update::State(change) => return self.state_changed(&change),
+            Update::Line { room, change } => return self.change(&room, change),
+            Update::Presence { room, typing } => return self.presence_changed(room, &typing),
+            update => Report::of(update),
+        };
+        match report {
+            Some(Report::Event(event)) => self.event(event),
+            Some(Report::Revised { room, revision }) if revision.author == self.own => {
+                self.own_revision(&room, &revision)
+            }
+            Some(report) if self.is_marked(&report) => self.load_alerts(),
+            Some(Report::Home(_)) => self.load_alerts(),
+            Some(Report::Private(private)) => self.private_news(&private),
+            _ => {}
+        }
+    }
+
+    fn change(&mut self, name: &RoomName, change: Change) {
+        self.list_follows(name, &change);
+        if let Some(thread) = self.room_named(name).and_then(|room| room.thread.as_mut()) {
+            thread.follow(&change);
+        }
+        let (user, forgets) = (self.own, self.state.lifetime(name).is_some());
+        match (change, self.room_named(name)) {
+            (Change::Added(line), _) => self.added(name, line),
+            (Change::Changed(line), Some(room)) => match room.future.get_mut(&line.key) {
+                Some(held) => *held = line,
+                None if line.future && !line.own => {}
+                None => {
+                    if line.body.is_deleted() {
+                        room.count_again();
+                    }
+                    room.transcript.changed(line, user);
+                }
+            },
+            (Change::Removed(key), Some(room)) => room.transcript.removed(key),
+            (_, Some(room)) => {
+                room.transcript.refresh();
+                // Unread lines may have expired.
+                if forgets && room.unread > 0 {
+                    room.count_again();
+                }
+            }
+            (_, None) => {}
+        }
+    }
+
+    fn private_news(&mut self, private: &Private) {
+        let Some(text) = private.text("/").1 else { return };
+        match private {
+            // The mark behind the message shows this.
+            Private::Carried { .. } => return,
+            // It becomes a question.
+            Private::Relay(_) => return self.load_alerts(),
+            Private::Invited(invitation) => {
+                self.notify(invitation.from.author, invitation.key, "invitation".to_owned(), visible_start(&text, 200));
+            }
+            Private::Replaced { room, .. } => {
+                // Enter must not send what was typed for the old key.
+                let is_typing = self.current.as_ref() == Some(room) && !self.editor.text().is_empty();
+                if room.is_conversation() && is_typing && !self.entering {
+                    let warning = format!("{text}.\nCheck what you have typed before you send it.");
+                    self.ask(Some(room.clone()), Question::new("new key", warning));
+                }
+                if let Some(room) = self.room_named(room) {
+                    (room.topic, room.selected, room.names_stale) = (None, None, true);
+                    (room.names, room.notes, room.thread) = Default::default();
+                }
+            }
+            _ => {}
+        }
+        self.load_alerts();
+        self.notice(&text, false);
+    }
+
+    /// Handles an event of the library.
+    pub(crate) fn event(&mut self, event: Event) {
+        match event {
+            Event::Room { room, state, .. } => self.room_event(room, state),
+            // These are part of lines.
+            Event::Message { .. } | Event::Reacted { .. } | Event::Receipt { .. } => {}
+            Event::Topic { room, topic } => {
+                let now = self.now;
+                if let Some(room) = self.room_named(&room)
+                    && room.topic.as_ref().is_none_or(|known| known.key <= topic.key)
+                    && topic.key < room.horizon()
+                {
+                    room.names_stale = true;
+                    room.note(Note::Topic(topic.clone()), now);
+                    room.topic = Some(topic);
+                }
+            }
+            Event::Peer { .. } => self.rooms.iter_mut().for_each(|room| room.names_stale = true),
+            Event::Synced { room, .. } | Event::Named { room, .. } => {
+                if let Some(room) = self.room_named(&room) {
+                    room.names_stale = true;
+                }
+            }
+            Event::ClockOff { offset_ms } => {
+                self.clock_off = Some(offset_ms);
+                self.notice(&report::clock_off(offset_ms), true);
+            }
+            Event::Forked { room, author } => {
+                let who = self.who(&room, author);
+                self.notice(&report::forked(&room, &who), false);
+            }
+            // The screen shows the current state, not a list of events. So loading it again recovers everything that
+            // was missed.
+            Event::Lagged { .. } => self.refresh_rooms(),
+            Event::Warning { code, message } => self.notice(&message, code != "relay-back"),
+        }
+    }
+
+    pub(super) fn refresh_rooms(&mut self) {
+        self.list_reload.is_stale = true;
+        for room in &mut self.rooms {
+            room.refresh();
+            room.names_stale = true;
+            room.count_again();
+        }
+        self.request(Request::LoadState);
+    }
+
+    fn who(&mut self, room: &RoomName, author: AuthorId) -> String {
+        let nick = self.room_named(room).and_then(|room| room.names.get(&author).map(|member| member.nick.clone()));
+        match nick {
+            Some(nick) if nick != author.short() => format!("{} ({})", visible_start(&nick, 32), author.short()),
+            _ => author.short(),
+        }
+    }
+
+    fn room_event(&mut self, name: RoomName, state: RoomState) {
+        match state {
+            // It is listed once it has something new.
+            RoomState::Open if name.is_conversation() && self.room_named(&name).is_none() => {}
+            RoomState::Open => {
+                let info = self.room_named(&name).and_then(|room| room.info.as_ref());
+                if info.is_some_and(|info| info.state == RoomState::Paused) {
+                    self.notice(&format!("{name} is no longer paused"), false);
+                }
+                self.open(name);
+            }
+            RoomState::Restarted => {
+                self.open(name.clone());
+                let now = self.now;
+                if let Some(room) = self.room_named(&name) {
+                    room.note(Note::Restarted, now);
+                }
+                self.notice(&format!("{name} crashed and was restarted; nothing was lost"), false);
+            }
+            RoomState::Paused => {
+                self.open(name.clone());
+                self.notice(&format!("{name} is paused: it accepts no new messages, but can be read"), true);
+            }
+            RoomState::Failed => {
+                self.notice(&format!("{name} has failed: it keeps crashing; /restart starts it again"), true);
+            }
+            RoomState::Left => self.close(&name),
+        }
+    }
+
+    /// Takes a line that has arrived, or whose time has come.
+    pub(super) fn added(&mut self, name: &RoomName, message: Arc<Line>) {
+        if message.is_by_user() {
+            self.written.add(message.key, message.body.text());
+        }
+        let looking = self.focused && self.current.as_ref() == Some(name);
+        let notifies = self.inbox.is_node_too_old() && !looking;
+        if name.is_conversation() && self.room_named(name).is_none() {
+            self.open(name.clone());
+        }
+        let Some(room) = self.room_named(name) else { return };
+        if message.future && !message.own {
+            return room.hold(message);
+        }
+        let looking = looking && room.is_reading();
+        room.names_stale |= room.names.get(&message.author).is_none();
+        let has_read_all = room.unread == 0 && room.transcript.is_up_to_date() && room.read >= room.transcript.newest();
+        room.transcript.arrived(&message);
+        if message.is_by_user() || message.muted {
+            // A user who posts here has read what is there. A script of the same profile has not.
+            if (looking || has_read_all) && message.is_by_user() && message.delay.is_none() {
+                room.read = room.read.max(Some(message.key));
+                room.read_line.take_if(|line| *line < message.key);
+            }
+            return;
+        }
+        // When more of a room's history arrives, it is not new. A message that was delayed on its way is, even if the user
+        // has read later ones. In the room on the screen, it is pointed out there.
+        room.has_seen_late |= message.delay.is_some() && looking;
+        let counts_late = message.delay.is_some() && !looking;
+        if room.read.is_none_or(|read| message.key <= read && !counts_late) {
+            return;
+        }
+        let mentioned = message.is_for(name, room.own_nick());
+        // Until the history is loaded, `read` tells what was read before the start.
+        if looking && room.transcript.is_up_to_date() {
+            room.read = Some(message.key);
+        } else {
+            room.count_new(mentioned);
+        }
+        if mentioned && notifies && !room.is_silenced {
+            self.notify_of(name, message);
+        }
+    }
+
+    /// The terminal has gained or lost the focus.
+    pub(crate) fn focus(&mut self, focused: bool) {
+        self.focused = focused;
+        if focused {
+            self.alerts.throttle.reset();
+        }
+        if let Some(room) = self.room_mut()
+            && room.transcript.is_following()
+        {
+            // A line marks the messages that arrive while nobody looks.
+            if !focused && room.unread == 0 && room.is_done_with_line() {
+                room.read_line = room.read;
+            } else if focused {
+                room.read_all();
+            }
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! Files in the chat: the selected one, and paths in the input.
+
+use distchat_client::escape::visible;
+use distchat_client::files::pattern::fold;
+use distchat_client::files::{Action, paths};
+use distchat_client::slash::{Command, Slash};
+
+use super::{App, Effect, Request};
+use crate::input::completion::Completion;
+
+impl App {
+    /// Carries out a command, for the selected line if it names no file.
+    pub(super) fn file_command(&mut self, mut action: Action) {
+        let names_no_file = |text: &str| {
+            let rest = text.strip_prefix("--extract").unwrap_or(text);
+            rest.is_empty() || paths::is_place(rest)
+        };
+        if let (Action::Get(which) | Action::Cancel(which), Some(room)) = (&mut action, self.room_mut())
+            && which.as_deref().is_none_or(names_no_file)
+            && let Some(selected) = room.selected.take()
+        {
+            if room.shown().entries().get(&selected).and_then(|line| line.body.file()).is_none() {
+                return self.notice("the selected message is not a file", true);
+            }
+            let options = which.iter().flat_map(|options| [" ", options.as_str()]);
+            *which = Some(selected.id.to_string() + &options.collect::<String>());
+        }
+        if let (Action::Share(_) | Action::Send(_), Some(room)) = (&action, self.room_mut()) {
+            room.close_thread();
+            room.pause = None;
+            room.transcript.follow();
+            room.selected = None;
+            self.sharing = true;
+        }
+        self.effects.push(Effect::Command(Command::File(action)));
+    }
+
+    /// Offers to share a path that was dropped. It stays a text otherwise: the user may only want to mention it.
+    pub(super) fn offer_to_share(&mut self) {
+        if paths::is_dropped(&self.editor.text()) {
+            self.notice("to share this file, press Tab and Enter", false);
+        }
+    }
+
+    /// Handles Tab if the input has a path or the name of a file. Returns whether it has.
+    pub(super) fn complete_file(&mut self) -> bool {
+        let (text, before) = (self.editor.text(), self.editor.before_cursor().to_owned());
+        if paths::is_dropped(&text) {
+            self.dismiss_notices();
+            self.editor.replace(&format!("/share {text}"));
+            return true;
+        }
+        let Some((command, typed)) = before.split_once(' ') else { return false };
+        let from = before.len() - typed.trim_start().len();
+        match Slash::named(command).map(Slash::name) {
+            Some("/share") => self.request(Request::CompletePath { before, from }),
+            Some("/get" | "/cancel") => {
+                let start = fold(typed.trim_start());
+                let lines = self.room().into_iter().flat_map(|room| room.shown().entries().values().rev());
+                let names = lines.filter_map(|line| Some(line.body.file()?.file.name.clone()));
+                let names = names.filter(|name| fold(name).starts_with(&start) && visible(name) == *name).collect();
+                self.completed(&before, from, names);
+            }
+            _ => return false,
+        }
+        true
+    }
+
+    /// Offers these candidates for the text from a byte on, unless the user has typed more.
+    pub(super) fn completed(&mut self, before: &str, from: usize, candidates: Vec<String>) {
+        let is_only = candidates.len() == 1;
+        if let Some(mut completion) = Completion::among(candidates, before.len() - from)
+            && self.editor.before_cursor() == before
+        {
+            let (erase, candidate) = completion.step(false);
+            self.editor.replace_before(erase, &candidate);
+            // The next Tab then looks into a folder.
+            self.completion = (!is_only).then_some(completion);
+        }
+    }
+}

@@ -1,0 +1,340 @@
+//! Handles keys, the mouse and pastes.
+
+use crossterm::event::{KeyCode, KeyEvent, KeyEventKind, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
+use distchat_client::escape::{visible, visible_start};
+use distchat_client::slash::{COMMANDS, Command};
+use distchat_client::text::with_bot;
+use distchat_node::{Key, MAX_BODY, links};
+
+use super::draw::{self, Target};
+use super::popup::Popup;
+use super::{App, Effect};
+use crate::input::completion::{Completion, Known};
+use crate::lists::{Content, Source};
+use crate::room::RoomView;
+use crate::transcript::page;
+
+/// How many rows the wheel moves.
+const WHEEL: isize = 3;
+/// The user is told how long a paste of more lines than this is, since the input shows only its end.
+const PASTE: usize = 3;
+
+/// What `F1` shows besides the commands.
+const KEYS: &[(&str, &str)] = &[
+    ("Enter", "send; Alt-Enter or Ctrl-J starts a new line"),
+    ("Tab", "complete a name, room, command, path or :emoji"),
+    ("Up, Down", "go through what you typed before"),
+    ("Ctrl-U, Ctrl-Z", "clear the line, undo"),
+    ("PageUp, PageDown", "scroll; Ctrl-Home to the start, Ctrl-End to the newest"),
+    ("Ctrl-Up, Ctrl-Down", "select a message to reply or react to"),
+    ("Alt-E", "go to messages further up that arrived late"),
+    ("Alt-Up, Alt-Down", "previous or next room; Alt-1 to Alt-9 by number"),
+    ("Alt-A", "go to new messages, in other rooms first"),
+    ("Ctrl-K, Alt-I", "go to a room by its name; open the inbox"),
+    ("Alt-T, Alt-U, Alt-P", "selected message: its thread, mark unread, its author"),
+    ("Alt-L", "show plain lines to copy; any key returns"),
+    ("Alt-O", "show the links whole, to open or copy; or click one"),
+    ("F2", "show or hide the members"),
+    ("F3", "show past notices"),
+    ("Ctrl-L", "redraw the screen"),
+    ("Ctrl-D", "leave once somebody has your messages; Ctrl-C: now"),
+    ("○ ✓3/5 ✓", "who has received your message: nobody, 3 of 5, all"),
+    ("→", "your direct message is delivered when they are back"),
+];
+
+impl App {
+    /// Handles a key.
+    pub(crate) fn key(&mut self, key: KeyEvent) {
+        if key.kind == KeyEventKind::Release {
+            return;
+        }
+        if self.question_key(key) || self.popup.is_some() && self.popup_key(key) {
+            return;
+        }
+        let control = key.modifiers.contains(KeyModifiers::CONTROL);
+        let alt = key.modifiers.contains(KeyModifiers::ALT);
+        let shift = key.modifiers.contains(KeyModifiers::SHIFT);
+        let ends = self.editor.at_ends();
+        let completing = self.completion.take();
+        match (key.code, control, alt) {
+            (KeyCode::Char('c'), true, false) if self.editor.is_empty() => self.effects.push(Effect::LeaveNow),
+            (KeyCode::Char('c'), true, false) => {
+                self.editor.clear();
+                self.notice("cleared; Ctrl-Z restores it, Ctrl-C again leaves", false);
+            }
+            (KeyCode::Char('d'), true, false) if self.editor.is_empty() => self.effects.push(Effect::Leave),
+            (KeyCode::Char('l'), true, false) => self.effects.push(Effect::Redraw),
+            (KeyCode::Char('k'), true, false) if self.editor.is_at_end() => {
+                self.open_list(Source::Rooms, Content::Known)
+            }
+            (KeyCode::Char('i'), false, true) => self.open_inbox(),
+            (KeyCode::Char('t'), false, true) => self.open_selected_thread(),
+            (KeyCode::Char('u'), false, true) => self.command(Command::Unread(None)),
+            (KeyCode::Char('p'), false, true) => {
+                self.open_person(self.room().and_then(RoomView::selected_line).map(|line| line.author))
+            }
+            (KeyCode::Enter, false, false) if self.editor.has_open_fence() => {
+                self.editor.insert("\n");
+                self.notice("in a block of code, Enter starts a new line; three backticks end the block", false);
+            }
+            (KeyCode::Enter, false, false) if !shift => self.enter(),
+            (KeyCode::Enter, ..) | (KeyCode::Char('j'), true, false) => self.editor.insert("\n"),
+            (KeyCode::Tab, ..) => self.complete(completing, false),
+            (KeyCode::BackTab, ..) => self.complete(completing, true),
+            (KeyCode::Esc, ..) => self.escape(),
+            (KeyCode::F(1), ..) => self.help(),
+            (KeyCode::F(2), ..) => self.show_members = !self.show_members,
+            (KeyCode::F(3), ..) => {
+                let lines = self.notices.all().map(|notice| notice.text.clone()).collect();
+                self.popup = Some(Popup::text("notices", lines).at_end());
+            }
+            (KeyCode::F(4), ..) => self.join_nearby(),
+            (KeyCode::PageUp, ..) => self.scroll(-self.screenful()),
+            (KeyCode::PageDown, ..) => self.scroll(self.screenful()),
+            (KeyCode::Home, true, _) => self.go(|room| room.shown_mut().jump(Key::MIN)),
+            (KeyCode::End, true, _) => self.go(RoomView::go_to_newest),
+            (KeyCode::Up, true, _) => self.select(false),
+            (KeyCode::Down, true, _) => self.select(true),
+            (KeyCode::Up, _, true) | (KeyCode::Char('p'), true, _) => self.switch_by(-1),
+            (KeyCode::Down, _, true) | (KeyCode::Char('n'), true, _) => self.switch_by(1),
+            (KeyCode::Char(digit @ '1'..='9'), false, true) => self.switch_to(digit as usize - '1' as usize),
+            (KeyCode::Char('a'), false, true) => self.go_to_news(),
+            (KeyCode::Char('e'), false, true) => self.go_to_earlier(),
+            (KeyCode::Char('l'), false, true) => self.bare(),
+            (KeyCode::Char('o'), false, true) => self.show_links(self.room().and_then(|room| room.selected)),
+            (KeyCode::Up, false, false) if ends.0 => {
+                if let Some(line) = self.history.older(&self.editor.text()) {
+                    self.editor.replace(line);
+                }
+            }
+            (KeyCode::Down, false, false) if ends.1 => {
+                if let Some(line) = self.history.newer() {
+                    self.editor.replace(&line);
+                }
+            }
+            _ => {
+                let before = self.editor.text();
+                self.editor.key(key);
+                if before != self.editor.text() {
+                    self.history.leave();
+                }
+            }
+        }
+    }
+
+    /// Moves the reader to another place.
+    pub(super) fn go(&mut self, to: impl FnMut(&mut RoomView)) {
+        self.room_mut().into_iter().for_each(to);
+        self.read_shown();
+    }
+
+    /// Dismisses the notices and the selection. Without a selection, closes the thread, or else goes to the newest messages.
+    fn escape(&mut self) {
+        self.dismiss_notices();
+        if let Some(room) = self.room_mut()
+            && room.selected.take().is_none()
+        {
+            self.go(|room| if room.thread.is_some() { room.close_thread() } else { room.go_to_newest() });
+        }
+    }
+
+    /// Returns how many rows a page scrolls by: a little less than the screen has, so that some rows stay visible.
+    pub(super) fn screenful(&self) -> isize {
+        isize::try_from(self.mouse_map.height).unwrap_or(0).saturating_sub(2).max(1)
+    }
+
+    /// Scrolls the transcript.
+    pub(crate) fn scroll(&mut self, step: isize) {
+        let (width, height) = (self.mouse_map.width, self.mouse_map.height);
+        draw::with_look(self, width, |transcript, look| page::scroll(transcript, look, step, height));
+        self.read_shown();
+    }
+
+    /// Selects the message after the selected one if `down`, otherwise the one before it. Begins on the screen.
+    fn select(&mut self, down: bool) {
+        let (width, height) = (self.mouse_map.width, self.mouse_map.height);
+        let selected = self.room().and_then(|room| room.selected);
+        let next = draw::with_look(self, width, |transcript, look| {
+            // Keys can come faster than frames.
+            page::page(transcript, look, height);
+            let next = transcript.neighbour(selected, down)?;
+            page::reveal(transcript, look, next, height);
+            Some(next)
+        });
+        // After the last message, none is selected.
+        self.go(|room| room.selected = next.flatten().or(selected.filter(|_| !down)));
+    }
+
+    fn go_to_earlier(&mut self) {
+        let Some(room) = self.room_mut() else { return };
+        room.close_thread();
+        match room.transcript.jump_to_earlier() {
+            Some(key) => room.selected = Some(key),
+            None => self.notice("there are no late messages that you have not seen", false),
+        }
+    }
+
+    /// Shows the messages on the screen without the layout, so that they can be copied.
+    fn bare(&mut self) {
+        let Some(room) = self.room() else { return };
+        let Some(seen) = room.shown().seen() else { return };
+        let entries = room.shown().entries().range(seen.first..=seen.last);
+        let lines = entries.flat_map(|(_, shown)| {
+            let head = format!(
+                "{} {}: ",
+                self.clock.time(shown.key.time.millis()),
+                with_bot(shown, visible_start(&shown.nick, 32))
+            );
+            let mut rows: Vec<String> = shown.display_text().lines().map(|line| visible(line).into_owned()).collect();
+            if let Some(first) = rows.first_mut() {
+                first.insert_str(0, &head);
+            }
+            rows
+        });
+        self.effects.push(Effect::Bare(lines.collect()));
+    }
+
+    /// Shows the links of a message, or of all on the screen, without the layout. The terminal then wraps them itself, and
+    /// knows each as one link.
+    fn show_links(&mut self, of: Option<Key>) {
+        let Some(transcript) = self.room().map(RoomView::shown) else { return };
+        let range = of.map(|key| key..=key).or_else(|| transcript.seen().map(|seen| seen.first..=seen.last));
+        let mut lines = Vec::new();
+        for (_, entry) in range.into_iter().flat_map(|range| transcript.entries().range(range)) {
+            let text = entry.body.text();
+            lines.extend(links(text).into_iter().filter_map(|link| Some(visible(text.get(link)?).into_owned())));
+        }
+        if lines.is_empty() {
+            return self.notice("there is no link here", false);
+        }
+        lines.extend([String::new(), "Open or copy a link with your terminal. Any key returns.".to_owned()]);
+        self.effects.push(Effect::Bare(lines));
+    }
+
+    pub(super) fn help(&mut self) {
+        let row = |(what, does): &(&str, &str)| format!("{what:20} {does}");
+        let mut lines: Vec<String> = KEYS.iter().map(row).collect();
+        lines.push(String::new());
+        lines.extend(COMMANDS.iter().map(|slash| row(&(slash.usage, slash.help))));
+        lines.push(String::new());
+        lines.push("Anything else is a message; // at its start stands for a slash.".to_owned());
+        lines.push("To select text with the mouse, hold Shift.".to_owned());
+        self.popup = Some(Popup::text("help", lines));
+    }
+
+    fn complete(&mut self, under_way: Option<Completion>, back: bool) {
+        if under_way.is_none() && self.complete_file() {
+            return;
+        }
+        self.completion = under_way.or_else(|| Completion::start(self.editor.before_cursor(), &self.known()));
+        if let Some(completion) = &mut self.completion {
+            let (erase, candidate) = completion.step(back);
+            self.editor.replace_before(erase, &candidate);
+        }
+    }
+
+    fn known(&self) -> Known<'_> {
+        let room = self.room();
+        // People who wrote last are the most likely to be addressed.
+        let mut nicks: Vec<&str> = Vec::new();
+        let speakers = room.iter().flat_map(|room| room.shown().entries().values().rev().take(200));
+        let members = room.iter().flat_map(|room| room.names.members());
+        let speakers = speakers.filter(|entry| !entry.own && entry.bot.is_none()).map(|entry| &*entry.nick);
+        for nick in speakers.chain(members.filter(|member| !member.own).map(|member| &*member.nick)) {
+            // Names that would have to be escaped are not put into a message.
+            if !nicks.contains(&nick) && visible(nick) == nick {
+                nicks.push(nick);
+            }
+        }
+        Known { rooms: self.rooms.iter().map(|room| room.name.as_str()).collect(), nicks }
+    }
+
+    /// Handles a key while a popup is open. Returns whether the popup took it.
+    fn popup_key(&mut self, key: KeyEvent) -> bool {
+        if self.list_key(key) {
+            return true;
+        }
+        let page = self.screenful();
+        let Some(popup) = &mut self.popup else { return false };
+        match (popup, key.code) {
+            (_, KeyCode::Esc) => self.popup = None,
+            (_, KeyCode::Char('c')) if key.modifiers.contains(KeyModifiers::CONTROL) => self.popup = None,
+            (Popup::List(list), KeyCode::Enter) => {
+                let at = list.at;
+                self.choose(at);
+            }
+            (popup, KeyCode::Up) => popup.scroll(-1),
+            (popup, KeyCode::Down) => popup.scroll(1),
+            (popup, KeyCode::PageUp) => popup.scroll(-page),
+            (popup, KeyCode::PageDown) => popup.scroll(page),
+            (popup, KeyCode::Home) => popup.scroll(isize::MIN),
+            (popup, KeyCode::End) => popup.scroll(isize::MAX),
+            (_, KeyCode::Enter | KeyCode::F(_)) => self.popup = None,
+            // Any other key closes the popup, and goes to the chat.
+            _ => {
+                self.popup = None;
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Handles a pasted text.
+    pub(crate) fn paste(&mut self, text: &str) {
+        let text = text.replace("\r\n", "\n").replace('\r', "\n");
+        let text = text.strip_suffix('\n').unwrap_or(&text);
+        self.completion = None;
+        self.questions.iter_mut().for_each(|asked| asked.at = 0);
+        if text.len() > MAX_BODY {
+            let why = format!("nothing was pasted: it has {} bytes, and a message at most {MAX_BODY}", text.len());
+            return self.notice(&format!("{why}; /share sends a file"), true);
+        }
+        let lines = text.lines().count();
+        if lines > PASTE {
+            self.popup = None;
+            self.notice(&format!("{lines} lines are pasted; Enter sends them as one message, Ctrl-Z undoes"), false);
+        }
+        let went_to_filter = self.edit_filter(|filter| filter.push_str(text));
+        if !went_to_filter {
+            self.editor.insert(text);
+            self.offer_to_share();
+        }
+    }
+
+    /// Handles a mouse event.
+    pub(crate) fn mouse(&mut self, event: MouseEvent) {
+        match (event.kind, &mut self.popup) {
+            (MouseEventKind::ScrollUp, Some(popup)) => popup.scroll(-WHEEL),
+            (MouseEventKind::ScrollDown, Some(popup)) => popup.scroll(WHEEL),
+            (MouseEventKind::ScrollUp, None) => self.scroll(-WHEEL),
+            (MouseEventKind::ScrollDown, None) => self.scroll(WHEEL),
+            (MouseEventKind::Down(MouseButton::Left), _) => self.click(self.mouse_map.at(event.column, event.row)),
+            _ => {}
+        }
+    }
+
+    fn click(&mut self, target: Option<Target>) {
+        let (is_asking, selected) = (!self.questions.is_empty(), self.room().and_then(|room| room.selected));
+        match target {
+            Some(Target::Answer(at)) if is_asking => {
+                // The next question has other rows, and must be seen first.
+                self.mouse_map.targets.clear();
+                self.answer(at);
+            }
+            _ if is_asking => {}
+            Some(Target::Hit(at)) => self.choose(at),
+            _ if self.popup.is_some() => self.popup = None,
+            Some(Target::Room(name)) => self.switch(&name),
+            Some(Target::Earlier) => self.go_to_earlier(),
+            Some(Target::Newest) => self.go(RoomView::go_to_newest),
+            Some(Target::Message(key)) if selected == Some(key) => self.toggle_selected(),
+            Some(Target::Message(key)) => self.room_mut().into_iter().for_each(|room| room.selected = Some(key)),
+            Some(Target::Link(key)) => self.show_links(Some(key)),
+            Some(Target::Member(author)) => self.open_person(Some(author)),
+            Some(Target::Inbox) => self.open_inbox(),
+            Some(Target::Thread(key)) => self.open_thread(key),
+            Some(Target::CloseThread) => self.go(RoomView::close_thread),
+            Some(Target::Answer(_)) | None => {}
+        }
+    }
+}

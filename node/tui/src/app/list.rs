@@ -1,0 +1,177 @@
+//! The popup in which the user chooses something: a message, a room, a person or an action.
+
+use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
+use distchat_client::question::Question;
+use distchat_client::rpc::Problem;
+use distchat_client::slash::Command;
+use distchat_node::{Change, Key, Line, RoomName};
+use ratatui::style::Style;
+
+use super::popup::Popup;
+use super::{App, Request};
+use crate::lists::{Content, Source};
+use crate::wrap::Piece;
+
+#[derive(Debug)]
+pub(crate) struct List {
+    pub(super) source: Source,
+    pub(super) content: Content,
+    pub(super) filter: String,
+    /// Escaped. It and the items are derived from the fields above, and from the chat's state.
+    pub(super) title: String,
+    pub(super) items: Vec<Item>,
+    /// The index of the selected item.
+    pub(super) at: usize,
+}
+
+/// An entry of a list, escaped. One with a head is cut at the edge, and others are wrapped.
+#[derive(Debug)]
+pub(super) struct Item {
+    pub(super) head: Vec<Piece>,
+    pub(super) text: Vec<Piece>,
+    pub(super) choice: Choice,
+}
+
+impl Item {
+    pub(super) fn plain(text: impl Into<String>, choice: Choice) -> Self {
+        Self { head: Vec::new(), text: vec![(text.into(), Style::new())], choice }
+    }
+}
+
+/// What Enter does.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) enum Choice {
+    Jump(RoomName, Key),
+    Switch(RoomName),
+    Open(Source),
+    Run(Command),
+    Ask(Question),
+    /// Makes the list longer.
+    More,
+}
+
+impl App {
+    pub(super) fn open_list(&mut self, source: Source, content: Content) {
+        // What was fetched may have changed on its way here.
+        self.list_reload.is_stale = matches!(source, Source::Lines(..) | Source::Files(_) | Source::Invitees(_));
+        if matches!(source, Source::Person(_) | Source::Rooms) {
+            self.request(Request::Contacts);
+        }
+        let is_newest_last = matches!(source, Source::Lines(..) | Source::Files(_));
+        let mut list = List { source, content, filter: String::new(), title: String::new(), items: Vec::new(), at: 0 };
+        (list.title, list.items) = self.items(&list);
+        let popup = Popup::List(list.into());
+        self.popup = Some(if is_newest_last { popup.at_end() } else { popup });
+    }
+
+    fn list_mut(&mut self) -> Option<&mut List> {
+        if let Some(Popup::List(list)) = &mut self.popup { Some(list) } else { None }
+    }
+
+    /// Derives the open list from the present state. The selection stays on its item.
+    pub(super) fn refresh_list(&mut self) {
+        let Some(Popup::List(list)) = &self.popup else { return };
+        let (title, items) = self.items(list);
+        let selected = list.items.get(list.at).map(|item| &item.choice).filter(|choice| **choice != Choice::More);
+        let at = items.iter().position(|item| Some(&item.choice) == selected);
+        let at = at.unwrap_or(list.at.min(items.len().saturating_sub(1)));
+        if let Some(list) = self.list_mut() {
+            (list.title, list.items, list.at) = (title, items, at);
+        }
+    }
+
+    pub(super) fn want_list(&mut self) {
+        if let Some(Popup::List(list)) = &self.popup
+            && self.list_reload.begin()
+        {
+            self.request(Request::List(list.source.clone()));
+        }
+    }
+
+    pub(super) fn listed(&mut self, source: &Source, result: Result<Content, Problem>) {
+        self.list_reload.end();
+        match (self.list_mut().filter(|list| list.source == *source), result) {
+            (Some(list), Ok(content)) => list.content = content,
+            (Some(_), Err(problem)) => {
+                self.popup = None;
+                self.notice(&problem.message, true);
+            }
+            (None, _) => {}
+        }
+    }
+
+    /// Has the open list loaded again if a change of a room's lines may alter it.
+    pub(super) fn list_follows(&mut self, room: &RoomName, change: &Change) {
+        let Some(Popup::List(list)) = &self.popup else { return };
+        let has =
+            |line: &Line| list.items.iter().any(|it| matches!(it.choice, Choice::Jump(_, key) if key == line.key));
+        self.list_reload.is_stale |= match (&list.source, change) {
+            (Source::Lines(of, _) | Source::Files(of), _) => of == room,
+            (_, Change::Added(_)) => false,
+            (_, Change::Changed(line)) => has(line),
+            _ => true,
+        };
+    }
+
+    pub(super) fn files_changed(&mut self, room: &RoomName) {
+        self.list_reload.is_stale |=
+            matches!(&self.popup, Some(Popup::List(list)) if list.source == Source::Files(room.clone()));
+    }
+
+    /// Handles the keys that only some lists have. Returns whether it was one.
+    pub(super) fn list_key(&mut self, key: KeyEvent) -> bool {
+        let Some(list) = self.list_mut() else { return false };
+        // Both together are the right Alt key.
+        let is_text = key.modifiers.contains(KeyModifiers::CONTROL) == key.modifiers.contains(KeyModifiers::ALT);
+        match key.code {
+            KeyCode::Char(c) if is_text => self.edit_filter(|filter| filter.push(c)),
+            KeyCode::Backspace => self.edit_filter(|filter| _ = filter.pop()),
+            KeyCode::Tab if list.source == Source::Inbox => {
+                if let Some(&Item { choice: Choice::Jump(_, key), .. }) = list.items.get(list.at) {
+                    self.mark_in_inbox(key, |unread| !unread);
+                }
+                true
+            }
+            _ => false,
+        }
+    }
+
+    /// Returns whether a list with a filter is open.
+    pub(super) fn edit_filter(&mut self, edit: impl FnOnce(&mut String)) -> bool {
+        let Some(list) = self.list_mut().filter(|list| list.source.has_filter()) else { return false };
+        edit(&mut list.filter);
+        (list.items, list.at) = (Vec::new(), 0);
+        self.refresh_list();
+        true
+    }
+
+    /// Carries out the item with this index.
+    pub(super) fn choose(&mut self, at: usize) {
+        let Some(Popup::List(mut list)) = self.popup.take() else { return };
+        // The next popup has other rows, and must be seen first.
+        self.mouse_map.targets.clear();
+        match list.items.get(at).map(|item| item.choice.clone()) {
+            Some(Choice::Jump(room, key)) => {
+                self.mark_in_inbox(key, |_| false);
+                self.jump(&room, key);
+            }
+            Some(Choice::Switch(room)) => self.switch(&room),
+            Some(Choice::Open(source)) => self.open_list(source, Content::Known),
+            Some(Choice::Run(command)) => {
+                self.removing = if let Source::Person(author) = list.source { Some(author) } else { None };
+                self.command(command);
+            }
+            Some(Choice::Ask(question)) => self.ask(self.current.clone(), question),
+            Some(Choice::More) => {
+                match &mut list.source {
+                    Source::Search { pages, .. } => (*pages, self.list_reload.is_stale) = (*pages + 1, true),
+                    _ => self.inbox.extend(),
+                }
+                self.popup = Some(Popup::List(list));
+            }
+            // What is typed next must not go to a room that the user believes to have left.
+            None if list.source.has_filter() => self.popup = Some(Popup::List(list)),
+            None => {}
+        }
+    }
+}

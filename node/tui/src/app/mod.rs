@@ -1,0 +1,374 @@
+//! The chat as a state machine: what happens goes in, what is to be done comes out. It does no I/O and reads no clock,
+//! so a test can play any scene.
+
+mod alerts;
+pub(super) mod done;
+pub(super) mod draw;
+mod erase;
+mod events;
+mod files;
+mod inbox;
+mod items;
+mod keys;
+mod list;
+mod people;
+mod popup;
+mod question;
+mod room_labels;
+mod rooms;
+mod status;
+mod thread;
+mod typed;
+mod typing;
+
+use std::collections::{BTreeSet, VecDeque};
+
+use distchat_client::clock::Clock;
+use distchat_client::memory::Memory;
+use distchat_client::slash::Command;
+use distchat_client::text::TextView;
+use distchat_node::{AuthorId, Contact, Key, Post, ProfileState, RoomInfo, RoomName, StateChange};
+
+use self::alerts::Alerts;
+use self::draw::MouseMap;
+use self::erase::Written;
+use self::inbox::InboxView;
+use self::popup::Popup;
+use self::question::Asked;
+use self::typing::Typing;
+use super::input::completion::Completion;
+use super::input::editor::Editor;
+use super::input::history::History;
+use super::lists::{Reload, Source};
+use super::notices::Notices;
+use super::room::RoomView;
+use super::theme::Theme;
+use super::transcript::Load;
+
+/// How many rooms may be loading for the first time at once. There may be thousands, and loading wakes them.
+const LOOKS: usize = 8;
+
+/// How many rooms are counted in one round.
+const COUNTS: usize = 16;
+
+/// Something that the chat wants from the node or the disk. The answer is a [`done::Done`].
+#[derive(Debug, PartialEq)]
+pub(super) enum Request {
+    /// Load a part of a room's transcript.
+    Load { room: RoomName, number: u64, load: Load, horizon: Key },
+    /// Tell the node how far a room is read, if that is new, and find out how much is unread.
+    Count { room: RoomName, position: Option<StateChange> },
+    /// Fetch the profile's state.
+    LoadState,
+    /// Change the profile's state.
+    ChangeState(StateChange),
+    /// Tell the node how far a room is read, if that is new, and then mark it as unread from a line.
+    MarkUnread { position: Option<StateChange>, mark: StateChange },
+    /// Open a room that is listed since the start.
+    Open(RoomName),
+    /// Open the chat's rooms on a new node. By itself, it has only those that this program opened on the previous one, and
+    /// not those that the chat found open.
+    OpenAgain(Vec<RoomName>),
+    /// Find out who is in a room.
+    Members(RoomName),
+    /// Fetch the people with whom the user has a conversation.
+    Contacts,
+    /// Find out where the peers are, while the user is alone in this room.
+    Nearby(RoomName),
+    /// Find out whether relays serve the node, while the user is alone in this room.
+    Relays(RoomName),
+    /// Read these lines again, for their delivery and the state of their files.
+    Unsettled { room: RoomName, keys: Vec<Key> },
+    /// Find the paths that begin with the text before the cursor, from this byte on.
+    CompletePath { before: String, from: usize },
+    /// Find out the topic of a room, and which of its messages are dated in the future.
+    TopicAndFuture { room: RoomName, horizon: Key },
+    /// Find out what waits for a decision of the user.
+    Alerts,
+    /// Note that the user was asked about the peers that are held back from a room.
+    KeepHeld(RoomName),
+    /// Search all rooms.
+    Search(String),
+    /// Fetch the content of the open list again.
+    List(Source),
+    /// Load a part of a thread.
+    Thread { room: RoomName, key: Key, number: u64, load: Load },
+    /// Fetch so many items of the inbox.
+    Inbox(usize),
+    /// Mark an item of the inbox.
+    MarkInInbox { room: RoomName, key: Key, unread: bool },
+    /// Say that these lines have been on the screen.
+    Seen { room: RoomName, keys: Vec<Key> },
+    /// Say that no other program needs to notify of a line.
+    Notified(Key),
+    /// Say that the user is typing in a room, or has stopped.
+    Typing { room: RoomName, typing: bool },
+}
+
+/// Something that the chat wants to have done.
+#[derive(Debug, PartialEq)]
+pub(super) enum Effect {
+    /// Carry out a request, beside everything else.
+    Request(Request),
+    /// Write into a room.
+    Post { room: RoomName, post: Post },
+    /// Carry out a command.
+    Command(Command),
+    /// Notify a user who is not looking.
+    Notify { key: Key, title: String, text: String },
+    /// The user will be notified of this line, unless another device has read it.
+    WillNotify(Key),
+    /// Find out which typed lines another program has erased, and write down what is left.
+    Erased,
+    /// Redraw the whole screen.
+    Redraw,
+    /// Show these lines as they are, without anything beside them.
+    Bare(Vec<String>),
+    /// Leave once another node has the user's messages.
+    Leave,
+    /// Leave at once.
+    LeaveNow,
+}
+
+/// The state of the chat.
+pub(super) struct App {
+    pub(super) own: AuthorId,
+    pub(super) theme: Theme,
+    pub(super) clock: Clock,
+    pub(super) rooms: Vec<RoomView>,
+    pub(super) current: Option<RoomName>,
+    /// How many peers are connected.
+    pub(super) peers: usize,
+    pub(super) editor: Editor,
+    pub(super) history: History,
+    pub(super) completion: Option<Completion>,
+    pub(super) popup: Option<Popup>,
+    /// The first one is on the screen, in place of the popup.
+    questions: VecDeque<Asked>,
+    pub(super) notices: Notices,
+    /// Whether the hints for the start are shown. Ends when the user dismisses the notices.
+    pub(super) greets: bool,
+    /// The name that a user without one gets with their first message.
+    pub(super) login: Option<String>,
+    /// What to say while another chat of the same profile runs the node.
+    pub(super) second_window: Option<String>,
+    /// How far the own clock is ahead of the others', in milliseconds, if that is worth telling.
+    pub(super) clock_off: Option<i64>,
+    /// Whether members are shown where there is room for them.
+    pub(super) show_members: bool,
+    /// Whether the terminal has the focus, as far as it reports that.
+    pub(super) focused: bool,
+    pub(super) leaving: bool,
+    pub(super) mouse_map: MouseMap,
+    /// For how many rooms the node is counting unread lines.
+    counting: usize,
+    /// A copy of the node's state, as its updates tell it.
+    state: ProfileState,
+    /// The rooms that are still to be opened at the start, one after the other.
+    unopened: VecDeque<RoomName>,
+    /// The drafts, including those of rooms that are not open.
+    pub(super) memory: Memory,
+    /// The rooms that have had a lifetime in this run. The state drops that when a room is forgotten.
+    forgetting: BTreeSet<RoomName>,
+    pub(super) text: TextView,
+    /// Whether a private room is being entered. What is typed meanwhile must not go to the room on the screen.
+    pub(super) entering: bool,
+    /// Whether the user has tried to enter a private room, and is still in this one.
+    astray: bool,
+    /// The room from which `/join` has switched, before it was known whether the other one can be opened.
+    came_from: Option<RoomName>,
+    /// Whether a share may be under way, which has no line yet.
+    pub(super) sharing: bool,
+    written: Written,
+    pub(super) contacts: Vec<Contact>,
+    alerts: Alerts,
+    inbox: InboxView,
+    list_reload: Reload,
+    /// Whom the last command was about, if it came from the menu on a person.
+    removing: Option<AuthorId>,
+    typing: Typing,
+    /// Whether the user was told what an edit leaves behind.
+    pub(super) knows_of_copies: bool,
+    /// The time of the last [`Self::set_status`], in milliseconds since 1970.
+    now: u64,
+    pub(super) effects: Vec<Effect>,
+}
+
+impl App {
+    /// Creates a chat without rooms. `now` is in milliseconds since 1970.
+    pub(super) fn new(own: AuthorId, theme: Theme, clock: Clock, now: u64) -> Self {
+        Self {
+            own,
+            theme,
+            text: TextView::new(clock.clone()),
+            clock,
+            rooms: Vec::new(),
+            current: None,
+            peers: 0,
+            editor: Editor::default(),
+            history: History::default(),
+            completion: None,
+            popup: None,
+            questions: VecDeque::new(),
+            notices: Notices::default(),
+            greets: true,
+            login: None,
+            second_window: None,
+            clock_off: None,
+            show_members: true,
+            focused: true,
+            leaving: false,
+            mouse_map: MouseMap::default(),
+            counting: 0,
+            state: ProfileState::default(),
+            unopened: VecDeque::new(),
+            memory: Memory::default(),
+            forgetting: BTreeSet::new(),
+            entering: false,
+            astray: false,
+            came_from: None,
+            sharing: false,
+            written: Written::default(),
+            contacts: Vec::new(),
+            alerts: Alerts::default(),
+            inbox: InboxView::default(),
+            list_reload: Reload::default(),
+            removing: None,
+            typing: Typing::default(),
+            knows_of_copies: false,
+            now,
+            effects: Vec::new(),
+        }
+    }
+
+    pub(super) fn room(&self) -> Option<&RoomView> {
+        let current = self.current.as_ref()?;
+        self.rooms.iter().find(|room| room.name == *current)
+    }
+
+    pub(super) fn room_mut(&mut self) -> Option<&mut RoomView> {
+        let current = self.current.as_ref()?;
+        self.rooms.iter_mut().find(|room| room.name == *current)
+    }
+
+    fn room_names(&self) -> impl Iterator<Item = &RoomName> + Clone {
+        self.rooms.iter().map(|room| &room.name)
+    }
+
+    pub(super) fn room_named(&mut self, name: &RoomName) -> Option<&mut RoomView> {
+        self.rooms.iter_mut().find(|room| room.name == *name)
+    }
+
+    /// Takes over the current state of rooms and peers from the library. `now` is in milliseconds since 1970.
+    pub(super) fn set_status(&mut self, infos: Vec<RoomInfo>, peers: usize, now: u64) {
+        self.now = now;
+        self.peers = peers;
+        self.alerts.has_own_room = infos.iter().any(|info| self.state.is_notes(&info.name));
+        // There may be thousands, and they are nearly always in the same order in both lists.
+        let mut at = 0;
+        let mut due = Vec::new();
+        for info in infos {
+            if self.rooms.get(at).is_none_or(|room| room.name != info.name) {
+                at = self.rooms.iter().position(|room| room.name == info.name).unwrap_or(self.rooms.len());
+            }
+            // Another program that uses the node may have opened it.
+            if at == self.rooms.len() && !self.state.is_hidden(&info) {
+                self.open(info.name.clone());
+            }
+            if let Some(room) = self.rooms.get_mut(at) {
+                // The status bar counts the members, so they must not wait for the next tick.
+                let has_other_peers = room.info.as_ref().map_or(0, |known| known.peers) != info.peers;
+                if has_other_peers && self.current.as_ref() == Some(&room.name) {
+                    self.effects.push(Effect::Request(Request::Members(room.name.clone())));
+                }
+                room.info = Some(info);
+                due.extend(room.due().into_iter().map(|message| (room.name.clone(), message)));
+            }
+            at += 1;
+        }
+        due.into_iter().for_each(|(room, message)| self.added(&room, message));
+        if self.current.is_none() {
+            self.switch_to(0);
+        }
+        self.read_shown();
+    }
+
+    /// Marks the current room as read if its newest message is on the screen, and the user looks.
+    fn read_shown(&mut self) {
+        let focused = self.focused;
+        if let Some(room) = self.room_mut().filter(|room| focused && room.transcript.is_up_to_date()) {
+            room.read_all();
+        }
+    }
+
+    pub(super) fn request(&mut self, request: Request) {
+        self.effects.push(Effect::Request(request));
+    }
+
+    /// Shows a notice.
+    pub(super) fn notice(&mut self, text: &str, error: bool) {
+        self.notices.add(self.now, text, error);
+    }
+
+    /// Hides the notices.
+    pub(super) fn dismiss_notices(&mut self) {
+        self.greets = false;
+        self.notices.dismiss();
+    }
+
+    /// Requests what is missing near the visible part of the current room, the first load of some other rooms, and what
+    /// is still to be counted.
+    pub(super) fn want(&mut self) {
+        self.end_typing();
+        self.want_list();
+        self.want_thread();
+        self.effects.extend(self.inbox.wanted().map(Effect::Request));
+        let looking = |room: &&RoomView| !room.transcript.is_loaded() && room.transcript.is_loading();
+        let mut looks = LOOKS.saturating_sub(self.rooms.iter().filter(looking).count());
+        // Counts come in rounds, so that a busy room does not keep the others waiting.
+        let may_count = self.counting == 0;
+        for room in self.rooms.iter_mut().filter(|room| room.is_open()) {
+            // The first position cannot wait: another front end would begin at a later line, which then counts as read.
+            if (may_count || self.state.read(&room.name).is_none())
+                && self.counting < COUNTS
+                && let Some(count) = room.begin_count(&self.state)
+            {
+                self.counting += 1;
+                self.effects.push(Effect::Request(count));
+            }
+            let (first, is_current) = (!room.transcript.is_loaded(), Some(&room.name) == self.current.as_ref());
+            if !is_current && (!first || looks == 0 || room.transcript.is_loading()) {
+                continue;
+            }
+            looks = looks.saturating_sub(usize::from(first));
+            let horizon = room.horizon();
+            if let Some((number, load)) = room.transcript.wanted() {
+                if first {
+                    self.effects.push(Effect::Request(Request::TopicAndFuture { room: room.name.clone(), horizon }));
+                }
+                self.effects.push(Effect::Request(Request::Load { room: room.name.clone(), number, load, horizon }));
+            }
+        }
+    }
+
+    /// Requests what is updated once a second.
+    pub(super) fn tick(&mut self) {
+        self.poll_alerts();
+        self.notify_of_waiting();
+        self.drop_expired();
+        self.inbox.tick();
+        self.list_reload.tick();
+        let Some(room) = self.room_mut().filter(|room| room.is_open()) else { return };
+        let (name, names_stale) = (room.name.clone(), std::mem::take(&mut room.names_stale));
+        let keys = room.shown().unsettled();
+        let has_peers = room.info.as_ref().is_some_and(|info| info.peers > 0);
+        // No event tells of a member behind a peer, or of the nick of one who has not written.
+        if names_stale || has_peers {
+            self.effects.extend(name.is_conversation().then_some(Effect::Request(Request::Contacts)));
+            self.request(Request::Members(name.clone()));
+        }
+        if !keys.is_empty() {
+            self.request(Request::Unsettled { room: name, keys });
+        }
+    }
+}

@@ -1,0 +1,166 @@
+//! Popups over the chat: help, lists, search results, and questions.
+
+use distchat_client::escape::visible;
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+use ratatui::style::Style;
+use ratatui::text::{Line, Span};
+use ratatui::widgets::{Clear, Widget};
+
+use super::App;
+use super::draw::Target;
+use super::list::{Item, List};
+use super::question::Asked;
+use crate::wrap::{Piece, columns, fit, span_columns, wrap};
+
+/// How many rows a line can take.
+const ROWS: usize = 1_000;
+/// If fewer columns are left beside the head of a search result, its text gets a row of its own.
+const BESIDE: usize = 30;
+
+/// A popup over the chat.
+#[derive(Debug)]
+pub(crate) enum Popup {
+    /// Lines to read, already escaped, and the number of the first row that is shown.
+    Text { title: String, lines: Vec<String>, top: usize },
+    /// Something to choose from.
+    List(Box<List>),
+    /// A question that waits for its answer.
+    Question(Asked),
+}
+
+/// A row of a popup, and the index of the search result or the choice that it shows.
+type Row = (Line<'static>, Option<usize>);
+
+impl Popup {
+    pub(super) fn text(title: &str, lines: Vec<String>) -> Self {
+        Self::Text { title: title.to_owned(), lines, top: 0 }
+    }
+
+    /// Moves by `step` rows, or search results.
+    pub(crate) fn scroll(&mut self, step: isize) {
+        match self {
+            // The next frame finds out where the last row is.
+            Self::Text { top, .. } => *top = top.saturating_add_signed(step),
+            Self::List(list) => list.at = list.at.saturating_add_signed(step).min(list.items.len().saturating_sub(1)),
+            Self::Question(_) => {}
+        }
+    }
+
+    /// Moves to the last rows, which are the newest.
+    pub(super) fn at_end(mut self) -> Self {
+        self.scroll(isize::MAX);
+        self
+    }
+
+    /// Returns the title and the rows, of at most `width` columns.
+    fn rows(&self, width: usize) -> (String, Vec<Row>) {
+        let wrapped = |line: &str| {
+            let pieces = [(line.to_owned(), Style::new())];
+            let (rows, _) = wrap(Vec::new(), vec![Span::raw("  ")], &pieces, width, ROWS);
+            rows.into_iter().map(|row| (row, None))
+        };
+        match self {
+            Self::Text { title, lines, .. } => {
+                let all_fit = lines.iter().all(|line| columns(line) <= width);
+                // In a narrow popup, the blanks between the columns of a table would take the place of its text.
+                let rows = lines.iter().flat_map(|line| if all_fit { wrapped(line) } else { wrapped(&squeezed(line)) });
+                (title.clone(), rows.collect())
+            }
+            Self::List(list) if list.items.is_empty() => {
+                (list.title.clone(), wrapped("there is nothing here").collect())
+            }
+            Self::List(list) => {
+                let items = list.items.iter().enumerate();
+                let rows =
+                    items.flat_map(|(at, item)| item_rows(item, width).into_iter().map(move |row| (row, Some(at))));
+                (list.title.clone(), rows.collect())
+            }
+            Self::Question(Asked { question, at, .. }) => {
+                let text = question.text.lines().chain([""]);
+                let mut rows: Vec<Row> = text.flat_map(|line| wrapped(&visible(line))).collect();
+                let labels = ["cancel"].into_iter().chain(question.answers.iter().map(|answer| &*answer.label));
+                for (row, label) in labels.enumerate() {
+                    let label = format!("{} {}", if row == *at { "›" } else { " " }, visible(label));
+                    rows.extend(wrapped(&label).map(|(line, _)| (line, Some(row))));
+                }
+                rows.extend(wrapped("\nDown and Up choose, Enter confirms, Esc cancels."));
+                (question.title.to_owned(), rows)
+            }
+        }
+    }
+
+    /// Returns the number of the first row to show, if `most` rows fit on the screen.
+    fn first(&mut self, rows: &[Row], most: usize) -> usize {
+        let showing = |at| {
+            let last = rows.iter().rposition(|(_, hit)| *hit == Some(at));
+            last.map_or(0, |last| (last + 1).saturating_sub(most))
+        };
+        match self {
+            Self::Text { top, .. } => {
+                *top = (*top).min(rows.len().saturating_sub(most));
+                *top
+            }
+            Self::List(list) => showing(list.at),
+            Self::Question(asked) => showing(asked.at),
+        }
+    }
+
+    /// Draws the popup in the middle of the screen.
+    pub(super) fn draw(&mut self, buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rect, Target)>) {
+        // On each side, there are a border and a blank.
+        let (title, rows) = self.rows(usize::from(area.width).saturating_sub(4));
+        let widest = rows.iter().map(|(row, _)| span_columns(&row.spans)).max().unwrap_or(0).max(columns(&title) + 4);
+        let width = u16::try_from(widest + 4).unwrap_or(u16::MAX).clamp(20.min(area.width), area.width);
+        let height = u16::try_from(rows.len() + 2).unwrap_or(u16::MAX).min(area.height);
+        let window =
+            Rect { x: area.x + (area.width - width) / 2, y: area.y + (area.height - height) / 2, width, height };
+        let most = usize::from(height).saturating_sub(2);
+        let first = self.first(&rows, most);
+        let more = first + most < rows.len() && !matches!(self, Self::Question(_));
+        let (selected, target): (_, fn(usize) -> Target) = match self {
+            Self::List(list) => (Some(list.at), Target::Hit),
+            Self::Question(asked) => (Some(asked.at), Target::Answer),
+            _ => (None, Target::Hit),
+        };
+
+        Clear.render(window, buffer);
+        let inside = usize::from(width).saturating_sub(2);
+        let edge = |text: &str| {
+            let text = if text.is_empty() { String::new() } else { fit(&format!("─ {text} "), inside) };
+            format!("{text}{}", "─".repeat(inside.saturating_sub(columns(&text))))
+        };
+        let foot = if more { "▼ PageDown" } else { "" };
+        buffer.set_string(window.x, window.y, format!("┌{}┐", edge(&title)), app.theme.dim);
+        buffer.set_string(window.x, window.bottom() - 1, format!("└{}┘", edge(foot)), app.theme.dim);
+        for ((line, hit), y) in rows.iter().skip(first).take(most).zip(window.y + 1..) {
+            buffer.set_string(window.x, y, "│", app.theme.dim);
+            buffer.set_string(window.right() - 1, y, "│", app.theme.dim);
+            buffer.set_line(window.x + 2, y, line, width.saturating_sub(4));
+            if let Some(hit) = hit {
+                let row = Rect { x: window.x + 1, y, width: width.saturating_sub(2), height: 1 };
+                if selected == Some(*hit) {
+                    buffer.set_style(row, app.theme.selected);
+                }
+                targets.push((row, target(*hit)));
+            }
+        }
+    }
+}
+
+/// Leaves two blanks of each longer gap.
+fn squeezed(line: &str) -> String {
+    let parts = line.split("  ").map(str::trim).filter(|part| !part.is_empty());
+    parts.collect::<Vec<_>>().join("  ")
+}
+
+fn item_rows(Item { head, text, .. }: &Item, width: usize) -> Vec<Line<'static>> {
+    let spans =
+        |pieces: &[Piece]| Vec::from_iter(pieces.iter().map(|(text, style)| Span::styled(text.clone(), *style)));
+    let head = spans(head);
+    match span_columns(&head) {
+        0 => wrap(head, vec![Span::raw("  ")], text, width, ROWS).0,
+        taken if taken + BESIDE > width => vec![head.into(), [vec![Span::raw("  ")], spans(text)].concat().into()],
+        _ => vec![[head, vec![Span::raw(" ")], spans(text)].concat().into()],
+    }
+}

@@ -1,0 +1,91 @@
+//! Asks the user a question.
+//!
+//! A question may appear while the user types on, so no key of ordinary typing answers it: text goes to the input and
+//! selects "cancel" again, and Enter alone cancels. No other popup hides a question, and a second one waits its turn.
+
+use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
+use distchat_client::question::Question;
+use distchat_node::RoomName;
+
+use super::App;
+
+/// How many questions may wait. Further ones are cancelled.
+const WAITING: usize = 64;
+
+/// A question on the screen.
+#[derive(Clone, Debug)]
+pub(crate) struct Asked {
+    pub(super) question: Question,
+    /// The room that it is about.
+    room: Option<RoomName>,
+    /// The selected row: 0 cancels, and the answers follow.
+    pub(super) at: usize,
+}
+
+impl App {
+    /// Asks a question about a room, which need not be the current one.
+    pub(super) fn ask(&mut self, room: Option<RoomName>, question: Question) {
+        let asked = Asked { question, room, at: 0 };
+        if self.questions.len() < WAITING {
+            return self.questions.push_back(asked);
+        }
+        self.notice("too many questions are open, so this one is cancelled", true);
+        self.give_back(asked.room.as_ref(), &asked.question.line);
+    }
+
+    /// Handles a key if a question is open. Returns whether one is.
+    pub(super) fn question_key(&mut self, key: KeyEvent) -> bool {
+        let Some(asked) = self.questions.front_mut() else { return false };
+        let (at, last) = (asked.at, asked.question.answers.len());
+        match key.code {
+            KeyCode::Esc => self.answer(0),
+            KeyCode::Char('c') if key.modifiers.contains(KeyModifiers::CONTROL) => self.answer(0),
+            KeyCode::Enter => self.answer(at),
+            KeyCode::Up | KeyCode::BackTab => asked.at = at.saturating_sub(1),
+            KeyCode::Down => asked.at = last.min(at + 1),
+            // Behind a text, Tab was meant to complete it.
+            KeyCode::Tab if self.editor.is_empty() => asked.at = (at + 1) % (last + 1),
+            _ => {
+                asked.at = 0;
+                self.editor.key(key);
+            }
+        }
+        true
+    }
+
+    /// Closes the open question with the choice in this row.
+    pub(super) fn answer(&mut self, at: usize) {
+        let Some(Asked { question, room, .. }) = self.questions.pop_front() else { return };
+        let Some(answer) = at.checked_sub(1).and_then(|at| question.answers.into_iter().nth(at)) else {
+            return self.give_back(room.as_ref(), &question.line);
+        };
+        match &room {
+            Some(name) if self.room_named(name).is_none() => {
+                return self.notice(&format!("{name} is not open any more, so nothing was done"), true);
+            }
+            Some(name) => self.switch(name),
+            None => {}
+        }
+        if answer.keeps_line {
+            self.give_back(room.as_ref(), &question.line);
+        }
+        self.command(answer.command);
+    }
+
+    /// Returns a line that was not carried out to the input of its room. A text that is there already stays, and the
+    /// line is then in the input history.
+    pub(super) fn give_back(&mut self, room: Option<&RoomName>, line: &str) {
+        let is_current = room.is_none() || room == self.current.as_ref();
+        if is_current && self.editor.is_empty() {
+            return self.editor.insert(line);
+        }
+        match room.and_then(|name| self.room_named(name)) {
+            Some(room) if !is_current && room.draft.is_empty() => line.clone_into(&mut room.draft),
+            _ if line.is_empty() => {}
+            _ => {
+                self.history.add(line, room.or(self.current.as_ref()));
+                self.notice("cancelled: nothing was sent", false);
+            }
+        }
+    }
+}

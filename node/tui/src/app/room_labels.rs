@@ -1,0 +1,118 @@
+//! Shortens the names of rooms, so that they can still be told apart.
+
+use distchat_client::escape::visible;
+use distchat_node::RoomName;
+
+use crate::wrap::{columns, fit};
+
+/// How many columns a team's name keeps if there are several teams, however long that of its room is.
+const TEAM: usize = 4;
+const SEPARATORS: [char; 3] = ['-', '_', '.'];
+
+/// Returns a room's name in at most `width` columns. A team's name gives way first. `listed` are the rooms beside it.
+pub(super) fn label<'a>(room: &RoomName, listed: impl Iterator<Item = &'a RoomName> + Clone, width: usize) -> String {
+    let parts = |name: &'a RoomName| name.as_str().split_once('/');
+    let Some((prefix, own)) = room.as_str().split_once('/') else {
+        return shorten(room.as_str(), listed.map(RoomName::as_str), width);
+    };
+    let prefixes = listed.clone().filter_map(parts).map(|(other, _)| other);
+    let siblings = listed.clone().filter_map(parts).filter(|(other, _)| *other == prefix).map(|(_, sibling)| sibling);
+    let without_slash = width.saturating_sub(1);
+    // The widest room decides, so that the team reads the same in all its rows.
+    let widest = siblings.clone().map(columns).max().unwrap_or(0);
+    let left_over = without_slash.saturating_sub(widest);
+    let is_only_team = room.team().is_some() && listed.filter_map(RoomName::team).all(|team| team == prefix);
+    let gives_way = is_only_team && left_over < TEAM && columns(prefix) > TEAM;
+    let prefix_width = if gives_way { 1 } else { left_over.max(TEAM) }.min(without_slash);
+    let short_prefix = shorten(prefix, prefixes, prefix_width);
+    let short_own = shorten(own, siblings, without_slash.saturating_sub(columns(&short_prefix)));
+    format!("{short_prefix}/{short_own}")
+}
+
+/// Cuts off the end of a name. If others would then read the same, cuts off the start that they share.
+fn shorten<'a>(name: &str, others: impl Iterator<Item = &'a str> + Clone, width: usize) -> String {
+    let others = others.filter(|other| *other != name);
+    let cut = fit(name, width);
+    let start = cut.strip_suffix('…').filter(|_| cut != name);
+    let same_start = others.clone().filter(|other| start.is_some_and(|start| other.starts_with(start)));
+    let Some(shared) = longest_shared_start(name, same_start) else { return visible(&cut).into_owned() };
+
+    let end = telling_end(name, shared, width.saturating_sub(1));
+    // If others have this end, too, the word in which they differ stays.
+    let same_end = others.filter(|other| other.ends_with(end));
+    let word = longest_shared_start(name, same_end).map(|shared| telling_word(name, shared, width / 2));
+    let head = word.unwrap_or_else(|| "…".to_owned());
+    let end = telling_end(name, shared, width.saturating_sub(columns(&head)));
+    visible(&fit(&format!("{head}{end}"), width)).into_owned()
+}
+
+/// Returns the word in which a name leaves `shared`, with the mark of a cut behind it.
+fn telling_word(name: &str, shared: &str, width: usize) -> String {
+    let rest = name.get(word_start(shared).unwrap_or(0)..).unwrap_or_default();
+    let word = rest.split(SEPARATORS).next().unwrap_or_default();
+    fit(&format!("{word}…"), width)
+}
+
+/// Returns where the last word of a text begins, unless it is the only one.
+fn word_start(text: &str) -> Option<usize> {
+    text.rfind(SEPARATORS).map(|at| at + 1)
+}
+
+/// Returns as much of a name's end as fits. If that hides where the name leaves `shared`, begins at that word or letter.
+fn telling_end<'a>(name: &'a str, shared: &str, width: usize) -> &'a str {
+    let end = |at: usize| name.get(at..).unwrap_or_default();
+    let fitting = shared.char_indices().map(|(at, _)| at).find(|at| columns(end(*at)) <= width);
+    let short_word = word_start(shared).filter(|at| shared.len() - at + 1 < width);
+    end(fitting.or(short_word).unwrap_or(shared.len()))
+}
+
+fn longest_shared_start<'a, 'b>(name: &'a str, others: impl Iterator<Item = &'b str>) -> Option<&'a str> {
+    others.map(|other| shared_start(name, other)).max_by_key(|shared| shared.len())
+}
+
+fn shared_start<'a>(name: &'a str, other: &str) -> &'a str {
+    let same = name.chars().zip(other.chars()).take_while(|(one, other)| one == other);
+    let length = same.map(|(character, _)| character.len_utf8()).sum();
+    name.get(..length).unwrap_or(name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[track_caller]
+    fn check(names: &str, expect: &str) {
+        let rooms: Vec<RoomName> = names.split(' ').map(|name| RoomName::parse_local(name).unwrap()).collect();
+        let labels: Vec<String> = rooms.iter().map(|room| label(room, rooms.iter(), 16)).collect();
+        assert_eq!(labels.join(" "), expect);
+        for width in 0..20 {
+            assert!(rooms.iter().all(|room| columns(&label(room, rooms.iter(), width)) <= width.max(1)), "{width}");
+        }
+    }
+
+    #[test]
+    fn names_that_fit_stay() {
+        check("general acme/dev p/plans dm/bob", "general acme/dev p/plans dm/bob");
+    }
+
+    #[test]
+    fn team_gives_way_to_its_rooms() {
+        check("northwind-traders/general northwind-traders/hr", "northwi…/general northwi…/hr");
+        check("engineering-berlin/general engineering-paris/general", "…-berlin/general …g-paris/general");
+    }
+
+    #[test]
+    fn shared_start_is_cut_off() {
+        check("project-apollo-planning project-apollo-planning-2", "…apollo-planning …ollo-planning-2");
+        check(
+            "northwind/customer-support-north-america northwind/customer-support-europe",
+            "…/…north-america …/…upport-europe",
+        );
+        check(
+            "team-alpha-customer-support-eu team-alpha-customer-support-us team-bravo-customer-support-eu \
+             team-bravo-customer-support-us",
+            "alpha…support-eu alpha…support-us bravo…support-eu bravo…support-us",
+        );
+        check("dm/christopher-alexander dm/christopher-alexis", "dm/…er-alexander dm/…opher-alexis");
+    }
+}

@@ -1,0 +1,224 @@
+//! The list of rooms, the current one, and what is remembered of each.
+
+use distchat_client::memory::Memory;
+use distchat_client::session::Options;
+use distchat_client::slash::{Command, has_secret};
+use distchat_node::{Key, RoomName, StateChange};
+
+use super::{App, Effect, Request, popup::Popup};
+use crate::input::history::History;
+use crate::lists::Source;
+use crate::room::{Pause, RoomView};
+
+impl App {
+    pub(super) fn open(&mut self, name: RoomName) {
+        match self.room_named(&name) {
+            // What was requested while the room was down may have failed.
+            Some(room) => room.refresh(),
+            None => {
+                let memory = self.memory.rooms.get(name.as_str()).cloned().unwrap_or_default();
+                let mut room = RoomView::new(name);
+                (room.draft, room.selected) = (memory.draft, memory.selected);
+                room.follow(&self.state);
+                self.rooms.push(room);
+            }
+        }
+    }
+
+    /// Takes a change that any front end has made.
+    pub(super) fn state_changed(&mut self, change: &StateChange) {
+        self.note_lifetimes();
+        self.state.apply(change);
+        if let Some(room) = self.rooms.iter_mut().find(|room| Some(&room.name) == change.room()) {
+            room.follow(&self.state);
+            if matches!(change, StateChange::Muted { .. }) {
+                room.refresh();
+                self.list_reload.is_stale = true;
+                room.count_again();
+            } else if room.unread > 0 {
+                room.count_again();
+            }
+        }
+    }
+
+    /// Drops the copies of what has expired in the rooms that forget. Their transcripts are reloaded by the node's events.
+    pub(super) fn drop_expired(&mut self) {
+        for (name, lifetime) in self.state.lifetimes() {
+            let is_over = |key: Key| key.time.millis() + lifetime.millis() <= self.now;
+            self.history.expire(name, lifetime, self.now);
+            if let Some(room) = self.rooms.iter_mut().find(|room| room.name == *name) {
+                room.topic.take_if(|topic| is_over(topic.key));
+                room.notes.drop_topics(is_over);
+            }
+        }
+    }
+
+    pub(super) fn note_lifetimes(&mut self) {
+        self.forgetting.extend(self.state.lifetimes().map(|(room, _)| room.clone()));
+    }
+
+    /// Has a room opened at later starts, too. Another program may have opened it, perhaps only to read it.
+    pub(super) fn join(&mut self, name: &RoomName) {
+        if !self.state.joined.contains(name) {
+            self.request(Request::ChangeState(StateChange::Joined(name.clone())));
+        }
+    }
+
+    /// Returns the reading positions that the node does not know yet.
+    pub(crate) fn unsaved_positions(&self) -> Vec<StateChange> {
+        self.rooms.iter().filter_map(|room| room.unsaved_position(&self.state)).collect()
+    }
+
+    /// Removes a room that is no longer open, and remembers it for the next time.
+    pub(super) fn close(&mut self, name: &RoomName) {
+        let Some(at) = self.rooms.iter().position(|room| room.name == *name) else { return };
+        let mut room = self.rooms.remove(at);
+        let was_current = self.current.take_if(|current| current == name).is_some();
+        if was_current {
+            room.draft = self.editor.take();
+        }
+        room.remember(&mut self.memory);
+        self.effects.extend(room.unsaved_position(&self.state).map(Request::ChangeState).map(Effect::Request));
+        if was_current && let Some(room) = self.rooms.last().map(|room| room.name.clone()) {
+            self.switch(&room);
+        }
+    }
+
+    /// Restores what the previous run remembered. Must be called before any room is open.
+    pub(crate) fn remember(&mut self, memory: Memory) {
+        self.history = History::new(memory.typed.clone());
+        self.memory = memory;
+    }
+
+    /// Lists the first rooms, and returns the one to open before all others. Whatever is typed from now on is meant for it.
+    pub(crate) fn begin(&mut self, options: &Options) -> Vec<RoomName> {
+        let rooms = options.first_rooms(&self.state);
+        let last = self.memory.current.as_deref().filter(|_| !options.rooms_are_given);
+        let current = rooms.iter().find(|room| Some(room.as_str()) == last).or(rooms.first()).cloned();
+        for room in &rooms {
+            self.open(room.clone());
+            self.join(room);
+        }
+        current.iter().for_each(|room| self.switch(room));
+        self.unopened = rooms.into_iter().filter(|room| Some(room) != current.as_ref()).collect();
+        current.into_iter().collect()
+    }
+
+    /// Returns what the next run should remember.
+    pub(crate) fn memory(&mut self) -> &Memory {
+        self.rooms.iter().for_each(|room| room.remember(&mut self.memory));
+        if let Some(current) = self.current.as_ref().and_then(|name| self.memory.rooms.get_mut(name.as_str())) {
+            current.draft = self.editor.text();
+        }
+        self.note_lifetimes();
+        let forgets = |name: &str| self.forgetting.iter().any(|room| room.as_str() == name);
+        let unkept = self.memory.rooms.iter_mut().filter(|(name, room)| has_secret(&room.draft) || forgets(name));
+        unkept.for_each(|(_, room)| room.draft.clear());
+        self.memory.current = self.current.as_ref().map(ToString::to_string);
+        self.memory.typed = self.history.lines(|room| !forgets(room.as_str()));
+        &self.memory
+    }
+
+    /// Makes another room the current one.
+    pub(crate) fn switch(&mut self, name: &RoomName) {
+        if self.current.as_ref() == Some(name) {
+            return;
+        }
+        // What was typed while no room was open stays in the input.
+        if self.current.is_some() {
+            let draft = self.editor.take();
+            if let Some(room) = self.room_mut() {
+                // A draft was meant for the thread.
+                if draft.is_empty() {
+                    room.close_thread();
+                }
+                room.draft = draft;
+                if room.is_done_with_line() {
+                    room.read_line = None;
+                }
+            }
+        }
+        // These would act in another room than they name.
+        self.popup.take_if(|popup| matches!(popup, Popup::List(list) if matches!(list.source, Source::Invitees(_) | Source::Person(_))));
+        (self.completion, self.astray) = (None, false);
+        if self.room_named(name).is_none() {
+            self.open(name.clone());
+        }
+        self.current = Some(name.clone());
+        if let Some(room) = self.room_mut() {
+            (room.names_stale, room.pause) = (true, None);
+            room.mark_unread();
+            let draft = std::mem::take(&mut room.draft);
+            if self.editor.is_empty() {
+                self.editor.insert(&draft);
+            } else {
+                self.history.add(&draft, Some(name));
+            }
+        }
+    }
+
+    /// Goes to a line and selects it. What is unread before it stays so.
+    pub(super) fn jump(&mut self, name: &RoomName, key: Key) {
+        if self.room_named(name).is_none() {
+            self.effects.push(Effect::Command(Command::Join(name.clone())));
+        }
+        self.switch(name);
+        if let Some(room) = self.room_mut() {
+            (room.selected, room.thread) = (Some(key), None);
+            room.pause.get_or_insert(Pause::Jumped);
+            room.mark_unread();
+            room.transcript.jump(key);
+        }
+    }
+
+    /// Marks the room as unread from the selected line, or else from the last one by others.
+    pub(super) fn mark_as_unread(&mut self) {
+        let position = self.room().and_then(|room| room.unsaved_position(&self.state));
+        let Some(room) = self.room_mut() else { return };
+        let from = room
+            .selected
+            .take()
+            .or_else(|| Some(room.shown().entries().values().rfind(|line| !line.is_by_user())?.key));
+        if from.is_none() {
+            return self.notice("no message is selected: select one with Ctrl-Up", true);
+        }
+        // No reading position may follow the mark to the node.
+        room.pause = Some(Pause::MarkedUnread);
+        let room = room.name.clone();
+        self.notice(&format!("{room} is marked as unread"), false);
+        self.request(Request::MarkUnread { position, mark: StateChange::Unread { room, from } });
+    }
+
+    /// Switches to the room `step` places further down the list.
+    pub(super) fn switch_by(&mut self, step: isize) {
+        let at = self.rooms.iter().position(|room| Some(&room.name) == self.current.as_ref()).unwrap_or(0);
+        let count = isize::try_from(self.rooms.len()).unwrap_or(0);
+        if count > 0 {
+            let next = (isize::try_from(at).unwrap_or(0) + step).rem_euclid(count);
+            self.switch_to(usize::try_from(next).unwrap_or(0));
+        }
+    }
+
+    pub(super) fn switch_to(&mut self, at: usize) {
+        if let Some(name) = self.rooms.get(at).map(|room| room.name.clone()) {
+            self.switch(&name);
+        }
+    }
+
+    /// Switches to another room with unread messages, preferably one in which the user is mentioned. If there is none,
+    /// goes to the line above the new messages of this room.
+    pub(super) fn go_to_news(&mut self) {
+        let others = self.rooms.iter().filter(|room| Some(&room.name) != self.current.as_ref());
+        let news = others.filter(|room| room.has_news()).max_by_key(|room| room.mentions > 0);
+        if let Some(name) = news.map(|room| room.name.clone()) {
+            return self.switch(&name);
+        }
+        let Some(room) = self.room_mut() else { return };
+        room.close_thread();
+        room.mark_unread();
+        match room.read_line.filter(|line| !room.transcript.is_last(*line)) {
+            Some(line) => room.transcript.jump(line),
+            None => self.notice("there are no new messages", false),
+        }
+    }
+}

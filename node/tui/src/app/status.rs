@@ -1,0 +1,203 @@
+//! The status bar.
+
+use distchat_client::escape::visible;
+use distchat_client::private::report::trust;
+use distchat_client::{clock, nearby, profile, report};
+use distchat_node::{RelayState, RoomRef, RoomState, Standing, SyncState, Trust};
+use ratatui::style::Style;
+use ratatui::text::{Line, Span};
+
+use super::{App, room_labels};
+use crate::room::RoomView;
+use crate::theme::Theme;
+
+/// If fewer messages than this are still to come, the bar does not mention them.
+const FEW: u64 = 50;
+/// How many columns the name of another room may take.
+const OTHER_ROOM: usize = 16;
+
+/// Returns the status bar. On a narrow screen it also shows unread messages in other rooms.
+pub(super) fn line(app: &App, narrow: bool, with_audience: bool) -> Line<'static> {
+    let mut spans = vec![Span::raw(" ")];
+    let mut say = |text: String, style| {
+        if spans.len() > 1 {
+            spans.push(Span::raw(" · "));
+        }
+        spans.push(Span::styled(text, style));
+    };
+    let theme = &app.theme;
+    let plain = Style::new();
+    if let Some((word, _, style)) = app.room().filter(|_| with_audience).map(|room| audience(app, room)) {
+        say(word.to_owned(), style);
+    }
+    if app.leaving {
+        say("leaving once somebody else has your messages".to_owned(), theme.warning);
+    }
+    if let Some(room) = app.room() {
+        if narrow {
+            for other in app.rooms.iter().filter(|other| other.name != room.name && other.has_news()) {
+                let style = if other.mentions > 0 { theme.mention } else { theme.unread };
+                let label = room_labels::label(&other.name, app.room_names(), OTHER_ROOM);
+                say(format!("{label} {}", news(other)), style);
+            }
+        }
+        if room.is_silenced {
+            say("silenced".to_owned(), plain);
+        }
+        room_state(room, app.typists(), theme, &mut say);
+    }
+    if let Some(offset_ms) = app.clock_off {
+        let direction = if offset_ms < 0 { "behind" } else { "ahead" };
+        say(format!("clock {} {direction}", clock::about(offset_ms.unsigned_abs())), theme.error);
+    }
+    Line::from(spans)
+}
+
+/// Says who can read a room: in a word, and in full.
+pub(super) fn audience(app: &App, room: &RoomView) -> (&'static str, String, Style) {
+    let (theme, plain) = (&app.theme, Style::new());
+    let contact = app.contacts.iter().find(|contact| contact.room == room.name);
+    match (room.name.to_ref(), contact) {
+        (RoomRef::Public(_), _) => ("public", "open to this network".to_owned(), plain),
+        (RoomRef::Private(_) | RoomRef::Secret, _) => match app.state.lifetime(&room.name) {
+            Some(lifetime) => ("disappearing", format!("private, disappears after {lifetime}"), theme.good),
+            None if room.name.team().is_some() => ("team", "team".to_owned(), theme.good),
+            None => ("private", "private".to_owned(), theme.good),
+        },
+        (RoomRef::Direct(_), None) => ("direct", "direct messages".to_owned(), theme.good),
+        (RoomRef::Direct(_), Some(with)) if with.standing == Standing::Request => {
+            ("request", "request: /accept or /block".to_owned(), theme.warning)
+        }
+        (RoomRef::Direct(_), Some(with)) => {
+            let style = if with.trust == Trust::Mismatch { theme.error } else { theme.good };
+            ("direct", format!("direct with {}, {}", with.author.short(), trust(with.trust)), style)
+        }
+    }
+}
+
+fn room_state(room: &RoomView, typists: Option<String>, theme: &Theme, say: &mut impl FnMut(String, Style)) {
+    let plain = Style::new();
+    let Some(info) = &room.info else { return say("opening".to_owned(), plain) };
+    if info.state == RoomState::Failed {
+        return say("this room has failed: /restart".to_owned(), theme.error);
+    }
+    if info.state == RoomState::Paused {
+        say("paused: no new messages".to_owned(), theme.error);
+    }
+    match info.sync {
+        SyncState::Alone if room.name.is_conversation() && info.messages == 0 => {
+            say("nothing sent yet".to_owned(), plain)
+        }
+        SyncState::Alone if room.name.is_conversation() => say("not reachable".to_owned(), theme.warning),
+        SyncState::Alone => match room.relays.iter().flatten().find(|it| it.room == room.name).map(|it| it.state) {
+            None => say("alone".to_owned(), theme.warning),
+            Some(RelayState::Connected) => say("relay connected, nobody else online".to_owned(), plain),
+            Some(RelayState::Connecting) => say("connecting to the relay".to_owned(), plain),
+            Some(_) => say("cut off from the relay: /via".to_owned(), theme.warning),
+        },
+        SyncState::Comparing => say(online(room), plain),
+        SyncState::CatchingUp { held, of } if of.saturating_sub(held) > FEW => {
+            say(online(room), plain);
+            say(format!("catching up {} of {}", thousands(held), thousands(of)), theme.warning);
+        }
+        SyncState::CatchingUp { .. } | SyncState::InSync => {
+            say(online(room), plain);
+            say("in sync".to_owned(), theme.good);
+        }
+    }
+    if info.missing > 0 {
+        say(format!("{} missing", thousands(info.missing)), theme.warning);
+    }
+    if let Some(typists) = typists {
+        say(typists, plain);
+    }
+}
+
+/// Counts people, as the list of members does. The user is one of them, on however many computers.
+fn online(room: &RoomView) -> String {
+    match room.names.members().iter().filter(|member| member.online).count() {
+        0 | 1 => "only you online".to_owned(),
+        count => format!("{count} online"),
+    }
+}
+
+/// Tells a user without a name how they will appear. The login name is shown until it goes out.
+pub(super) fn greeting(app: &App) -> Option<String> {
+    let info = app.room()?.info.as_ref()?;
+    let is_nameless = info.nick.is_none() && app.state.nick.is_none();
+    let is_due = app.greets || app.login.is_some();
+    (is_nameless && is_due).then(|| visible(&profile::name_notice(app.login.as_deref(), app.own)).into_owned())
+}
+
+/// Says that this is a second window: at the start, and while that may be why the user is alone.
+pub(super) fn second_window(app: &App) -> Option<String> {
+    let is_alone = app.room().is_some_and(|room| room.is_alone() && room.name.is_public());
+    app.second_window.clone().filter(|_| app.greets || is_alone)
+}
+
+/// Tells a user who is alone where the others are, or how to find out.
+pub(super) fn nearby(app: &App) -> Option<String> {
+    let room = app.room().filter(|room| room.is_alone())?;
+    if room.suggests_doctor && app.second_window.is_none() {
+        return Some(nearby::DOCTOR.to_owned());
+    }
+    let rooms = &room.nearby;
+    Some(visible(&format!("F4 joins {}: {}", rooms.first()?.0, nearby::describe(rooms)?)).into_owned())
+}
+
+/// Returns a line about the room's messages dated in the future.
+pub(super) fn future(app: &App) -> Option<String> {
+    let room = app.room()?;
+    report::future(room.future.values().map(|line| &**line), room.more_future, app.now)
+}
+
+/// Returns how many messages of a room are unread, and in how many of them the user is mentioned.
+pub(super) fn news(room: &RoomView) -> String {
+    match room.mentions {
+        0 => brief(room.unread),
+        mentions => format!("{}@{}", brief(room.unread), brief(mentions)),
+    }
+}
+
+/// Returns what stands behind a room's name in a list.
+pub(super) fn marks(room: &RoomView) -> String {
+    let silenced = if room.is_silenced { " ⊘" } else { "" };
+    if room.unread > 0 { format!("{silenced} {}", news(room)) } else { silenced.to_owned() }
+}
+
+/// Formats a number in few characters.
+pub(super) fn brief(count: u64) -> String {
+    match count {
+        0..1_000 => count.to_string(),
+        1_000..1_000_000 => format!("{}k", count / 1_000),
+        _ => format!("{}M", count / 1_000_000),
+    }
+}
+
+/// Formats a number with commas between thousands.
+pub(super) fn thousands(count: u64) -> String {
+    let digits = count.to_string();
+    let mut text = String::new();
+    for (at, digit) in digits.chars().enumerate() {
+        if at > 0 && (digits.len() - at).is_multiple_of(3) {
+            text.push(',');
+        }
+        text.push(digit);
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_are_formatted_for_reading() {
+        for (count, long, short) in
+            [(0, "0", "0"), (999, "999", "999"), (12_000, "12,000", "12k"), (1_234_567, "1,234,567", "1M")]
+        {
+            assert_eq!(thousands(count), long);
+            assert_eq!(brief(count), short);
+        }
+    }
+}

@@ -1,0 +1,204 @@
+//! Handles the lines that are typed.
+
+use distchat_client::emoji;
+use distchat_client::private::moving::Moving;
+use distchat_client::private::{Action, secret};
+use distchat_client::question::{self, switch, typed};
+use distchat_client::report::COPIES_STAY;
+use distchat_client::slash::{self, Command, DefaultTarget};
+use distchat_node::{Key, Page, Post, RoomName};
+
+use super::{App, Effect, Request};
+use crate::lists::{Content, Source};
+use crate::room::RoomView;
+
+const NO_ROOM: &str = "no room is open; /join ROOM opens one";
+/// How many messages `/history` shows at most. The transcript has all.
+const HISTORY: usize = 1_000;
+
+impl App {
+    /// Sends the typed message, or carries out the typed command.
+    pub(super) fn enter(&mut self) {
+        if self.editor.text().trim().is_empty() {
+            return self.toggle_selected();
+        }
+        if self.leaving {
+            return self.notice("you are leaving, so this is not sent; Ctrl-C leaves at once", true);
+        }
+        if self.entering {
+            return self.notice("the other room is not open yet, so this was not sent", true);
+        }
+        let text = question::as_meant(&self.editor.take(), &self.known_rooms());
+        self.dismiss_notices();
+        self.history.add(&text, self.current.as_ref());
+        let read = slash::read_typed(emoji::expand(&text)).command();
+        let command = read.as_ref().ok().and_then(Option::as_ref);
+        let room = self.current.clone();
+        let open: Vec<RoomName> = self.room_names().cloned().collect();
+        let namesake = command.and_then(|command| switch::check_join(&text, command, &open));
+        let is_attempt = namesake.is_some() || switch::is_attempt(&text, room.as_ref(), switch::Input::Screen);
+        let question = typed::check(&text, command, room.as_ref())
+            .or(namesake)
+            .or_else(|| switch::check(&text, command.filter(|_| self.astray)?, room.as_ref()?))
+            .or_else(|| self.alerts.check(&text, command?, room.as_ref()?));
+        // Until it has succeeded.
+        self.astray |= is_attempt;
+        self.removing = None;
+        match (question, read) {
+            (Some(question), _) => self.ask(room, question),
+            (None, Ok(Some(command @ Command::Private(Action::Invite(None))))) => {
+                match room.filter(RoomName::is_private) {
+                    Some(room) => self.open_list(Source::Invitees(room), Content::Known),
+                    None => self.command(command),
+                }
+            }
+            (None, Ok(command)) => command.into_iter().for_each(|command| self.command(command)),
+            (None, Err(complaint)) => self.notice(&secret::hide(&complaint.message), true),
+        }
+    }
+
+    /// Returns the rooms that are open, joined or suggested.
+    fn known_rooms(&self) -> Vec<RoomName> {
+        let suggested = self.room().into_iter().flat_map(|room| &room.nearby).map(|(name, _)| name);
+        self.room_names().chain(&self.state.joined).chain(suggested).cloned().collect()
+    }
+
+    pub(super) fn toggle_selected(&mut self) {
+        if let Some(room) = self.room_mut()
+            && let Some(selected) = room.selected
+            && !room.shown_mut().expanded.remove(&selected)
+        {
+            room.shown_mut().expanded.insert(selected);
+        }
+    }
+
+    /// Writes into the current room. If it is not clear which message the post is about, gives the line back.
+    fn post(&mut self, mut post: Post) {
+        let is_revision = post.is_revision();
+        if post.target_mut().is_some() {
+            match self.target(&post) {
+                Ok(key) => post.target_mut().into_iter().for_each(|target| *target = key),
+                Err(why) => {
+                    self.editor.insert(&slash::line(&post));
+                    return self.notice(&why, true);
+                }
+            }
+        }
+        if let Post::Edit { to, text } = &post
+            && text.is_empty()
+        {
+            return self.begin_edit(*to);
+        }
+        if is_revision && !(std::mem::replace(&mut self.knows_of_copies, true) && matches!(post, Post::Edit { .. })) {
+            self.notice(COPIES_STAY, false);
+        }
+        let Some(room) = self.room_mut() else {
+            return self.notice(NO_ROOM, true);
+        };
+        let name = room.name.clone();
+        room.selected = None;
+        if let (Some(thread), Post::Text { text }) = (&room.thread, &mut post) {
+            post = Post::Reply { to: thread.key, text: std::mem::take(text) };
+        }
+        if room.thread.is_some() && matches!(post, Post::Reply { .. }) {
+            room.shown_mut().follow();
+        } else if post.is_line() {
+            (room.read_line, room.pause, room.thread) = (None, None, None);
+            self.go(RoomView::go_to_newest);
+        }
+        self.join(&name);
+        self.effects.push(Effect::Post { room: name, post });
+    }
+
+    /// Puts a line's text into the input, to be changed there.
+    fn begin_edit(&mut self, to: Key) {
+        let Some(room) = self.room_mut() else { return };
+        room.selected = Some(to);
+        let text = room.shown().entries().get(&to).map(|entry| entry.body.text().to_owned()).unwrap_or_default();
+        self.editor.insert(&slash::line(&Post::Edit { to, text }));
+    }
+
+    /// Joins the first of the rooms that are suggested to a user who is alone.
+    pub(super) fn join_nearby(&mut self) {
+        let nearby = self.room().filter(|room| room.is_alone()).and_then(|room| room.nearby.first());
+        if let Some((name, _)) = nearby.cloned() {
+            self.command(Command::Join(name));
+        }
+    }
+
+    /// Carries out a command, or prepares the chat for it and passes it to the outbox.
+    pub(super) fn command(&mut self, mut command: Command) {
+        self.astray &= !command.acts_here();
+        self.greets &= !matches!(command, Command::Post(_) | Command::Nick(_));
+        let unselected = self.room().filter(|room| room.selected.is_none());
+        let may_cancel_share = self.sharing && unselected.is_some();
+        let is_at_newest = unselected.is_some_and(|room| room.thread.is_none() && room.transcript.is_up_to_date());
+        match command {
+            // The outbox knows whether a share is still to be cancelled.
+            Command::Post(Post::Retraction { .. }) if may_cancel_share => {}
+            // Its line may be far up. The outbox finds it, and says which it was.
+            Command::Post(ref post)
+                if is_at_newest && !post.is_revision() && DefaultTarget::of(post).done.is_some() => {}
+            Command::Post(post) => return self.post(post),
+            Command::File(action) => return self.file_command(action),
+            Command::Inbox => return self.open_inbox(),
+            Command::Thread(None) => return self.open_selected_thread(),
+            Command::Unread(None) => return self.mark_as_unread(),
+            Command::Help => return self.help(),
+            Command::Search(words) => return self.request(Request::Search(words)),
+            // Only the node knows whether there is such a room.
+            Command::Join(ref name)
+                if (name.is_alias() || secret::is_meant(name.as_str())) && self.room_named(name).is_none() =>
+            {
+                self.entering = true;
+            }
+            Command::Join(ref name) => {
+                (self.came_from, self.astray) = (self.current.clone(), false);
+                // What is typed from now on is meant for that room.
+                self.switch(name);
+                self.room_mut().into_iter().for_each(|room| room.is_leaving = false);
+            }
+            Command::Leave(ref named) => {
+                if let Some(name) = named.clone().or_else(|| self.current.clone()) {
+                    self.unopened.retain(|room| *room != name);
+                    self.room_named(&name).into_iter().for_each(|room| room.is_leaving = true);
+                }
+            }
+            // The next lines are meant for the successor.
+            Command::Private(Action::Remove { confirmed: true, .. } | Action::Move(Moving { confirmed: true, .. })) => {
+                (self.astray, self.entering) = (true, true)
+            }
+            Command::NewRoomHere
+            | Command::Private(
+                Action::Create(..) | Action::Accept(_) | Action::Message { .. } | Action::Rebind { .. },
+            ) => self.entering = true,
+            Command::Lines(Page::Newest(ref mut count)) => *count = HISTORY.min(*count),
+            _ => {}
+        }
+        self.effects.push(Effect::Command(command));
+    }
+
+    /// Returns the line that a post is about: the selected one, or else its [`DefaultTarget`]. Everybody sees the post, so the
+    /// user must have seen to what.
+    fn target(&mut self, post: &Post) -> Result<Key, String> {
+        let room = self.room_mut().ok_or(NO_ROOM)?;
+        let (DefaultTarget { fits, missing: (what, _), .. }, entries) =
+            (DefaultTarget::of(post), room.shown().entries());
+        match room.selected {
+            Some(selected) if post.is_revision() => {
+                let line = entries.get(&selected).filter(|line| slash::is_revisable(line));
+                Ok(line.ok_or("you can change only your own messages, unless they are deleted")?.key)
+            }
+            Some(selected) if room.shown().shows(selected) => Ok(selected),
+            Some(selected) => {
+                room.shown_mut().jump(selected);
+                Err("this is the selected message: Enter goes ahead, Esc deselects it".into())
+            }
+            None if room.shown().is_up_to_date() => {
+                let newest = entries.values().rfind(|line| fits(line));
+                newest.map(|line| line.key).ok_or_else(|| format!("the newest messages have no {what}"))
+            }
+            None => Err("no message is selected: select one with Ctrl-Up".into()),
+        }
+    }
+}

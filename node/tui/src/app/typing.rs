@@ -1,0 +1,75 @@
+//! Tells others that the user is typing, and shows who else is.
+
+use std::collections::BTreeMap;
+
+use distchat_node::{AuthorId, RoomName, Typist};
+
+use super::{App, Request};
+use crate::transcript::names::named;
+
+const RENEWAL_MS: u64 = Typist::RENEWAL.as_secs() * 1000;
+/// After how long an update no longer counts, because the node has gone or the next one was missed.
+const STALE_MS: u64 = 3 * RENEWAL_MS;
+
+#[derive(Debug, Default)]
+pub(super) struct Typing {
+    /// Who is typing in each room, and when the node said so.
+    others: BTreeMap<RoomName, (Vec<AuthorId>, u64)>,
+    /// Where the node was told that the user is typing, and when.
+    told: Option<(RoomName, u64)>,
+}
+
+/// Whether a text is on its way to becoming a line of the room.
+fn is_message(text: &str) -> bool {
+    !text.trim().is_empty() && (!text.starts_with('/') || text.starts_with("//"))
+}
+
+impl App {
+    /// Runs the handler of a key or a paste. That is typing if it changes the text, other than by a change of rooms.
+    pub(crate) fn watch_typing(&mut self, handle: impl FnOnce(&mut Self)) {
+        let (room, before) = (self.current.clone(), self.editor.text());
+        handle(self);
+        let text = self.editor.text();
+        if let Some(room) = room.filter(|room| self.current.as_ref() == Some(room) && !self.entering)
+            && text != before
+            && is_message(&text)
+            && self.typing.told.as_ref().is_none_or(|(_, at)| self.now.abs_diff(*at) >= RENEWAL_MS)
+        {
+            self.typing.told = Some((room.clone(), self.now));
+            self.request(Request::Typing { room, typing: true });
+        }
+    }
+
+    /// Takes the sign back once the text is sent or gone, or the room has changed.
+    pub(super) fn end_typing(&mut self) {
+        let has_ended =
+            |(room, _): &mut (RoomName, u64)| self.current.as_ref() != Some(&*room) || !is_message(&self.editor.text());
+        if let Some((room, _)) = self.typing.told.take_if(has_ended) {
+            self.request(Request::Typing { room, typing: false });
+        }
+    }
+
+    pub(super) fn presence_changed(&mut self, name: RoomName, typing: &[Typist]) {
+        // A guest may have come or gone.
+        self.room_named(&name).into_iter().for_each(|room| room.names_stale = true);
+        let shown = typing.iter().filter(|typist| !typist.hidden).map(|typist| typist.author).collect();
+        self.typing.others.insert(name, (shown, self.now));
+        self.typing.others.retain(|_, (authors, _)| !authors.is_empty());
+    }
+
+    /// Says who is typing in the current room.
+    pub(super) fn typists(&self) -> Option<String> {
+        let room = self.room()?;
+        let (authors, _) = self.typing.others.get(&room.name).filter(|(_, at)| self.now.abs_diff(*at) < STALE_MS)?;
+        let name = |author: &AuthorId| match room.names.get(author) {
+            Some(member) if member.nick_shared => named(*author, &member.nick),
+            Some(member) => room.names.listed(member),
+            None => "somebody".to_owned(),
+        };
+        Some(match &authors[..] {
+            [one] => format!("{} is typing", name(one)),
+            [one, other] => format!("{} and {} are typing", name(one), name(other)),
+            _ => "several people are typing".to_owned(),
+        })
+    }
+}

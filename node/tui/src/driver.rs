@@ -1,0 +1,455 @@
+//! The loop that connects the chat, its terminal and the library.
+
+use std::time::Duration;
+
+use crossterm::event::Event;
+use distchat_client::memory::{Kept, Memory};
+use distchat_client::notify::desktop::{Desktop, Notify};
+use distchat_client::outbox::{Finished, Outbox};
+use distchat_client::private::via::mailbox;
+use distchat_client::rpc::{Client, Events, Notification};
+use distchat_client::system::signals::Signals;
+use distchat_client::{clock, nearby, session};
+use futures::future::{BoxFuture, OptionFuture};
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt};
+use tokio::sync::mpsc;
+use tokio::time::{Instant, MissedTickBehavior};
+
+use super::Options;
+use super::app::done::Done;
+use super::app::{App, Effect, Request, draw};
+use super::effects;
+use super::log::LogFile;
+use super::terminal::keyboard::{Input, Keyboard};
+use super::terminal::screen::Screen;
+use super::theme::{Ground, Theme};
+
+/// How long events are handled before anything else gets its turn. If more come than the chat can handle, the library
+/// reports them as missed, and the window is loaded again.
+const BATCH: Duration = Duration::from_millis(3);
+/// How long events accumulate before they are handled. While a long history arrives, there is always another event. If
+/// the chat woke up for each, the scheduler would treat it like any other busy program, and it would have to wait for
+/// the processor at each key.
+const GATHER: Duration = Duration::from_millis(8);
+/// The number of rooms up to which all are updated for each frame, and how often all are updated if there are more.
+const FEW_ROOMS: usize = 256;
+const LOOK: Duration = Duration::from_secs(1);
+/// How long after a frame the next one is drawn, if the user has not pressed a key.
+const FRAME: Duration = Duration::from_millis(33);
+/// How often the chat's memory is written to disk.
+const REMEMBER: Duration = Duration::from_secs(20);
+/// How long keys wait while a private room is being entered. They are meant for it, but Ctrl-C must work if the node hangs.
+const TYPE_AHEAD: Duration = Duration::from_secs(2);
+/// How long the terminal may take to accept the last frame, and the node the last reading positions.
+const SAVING: Duration = Duration::from_secs(1);
+/// How long the node may take to carry out what was typed, and then to stop.
+const STOPPING: Duration = Duration::from_secs(10);
+
+const NOT_UTF8: &str = "this terminal does not use UTF-8, so your text is read as Latin-1; set the terminal to UTF-8";
+
+/// The chat and everything around it.
+pub(super) struct Chat {
+    node: Client,
+    events: Events,
+    app: App,
+    screen: Screen,
+    keys: Keyboard,
+    signals: Signals,
+    logs: Option<mpsc::Receiver<String>>,
+    /// Where the lines of the log go. A profile in memory has no file, and the lines become notices.
+    log: Option<LogFile>,
+    /// What was last written to disk.
+    memory: Memory,
+    kept: Kept,
+    options: Options,
+    desktop: Desktop,
+    outbox: Outbox,
+    doing: FuturesUnordered<BoxFuture<'static, Option<Done>>>,
+    leaving: Option<BoxFuture<'static, ()>>,
+    /// The only thing that the screen shows until a key is pressed.
+    bare: Option<Vec<String>>,
+    /// When the chat's memory is written to disk again.
+    remember_due: Instant,
+    /// When the last key was handled that did not have to wait.
+    typed: Instant,
+    nearby_due: Instant,
+    solitude: nearby::Solitude,
+    events_due: Instant,
+    frame_due: Option<Instant>,
+    drawn: Instant,
+    /// When all rooms were last updated.
+    looked: Instant,
+}
+
+impl Chat {
+    /// Creates a chat that has not begun. The lines of the log come from `logs`, and go to `log`.
+    pub(super) async fn new(
+        node: Client,
+        app: App,
+        (screen, keys): (Screen, Keyboard),
+        signals: Signals,
+        (logs, log): (Option<mpsc::Receiver<String>>, Option<LogFile>),
+        options: Options,
+    ) -> Self {
+        let now = Instant::now();
+        let mut outbox = Outbox::new(node.clone());
+        (outbox.opens_rooms, outbox.asks, outbox.transfers.asks) = (true, true, true);
+        outbox.transfers.download_dir.clone_from(&options.session.download_dir);
+        Self {
+            events: node.events().await,
+            kept: Kept::new(app.memory.clone()),
+            memory: app.memory.clone(),
+            outbox,
+            node,
+            app,
+            screen,
+            keys,
+            signals,
+            logs,
+            log,
+            options,
+            desktop: Desktop::default(),
+            doing: FuturesUnordered::new(),
+            leaving: None,
+            bare: None,
+            remember_due: now + REMEMBER,
+            typed: now,
+            nearby_due: now,
+            solitude: nearby::Solitude::begin(),
+            events_due: now,
+            frame_due: Some(now),
+            drawn: now,
+            looked: now,
+        }
+    }
+
+    /// Opens the rooms, chats, and leaves.
+    pub(super) async fn run(mut self) -> std::io::Result<()> {
+        for warning in self.node.warnings() {
+            self.app.notice(&warning, true);
+        }
+        if let Some(state) = self.answer(Request::LoadState).await {
+            self.app.done(state);
+        }
+        // The room on the screen is shown before the others are opened: there may be thousands.
+        let (first, nick) = (self.app.begin(&self.options.session), self.options.session.nick.clone());
+        self.outbox.begin(session::begin(self.node.clone(), first, nick, true).map(effects::listed));
+        let mut ticks = tokio::time::interval(Duration::from_secs(1));
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut goes_on = Ok(true);
+        if self.options.theme == Ground::Auto {
+            goes_on = self.screen.ask_for_background().map(|()| true);
+        }
+        while let Ok(true) = goes_on {
+            goes_on = self.step(&mut ticks).await;
+        }
+        self.finish().await;
+        goes_on.map(drop)
+    }
+
+    /// Waits until something happens, and handles it. Returns whether to go on.
+    async fn step(&mut self, ticks: &mut tokio::time::Interval) -> std::io::Result<bool> {
+        let frame = self.frame_due.map(async |due| {
+            // A frame that is already due must not wait for the timer: for that, a worker of the runtime has to look at
+            // the clock, and it may have a lot to do.
+            if due > Instant::now() {
+                tokio::time::sleep_until(due).await;
+            }
+            self.screen.ready().await;
+        });
+        let event = async {
+            tokio::time::sleep_until(self.events_due).await;
+            self.events.next().await
+        };
+        let log = self.logs.as_mut().map(mpsc::Receiver::recv);
+        let takes_keys = !self.app.entering || self.typed.elapsed() >= TYPE_AHEAD;
+        let mut next_frame = Some(self.drawn + FRAME);
+        tokio::select! {
+            biased;
+            () = self.signals.recv() => return Ok(false),
+            key = self.keys.next(), if takes_keys => {
+                let Some(key) = key else { return Ok(false) };
+                self.input(key?)?;
+                next_frame = Some(Instant::now());
+            }
+            Some(()) = OptionFuture::from(frame) => {
+                self.draw()?;
+                next_frame = None;
+            }
+            Some(finished) = self.outbox.next() => self.take(done(finished)),
+            Some(done) = self.doing.next(), if !self.doing.is_empty() => self.take(done),
+            event = event => match event {
+                Some(first) => self.take_events(first),
+                None => return Ok(false),
+            },
+            _ = ticks.tick() => self.tick(),
+            Some(Some(line)) = OptionFuture::from(log) => match &mut self.log {
+                Some(log) => log.write(&line),
+                None => self.app.notice(line.trim(), true),
+            },
+            Some(()) = OptionFuture::from(self.leaving.as_mut()) => return Ok(false),
+        }
+        self.app.want();
+        if self.bare.is_none() {
+            self.frame_due = self.frame_due.into_iter().chain(next_frame).min();
+        }
+        self.perform()
+    }
+
+    fn tick(&mut self) {
+        self.app.sharing &= !self.outbox.is_empty();
+        self.app.tick();
+        if self.remember_due <= Instant::now()
+            && let Some(remembering) = self.remember()
+        {
+            self.doing.push(remembering);
+        }
+        let (is_long, has_peers) = (self.solitude.is_long(&self.node), self.app.peers > 0);
+        let Some(room) = self.app.room_mut() else { return };
+        room.suggests_doctor =
+            is_long && room.relays.as_ref().is_some_and(|relays| !relays.iter().any(mailbox::is_connected));
+        if self.nearby_due <= Instant::now() && room.is_alone() {
+            let nearby = (has_peers || !room.nearby.is_empty()).then(|| Request::Nearby(room.name.clone()));
+            let may_have_relay = room.name.is_private() || room.relays.as_ref().is_none_or(|relays| !relays.is_empty());
+            let relays = may_have_relay.then(|| Request::Relays(room.name.clone()));
+            for request in nearby.into_iter().chain(relays) {
+                self.nearby_due = Instant::now() + nearby::INTERVAL;
+                self.app.request(request);
+            }
+        }
+    }
+
+    fn take_events(&mut self, first: Notification) {
+        let begun = Instant::now();
+        self.on_notification(first);
+        // This is exempt from tokio's cooperative budget, which is used up long before. The next call returns the end again.
+        while let Some(Some(event)) = tokio::task::unconstrained(self.events.next()).now_or_never() {
+            self.on_notification(event);
+            if begun.elapsed() >= BATCH {
+                break;
+            }
+        }
+        self.events_due = Instant::now() + GATHER;
+    }
+
+    fn on_notification(&mut self, notification: Notification) {
+        match notification {
+            Notification::Update(update) => self.app.update(update),
+            Notification::Gone => {
+                self.app.second_window = None;
+                self.app.notice("the other distchat on this computer has stopped; reconnecting", true)
+            }
+            Notification::Back => {
+                let rooms = self.app.rooms.iter().filter(|room| !room.is_leaving);
+                self.app.request(Request::OpenAgain(rooms.map(|room| room.name.clone()).collect()));
+            }
+        }
+    }
+
+    fn answer(&self, request: Request) -> BoxFuture<'static, Option<Done>> {
+        effects::answer(self.node.clone(), self.app.current.clone(), request).boxed()
+    }
+
+    fn draw(&mut self) -> std::io::Result<()> {
+        self.frame_due = None;
+        self.drawn = Instant::now();
+        if let Some(lines) = &self.bare {
+            return self.screen.show_bare(lines);
+        }
+        self.refresh_status();
+        self.screen.draw(|frame| draw::draw(frame, &mut self.app))
+    }
+
+    /// Updates the state of rooms and peers. If there are very many rooms, only the current one is updated for each
+    /// frame.
+    fn refresh_status(&mut self) {
+        let now = clock::now_millis();
+        if self.app.rooms.len() <= FEW_ROOMS || self.looked.elapsed() >= LOOK {
+            self.looked = Instant::now();
+            return self.app.set_status(self.node.rooms(), self.node.peers().len(), now);
+        }
+        let current = self.app.current.as_ref().and_then(|name| self.node.room_info(name));
+        self.app.set_status(current.into_iter().collect(), self.app.peers, now);
+    }
+
+    fn take(&mut self, done: Option<Done>) {
+        let Some(done) = done else { return };
+        if let Done::Ran { .. } | Done::Erased(_) = done {
+            // The room may have changed, and another chat of the profile may be started soon.
+            self.remember_due = Instant::now();
+        }
+        if let Done::Ran { outcome, .. } = &done
+            && !self.outbox.has_command()
+        {
+            self.app.last_command_done(outcome);
+        }
+        self.app.done(done);
+    }
+
+    fn input(&mut self, input: Input) -> std::io::Result<()> {
+        match input {
+            Input::Event(event) => return self.event(event),
+            Input::Resized => return self.resized(),
+            Input::Background(ground) if self.options.theme == Ground::Auto => self.app.theme = Theme::new(ground),
+            Input::Background(_) => {}
+            Input::NotUtf8 => self.app.notice(NOT_UTF8, true),
+        }
+        Ok(())
+    }
+
+    fn event(&mut self, event: Event) -> std::io::Result<()> {
+        if !self.app.entering {
+            self.typed = Instant::now();
+        }
+        if self.bare.is_some() && matches!(event, Event::Key(_)) {
+            self.bare = None;
+            return self.screen.resume();
+        }
+        match event {
+            Event::Key(key) => self.app.watch_typing(|app| app.key(key)),
+            Event::Mouse(mouse) => self.app.mouse(mouse),
+            Event::Paste(text) => self.app.watch_typing(|app| app.paste(&text)),
+            Event::FocusGained => self.app.focus(true),
+            Event::FocusLost => self.app.focus(false),
+            Event::Resize(..) => return self.resized(),
+        }
+        Ok(())
+    }
+
+    /// The next frame finds out the terminal's size. Even if it is the same as before, the terminal may have lost content in
+    /// between.
+    fn resized(&mut self) -> std::io::Result<()> {
+        self.screen.redraw();
+        if self.bare.take().is_some() { self.screen.resume() } else { Ok(()) }
+    }
+
+    /// Carries out the effects that the chat wants. Returns whether to go on.
+    fn perform(&mut self) -> std::io::Result<bool> {
+        for effect in std::mem::take(&mut self.app.effects) {
+            match effect {
+                Effect::Request(request @ Request::MarkInInbox { .. }) => {
+                    // The first poll takes its place at the node, before a later "mark all as read".
+                    let mut marking = self.answer(request);
+                    let done = tokio::task::unconstrained(&mut marking).now_or_never();
+                    self.doing.push(done.map_or(marking, |done| std::future::ready(done).boxed()));
+                }
+                Effect::Request(request) => self.doing.push(self.answer(request)),
+                Effect::Post { room, post } if self.outbox.is_full() => {
+                    let why = "earlier messages are still being written to disk; try again soon".to_owned();
+                    self.app.done(Done::NotPosted { room, post, why });
+                }
+                Effect::Post { room, post } => self.outbox.post(0, room, post),
+                Effect::Command(command) => self.outbox.command(self.app.current.clone(), command),
+                Effect::WillNotify(key) => {
+                    if matches!(self.options.notify, Notify::Desktop) {
+                        self.doing.push(self.answer(Request::Notified(key)));
+                    }
+                }
+                Effect::Notify { key, title, text } => match self.options.notify {
+                    Notify::Off => {}
+                    Notify::Bell => self.screen.ring()?,
+                    Notify::Desktop => {
+                        // At once, since the desktop may take longer than a daemon waits.
+                        self.doing.push(self.answer(Request::Notified(key)));
+                        let shown = self.desktop.clone().show(title, text);
+                        self.doing.push(shown.map(|shown| shown.err().map(Done::Failed)).boxed());
+                    }
+                },
+                Effect::Erased => {
+                    if let Some(directory) = self.node.directory().map(ToOwned::to_owned) {
+                        let kept = self.kept.clone();
+                        let erased = tokio::task::spawn_blocking(move || kept.erased(&directory));
+                        self.doing.push(erased.map(|lines| lines.ok().map(Done::Erased)).boxed());
+                    }
+                }
+                Effect::Redraw => self.screen.redraw(),
+                Effect::Bare(lines) => {
+                    self.bare = Some(lines);
+                    self.frame_due = Some(Instant::now());
+                }
+                Effect::LeaveNow => return Ok(false),
+                Effect::Leave if self.app.leaving => return Ok(false),
+                Effect::Leave => {
+                    self.app.leaving = true;
+                    self.outbox.transfers.leave();
+                    if !self.outbox.transfers.is_empty() {
+                        self.app.notice("a file is still being shared or saved; Ctrl-C leaves at once", false);
+                    }
+                }
+            }
+        }
+        if self.app.leaving && self.leaving.is_none() && self.outbox.is_empty() {
+            self.leaving = Some(self.outbox.linger(self.options.session.linger));
+        }
+        Ok(true)
+    }
+
+    /// Carries out what was typed, stops the node, and restores the terminal.
+    async fn finish(mut self) {
+        self.app.notice("closing", false);
+        let _ = tokio::time::timeout(SAVING, self.screen.ready()).await;
+        // This fails only if the terminal is gone. It is restored all the same.
+        let _ = self.draw();
+        // If this takes too long, the node must still be stopped.
+        let _ = tokio::time::timeout(STOPPING, self.complete()).await;
+        let positions = self.app.unsaved_positions().into_iter().map(|change| self.node.change_state(change));
+        // Positions are only a convenience, and the node may hang.
+        let saving = tokio::time::timeout(SAVING, futures::future::join_all(positions));
+        tokio::select! {
+            () = saving.then(|_| self.node.shutdown()) => {}
+            () = self.signals.recv() => {}
+            () = tokio::time::sleep(STOPPING) => {}
+        }
+        if let Some(remembering) = self.remember() {
+            remembering.await;
+        }
+        if let Some(log) = &mut self.log {
+            while let Some(line) = self.logs.as_mut().and_then(|lines| lines.try_recv().ok()) {
+                log.write(&line);
+            }
+            log.finish().await;
+        }
+        self.screen.close().await;
+    }
+
+    /// Carries out what was typed before the user left. Its room may not even be open yet. A message that cannot be sent
+    /// goes back into the input, which is remembered for the next time.
+    async fn complete(&mut self) {
+        self.outbox.transfers.abandon();
+        while !self.outbox.is_empty() {
+            tokio::select! {
+                Some(finished) = self.outbox.next() => self.take(done(finished)),
+                Some(done) = self.doing.next() => self.take(done),
+                () = self.signals.recv() => return,
+            }
+            self.outbox.transfers.abandon();
+        }
+    }
+
+    /// Writes the chat's memory to disk if it has changed.
+    fn remember(&mut self) -> Option<BoxFuture<'static, Option<Done>>> {
+        let directory = self.node.directory()?.to_owned();
+        let memory = self.app.memory();
+        if *memory == self.memory && !self.kept.is_behind() {
+            return None;
+        }
+        self.remember_due = Instant::now() + REMEMBER;
+        let memory = memory.clone();
+        self.memory.clone_from(&memory);
+        let kept = self.kept.clone();
+        let written = tokio::task::spawn_blocking(move || kept.write(&memory, &directory));
+        Some(written.map(|written| written.ok()?.err().map(Done::Failed)).boxed())
+    }
+}
+
+/// Returns what the chat must know of a post or command. A stored post comes back as an event.
+fn done(finished: Finished) -> Option<Done> {
+    match finished {
+        Finished::Post { room, post, result, .. } => {
+            result.err().map(|why| Done::NotPosted { room, post, why: why.message })
+        }
+        Finished::Transfer(reports) => Some(Done::Transfer(reports)),
+        Finished::Command { from, outcome } => Some(Done::Ran { from, outcome }),
+    }
+}

@@ -1,0 +1,149 @@
+//! Carries out the requests of the chat, with the library.
+
+use std::time::{Duration, Instant};
+
+use distchat_client::execute::{Outcome, inbox};
+use distchat_client::files::paths;
+use distchat_client::question::alert;
+use distchat_client::rpc::{Client, Problem};
+use distchat_client::{nearby, search, session};
+use distchat_node::{Key, Page, RoomError, RoomName, StateChange, Thread};
+use futures::future::OptionFuture;
+
+use super::app::Request;
+use super::app::done::Done;
+use super::lists;
+use super::room::Fetched;
+use super::transcript::{Load, Loaded};
+
+/// A count of unread lines that takes longer than this is followed by a pause, of at most the second value.
+const SLOW_COUNT: (Duration, Duration) = (Duration::from_millis(5), Duration::from_secs(1));
+/// How many members of a room are fetched.
+const MEMBERS: usize = 1_000;
+/// How many messages dated in the future are fetched.
+const FUTURE: usize = 200;
+
+/// Returns the answer, if there is anything to tell. `current` is the room on the screen.
+pub(super) async fn answer(node: Client, current: Option<RoomName>, request: Request) -> Option<Done> {
+    let failed = |problem: Problem| Done::Failed(problem.message);
+    Some(match request {
+        Request::Load { room, number, load, horizon } => {
+            Done::Loaded { result: lines(&node, &room, load, horizon).await, room, number }
+        }
+        Request::Count { room, position } => count(&node, room, position).await,
+        Request::LoadState => node.profile_state().await.map_or_else(failed, Done::State),
+        Request::ChangeState(change) => node.change_state(change).await.err().map(failed)?,
+        Request::MarkUnread { position, mark } => {
+            let moved = OptionFuture::from(position.map(|position| node.change_state(position))).await.transpose();
+            moved.and(node.change_state(mark).await).err().map(failed)?
+        }
+        Request::Typing { room, typing } => {
+            // The room may be closed, or the node of an older release. That is not worth a notice at every key.
+            if let Err(problem) = node.set_typing(room, None, typing).await {
+                tracing::debug!(%problem, "others do not learn that the user is typing");
+            }
+            return None;
+        }
+        Request::KeepHeld(room) => node.keep_held(room).await.err().map(failed)?,
+        Request::Open(room) => Done::Opened(listed(session::open(node, vec![room], None, true).await)),
+        Request::OpenAgain(rooms) => {
+            let mut problems = Vec::new();
+            for room in rooms {
+                problems.extend(node.open_room(&room).await.err().map(|problem| problem.message));
+            }
+            Done::Back(problems)
+        }
+        Request::Members(name) => {
+            let members = node.room(&name)?.members(MEMBERS).await.ok()?;
+            Done::Fetched(name, Fetched::Members(members))
+        }
+        Request::Nearby(name) => Done::Fetched(name.clone(), Fetched::Nearby(nearby::rooms(&node, &name).await)),
+        Request::Relays(name) => Done::Fetched(name, Fetched::Relays(node.relays().await.unwrap_or_default())),
+        Request::Unsettled { room, keys } => {
+            let lines = node.room(&room)?.lines(Page::These(keys)).await.ok()?;
+            Done::Fetched(room, Fetched::Unsettled(lines))
+        }
+        Request::TopicAndFuture { room: name, horizon } => {
+            let room = node.room(&name)?;
+            let future = room.lines(Page::After(horizon, FUTURE)).await.ok()?;
+            Done::Fetched(name, Fetched::TopicAndFuture(room.topic().await.ok()?, future))
+        }
+        Request::CompletePath { before, from } => {
+            let typed = before.get(from..)?.to_owned();
+            let paths = tokio::task::spawn_blocking(move || paths::complete(&typed)).await.ok()?;
+            Done::Paths { before, from, paths }
+        }
+        Request::Contacts => Done::Contacts(node.contacts().await.ok()?),
+        Request::Alerts => Done::Alerts(alert::all(&node, current.as_ref()).await),
+        Request::Search(words) => {
+            let results = search::page(&node, current.as_ref(), &words, None).await;
+            results.map_or_else(failed, |results| Done::Found { words, results })
+        }
+        Request::List(source) => Done::Listed { result: lists::fetch(&node, current.as_ref(), &source).await, source },
+        Request::Thread { room, key, number, load } => {
+            Done::Thread { result: thread(&node, &room, key, load).await.into(), room, key, number, load }
+        }
+        Request::Inbox(at_most) => Done::Inbox(inbox::list(&node, at_most).await),
+        Request::MarkInInbox { room, key, unread } => Done::MarkedInInbox(node.mark_in_inbox(room, key, unread).await),
+        Request::Seen { room, keys } => {
+            let problem = node.mark_seen(room, keys).await.err()?;
+            tracing::debug!(%problem, "messages stay unread in the inbox");
+            return None;
+        }
+        Request::Notified(key) => {
+            let problem = node.notified(key).await.err()?;
+            tracing::debug!(%problem, "the user may be notified twice");
+            return None;
+        }
+    })
+}
+
+/// Loads a part of a room's transcript, up to the horizon.
+async fn lines(node: &Client, name: &RoomName, load: Load, horizon: Key) -> Result<Loaded, Problem> {
+    let room = node.room(name).ok_or_else(|| RoomError::Left(name.clone()))?;
+    let before = async |key: Key, count: usize| {
+        let lines = room.lines(Page::Before(key, count)).await?;
+        Ok::<_, Problem>(Loaded { from_start: lines.len() < count, to_end: false, lines })
+    };
+    let after = async |key: Key, count: usize| {
+        let mut lines = room.lines(Page::After(key, count)).await?;
+        lines.retain(|line| line.key < horizon);
+        Ok::<_, Problem>(Loaded { from_start: false, to_end: lines.len() < count, lines })
+    };
+    match load {
+        Load::Newest(count) => Ok(Loaded { to_end: true, ..before(horizon, count).await? }),
+        Load::Before(key, count) => before(key, count).await,
+        Load::After(key, count) => after(key, count).await,
+        Load::Around(key, count) => {
+            let (mut above, below) = (before(key.next(), count).await?, after(key, count).await?);
+            above.lines.extend(below.lines);
+            Ok(Loaded { to_end: below.to_end, ..above })
+        }
+    }
+}
+
+/// A thread can only be read backwards, so a load from its middle gets all up to the end.
+async fn thread(node: &Client, name: &RoomName, key: Key, load: Load) -> Result<Thread, Problem> {
+    let room = node.room(name).ok_or_else(|| RoomError::Left(name.clone()))?;
+    match load {
+        Load::Newest(count) => room.thread(key, None, count).await,
+        Load::Before(edge, count) => room.thread(key, Some(edge), count).await,
+        Load::After(place, _) | Load::Around(place, _) => inbox::thread_back_to(&room, key, place).await,
+    }
+}
+
+/// Moves a room's reading position, and has the node count what is unread. The count is only a convenience, so a
+/// failure is not reported.
+async fn count(node: &Client, room: RoomName, position: Option<StateChange>) -> Done {
+    let begun = Instant::now();
+    let moved = OptionFuture::from(position.map(|position| node.change_state(position))).await.transpose();
+    let unread = moved.and(node.unread(room.clone()).await).ok();
+    // While many lines arrive, one count follows the other, and must leave the room most of its time.
+    tokio::time::sleep((9 * begun.elapsed().saturating_sub(SLOW_COUNT.0)).min(SLOW_COUNT.1)).await;
+    Done::Counted { room, unread }
+}
+
+/// Keeps a room that cannot be opened in the list: the next time, it may be possible.
+pub(super) fn listed(outcome: Outcome) -> Outcome {
+    Outcome { current: None, failure: None, ..outcome }
+}

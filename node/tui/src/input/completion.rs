@@ -1,0 +1,108 @@
+//! Completes what is being typed: commands, rooms, names and emoji.
+
+use distchat_client::emoji;
+use distchat_client::slash::{COMMANDS, Slash};
+
+/// A completion in progress. Each further Tab takes the next candidate.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Completion {
+    candidates: Vec<String>,
+    at: usize,
+    /// How many bytes before the cursor the last candidate takes.
+    length: usize,
+}
+
+/// The words that can be completed to.
+pub(crate) struct Known<'a> {
+    pub rooms: Vec<&'a str>,
+    /// Names, beginning with those that are most likely meant.
+    pub(crate) nicks: Vec<&'a str>,
+}
+
+impl Completion {
+    /// Completes the word at the end of the text. Returns `None` if nothing fits.
+    pub(crate) fn start(before: &str, known: &Known<'_>) -> Option<Self> {
+        let word = before.rsplit(char::is_whitespace).next()?;
+        let head = before.strip_suffix(word)?;
+        let command = head.split_whitespace().next().filter(|word| word.starts_with('/'));
+        let fitting = |all: Vec<String>| -> Vec<String> {
+            let word = word.to_lowercase();
+            all.into_iter().filter(|candidate| candidate.to_lowercase().starts_with(&word)).collect()
+        };
+        let candidates = match command {
+            None if word.starts_with('/') => {
+                fitting(COMMANDS.iter().map(|slash| format!("{} ", slash.name())).collect())
+            }
+            Some(name) if Slash::named(name).is_some_and(Slash::takes_room) => {
+                fitting(known.rooms.iter().map(|room| format!("{room} ")).collect())
+            }
+            _ if word.is_empty() => Vec::new(),
+            _ if word.starts_with('@') => {
+                fitting(known.nicks.iter().chain(&["here", "all"]).map(|nick| format!("@{nick} ")).collect())
+            }
+            _ if word.starts_with(':') && word.len() > 1 => {
+                emoji::starting_with(word.trim_matches(':')).into_iter().map(str::to_owned).collect()
+            }
+            _ => {
+                let end = if head.trim().is_empty() { ": " } else { " " };
+                fitting(known.nicks.iter().map(|nick| format!("{nick}{end}")).collect())
+            }
+        };
+        Self::among(candidates, word.len())
+    }
+
+    /// Offers these candidates for so many bytes before the cursor.
+    pub(crate) fn among(candidates: Vec<String>, length: usize) -> Option<Self> {
+        (!candidates.is_empty()).then_some(Self { candidates, at: 0, length })
+    }
+
+    /// Returns how many bytes before the cursor to replace, and by what.
+    pub(crate) fn step(&mut self, back: bool) -> (usize, String) {
+        let candidate = self.candidates.get(self.at).cloned().unwrap_or_default();
+        let count = self.candidates.len();
+        self.at = if back { self.at + count - 1 } else { self.at + 1 } % count.max(1);
+        (std::mem::replace(&mut self.length, candidate.len()), candidate)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[track_caller]
+    fn check(before: &str, expect: &[&str]) {
+        let known = Known { rooms: vec!["general", "rust"], nicks: vec!["Ana", "andrea", "bob", "zoë"] };
+        let mut text = before.to_owned();
+        let mut seen = Vec::new();
+        if let Some(mut completion) = Completion::start(before, &known) {
+            for _ in 0..completion.candidates.len() {
+                let (erase, candidate) = completion.step(false);
+                text.truncate(text.len() - erase);
+                text += &candidate;
+                seen.push(text.clone());
+            }
+        }
+        assert_eq!(seen, expect, "{before:?}");
+    }
+
+    #[test]
+    fn words_are_completed() {
+        check("an", &["Ana: ", "andrea: "]);
+        check("hello B", &["hello bob "]);
+        check("@Bo", &["@bob "]);
+        check("yes :+1", &["yes 👍"]);
+        check("/j r", &["/j rust "]);
+        check("zo", &["zoë: "]);
+        check("@a", &["@Ana ", "@andrea ", "@all "]);
+        check("@h", &["@here "]);
+        check("x", &[]);
+        check("", &[]);
+        check("hello ", &[]);
+        check("/jo", &["/join "]);
+        check("/re", &["/reply ", "/react ", "/remove ", "/rebind ", "/retire ", "/restart "]);
+        check("/join ", &["/join general ", "/join rust "]);
+        check("/join r", &["/join rust "]);
+        check("/mute an", &["/mute Ana ", "/mute andrea "]);
+        check("日本\u{3000}an", &["日本\u{3000}Ana ", "日本\u{3000}andrea "]);
+    }
+}

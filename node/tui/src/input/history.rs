@@ -1,0 +1,140 @@
+//! The lines that were typed before.
+
+use distchat_client::memory::MOST_TYPED as MOST;
+use distchat_client::slash::has_secret;
+use distchat_node::{Lifetime, RoomName};
+
+/// The lines that were typed before, and the one that the user has gone back to.
+#[derive(Debug, Default)]
+pub(crate) struct History {
+    /// Oldest first.
+    lines: Vec<Typed>,
+    /// The index of the line that is shown, and the text that was being typed before.
+    at: Option<(usize, String)>,
+}
+
+#[derive(Debug, Default)]
+struct Typed {
+    text: String,
+    /// Only of a line of this run.
+    room: Option<RoomName>,
+    /// When [`History::expire`] first saw it, in milliseconds since 1970.
+    since_ms: Option<u64>,
+}
+
+impl History {
+    /// Starts with the lines of previous runs.
+    pub(crate) fn new(lines: Vec<String>) -> Self {
+        Self { lines: lines.into_iter().map(|text| Typed { text, ..Typed::default() }).collect(), at: None }
+    }
+
+    /// Returns the lines of previous runs, and of the rooms that `is_kept` selects.
+    pub(crate) fn lines(&self, is_kept: impl Fn(&RoomName) -> bool) -> Vec<String> {
+        let kept = self.lines.iter().filter(|line| line.room.as_ref().is_none_or(&is_kept));
+        kept.map(|line| line.text.clone()).collect()
+    }
+
+    /// Adds a line that was typed.
+    pub(crate) fn add(&mut self, line: &str, room: Option<&RoomName>) {
+        self.at = None;
+        if line.is_empty() || has_secret(line) || self.lines.last().is_some_and(|last| last.text == line) {
+            return;
+        }
+        if self.lines.len() >= MOST {
+            self.lines.remove(0);
+        }
+        self.lines.push(Typed { text: line.to_owned(), room: room.cloned(), since_ms: None });
+    }
+
+    /// Forgets such lines.
+    pub(crate) fn erase(&mut self, is_it: impl Fn(&str) -> bool) {
+        if let Some((_, draft)) = self.at.as_mut().filter(|(_, draft)| is_it(draft)) {
+            draft.clear();
+        }
+        self.remove(|line| is_it(&line.text));
+    }
+
+    /// Forgets what was typed in a room longer ago than it keeps lines.
+    pub(crate) fn expire(&mut self, room: &RoomName, lifetime: Lifetime, now_ms: u64) {
+        self.lines.iter_mut().for_each(|line| _ = line.since_ms.get_or_insert(now_ms));
+        let is_over = |since_ms: u64| since_ms + lifetime.millis() <= now_ms;
+        self.remove(|line| line.room.as_ref() == Some(room) && line.since_ms.is_some_and(is_over));
+    }
+
+    fn remove(&mut self, is_it: impl Fn(&Typed) -> bool) {
+        if let Some((at, _)) = &mut self.at {
+            *at -= self.lines.iter().take(*at).filter(|line| is_it(line)).count();
+        }
+        self.lines.retain(|line| !is_it(line));
+    }
+
+    /// Returns the line before the one that is shown. `typed` is the current text, which [`Self::newer`] gives back in
+    /// the end.
+    pub(crate) fn older(&mut self, typed: &str) -> Option<&str> {
+        let (at, draft) = self.at.clone().unwrap_or_else(|| (self.lines.len(), typed.to_owned()));
+        let before = at.checked_sub(1)?;
+        self.at = Some((before, draft));
+        self.lines.get(before).map(|line| line.text.as_str())
+    }
+
+    /// Returns the line after the one that is shown. After the last one comes the text that was being typed.
+    pub(crate) fn newer(&mut self) -> Option<String> {
+        let (at, draft) = self.at.take()?;
+        match self.lines.get(at + 1) {
+            Some(line) => {
+                self.at = Some((at + 1, draft));
+                Some(line.text.clone())
+            }
+            None => Some(draft),
+        }
+    }
+
+    /// The user has changed the line that is shown, so it counts as a new one.
+    pub(crate) fn leave(&mut self) {
+        self.at = None;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn line_expires_with_its_room() {
+        let (mut history, room, hour) = (History::default(), "team".parse().unwrap(), "1h".parse().unwrap());
+        history.add("elsewhere", None);
+        history.add("secret", Some(&room));
+        for (now_ms, newest) in [(5, "secret"), (3_600_004, "secret"), (3_600_005, "elsewhere")] {
+            history.expire(&room, hour, now_ms);
+            assert_eq!(history.lines(|_| true).last().unwrap(), newest);
+        }
+    }
+
+    #[test]
+    fn history_navigation_loses_nothing() {
+        let mut history = History::default();
+        assert_eq!(history.older("x"), None);
+        assert_eq!(history.newer(), None);
+        for line in ["one", "two", "two", "", "three"] {
+            history.add(line, None);
+        }
+        assert_eq!(history.older("typing"), Some("three"));
+        assert_eq!(history.older("three"), Some("two"));
+        assert_eq!(history.newer().as_deref(), Some("three"));
+        assert_eq!(history.newer().as_deref(), Some("typing"));
+        assert_eq!(history.newer(), None);
+        for _ in 0..2 * MOST {
+            history.add("a", None);
+            history.add("b", None);
+        }
+        assert_eq!(history.lines(|_| true).len(), MOST);
+    }
+
+    #[test]
+    fn the_oldest_line_stays() {
+        let mut history = History::new(vec!["one".to_owned()]);
+        assert_eq!(history.older("x"), Some("one"));
+        assert_eq!(history.older("one"), None);
+        assert_eq!(history.newer().as_deref(), Some("x"));
+    }
+}

@@ -1,0 +1,90 @@
+//! The full-screen chat on a terminal.
+//!
+//! [`app`] is the chat itself, a state machine that also lays out the screen. What it wants done goes to [`effects`], and
+//! the results go in again. [`transcript`] is the window over the history, [`input`] the line that is typed. [`driver`] is
+//! the loop that connects them with the [`terminal`] and the node.
+#![allow(missing_docs, reason = "only the program uses this crate, and a comment must say more than a name")]
+
+mod app;
+mod driver;
+mod effects;
+mod input;
+mod lists;
+mod log;
+mod notices;
+mod room;
+pub mod terminal;
+#[cfg(test)]
+mod tests;
+pub mod theme;
+mod transcript;
+mod wrap;
+
+use distchat_client::clock::{self, Clock};
+use distchat_client::exit::Failure;
+use distchat_client::memory::Memory;
+use distchat_client::notify::desktop::Notify;
+use distchat_client::rpc::Client;
+use distchat_client::session;
+use distchat_client::system::signals::Signals;
+use tokio::sync::mpsc;
+
+use self::app::App;
+use self::driver::Chat;
+use self::log::LogFile;
+use self::terminal::keyboard::Keyboard;
+use self::terminal::screen::Screen;
+use self::theme::{Ground, Theme};
+
+/// The options of the chat.
+pub struct Options {
+    pub session: session::Options,
+    pub theme: Ground,
+    pub mouse: bool,
+    pub notify: Notify,
+}
+
+/// Runs the chat until its user leaves.
+pub async fn run(
+    node: Client,
+    mut options: Options,
+    signals: Signals,
+    logs: Option<mpsc::Receiver<String>>,
+) -> Result<(), Failure> {
+    let failed =
+        |error| Failure::unexpected(format!("the terminal cannot be used: {error}; for plain lines, add `| cat`"));
+    let plain = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
+    if plain {
+        options.theme = Ground::None;
+    }
+    let mut app = App::new(node.author(), Theme::new(options.theme), Clock::local(), clock::now_millis());
+    app.login = distchat_client::profile::login_name();
+    app.second_window = options.session.second_window.take();
+    let is_first_window = app.second_window.is_none();
+    if is_first_window && let Some(text) = &options.session.attached {
+        app.notice(text, false);
+    }
+    let log = remember(&node, &mut app).await;
+    let terminal = Screen::open(options.mouse).and_then(|screen| Ok((screen, Keyboard::open()?)));
+    let terminal = match terminal {
+        Ok(terminal) => terminal,
+        Err(error) => {
+            node.shutdown().await;
+            return Err(failed(error));
+        }
+    };
+    let chat = Chat::new(node, app, terminal, signals, (logs, log), options).await;
+    Box::pin(chat.run()).await.map_err(failed)
+}
+
+/// Restores what the previous run remembered, and returns the log file. Shows a notice if there is a problem with either.
+async fn remember(node: &Client, app: &mut App) -> Option<LogFile> {
+    let directory = node.directory()?.to_owned();
+    let opening = tokio::task::spawn_blocking(move || (Memory::read(&directory), LogFile::open(&directory)));
+    let (memory, log) = opening.await.ok()?;
+    match memory {
+        Ok(memory) => app.remember(memory),
+        Err(problem) => app.notice(&problem, true),
+    }
+    log.map_err(|error| app.notice(&format!("the log file cannot be written: {error}"), true)).ok()
+}

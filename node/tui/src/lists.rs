@@ -1,0 +1,107 @@
+//! What a list in a popup shows, and how that is fetched from the node.
+
+use std::collections::BTreeMap;
+
+use distchat_client::files;
+use distchat_client::files::report::FileReport;
+use distchat_client::files::transfers::LISTED;
+use distchat_client::question::addressee;
+use distchat_client::rpc::{Client, MEMBERS, Problem};
+use distchat_client::search::{self, Results};
+use distchat_node::{AuthorId, Line, Page, RoomError, RoomName, Standing};
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Source {
+    /// So many pages of the hits.
+    Search {
+        words: String,
+        pages: usize,
+    },
+    Lines(RoomName, Page),
+    Files(RoomName),
+    /// The people who can be invited to a room.
+    Invitees(RoomName),
+    Inbox,
+    Rooms,
+    /// The members of the current room.
+    People,
+    /// What can be done about one of them.
+    Person(AuthorId),
+}
+
+impl Source {
+    /// Whether typing narrows the list.
+    pub(super) fn has_filter(&self) -> bool {
+        matches!(self, Self::Rooms | Self::People | Self::Invitees(_))
+    }
+}
+
+/// The node's answer for a [`Source`].
+#[derive(Debug)]
+pub(crate) enum Content {
+    Hits(Results),
+    Lines(Vec<Line>),
+    Files(Box<FileReport>),
+    People(BTreeMap<AuthorId, String>),
+    /// The list shows what the chat knows anyway.
+    Known,
+}
+
+pub(super) async fn fetch(node: &Client, current: Option<&RoomName>, source: &Source) -> Result<Content, Problem> {
+    let room = |name: &RoomName| node.room(name).ok_or_else(|| RoomError::Left(name.clone()));
+    Ok(match source {
+        Source::Search { words, pages } => {
+            let mut all = search::page(node, current, words, None).await?;
+            for _ in 1..*pages {
+                let Some(last) = all.found.hits.last().filter(|_| all.more) else { break };
+                let next = search::page(node, current, words, Some(last.message.key)).await?;
+                all.found.hits.extend(next.found.hits);
+                all.more = next.more;
+            }
+            Content::Hits(all)
+        }
+        Source::Lines(name, page) => Content::Lines(room(name)?.lines(page.clone()).await?),
+        Source::Files(name) => Content::Files(files::list(&room(name)?, LISTED).await?.into()),
+        Source::Invitees(name) => {
+            let mut left_out: Vec<AuthorId> = match name.team() {
+                Some(team) => node.team(team.to_owned()).await?.members.iter().map(|it| it.person.author).collect(),
+                None => room(name)?.members(MEMBERS).await?.iter().map(|member| member.author).collect(),
+            };
+            let blocked = node.contacts().await?.into_iter().filter(|it| it.standing == Standing::Blocked);
+            left_out.extend(blocked.map(|it| it.author).chain([node.author()]));
+            let known = addressee::people(node, current).await.into_values().flatten();
+            Content::People(known.filter(|(author, _)| !left_out.contains(author)).collect())
+        }
+        Source::Inbox | Source::Rooms | Source::People | Source::Person(_) => Content::Known,
+    })
+}
+
+/// How many loads of one thing begin between two ticks. A history that arrives changes it all the time.
+const LOADS_PER_TICK: u8 = 4;
+
+/// Decides when something that has changed is loaded again.
+#[derive(Debug, Default)]
+pub(super) struct Reload {
+    pub(super) is_stale: bool,
+    is_loading: bool,
+    loads: u8,
+}
+
+impl Reload {
+    /// Returns whether a load begins now.
+    pub(super) fn begin(&mut self) -> bool {
+        let is_due = self.is_stale && !self.is_loading && self.loads < LOADS_PER_TICK;
+        if is_due {
+            *self = Self { is_stale: false, is_loading: true, loads: self.loads + 1 };
+        }
+        is_due
+    }
+
+    pub(super) fn end(&mut self) {
+        self.is_loading = false;
+    }
+
+    pub(super) fn tick(&mut self) {
+        self.loads = 0;
+    }
+}

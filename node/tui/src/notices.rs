@@ -1,0 +1,54 @@
+//! Notices: what the user should know and is not a message.
+
+use std::collections::VecDeque;
+
+use distchat_client::escape::visible;
+
+/// How many notices are kept.
+const MOST: usize = 200;
+/// How long a notice is shown, in milliseconds. Errors are shown longer.
+const TIME: u64 = 12_000;
+const ERROR_TIME: u64 = 36_000;
+
+/// A notice.
+#[derive(Clone, Debug)]
+pub(super) struct Notice {
+    /// The text, already escaped.
+    pub(super) text: String,
+    pub(super) error: bool,
+    until: u64,
+}
+
+/// The latest notices.
+#[derive(Debug, Default)]
+pub(super) struct Notices(VecDeque<Notice>);
+
+impl Notices {
+    /// Returns all notices, oldest first.
+    pub(super) fn all(&self) -> impl Iterator<Item = &Notice> {
+        self.0.iter()
+    }
+
+    /// Returns the notices that are still to be shown, newest first.
+    pub(super) fn fresh(&self, now: u64) -> impl Iterator<Item = &Notice> {
+        self.0.iter().rev().filter(move |notice| notice.until > now)
+    }
+
+    /// Hides all notices.
+    pub(super) fn dismiss(&mut self) {
+        for notice in &mut self.0 {
+            notice.until = 0;
+        }
+    }
+
+    /// Adds a notice. One that is repeated is shown longer.
+    pub(super) fn add(&mut self, now: u64, text: &str, error: bool) {
+        let text = visible(text).into_owned();
+        let until = now.saturating_add(if error { ERROR_TIME } else { TIME });
+        self.0.retain(|notice| notice.text != text);
+        self.0.push_back(Notice { text, error, until });
+        if self.0.len() > MOST {
+            self.0.pop_front();
+        }
+    }
+}

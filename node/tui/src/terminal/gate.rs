@@ -1,0 +1,35 @@
+//! The last check of a frame before it is written. Whatever other parts of the chat have put into the frame, nothing in
+//! it may control the terminal or be invisible.
+
+use distchat_client::escape::visible;
+use ratatui::buffer::Buffer;
+
+/// Replaces everything that would control the terminal or be invisible.
+pub fn tame(buffer: &mut Buffer) {
+    for cell in &mut buffer.content {
+        let symbol = cell.symbol();
+        if !symbol.is_ascii() || symbol.bytes().any(|byte| byte.is_ascii_control()) {
+            let tame = visible(symbol) == symbol;
+            if !tame {
+                cell.set_symbol("\u{fffd}");
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use ratatui::layout::Rect;
+
+    #[test]
+    fn no_control_sequence_reaches_the_terminal() {
+        let mut buffer = Buffer::empty(Rect::new(0, 0, 5, 1));
+        for (cell, symbol) in buffer.content.iter_mut().zip(["a", "\u{1b}", "é", "b\u{202e}", "👩‍💻"]) {
+            cell.set_symbol(symbol);
+        }
+        tame(&mut buffer);
+        let shown: Vec<&str> = buffer.content.iter().map(|cell| cell.symbol()).collect();
+        assert_eq!(shown, ["a", "\u{fffd}", "é", "\u{fffd}", "👩‍💻"]);
+    }
+}

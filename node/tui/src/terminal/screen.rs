@@ -1,0 +1,287 @@
+//! The terminal while the chat uses it.
+//!
+//! A terminal may take long to accept a frame, or never accept it: the user has pressed Ctrl-S, or a connection hangs.
+//! So a separate thread writes the frames, and a new one is made only when the last one has been written. However the
+//! program ends, the terminal is restored.
+
+use std::collections::BTreeSet;
+use std::io::Write;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use crossterm::cursor::Show;
+use crossterm::event::{
+    DisableBracketedPaste, DisableFocusChange, DisableMouseCapture, EnableBracketedPaste, EnableFocusChange,
+    EnableMouseCapture,
+};
+use crossterm::style::ResetColor;
+use crossterm::terminal::{
+    BeginSynchronizedUpdate, Clear, ClearType, EndSynchronizedUpdate, EnterAlternateScreen, LeaveAlternateScreen,
+    disable_raw_mode, enable_raw_mode,
+};
+use crossterm::{QueueableCommand, queue};
+use ratatui::{Frame, Terminal};
+use tokio::sync::mpsc;
+
+use super::{backend, gate};
+
+/// How long to wait, at the end, for a terminal that accepts nothing.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+/// Whether the terminal has to be restored.
+static TAKEN: AtomicBool = AtomicBool::new(false);
+/// Whether a frame is being written. Any other write to the terminal may then block for ever.
+static WRITING: AtomicBool = AtomicBool::new(false);
+
+/// Whether the terminal understands escape sequences, without which the chat cannot move the cursor.
+pub fn is_supported() -> bool {
+    match std::env::var_os("TERM").filter(|term| !term.is_empty()) {
+        Some(term) => term != "dumb",
+        // Consoles of Windows set no `TERM`.
+        #[cfg(windows)]
+        None => crossterm::ansi_support::supports_ansi(),
+        #[cfg(not(windows))]
+        None => false,
+    }
+}
+
+/// The buffer in which a frame is composed.
+#[derive(Clone, Default)]
+struct Bytes(Arc<Mutex<Vec<u8>>>);
+
+impl Bytes {
+    fn take(&self) -> Vec<u8> {
+        std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+}
+
+impl Write for Bytes {
+    fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).extend_from_slice(bytes);
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        Ok(())
+    }
+}
+
+/// The terminal while the chat uses it.
+pub(crate) struct Screen {
+    terminal: Terminal<backend::Placing<Bytes>>,
+    bytes: Bytes,
+    /// Whether the terminal may no longer show the last frame.
+    stale: bool,
+    /// See [`backend::write_doubtful_rows`].
+    doubtful: BTreeSet<usize>,
+    frames: mpsc::Sender<Vec<u8>>,
+    writer: Option<std::thread::JoinHandle<()>>,
+    mouse: bool,
+}
+
+impl Screen {
+    /// Takes over the terminal.
+    pub(crate) fn open(mouse: bool) -> std::io::Result<Self> {
+        enable_raw_mode()?;
+        TAKEN.store(true, Ordering::SeqCst);
+        let opened = Self::set_up(mouse);
+        if opened.is_err() {
+            restore();
+        }
+        opened
+    }
+
+    fn set_up(mouse: bool) -> std::io::Result<Self> {
+        let mut bytes = Bytes::default();
+        queue!(bytes, EnterAlternateScreen, EnableBracketedPaste, EnableFocusChange)?;
+        if mouse {
+            bytes.queue(EnableMouseCapture)?;
+        }
+        let terminal = Terminal::new(backend::Placing::new(bytes.clone()))?;
+        let (frames, queue) = mpsc::channel(1);
+        let writer = std::thread::Builder::new().name("screen".to_owned()).spawn(move || write(queue))?;
+        let (stale, doubtful) = (false, BTreeSet::new());
+        Ok(Self { terminal, bytes, stale, doubtful, frames, writer: Some(writer), mouse })
+    }
+
+    /// Waits until the last frame has been written, for ever if the terminal is gone. Cancel safe.
+    pub(crate) async fn ready(&self) {
+        if self.frames.reserve().await.is_err() {
+            std::future::pending().await
+        }
+    }
+
+    /// Draws a frame, unless the last one has not been written yet. The caller then has to draw again.
+    pub(crate) fn draw(&mut self, draw: impl FnOnce(&mut Frame<'_>)) -> std::io::Result<()> {
+        let Ok(place) = self.frames.try_reserve() else { return Ok(()) };
+        self.bytes.queue(BeginSynchronizedUpdate)?;
+        if std::mem::take(&mut self.stale) {
+            self.terminal.clear()?;
+        }
+        let doubtful = &mut self.doubtful;
+        self.terminal.draw(|frame| {
+            draw(frame);
+            gate::tame(frame.buffer_mut());
+            backend::write_doubtful_rows(frame.buffer_mut(), doubtful);
+        })?;
+        self.bytes.queue(EndSynchronizedUpdate)?;
+        place.send(self.bytes.take());
+        Ok(())
+    }
+
+    /// Makes the next frame draw everything, whatever the terminal shows now.
+    pub(crate) fn redraw(&mut self) {
+        self.stale = true;
+    }
+
+    /// Asks for the colour of the background with the next frame. The answer comes among the keys, if the terminal has one.
+    pub(crate) fn ask_for_background(&mut self) -> std::io::Result<()> {
+        // The console of Windows would deliver the answer as typed text.
+        if cfg!(unix) { self.bytes.write_all(b"\x1b]11;?\x1b\\") } else { Ok(()) }
+    }
+
+    /// Rings the bell with the next frame.
+    pub(crate) fn ring(&mut self) -> std::io::Result<()> {
+        self.bytes.write_all(b"\x07")
+    }
+
+    /// Shows lines as they are until the next frame. The terminal wraps them, so they can be copied.
+    pub(crate) fn show_bare(&mut self, lines: &[String]) -> std::io::Result<()> {
+        let mut bytes = self.bytes.clone();
+        queue!(bytes, ResetColor, Clear(ClearType::All), crossterm::cursor::MoveTo(0, 0))?;
+        if self.mouse {
+            bytes.queue(DisableMouseCapture)?;
+        }
+        for line in lines {
+            write!(bytes, "{line}\r\n")?;
+        }
+        if let Ok(place) = self.frames.try_reserve() {
+            place.send(self.bytes.take());
+        }
+        Ok(())
+    }
+
+    /// Continues after [`Screen::show_bare`].
+    pub(crate) fn resume(&mut self) -> std::io::Result<()> {
+        if self.mouse {
+            self.bytes.queue(EnableMouseCapture)?;
+        }
+        self.redraw();
+        Ok(())
+    }
+
+    /// Restores the terminal, once it shows the last frame.
+    pub(crate) async fn close(mut self) {
+        let (frames, _) = mpsc::channel(1);
+        // This drops the old channel. The writer ends when it has written what it was given.
+        self.frames = frames;
+        if let Some(writer) = self.writer.take() {
+            let ended = tokio::task::spawn_blocking(move || writer.join().is_ok());
+            // A terminal that accepts nothing must not keep the program from ending.
+            let _ = tokio::time::timeout(PATIENCE, ended).await;
+        }
+    }
+}
+
+impl Drop for Screen {
+    fn drop(&mut self) {
+        restore();
+    }
+}
+
+/// The work of the writer's thread.
+fn write(mut frames: mpsc::Receiver<Vec<u8>>) {
+    while let Some(frame) = frames.blocking_recv() {
+        WRITING.store(true, Ordering::SeqCst);
+        let written = put(&frame);
+        WRITING.store(false, Ordering::SeqCst);
+        if written.is_err() {
+            // Without a terminal there is nobody to tell. Its loss also arrives as a signal.
+            return;
+        }
+    }
+}
+
+fn put(bytes: &[u8]) -> std::io::Result<()> {
+    let mut screen = std::io::stdout().lock();
+    screen.write_all(bytes)?;
+    screen.flush()
+}
+
+/// Restores the terminal if the chat has taken it over. Further calls do nothing. Blocks for a moment if a frame is
+/// being written. If the terminal does not accept that frame, only its mode is restored.
+pub fn restore() {
+    if !TAKEN.swap(false, Ordering::SeqCst) {
+        return;
+    }
+    let until = Instant::now() + PATIENCE;
+    while WRITING.load(Ordering::SeqCst) && Instant::now() < until {
+        std::thread::sleep(Duration::from_millis(5));
+    }
+    let mut bytes = Vec::new();
+    // On Windows this is a call to the console, which fails if the mouse was never captured. The rest must still follow.
+    let _ = bytes.queue(DisableMouseCapture);
+    // Writing to memory cannot fail, and nothing can be done about errors further down.
+    let _ = queue!(
+        bytes,
+        EndSynchronizedUpdate,
+        ResetColor,
+        DisableFocusChange,
+        DisableBracketedPaste,
+        LeaveAlternateScreen,
+        Show
+    );
+    if !WRITING.load(Ordering::SeqCst) {
+        let _ = put(&bytes);
+    }
+    let _ = disable_raw_mode();
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use std::io::Read;
+    use std::process::Command;
+
+    use super::*;
+    use rustix::termios::{LocalModes, tcgetattr};
+
+    /// Set for the copy of the test that runs on a terminal of its own.
+    const ON_TERMINAL: &str = "DISTCHAT_TEST_ON_TERMINAL";
+
+    #[test]
+    fn a_panic_gives_the_terminal_back() {
+        if std::env::var_os(ON_TERMINAL).is_some() {
+            let _screen = Screen::open(true).unwrap();
+            panic!("as the test wants");
+        }
+        let (mut pty, program_end) = pty_process::blocking::open().unwrap();
+        let mut command = Command::new(std::env::current_exe().unwrap());
+        command
+            .args(["--exact", std::thread::current().name().unwrap()])
+            .env(ON_TERMINAL, "true")
+            .env("RUST_BACKTRACE", "0");
+        let mut child = pty_process::blocking::Command::from(command).spawn(program_end).unwrap();
+        let mut written = Vec::new();
+        let mut buffer = [0; 4096];
+        // The kernel reports an error when the other end is closed.
+        while let Ok(count @ 1..) = pty.read(&mut buffer) {
+            written.extend_from_slice(&buffer[..count]);
+        }
+        assert!(!child.wait().unwrap().success());
+        let written = String::from_utf8_lossy(&written);
+        let restored = written.find("\u{1b}[?1049l").unwrap_or_else(|| panic!("nothing is given back: {written:?}"));
+        for mode in ["1049", "2004", "1004", "1000", "1002", "1003", "1006"] {
+            let (on, off) = (format!("\u{1b}[?{mode}h"), format!("\u{1b}[?{mode}l"));
+            assert!(written.rfind(&on).is_none_or(|at| at < restored), "{mode}: {written:?}");
+            assert!(written.contains(&off), "{mode}: {written:?}");
+        }
+        let modes = tcgetattr(&pty).unwrap().local_modes;
+        assert!(modes.contains(LocalModes::ECHO | LocalModes::ICANON | LocalModes::ISIG));
+    }
+}
+
+#[cfg(not(unix))]
+#[test]
+#[ignore = "skipped: needs Unix"]
+fn tests() {}

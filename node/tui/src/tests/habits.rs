@@ -1,0 +1,215 @@
+//! Scenes with what people know from other chats.
+
+use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
+use distchat_client::execute::Outcome;
+use distchat_client::report::{Inbox, Report};
+use distchat_client::rpc::Problem;
+use distchat_client::slash::Command;
+use distchat_node::{Event, Form, Line, Message, Page, RoomState, RoomTopic, StateChange, Update};
+use distchat_samples::room_name;
+
+use super::scene::{OWN, Scene, member, message, who};
+use crate::app::done::Done;
+use crate::app::{Effect, Request};
+
+fn enter(scene: &mut Scene, line: &str) {
+    scene.types(line);
+    scene.press(KeyCode::Enter);
+}
+
+#[test]
+fn changes_leave_quiet_lines_that_fold() {
+    let mut scene = Scene::new(80, 24).with_history([message(0, 2, "first")]);
+    scene.members[1].nick = "anna".into();
+    scene.members[2].online = false;
+    scene.members[3].online = true;
+    scene.settle();
+    for line in ["ana is now anna", "bob left", "carol joined"] {
+        scene.shows(line);
+    }
+    let topic = RoomTopic { key: message(9, 3, "").key, author: who(3), text: "whales".into() };
+    scene.app.event(Event::Topic { room: room_name("general"), topic });
+    scene.arrives(message(3601, 2, "second"));
+    scene.shows("joins: 1, leaves: 1, new names: 1");
+    scene.now += 5000;
+    scene.settle();
+    scene.room("general", RoomState::Restarted);
+    scene.now += 60_000;
+    scene.settle();
+    let row = |text: &str| scene.rows().iter().rposition(|row| row.contains(text)).unwrap();
+    assert!(["first", "set the topic: whales", "second", "room crashed"].map(row).is_sorted(), "{}", scene.screen());
+}
+
+#[test]
+fn empty_room_shows_who_has_come() {
+    let mut scene = Scene::new(80, 24).with_history([]);
+    scene.members.push(member(5, "dave", true));
+    scene.settle();
+    scene.shows("dave joined");
+}
+
+#[test]
+fn reply_to_the_reader_is_a_mention_and_a_link_is_none() {
+    let own = message(0, OWN, "question");
+    let mut scene = Scene::new(100, 24).with_history([own.clone()]);
+    scene.app.focus(false);
+    scene.arrives(message(1, 2, "https://x.org/me/repo"));
+    scene.shows_not("┃");
+    assert_eq!(scene.effects, []);
+    scene.arrives(Message { form: Form::Reply(own.key), ..message(2, 2, "answer") });
+    scene.shows("┃ answer");
+    assert!(matches!(scene.effects[..], [Effect::Notify { .. }]));
+}
+
+#[test]
+fn wrapped_link_is_shown_whole() {
+    let link = format!("https://example.org/{}", "long/".repeat(30));
+    let mut scene = Scene::new(80, 24).with_history([message(0, 2, &format!("see {link}."))]);
+    scene.key(KeyCode::Char('o'), KeyModifiers::ALT);
+    scene.click(60, scene.rows().iter().position(|row| row.contains("long/long")).unwrap());
+    assert!(matches!(&scene.effects[..], [Effect::Bare(one), Effect::Bare(two)] if one[0] == link && one == two));
+}
+
+#[test]
+fn history_lists_the_newest() {
+    let mut scene = Scene::new(80, 24).with_history([]);
+    enter(&mut scene, "/history 2");
+    assert_eq!(scene.effects, [Effect::Command(Command::Lines(Page::Newest(2)))]);
+    let mut lines: Vec<Line> = vec![message(0, 2, "shown").into(), message(1, 3, "hidden").into()];
+    lines[1].muted = true;
+    let reports = vec![Report::Lines { room: room_name("general"), page: Page::Newest(2), lines }];
+    scene.app.done(Done::Ran { from: None, outcome: Outcome { reports, ..Outcome::default() } });
+    scene.settle();
+    scene.shows("<ana> shown");
+    scene.shows_not("hidden");
+}
+
+#[test]
+fn quotes_lists_and_code_are_drawn_and_the_selected_line_names_who_reacted() {
+    let text = "*plan*\n> is it _ready_\n7. one two three four five six seven\n9) ~ten~\n```\n*code*\n```";
+    let (plan, mut scene) = (message(0, 2, text), Scene::new(30, 24));
+    scene.arrives(plan.clone());
+    scene.reacts(3, plan.key, "+");
+    scene.settle();
+    for row in [
+        " plan",
+        "  ▎ is it ready",
+        "  7. one two three four five",
+        "     six seven",
+        "  9) ~ten~",
+        "  ┆ *code*",
+        "  + 1",
+    ] {
+        assert!(scene.rows().iter().any(|it| it.trim_end().ends_with(row)), "{row}\n{}", scene.screen());
+    }
+    scene.key(KeyCode::Up, KeyModifiers::CONTROL);
+    scene.shows("+ 1 bob");
+}
+
+#[test]
+fn first_position_does_not_wait_for_a_slow_count() {
+    let mut scene = Scene::new(80, 24).with_history([message(0, 2, "first")]);
+    scene.comes(message(1, 2, "second"));
+    scene.app.want();
+    let counts = std::mem::take(&mut scene.app.effects);
+    assert!(counts.iter().any(|effect| matches!(effect, Effect::Request(Request::Count { .. }))), "{counts:?}");
+    scene.open("rust");
+    scene.settle();
+    assert_eq!(scene.state.read(&room_name("rust")), Some(distchat_node::Key::MIN));
+}
+
+#[test]
+fn expired_pin_leaves_the_open_list() {
+    let (mut scene, room) = (Scene::new(80, 24).with_history([]), room_name("general"));
+    scene.change_state(StateChange::Lifetime {
+        room: room.clone(),
+        lifetime: distchat_client::units::lifetime("1d").ok(),
+    });
+    let lines = vec![message(0, 2, "older").into(), message(3_000, 2, "newer").into()];
+    let reports = vec![Report::Lines { room, page: Page::Pinned, lines }];
+    scene.app.done(Done::Ran { from: None, outcome: Outcome { reports, ..Outcome::default() } });
+    scene.settle();
+    scene.shows("older");
+    scene.now += 23 * 3_600_000;
+    scene.settle();
+    scene.shows("newer");
+    scene.shows_not("older");
+}
+
+#[test]
+fn unread_mark_of_another_window_stays_until_the_user_writes() {
+    let (first, room) = (message(0, 2, "one"), room_name("general"));
+    let mut scene = Scene::new(80, 24).with_history([first.clone(), message(1, 2, "two")]);
+    scene.change_state(StateChange::Unread { room: room.clone(), from: Some(first.key) });
+    scene.arrives(message(2, 2, "three"));
+    scene.shows("general 3");
+    enter(&mut scene, "back");
+    assert_eq!(scene.state.unread_from(&room), None);
+}
+
+#[test]
+fn unread_mark_keeps_a_position_that_waits_for_a_count() {
+    let mut scene = Scene::new(80, 24).with_history([message(0, 2, "one")]);
+    scene.comes(message(1, 2, "two"));
+    scene.app.want();
+    scene.app.effects.retain(|effect| !matches!(effect, Effect::Request(Request::Count { .. })));
+    scene.arrives(message(2, 2, "three"));
+    scene.key(KeyCode::Char('u'), KeyModifiers::ALT);
+    scene.app.done(Done::Counted { room: room_name("general"), unread: None });
+    scene.settle();
+    scene.shows("general 1");
+}
+
+#[test]
+fn own_bot_is_news_and_is_deleted_only_on_purpose() {
+    let (typed, alert) = (message(0, OWN, "typo"), message(1, OWN, "[bot] alertmanager: \ndisk full"));
+    let mut scene = Scene::new(80, 24).with_history([typed.clone()]);
+    scene.app.focus(false);
+    scene.arrives(alert.clone());
+    for text in ["general 1", "alertmanager bot │ via ", ": disk full"] {
+        scene.shows(text);
+    }
+    scene.app.focus(true);
+    enter(&mut scene, "/react x");
+    enter(&mut scene, "/delete");
+    scene.key(KeyCode::Up, KeyModifiers::CONTROL);
+    enter(&mut scene, "/delete");
+    let targets = Vec::from_iter(scene.posted().iter_mut().filter_map(|post| post.target_mut().copied()));
+    assert_eq!(targets, [alert.key, typed.key, alert.key]);
+}
+
+#[test]
+fn slow_load_of_the_inbox_does_not_undo_a_mark() {
+    let mention = message(0, 2, "@me look");
+    let item = serde_json::json!({"room": "general", "line": Line::from(mention.clone()), "unread": true});
+    let unread = Inbox { items: vec![serde_json::from_value(item).unwrap()], ..Inbox::default() };
+    let mut scene = Scene::new(80, 24).with_history([mention]);
+    let begins_load = |scene: &mut Scene| {
+        scene.app.want();
+        std::mem::take(&mut scene.app.effects).iter().any(|it| matches!(it, Effect::Request(Request::Inbox(_))))
+    };
+    let shows = |scene: &mut Scene, text: &str| {
+        scene.draw();
+        assert!(scene.screen().contains(text), "{}", scene.screen());
+    };
+    scene.app.done(Done::Inbox(Ok(unread.clone())));
+    scene.app.key(KeyEvent::new(KeyCode::Char('i'), KeyModifiers::ALT));
+    assert!(begins_load(&mut scene));
+    scene.app.key(KeyEvent::from(KeyCode::Tab));
+    scene.app.done(Done::Inbox(Ok(unread.clone())));
+    shows(&mut scene, "○");
+
+    scene.app.update(Update::Inbox { room: room_name("general") });
+    assert!(!begins_load(&mut scene), "the node may not have the mark yet");
+    scene.app.done(Done::MarkedInInbox(Ok(())));
+    assert!(begins_load(&mut scene));
+    scene.app.done(Done::Inbox(Ok(unread.clone())));
+
+    // No update follows a mark that fails.
+    scene.app.key(KeyEvent::from(KeyCode::Tab));
+    scene.app.done(Done::MarkedInInbox(Err(Problem::new("store", "the disk is full"))));
+    assert!(begins_load(&mut scene));
+    scene.app.done(Done::Inbox(Ok(unread)));
+    shows(&mut scene, "● mention");
+    shows(&mut scene, "the disk is full");
+}

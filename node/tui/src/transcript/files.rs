@@ -1,0 +1,29 @@
+//! The state of the files on the screen, which is shown in a row below each one's line.
+
+use distchat_client::escape::visible;
+use distchat_client::files::report::{pace, percent};
+use distchat_node::{FileState, FileStatus, Line};
+
+/// The width of the progress bar in columns.
+const BAR: u64 = 10;
+
+/// Returns the text of the row below a line, escaped.
+pub(super) fn row(line: &Line) -> Option<String> {
+    let FileStatus { file, state, .. } = line.body.file()?;
+    let id = file.key.id.short();
+    let state = match state {
+        FileState::Held if line.own => "shared from here".to_owned(),
+        FileState::Held => format!("downloaded · /get {id} saves it"),
+        FileState::Queued => "queued · /cancel".to_owned(),
+        FileState::Waiting { done: 0 } => "waiting: nobody online has it".to_owned(),
+        FileState::Waiting { done } => format!("waiting at {} %: nobody online has it", percent(*done, file.size)),
+        FileState::Fetching { done, rate } => {
+            let (percent, pace) = (percent(*done, file.size), pace(file.size.saturating_sub(*done), *rate));
+            let bar: String = (0..BAR).map(|at| if at < percent * BAR / 100 { '█' } else { '░' }).collect();
+            format!("{bar} {percent} % · {pace} · /cancel")
+        }
+        FileState::Failed { code, message } if code != "cancelled" => format!("failed: {}", visible(message)),
+        _ => format!("/get {id} downloads it"),
+    };
+    Some(format!("↳ {state}"))
+}

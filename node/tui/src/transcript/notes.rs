@@ -1,0 +1,103 @@
+//! Quiet lines between the messages: who came, left or changed something while this chat was running.
+
+use std::collections::VecDeque;
+use std::ops::RangeBounds;
+
+use distchat_client::escape::visible_start;
+use distchat_client::report;
+use distchat_node::{AuthorId, Key, Member, RoomTopic};
+
+use super::names::Names;
+
+/// How many notes a room keeps.
+const MOST: usize = 500;
+/// More notes in a row are folded into one line.
+const UNFOLDED: usize = 3;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Note {
+    Joined(Member),
+    Left(Member),
+    Renamed { author: AuthorId, before: String, after: String },
+    Topic(RoomTopic),
+    Restarted,
+}
+
+impl Note {
+    /// Returns what has changed between two lists of members.
+    pub(crate) fn changes(before: &Names, after: &Names) -> Vec<Self> {
+        let mut notes = Vec::new();
+        for member in after.members() {
+            let (author, known) = (member.author, before.get(&member.author));
+            match (known.is_some_and(|known| known.online), member.online) {
+                _ if member.own => {}
+                (false, true) => notes.push(Self::Joined(member.clone())),
+                (true, false) => notes.push(Self::Left(member.clone())),
+                _ => {}
+            }
+            // The first name is no change.
+            if let Some(known) = known.filter(|known| known.nick != member.nick && known.nick != author.short()) {
+                notes.push(Self::Renamed { author, before: known.nick.clone(), after: member.nick.clone() });
+            }
+        }
+        // Who has written nothing is no member any more.
+        let gone = before.members().iter().filter(|known| known.online && after.get(&known.author).is_none());
+        notes.extend(gone.cloned().map(Self::Left));
+        notes
+    }
+
+    fn line(&self, names: &Names) -> String {
+        // Their name may have come since, or they may be no member any more.
+        let name = |member: &Member| names.listed(names.get(&member.author).unwrap_or(member));
+        match self {
+            Self::Joined(member) => format!("{} joined", name(member)),
+            Self::Left(member) => format!("{} left", name(member)),
+            Self::Renamed { author, before, after } => {
+                format!("{} is now {}", visible_start(before, 32), names.shown(*author, after))
+            }
+            Self::Topic(topic) => format!("{} {}", names.of(topic.author), report::topic(topic)),
+            Self::Restarted => "the room crashed, and is back with all messages".to_owned(),
+        }
+    }
+
+    /// What is counted in a folded line.
+    fn kind(&self) -> &'static str {
+        match self {
+            Self::Joined(_) => "joins",
+            Self::Left(_) => "leaves",
+            Self::Renamed { .. } => "new names",
+            Self::Topic(_) => "topics",
+            Self::Restarted => "restarts",
+        }
+    }
+}
+
+/// The latest notes of a room, each with its place in the transcript.
+#[derive(Debug, Default)]
+pub(crate) struct Notes(VecDeque<(Key, Note)>);
+
+impl Notes {
+    pub(crate) fn add(&mut self, place: Key, note: Note) {
+        self.0.push_back((place, note));
+        if self.0.len() > MOST {
+            self.0.pop_front();
+        }
+    }
+
+    pub(crate) fn drop_topics(&mut self, is_over: impl Fn(Key) -> bool) {
+        self.0.retain(|(_, note)| !matches!(note, Note::Topic(topic) if is_over(topic.key)));
+    }
+
+    /// Returns the lines for these places. If there are many notes, all but the last are only counted.
+    pub(crate) fn lines(&self, places: impl RangeBounds<Key>, names: &Names) -> Vec<String> {
+        let notes: Vec<&Note> =
+            self.0.iter().filter(|(place, _)| places.contains(place)).map(|(_, note)| note).collect();
+        let Some((last, folded)) = notes.split_last().filter(|_| notes.len() > UNFOLDED) else {
+            return notes.iter().map(|note| note.line(names)).collect();
+        };
+        let mut counts = std::collections::BTreeMap::<&str, usize>::new();
+        folded.iter().for_each(|note| *counts.entry(note.kind()).or_default() += 1);
+        let counts: Vec<String> = counts.iter().map(|(kind, count)| format!("{kind}: {count}")).collect();
+        vec![counts.join(", "), last.line(names)]
+    }
+}

@@ -1,0 +1,134 @@
+//! Selects the rows of the transcript that are on the screen.
+//!
+//! A message takes as many rows as it needs, and rows are made only when they are needed: the history is long, a screen
+//! is short. So a place in the transcript is a message and one of its rows, never a number of rows from either end.
+
+use distchat_node::{Key, Line};
+
+use super::rows::Look;
+use super::{Position, Seen, Transcript};
+
+/// The rows of a message.
+#[derive(Debug, Default)]
+pub(crate) struct Block {
+    pub(crate) rows: Vec<ratatui::text::Line<'static>>,
+    /// How many rows stand before the message itself: the line of a new day, and the line above new messages.
+    pub(super) lead: usize,
+}
+
+/// A row of the transcript.
+#[derive(Clone, Debug)]
+pub(crate) struct Row {
+    /// The message to which the row belongs.
+    pub(crate) key: Key,
+    /// The distance from the first row of the message itself. Negative for the rows before it, see [`Block::lead`].
+    behind: isize,
+    pub line: ratatui::text::Line<'static>,
+}
+
+impl Row {
+    /// Returns the position with this row at the top of the screen.
+    fn position(&self) -> Position {
+        Position::At { top: self.key, behind: self.behind }
+    }
+}
+
+fn rows(transcript: &Transcript, look: &Look<'_>, entry: &Line) -> impl DoubleEndedIterator<Item = Row> + use<> {
+    let key = entry.key;
+    let before = transcript.entries().range(..key).next_back().map(|(_, entry)| &**entry);
+    let Block { rows, lead } = look.block(transcript, before, entry);
+    let row = move |(number, line)| Row { key, behind: (number as isize).saturating_sub_unsigned(lead), line };
+    rows.into_iter().enumerate().map(row)
+}
+
+/// Returns the rows before `to`, from the bottom up.
+fn up(transcript: &Transcript, look: &Look<'_>, to: Option<(Key, isize)>) -> impl Iterator<Item = Row> {
+    let entries = transcript.entries();
+    let reach = to.map_or_else(|| entries.range(..), |(key, _)| entries.range(..=key));
+    reach.rev().flat_map(move |(key, entry)| {
+        let past = to.filter(|(top, _)| top == key).map_or(isize::MAX, |(_, behind)| behind);
+        rows(transcript, look, entry).filter(move |row| row.behind < past).rev()
+    })
+}
+
+/// Returns the row of message `top` at the distance `behind`, and the rows after it.
+fn down(transcript: &Transcript, look: &Look<'_>, top: Key, behind: isize) -> impl Iterator<Item = Row> {
+    transcript.entries().range(top..).flat_map(move |(_, entry)| {
+        rows(transcript, look, entry).filter(move |row| row.key != top || row.behind >= behind)
+    })
+}
+
+/// Scrolls just as far as it takes to show that message. If it does not fit on the screen, its start is shown.
+pub(crate) fn reveal(transcript: &mut Transcript, look: &Look<'_>, key: Key, height: usize) {
+    let Some(Seen { first, behind, .. }) = transcript.seen() else { return };
+    let above = up(transcript, look, Some((first, behind))).take_while(|row| row.key >= key).count();
+    let before = down(transcript, look, first, behind).take_while(|row| row.key < key).count();
+    let with = down(transcript, look, first, behind).take_while(|row| row.key <= key).count();
+    let below = with.saturating_sub(height).min(before);
+    if above != below {
+        scroll(transcript, look, below as isize - above as isize, height);
+    }
+}
+
+/// Scrolls the transcript by `step` rows, up if negative.
+pub(crate) fn scroll(transcript: &mut Transcript, look: &Look<'_>, step: isize, height: usize) {
+    // Keys can come faster than frames, and each counts.
+    page(transcript, look, height);
+    let Some(Seen { first, behind, .. }) = transcript.seen() else { return };
+    transcript.release();
+    let by = step.unsigned_abs();
+    if step < 0 {
+        let above = up(transcript, look, Some((first, behind))).take(by).last();
+        // If there is none, this is the very first row. Hold it, so that messages that arrive before it do not move it.
+        return transcript.move_to(above.map_or(Position::At { top: first, behind }, |row| row.position()));
+    }
+    let rest: Vec<Row> = down(transcript, look, first, behind).skip(by).take(height + 1).collect();
+    match rest.first() {
+        Some(row) if rest.len() > height || !transcript.is_to_end() => transcript.move_to(row.position()),
+        _ => transcript.follow(),
+    }
+}
+
+/// Returns the rows at the reader's position, for a screen of that height.
+pub(crate) fn page(transcript: &mut Transcript, look: &Look<'_>, height: usize) -> Vec<Row> {
+    let mut position = transcript.position;
+    let rows = match position {
+        Position::Following => None,
+        Position::At { top, behind } => at(transcript, look, top, behind, height),
+    };
+    // Near the end there are not enough rows below. Then the last screen is shown, and new messages are followed.
+    if rows.is_none() && transcript.is_to_end() {
+        position = Position::Following;
+    }
+    let rows = rows.unwrap_or_else(|| last(transcript, look, height));
+    let ends = rows.first().zip(rows.last());
+    let seen = ends.map(|(top, end)| Seen { first: top.key, last: end.key, behind: top.behind });
+    if let (Position::At { top, .. }, Some(Seen { first, behind, .. })) = (position, seen)
+        && transcript.covers(top)
+    {
+        // Hold the row that is on the screen: what arrives before it must not move it.
+        position = Position::At { top: first, behind };
+    }
+    transcript.shown(seen, position);
+    rows
+}
+
+fn last(transcript: &Transcript, look: &Look<'_>, height: usize) -> Vec<Row> {
+    let mut rows: Vec<Row> = up(transcript, look, None).take(height).collect();
+    rows.reverse();
+    rows
+}
+
+/// Returns the rows of a screen that begins with the given row, or `None` if the history ends on that screen.
+fn at(transcript: &Transcript, look: &Look<'_>, top: Key, behind: isize, height: usize) -> Option<Vec<Row>> {
+    let first = down(transcript, look, top, isize::MIN).next()?;
+    let missing = if first.key == top { first.behind.saturating_sub(behind) } else { 0 };
+    let mut rows: Vec<Row> = match usize::try_from(missing) {
+        Ok(above @ 1..) => up(transcript, look, Some((top, isize::MIN))).take(above.min(height)).collect(),
+        _ => Vec::new(),
+    };
+    rows.reverse();
+    rows.extend(down(transcript, look, top, behind).take(height - rows.len()));
+    // The rows below may not be loaded yet. Then the rest of the screen stays empty for a moment.
+    (rows.len() >= height || !transcript.is_to_end()).then_some(rows)
+}

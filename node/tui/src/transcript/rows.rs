@@ -1,0 +1,300 @@
+//! Formats lines as rows of the transcript.
+
+use std::ops::RangeBounds;
+
+use distchat_client::clock::{self, Clock};
+use distchat_client::escape::{visible, visible_start};
+use distchat_client::text::{Wording, divider, marks};
+use distchat_node::{AuthorId, Body, Concern, Delivery, Key, Line, Quote, Reactions};
+use ratatui::style::{Modifier, Style};
+use ratatui::text::Span;
+
+use super::names::Names;
+use super::notes::Notes;
+use super::page::Block;
+use super::styled::{Paragraph, paragraphs};
+use super::{Transcript, files, lateness};
+use crate::theme::Theme;
+use crate::wrap::{cells, columns, fit, span_columns, wrap};
+
+/// How many rows of a message are shown before the rest is folded.
+const FOLDED: usize = 16;
+/// How many rows of a message are shown if the user has unfolded it.
+const WHOLE: usize = 20_000;
+/// From which width on names have a column of their own, and from which it is wider.
+const ALIGNED: usize = 56;
+const WIDE: usize = 96;
+
+/// The width of the mark of an own line's delivery. It is reserved from the start, so that a mark that comes later moves no row.
+const MARK: usize = 7;
+/// What follows a bot's name.
+const BOT: &str = " bot";
+
+type Row = ratatui::text::Line<'static>;
+
+/// What determines how messages look.
+pub(crate) struct Look<'a> {
+    pub(crate) width: usize,
+    pub(crate) clock: &'a Clock,
+    pub theme: &'a Theme,
+    pub(crate) names: &'a Names,
+    pub(crate) notes: &'a Notes,
+    pub(crate) own: AuthorId,
+    pub(crate) own_nick: &'a str,
+    /// The last message that was read. The line above new messages follows it.
+    pub read: Option<Key>,
+    pub(crate) selected: Option<Key>,
+    /// The first line of the thread that is shown, which its replies need not quote.
+    pub(crate) thread: Option<Key>,
+}
+
+impl Look<'_> {
+    /// Returns the rows of `line`, which follows `before` in the transcript.
+    pub(super) fn block(&self, transcript: &Transcript, before: Option<&Line>, line: &Line) -> Block {
+        let mut rows = self.lead(transcript, before, line);
+        let lead = rows.len();
+        let (head, indent) =
+            self.head(line, line.concern.is_some_and(|it| it != Concern::Direct) || line.concerns(self.own_nick));
+        rows.extend(
+            line.quote.as_ref().filter(|quote| Some(quote.key) != self.thread).map(|quote| self.quote(&head, quote)),
+        );
+        let most = if transcript.expanded.contains(&line.key) { WHOLE } else { FOLDED };
+        let first = if rows.len() > lead { indent.clone() } else { head };
+        let marked = line.own && self.width >= ALIGNED;
+        let width = if marked { self.width - MARK } else { self.width };
+        let (mut text, cut) = wrap_all(first, &indent, self.text(line, most), width, most);
+        if let (Some(mark), Some(last)) = (line.delivery.and_then(delivery_mark).filter(|_| marked), text.last_mut()) {
+            let missing = self.width.saturating_sub(span_columns(&last.spans) + columns(&mark));
+            last.push_span(Span::styled(format!("{}{mark}", " ".repeat(missing)), self.theme.dim));
+        }
+        if cut {
+            text.push(self.aside(&indent, "… more: select this and press Enter"));
+        }
+        rows.append(&mut text);
+        rows.extend(files::row(line).map(|state| self.aside(&indent, &state)));
+        rows.extend(self.reactions(&indent, line));
+        if line.replies > 0 && self.thread.is_none() {
+            let word = if line.replies == 1 { "reply" } else { "replies" };
+            let replies = Span::styled(format!("↳ {} {word}", line.replies), self.theme.thread);
+            rows.push(Row::from([indent, vec![replies]].concat()));
+        }
+        if self.selected == Some(line.key) {
+            for row in rows.iter_mut().skip(lead) {
+                let missing = self.width.saturating_sub(row.width());
+                row.push_span(" ".repeat(missing));
+                row.style = self.theme.selected;
+            }
+        }
+        match transcript.entries().range(line.key.next()..).next() {
+            Some((next, _)) => rows.extend(self.notes(line.key..*next)),
+            None if transcript.is_to_end() => {
+                rows.extend(self.divider(Some(line), None));
+                rows.extend(self.notes(line.key..));
+            }
+            None => {}
+        }
+        Block { rows, lead }
+    }
+
+    /// Returns the rows between the message and the one before it.
+    fn lead(&self, transcript: &Transcript, before: Option<&Line>, line: &Line) -> Vec<Row> {
+        let is_first = before.is_none() && transcript.is_from_start();
+        let mut rows = if is_first { self.notes(..line.key) } else { Vec::new() };
+        if is_first || before.is_some() {
+            rows.extend(self.divider(before, Some(line)));
+        }
+        let day = self.clock.date(line.key.time.millis());
+        if is_first || before.is_some_and(|before| self.clock.date(before.key.time.millis()) != day) {
+            rows.push(self.rule(&clock::day(day), self.theme.day));
+        }
+        if let Some(read) = self.read
+            && before.is_some_and(|before| before.key <= read)
+            && line.key > read
+        {
+            rows.push(self.rule("new", self.theme.unread));
+        }
+        rows
+    }
+
+    /// Returns the rows of the notes at these places.
+    pub(crate) fn notes(&self, places: impl RangeBounds<Key>) -> Vec<Row> {
+        let row = |note| Row::from(Span::styled(fit(&format!("      · {note}"), self.width), self.theme.dim));
+        self.notes.lines(places, self.names).into_iter().map(row).collect()
+    }
+
+    fn divider(&self, before: Option<&Line>, after: Option<&Line>) -> Option<Row> {
+        let [before, after] = [before, after].map(|line| line?.earlier.as_ref());
+        divider(before, after)
+            .map(|text| self.rule(&fit(&visible(&text), self.width.saturating_sub(2)), self.theme.warning))
+    }
+
+    fn rule(&self, text: &str, style: Style) -> Row {
+        let text = format!(" {text} ");
+        let left = self.width.saturating_sub(columns(&text)) / 2;
+        let right = self.width.saturating_sub(columns(&text) + left);
+        Row::styled(format!("{}{text}{}", "─".repeat(left), "─".repeat(right)), style)
+    }
+
+    /// Returns what stands before the text: in its first row, and in the others.
+    fn head(&self, line: &Line, concerns_reader: bool) -> (Vec<Span<'static>>, Vec<Span<'static>>) {
+        let theme = self.theme;
+        let time = Span::styled(self.clock.time(line.key.time.millis()), theme.dim);
+        let name = |width: usize| match &line.bot {
+            Some(bot) => {
+                let name = fit(&visible(bot.as_str()), width.saturating_sub(BOT.len()));
+                vec![Span::styled(name, theme.nick(line.author)), Span::styled(BOT, theme.dim)]
+            }
+            None if line.body.is_action() => vec![Span::styled("*", theme.nick(line.author))],
+            None => self.name(line, width),
+        };
+        let column = match self.width {
+            WIDE.. => 18,
+            ALIGNED.. => 16,
+            _ => {
+                let mut head = vec![time, Span::raw(" ")];
+                head.extend(name(20));
+                head.push(Span::raw(" "));
+                return (head, vec![Span::raw("  ")]);
+            }
+        };
+        let bar = if concerns_reader {
+            Span::styled(" ┃ ", theme.mention.remove_modifier(Modifier::REVERSED))
+        } else {
+            Span::styled(" │ ", theme.dim)
+        };
+        let name = name(column);
+        let missing = column.saturating_sub(span_columns(&name));
+        // A terminal may need more columns for the name than the frame has cells.
+        let spare = span_columns(&name).saturating_sub(name.iter().map(|span| cells(&span.content)).sum());
+        let mut head = vec![time, Span::raw(" ".repeat(missing + 1))];
+        head.extend(name);
+        head.extend([Span::raw(" ".repeat(spare)), bar.clone()]);
+        (head, vec![Span::raw(" ".repeat(6 + column)), bar])
+    }
+
+    /// Returns the author's name, in at most `width` columns. It has the digits of their key if it may pass for another.
+    fn name(&self, line: &Line, width: usize) -> Vec<Span<'static>> {
+        let Line { author, nick, nick_shared, own, .. } = line;
+        let doubtful = self.names.is_doubtful(*author, nick);
+        let is_unclear = doubtful || *nick_shared;
+        let tag = if is_unclear { format!("·{}", author.short()) } else { String::new() };
+        let mut style = self.theme.nick(*author);
+        if *own {
+            style = style.add_modifier(Modifier::BOLD);
+        }
+        let mark = if doubtful { "≈" } else { "" };
+        // Authors without a name go by these digits.
+        if *nick == author.short() {
+            return vec![Span::styled(nick.clone(), style)];
+        }
+        let nick = fit(&visible_start(nick, 32), width.saturating_sub(columns(&tag) + columns(mark)));
+        vec![
+            Span::styled(mark, self.theme.warning),
+            Span::styled(nick, style),
+            Span::styled(tag, if doubtful { self.theme.warning } else { self.theme.dim }),
+        ]
+    }
+
+    fn text(&self, line: &Line, most: usize) -> Vec<Paragraph> {
+        // More than this cannot be visible: a column holds at most a few code points.
+        let most = most.saturating_mul(self.width).saturating_mul(8);
+        let shown = |text: &str| {
+            let text = text.chars().take(most).collect::<String>().replace('\t', "    ");
+            text.trim_end_matches('\n').split('\n').map(visible).collect::<Vec<_>>().join("\n")
+        };
+        let mut lead = Vec::new();
+        if line.body.is_action() || line.bot.is_some() {
+            lead.extend(line.bot.is_some().then(|| ("via ".to_owned(), self.theme.dim)));
+            lead.extend(self.name(line, 32).into_iter().map(|span| (span.content.into_owned(), span.style)));
+            lead.extend(line.bot.is_some().then(|| (":".to_owned(), self.theme.dim)));
+            lead.push((" ".to_owned(), Style::new()));
+        }
+        // Only what the author has typed has markup, and not a file's name.
+        let (whole, typed) = (line.display_text(), line.text());
+        let described = whole.strip_suffix(typed).filter(|described| !described.is_empty());
+        let style = if matches!(line.body, Body::Deleted { .. }) { self.theme.dim } else { Style::new() };
+        lead.extend(described.map(|described| (shown(described), style)));
+        let called = line
+            .mentions
+            .iter()
+            .filter(|it| line.is_by_user() || it.authors.is_empty() || it.authors.contains(&self.own));
+        let names = Vec::from_iter(called.map(|it| &*it.text).chain((!line.is_by_user()).then_some(self.own_nick)));
+        let mut paragraphs = paragraphs(lead, &shown(typed), &names, self.theme);
+        if let Some(Paragraph { pieces, .. }) = paragraphs.last_mut() {
+            pieces.push((marks(line, Wording::Plain), self.theme.dim));
+            if let Some(delay) = lateness(line) {
+                let about = clock::about(u64::try_from(delay.as_millis()).unwrap_or(u64::MAX));
+                pieces.push((format!(" ({about} late)"), self.theme.warning));
+            }
+        }
+        paragraphs
+    }
+
+    /// Returns a row with the start of the message that a reply answers.
+    fn quote(&self, head: &[Span<'static>], quote: &Quote) -> Row {
+        let Some(quoted) = quote.line.as_ref().filter(|quoted| !quoted.muted) else {
+            return self.aside(head, "↪ an earlier message");
+        };
+        let start = visible_start(quoted.display_text().lines().next().unwrap_or_default(), 200);
+        self.aside(head, &format!("↪ {}: {start}", self.names.called(quoted)))
+    }
+
+    fn aside(&self, indent: &[Span<'static>], text: &str) -> Row {
+        let taken: usize = indent.iter().map(Span::width).sum();
+        let mut row = indent.to_vec();
+        row.push(Span::styled(fit(text, self.width.saturating_sub(taken)), self.theme.dim));
+        Row::from(row)
+    }
+
+    /// Returns the rows with the reactions to the line. Those of the selected line name their authors.
+    fn reactions(&self, indent: &[Span<'static>], line: &Line) -> Vec<Row> {
+        let counted = |it: &Reactions| {
+            let own = if it.authors.contains(&self.own) { "*" } else { "" };
+            format!("{} {}{own}", visible_start(&it.emoji, 12), it.authors.len())
+        };
+        if line.reactions.is_empty() {
+            return Vec::new();
+        } else if self.selected != Some(line.key) {
+            return vec![self.aside(indent, &line.reactions.iter().map(counted).collect::<Vec<_>>().join("  "))];
+        }
+        let named = |it: &Reactions| {
+            let names: Vec<_> = it.authors.iter().map(|author| self.names.of(*author)).collect();
+            (format!("{} {}  ", counted(it), names.join(", ")), self.theme.dim)
+        };
+        let pieces: Vec<_> = line.reactions.iter().map(named).collect();
+        let (mut rows, cut) = wrap(indent.to_vec(), indent.to_vec(), &pieces, self.width, FOLDED);
+        rows.extend(cut.then(|| self.aside(indent, "…")));
+        rows
+    }
+}
+
+/// Like [`wrap`], for one paragraph below the other.
+fn wrap_all(
+    head: Vec<Span<'static>>,
+    indent: &[Span<'static>],
+    paragraphs: Vec<Paragraph>,
+    width: usize,
+    most: usize,
+) -> (Vec<Row>, bool) {
+    let (mut rows, mut head) = (Vec::new(), Some(head));
+    for paragraph in paragraphs {
+        let first = [head.take().unwrap_or_else(|| indent.to_vec()), paragraph.head].concat();
+        let (more, cut) =
+            wrap(first, [indent, &paragraph.indent].concat(), &paragraph.pieces, width, most - rows.len());
+        rows.extend(more);
+        if cut {
+            return (rows, true);
+        }
+    }
+    (rows, false)
+}
+
+fn delivery_mark(delivery: Delivery) -> Option<String> {
+    Some(match delivery {
+        Delivery::Carried => "→".to_owned(),
+        Delivery::Stored { on: 0, .. } => "○".to_owned(),
+        Delivery::Stored { on, of } if on == of => "✓".to_owned(),
+        Delivery::Stored { on, of } => format!("✓{}/{}", on.min(99), of.min(99)),
+        _ => return None,
+    })
+}

@@ -1,0 +1,113 @@
+//! Turns the markup of a text into styled paragraphs.
+
+use std::ops::Range;
+
+use distchat_client::markup::{self, Block, BlockKind, SpanStyle};
+use distchat_node::mentioned;
+use ratatui::style::{Modifier, Style};
+use ratatui::text::Span;
+
+use crate::theme::Theme;
+use crate::wrap::{Piece, columns};
+
+/// Text that begins on a new row.
+#[derive(Default)]
+pub(super) struct Paragraph {
+    /// What stands before its first row, and before the others.
+    pub(super) head: Vec<Span<'static>>,
+    pub(super) indent: Vec<Span<'static>>,
+    pub(super) pieces: Vec<Piece>,
+}
+
+/// Returns the paragraphs of a text that follows `lead`: at least one. Mentions of `names` are highlighted.
+pub(super) fn paragraphs(lead: Vec<Piece>, text: &str, names: &[&str], theme: &Theme) -> Vec<Paragraph> {
+    let blocks = markup::parse(text).unwrap_or_else(|| vec![Block::plain(text)]);
+    let mut paragraphs: Vec<_> = blocks.iter().map(|block| paragraph(block, names, theme)).collect();
+    match paragraphs.first_mut() {
+        Some(first) if first.head.is_empty() || lead.is_empty() => _ = first.pieces.splice(..0, lead),
+        _ => paragraphs.insert(0, Paragraph { pieces: lead, ..Paragraph::default() }),
+    }
+    paragraphs
+}
+
+/// Returns a text in which these ranges stand out. They may overlap.
+pub(crate) fn highlighted(text: &str, mut ranges: Vec<Range<usize>>, style: Style, theme: &Theme) -> Vec<Piece> {
+    ranges.sort_by_key(|range| range.start);
+    let (mut pieces, mut at) = (Vec::new(), 0);
+    let part = |start: usize, end: usize| text.get(start..end).unwrap_or_default().to_owned();
+    for Range { start, end } in ranges {
+        pieces.extend([(part(at, start), style), (part(start.max(at), end), style.patch(theme.mention))]);
+        at = at.max(end);
+    }
+    pieces.push((part(at, text.len()), style));
+    pieces
+}
+
+fn paragraph(block: &Block, names: &[&str], theme: &Theme) -> Paragraph {
+    let mut paragraph = Paragraph::default();
+    let Paragraph { head, indent, pieces } = &mut paragraph;
+    head.extend(block.quoted.then(|| Span::styled("▎ ", theme.dim)));
+    head.extend((block.kind == BlockKind::Code).then(|| Span::styled("┆ ", theme.dim)));
+    indent.clone_from(head);
+    match block.kind {
+        BlockKind::Bullet | BlockKind::Number => {
+            let marker = if block.kind == BlockKind::Bullet { "•" } else { &block.label };
+            let marker = format!("{}{marker} ", "  ".repeat(block.depth));
+            indent.push(Span::raw(" ".repeat(columns(&marker))));
+            head.push(Span::raw(marker));
+        }
+        BlockKind::Code if !block.label.is_empty() => pieces.push((format!("{}\n", block.label), theme.dim)),
+        BlockKind::Code | BlockKind::Text => {}
+    }
+    let base = if block.kind == BlockKind::Code { theme.code } else { Style::new() };
+    // Many terminals cannot strike text, and none says so. Without its tildes, it would say the opposite.
+    let tilde = || ("~".to_owned(), theme.dim);
+    let mut is_struck = false;
+    for markup::Span { text, styles } in &block.spans {
+        if std::mem::replace(&mut is_struck, styles.contains(&SpanStyle::Strike)) != is_struck {
+            pieces.push(tilde());
+        }
+        let style = styles.iter().fold(base, |style, each| match each {
+            SpanStyle::Strike => style.add_modifier(Modifier::CROSSED_OUT),
+            SpanStyle::Bold => style.add_modifier(Modifier::BOLD),
+            SpanStyle::Italic => style.add_modifier(Modifier::ITALIC),
+            SpanStyle::Code => style.patch(theme.code),
+            // A click finds a link by exactly this style.
+            SpanStyle::Link => theme.link,
+        });
+        let tick =
+            (styles.contains(&SpanStyle::Code) && theme.code == Style::new()).then(|| ("`".to_owned(), theme.dim));
+        pieces.extend(tick.clone());
+        pieces.extend(highlighted(text, names.iter().flat_map(|name| mentioned(text, name)).collect(), style, theme));
+        pieces.extend(tick);
+    }
+    pieces.extend(is_struck.then(tilde));
+    paragraph
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::theme::Ground;
+
+    fn pieces(text: &str, ground: Ground) -> Vec<Piece> {
+        paragraphs(Vec::new(), text, &[], &Theme::new(ground)).remove(0).pieces
+    }
+
+    #[test]
+    fn struck_text_and_code_are_marked_without_styles() {
+        let shown =
+            |ground| pieces("~~not *now*~~ `ls` *ok*", ground).into_iter().map(|(text, _)| text).collect::<String>();
+        assert_eq!(shown(Ground::None), "~not now~ `ls` ok");
+        assert_eq!(shown(Ground::Dark), "~not now~ ls ok");
+    }
+
+    #[test]
+    fn markers_become_styles() {
+        for (text, style) in
+            [("*a*", Style::new().bold()), ("_a_", Style::new().italic()), ("~a~", Style::new().crossed_out())]
+        {
+            assert!(pieces(text, Ground::Dark).contains(&("a".to_owned(), style)), "{text}");
+        }
+    }
+}

@@ -1,0 +1,229 @@
+//! Who makes a request, and whether it comes from this page.
+
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+
+use axum::extract::{ConnectInfo, FromRequestParts, Request, State};
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use distchat_client::http::listener::Local;
+use distchat_client::rpc::{Problem, Room};
+use distchat_client::system::open_files;
+use distchat_node::{AuthorId, GuestId, RoomName};
+use tokio_util::sync::CancellationToken;
+
+use super::Web;
+use super::assets::ASSETS;
+use super::guests::Guest;
+use super::public_url::{PublicUrl, split_port};
+use super::saved::Credential;
+
+/// Set on every response that has none of its own.
+const HEADERS: [(&str, &str); 5] = [
+    (
+        "content-security-policy",
+        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob:; media-src 'self' blob:; \
+         connect-src 'self'; manifest-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+    ),
+    ("x-content-type-options", "nosniff"),
+    ("referrer-policy", "same-origin"),
+    ("cross-origin-resource-policy", "same-origin"),
+    ("cache-control", "no-store"),
+];
+
+/// Tells an open page whether the program still has its modules.
+const ASSETS_VERSION: HeaderName = HeaderName::from_static("distchat-assets");
+
+/// Whom a listener is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Audience {
+    Owner,
+    Guests,
+}
+
+impl Audience {
+    /// Returns how many connections a listener has at most. Further ones wait. The node keeps half of the files that may be open.
+    pub(super) fn places(self) -> usize {
+        let eighths = if self == Self::Guests { 3 } else { 1 };
+        usize::try_from(open_files::raise_limit() * eighths / 8).unwrap_or(usize::MAX)
+    }
+}
+
+/// How a request has come, as its `Host` says.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Route {
+    Direct,
+    Proxy,
+}
+
+/// The state of one listener's routes.
+#[derive(Clone)]
+pub(super) struct Site {
+    pub(super) web: Arc<Web>,
+    pub(super) audience: Audience,
+}
+
+impl Site {
+    /// Each listener knows only its own, so a proxy that points at the wrong one gets nothing.
+    fn public_url(&self) -> Option<&PublicUrl> {
+        match self.audience {
+            Audience::Owner => self.web.phones.url.as_ref(),
+            Audience::Guests => self.web.hosting.url.as_ref(),
+        }
+    }
+
+    /// Returns `None` for a request of another site, or to one.
+    fn route(&self, headers: &HeaderMap, local: SocketAddr) -> Option<Route> {
+        let host = text(headers, header::HOST)?;
+        let (route, own) = match self.public_url().filter(|url| url.is_host(host)) {
+            Some(url) => (Route::Proxy, url.to_string()),
+            None if is_own_host(host, self.audience, local) => (Route::Direct, format!("http://{host}")),
+            None => return None,
+        };
+        is_from(headers, &own).then_some(route)
+    }
+
+    /// Browsers send a cookie to all ports of a host, so each profile has names of its own.
+    fn cookie_name(&self) -> String {
+        format!("distchat-{:?}-{}", self.audience, self.web.node.author().short())
+    }
+
+    pub(super) fn logged_in(&self, secret: &Credential) -> Response {
+        // A guest keeps one for each room.
+        let room = self.web.guests().filter(|_| self.audience == Audience::Guests).map(|guests| guests.room.clone());
+        let suffix = room.map(|room| format!("-{:x}", BuildHasherDefault::<DefaultHasher>::new().hash_one(room)));
+        let name = self.cookie_name() + &suffix.unwrap_or_default();
+        let cookie = format!("{name}={}; Max-Age=31536000; Path=/; HttpOnly; SameSite=Strict", secret.expose());
+        (StatusCode::NO_CONTENT, [(header::SET_COOKIE, cookie)]).into_response()
+    }
+}
+
+#[derive(Clone)]
+pub(super) enum User {
+    Owner,
+    /// The owner, through the proxy. The token is cancelled when phones are signed out.
+    Phone(CancellationToken),
+    Guest(Arc<Guest>),
+}
+
+impl User {
+    pub(super) fn guest(&self) -> Option<&Guest> {
+        if let Self::Guest(guest) = self { Some(guest) } else { None }
+    }
+
+    /// Returns what is cancelled when this user's pages must close.
+    pub(super) fn dismissal(&self) -> CancellationToken {
+        match self {
+            Self::Owner => CancellationToken::new(),
+            Self::Phone(signed_out) => signed_out.clone(),
+            Self::Guest(guest) => guest.removed.clone(),
+        }
+    }
+
+    pub(super) fn audience(&self) -> Audience {
+        self.guest().map_or(Audience::Owner, |_| Audience::Guests)
+    }
+
+    pub(super) fn guest_id(&self) -> Option<GuestId> {
+        self.guest().map(|guest| guest.saved.id)
+    }
+
+    pub(super) fn author(&self, web: &Web) -> AuthorId {
+        self.guest().map_or(web.node.author(), |guest| guest.saved.author)
+    }
+
+    /// Returns the room that a route names. Calls are checked by their declarations.
+    pub(super) fn room(&self, web: &Web, name: &RoomName) -> Result<Room, Problem> {
+        if self.guest().is_none_or(|guest| guest.saved.room == *name) { Ok(web.room(name)) } else { Err(forbidden()) }
+    }
+}
+
+pub(super) fn forbidden() -> Problem {
+    Problem::new("forbidden", "guests cannot do that")
+}
+
+impl FromRequestParts<Site> for User {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, site: &Site) -> Result<Self, Problem> {
+        let name = site.cookie_name();
+        // Other programs on this host set cookies, too, and theirs may hold any bytes.
+        let headers = parts.headers.get_all(header::COOKIE).into_iter();
+        let cookies = headers.flat_map(|header| header.as_bytes().split(|byte| *byte == b';'));
+        let own = cookies
+            .filter_map(|cookie| Some(str::from_utf8(cookie).ok()?.trim().strip_prefix(&name)?.split_once('=')?.1));
+        let bearer = text(&parts.headers, header::AUTHORIZATION).and_then(|value| value.strip_prefix("Bearer "));
+        let (web, is_direct) = (&site.web, parts.extensions.get() == Some(&Route::Direct));
+        let user = own.chain(bearer).find_map(|secret| match site.audience {
+            Audience::Owner if is_direct => web.saved.read(|saved| saved.token.is(secret)).then_some(Self::Owner),
+            Audience::Owner => web.phones.with_cookie(&web.saved, secret).map(Self::Phone),
+            Audience::Guests => web.guests()?.with_cookie(secret).map(Self::Guest),
+        });
+        user.ok_or_else(|| Problem::new("unauthorized", "this browser is not signed in: reload the page"))
+    }
+}
+
+/// Refuses requests of other sites, and adds the [`HEADERS`].
+pub(super) async fn guard(
+    State(site): State<Site>,
+    ConnectInfo(Local(local)): ConnectInfo<Local>,
+    mut request: Request,
+    next: Next,
+) -> Response {
+    let route = site.route(request.headers(), local);
+    let mut response = if let Some(route) = route {
+        request.extensions_mut().insert(route);
+        next.run(request).await
+    } else {
+        let why = "this page answers only under the address that the program prints; \
+                   a proxy needs --public-url or --guest-public-url, and the port that belongs to it";
+        Problem::new("forbidden", why).into_response()
+    };
+    if let Some(cookie) = response.headers_mut().get_mut(header::SET_COOKIE).filter(|_| route == Some(Route::Proxy))
+        && let Ok(secure) = HeaderValue::from_bytes(&[cookie.as_bytes(), b"; Secure"].concat())
+    {
+        *cookie = secure;
+    }
+    response.headers_mut().extend(HeaderValue::from_str(&ASSETS.version).map(|version| (ASSETS_VERSION, version)));
+    with_headers(response)
+}
+
+/// The same as [`guard`], for a page on loopback that has no users and no proxy.
+pub(super) async fn guard_loopback(
+    ConnectInfo(Local(local)): ConnectInfo<Local>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let host = text(request.headers(), header::HOST).filter(|host| is_own_host(host, Audience::Owner, local));
+    let is_own = host.is_some_and(|host| is_from(request.headers(), &format!("http://{host}")));
+    with_headers(if is_own {
+        next.run(request).await
+    } else {
+        Problem::new("forbidden", "this page answers only under the address that the program prints").into_response()
+    })
+}
+
+fn is_from(headers: &HeaderMap, own: &str) -> bool {
+    headers.get(header::ORIGIN).is_none_or(|origin| origin.as_bytes() == own.as_bytes())
+}
+
+fn with_headers(mut response: Response) -> Response {
+    for (name, value) in HEADERS {
+        response.headers_mut().entry(HeaderName::from_static(name)).or_insert(HeaderValue::from_static(value));
+    }
+    response
+}
+
+/// A name is refused, because any site can make its own point here. The port may be that of a tunnel.
+fn is_own_host(host: &str, audience: Audience, local: SocketAddr) -> bool {
+    let (name, _) = split_port(host);
+    name.trim_matches(['[', ']']).parse::<IpAddr>() == Ok(local.ip().to_canonical())
+        || (audience == Audience::Owner && name == "localhost")
+}
+
+fn text(headers: &HeaderMap, name: HeaderName) -> Option<&str> {
+    headers.get(name)?.to_str().ok()
+}

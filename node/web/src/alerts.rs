@@ -1,0 +1,119 @@
+//! What the owner should know or decide: the node's alerts, requests and invitations.
+
+use distchat_client::private::report::{moved_on, nick};
+use distchat_client::private::{self, via};
+use distchat_client::question::alert;
+use distchat_client::rpc::{Client, Problem, operations};
+use distchat_client::{clock, report};
+use distchat_node::{AuthorId, Key, MessageId, Page, RoomName};
+use serde::Serialize;
+
+use super::calls::Caller;
+use super::lines::escaped;
+
+/// How many lines that are dated in the future are counted.
+const FUTURE: usize = 200;
+
+#[derive(Serialize)]
+pub(super) struct Alert {
+    room: Option<RoomName>,
+    title: &'static str,
+    summary: String,
+    text: Vec<String>,
+    /// Each label with the line that a user would type for it.
+    answers: Vec<(String, String)>,
+    is_new: bool,
+}
+
+/// A request for a conversation, or an invitation in one.
+#[derive(Serialize)]
+pub(super) struct Waiting {
+    room: RoomName,
+    author: AuthorId,
+    /// The private room of an invitation.
+    label: Option<String>,
+    /// Who has moved on, if that room is a successor.
+    moved: Option<String>,
+    /// Selects an invitation for `/accept` and `/decline`.
+    id: Option<String>,
+    /// The name under which a request comes, if another contact has it.
+    namesake: Option<String>,
+    /// The relay that an invitation names.
+    relay: Option<String>,
+    /// Whether it is to a team.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    team: bool,
+}
+
+operations! {
+    impl Caller, without stubs;
+
+    #[operation("alerts", Read, page = Owner)]
+    fn alerts(&self, room: Option<RoomName>) -> Vec<Alert> {
+        let shown = |alert::Alert { room, title, summary, text, answers, is_new, .. }| {
+            let answers = answers.into_iter().map(|(label, line)| (escaped(&label), line)).collect();
+            Alert { room, title, summary: escaped(&summary), text: text.lines().map(escaped).collect(), answers, is_new }
+        };
+        let mut alerts = alert::all(&self.web.node, room.as_ref()).await;
+        if let Some(room) = &room {
+            alerts.extend(relay_trouble(&self.web.node, room).await);
+            alerts.extend(future(&self.web.node, room).await);
+        }
+        let outdated = outdated(self).await;
+        Ok(alerts.into_iter().map(shown).chain(outdated).collect())
+    }
+
+    #[operation("inbox", Read, page = Owner)]
+    fn inbox(&self) -> Vec<Waiting> {
+        let (node, mut waiting) = (&self.web.node, Vec::new());
+        let moves = node.moves().await.unwrap_or_default();
+        for invitation in node.invitations().await? {
+            let moved = moves.iter().find(|moved| moved.invitation == Some(invitation.key));
+            let (label, moved) = (Some(escaped(&invitation.label)), moved.map(|moved| escaped(&moved_on(moved))));
+            let (room, author, id) = (invitation.via, invitation.from.author, Some(invitation.key.id.to_string()));
+            let relay = invitation.relay.as_deref().map(escaped);
+            waiting.push(Waiting { room, author, label, moved, id, namesake: None, relay, team: invitation.is_team });
+        }
+        for contact in private::requests(node).await? {
+            let namesake = (!contact.namesakes.is_empty()).then(|| nick(&contact).to_owned());
+            let (room, author) = (contact.room, contact.author);
+            waiting.push(Waiting { room, author, label: None, moved: None, id: None, namesake, relay: None, team: false });
+        }
+        Ok(waiting)
+    }
+}
+
+async fn outdated(caller: &Caller) -> Option<Alert> {
+    let service = caller.service().ok()?;
+    let stop = if service.is_background() { "Choose Quit in Settings" } else { "Press Ctrl-C in its terminal" };
+    service.is_outdated().await.then(|| Alert {
+        room: None,
+        title: "update",
+        summary: format!(
+            "DistributedChat was updated or moved, but the old version still runs. {stop}, and open it again."
+        ),
+        text: vec!["Closing this page does not end the old version. Your messages and settings stay.".to_owned()],
+        answers: Vec::new(),
+        is_new: false,
+    })
+}
+
+/// The terminal has this and [`future`] in its status lines.
+async fn relay_trouble(node: &Client, room: &RoomName) -> Option<alert::Alert> {
+    let relay = node.relays().await.ok()?.into_iter().find(|relay| relay.room == *room)?;
+    let summary = match &relay.problem {
+        Some(_) if via::mailbox::is_connected(&relay) => "has a problem with its relay",
+        Some(_) => "cannot reach its relay, so people on other networks may not get your messages yet",
+        None => relay.clock_offset_ms.map(|_| "has a relay whose clock differs from this computer's")?,
+    };
+    Some(alert::Alert::notice(alert::RELAY, room, format!("{room} {summary}"), via::report::state(&relay)))
+}
+
+async fn future(node: &Client, room: &RoomName) -> Option<alert::Alert> {
+    let horizon = Key { time: node.room_info(room)?.horizon, id: MessageId([u8::MAX; 32]) };
+    let lines = node.room(room)?.lines(Page::After(horizon, FUTURE)).await.ok()?;
+    let summary = report::future(lines.iter().filter(|line| line.future && !line.muted), 0, clock::now_millis())?;
+    let why = "The sender's clock or this computer's is wrong, or was. Check the date and time on both. \
+               Each message appears when this computer's clock reaches its time.";
+    Some(alert::Alert::notice("clocks", room, summary, why.to_owned()))
+}

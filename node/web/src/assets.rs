@@ -1,0 +1,251 @@
+//! The page's own files, compressed and cached. They contain no data, so they need no login.
+//!
+//! `index.html` names the others under `assets/VERSION/`, where a browser keeps them for good.
+
+use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::io::Write;
+use std::sync::LazyLock;
+
+use axum::body::Bytes;
+use axum::http::{HeaderMap, StatusCode, Uri, header};
+use axum::response::{IntoResponse, Response};
+use flate2::{Compression, write::GzEncoder};
+
+macro_rules! sources {
+    ($($name:literal,)+) => { &[$(($name, include_bytes!(concat!("../page/", $name)))),+] };
+}
+
+type Sources = &'static [(&'static str, &'static [u8])];
+
+/// The style sheets are served as one, `style.css`, in this order.
+pub(super) const SOURCES: Sources = sources![
+    "base.css",
+    "dialogs.css",
+    "frame.css",
+    "typing.css",
+    "composer/completion.css",
+    "composer/composer.css",
+    "composer/picker.css",
+    "files/files.css",
+    "panels/network.css",
+    "panels/remote.css",
+    "teams/teams.css",
+    "panels/welcome.css",
+    "transcript/markup.css",
+    "transcript/transcript.css",
+    "lists/lists.css",
+    "attention/inbox.js",
+    "attention/notifier.js",
+    "attention/notify.js",
+    "attention/positions.js",
+    "back.js",
+    "chat.js",
+    "composer/completion.js",
+    "composer/commands.js",
+    "composer/composer.js",
+    "composer/drafts.js",
+    "composer/outbox.js",
+    "composer/picker.js",
+    "composer/reply.js",
+    "composer/vocabulary.js",
+    "connection.js",
+    "controls.js",
+    "dialogs.js",
+    "dom.js",
+    "files/file.js",
+    "files/media.js",
+    "files/preview.js",
+    "files/recorder.js",
+    "files/send.js",
+    "files/uploads.js",
+    "files/viewer.js",
+    "icon.svg",
+    "index.html",
+    "install/app.webmanifest",
+    "install/icon-180.png",
+    "install/icon-192.png",
+    "install/icon-512.png",
+    "install/sign-in.js",
+    "links.js",
+    "lists/hits.js",
+    "lists/inbox.js",
+    "lists/panel.js",
+    "lists/room.js",
+    "lists/search.js",
+    "lists/thread.js",
+    "login.js",
+    "main.js",
+    "menu.js",
+    "panels/account.js",
+    "panels/alerts.js",
+    "panels/desktop.js",
+    "panels/devices.js",
+    "panels/drawers.js",
+    "panels/guests.js",
+    "panels/header.js",
+    "panels/hint.js",
+    "panels/hooks.js",
+    "panels/join.js",
+    "panels/moderation.js",
+    "panels/own-name.js",
+    "panels/network.js",
+    "panels/phone.js",
+    "panels/room-menu.js",
+    "panels/settings.js",
+    "panels/sidebar.js",
+    "panels/switcher.js",
+    "sender.js",
+    "people/invite.js",
+    "people/known.js",
+    "people/members.js",
+    "people/person.js",
+    "people/waiting.js",
+    "teams/banners.js",
+    "teams/command-dialog.js",
+    "teams/dialog.js",
+    "teams/fields.js",
+    "teams/invitations.js",
+    "teams/list.js",
+    "teams/members.js",
+    "teams/rooms.js",
+    "teams/settings.js",
+    "teams/start.js",
+    "theme.js",
+    "transcript/folding.js",
+    "transcript/line.js",
+    "transcript/markup.js",
+    "transcript/reactions.js",
+    "transcript/reactors.js",
+    "transcript/selection.js",
+    "transcript/toolbar.js",
+    "transcript/transcript.js",
+    "transcript/viewport.js",
+    "typing.js",
+    "update.js",
+    "words.js",
+];
+
+pub(super) const LAB_SOURCES: Sources = sources![
+    "base.css",
+    "dom.js",
+    "icon.svg",
+    "theme.js",
+    "lab/index.html",
+    "lab/inspector.js",
+    "lab/lab.css",
+    "lab/main.js",
+    "lab/panels.js",
+    "lab/player.js",
+    "lab/stage.js",
+];
+
+struct Asset {
+    plain: Bytes,
+    gzip: Option<Bytes>,
+}
+
+pub(super) struct Assets {
+    /// A hash of all sources.
+    pub(super) version: String,
+    by_name: BTreeMap<&'static str, Asset>,
+}
+
+/// The first use compresses them, and so blocks.
+pub(super) static ASSETS: LazyLock<Assets> = LazyLock::new(|| bundle(SOURCES, ""));
+pub(super) static LAB_ASSETS: LazyLock<Assets> = LazyLock::new(|| bundle(LAB_SOURCES, "lab/"));
+
+/// `folder` has the page's `index.html` and `main.js`.
+fn bundle(sources: Sources, folder: &str) -> Assets {
+    let mut hasher = DefaultHasher::new();
+    sources.hash(&mut hasher);
+    let version = format!("{:016x}", hasher.finish());
+    let mut contents = BTreeMap::<_, Vec<u8>>::new();
+    for (name, bytes) in sources {
+        contents.entry(if name.ends_with(".css") { "style.css" } else { name }).or_default().extend(*bytes);
+    }
+    // Without preloads, each level of imports waits for the one before.
+    let preload = |name: &String| format!(r#"<link rel="modulepreload" href="{{assets}}/{name}">"#);
+    let main = format!("{folder}main.js");
+    let first = imported_by(sources, &main);
+    let preloads: String = first.iter().map(preload).collect();
+    let is_lazy = |name: &&str| name.ends_with(".js") && *name != main && !first.iter().any(|each| each == name);
+    let lazy: Vec<&str> = contents.keys().copied().filter(is_lazy).collect();
+    let index = text_of(sources, &format!("{folder}index.html"))
+        .replace("{preloads}", &preloads)
+        .replace("{lazy}", &lazy.join(" "))
+        .replace("{assets}", &format!("assets/{version}"));
+    contents.insert("index.html", index.into());
+    let asset = |plain: Vec<u8>| Asset { gzip: compress(&plain).map(Bytes::from), plain: plain.into() };
+    Assets { version, by_name: contents.into_iter().map(|(name, plain)| (name, asset(plain))).collect() }
+}
+
+fn text_of(sources: Sources, name: &str) -> &'static str {
+    sources.iter().find(|(each, _)| *each == name).and_then(|(_, bytes)| str::from_utf8(bytes).ok()).unwrap_or_default()
+}
+
+/// Returns the modules that one needs before it runs. What it loads with `import()` is not among them.
+fn imported_by(sources: Sources, entry: &str) -> Vec<String> {
+    let mut modules = vec![entry.to_owned()];
+    let mut done = 0;
+    while let Some(module) = modules.get(done).cloned() {
+        for path in
+            text_of(sources, &module).lines().filter_map(|line| line.strip_suffix("\";")?.split_once(" from \""))
+        {
+            let mut parts: Vec<&str> = module.split('/').collect();
+            parts.pop();
+            for part in path.1.split('/').filter(|part| *part != ".") {
+                match part {
+                    ".." => parts.truncate(parts.len().saturating_sub(1)),
+                    name => parts.push(name),
+                }
+            }
+            modules.extend(Some(parts.join("/")).filter(|name| !modules.contains(name)));
+        }
+        done += 1;
+    }
+    modules.split_off(1)
+}
+
+fn compress(plain: &[u8]) -> Option<Vec<u8>> {
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
+    encoder.write_all(plain).and(encoder.finish()).ok().filter(|gzip| gzip.len() < plain.len())
+}
+
+pub(super) async fn serve(uri: Uri, request: HeaderMap) -> Response {
+    ASSETS.serve(&uri, &request)
+}
+
+impl Assets {
+    pub(super) fn serve(&self, uri: &Uri, request: &HeaderMap) -> Response {
+        let path = uri.path().trim_start_matches('/');
+        let versioned =
+            path.strip_prefix("assets/").and_then(|rest| rest.strip_prefix(&self.version)?.strip_prefix('/'));
+        let name = versioned.unwrap_or(if path.is_empty() { "index.html" } else { path });
+        let Some(asset) = self.by_name.get(name) else { return StatusCode::NOT_FOUND.into_response() };
+        let media_type = match name.rsplit('.').next() {
+            Some("html") => "text/html; charset=utf-8",
+            Some("css") => "text/css; charset=utf-8",
+            Some("png") => "image/png",
+            Some("webmanifest") => "application/manifest+json",
+            Some("svg") => "image/svg+xml",
+            _ => "text/javascript; charset=utf-8",
+        };
+        // The URL of the page itself may have a token in it.
+        let lifetime = if versioned.is_some() { "max-age=31536000, immutable" } else { "no-store" };
+        let headers =
+            [(header::CONTENT_TYPE, media_type), (header::CACHE_CONTROL, lifetime), (header::VARY, "accept-encoding")];
+        match asset.gzip.clone().filter(|_| accepts_gzip(request)) {
+            Some(gzip) => (headers, [(header::CONTENT_ENCODING, "gzip")], gzip).into_response(),
+            None => (headers, asset.plain.clone()).into_response(),
+        }
+    }
+}
+
+fn accepts_gzip(request: &HeaderMap) -> bool {
+    let codings = request.get(header::ACCEPT_ENCODING).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let weighted = codings.split(',').map(|coding| coding.split_once(';').unwrap_or((coding, "")));
+    weighted.filter(|(name, _)| name.trim() == "gzip").any(|(_, weight)| {
+        weight.trim().strip_prefix("q=").is_none_or(|weight| weight.parse::<f32>().is_ok_and(|weight| weight > 0.0))
+    })
+}

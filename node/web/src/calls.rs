@@ -1,0 +1,79 @@
+//! The calls of a page. Each names an operation of the page, or one of the node that is declared as open to the page.
+
+use std::sync::Arc;
+
+use distchat_client::rpc::{self, Operation, PageAccess, Problem, verb_of};
+use distchat_node::RoomName;
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::access::{User, forbidden};
+use super::lines::HexKey;
+use super::{Web, alerts, compat, completion, guests, lines, network, presence, remote, sidebar, submit, welcome};
+
+pub(super) const TABLES: &[&[Operation<Caller>]] = &[
+    lines::OPERATIONS,
+    submit::OPERATIONS,
+    sidebar::OPERATIONS,
+    alerts::OPERATIONS,
+    network::OPERATIONS,
+    welcome::OPERATIONS,
+    guests::OPERATIONS,
+    remote::HOSTING,
+    remote::PHONES,
+    remote::DEVICES,
+    guests::MODERATION,
+    guests::SEARCH,
+    presence::OPERATIONS,
+    completion::OPERATIONS,
+    super::teams::OPERATIONS,
+    super::lists::OPERATIONS,
+    super::desktop::OPERATIONS,
+    compat::OPERATIONS,
+];
+
+/// The fields in which the page sends a [`HexKey`].
+const KEY_FIELDS: [&str; 5] = ["key", "to", "before", "after", "up_to"];
+
+/// A logged-in page.
+pub(super) struct Caller {
+    pub(super) web: Arc<Web>,
+    pub(super) user: User,
+}
+
+impl Caller {
+    /// Returns the result as JSON.
+    pub(super) async fn perform(&self, mut request: Value) -> Result<String, Problem> {
+        self.user.guest().map_or(Ok(()), |guest| guest.admit_call())?;
+        decode_keys(&mut request);
+        if let Some(operation) = Operation::find(TABLES, verb_of(&request)) {
+            self.authorize(operation.page, &request)?;
+            return operation.call(&request)?.perform(self).await;
+        }
+        let operation = Operation::find(rpc::TABLES, verb_of(&request));
+        let operation = operation.ok_or_else(|| Problem::unknown_verb(verb_of(&request)))?;
+        self.authorize(operation.page, &request)?;
+        operation.call(&request)?;
+        self.web.node.forward(operation.effect, &request).await
+    }
+
+    fn authorize(&self, access: PageAccess, request: &Value) -> Result<(), Problem> {
+        let room = request.get("room").and_then(|room| RoomName::deserialize(room).ok());
+        match (access, self.user.guest()) {
+            (PageAccess::Nobody, _) => Err(Problem::new("forbidden", "the page cannot do that")),
+            (_, None) => Ok(()),
+            (PageAccess::Guests, Some(guest)) if room.as_ref() == Some(&guest.saved.room) => Ok(()),
+            (_, Some(_)) => Err(forbidden()),
+        }
+    }
+}
+
+/// Gives the keys in a request the form that operations and posts have for them.
+fn decode_keys(request: &mut Value) {
+    for (name, value) in request.as_object_mut().into_iter().flatten() {
+        match HexKey::deserialize(&*value) {
+            Ok(HexKey(key)) if KEY_FIELDS.contains(&&**name) => *value = serde_json::json!(key),
+            _ => decode_keys(value),
+        }
+    }
+}

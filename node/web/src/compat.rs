@@ -1,0 +1,88 @@
+//! The calls that only a page of the 0.5 preview makes. It may still be open, or have left posts in the browser.
+
+use distchat_client::execute::Context;
+use distchat_client::rpc::{Problem, operations};
+use distchat_client::slash::{self, Command, Typed};
+use distchat_node::{Delivery, Key, Page, Post, RoomName};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::calls::Caller;
+use super::lines::{HexKey, Line, PAGE};
+use super::submit::{Output, read};
+
+/// How many lines are searched for a post that may have been stored already.
+const LOOK_BACK: usize = 5_000;
+
+/// Held during a post: the first attempt may still be on its way to the disk when the second is looked for.
+static POSTING: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "kebab-case")]
+pub(super) enum Draft {
+    Text { text: String, to: Option<Key> },
+    Action { text: String },
+    React { text: String, to: Key },
+    Edit { text: String, to: Key },
+    Delete { to: Key },
+}
+
+operations! {
+    impl Caller, without stubs;
+
+    /// `again` is given if the first attempt may have been stored: the newest key that the page knew then.
+    #[operation("post", Once, page = Guests)]
+    fn post_draft(&self, room: RoomName, draft: Draft, again: Option<HexKey>) -> Option<HexKey> {
+        let post = slash::with_emoji(match draft {
+            Draft::Text { text, to: None } => Post::Text { text },
+            Draft::Text { text, to: Some(to) } => Post::Reply { to, text },
+            Draft::Action { text } => Post::Action { text },
+            Draft::React { text, to } => Post::Reaction { to, emoji: text },
+            Draft::Edit { text, to } => Post::Edit { to, text },
+            Draft::Delete { to } => Post::Retraction { to },
+        });
+        let _turn = POSTING.lock().await;
+        if let (Some(since), Post::Text { text } | Post::Reply { text, .. } | Post::Action { text }) = (again, &post) {
+            let lines = self.web.room(&room).lines(Page::After(since.0, LOOK_BACK)).await?;
+            let author = self.user.author(&self.web);
+            if let Some(stored) = lines.iter().find(|line| line.author == author && line.body.text() == text) {
+                return Ok(Some(HexKey(stored.key)));
+            }
+        }
+        if let Some(guest) = self.user.guest() {
+            guest.admit_post()?;
+            return Ok(Some(HexKey(self.web.room(&room).post_as(guest.saved.id, post, None).await?)));
+        }
+        let context = Context { asks: false, ..self.context(Some(room)) };
+        Ok(self.run(context, Command::Post(post), None).await?.posted)
+    }
+
+    #[operation("command", Once, page = Owner)]
+    fn command(&self, room: Option<RoomName>, line: String) -> Output {
+        if matches!(slash::read_typed(line.clone()), Typed::Text(_) | Typed::Nothing) {
+            return Err(Problem::new("usage", "the page has no such command"));
+        }
+        self.run(Context { asks: false, ..self.context(room) }, read(line)?, None).await
+    }
+
+    #[operation("cancel", Idempotent, page = Owner)]
+    fn cancel(&self, room: RoomName, key: Key) {
+        self.web.node.cancel_fetch(room, key).await
+    }
+
+    #[operation("receipts", Read, page = Owner)]
+    fn receipts(&self, room: RoomName, keys: Vec<HexKey>) -> Vec<Value> {
+        let receipt = |line: Line| match line.delivery? {
+            Delivery::Stored { on, of } => Some(json!({"key": line.excerpt.key, "on": on, "of": of, "carried": false})),
+            Delivery::Carried => Some(json!({"key": line.excerpt.key, "on": 0, "of": 0, "carried": true})),
+            _ => None,
+        };
+        Ok(self.refresh(room, keys).await?.into_iter().filter_map(receipt).collect())
+    }
+
+    #[operation("unread", Read, page = Owner)]
+    fn unread(&self, room: RoomName, after: Option<Key>) -> Vec<Line> {
+        let lines = self.web.room(&room).lines(Page::After(after.unwrap_or(Key::MIN), PAGE)).await?;
+        Ok(lines.iter().filter(|line| !line.own && !line.future).map(|line| Line::new(line, self.user.audience())).collect())
+    }
+}

@@ -1,0 +1,55 @@
+//! What the page's input completes to: the commands and emoji of the other front ends.
+
+use distchat_client::emoji::{GROUPS, of};
+use distchat_client::rpc::{Problem, operations};
+use distchat_client::slash::{self, COMMANDS, Slash};
+use distchat_node::RoomName;
+use serde::Serialize;
+
+use super::calls::Caller;
+use super::submit::{check_for_guest, read};
+
+#[derive(Serialize)]
+pub(super) struct CommandHelp {
+    usage: &'static str,
+    help: &'static str,
+}
+
+#[derive(Serialize)]
+pub(super) struct EmojiGroup {
+    title: &'static str,
+    /// Each with its description and its short names.
+    emoji: Vec<(&'static str, &'static str, Vec<&'static str>)>,
+}
+
+/// Whether the page would take the command. That is found out by parsing it, so that no second list can differ from the checks.
+fn is_offered(command: &Slash, is_guest: bool) -> bool {
+    let examples = [command.name().to_owned(), format!("{} 1", command.name())];
+    match examples.into_iter().find(|line| slash::read(line.clone()).command().is_ok()) {
+        Some(line) => read(line).is_ok_and(|command| !is_guest || check_for_guest(&command).is_ok()),
+        None => !is_guest,
+    }
+}
+
+operations! {
+    impl Caller, without stubs;
+
+    /// Returns the commands that this user can type. The room only shows that a guest may ask.
+    #[operation("commands", Read, page = Guests)]
+    fn commands(&self, room: Option<RoomName>) -> Vec<CommandHelp> {
+        let _ = room;
+        let offered = COMMANDS.iter().filter(|command| is_offered(command, self.user.guest().is_some()));
+        Ok(offered.map(|command| CommandHelp { usage: command.usage, help: command.help }).collect())
+    }
+
+    /// Returns all emoji that have a short name, in the order of a keyboard.
+    #[operation("emoji", Read, page = Guests)]
+    fn emoji(&self, room: Option<RoomName>) -> Vec<EmojiGroup> {
+        let _ = room;
+        let group = |(title, group)| {
+            let emoji = of(group).map(|it| (it.as_str(), it.name(), it.shortcodes().collect()));
+            EmojiGroup { title, emoji: emoji.collect() }
+        };
+        Ok(Vec::from(GROUPS.map(group)))
+    }
+}

@@ -1,0 +1,86 @@
+//! What a user without a terminal needs: signing in from the icon, starting at login, and quitting.
+
+pub(super) mod tickets;
+
+use distchat_client::rpc::{Problem, operations};
+use distchat_client::service::Service;
+use distchat_node::{Delivery, Page, RoomName};
+use serde::Serialize;
+
+use super::access::User;
+use super::calls::Caller;
+use super::lines::escaped;
+
+/// How many of a room's newest lines are searched for undelivered ones.
+const RECENT: usize = 200;
+
+#[derive(Serialize)]
+pub(super) struct Desktop {
+    /// `None` if the system does not tell. `problem` then says why.
+    starts_at_login: Option<bool>,
+    problem: Option<String>,
+    can_quit: bool,
+}
+
+impl Caller {
+    /// A phone gets none, because it could not start the program again.
+    pub(super) fn service(&self) -> Result<&Service, Problem> {
+        if !matches!(self.user, User::Owner) {
+            return Err(Problem::new("forbidden", "do that on the computer that runs DistributedChat"));
+        }
+        self.web.service.as_ref().ok_or_else(|| Problem::new("usage", "this needs a profile: start without --memory"))
+    }
+
+    async fn has_undelivered(&self, room: &RoomName) -> Result<bool, Problem> {
+        let room = self.web.room(room);
+        // This wakes no room, but also counts changes of name, and what a relay has.
+        if room.delivered().await? {
+            return Ok(false);
+        }
+        let own = room.lines(Page::Newest(RECENT)).await?.iter().filter(|line| line.own).map(|line| line.key).collect();
+        let lines = room.lines(Page::These(own)).await?;
+        Ok(lines.iter().any(|line| matches!(line.delivery, Some(Delivery::Stored { on: 0, .. }))))
+    }
+}
+
+operations! {
+    impl Caller, without stubs;
+
+    /// Returns nothing if this page has no such settings.
+    #[operation("desktop", Read, page = Owner)]
+    fn desktop(&self) -> Option<Desktop> {
+        let Ok(service) = self.service() else { return Ok(None) };
+        let (starts_at_login, problem) = match service.status().await {
+            Ok(status) => (Some(status.starts_at_login), status.problem),
+            Err(problem) => (None, Some(problem.message)),
+        };
+        Ok(Some(Desktop { starts_at_login, problem: problem.as_deref().map(escaped), can_quit: service.is_background() }))
+    }
+
+    #[operation("start-at-login", Idempotent, page = Owner)]
+    fn start_at_login(&self, on: bool) {
+        self.service()?.set_at_login(on).await
+    }
+
+    /// Returns the rooms with messages of the user that are only on this computer.
+    #[operation("undelivered-rooms", Read, page = Owner)]
+    fn undelivered_rooms(&self) -> Vec<RoomName> {
+        let mut rooms = Vec::new();
+        for room in self.web.node.rooms() {
+            // A room that has failed delivers nothing, whether the user quits or not.
+            if self.has_undelivered(&room.name).await.unwrap_or(false) {
+                rooms.push(room.name);
+            }
+        }
+        Ok(rooms)
+    }
+
+    #[operation("quit", Idempotent, page = Owner)]
+    fn quit(&self) {
+        let service = self.service()?;
+        if !service.is_background() {
+            return Err(Problem::new("usage", "DistributedChat was started in a terminal: press Ctrl-C there"));
+        }
+        service.quit().await
+    }
+}

@@ -1,0 +1,43 @@
+//! A ticket signs in one browser, once. It stands in for the token on the browser's command line, which other users can see.
+
+use std::collections::VecDeque;
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+
+use axum::extract::State;
+use distchat_client::rpc::Problem;
+
+use crate::access::{Site, User};
+use crate::lock;
+use crate::saved::Credential;
+
+/// More than one, because a double click on the icon asks twice.
+const KEPT: usize = 8;
+const LIFETIME: Duration = Duration::from_secs(600);
+
+#[derive(Default)]
+pub(crate) struct Tickets(Mutex<VecDeque<(Credential, Instant)>>);
+
+impl Tickets {
+    pub(crate) fn issue(&self) -> Credential {
+        let (ticket, mut open) = (Credential::random(), lock(&self.0));
+        open.push_front((ticket.clone(), Instant::now()));
+        open.truncate(KEPT);
+        ticket
+    }
+
+    /// Uses up a ticket, and returns whether it was valid.
+    pub(crate) fn redeem(&self, given: &str) -> bool {
+        let mut open = lock(&self.0);
+        let at = open.iter().position(|(ticket, _)| ticket.is(given));
+        at.and_then(|at| open.remove(at)).is_some_and(|(_, issued)| issued.elapsed() < LIFETIME)
+    }
+}
+
+/// Answers `distchat open`.
+pub(crate) async fn serve(State(site): State<Site>, user: User) -> Result<String, Problem> {
+    match user {
+        User::Owner => Ok(site.web.tickets.issue().expose().to_owned()),
+        User::Phone(_) | User::Guest(_) => Err(Problem::new("forbidden", "tickets are only for this computer")),
+    }
+}

@@ -1,0 +1,130 @@
+//! Downloads, whole or in ranges. A browser shows only raster images, audio and video, as their own first bytes prove;
+//! all else it saves.
+
+use std::ops::Range;
+
+use axum::body::Body;
+use axum::extract::{Query, State};
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use distchat_client::rpc::{Problem, Room};
+use distchat_node::{FileError, FileState, Key, RoomName};
+use futures::stream;
+use serde::Deserialize;
+
+use crate::access::{Site, User};
+use crate::lines::HexKey;
+
+#[derive(Deserialize)]
+pub(crate) struct Wanted {
+    room: RoomName,
+    key: HexKey,
+    /// Set by a player. It would guess the type of any answer, and follow a playlist, so it gets only proven media.
+    #[serde(default)]
+    play: bool,
+}
+
+pub(crate) async fn download(
+    State(site): State<Site>,
+    user: User,
+    Query(Wanted { room, key, play }): Query<Wanted>,
+    request: HeaderMap,
+) -> Result<Response, Problem> {
+    let room = user.room(&site.web, &room)?;
+    let status = room.files_among(vec![key.0]).await?.pop().ok_or(FileError::Unknown)?;
+    if status.state != FileState::Held {
+        return Err(FileError::NotHeld.into());
+    }
+    let (size, first) = (status.file.size, room.read_file(key.0, 0).await?.0);
+    let (media_type, how) = match (raster_type(&first), playable_type(&first)) {
+        (_, None) if play => {
+            return Ok((StatusCode::UNSUPPORTED_MEDIA_TYPE, "this file is neither audio nor video").into_response());
+        }
+        (Some(image), _) => (image, "inline"),
+        (_, Some(playable)) => (playable, if play { "inline" } else { "attachment" }),
+        (None, None) => ("application/octet-stream", "attachment"),
+    };
+    // The content of a message never changes.
+    let tag = format!("\"{}\"", String::from(key));
+    let asked = request.get(header::RANGE).filter(|_| request.get(header::IF_RANGE).is_none_or(|known| *known == tag));
+    let part = asked.and_then(|asked| byte_range(asked.to_str().ok()?, size));
+    if part.as_ref().is_some_and(Range::is_empty) {
+        let whole = [(header::CONTENT_RANGE, format!("bytes */{size}"))];
+        return Ok((StatusCode::RANGE_NOT_SATISFIABLE, whole).into_response());
+    }
+    let code = if part.is_some() { StatusCode::PARTIAL_CONTENT } else { StatusCode::OK };
+    let place =
+        part.as_ref().map(|part| [(header::CONTENT_RANGE, format!("bytes {}-{}/{size}", part.start, part.end - 1))]);
+    let range = part.unwrap_or(0..size);
+    let name: String = status.file.name.bytes().map(|byte| format!("%{byte:02X}")).collect();
+    let caching =
+        if site.web.hub.settings().lifetime(room.name()).is_some() { "no-store" } else { "private, max-age=600" };
+    let headers = [
+        (header::CONTENT_TYPE, media_type.to_owned()),
+        (header::CONTENT_LENGTH, (range.end - range.start).to_string()),
+        (header::CONTENT_DISPOSITION, format!("{how}; filename*=UTF-8''{name}")),
+        (header::CONTENT_SECURITY_POLICY, "sandbox; default-src 'none'; style-src 'unsafe-inline'".to_owned()),
+        (header::CACHE_CONTROL, caching.to_owned()),
+        (header::ACCEPT_RANGES, "bytes".to_owned()),
+        (header::ETAG, tag),
+    ];
+    Ok((code, place, headers, content(room, key.0, range, first)).into_response())
+}
+
+/// Streams a range of a file, whose first bytes have been read already.
+fn content(room: Room, key: Key, range: Range<u64>, first: Vec<u8>) -> Body {
+    let known = (range.start == 0).then_some(first);
+    Body::from_stream(stream::try_unfold((room, range, known), move |(room, left, known)| async move {
+        let mut bytes = match known {
+            _ if left.is_empty() => Vec::new(),
+            Some(bytes) => bytes,
+            None => room.read_file(key, left.start).await?.0,
+        };
+        bytes.truncate(usize::try_from(left.end - left.start).unwrap_or(usize::MAX));
+        let left = left.start + bytes.len() as u64..left.end;
+        Ok::<_, Problem>((!bytes.is_empty()).then_some((bytes, (room, left, None))))
+    }))
+}
+
+/// Reads a `Range` header. The range is empty if the file has none of it. Several ranges and malformed ones are
+/// ignored, as RFC 9110 allows.
+fn byte_range(header: &str, size: u64) -> Option<Range<u64>> {
+    match header.strip_prefix("bytes=")?.trim().split_once('-')? {
+        ("", suffix) => Some(size.saturating_sub(suffix.parse().ok()?)..size),
+        (first, "") => Some(first.parse().ok()?..size),
+        (first, last) => {
+            let (first, last): (u64, u64) = (first.parse().ok()?, last.parse().ok()?);
+            (first <= last).then(|| first..size.min(last.saturating_add(1)))
+        }
+    }
+}
+
+fn raster_type(start: &[u8]) -> Option<&'static str> {
+    match start {
+        [0x89, b'P', b'N', b'G', ..] => Some("image/png"),
+        [0xff, 0xd8, 0xff, ..] => Some("image/jpeg"),
+        [b'G', b'I', b'F', b'8', ..] => Some("image/gif"),
+        [b'R', b'I', b'F', b'F', _, _, _, _, b'W', b'E', b'B', b'P', ..] => Some("image/webp"),
+        _ => None,
+    }
+}
+
+fn playable_type(start: &[u8]) -> Option<&'static str> {
+    match start {
+        [b'I', b'D', b'3', 2..=4, ..] | [0xff, 0xe2 | 0xe3 | 0xf2 | 0xf3 | 0xfa | 0xfb, ..] => Some("audio/mpeg"),
+        [0xff, 0xf1 | 0xf9, ..] => Some("audio/aac"),
+        [b'f', b'L', b'a', b'C', ..] => Some("audio/flac"),
+        [b'O', b'g', b'g', b'S', 0, ..] => Some("audio/ogg"),
+        [b'R', b'I', b'F', b'F', _, _, _, _, b'W', b'A', b'V', b'E', ..] => Some("audio/wav"),
+        [0x1a, 0x45, 0xdf, 0xa3, ..] => Some("video/webm"),
+        // The zeros are the start of a small length, so no text looks like this.
+        [0, 0, _, _, b'f', b't', b'y', b'p', brand @ ..] => match brand {
+            [b'M', b'4', b'A' | b'B', ..] => Some("audio/mp4"),
+            [b'q', b't', ..] => Some("video/quicktime"),
+            // Still images in the same container: HEIF and AVIF.
+            [b'h', b'e', ..] | [b'm', b'i' | b's', b'f', ..] | [b'a', b'v', b'i', ..] => None,
+            _ => Some("video/mp4"),
+        },
+        _ => None,
+    }
+}

@@ -1,0 +1,108 @@
+//! The host deletes a guest's lines. It holds the guest's key, so these are the guest's own retractions, which every node
+//! understands.
+
+use std::collections::BTreeSet;
+
+use distchat_client::rpc::{Problem, Room, operations};
+use distchat_crdt::{Message, kind};
+use distchat_node::{AuthorId, Key, Page, Post, RoomName};
+
+use super::roster::Identity;
+use crate::calls::Caller;
+use crate::lines::PAGE;
+
+/// The kind of a pin on the wire. A line does not say who has pinned it.
+const PIN: u32 = 12;
+
+/// Held while all lines of a guest are deleted, so that a second click posts nothing twice.
+static DELETING: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+
+operations! {
+    impl Caller, without stubs;
+
+    /// Whether an author is or was a guest of this profile.
+    #[operation("is-own-guest", Read, page = Owner)]
+    fn is_own_guest(&self, author: AuthorId) -> bool {
+        Ok(self.web.roster.find(author).is_some())
+    }
+
+    #[operation("delete-guest-line", Idempotent, page = Owner)]
+    fn delete_guest_line(&self, room: RoomName, key: Key) {
+        let room = self.web.room(&room);
+        let line = room.lines(Page::These(vec![key])).await?.pop();
+        let line = line.ok_or_else(|| Problem::new("no-such-message", format!("{} has no such message", room.name())))?;
+        let guest = self.own_guest(line.author)?;
+        if !line.body.is_deleted() {
+            room.post_as(guest.id, Post::Retraction { to: key }, None).await?;
+        }
+        Ok(())
+    }
+
+    /// Deletes all lines of a guest, the newest first, and takes back their reactions and pins.
+    #[operation("delete-guest-lines", Idempotent, page = Owner)]
+    fn delete_guest_lines(&self, author: AuthorId) {
+        let guest = self.own_guest(author)?;
+        let room = self.web.room(&guest.room);
+        let _deleting = DELETING.lock().await;
+        let Traces { touched, pinned } = Traces::of(author, &room).await?;
+        for keys in Vec::from_iter(touched).rchunks(PAGE) {
+            for line in room.lines(Page::These(keys.to_vec())).await?.iter().rev().filter(|line| !line.body.is_deleted()) {
+                let (to, is_theirs) = (line.key, line.author == author);
+                let has_reacted = line.reactions.iter().any(|group| group.authors.contains(&author));
+                let posts = [
+                    has_reacted.then(|| Post::Reaction { to, emoji: String::new() }),
+                    (line.pinned && pinned.contains(&to) && !is_theirs).then_some(Post::Pin { to, pinned: false }),
+                    is_theirs.then_some(Post::Retraction { to }),
+                ];
+                for post in posts.into_iter().flatten() {
+                    room.post_as(guest.id, post, None).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Caller {
+    fn own_guest(&self, author: AuthorId) -> Result<Identity, Problem> {
+        let why =
+            || format!("{} is not a guest of this computer, so you cannot delete their messages here", author.short());
+        self.web.roster.find(author).ok_or_else(|| Problem::new("unknown-person", why()))
+    }
+}
+
+/// Where an author has left something in a room.
+#[derive(Default)]
+struct Traces {
+    /// The keys of their messages, and of the lines that they have reacted to or pinned.
+    touched: BTreeSet<Key>,
+    /// The lines whose last pin is theirs.
+    pinned: BTreeSet<Key>,
+}
+
+impl Traces {
+    /// Reads the room backwards, as far as the author's first message.
+    async fn of(author: AuthorId, room: &Room) -> Result<Self, Problem> {
+        let (mut traces, mut has_later_pin, mut before) = (Self::default(), BTreeSet::new(), None);
+        loop {
+            let page = room.export(before).await?;
+            for bytes in &page.messages {
+                let message = Message::decode(&bytes.0).map_err(|error| Problem::new("damaged", error.to_string()))?;
+                let is_annotation = [kind::REACTION, PIN].contains(&message.kind());
+                let target = message.body().first_chunk().filter(|_| is_annotation).map(Key::from_bytes);
+                let last_pin_of = target.filter(|line| message.kind() == PIN && has_later_pin.insert(*line));
+                if message.author() == author {
+                    traces.touched.insert(target.unwrap_or(message.key()));
+                    traces.pinned.extend(last_pin_of);
+                    if message.seq() == 0 {
+                        return Ok(traces);
+                    }
+                }
+            }
+            before = page.next;
+            if before.is_none() {
+                return Ok(traces);
+            }
+        }
+    }
+}

@@ -1,0 +1,169 @@
+//! The web page: one more front end on the client layer.
+//!
+//! The owner's listener is on loopback; that for [`guests`] is on the LAN, and [`remote`] says how other devices reach them.
+//! Both have the same [`routes`], behind [`access`]. A page makes [`calls`] over its [`socket`], and gets from the [`hub`] what
+//! has changed. The page's own source is in `page/`.
+#![allow(missing_docs, reason = "only the program uses this crate, and a comment must say more than a name")]
+
+mod access;
+mod alerts;
+mod assets;
+mod calls;
+mod compat;
+mod completion;
+mod desktop;
+mod files;
+mod guests;
+mod hub;
+pub mod lab;
+mod lines;
+mod lists;
+pub mod metrics;
+mod network;
+mod presence;
+mod public_url;
+mod remote;
+mod routes;
+mod saved;
+mod sidebar;
+mod socket;
+mod submit;
+mod teams;
+#[cfg(test)]
+mod tests;
+mod welcome;
+
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
+
+use distchat_client::files::blocking;
+use distchat_client::http::listener::Listener;
+use distchat_client::nearby::Solitude;
+use distchat_client::rpc::{Client, Events, Problem, Room};
+use distchat_client::service::Service;
+use distchat_node::RoomName;
+use tokio_util::sync::DropGuard;
+
+use self::access::Audience;
+use self::desktop::tickets::Tickets;
+use self::guests::Guests;
+use self::guests::roster::Roster;
+use self::hub::Hub;
+pub use self::public_url::PublicUrl;
+use self::remote::hosting::Hosting;
+pub use self::remote::phones::CODE_MINUTES;
+use self::remote::phones::Phones;
+use self::remote::ports;
+use self::saved::{Credential, Saved};
+
+#[derive(Clone, Debug)]
+pub struct Options {
+    pub port: Option<u16>,
+    pub public_url: Option<PublicUrl>,
+    /// The room into which guests are let from the start.
+    pub guests: Option<RoomName>,
+    pub guest_listen: Option<SocketAddr>,
+    pub guest_public_url: Option<PublicUrl>,
+    /// `None` without a profile on disk.
+    pub service: Option<Service>,
+}
+
+/// What all connections share.
+struct Web {
+    node: Client,
+    saved: Saved,
+    service: Option<Service>,
+    tickets: Tickets,
+    hub: Hub,
+    hosting: Hosting,
+    phones: Phones,
+    roster: Roster,
+    solitude: Mutex<Solitude>,
+    uploads: files::Uploads,
+}
+
+impl Web {
+    fn guests(&self) -> Option<Arc<Guests>> {
+        self.hosting.guests()
+    }
+
+    fn room(&self, name: &RoomName) -> Room {
+        Room::new(self.node.clone(), name.clone())
+    }
+}
+
+/// A server that listens, and does not answer the owner yet.
+pub struct Server {
+    web: Arc<Web>,
+    owner: Listener,
+    moved: Option<String>,
+    _ends_hosting: DropGuard,
+}
+
+impl Server {
+    pub async fn bind(node: Client, options: Options) -> Result<Self, Problem> {
+        let saved = Saved::load(node.directory()).await?;
+        let (roster, solitude) = (Roster::load(node.directory(), &saved).await?, Solitude::begin().into());
+        blocking(|| Ok(LazyLock::force(&assets::ASSETS))).await?;
+        let address = options.port.map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
+        let (owner, moved) = ports::bind(&saved, Audience::Owner, address, options.public_url.is_some()).await?;
+        let (hosting, phones) = (Hosting::new(&options), Phones::new(options.public_url));
+        let (service, ends_hosting) = (options.service, hosting.ended.clone().drop_guard());
+        let (hub, tickets, uploads) = Default::default();
+        let web = Arc::new(Web { node, saved, service, tickets, hub, hosting, phones, roster, solitude, uploads });
+        if let Some(room) = options.guests {
+            web.hosting.begin(&web, room).await?;
+        }
+        Ok(Self { web, owner, moved, _ends_hosting: ends_hosting })
+    }
+
+    /// Returns what is not as the user may expect.
+    pub fn notices(&self) -> Vec<String> {
+        self.moved.iter().cloned().chain(self.web.hosting.notices()).collect()
+    }
+
+    pub fn url(&self) -> String {
+        owner_url(self.owner.address.port(), &self.web.saved.read(|saved| saved.token.clone()))
+    }
+
+    /// Makes a URL that works once.
+    pub fn ticket_url(&self) -> String {
+        owner_url(self.owner.address.port(), &self.web.tickets.issue())
+    }
+
+    pub async fn guest_url(&self) -> Option<String> {
+        Some(self.web.guests()?.url(&self.web.saved).await)
+    }
+
+    /// Makes a URL with which one phone can sign in, within [`CODE_MINUTES`].
+    pub fn phone_url(&self) -> Option<String> {
+        self.web.phones.new_code().map(|code| code.url)
+    }
+
+    /// Serves until the node has ended for good.
+    pub async fn run(self, events: Events) -> Result<(), Problem> {
+        let serving = self.owner.serve(routes::router(self.web.clone(), Audience::Owner), Audience::Owner.places());
+        tokio::select! {
+            () = serving => Ok(()),
+            () = Box::pin(hub::run(&self.web, events)) => Err(Problem::new("closed", "the node has stopped")),
+        }
+    }
+}
+
+fn owner_url(port: u16, token: &Credential) -> String {
+    format!("http://{}:{port}/?token={}", Ipv4Addr::LOCALHOST, token.expose())
+}
+
+/// Returns the rows of a text's QR code; `true` is dark.
+pub fn qr_code(text: &str) -> Vec<Vec<bool>> {
+    let Ok(code) = qrcode::QrCode::with_error_correction_level(text, qrcode::EcLevel::L) else { return Vec::new() };
+    code.to_colors()
+        .chunks(code.width())
+        .map(|row| row.iter().map(|color| color.select(true, false)).collect())
+        .collect()
+}
+
+/// Locks a mutex. The data here is consistent at any time, so a poisoned one can be used.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

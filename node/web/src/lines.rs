@@ -1,0 +1,278 @@
+//! The lines of a transcript as the page shows them. Raw messages never reach a browser: they contain the room's id.
+
+use data_encoding::HEXLOWER;
+use distchat_client::escape::{visible, visible_start};
+use distchat_client::markup::{self, Block};
+use distchat_client::rpc::{Problem, operations};
+use distchat_client::search::{Results, matches, page as search_page};
+use distchat_node::{
+    AuthorId, Concern, Delivery, FileError, FileState, FileStatus, Key, Mention, Page, Reactions, RoomName,
+};
+use serde::{Deserialize, Serialize};
+
+use super::access::Audience;
+use super::calls::Caller;
+use super::guests::MAX_UPLOAD;
+
+/// How many lines are loaded at once.
+pub(super) const PAGE: usize = 100;
+/// How many matches are marked in a hit, of which the page shows only a part.
+const MARKS: usize = 32;
+
+/// A key in hex, which sorts like the key. JavaScript's numbers cannot hold its time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub(super) struct HexKey(pub(super) Key);
+
+impl From<HexKey> for String {
+    fn from(HexKey(key): HexKey) -> Self {
+        HEXLOWER.encode(&key.to_bytes())
+    }
+}
+
+impl TryFrom<String> for HexKey {
+    type Error = &'static str;
+
+    fn try_from(hex: String) -> Result<Self, Self::Error> {
+        let bytes = HEXLOWER.decode(hex.as_bytes()).ok().and_then(|bytes| bytes.try_into().ok());
+        bytes.map(|bytes| Self(Key::from_bytes(&bytes))).ok_or("a key has 80 hex digits")
+    }
+}
+
+/// Makes visible what could reorder or hide text. Line breaks and tabs stay.
+pub(super) fn escaped(text: &str) -> String {
+    let part = |part: &str| match part.strip_suffix(['\n', '\t']) {
+        Some(start) => format!("{}{}", visible(start), part.get(start.len()..).unwrap_or_default()),
+        None => visible(part).into_owned(),
+    };
+    text.split_inclusive(['\n', '\t']).map(part).collect()
+}
+
+/// A line as a search finds it.
+#[derive(Serialize)]
+pub(super) struct Excerpt {
+    pub(super) key: HexKey,
+    author: AuthorId,
+    nick: String,
+    /// Whether the nick may be mistaken for another author's.
+    ambiguous: bool,
+    time: u64,
+    text: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    bot: Option<Bot>,
+}
+
+#[derive(Serialize)]
+struct Bot {
+    name: String,
+    /// The text without the bot's prefix.
+    text: String,
+}
+
+impl Bot {
+    fn of(line: &distchat_node::Line, text: impl FnOnce() -> String) -> Option<Self> {
+        line.bot.as_ref().map(|name| Self { name: escaped(name.as_str()), text: text() })
+    }
+}
+
+/// A [`distchat_node::Line`], escaped.
+#[derive(Serialize)]
+pub(super) struct Line {
+    #[serde(flatten)]
+    pub(super) excerpt: Excerpt,
+    /// Of the text, or of a file's caption, unless that is plain.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    markup: Option<Vec<Block>>,
+    action: bool,
+    deleted: bool,
+    edited: bool,
+    pinned: bool,
+    retired: bool,
+    exposed: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    after_removal: bool,
+    /// The room in which it was written, if the user has moved on from that.
+    earlier: Option<RoomName>,
+    muted: bool,
+    /// How many seconds late it has arrived.
+    delay: Option<u64>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    mentions: Vec<Mention>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    concern: Option<Concern>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    thread: Option<HexKey>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    replies: Option<u32>,
+    reply: Option<Quote>,
+    file: Option<File>,
+    reactions: Vec<Reactions>,
+    pub(super) delivery: Option<Delivery>,
+    /// Whether all further changes are pushed. Otherwise the page has to `refresh` it.
+    settled: bool,
+}
+
+/// Has neither nick nor text if the line is not here, or is muted.
+#[derive(Serialize)]
+struct Quote {
+    key: HexKey,
+    author: Option<AuthorId>,
+    nick: Option<String>,
+    text: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    bot: Option<Bot>,
+}
+
+#[derive(Serialize)]
+struct File {
+    name: String,
+    size: u64,
+    r#type: String,
+    caption: String,
+    status: FileState,
+}
+
+impl Excerpt {
+    fn new(line: &distchat_node::Line) -> Self {
+        let distchat_node::Line { key, author, nick_shared: ambiguous, .. } = *line;
+        let text = if line.body.is_deleted() { String::new() } else { escaped(&line.body.to_string()) };
+        let bot = Bot::of(line, || escaped(line.text()));
+        Self { key: HexKey(key), author, nick: escaped(&line.nick), ambiguous, time: key.time.millis(), text, bot }
+    }
+}
+
+impl Line {
+    /// A guest is not told whom the host has muted, what concerns the host, nor who has the host's lines.
+    pub(super) fn new(line: &distchat_node::Line, audience: Audience) -> Self {
+        let is_muted = |line: &distchat_node::Line| line.muted && audience == Audience::Owner;
+        let mut reactions = line.reactions.clone();
+        reactions.iter_mut().for_each(|group| group.emoji = visible_start(&group.emoji, 12));
+        let mut mentions = line.mentions.clone();
+        mentions.iter_mut().for_each(|mention| mention.text = escaped(&mention.text));
+        let quote = |distchat_node::Quote { key, line, .. }: &distchat_node::Quote| {
+            let start = |text: &str| visible_start(text.lines().next().unwrap_or_default(), 200);
+            let shown = line.as_ref().filter(|line| !is_muted(line));
+            let (nick, text) = shown.map(|line| (escaped(&line.nick), start(&line.body.to_string()))).unzip();
+            let bot = shown.and_then(|line| Bot::of(line, || start(&line.display_text())));
+            Quote { key: HexKey(*key), author: line.as_ref().map(|line| line.author), nick, text, bot }
+        };
+        let file = |FileStatus { file, state, .. }: &FileStatus| {
+            let (name, caption) = (escaped(&file.name), escaped(&file.caption));
+            File { name, size: file.size, r#type: file.media_type.clone(), caption, status: state.clone() }
+        };
+        let has_content = line.body.file().is_none_or(|status| status.state == FileState::Held);
+        Self {
+            excerpt: Excerpt::new(line),
+            markup: markup::parse(&escaped(line.text())),
+            action: line.body.is_action(),
+            deleted: line.body.is_deleted(),
+            edited: line.edited,
+            pinned: line.pinned,
+            retired: line.retired,
+            exposed: line.exposed,
+            after_removal: line.after_removal,
+            earlier: line.earlier.clone(),
+            muted: is_muted(line),
+            delay: line.delay.map(|delay| delay.as_secs()),
+            mentions,
+            concern: line.concern.filter(|_| audience == Audience::Owner),
+            thread: line.thread.map(HexKey),
+            replies: Some(line.replies).filter(|count| *count > 0),
+            reply: line.quote.as_ref().map(quote),
+            file: line.body.file().map(file),
+            reactions,
+            delivery: line.delivery.filter(|_| audience == Audience::Owner),
+            settled: if audience == Audience::Owner { line.is_settled() } else { has_content },
+        }
+    }
+}
+
+#[derive(Serialize)]
+pub(super) struct Lines {
+    pub(super) lines: Vec<Line>,
+    pub(super) more: bool,
+}
+
+#[derive(Serialize)]
+pub(super) struct Found {
+    pub(super) hits: Vec<Hit>,
+    pub(super) indexing: bool,
+    more: bool,
+}
+
+impl Found {
+    pub(super) fn new(words: &str, Results { found, more }: Results) -> Self {
+        let hits = found.hits.into_iter().map(|hit| Hit::new(&hit.room, &hit.message.into()).marking(words));
+        Self { hits: hits.collect(), indexing: found.indexing.is_some(), more }
+    }
+}
+
+#[derive(Serialize)]
+pub(super) struct Hit {
+    room: RoomName,
+    line: Excerpt,
+    /// Where the words of a search begin and end in the text, or in the bot's, as JavaScript counts.
+    matches: Vec<(usize, usize)>,
+}
+
+impl Hit {
+    pub(super) fn new(room: &RoomName, line: &distchat_node::Line) -> Self {
+        Self { room: room.clone(), line: Excerpt::new(line), matches: Vec::new() }
+    }
+
+    fn marking(self, words: &str) -> Self {
+        let text = self.line.bot.as_ref().map_or(&self.line.text, |bot| &bot.text);
+        let place = |bytes| text.get(..bytes).unwrap_or_default().encode_utf16().count();
+        let matches = matches(words, text).into_iter().take(MARKS).map(|it| (place(it.start), place(it.end)));
+        Self { matches: matches.collect(), ..self }
+    }
+}
+
+impl Caller {
+    pub(super) async fn read(&self, room: &RoomName, page: Page) -> Result<Vec<Line>, Problem> {
+        Ok(self.shown(&self.web.room(room).lines(page).await?))
+    }
+
+    pub(super) fn shown(&self, lines: &[distchat_node::Line]) -> Vec<Line> {
+        lines.iter().filter(|line| !line.future).map(|line| Line::new(line, self.user.audience())).collect()
+    }
+}
+
+operations! {
+    impl Caller, without stubs;
+
+    /// Returns the newest lines, or those before or after a key.
+    #[operation("lines", Read, page = Guests)]
+    fn lines(&self, room: RoomName, before: Option<Key>, after: Option<Key>) -> Lines {
+        let horizon = self.web.node.room_info(&room).map(|info| Key::last_of(info.horizon));
+        let page = match (after, before.or(horizon)) {
+            (Some(after), _) => Page::After(after, PAGE),
+            (None, Some(before)) => Page::Before(before, PAGE),
+            (None, None) => Page::Newest(PAGE),
+        };
+        let lines = self.read(&room, page).await?;
+        Ok(Lines { more: lines.len() == PAGE, lines })
+    }
+
+    /// Returns these lines as they are now.
+    #[operation("refresh", Read, page = Guests)]
+    fn refresh(&self, room: RoomName, keys: Vec<HexKey>) -> Vec<Line> {
+        self.read(&room, Page::These(keys.iter().take(PAGE).map(|key| key.0).collect())).await
+    }
+
+    /// Has the node fetch a file, within a guest's limit.
+    #[operation("fetch", Idempotent, page = Guests)]
+    fn fetch(&self, room: RoomName, key: Key) {
+        let room = self.web.room(&room);
+        let size = room.files_among(vec![key]).await?.pop().ok_or(FileError::Unknown)?.file.size;
+        if self.user.guest().is_some() && size > MAX_UPLOAD {
+            return Err(Problem::new("file-too-large", "this file is too large for guests to get: ask the host to get it first"));
+        }
+        room.fetch_file(key).await
+    }
+
+    #[operation("search", Read, page = Owner)]
+    fn search(&self, words: String, #[serde(default)] current: Option<RoomName>, before: Option<Key>) -> Found {
+        Ok(Found::new(&words, search_page(&self.web.node, current.as_ref(), &words, before).await?))
+    }
+}

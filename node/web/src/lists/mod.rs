@@ -1,0 +1,73 @@
+//! What the page lists beside the transcript: the inbox, a thread, pins and files.
+
+use distchat_client::rpc::{Problem, operations};
+use distchat_node::{Key, Page, RoomName};
+use serde::Serialize;
+
+use super::calls::Caller;
+use super::lines::{HexKey, Line, Lines, PAGE};
+
+#[derive(Serialize)]
+pub(super) struct InboxPage {
+    items: Vec<InboxItem>,
+    more: bool,
+}
+
+#[derive(Serialize)]
+struct InboxItem {
+    room: RoomName,
+    line: Line,
+    unread: bool,
+}
+
+/// A [`distchat_node::Thread`], escaped.
+#[derive(Serialize)]
+pub(super) struct Thread {
+    key: HexKey,
+    root: Option<Line>,
+    replies: Vec<Line>,
+    earlier: usize,
+    truncated: bool,
+}
+
+operations! {
+    impl Caller, without stubs;
+
+    /// The unread items come first.
+    #[operation("inbox-items", Read, page = Owner)]
+    fn inbox_items(&self, #[serde(default)] skip: usize) -> InboxPage {
+        let shown = |distchat_node::InboxItem { room, line, unread, .. }| {
+            InboxItem { room, line: Line::new(&line, self.user.audience()), unread }
+        };
+        let items = Vec::from_iter(self.web.node.inbox(PAGE, skip).await?.into_iter().map(shown));
+        Ok(InboxPage { more: items.len() == PAGE, items })
+    }
+
+    #[operation("inbox-seen", Idempotent, page = Owner)]
+    fn mark_seen(&self, room: RoomName, keys: Vec<HexKey>) {
+        self.web.node.mark_seen(room, keys.iter().map(|key| key.0).collect()).await
+    }
+
+    /// `key` is that of any line of the thread.
+    #[operation("thread", Read, page = Guests)]
+    fn thread(&self, room: RoomName, key: Key, before: Option<Key>) -> Thread {
+        let distchat_node::Thread { key, root, replies, earlier, truncated, .. } =
+            self.web.room(&room).thread(key, before, PAGE).await?;
+        let (root, replies) = (self.shown(root.as_slice()).pop(), self.shown(&replies));
+        Ok(Thread { key: HexKey(key), root, replies, earlier, truncated })
+    }
+
+    #[operation("pins", Read, page = Guests)]
+    fn pins(&self, room: RoomName) -> Vec<Line> {
+        self.read(&room, Page::Pinned).await
+    }
+
+    /// Returns the lines with a file, the newest first.
+    #[operation("shared-files", Read, page = Guests)]
+    fn shared_files(&self, room: RoomName, before: Option<Key>) -> Lines {
+        let files = self.web.room(&room).file_page(before, PAGE).await?;
+        let mut lines = self.read(&room, Page::These(files.iter().map(|it| it.file.key).collect())).await?;
+        lines.sort_by_key(|line| std::cmp::Reverse(line.excerpt.key.0));
+        Ok(Lines { lines, more: files.len() == PAGE })
+    }
+}

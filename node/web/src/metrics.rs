@@ -1,0 +1,54 @@
+//! Prometheus's text format, and a listener that serves nothing else.
+
+use std::fmt::Write;
+use std::net::SocketAddr;
+
+use axum::{Router, routing::get};
+use distchat_client::http::listener::Listener;
+use distchat_client::rpc::Problem;
+use serde::Serialize;
+use serde_json::json;
+
+use super::access::Audience;
+
+#[derive(Default)]
+pub struct Families {
+    pub(super) text: String,
+}
+
+impl Families {
+    /// Adds a family. Each sample has its labels, with their braces.
+    pub(super) fn add(&mut self, name: &str, kind: &str, samples: Vec<(String, u64)>) {
+        // Writing to a string cannot fail.
+        let _ = writeln!(self.text, "# TYPE distchat_{name} {kind}");
+        samples.iter().for_each(|(labels, value)| _ = writeln!(self.text, "distchat_{name}{labels} {value}"));
+    }
+
+    /// Adds each field of a struct: as a counter, unless it is among `gauges`.
+    pub fn add_fields(&mut self, prefix: &str, fields: &impl Serialize, gauges: &[&str]) {
+        for (name, value) in json!(fields).as_object().into_iter().flatten() {
+            let (suffix, kind) = if gauges.contains(&&**name) { ("", "gauge") } else { ("_total", "counter") };
+            self.add(&format!("{prefix}{name}{suffix}"), kind, vec![(String::new(), value.as_u64().unwrap_or(0))]);
+        }
+    }
+}
+
+/// Serves `/metrics` to anybody.
+pub struct Exporter(Listener);
+
+impl Exporter {
+    pub fn bind(address: SocketAddr) -> Result<Self, Problem> {
+        let failed = |error| Problem::new("listen", format!("cannot serve metrics on {address}: {error}"));
+        Listener::bind(address).map(Self).map_err(failed)
+    }
+
+    pub fn url(&self) -> String {
+        format!("http://{}/metrics", self.0.address)
+    }
+
+    /// Serves for ever.
+    pub async fn serve(self, measure: impl Fn() -> Families + Clone + Send + Sync + 'static) {
+        let router = Router::new().route("/metrics", get(move || std::future::ready(measure().text)));
+        self.0.serve(router, Audience::Owner.places()).await;
+    }
+}

@@ -1,0 +1,147 @@
+//! Lets guests in, and ends that, while the program runs.
+//!
+//! The invariant: the guests' listener exists only while a room is open to them. That is never stored, so a start opens only
+//! what its command line names.
+
+use std::net::SocketAddr;
+use std::sync::{Arc, Mutex};
+
+use distchat_client::rpc::{Problem, operations};
+use distchat_node::RoomName;
+use serde::Serialize;
+use tokio::task::JoinHandle;
+use tokio_util::sync::CancellationToken;
+
+use super::ports;
+use crate::access::Audience;
+use crate::calls::Caller;
+use crate::guests::{Guests, code};
+use crate::public_url::PublicUrl;
+use crate::{Options, Web, lock, routes};
+
+/// With fewer places, a full room of guests does not fit.
+const ENOUGH_PLACES: usize = 256;
+
+pub(crate) struct Hosting {
+    pub url: Option<PublicUrl>,
+    address: Option<SocketAddr>,
+    at_start: Option<RoomName>,
+    /// The guests, and what the host should know about how they were let in.
+    current: Mutex<Option<(Arc<Guests>, Vec<String>)>>,
+    /// Locked while guests are let in or out.
+    listener: tokio::sync::Mutex<Option<JoinHandle<Option<()>>>>,
+    /// Cancelled when the server ends.
+    pub ended: CancellationToken,
+}
+
+impl Hosting {
+    pub(crate) fn new(options: &Options) -> Self {
+        Self {
+            url: options.guest_public_url.clone(),
+            address: options.guest_listen,
+            at_start: options.guests.clone(),
+            current: Mutex::default(),
+            listener: Default::default(),
+            ended: CancellationToken::new(),
+        }
+    }
+
+    pub(crate) fn guests(&self) -> Option<Arc<Guests>> {
+        lock(&self.current).as_ref().map(|(guests, _)| guests.clone())
+    }
+
+    pub(crate) fn notices(&self) -> Vec<String> {
+        lock(&self.current).as_ref().map(|(_, notices)| notices.clone()).unwrap_or_default()
+    }
+
+    pub(crate) async fn begin(&self, web: &Arc<Web>, room: RoomName) -> Result<(), Problem> {
+        let mut task = self.listener.lock().await;
+        if let Some(guests) = self.guests() {
+            let why = format!("guests are in {} already: choose “End guest access” first", guests.room);
+            return if guests.room == room { Ok(()) } else { Err(Problem::new("usage", why)) };
+        }
+        // This looks at the port of the last run, which binding replaces.
+        let has_older_code = web.saved.change(|saved| code::select(saved, &room)).await?;
+        let (listener, moved) = ports::bind(&web.saved, Audience::Guests, self.address, self.url.is_some()).await?;
+        let mut notices = Vec::from_iter(moved);
+        if has_older_code {
+            let hint = "if it was shown for another room, make a new one under Settings › Guests";
+            notices.push(format!("the guests' code is from a version that did not note its room: {hint}"));
+        }
+        if let places @ ..ENOUGH_PLACES = Audience::Guests.places() {
+            notices.push(format!("fewer than {places} guests can be connected at once: raise `ulimit -n` for more"));
+        }
+        // Its QR code may still be in the terminal, where guests look for theirs.
+        web.phones.void_code();
+        let guests = Guests::new(room, listener.address, self.url.clone(), &web.saved);
+        *lock(&self.current) = Some((guests.into(), notices));
+        let serving = listener.serve(routes::router(web.clone(), Audience::Guests), Audience::Guests.places());
+        *task = Some(tokio::spawn(self.ended.clone().run_until_cancelled_owned(serving)));
+        Ok(())
+    }
+
+    /// Closes the port and the guests' pages. The code and the guests stay in the profile.
+    pub(crate) async fn end(&self) {
+        let mut task = self.listener.lock().await;
+        if let Some(task) = task.take() {
+            task.abort();
+            if let Some(error) = task.await.err().filter(|error| error.is_panic()) {
+                tracing::error!(%error, "the guests' listener has crashed");
+            }
+        }
+        let before = lock(&self.current).take();
+        before.iter().flat_map(|(guests, _)| guests.all()).for_each(|guest| guest.removed.cancel());
+    }
+}
+
+#[derive(Serialize)]
+pub(crate) struct HostingStatus {
+    /// Where guests are let in.
+    room: Option<RoomName>,
+    /// Where the command line lets them in, and so will after a restart.
+    at_start: Option<RoomName>,
+    choices: Vec<HostingChoice>,
+    is_encrypted: bool,
+    notices: Vec<String>,
+}
+
+#[derive(Serialize)]
+struct HostingChoice {
+    room: RoomName,
+    /// How many guests of earlier times would be back in.
+    guests: usize,
+}
+
+operations! {
+    impl Caller, without stubs;
+
+    #[operation("hosting", Read, page = Owner)]
+    fn hosting(&self) -> HostingStatus {
+        let Web { hosting, node, saved, .. } = &*self.web;
+        let choice = |room: RoomName| {
+            let guests = saved.read(|saved| saved.guests.iter().filter(|guest| guest.room == room).count());
+            HostingChoice { room, guests }
+        };
+        Ok(HostingStatus {
+            room: hosting.guests().map(|guests| guests.room.clone()),
+            at_start: hosting.at_start.clone(),
+            choices: node.rooms().into_iter().map(|info| info.name).filter(RoomName::is_public).map(choice).collect(),
+            is_encrypted: hosting.url.is_some(),
+            notices: hosting.notices(),
+        })
+    }
+
+    #[operation("begin-hosting", Idempotent, page = Owner)]
+    fn begin_hosting(&self, room: RoomName) {
+        if !room.is_public() || self.web.node.room_info(&room).is_none() {
+            return Err(Problem::new("usage", "guests can be let only into a public room that you have joined"));
+        }
+        self.web.hosting.begin(&self.web, room).await
+    }
+
+    #[operation("end-hosting", Idempotent, page = Owner)]
+    fn end_hosting(&self) {
+        self.web.hosting.end().await;
+        Ok(())
+    }
+}

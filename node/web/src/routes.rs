@@ -1,0 +1,77 @@
+//! The routes of a listener.
+
+use std::sync::Arc;
+
+use axum::extract::{Query, State};
+use axum::http::StatusCode;
+use axum::response::Response;
+use axum::routing::{get, post};
+use axum::{Extension, Router, middleware};
+use distchat_client::rpc::Problem;
+use serde::Deserialize;
+
+use super::access::{self, Audience, Route, Site, User};
+use super::desktop::tickets;
+use super::guests::entrance;
+use super::{Web, assets, files, network, socket};
+
+pub(super) fn router(web: Arc<Web>, audience: Audience) -> Router {
+    let own = match audience {
+        Audience::Owner => Router::new()
+            .route("/login", post(login))
+            .route("/ticket", post(tickets::serve))
+            .route("/metrics", get(network::metrics)),
+        Audience::Guests => {
+            Router::new().route("/join", get(entrance::preview).post(join)).route("/sign-out", post(entrance::sign_out))
+        }
+    };
+    let site = Site { web, audience };
+    own.route("/session", get(session))
+        .route("/socket", get(socket::upgrade))
+        .route("/file", get(files::download).post(files::upload))
+        .fallback(get(assets::serve))
+        .layer(middleware::from_fn_with_state(site.clone(), access::guard))
+        .with_state(site)
+}
+
+/// Tells a page why its WebSocket would be refused, which a browser does not.
+async fn session(user: User) -> Result<StatusCode, Problem> {
+    user.guest().map(|guest| guest.open_page()).transpose().map(|_| StatusCode::NO_CONTENT)
+}
+
+#[derive(Deserialize)]
+struct Login {
+    token: String,
+}
+
+async fn login(
+    State(site): State<Site>,
+    Extension(route): Extension<Route>,
+    Query(Login { token }): Query<Login>,
+) -> Result<Response, Problem> {
+    if route == Route::Proxy {
+        return Ok(site.logged_in(&site.web.phones.sign_in(&site.web.saved, &token).await?));
+    }
+    let own = site.web.saved.read(|saved| saved.token.clone());
+    if own.is(&token) || site.web.tickets.redeem(&token) {
+        return Ok(site.logged_in(&own));
+    }
+    Err(Problem::new(
+        "unauthorized",
+        "this link is no longer valid: click the DistributedChat icon, or run `distchat open`",
+    ))
+}
+
+#[derive(Deserialize)]
+struct Join {
+    code: String,
+    name: String,
+}
+
+async fn join(State(site): State<Site>, Query(Join { code, name }): Query<Join>) -> Result<Response, Problem> {
+    let guests = site.web.guests().ok_or_else(access::forbidden)?;
+    // A task of its own finishes writing `web.json` even if the browser goes away.
+    let joining =
+        tokio::spawn(async move { Ok(site.logged_in(&Box::pin(guests.join(&site.web, &code, &name)).await?)) });
+    joining.await.map_err(|error| Problem::new("crashed", error.to_string()))?
+}

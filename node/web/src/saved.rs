@@ -1,0 +1,127 @@
+//! What the page keeps in the profile, so that open pages and guests go on after a restart.
+
+use std::collections::BTreeMap;
+use std::fs::{File, TryLockError};
+use std::io::{ErrorKind, Write};
+use std::path::{Path, PathBuf};
+use std::sync::Mutex;
+
+use distchat_client::files::blocking;
+use distchat_client::rpc::Problem;
+use distchat_client::system::owner_only;
+use distchat_node::{AuthorId, GuestId, RoomName};
+use serde::{Deserialize, Serialize};
+
+use super::{lock, owner_url};
+pub(super) use distchat_client::http::credential::Credential;
+
+const FILE: &str = "web.json";
+const LOCK: &str = "web.lock";
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct SavedGuest {
+    pub(super) id: GuestId,
+    pub(super) author: AuthorId,
+    pub(super) room: RoomName,
+    pub(super) name: String,
+    pub(super) cookie: Credential,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Content {
+    /// The owner's token.
+    pub(super) token: Credential,
+    /// The secret of the owner's devices that come through a proxy.
+    pub(super) phone_token: Option<Credential>,
+    /// What guests need to join `code_room`.
+    pub(super) code: Credential,
+    pub(super) code_room: Option<RoomName>,
+    /// The codes of the rooms that had guests before.
+    #[serde(default)]
+    pub(super) other_codes: BTreeMap<RoomName, Credential>,
+    /// The owner's and the guests', as they were used last.
+    pub(super) ports: [Option<u16>; 2],
+    /// Those that the user has given last. The 0.5 preview does not write this.
+    pub(super) given_ports: Option<[Option<u16>; 2]>,
+    pub(super) guests: Vec<SavedGuest>,
+}
+
+pub(super) struct Saved {
+    /// `None` for a profile in memory.
+    path: Option<PathBuf>,
+    content: Mutex<Content>,
+    writing: tokio::sync::Mutex<()>,
+    /// A second server would overwrite this one's ports and guests.
+    _lock: Option<File>,
+}
+
+impl Saved {
+    pub(super) async fn load(profile: Option<&Path>) -> Result<Self, Problem> {
+        let path = profile.map(|profile| profile.join(FILE));
+        let from = path.clone();
+        let (lock, read) = blocking(move || from.map(|path| open(&path)).transpose()).await?.unzip();
+        let new = || Content {
+            token: Credential::random(),
+            phone_token: None,
+            code: Credential::random(),
+            code_room: None,
+            other_codes: BTreeMap::new(),
+            ports: [None; 2],
+            given_ports: None,
+            guests: Vec::new(),
+        };
+        Ok(Self { path, content: read.flatten().unwrap_or_else(new).into(), writing: Default::default(), _lock: lock })
+    }
+
+    pub(super) fn read<T>(&self, look: impl FnOnce(&Content) -> T) -> T {
+        look(&lock(&self.content))
+    }
+
+    /// The change holds once it is on disk.
+    pub(super) async fn change<T>(&self, change: impl FnOnce(&mut Content) -> T) -> Result<T, Problem> {
+        let _writing = self.writing.lock().await;
+        let mut changed = self.read(Content::clone);
+        let result = change(&mut changed);
+        let (path, content) = (self.path.clone(), changed.clone());
+        blocking(move || path.map_or(Ok(()), |path| write(&path, &content).map_err(unusable(&path)))).await?;
+        *lock(&self.content) = changed;
+        Ok(result)
+    }
+}
+
+/// Takes the lock, and reads the file if there is one.
+fn open(path: &Path) -> Result<(File, Option<Content>), Problem> {
+    let lock_path = path.with_file_name(LOCK);
+    let lock = owner_only::file().write(true).open(&lock_path).map_err(unusable(&lock_path))?;
+    let (locked, content) = (lock.try_lock(), read(path).map_err(unusable(path))?);
+    match locked {
+        Ok(()) => Ok((lock, content)),
+        Err(TryLockError::Error(error)) => Err(unusable(&lock_path)(error)),
+        Err(TryLockError::WouldBlock) => {
+            let at = content.and_then(|content| Some(format!(" at {}", owner_url(content.ports[0]?, &content.token))));
+            let why = format!("another `distchat web` serves this profile{}", at.unwrap_or_default());
+            Err(Problem::new("web-in-use", format!("{why} (end it to start with other options)")))
+        }
+    }
+}
+
+fn read(path: &Path) -> std::io::Result<Option<Content>> {
+    match std::fs::read(path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        read => Ok(Some(serde_json::from_slice(&read?)?)),
+    }
+}
+
+fn write(path: &Path, content: &Content) -> std::io::Result<()> {
+    let mut file = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(path))?;
+    file.write_all(&serde_json::to_vec(content)?)?;
+    file.as_file().sync_all()?;
+    Ok(file.persist(path).map(drop)?)
+}
+
+fn unusable(path: &Path) -> impl FnOnce(std::io::Error) -> Problem + '_ {
+    move |error| {
+        let remedy = "if it is damaged, delete it: you get a new token, and guests join anew";
+        Problem::new("web-state", format!("{} cannot be used ({error}); {remedy}", path.display()))
+    }
+}

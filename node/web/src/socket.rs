@@ -1,0 +1,184 @@
+//! The WebSocket of one page: its calls, their answers, and pushes.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Bytes;
+use axum::extract::ws::{Message, Utf8Bytes, WebSocket, WebSocketUpgrade};
+use axum::response::Response;
+use distchat_client::rpc::Problem;
+use distchat_node::{AuthorId, NotifyLevel, RoomInfo, RoomName, RoomRef, RoomState, SyncState};
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use serde::Serialize;
+use serde_json::{Value, json};
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, MissedTickBehavior, timeout_at};
+
+use super::access::{Site, User};
+use super::calls::Caller;
+use super::hub::Push;
+use super::lines::escaped;
+use super::{Web, presence};
+
+/// The longest call in bytes: a text of the greatest length, with every character escaped.
+const MAX_CALL: usize = 128 << 10;
+/// How many calls may be unanswered. Further ones are not read.
+const OPEN_CALLS: usize = 16;
+/// How often the state is looked at. It is sent if it has changed, and in any case after [`HEARTBEAT`].
+const LOOK: Duration = Duration::from_millis(300);
+const HEARTBEAT: Duration = Duration::from_secs(5);
+/// After how long a page that does not read is disconnected.
+const PATIENCE: Duration = Duration::from_secs(30);
+/// How often a guest's page is pinged, and after how long without an answer it has gone. The browser answers by itself, also
+/// for a tab in the background, whose timers it slows down.
+const PING: Duration = Duration::from_secs(10);
+const SILENCE: Duration = Duration::from_secs(35);
+
+#[derive(Serialize)]
+pub(super) struct State {
+    me: AuthorId,
+    guest: bool,
+    /// Whether guests are admitted.
+    hosts: bool,
+    /// Whether the owner has turned typing indicators off. A guest's browser has its own switch.
+    typing_off: bool,
+    /// Whether the node has no inbox and no threads. The page then finds mentions itself.
+    old_node: bool,
+    rooms: Vec<Room>,
+}
+
+#[derive(Serialize)]
+struct Room {
+    name: RoomName,
+    kind: RoomKind,
+    peers: usize,
+    sync: SyncState,
+    state: RoomState,
+    nick: Option<String>,
+    /// For how long it keeps a line, if it forgets.
+    lifetime: Option<String>,
+    notify: NotifyLevel,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum RoomKind {
+    Public,
+    Private,
+    Direct,
+}
+
+impl RoomKind {
+    pub(super) fn of(room: &RoomName) -> Self {
+        match room.to_ref() {
+            RoomRef::Public(_) => Self::Public,
+            RoomRef::Private(_) | RoomRef::Secret => Self::Private,
+            RoomRef::Direct(_) => Self::Direct,
+        }
+    }
+}
+
+pub(super) async fn upgrade(
+    site: axum::extract::State<Site>,
+    user: User,
+    upgrade: WebSocketUpgrade,
+) -> Result<Response, Problem> {
+    let place = user.guest().map(|guest| guest.open_page()).transpose()?;
+    let upgrade = upgrade.max_message_size(MAX_CALL).max_frame_size(MAX_CALL).read_buffer_size(4096);
+    Ok(upgrade.on_upgrade(async move |socket| {
+        presence::attend(&site.web, &user, place, Box::pin(serve(&site.web, &user, socket))).await;
+    }))
+}
+
+async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
+    let (mut pushes, mut open) = (web.hub.subscribe(), FuturesUnordered::<JoinHandle<String>>::new());
+    let (mut looks, mut known, mut sent) = (tokio::time::interval(LOOK), Utf8Bytes::default(), Instant::now());
+    looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let (is_guest, mut heard, mut pinged) = (user.guest().is_some(), Instant::now(), Instant::now());
+    loop {
+        // The owner is not pinged, and no answer can be heard while calls are not read.
+        if !is_guest || open.len() >= OPEN_CALLS {
+            heard = Instant::now();
+        }
+        let text: Utf8Bytes = tokio::select! {
+            biased;
+            _ = looks.tick() => {
+                if is_guest && pinged.elapsed() >= PING {
+                    pinged = Instant::now();
+                    // The payload is JSON, for clients that parse every frame.
+                    if !send(&mut socket, Message::Ping(Bytes::from_static(b"{}")), heard).await {
+                        return;
+                    }
+                }
+                let state = Push::State(state(web, user)).encode();
+                if state == known && sent.elapsed() < HEARTBEAT {
+                    continue;
+                }
+                (known, sent) = (state, Instant::now());
+                known.clone()
+            }
+            Some(answer) = open.next() => match answer {
+                Ok(answer) => answer.into(),
+                Err(error) => return tracing::error!(%error, "a call of the page has crashed"),
+            },
+            call = socket.recv(), if open.len() < OPEN_CALLS => match call {
+                // A task of its own completes a post even if the page goes away.
+                Some(Ok(Message::Text(call))) => {
+                    heard = Instant::now();
+                    open.push(tokio::spawn(answer(Caller { web: web.clone(), user: user.clone() }, call)));
+                    continue;
+                }
+                Some(Ok(_)) => {
+                    heard = Instant::now();
+                    continue;
+                }
+                Some(Err(_)) | None => return,
+            },
+            push = pushes.recv() => match push {
+                Ok((audience, push)) if audience == user.audience() => push,
+                Ok(_) => continue,
+                Err(_) => {
+                    pushes = pushes.resubscribe();
+                    Push::Reload { room: None }.encode()
+                }
+            },
+        };
+        if !send(&mut socket, Message::Text(text), heard).await {
+            return;
+        }
+    }
+}
+
+/// Returns whether the page, which was last `heard` then, is still there.
+async fn send(socket: &mut WebSocket, message: Message, heard: Instant) -> bool {
+    let until = (Instant::now() + PATIENCE).min(heard + SILENCE);
+    Instant::now() < until && matches!(timeout_at(until, socket.send(message)).await, Ok(Ok(())))
+}
+
+fn state(web: &Web, user: &User) -> State {
+    let rooms = match user.guest() {
+        Some(guest) => web.node.room_info(&guest.saved.room).into_iter().collect(),
+        None => web.node.rooms(),
+    };
+    let (hosts, me) = (web.guests().is_some(), user.author(web));
+    let room = |RoomInfo { name, peers, sync, state, nick, .. }| {
+        let notify =
+            if user.guest().is_none() { web.hub.settings().notify_level(&name) } else { NotifyLevel::default() };
+        let nick = user.guest().map(|guest| guest.name()).or(nick).as_deref().map(escaped);
+        let lifetime = web.hub.settings().lifetime(&name).map(|lifetime| lifetime.to_string());
+        Room { kind: RoomKind::of(&name), lifetime, name, peers, sync, state, nick, notify }
+    };
+    let rooms = rooms.into_iter().map(room).collect();
+    let typing_off = user.guest().is_none() && web.hub.settings().typing_off;
+    State { me, guest: user.guest().is_some(), hosts, typing_off, old_node: web.hub.is_node_old(), rooms }
+}
+
+async fn answer(caller: Caller, text: Utf8Bytes) -> String {
+    let mut request: Value = serde_json::from_str(&text).unwrap_or_default();
+    let id = request.as_object_mut().and_then(|fields| fields.remove("id")).unwrap_or_default();
+    match caller.perform(request).await {
+        Ok(answer) => format!(r#"{{"id":{id},"answer":{answer}}}"#),
+        Err(problem) => json!({"id": id, "problem": problem}).to_string(),
+    }
+}

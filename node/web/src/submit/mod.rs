@@ -1,0 +1,227 @@
+//! What the user enters on the page. It is parsed, checked and carried out as in the other front ends.
+
+mod confirm;
+
+use distchat_client::clock::Clock;
+use distchat_client::execute::{self, Context};
+use distchat_client::private::{Action, secret};
+use distchat_client::question::{self, Answer};
+use distchat_client::report::{OutputLine, Report};
+use distchat_client::rpc::{Problem, operations};
+use distchat_client::slash::{self, Command};
+use distchat_client::text::TextView;
+use distchat_client::{emoji, nearby};
+use distchat_node::{AuthorId, Page, Post, PostToken, RoomName};
+use serde::{Deserialize, Serialize};
+
+use super::Web;
+use super::access::forbidden;
+use super::calls::Caller;
+use super::lines::{HexKey, Hit, PAGE, escaped};
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Input {
+    /// A text or a slash command, as it was typed.
+    Line(String),
+    /// A post about a line that the user has pointed at.
+    Post(Post),
+}
+
+/// What came of an input.
+#[derive(Default, Serialize)]
+pub(super) struct Output {
+    /// Nothing was done yet. The page repeats the call with the label of the user's answer.
+    question: Option<Question>,
+    /// Whether something else was done first, and the user gets the input back.
+    gives_back: bool,
+    /// The line that was posted.
+    pub(super) posted: Option<HexKey>,
+    entered: Option<RoomName>,
+    /// Whether the room of the input was left.
+    left: bool,
+    /// Output that takes a dialog.
+    data: Vec<String>,
+    /// Lines that the user can go to.
+    hits: Vec<Hit>,
+    notices: Vec<String>,
+}
+
+#[derive(Serialize)]
+pub(super) struct Question {
+    title: &'static str,
+    text: Vec<String>,
+    answers: Vec<String>,
+}
+
+operations! {
+    impl Caller, without stubs;
+
+    /// `again` says that an earlier attempt with this token may have arrived. `partner` is whom the user has meant by a
+    /// conversation's alias.
+    #[operation("submit", Once, page = Guests)]
+    fn submit(
+        &self,
+        room: Option<RoomName>,
+        input: Input,
+        token: Option<PostToken>,
+        #[serde(default)] again: bool,
+        answer: Option<String>,
+        partner: Option<AuthorId>,
+    ) -> Output {
+        let (line, read) = match input {
+            Input::Line(line) => {
+                let line = self.as_meant(&line, room.as_ref()).await;
+                (line.clone(), read(emoji::expand(&line)))
+            }
+            Input::Post(post) => (slash::line(&post), Ok(Command::Post(slash::with_emoji(post)))),
+        };
+        if self.user.guest().is_some() {
+            // Before any question, which may name the host's private rooms.
+            check_for_guest(read.as_ref().map_err(Problem::clone)?)?;
+        }
+        if let (Some(room), None) = (&room, self.user.guest()) {
+            check_partner(&self.web, room, partner).await?;
+        }
+        let (mut command, mut gives_back) = (read, false);
+        if let Some(mut asked) = question::about_line(&self.web.node, &line, command.as_ref().ok(), room.as_ref()).await {
+            asked.answers.retain(|answer| self.user.guest().is_none() || Ok(&answer.command) == command.as_ref());
+            let Some(chosen) = chosen(&asked, answer.as_deref()) else { return Ok(asking(&asked)) };
+            (command, gives_back) = (Ok(chosen.command), chosen.keeps_line);
+        }
+        // A target that is chosen again may be another line.
+        let is_exact = matches!(&command, Ok(Command::Post(post)) if slash::open_target(&mut post.clone()).is_none());
+        if again && !(is_exact && token.is_some() && self.web.node.knows_tokens()) {
+            let why = "the connection was lost before this was confirmed: check whether it was done";
+            return Err(Problem::new("unconfirmed", why));
+        }
+        let context = Context { token, ..self.context(room) };
+        Ok(Output { gives_back, ..self.run(context, command?, answer.as_deref()).await? })
+    }
+}
+
+impl Caller {
+    async fn as_meant(&self, line: &str, room: Option<&RoomName>) -> String {
+        let node = &self.web.node;
+        let mut known = Vec::new();
+        // Only a name with a `#` can be meant as it is typed.
+        if line.starts_with('/') && line.contains('#') {
+            known.extend(node.stored_rooms().await.unwrap_or_default().into_iter().map(|stored| stored.name));
+            known.extend(node.rooms().into_iter().map(|info| info.name));
+            known.extend(nearby::all_rooms(node, room).await.into_iter().map(|(name, _)| name));
+        }
+        question::as_meant(line, &known)
+    }
+
+    pub(super) fn context(&self, current: Option<RoomName>) -> Context {
+        Context { guest: self.user.guest_id(), ..Context::new(self.web.node.clone(), current) }
+    }
+
+    /// Carries out a command, and returns its output as text.
+    pub(super) async fn run(
+        &self,
+        context: Context,
+        command: Command,
+        answer: Option<&str>,
+    ) -> Result<Output, Problem> {
+        if let Some(guest) = self.user.guest() {
+            check_for_guest(&command).and_then(|()| guest.admit_post())?;
+            // The shared commands would rename the host, and search all of the host's rooms.
+            match command {
+                Command::Nick(name) => {
+                    let notice = format!("your name is now {}", escaped(&guest.rename(&self.web, &name).await?));
+                    return Ok(Output { notices: vec![notice], ..Output::default() });
+                }
+                Command::Search(words) => {
+                    let hits = self.search_room(guest.saved.room.clone(), words).await?;
+                    let notices = Vec::from_iter(hits.is_empty().then(|| "nothing was found".to_owned()));
+                    return Ok(Output { hits, notices, ..Output::default() });
+                }
+                _ => {}
+            }
+        }
+        // The page's lists show what these have changed.
+        let is_silent = matches!(command, Command::Private(Action::Accept(_) | Action::Block(_) | Action::Unblock(_)));
+        let mut outcome = Box::pin(execute::execute(context.clone(), command.clone())).await;
+        if context.asks
+            && let Some(asked) = Box::pin(confirm::question(&context, &command, &outcome.reports)).await
+        {
+            outcome.reports = vec![Report::Question(asked.into())];
+        }
+        let left = outcome.closed.is_some() && outcome.closed == context.current;
+        let mut output =
+            Output { posted: outcome.posted.map(HexKey), entered: outcome.entered, left, ..Output::default() };
+        let mut view = TextView::new(Clock::local());
+        for report in outcome.reports {
+            match report {
+                Report::Error { code, message } => return Err(Problem { code, message }),
+                Report::Question(asked) => {
+                    let Some(chosen) = chosen(&asked, answer) else { return Ok(asking(&asked)) };
+                    return Box::pin(self.run(context, chosen.command, None)).await;
+                }
+                Report::Switched(_) => {}
+                // A page of the 0.5 preview, which asks nothing, takes them as text.
+                Report::Lines { room, lines, .. } if context.asks && !lines.is_empty() => {
+                    output.hits = lines.iter().filter(|line| !line.future).map(|line| Hit::new(&room, line)).collect();
+                }
+                report => view.render(&report).into_iter().for_each(|line| match line {
+                    OutputLine::Data(_) if is_silent || output.entered.is_some() => {}
+                    OutputLine::Data(text) => output.data.push(text),
+                    OutputLine::Notice(text) => output.notices.push(text.trim_start_matches("* ").to_owned()),
+                }),
+            }
+        }
+        Ok(output)
+    }
+}
+
+/// Refuses what was meant for one key if the conversation's alias has moved to another.
+pub(super) async fn check_partner(web: &Web, room: &RoomName, partner: Option<AuthorId>) -> Result<(), Problem> {
+    let Some(partner) = partner else { return Ok(()) };
+    if web.node.contacts().await?.iter().any(|it| it.room == *room && it.author == partner) {
+        return Ok(());
+    }
+    let why = format!("not sent: you wrote this for {}'s previous key; check it, and send it again", room.label());
+    Err(Problem::new("rebound", why))
+}
+
+/// Parses a line. Files have controls of their own on the page.
+pub(super) fn read(line: String) -> Result<Command, Problem> {
+    match slash::read_typed(line).command() {
+        Err(problem) => Err(Problem { message: secret::hide(&problem.message), ..problem }),
+        Ok(None) => Err(Problem::new(
+            "empty",
+            "nothing was sent: the message is empty, or had an invitation in it and was not kept",
+        )),
+        Ok(Some(Command::File(_) | Command::Quit)) => Err(Problem::new("usage", "the page has no such command")),
+        Ok(Some(Command::Lines(Page::Newest(count)))) => Ok(Command::Lines(Page::Newest(count.min(PAGE)))),
+        Ok(Some(command)) => Ok(command),
+    }
+}
+
+/// Guests read and search lines, post lines, post about lines, and rename themselves. They choose no target by a command: that
+/// would be the host's choice.
+pub(super) fn check_for_guest(command: &Command) -> Result<(), Problem> {
+    let mut post = match command {
+        Command::Lines(_) | Command::Nick(_) | Command::Search(_) => return Ok(()),
+        Command::Post(post) => post.clone(),
+        _ => return Err(forbidden()),
+    };
+    if slash::open_target(&mut post).is_some() {
+        return Err(Problem::new("forbidden", "guests do that with the buttons of a message"));
+    }
+    if post.is_line() || post.target_mut().is_some() { Ok(()) } else { Err(forbidden()) }
+}
+
+/// Returns the answer with this label.
+fn chosen(question: &question::Question, label: Option<&str>) -> Option<Answer> {
+    question.answers.iter().find(|answer| Some(&*escaped(&answer.label)) == label).cloned()
+}
+
+fn asking(question::Question { title, text, answers, .. }: &question::Question) -> Output {
+    let answers = answers.iter().map(|answer| escaped(&answer.label)).collect();
+    Output {
+        question: Some(Question { title, text: text.lines().map(escaped).collect(), answers }),
+        ..Output::default()
+    }
+}

@@ -1,0 +1,97 @@
+//! What the page shows of teams. Its buttons submit the lines that a user would type.
+
+use distchat_client::rpc::{Problem, operations};
+use distchat_client::team::report::{name, role, standing};
+use distchat_node::{AuthorId, RoomName, TeamStanding};
+use serde::Serialize;
+
+use super::{calls::Caller, lines::escaped};
+
+#[derive(Serialize)]
+pub(super) struct Team {
+    name: String,
+    /// `member`, `admin` or `owner`, while the user can act in it.
+    role: Option<&'static str>,
+    /// What the user is to it, in words.
+    standing: String,
+    /// Whether they have an invitation that has not worked yet.
+    joining: bool,
+    /// Whether this node must hear from a member first.
+    behind: bool,
+    members: Vec<TeamMember>,
+    rooms: Vec<RoomName>,
+    archived: Vec<RoomName>,
+    invitations: Vec<TeamInvitation>,
+    relay: Option<String>,
+    log: Vec<TeamEvent>,
+    alerts: Vec<String>,
+}
+
+#[derive(Serialize)]
+struct TeamMember {
+    author: AuthorId,
+    nick: String,
+    role: &'static str,
+    online: bool,
+    /// Whether they have not yet heard of the last removal.
+    unaware: bool,
+}
+
+#[derive(Serialize)]
+struct TeamInvitation {
+    id: AuthorId,
+    by: String,
+    to: Option<String>,
+    expires_ms: u64,
+}
+
+#[derive(Serialize)]
+struct TeamEvent {
+    time_ms: u64,
+    text: String,
+}
+
+impl From<distchat_node::Team> for Team {
+    fn from(team: distchat_node::Team) -> Self {
+        let nick = |person: &_| escaped(&name(person));
+        let members = team.members.iter().map(|it| TeamMember {
+            author: it.person.author,
+            nick: nick(&it.person),
+            role: role(it.role),
+            online: it.online,
+            unaware: it.is_unaware,
+        });
+        let invitations = team.invitations.iter().map(|it| TeamInvitation {
+            id: it.id,
+            by: nick(&it.by),
+            to: it.to.as_ref().map(nick),
+            expires_ms: it.expires_ms,
+        });
+        Self {
+            role: team.role.filter(|_| team.standing == TeamStanding::Member).map(role),
+            standing: standing(&team),
+            joining: matches!(team.standing, TeamStanding::Joining | TeamStanding::Refused(_)),
+            behind: team.standing == TeamStanding::Behind,
+            members: members.collect(),
+            invitations: invitations.collect(),
+            relay: team.relay.as_deref().map(escaped),
+            log: team.log.iter().map(|it| TeamEvent { time_ms: it.time_ms, text: escaped(&it.to_string()) }).collect(),
+            alerts: team.alerts.iter().map(|it| escaped(&it.to_string())).collect(),
+            name: team.name,
+            rooms: team.rooms,
+            archived: team.archived,
+        }
+    }
+}
+
+operations! {
+    impl Caller, without stubs;
+
+    #[operation("team-list", Read, page = Owner)]
+    fn team_list(&self) -> Vec<Team> {
+        match self.web.node.teams().await {
+            Err(problem) if problem.code == "node-too-old" => Ok(Vec::new()),
+            teams => Ok(teams?.into_iter().map(Team::from).collect()),
+        }
+    }
+}

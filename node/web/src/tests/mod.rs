@@ -1,0 +1,70 @@
+//! The declarations of the page's operations.
+
+mod typescript;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use distchat_client::rpc::{self, Operation, PageAccess};
+
+use super::{assets, calls, compat};
+
+/// Returns the verb, the access and the signature of each operation.
+fn declared<Host>(tables: &[&[Operation<Host>]]) -> Vec<(&'static str, PageAccess, &'static str)> {
+    tables.iter().copied().flatten().map(|operation| (operation.verb, operation.page, operation.signature)).collect()
+}
+
+#[test]
+fn page_types_follow_the_declarations() {
+    // The page's own operations hide those of the node.
+    let all = declared(rpc::TABLES).into_iter().chain(declared(calls::TABLES));
+    let mut operations: BTreeMap<_, _> =
+        all.filter(|(_, access, _)| *access != PageAccess::Nobody).map(|(verb, _, source)| (verb, source)).collect();
+    operations.retain(|verb, _| Operation::find(&[compat::OPERATIONS], verb).is_none());
+    let web = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let path = web.join("page/types.d.ts");
+    let generated = typescript::generate(web, &operations);
+    if std::env::var("INSTA_UPDATE").is_ok_and(|update| update == "always") {
+        std::fs::write(&path, &generated).unwrap();
+    }
+    assert!(std::fs::read_to_string(path).unwrap() == generated, "types.d.ts is stale: its top says how to update it");
+}
+
+#[test]
+fn every_file_of_the_page_is_served() {
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("page");
+    for path in glob::glob(&format!("{}/**/*.*", glob::Pattern::escape(page.to_str().unwrap()))).unwrap() {
+        let path = path.unwrap();
+        let is_listed = assets::SOURCES.iter().chain(assets::LAB_SOURCES).any(|(name, _)| page.join(name) == path);
+        assert!(is_listed || path.ends_with("types.d.ts"), "assets.rs lacks {}", path.display());
+    }
+}
+
+#[test]
+fn guests_have_only_these_operations_and_each_names_a_room() {
+    let all = declared(rpc::TABLES).into_iter().chain(declared(calls::TABLES));
+    let for_guests: Vec<_> = all.filter(|(_, access, _)| *access == PageAccess::Guests).collect();
+    let verbs: Vec<_> = for_guests.iter().map(|(verb, ..)| *verb).collect();
+    assert_eq!(
+        verbs,
+        [
+            "lines",
+            "refresh",
+            "fetch",
+            "submit",
+            "about",
+            "search-room",
+            "search-room-page",
+            "typing",
+            "commands",
+            "emoji",
+            "thread",
+            "pins",
+            "shared-files",
+            "post"
+        ]
+    );
+    for (verb, _, signature) in for_guests {
+        assert!(signature.replace([' ', '\n'], "").contains("(room:"), "{verb} must act in the room that is checked");
+    }
+}

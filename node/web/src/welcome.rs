@@ -1,0 +1,62 @@
+//! What helps a new user, as in the terminal chat: a name to start with, and where the others are.
+
+use std::sync::Mutex;
+
+use distchat_client::nearby::{self, Solitude};
+use distchat_client::private::via::mailbox;
+use distchat_client::profile;
+use distchat_client::rpc::{Client, Problem, operations};
+use distchat_node::RoomName;
+use serde::Serialize;
+
+use super::calls::Caller;
+use super::lock;
+
+/// How many rooms the dialog for joining lists.
+const LISTED: usize = 12;
+
+/// A room that peers are in, and this node is not.
+#[derive(Serialize)]
+pub(super) struct NearbyRoom {
+    name: RoomName,
+    peers: usize,
+}
+
+/// For an owner who is alone in a room.
+#[derive(Serialize)]
+pub(super) struct Hint {
+    rooms: Vec<NearbyRoom>,
+    doctor: Option<&'static str>,
+}
+
+impl Hint {
+    pub(super) async fn of(node: &Client, room: &RoomName, solitude: &Mutex<Solitude>) -> Option<Self> {
+        // This must also see the times at which there is company.
+        let is_long = lock(solitude).is_long(node);
+        let doctor = (is_long && !mailbox::is_served(node).await).then_some(nearby::DOCTOR);
+        node.room_info(room).filter(|info| info.peers == 0)?;
+        let rooms = if node.peers().is_empty() { Vec::new() } else { listed(nearby::rooms(node, room).await) };
+        (doctor.is_some() || !rooms.is_empty()).then_some(Self { rooms, doctor })
+    }
+}
+
+fn listed(rooms: Vec<(RoomName, usize)>) -> Vec<NearbyRoom> {
+    rooms.into_iter().take(LISTED).map(|(name, peers)| NearbyRoom { name, peers }).collect()
+}
+
+operations! {
+    impl Caller, without stubs;
+
+    /// Returns the rooms to join, the largest first. Names near that of `room` are recognised, too.
+    #[operation("nearby", Read, page = Owner)]
+    fn nearby_rooms(&self, room: Option<RoomName>) -> Vec<NearbyRoom> {
+        Ok(listed(nearby::all_rooms(&self.web.node, room.as_ref()).await))
+    }
+
+    /// Returns the name that the user gets with their first message, which may be empty, or nothing if they have one.
+    #[operation("offered-name", Read, page = Owner)]
+    fn offered_name(&self) -> Option<String> {
+        let has_none = self.web.node.profile_state().await?.nick.is_none();
+        Ok(has_none.then(|| profile::login_name().unwrap_or_default()))
+    }
+}
