@@ -6,7 +6,7 @@ use distchat_node::{RoomName, RoomState, SyncState};
 use tokio::time::{Instant, sleep};
 
 use super::private::via::mailbox;
-use super::rpc::Client;
+use super::rpc::{Client, Problem};
 
 /// How often the room's state is checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -57,4 +57,9 @@ pub async fn wait(node: &Client, name: &RoomName, alone: Duration) -> Result<(),
         };
         return Err(format!("{name} could not catch up, since {why}"));
     }
+}
+
+/// Returns the problem of a room that was read although [`wait`] had failed for this reason.
+pub fn behind(why: String) -> Problem {
+    Problem::new("unconfirmed", format!("{why}: newer messages may be missing"))
 }

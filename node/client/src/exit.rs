@@ -76,12 +76,12 @@ impl From<Problem> for Failure {
             "bad-relay" | "too-many-relays" | "moved-on" => USAGE,
             "no-such-team" | "bad-room" | "team-room" | "not-a-member" | "already-member" | "not-allowed" => USAGE,
             "invitation-refused" | "team-limit" => USAGE,
-            "team-waiting" | "team-behind" => return Self::unconfirmed(problem.message),
+            "team-waiting" | "team-behind" | "unconfirmed" => UNCONFIRMED,
             "bad-cursor" | "token-reused" | "bad-hook" => USAGE,
             "no-proposal" | "no-such-hook" => NOTHING,
             "listen" => ADDRESS,
             "attach" | "web-in-use" => IN_USE,
-            "unknown-address" | "no-such-room" => NOTHING,
+            "unknown-address" | "no-such-room" | "nothing-found" => NOTHING,
             _ => UNEXPECTED,
         };
         Self { message: problem.message, code }

@@ -420,6 +420,7 @@ pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
         Report::Help => {
             return COMMANDS.iter().map(|Slash { usage, help, .. }| notice(&format!("{usage:16} {help}"))).collect();
         }
+        Report::Indexing { .. } => return Vec::new(),
         Report::Question(question) => return question.text.lines().map(notice).collect(),
         Report::Notice(text) => return vec![notice(text)],
         Report::Error { code, message } => Object::Error { code, message },

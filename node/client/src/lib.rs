@@ -4,6 +4,7 @@
 pub mod address;
 pub mod catch_up;
 pub mod clock;
+pub mod command;
 pub mod counts;
 pub mod devices;
 pub mod emoji;
@@ -20,6 +21,7 @@ pub mod memory;
 pub mod nearby;
 pub mod notify;
 pub mod outbox;
+pub mod policy;
 pub mod printer;
 pub mod private;
 pub mod profile;

@@ -14,12 +14,12 @@ use futures::{FutureExt, StreamExt};
 
 use super::execute::{self, Context, Outcome};
 use super::files::transfers::Transfers;
+use super::policy::Policy;
 use super::profile;
 use super::report::Report;
 use super::rpc::{Client, Problem, Room};
 use super::session;
-use super::slash::Command;
-use super::text::Wording;
+use crate::command::Command;
 
 /// How many posts may be on their way to the disk, and how many more may wait. The room signs some while the disk takes others.
 const WINDOW: usize = 1024;
@@ -49,11 +49,7 @@ pub struct Outbox {
     /// Whether a post opens its room if that is not open. A node that was restarted has only those open that this program
     /// has opened, and a chat also shows those of other programs.
     pub opens_rooms: bool,
-    /// Whether people read the results of commands, or a program.
-    pub for_people: bool,
-    pub wording: Wording,
-    /// Whether a person types, or a script. A doubtful command then ends with a question.
-    pub asks: bool,
+    policy: Policy,
     /// The name that a script has chosen.
     nick: Option<String>,
     waiting: VecDeque<Turn>,
@@ -72,14 +68,12 @@ pub struct Outbox {
 }
 
 impl Outbox {
-    pub fn new(node: Client) -> Self {
+    pub fn new(node: Client, policy: Policy) -> Self {
         let (waiting, running, finished) = Default::default();
         Self {
             node,
             opens_rooms: false,
-            for_people: true,
-            wording: Wording::Plain,
-            asks: false,
+            policy,
             nick: None,
             waiting,
             running,
@@ -122,10 +116,6 @@ impl Outbox {
         self.waiting.is_empty() && self.is_idle() && self.transfers.is_empty()
     }
 
-    fn is_person(&self) -> bool {
-        self.asks && self.for_people
-    }
-
     fn is_idle(&self) -> bool {
         self.running.is_empty() && self.finished.is_empty()
     }
@@ -160,7 +150,7 @@ impl Outbox {
         self.posts -= usize::from(matches!(finished, Finished::Post { .. }));
         if let Finished::Command { from, outcome } = &mut finished {
             if let Some(action) = outcome.transfer.take() {
-                self.transfers.takes_name = self.is_person();
+                self.transfers.takes_name = self.policy.is_person();
                 self.transfers.start(&self.node, from.clone(), action);
             }
             self.nick = outcome.nick.take().or(self.nick.take());
@@ -188,14 +178,8 @@ impl Outbox {
                         let outcome = Outcome { reports, current: from.clone(), ..Outcome::default() };
                         return self.start_command(from, std::future::ready(outcome));
                     }
-                    let context = Context::new(self.node.clone(), from.clone());
-                    let context = Context {
-                        for_people: self.for_people,
-                        wording: self.wording,
-                        asks: self.asks,
-                        nick: self.nick.clone(),
-                        ..context
-                    };
+                    let mut context = Context::new(self.node.clone(), from.clone(), self.policy);
+                    context.nick.clone_from(&self.nick);
                     self.start_command(from, execute::execute(context, command));
                 }
                 None => return,
@@ -210,9 +194,10 @@ impl Outbox {
 
     /// Starts a post, and if it is a short text, those that wait behind it for the same room.
     fn start_posts(&mut self, number: u64, room: RoomName, post: Post) {
-        let takes_name = self.is_person() && profile::may_lack_name(&self.node, &room);
+        let takes_name = self.policy.is_person() && profile::may_lack_name(&self.node, &room);
         self.slow_post_runs = post.is_revision() || takes_name;
-        let most = if is_short_text(&post) && self.node.knows_tokens() { BATCH.min(WINDOW - self.posts) } else { 1 };
+        let most =
+            if is_short_text(&post) && self.node.capabilities().tokens { BATCH.min(WINDOW - self.posts) } else { 1 };
         let mut posts = vec![(number, post)];
         let fits =
             |turn: &mut Turn| matches!(turn, Turn::Post { room: its, post, .. } if *its == room && is_short_text(post));
@@ -270,6 +255,7 @@ mod tests {
     use distchat_node::Config;
 
     use super::*;
+    use crate::policy::Asking;
     use crate::rpc::FrontEnd;
     use distchat_samples::room_name;
 
@@ -277,7 +263,8 @@ mod tests {
     async fn posts_and_commands_keep_their_order() {
         let config = Config { memory: true, offline: true, ..Config::default() };
         let node = Client::start(config, FrontEnd::Chat).await.unwrap();
-        let (mut outbox, room) = (Outbox::new(node.clone()), room_name("general"));
+        let mut outbox = Outbox::new(node.clone(), Policy { asking: Asking::Never, ..Policy::CHAT });
+        let room = room_name("general");
         outbox.command(None, Command::Join(room.clone()));
         let mut lines = Vec::new();
         for number in 0..3 * WINDOW as u64 {

@@ -2,6 +2,7 @@
 
 use super::clock::Clock;
 use super::json;
+use super::policy::Reader;
 use super::report::{OutputLine, Report};
 use super::text::{TextView, Wording};
 use crate::stdio::diagnostics::Diagnostics;
@@ -69,10 +70,10 @@ impl Printer {
         }
     }
 
-    pub fn wording(&self) -> Wording {
+    pub fn reader(&self) -> Reader {
         match &self.view {
-            View::Text(view) => view.wording,
-            View::Json { .. } => Wording::Released,
+            View::Text(view) => Reader::People(view.wording),
+            View::Json { .. } => Reader::Program,
         }
     }
 

@@ -16,7 +16,7 @@ pub async fn set_typing(node: &Client, on: Option<bool>) -> Result<Report, Probl
     if let Some(on) = on {
         node.change_state(StateChange::Typing(on)).await?;
     }
-    let notice = match (node.profile_state().await?.typing_off, node.knows_tokens()) {
+    let notice = match (node.profile_state().await?.typing_off, node.capabilities().typing) {
         (true, _) => "typing indicators are off: nobody sees when you type, and you do not see when others do",
         (false, true) => "typing indicators are on: others see when you type, and you see when they do",
         (false, false) => "typing indicators are on, but the distchat that is running is an older release: restart it",

@@ -87,6 +87,8 @@ pub enum Report {
     Members { room: RoomName, members: Vec<Member> },
     /// The results of a search.
     Found(Found),
+    /// A search waits until so many messages are indexed.
+    Indexing { done: u64, of: u64 },
     /// What concerns the user.
     Inbox(Inbox),
     /// All messages of the inbox were marked as read.

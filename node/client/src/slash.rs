@@ -2,10 +2,12 @@
 
 use std::borrow::Cow;
 
-use distchat_node::{Key, Lifetime, Line, LinkCode, Multiaddr, NotifyLevel, Page, Post, RelayAddress, RoomName, Trust};
+use distchat_node::{Lifetime, LinkCode, NotifyLevel, Page, Post, RelayAddress, RoomName, Trust};
 
 use super::{
-    address, devices, emoji, files, homes,
+    address,
+    command::{Command, TARGET},
+    devices, emoji, files, homes,
     private::{
         Action,
         invitees::Invitees,
@@ -22,9 +24,6 @@ pub const HISTORY: usize = 50;
 /// The most messages that `/history` shows: they are all held in memory.
 const MAX_HISTORY: usize = 1_000_000;
 
-/// How many lines are searched at once for the target of a post.
-pub const LOOK_BACK: usize = 200;
-
 /// A command: how it is typed, what it does, and how its argument is parsed.
 pub struct Slash {
     pub usage: &'static str,
@@ -37,9 +36,6 @@ type Parser = fn(Argument<'_>) -> Result<Command, String>;
 const fn slash(usage: &'static str, help: &'static str, parse: Parser) -> Slash {
     Slash { usage, help, parse }
 }
-
-/// Stands for the message that a post is about, until the front end has chosen it.
-const TARGET: Key = Key::MIN;
 
 /// All commands, for parsing, help and completion.
 pub const COMMANDS: &[Slash] = &[
@@ -204,7 +200,7 @@ pub const COMMANDS: &[Slash] = &[
     }),
     slash("/rooms", "list the open rooms", |arg| arg.none(Command::Rooms)),
     slash("/usage", "show what each room takes on disk, and who wrote it", |arg| arg.none(Command::Usage)),
-    slash("/peers", "list the connected computers", |arg| arg.none(Command::Peers)),
+    slash("/peers", "list the connected computers", |arg| arg.none(Command::Peers(None))),
     slash("/counters", "show network counters: received, dropped, refused", |arg| arg.none(Command::Counters)),
     slash("/connect ADDR", "connect to HOST or HOST:PORT, and remember it", |arg| {
         address::remote(arg.given("an address")?).map(Command::Connect)
@@ -217,7 +213,7 @@ pub const COMMANDS: &[Slash] = &[
                 "/forget takes an address; `distchat forget ROOM` in a shell deletes a room's messages".to_owned()
             );
         }
-        address::remote(text).map(Command::Forget)
+        address::remote(text).map(Command::ForgetAddress)
     }),
     slash("/history [N]", "show the newest N messages of the room (default: 50)", |arg| {
         let newest = arg.optional().map_or(Ok(HISTORY), str::parse);
@@ -368,79 +364,6 @@ impl Typed {
     }
 }
 
-/// A command of the user.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Command {
-    Join(RoomName),
-    Leave(Option<RoomName>),
-    /// Something to write into the current room. If it is about a message, the front end sets its target.
-    Post(Post),
-    Private(Action),
-    Team(Box<super::team::Action>),
-    Home(homes::Action),
-    /// Go to a [new room](homes::new_room) for the people on this network.
-    NewRoomHere,
-    Device(devices::Action),
-    File(files::Action),
-    /// Show the topic.
-    Topic,
-    Search(String),
-    Inbox,
-    ReadInbox,
-    /// Show the thread of the line whose id begins so, or else the latest thread.
-    Thread(Option<String>),
-    /// Mark the room as unread from the line whose id begins so, or else from the latest by others.
-    Unread(Option<String>),
-    /// Set what notifies the user in the room, or say how it is.
-    Notify(Option<NotifyLevel>),
-    Who,
-    Mute(Option<String>),
-    Unmute(String),
-    Rooms,
-    Usage,
-    Peers,
-    Counters,
-    Connect(Multiaddr),
-    Addresses,
-    Forget(Multiaddr),
-    Lines(Page),
-    Fingerprint,
-    Nick(String),
-    /// Turn the signs of typing on or off, or say how they are.
-    Typing(Option<bool>),
-    Crash(Option<RoomName>),
-    Restart(Option<RoomName>),
-    Help,
-    /// Show the help of one command.
-    Explain(String),
-    Quit,
-}
-
-impl Command {
-    /// Whether this gives the current room's readers something new, or new company.
-    pub fn is_for_readers(&self) -> bool {
-        match self {
-            Self::Post(post) => !matches!(post, Post::Retraction { .. } | Post::Reaction { .. }),
-            Self::Private(action) => matches!(action, Action::Invite(_) | Action::Remove { confirmed: true, .. }),
-            command => matches!(command, Self::File(files::Action::Share(_))),
-        }
-    }
-
-    /// Whether this changes something in the current room.
-    pub fn acts_here(&self) -> bool {
-        matches!(
-            self,
-            Self::Post(_)
-                | Self::Leave(None)
-                | Self::Home(homes::Action::Add { .. } | homes::Action::Admit(_))
-                | Self::File(files::Action::Share(_))
-                | Self::Private(Action::Invite(Some(_)) | Action::Remove { confirmed: true, .. })
-                | Self::Private(Action::Via(None, Via::Set(_) | Via::Answer { .. }))
-                | Self::Private(Action::Move(Moving { confirmed: true, .. }))
-        )
-    }
-}
-
 /// Parses a line of the full-screen chat, where `// comment` is meant as written. A script that doubles the slash of
 /// `/ text` sends the same, so line mode cannot make this exception.
 pub fn read_typed(line: String) -> Typed {
@@ -494,71 +417,6 @@ pub fn has_secret(line: &str) -> bool {
         || secret::find(line).is_some()
         || secret::has_digits(line)
         || LinkCode::find(line).is_some()
-}
-
-/// Returns the target of a post, if it has yet to be chosen.
-pub fn open_target(post: &mut Post) -> Option<&mut Key> {
-    post.target_mut().filter(|target| **target == TARGET)
-}
-
-/// Whether the user can edit or delete a line that they have chosen. It may be their bot's.
-pub fn is_revisable(line: &Line) -> bool {
-    line.own && !line.body.is_deleted()
-}
-
-/// Which line a post is about, if the user has selected none: the newest that fits.
-pub struct DefaultTarget {
-    pub among: Page,
-    /// Whether older lines are searched, too.
-    pub(crate) looks_further: bool,
-    pub fits: fn(&Line) -> bool,
-    /// What such a line is, and the error's code if there is none.
-    pub missing: (&'static str, &'static str),
-    /// What the user is told of that line afterwards, if the post has no line of its own to show it.
-    pub done: Option<&'static str>,
-}
-
-impl DefaultTarget {
-    /// For a person, to whom their bots are somebody else.
-    pub fn of(post: &Post) -> Self {
-        let answer = Self {
-            among: Page::Newest(LOOK_BACK),
-            looks_further: false,
-            fits: |line| !line.is_by_user() && !line.future,
-            missing: ("recent message by others", "nothing-to-answer"),
-            done: None,
-        };
-        match post {
-            Post::Edit { .. } | Post::Retraction { .. } => Self {
-                looks_further: true,
-                fits: |line| line.is_by_user() && !line.body.is_deleted(),
-                missing: ("message of yours that is not deleted", "nothing-to-change"),
-                done: Some(if matches!(post, Post::Edit { .. }) { "changed" } else { "deleted" }),
-                ..answer
-            },
-            Post::Pin { pinned: true, .. } => Self {
-                looks_further: true,
-                fits: |line| !line.body.is_deleted() && !line.future,
-                missing: ("message that can be pinned", "nothing-to-change"),
-                done: Some("pinned"),
-                ..answer
-            },
-            Post::Pin { pinned: false, .. } => Self {
-                among: Page::Pinned,
-                fits: |line| line.pinned,
-                missing: ("message that is pinned", "nothing-to-change"),
-                done: Some("unpinned"),
-                ..answer
-            },
-            _ => answer,
-        }
-    }
-
-    /// A script may be the bot itself, so it must not skip a bot's line and change an earlier one.
-    pub(crate) fn of_script(post: &Post) -> Self {
-        let of_person = Self::of(post);
-        if post.is_revision() { Self { fits: is_revisable, ..of_person } } else { of_person }
-    }
 }
 
 /// Replaces each `:name:` in a post that was not typed as one line.
@@ -652,7 +510,7 @@ mod tests {
             ("mute ana", Command::Mute(Some("ana".to_owned()))),
             ("unmute 0707", Command::Unmute("0707".to_owned())),
             ("rooms", Command::Rooms),
-            ("peers ", Command::Peers),
+            ("peers ", Command::Peers(None)),
             ("counters", Command::Counters),
             ("connect /ip4/10.0.0.1/tcp/1", Command::Connect("/ip4/10.0.0.1/tcp/1".parse().unwrap())),
             ("history", Command::Lines(Page::Newest(50))),

@@ -164,6 +164,8 @@ impl TextView {
             }
             // The user knows what they have just sent.
             Report::Posted { .. } => {}
+            // It becomes a progress bar.
+            Report::Indexing { .. } => {}
             Report::OnDisks { receipt, .. } => {
                 let (on, of) = (receipt.on.len(), receipt.of);
                 lines.push(notice(&format!("{on} of {of} other members have it on disk")));

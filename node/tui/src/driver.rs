@@ -6,6 +6,7 @@ use crossterm::event::Event;
 use distchat_client::memory::{Kept, Memory};
 use distchat_client::notify::desktop::{Desktop, Notify};
 use distchat_client::outbox::{Finished, Outbox};
+use distchat_client::policy::Policy;
 use distchat_client::private::via::mailbox;
 use distchat_client::rpc::{Client, Events, Notification};
 use distchat_client::system::signals::Signals;
@@ -93,8 +94,9 @@ impl Chat {
         options: Options,
     ) -> Self {
         let now = Instant::now();
-        let mut outbox = Outbox::new(node.clone());
-        (outbox.opens_rooms, outbox.asks, outbox.transfers.asks) = (true, true, true);
+        let mut outbox = Outbox::new(node.clone(), Policy::CHAT);
+        outbox.opens_rooms = true;
+        outbox.transfers.asks = true;
         outbox.transfers.download_dir.clone_from(&options.session.download_dir);
         Self {
             events: node.events().await,

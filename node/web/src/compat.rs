@@ -1,8 +1,10 @@
 //! The calls that only a page of the 0.5 preview makes. It may still be open, or have left posts in the browser.
 
+use distchat_client::command::Command;
 use distchat_client::execute::Context;
+use distchat_client::policy::Asking;
 use distchat_client::rpc::{Problem, operations};
-use distchat_client::slash::{self, Command, Typed};
+use distchat_client::slash::{self, Typed};
 use distchat_node::{Delivery, Key, Page, Post, RoomName};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -53,8 +55,7 @@ operations! {
             guest.admit_post()?;
             return Ok(Some(HexKey(self.web.room(&room).post_as(guest.saved.id, post, None).await?)));
         }
-        let context = Context { asks: false, ..self.context(Some(room)) };
-        Ok(self.run(context, Command::Post(post), None).await?.posted)
+        Ok(self.run(self.context_without_questions(Some(room)), Command::Post(post), None).await?.posted)
     }
 
     #[operation("command", Once, page = Owner)]
@@ -62,7 +63,7 @@ operations! {
         if matches!(slash::read_typed(line.clone()), Typed::Text(_) | Typed::Nothing) {
             return Err(Problem::new("usage", "the page has no such command"));
         }
-        self.run(Context { asks: false, ..self.context(room) }, read(line)?, None).await
+        self.run(self.context_without_questions(room), read(line)?, None).await
     }
 
     #[operation("cancel", Idempotent, page = Owner)]
@@ -84,5 +85,13 @@ operations! {
     fn unread(&self, room: RoomName, after: Option<Key>) -> Vec<Line> {
         let lines = self.web.room(&room).lines(Page::After(after.unwrap_or(Key::MIN), PAGE)).await?;
         Ok(lines.iter().filter(|line| !line.own && !line.future).map(|line| Line::new(line, self.user.audience())).collect())
+    }
+}
+
+impl Caller {
+    fn context_without_questions(&self, room: Option<RoomName>) -> Context {
+        let mut context = self.context(room);
+        context.policy.asking = Asking::Never;
+        context
     }
 }

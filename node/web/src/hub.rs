@@ -1,7 +1,6 @@
 //! Forwards the node's updates to the pages. A push is encoded once for all owner's pages, and once for all guests.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -10,7 +9,7 @@ use distchat_client::private::report::person;
 use distchat_client::report::{self, Report};
 use distchat_client::rpc::{Events, Notification};
 use distchat_node::{
-    AuthorId, Change, Event, Fingerprint, Key, PeerId, ProfileState, RoomName, RoomState, StateChange, Update,
+    AuthorId, Change, Event, Fingerprint, PeerId, ProfileState, RoomName, RoomState, StateChange, Update,
 };
 use futures::FutureExt;
 use serde::Serialize;
@@ -100,14 +99,11 @@ pub(super) struct Hub {
     synced: Mutex<BTreeMap<(PeerId, RoomName), Fingerprint>>,
     /// Follows the profile's state.
     settings: Mutex<ProfileState>,
-    /// Whether the node is of a release without an inbox.
-    is_node_old: AtomicBool,
 }
 
 impl Default for Hub {
     fn default() -> Self {
-        let (synced, settings, is_node_old) = Default::default();
-        Self { pushes: broadcast::Sender::new(QUEUE), synced, settings, is_node_old }
+        Self { pushes: broadcast::Sender::new(QUEUE), synced: Mutex::default(), settings: Mutex::default() }
     }
 }
 
@@ -122,10 +118,6 @@ impl Hub {
 
     pub(super) fn settings(&self) -> MutexGuard<'_, ProfileState> {
         lock(&self.settings)
-    }
-
-    pub(super) fn is_node_old(&self) -> bool {
-        self.is_node_old.load(Ordering::Relaxed)
     }
 
     fn push(&self, audience: Audience, push: &Push) {
@@ -154,7 +146,7 @@ pub(super) async fn run(web: &Web, mut events: Events) {
             match notification {
                 Notification::Update(Update::State(StateChange::Muted { room, .. })) => {
                     web.hub.push(Audience::Owner, &Push::Reload { room: Some(room.clone()) });
-                    muting.extend(web.node.knows_tokens().then_some(room));
+                    muting.extend(web.node.capabilities().mutes.then_some(room));
                 }
                 Notification::Update(Update::State(StateChange::Lifetime { .. } | StateChange::Forgotten(_))) => {
                     load_settings(web).await;
@@ -204,9 +196,6 @@ pub(super) async fn run(web: &Web, mut events: Events) {
 }
 
 async fn load_settings(web: &Web) {
-    // No line has this key, so the call only shows whether the node knows it.
-    let is_old = web.node.notified(Key::MIN).await.is_err_and(|problem| problem.code == "node-too-old");
-    web.hub.is_node_old.store(is_old, Ordering::Relaxed);
     match web.node.profile_state().await {
         Ok(state) => *web.hub.settings() = state,
         Err(problem) => web.hub.notice(&problem.message),

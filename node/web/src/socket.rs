@@ -171,7 +171,7 @@ fn state(web: &Web, user: &User) -> State {
     };
     let rooms = rooms.into_iter().map(room).collect();
     let typing_off = user.guest().is_none() && web.hub.settings().typing_off;
-    State { me, guest: user.guest().is_some(), hosts, typing_off, old_node: web.hub.is_node_old(), rooms }
+    State { me, guest: user.guest().is_some(), hosts, typing_off, old_node: !web.node.capabilities().inbox, rooms }
 }
 
 async fn answer(caller: Caller, text: Utf8Bytes) -> String {

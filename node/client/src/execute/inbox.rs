@@ -2,9 +2,10 @@
 
 use distchat_node::{Key, Line, NotifyLevel, Page, Standing, StateChange, Thread};
 
+use super::run::Run;
+use super::target::LOOK_BACK;
 use crate::report::{Inbox, Report};
 use crate::rpc::{Client, Problem, Room};
-use crate::slash::LOOK_BACK;
 
 /// How many messages `/inbox` lists.
 pub const LISTED: usize = 100;
@@ -24,22 +25,35 @@ pub async fn list(node: &Client, at_most: usize) -> Result<Inbox, Problem> {
     Ok(Inbox { items, invitations, requests })
 }
 
-/// A script gets a stranger's text only once it has accepted them.
-pub(super) async fn report(node: &Client, is_person: bool) -> Result<Report, Problem> {
-    let mut inbox = list(node, LISTED).await?;
-    if !is_person {
-        let contacts = node.contacts().await?;
-        inbox.items.retain(|item| !contacts.iter().any(|it| it.room == item.room && it.standing == Standing::Request));
+pub(super) async fn show(run: &mut Run) -> Result<(), Problem> {
+    let node = run.node();
+    let mut inbox = list(&node, LISTED).await?;
+    // A script gets a stranger's text only once it has accepted them.
+    if !run.policy().is_person() {
+        let mut requests = node.contacts().await?;
+        requests.retain(|contact| contact.standing == Standing::Request);
+        inbox.items.retain(|item| requests.iter().all(|request| request.room != item.room));
     }
-    Ok(Report::Inbox(inbox))
+    run.tell(Report::Inbox(inbox)).await;
+    Ok(())
 }
 
-pub(super) async fn thread(room: &Room, id: Option<&str>, skips_muted: bool) -> Result<Report, Problem> {
-    let key = find(room, id, "thread", |line| line.quote.is_some()).await?;
-    let mut thread = thread_back_to(room, key, Key::MIN).await?;
-    thread.root.take_if(|line| line.muted && skips_muted);
-    thread.replies.retain(|line| !(line.muted && skips_muted));
-    Ok(Report::Thread { room: room.name().clone(), thread: thread.into() })
+pub(super) async fn mark_read(run: &mut Run) -> Result<(), Problem> {
+    run.node().mark_inbox_read().await?;
+    run.tell(Report::InboxRead).await;
+    Ok(())
+}
+
+pub(super) async fn thread(run: &mut Run, id: Option<String>) -> Result<(), Problem> {
+    let room = run.room()?;
+    let key = find(&room, id.as_deref(), "thread", |line| line.quote.is_some()).await?;
+    let mut thread = thread_back_to(&room, key, Key::MIN).await?;
+    if run.policy().is_person() {
+        thread.root = thread.root.filter(|line| !line.muted);
+        thread.replies.retain(|line| !line.muted);
+    }
+    run.tell(Report::Thread { room: room.name().clone(), thread: thread.into() }).await;
+    Ok(())
 }
 
 /// Returns a thread with at least the replies from a place on.
@@ -53,18 +67,23 @@ pub async fn thread_back_to(room: &Room, key: Key, place: Key) -> Result<Thread,
     Ok(thread)
 }
 
-pub(super) async fn mark_unread(room: &Room, id: Option<&str>) -> Result<Report, Problem> {
-    let from = find(room, id, "message by others", |line| !line.is_by_user()).await?;
-    room.client().change_state(StateChange::Unread { room: room.name().clone(), from: Some(from) }).await?;
-    Ok(Report::Unread { room: room.name().clone(), from })
+pub(super) async fn mark_unread(run: &mut Run, id: Option<String>) -> Result<(), Problem> {
+    let room = run.room()?;
+    let from = find(&room, id.as_deref(), "message by others", |line| !line.is_by_user()).await?;
+    run.node().change_state(StateChange::Unread { room: room.name().clone(), from: Some(from) }).await?;
+    run.tell(Report::Unread { room: room.name().clone(), from }).await;
+    Ok(())
 }
 
-pub(super) async fn notify(room: &Room, level: Option<NotifyLevel>) -> Result<Report, Problem> {
-    let (node, room) = (room.client(), room.name().clone());
+pub(super) async fn notify(run: &mut Run, level: Option<NotifyLevel>) -> Result<(), Problem> {
+    let node = run.node();
+    let room = run.room()?.name().clone();
     if let Some(level) = level {
         node.change_state(StateChange::Notify { room: room.clone(), level }).await?;
     }
-    Ok(Report::Notify { level: node.profile_state().await?.notify_level(&room), room })
+    let level = node.profile_state().await?.notify_level(&room);
+    run.tell(Report::Notify { room, level }).await;
+    Ok(())
 }
 
 /// Finds the line whose id begins with these digits, or else the newest recent one that fits.

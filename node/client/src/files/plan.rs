@@ -10,10 +10,10 @@ use super::paths::{self, Split};
 use super::selection::Filter;
 use super::source::Source;
 use super::{Action, some};
+use crate::command::Command;
 use crate::files::photo::unchecked_warning;
 use crate::question::{Question, audience};
 use crate::rpc::{Problem, Room};
-use crate::slash::Command;
 use crate::text::plural::count;
 
 /// How many files of a folder, and how many members, are named.

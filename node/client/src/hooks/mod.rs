@@ -2,6 +2,7 @@
 //!
 //! The invariant: a change holds once it is on disk, and the port is open only while there is a hook.
 
+mod action;
 mod address;
 mod endpoint;
 mod error;
@@ -18,6 +19,7 @@ use tokio::sync::{Mutex, MutexGuard};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
+pub use self::action::Action;
 use self::endpoint::Endpoint;
 pub(crate) use self::endpoint::KeepOpen;
 pub(crate) use self::error::HookError;

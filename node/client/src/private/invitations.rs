@@ -36,7 +36,7 @@ async fn accept(node: &Client, current: Option<&RoomName>, which: Option<&Secret
 }
 
 /// Accepts what `which` selects. A room's name follows all its moves, and [`ALL`](super::ALL) those of all rooms.
-pub(super) async fn accept_several(
+pub(crate) async fn accept_several(
     node: &Client,
     current: Option<&RoomName>,
     which: Option<&Secret<String>>,
@@ -85,7 +85,7 @@ async fn accept_undisputed(node: &Client, is_meant: impl Fn(&Invitation) -> bool
 }
 
 /// Declines what `which` selects, which must be from one person, and for one label.
-pub(super) async fn decline(
+pub(crate) async fn decline(
     node: &Client,
     current: Option<&RoomName>,
     which: Option<&Secret<String>>,

@@ -1,6 +1,6 @@
 //! What users do with private rooms and conversations, in a chat or with a command.
 
-mod invitations;
+pub(crate) mod invitations;
 pub mod invitees;
 mod mail;
 pub mod moving;
@@ -11,19 +11,15 @@ pub mod via;
 
 use std::time::Duration;
 
-use distchat_node::{
-    AuthorId, Contact, Invitation, Lifetime, Post, PrivateError, RelayAddress, RoomName, Secret, Standing, TeamError,
-    Trust, safety_code,
-};
+use distchat_node::{AuthorId, Contact, Invitation, Lifetime, RelayAddress, RoomName, Secret, Standing, Trust};
 
 use self::invitees::Invitees;
 use self::moving::Moving;
 use self::report::Private;
-use self::roll::Roll;
 use self::via::{Via, report::RelayReport};
 use super::clock;
 pub use super::rpc::MEMBERS;
-use super::rpc::{Client, Problem, Room};
+use super::rpc::{Client, Problem};
 
 /// What selects all invitations.
 pub const ALL: &str = "--all";
@@ -65,87 +61,8 @@ pub enum Action {
     Contacts,
 }
 
-/// Carries out an action in the room `current`. A room that the user enters by it is reported as [`Private::Joined`].
-pub async fn run(node: &Client, current: Option<&RoomName>, action: Action) -> Result<Vec<Private>, Problem> {
-    let named = match &action {
-        Action::Via(Some(room), _) => Some(node.resolve(room, Vec::new()).await?),
-        _ => None,
-    };
-    let room = || match named.as_ref().or(current) {
-        Some(room) if room.team().is_some() => Err(TeamError::TeamRoom(room.clone()).into()),
-        Some(room) if room.is_private() => Ok(room),
-        Some(room) => Err(PrivateError::NotPrivate(room.clone()).into()),
-        None => Err(Problem::new("room-not-open", "no private room is open; /private LABEL makes one")),
-    };
-    let mut reports = Vec::new();
-    let report = match action {
-        Action::Create(label, None, None) => Private::Joined(node.create_private(label).await?),
-        Action::Create(label, Some(lifetime), None) => Private::Joined(node.create_forgetting(label, lifetime).await?),
-        Action::Create(label, lifetime, Some(relay)) => {
-            Private::Joined(node.create_via(label, lifetime, *relay).await?)
-        }
-        Action::Via(_, via) => return via.run(node, room()?.clone()).await,
-        Action::Move(moving) => {
-            let room = current.ok_or_else(Problem::no_room)?;
-            let roll = moving.roll(node, room).await?;
-            if !moving.confirmed {
-                return Ok(roll.reports(|members| Private::Moving { room: room.clone(), members }));
-            }
-            return moving.go(node, room, &roll).await;
-        }
-        Action::Invite(who) => return invite(node, room()?, who).await,
-        Action::Accept(Some(text)) if secret::is_meant(text.expose()) => {
-            Private::Joined(via::invitation::accept(node, text).await?)
-        }
-        Action::Accept(Some(text)) if secret::has_token(text.expose()) => {
-            let why = "this is only a relay's address: an invitation begins with the room's label and a `~`";
-            return Err(Problem::new("bad-invitation", why));
-        }
-        Action::Accept(which) => return invitations::accept_several(node, current, which.as_ref()).await,
-        Action::Decline(which) => invitations::decline(node, current, which.as_ref()).await?,
-        Action::Remove { who, confirmed } => {
-            let (room, roll) = (room()?.clone(), Roll::without(node, room()?, &who).await?);
-            if !confirmed {
-                return Ok(roll.reports(|members| Private::Remaining { room, members }));
-            }
-            return roll.replace(node, room).await;
-        }
-        Action::Message { to, text } => {
-            open_conversation(node, &to, &mut reports).await?.post(Post::text(text)).await?;
-            return Ok(reports);
-        }
-        Action::Dismiss => {
-            node.dismiss_moves(room()?.clone()).await?;
-            let (room, successions) = (room()?.clone(), node.successions().await.unwrap_or_default());
-            if successions.iter().any(|it| it.earlier == room) {
-                Private::Unawaited(room)
-            } else {
-                Private::Dismissed(room)
-            }
-        }
-        Action::Block(who) => Private::Contact(node.block(node.contact(who).await?.author).await?),
-        Action::Unblock(who) => allow(node, node.contact(who).await?.author).await?,
-        Action::Verify(who, None) => {
-            let contact = addressee(node, &who, &mut reports).await?;
-            Private::Code { code: safety_code(node.author(), contact.author), contact }
-        }
-        Action::Verify(who, Some(trust)) => {
-            let author = node.contact(who).await?.author;
-            Private::Contact(node.set_trust(author, trust).await?)
-        }
-        Action::Rebind { name, key } => rebind(node, name, key).await?,
-        Action::Contacts => {
-            let list = Private::Contacts { contacts: node.contacts().await?, invitations: node.invitations().await? };
-            let retired =
-                retired(node).await.into_iter().map(|(contact, offered)| Private::Retired { contact, offered });
-            return Ok([list].into_iter().chain(retired).chain(roll::awaited(node).await).collect());
-        }
-    };
-    reports.push(report);
-    Ok(reports)
-}
-
-async fn invite(node: &Client, room: &RoomName, who: Option<Invitees>) -> Result<Vec<Private>, Problem> {
+/// Sends the invitation to these people, or else shows it.
+pub(crate) async fn invite(node: &Client, room: &RoomName, who: Option<Invitees>) -> Result<Vec<Private>, Problem> {
     let mut reports = if let Some(who) = who {
         invitees::invite(node, room, who).await?
     } else {
@@ -162,16 +79,6 @@ async fn invite(node: &Client, room: &RoomName, who: Option<Invitees>) -> Result
     Ok(reports)
 }
 
-/// Opens the conversation with a person, and warns if the user may mean somebody else.
-pub(crate) async fn open_conversation(
-    node: &Client,
-    to: &RoomName,
-    reports: &mut Vec<Private>,
-) -> Result<Room, Problem> {
-    let to = addressee(node, to.as_str(), reports).await?;
-    node.open_room(&to.room).await
-}
-
 /// Finds a person, and warns if the user may mean somebody else.
 pub async fn addressee(node: &Client, who: &str, reports: &mut Vec<Private>) -> Result<Contact, Problem> {
     let contact = node.contact(who.to_owned()).await?;
@@ -186,7 +93,7 @@ async fn allow(node: &Client, author: AuthorId) -> Result<Private, Problem> {
     node.allow(author).await.map(Private::Contact)
 }
 
-async fn rebind(node: &Client, name: String, key: String) -> Result<Private, Problem> {
+pub(crate) async fn rebind(node: &Client, name: String, key: String) -> Result<Private, Problem> {
     let (contacts, label) = (node.contacts().await?, RoomName::direct(&name.replace(' ', "-")).ok());
     let old = contacts.iter().find(|contact| Some(&contact.room) == label.as_ref());
     if let Some(old) = old.filter(|old| report::nick(old) != old.room.label()) {
@@ -252,17 +159,10 @@ async fn alias_warning(node: &Client, room: &RoomName) -> Option<String> {
     })
 }
 
-/// Lets a private room catch up, so that its newest members are known. Returns a warning if it cannot.
-pub async fn catch_up(node: &Client, room: &RoomName, alone: Duration) -> Result<Option<String>, Problem> {
-    if room.team().is_some() {
-        return Err(TeamError::TeamRoom(room.clone()).into());
-    }
-    if !room.is_private() {
-        return Err(PrivateError::NotPrivate(room.clone()).into());
-    }
-    node.open_room(room).await?;
-    let failure = super::catch_up::wait(node, room, alone).await.err();
-    Ok(failure.map(|why| format!("{why}: whoever has joined lately may be missing here, and then needs an `invite`")))
+/// Lets an open room catch up, so that its newest members are known. Returns a warning if it cannot.
+pub(crate) async fn catch_up(node: &Client, room: &RoomName, alone: Duration) -> Option<String> {
+    let why = super::catch_up::wait(node, room, alone).await.err()?;
+    Some(format!("{why}: whoever has joined lately may be missing here, and then needs an `invite`"))
 }
 
 /// Returns the contacts whose key is retired, with the keys that each offers. A node of an older release knows of none.

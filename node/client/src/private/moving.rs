@@ -4,9 +4,7 @@ use std::time::Duration;
 
 use distchat_node::{PrivateError, RoomName};
 
-use super::report::Private;
 use super::roll::Roll;
-use crate::catch_up;
 use crate::rpc::{Client, Problem};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,9 +44,8 @@ impl Moving {
         }
         node.open_room(room).await?;
         let is_full = node.room_info(room).is_some_and(|info| info.state == distchat_node::RoomState::Paused);
-        let failure = if is_full || self.with.is_some() { None } else { catch_up::wait(node, room, alone).await.err() };
-        Ok(failure
-            .map(|why| format!("{why}: whoever has joined lately may be missing here, and then needs an `invite`")))
+        let knows_members = is_full || self.with.is_some();
+        Ok(if knows_members { None } else { super::catch_up(node, room, alone).await })
     }
 
     pub async fn roll(&self, node: &Client, room: &RoomName) -> Result<Roll, Problem> {
@@ -57,12 +54,6 @@ impl Moving {
             Some(with) => Roll::with(node, room, with).await,
             None => Roll::without(node, room, &self.without).await,
         }
-    }
-
-    pub async fn go(&self, node: &Client, room: &RoomName, roll: &Roll) -> Result<Vec<Private>, Problem> {
-        let new = node.move_room(room.clone(), self.label.clone(), roll.authors()).await?;
-        let joined = room.is_public().then(|| Private::Joined(new.clone()));
-        Ok(joined.into_iter().chain(roll.reports(|members| Private::Moved { room: new, members })).collect())
     }
 }
 

@@ -5,7 +5,7 @@ use distchat_node::{AuthorId, Exclusion, Member, PrivateError, RoomName};
 use super::report::Private;
 use crate::rpc::{Client, MEMBERS, Problem};
 
-#[derive(Default)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Roll {
     pub members: Vec<Member>,
     /// Who stays behind although the user has not named them.

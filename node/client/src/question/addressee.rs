@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 use distchat_node::{AuthorId, RoomName};
 
 use super::Question;
+use crate::command::Command;
 use crate::private::Action;
 use crate::private::invitees::{self, Invitees};
 use crate::private::report::person;
 use crate::rpc::Client;
-use crate::slash::Command;
 
 /// In how many rooms names are looked for. There may be thousands, and each has to be loaded for that.
 const ROOMS: usize = 32;

@@ -8,6 +8,7 @@ use distchat_node::{
 };
 
 use super::Question;
+use crate::command::Command;
 use crate::devices::report::asking;
 use crate::homes;
 use crate::homes::report::{networks, who};
@@ -15,7 +16,7 @@ use crate::nearby;
 use crate::private::report::{moved_on, moved_on_briefly, nick, person, retired};
 use crate::private::{self, via};
 use crate::rpc::{Client, Problem};
-use crate::slash::{self, Command, Typed};
+use crate::slash::{self, Typed};
 
 /// How many held peers or moves a question names.
 const NAMED: usize = 3;

@@ -2,15 +2,17 @@
 
 pub mod addressee;
 pub mod alert;
-pub mod moving;
+pub(crate) mod choices;
 pub mod room_name;
+pub(crate) mod successor;
 pub mod switch;
+pub(crate) mod team;
 pub mod typed;
 
 use distchat_node::{RoomName, RoomRef};
 
 use super::rpc::Client;
-use super::slash::Command;
+use crate::command::Command;
 
 /// A question. It can always be cancelled, which does nothing.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,6 +25,33 @@ pub struct Question {
     pub line: String,
     /// The room that it is about, if it does not come as the result of a command.
     pub room: Option<RoomName>,
+    /// How a command in a shell asks, behind the text. Yes chooses the first answer.
+    pub prompt: Option<Prompt>,
+}
+
+/// The form of a question in a shell.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Prompt {
+    pub text: String,
+    pub consent: Consent,
+    /// What the user is told after a no, such as "nothing was changed".
+    pub unchanged: String,
+}
+
+/// Who is asked in a shell, and what it means if they do not answer.
+///
+/// A script can look exactly like a person, so a question that release 0.5 did not ask gives up. `fallback` says what then
+/// happens, such as "nothing is changed".
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Consent {
+    /// It takes a yes, from the terminal or from a script's stdin.
+    Required,
+    /// The same, but silence at a terminal means no.
+    RequiredInTime { fallback: &'static str },
+    /// Only a person is asked. Without an answer, the command goes on.
+    Assumed { fallback: &'static str },
+    /// Only a person is asked. Without an answer, the command stops.
+    Withheld { fallback: &'static str },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,7 +66,21 @@ pub struct Answer {
 
 impl Question {
     pub fn new(title: &'static str, text: impl Into<String>) -> Self {
-        Self { title, text: text.into(), answers: Vec::new(), line: String::new(), room: None }
+        Self { title, text: text.into(), answers: Vec::new(), line: String::new(), room: None, prompt: None }
+    }
+
+    /// Returns a question that only a command in a shell asks.
+    pub fn yes_or_no(text: impl Into<String>, consent: Consent) -> Self {
+        let prompt = Prompt { text: text.into(), consent, unchanged: "nothing was done".to_owned() };
+        Self { prompt: Some(prompt), ..Self::new("", "") }
+    }
+
+    /// Sets what the user of a shell is told after a no.
+    pub fn unchanged(mut self, text: impl Into<String>) -> Self {
+        if let Some(prompt) = &mut self.prompt {
+            prompt.unchanged = text.into();
+        }
+        self
     }
 
     pub fn answer(mut self, label: impl Into<String>, command: Command) -> Self {
@@ -84,7 +127,13 @@ pub async fn about_line(
         return switch::check_join(line, command, &open());
     }
     let room = room.filter(|room| room.is_private())?;
-    alert::of_moves(node).await.iter().find_map(|alert| alert.check(line, command, room))
+    about_moved_room(node, line, command, room).await
+}
+
+/// Returns the question about a command for a room that others have moved on from.
+async fn about_moved_room(node: &Client, line: &str, command: &Command, room: &RoomName) -> Option<Question> {
+    let moves = alert::of_moves(node).await;
+    moves.iter().find_map(|alert| alert.check(line, command, room))
 }
 
 /// Names a room, and says who can read it.

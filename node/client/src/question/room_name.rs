@@ -2,8 +2,9 @@
 
 use distchat_node::RoomName;
 
+use crate::command::Command;
 use crate::private::secret;
-use crate::slash::{self, Command, Slash};
+use crate::slash::{self, Slash};
 use crate::units;
 
 /// Returns the name that is probably meant, unless the text is that name already. It keeps `p/` or `TEAM/`.

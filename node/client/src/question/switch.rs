@@ -6,8 +6,9 @@
 use distchat_node::RoomName;
 
 use super::{Question, audience};
+use crate::command::Command;
 use crate::private::secret;
-use crate::slash::{self, Command, Slash};
+use crate::slash::{self, Slash};
 
 /// Where lines come from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

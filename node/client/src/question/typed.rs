@@ -3,8 +3,9 @@
 use distchat_node::{LinkCode, Post, RoomName};
 
 use super::{Question, audience};
+use crate::command::Command;
 use crate::private::{Action, secret};
-use crate::slash::{self, Command, Typed};
+use crate::slash::{self, Typed};
 
 /// Returns the question about a line, if it needs one. `command` is what the line would do, unless it is invalid.
 pub fn check(line: &str, command: Option<&Command>, room: Option<&RoomName>) -> Option<Question> {

@@ -12,6 +12,7 @@ use serde_json::Value;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 
+use super::Capabilities;
 use super::events::{Events, Subscribe};
 use super::holder::{self, Got, OpenError};
 use super::operation::{Effect, Operation};
@@ -261,9 +262,9 @@ impl Client {
         Box::pin(self.ask(Request::new(effect, request))).await
     }
 
-    /// Whether a post with a token can be repeated.
-    pub fn knows_tokens(&self) -> bool {
-        !matches!(&*self.0.behind.borrow(), Behind::There(remote) if !super::compat::knows_tokens(remote.level()))
+    /// Returns what the node can do that runs now.
+    pub fn capabilities(&self) -> Capabilities {
+        self.remote().map_or(Capabilities::ALL, |remote| Capabilities::of_level(remote.level()))
     }
 
     /// Returns the connection to the node, if another process runs it.

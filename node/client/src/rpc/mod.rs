@@ -34,6 +34,7 @@ pub mod wire;
 
 pub use base64::{Bytes, listed_len};
 pub use client::Client;
+pub use compat::capabilities::Capabilities;
 pub use events::{Events, Notification};
 pub use holder::{OpenError, running_node};
 pub use operation::{Call, Effect, Operation, PageAccess, encode, operations, verb_of};

@@ -23,6 +23,11 @@ impl Problem {
         Self { code: code.into(), message: message.into() }
     }
 
+    /// Returns one that only sets the exit code: a report has told the user.
+    pub(crate) fn already_told(code: &'static str) -> Self {
+        Self::new(code, "")
+    }
+
     pub(crate) fn invalid_request(why: impl fmt::Display) -> Self {
         Self::new("question", format!("invalid request: {why}"))
     }

@@ -303,7 +303,7 @@ impl Attached {
     /// Gives a request its number and queues it to be written. Refuses one that is too long: the node would disconnect
     /// because of it, and it would be sent again, for ever.
     fn number(&mut self, request: &Request) -> Result<u64, Problem> {
-        if request.may_be_done && !compat::knows_tokens(*self.level.borrow()) {
+        if request.may_be_done && !super::Capabilities::of_level(*self.level.borrow()).tokens {
             return Err(node_gone());
         }
         let id = self.next;
@@ -445,8 +445,9 @@ impl Attached {
         let unwritten = self.unwritten.front().map(|(id, _)| *id);
         let written = |id: u64| unwritten.is_none_or(|unwritten| id < unwritten);
         let taken_up = |id: u64| written(id) && bye.is_none_or(|last| last.is_some_and(|last| id <= last));
-        let is_exact =
-            |request: &Request| compat::knows_tokens(*self.level.borrow()) && request.fields()["token"].is_string();
+        let is_exact = |request: &Request| {
+            super::Capabilities::of_level(*self.level.borrow()).tokens && request.fields()["token"].is_string()
+        };
         let uncertain = self.open.extract_if(.., |id, Order { request, .. }| {
             request.may_be_done |= taken_up(*id) && request.effect == Effect::Once;
             request.may_be_done && !is_exact(request)

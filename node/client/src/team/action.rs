@@ -173,6 +173,24 @@ impl Action {
         }
     }
 
+    /// Whether the user has given `--yes`.
+    pub(crate) fn is_confirmed(&self) -> bool {
+        match self {
+            Self::Create { yes, .. }
+            | Self::Room { yes, .. }
+            | Self::Remove { yes, .. }
+            | Self::Admin { yes, .. }
+            | Self::Owner { yes, .. }
+            | Self::Leave { yes, .. } => *yes,
+            _ => false,
+        }
+    }
+
+    /// Whether it takes a right away. That voids what was done with the right and is not known here.
+    pub(crate) fn revokes(&self) -> bool {
+        matches!(self, Self::Remove { .. } | Self::Leave { .. } | Self::Owner { .. } | Self::Admin { off: true, .. })
+    }
+
     /// Whether the other members have to hear of it.
     pub fn is_change(&self) -> bool {
         !matches!(

@@ -1,9 +1,6 @@
 //! What users do with teams, in a chat, on the page or with a command.
-//!
-//! A front end has an [`Action`] [confirmed](confirm), [runs](run) it, and lets it [spread](sync::spread).
 
 mod action;
-pub mod confirm;
 mod name;
 pub mod report;
 pub mod sync;
@@ -23,7 +20,7 @@ pub enum Done {
     Reported(Vec<TeamReport>),
 }
 
-fn team_of(room: &RoomName) -> Result<String, TeamError> {
+pub(crate) fn team_of(room: &RoomName) -> Result<String, TeamError> {
     room.team().map(str::to_owned).ok_or_else(|| TeamError::NotTeamRoom(room.clone()))
 }
 

@@ -3,11 +3,11 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use distchat_client::command::Command;
 use distchat_client::escape::{visible, visible_start};
 use distchat_client::notify::throttle::Throttle;
 use distchat_client::question::Question;
 use distchat_client::question::alert::{self, Alert};
-use distchat_client::slash::Command;
 use distchat_node::{AuthorId, Key, Line, RoomName};
 
 use super::{App, Effect, Request};

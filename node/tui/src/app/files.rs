@@ -1,9 +1,10 @@
 //! Files in the chat: the selected one, and paths in the input.
 
+use distchat_client::command::Command;
 use distchat_client::escape::visible;
 use distchat_client::files::pattern::fold;
 use distchat_client::files::{Action, paths};
-use distchat_client::slash::{Command, Slash};
+use distchat_client::slash::Slash;
 
 use super::{App, Effect, Request};
 use crate::input::completion::Completion;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use distchat_client::command::Command;
 use distchat_client::escape::visible;
 use distchat_client::execute::inbox::LISTED;
 use distchat_client::private::Action;
@@ -9,7 +10,6 @@ use distchat_client::private::report::Private;
 use distchat_client::question::Question;
 use distchat_client::report::Inbox;
 use distchat_client::rpc::Problem;
-use distchat_client::slash::Command;
 use distchat_client::text::inbox as words;
 use distchat_node::{Change, Event, Invitation, Key, Line, RoomName, StateChange, Update};
 

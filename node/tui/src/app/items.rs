@@ -2,11 +2,11 @@
 
 use std::cmp::Reverse;
 
+use distchat_client::command::Command;
 use distchat_client::escape::{visible, visible_start};
 use distchat_client::files::pattern::fold;
 use distchat_client::files::report::FileReport;
 use distchat_client::search;
-use distchat_client::slash::Command;
 use distchat_client::text::with_bot;
 use distchat_node::{Indexing, Key, Line, Page, RoomName, Standing};
 use ratatui::style::Style;

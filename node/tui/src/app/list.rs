@@ -1,9 +1,9 @@
 //! The popup in which the user chooses something: a message, a room, a person or an action.
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
+use distchat_client::command::Command;
 use distchat_client::question::Question;
 use distchat_client::rpc::Problem;
-use distchat_client::slash::Command;
 use distchat_node::{Change, Key, Line, RoomName};
 use ratatui::style::Style;
 

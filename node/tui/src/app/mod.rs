@@ -24,8 +24,8 @@ mod typing;
 use std::collections::{BTreeSet, VecDeque};
 
 use distchat_client::clock::Clock;
+use distchat_client::command::Command;
 use distchat_client::memory::Memory;
-use distchat_client::slash::Command;
 use distchat_client::text::TextView;
 use distchat_node::{AuthorId, Contact, Key, Post, ProfileState, RoomInfo, RoomName, StateChange};
 

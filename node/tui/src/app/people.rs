@@ -1,10 +1,10 @@
 //! The menu on a person, and the picker for invitations. They name people by their keys, since names can change.
 
+use distchat_client::command::Command;
 use distchat_client::escape::visible;
 use distchat_client::private::Action;
 use distchat_client::private::invitees::Invitees;
 use distchat_client::question::Question;
-use distchat_client::slash::Command;
 use distchat_client::team;
 use distchat_node::{AuthorId, RoomName, Standing};
 

@@ -1,8 +1,9 @@
 //! The list of rooms, the current one, and what is remembered of each.
 
+use distchat_client::command::Command;
 use distchat_client::memory::Memory;
 use distchat_client::session::Options;
-use distchat_client::slash::{Command, has_secret};
+use distchat_client::slash::has_secret;
 use distchat_node::{Key, RoomName, StateChange};
 
 use super::{App, Effect, Request, popup::Popup};

@@ -1,11 +1,13 @@
 //! Handles the lines that are typed.
 
+use distchat_client::command::Command;
 use distchat_client::emoji;
-use distchat_client::private::moving::Moving;
+use distchat_client::execute::target;
+use distchat_client::execute::target::DefaultTarget;
 use distchat_client::private::{Action, secret};
 use distchat_client::question::{self, switch, typed};
 use distchat_client::report::COPIES_STAY;
-use distchat_client::slash::{self, Command, DefaultTarget};
+use distchat_client::slash;
 use distchat_node::{Key, Page, Post, RoomName};
 
 use super::{App, Effect, Request};
@@ -165,8 +167,9 @@ impl App {
                 }
             }
             // The next lines are meant for the successor.
-            Command::Private(Action::Remove { confirmed: true, .. } | Action::Move(Moving { confirmed: true, .. })) => {
-                (self.astray, self.entering) = (true, true)
+            ref command if command.makes_successor() => {
+                self.astray = true;
+                self.entering = true;
             }
             Command::NewRoomHere
             | Command::Private(
@@ -186,7 +189,7 @@ impl App {
             (DefaultTarget::of(post), room.shown().entries());
         match room.selected {
             Some(selected) if post.is_revision() => {
-                let line = entries.get(&selected).filter(|line| slash::is_revisable(line));
+                let line = entries.get(&selected).filter(|line| target::is_revisable(line));
                 Ok(line.ok_or("you can change only your own messages, unless they are deleted")?.key)
             }
             Some(selected) if room.shown().shows(selected) => Ok(selected),

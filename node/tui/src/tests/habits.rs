@@ -1,10 +1,10 @@
 //! Scenes with what people know from other chats.
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
+use distchat_client::command::Command;
 use distchat_client::execute::Outcome;
 use distchat_client::report::{Inbox, Report};
 use distchat_client::rpc::Problem;
-use distchat_client::slash::Command;
 use distchat_node::{Event, Form, Line, Message, Page, RoomState, RoomTopic, StateChange, Update};
 use distchat_samples::room_name;
 

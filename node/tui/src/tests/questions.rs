@@ -1,10 +1,10 @@
 //! Scenes with a question.
 
 use crossterm::event::KeyCode;
+use distchat_client::command::Command;
 use distchat_client::execute::Outcome;
 use distchat_client::question::Question;
 use distchat_client::report::Report;
-use distchat_client::slash::Command;
 use distchat_node::Post;
 use distchat_samples::room_name;
 

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
 use distchat_client::clock::Clock;
+use distchat_client::command::Command;
 use distchat_client::rpc::Problem;
 use distchat_client::session::Options;
-use distchat_client::slash::Command;
 use distchat_node::{
     AuthorId, Change, Event, Form, Key, Line, Member, Message, MessageId, Post, ProfileState, RoomInfo, RoomName,
     RoomState, StateChange, SyncState, Timestamp, Unread, Update,

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use crossterm::event::{KeyCode, KeyModifiers};
+use distchat_client::command::Command;
 use distchat_client::execute::Outcome;
 use distchat_client::report::Report;
 use distchat_client::search::Results;
-use distchat_client::slash::Command;
 use distchat_node::{Delivery, Event, Form, Found, Hit, Line, Message, Post, RoomState, RoomTopic, SyncState};
 use distchat_samples::{NOON, room_name};
 

@@ -1,14 +1,15 @@
 //! What the user enters on the page. It is parsed, checked and carried out as in the other front ends.
 
-mod confirm;
-
 use distchat_client::clock::Clock;
+use distchat_client::command::Command;
+use distchat_client::execute::target;
 use distchat_client::execute::{self, Context};
+use distchat_client::policy::Policy;
 use distchat_client::private::{Action, secret};
 use distchat_client::question::{self, Answer};
 use distchat_client::report::{OutputLine, Report};
 use distchat_client::rpc::{Problem, operations};
-use distchat_client::slash::{self, Command};
+use distchat_client::slash;
 use distchat_client::text::TextView;
 use distchat_client::{emoji, nearby};
 use distchat_node::{AuthorId, Page, Post, PostToken, RoomName};
@@ -90,8 +91,8 @@ operations! {
             (command, gives_back) = (Ok(chosen.command), chosen.keeps_line);
         }
         // A target that is chosen again may be another line.
-        let is_exact = matches!(&command, Ok(Command::Post(post)) if slash::open_target(&mut post.clone()).is_none());
-        if again && !(is_exact && token.is_some() && self.web.node.knows_tokens()) {
+        let is_exact = matches!(&command, Ok(Command::Post(post)) if target::open_target(&mut post.clone()).is_none());
+        if again && !(is_exact && token.is_some() && self.web.node.capabilities().tokens) {
             let why = "the connection was lost before this was confirmed: check whether it was done";
             return Err(Problem::new("unconfirmed", why));
         }
@@ -114,7 +115,7 @@ impl Caller {
     }
 
     pub(super) fn context(&self, current: Option<RoomName>) -> Context {
-        Context { guest: self.user.guest_id(), ..Context::new(self.web.node.clone(), current) }
+        Context { guest: self.user.guest_id(), ..Context::new(self.web.node.clone(), current, Policy::PAGE) }
     }
 
     /// Carries out a command, and returns its output as text.
@@ -142,12 +143,7 @@ impl Caller {
         }
         // The page's lists show what these have changed.
         let is_silent = matches!(command, Command::Private(Action::Accept(_) | Action::Block(_) | Action::Unblock(_)));
-        let mut outcome = Box::pin(execute::execute(context.clone(), command.clone())).await;
-        if context.asks
-            && let Some(asked) = Box::pin(confirm::question(&context, &command, &outcome.reports)).await
-        {
-            outcome.reports = vec![Report::Question(asked.into())];
-        }
+        let outcome = Box::pin(execute::execute(context.clone(), command)).await;
         let left = outcome.closed.is_some() && outcome.closed == context.current;
         let mut output =
             Output { posted: outcome.posted.map(HexKey), entered: outcome.entered, left, ..Output::default() };
@@ -161,7 +157,7 @@ impl Caller {
                 }
                 Report::Switched(_) => {}
                 // A page of the 0.5 preview, which asks nothing, takes them as text.
-                Report::Lines { room, lines, .. } if context.asks && !lines.is_empty() => {
+                Report::Lines { room, lines, .. } if context.policy.asks_in_doubt() && !lines.is_empty() => {
                     output.hits = lines.iter().filter(|line| !line.future).map(|line| Hit::new(&room, line)).collect();
                 }
                 report => view.render(&report).into_iter().for_each(|line| match line {
@@ -207,7 +203,7 @@ pub(super) fn check_for_guest(command: &Command) -> Result<(), Problem> {
         Command::Post(post) => post.clone(),
         _ => return Err(forbidden()),
     };
-    if slash::open_target(&mut post).is_some() {
+    if target::open_target(&mut post).is_some() {
         return Err(Problem::new("forbidden", "guests do that with the buttons of a message"));
     }
     if post.is_line() || post.target_mut().is_some() { Ok(()) } else { Err(forbidden()) }

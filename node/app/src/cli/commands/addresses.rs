@@ -1,12 +1,9 @@
 //! `distchat addresses`: the addresses that this profile remembers.
 
 use clap::Args;
-use distchat_client::exit::Failure;
-use distchat_client::report::Report;
-use distchat_client::{address, execute};
+use distchat_client::address;
+use distchat_client::command::Command;
 use distchat_node::Multiaddr;
-
-use super::Context;
 
 /// List the remembered addresses of other computers, or forget one.
 ///
@@ -20,11 +17,7 @@ pub(crate) struct Addresses {
 }
 
 impl Addresses {
-    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        let report = match &self.forget {
-            Some(address) => execute::forget(&context.client, address.clone()).await?,
-            None => Report::Addresses(context.client.remembered().await?),
-        };
-        context.say(&report).await
+    pub(super) fn command(&self) -> Command {
+        self.forget.clone().map_or(Command::Addresses, Command::ForgetAddress)
     }
 }

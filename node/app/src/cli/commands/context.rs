@@ -1,36 +1,96 @@
-//! What a command works with: the node, the options, and the output.
+//! What a command works with: the node, the options, the output, and the user's answers.
 
-use std::io::IsTerminal;
-use std::time::Duration;
-
+use distchat_client::command::Command;
+use distchat_client::execute::{self, Outcome, warnings};
 use distchat_client::exit::Failure;
+use distchat_client::policy::{Asking, Policy, Waiting};
 use distchat_client::printer::Printer;
 use distchat_client::private::secret;
-use distchat_client::private::via::mailbox;
+use distchat_client::question::{Consent, Question};
 use distchat_client::report::Report;
-use distchat_client::rpc::{Client, Room};
-use distchat_client::session::{self, Keeper};
-use distchat_client::stdio::input::{Input, LONGEST, Stdin};
+use distchat_client::rpc::Client;
 use distchat_client::stdio::output::Closed;
-use distchat_client::text::Wording;
-use distchat_client::{counts, profile};
-use distchat_node::{Config, RoomName, StateChange};
+use distchat_node::RoomName;
+use tokio::sync::mpsc;
 
+use super::progress::Progress;
 use crate::cli::args::Args;
-use crate::cli::terminal::prompt::{self, Prompt};
+use crate::cli::terminal::answers::Answers;
+
+/// By how many reports a command may be ahead of the reader of its output.
+const REPORTS: usize = 64;
 
 /// The node, options and output of a command.
 pub(crate) struct Context {
     pub(crate) client: Client,
     pub(crate) args: Args,
     pub(super) printer: Printer,
-    /// A piped stdin, from the first question on. It reads ahead, so all questions share it.
-    answers: Option<Stdin>,
+    pub(super) policy: Policy,
+    answers: Answers,
 }
 
 impl Context {
     pub(crate) fn new(client: Client, args: Args, printer: Printer) -> Self {
-        Self { client, args, printer, answers: None }
+        let answers = Answers::new(args.json);
+        let policy = Policy {
+            asking: Asking::InShell(answers.source()),
+            waiting: Waiting::ToTheEnd { linger: args.linger },
+            reader: printer.reader(),
+        };
+        Self { client, args, printer, policy, answers }
+    }
+
+    /// Carries out a command in a room, and fails if that room could not catch up.
+    pub(super) async fn run(&mut self, room: Option<&RoomName>, command: Command) -> Result<(), Failure> {
+        let outcome = self.execute(self.start(room), command).await?;
+        outcome.behind.map_or(Ok(()), |problem| Err(problem.into()))
+    }
+
+    /// Returns what a command in this room starts from.
+    pub(super) fn start(&self, room: Option<&RoomName>) -> execute::Context {
+        let mut start = execute::Context::new(self.client.clone(), room.cloned(), self.policy);
+        start.nick = self.args.session(&self.client).nick;
+        start
+    }
+
+    /// Carries out a command, prints its reports, and asks its question.
+    pub(super) async fn execute(&mut self, start: execute::Context, mut command: Command) -> Result<Outcome, Failure> {
+        loop {
+            let (sender, reports) = mpsc::channel(REPORTS);
+            let printing = Box::pin(self.print(reports, command.only_prints()));
+            let running = async { Ok(execute::stream(start.clone(), command, sender).await) };
+            let (result, question) = tokio::try_join!(Box::pin(running), printing)?;
+            let outcome = result?;
+            let Some(question) = question else { return Ok(outcome) };
+            self.confirm(&question).await?;
+            match question.answers.into_iter().next() {
+                Some(yes) => command = yes.command,
+                None => return Ok(outcome),
+            }
+        }
+    }
+
+    /// Prints reports until their command has ended. Returns the question with which it has ended.
+    async fn print(
+        &mut self,
+        mut reports: mpsc::Receiver<Report>,
+        needs_reader: bool,
+    ) -> Result<Option<Box<Question>>, Failure> {
+        let mut progress = None;
+        let mut question = None;
+        while let Some(report) = reports.recv().await {
+            if let Report::Indexing { done, of } = report {
+                progress.get_or_insert_with(|| Progress::new("indexing", of)).set(done, of);
+                continue;
+            }
+            progress = None;
+            match report {
+                Report::Question(asked) => question = Some(asked),
+                report if needs_reader => self.say(&report).await?,
+                report => self.mention(&report).await?,
+            }
+        }
+        Ok(question)
     }
 
     /// Tells the user something, and waits until the text is on its way. So a command never runs ahead of a slow
@@ -58,10 +118,6 @@ impl Context {
             Report::Error { code, message } => {
                 self.printer.say(&Report::Error { code: code.clone(), message: secret::hide(message) });
             }
-            _ if self.printer.wording() == Wording::Plain => {
-                let recounted = Box::pin(counts::recount(&self.client, report)).await;
-                self.printer.say(recounted.as_ref().unwrap_or(report));
-            }
             _ => self.printer.say(report),
         }
         while self.printer.stdout.is_pending() {
@@ -75,62 +131,24 @@ impl Context {
         self.mention(&Report::Notice(text)).await
     }
 
-    /// Asks a question, and fails with the text `otherwise` unless the answer is yes.
-    pub(super) async fn confirm(&mut self, question: &str, otherwise: &str) -> Result<(), Failure> {
-        let is_agreed = self.agrees(question).await?;
-        require(is_agreed, otherwise)
+    /// Asks a question, and returns whether the answer is yes.
+    pub(super) async fn agrees(&mut self, question: &Question) -> Result<bool, Failure> {
+        let printer = &mut self.printer;
+        self.answers.agrees(question, |text| printer.say(&Report::Notice(secret::hide(text)))).await
+    }
+
+    /// Asks a question, and fails unless the answer is yes.
+    pub(super) async fn confirm(&mut self, question: &Question) -> Result<(), Failure> {
+        if self.agrees(question).await? {
+            return Ok(());
+        }
+        let unchanged = question.prompt.as_ref().map_or("nothing was done", |prompt| &prompt.unchanged);
+        Err(Failure::usage(format!("{unchanged}: answer y, or give --yes")))
     }
 
     /// Whether a person seems to be there, who can see a question and answer it.
     pub(super) fn is_watched(&self) -> bool {
-        !self.args.json && crate::cli::terminal::job::is_typed()
-    }
-
-    /// Like [`Self::confirm`], but goes on if nobody answers, as for a script.
-    pub(super) async fn confirm_if_answered(&mut self, prompt: Prompt<'_>, otherwise: &str) -> Result<(), Failure> {
-        let answer = prompt.ask(async |text| self.notice(text).await).await?;
-        require(answer.unwrap_or(true), otherwise)
-    }
-
-    /// Like [`Self::confirm`], but silence at a terminal means no.
-    pub(super) async fn confirm_in_time(&mut self, prompt: Prompt<'_>, otherwise: &str) -> Result<(), Failure> {
-        let is_agreed = self.agrees_in_time(prompt).await?;
-        require(is_agreed, otherwise)
-    }
-
-    /// Asks a question, and returns whether the answer is yes.
-    pub(super) async fn agrees(&mut self, question: &str) -> Result<bool, Failure> {
-        self.notice(format!("{question} [y/N]")).await?;
-        if std::io::stdin().is_terminal() {
-            return Ok(prompt::read_answer().await);
-        }
-        let mut answers = self.answers.take().map_or_else(|| stdin(LONGEST), Ok)?;
-        let answer = answers.next().await;
-        self.answers = Some(answers);
-        Ok(matches!(answer, Some(Input::Line(line)) if prompt::is_yes(&line)))
-    }
-
-    /// Like [`Self::agrees`], but silence at a terminal means no.
-    pub(super) async fn agrees_in_time(&mut self, prompt: Prompt<'_>) -> Result<bool, Failure> {
-        if !std::io::stdin().is_terminal() {
-            return self.agrees(prompt.question).await;
-        }
-        let answer = prompt.ask(async |text| self.notice(text).await).await?;
-        Ok(answer.unwrap_or(false))
-    }
-
-    /// Gives a person who has no name their login name, and says so. For a command that brings them to new people.
-    pub(super) async fn take_login_name(&mut self) -> Result<(), Failure> {
-        let node = self.client.clone();
-        // Another profile goes by its own name.
-        let may_lack_name = self.args.nick.is_none() && node.profile() == Config::default().profile;
-        let Some(login) = profile::login_name().filter(|_| may_lack_name && self.is_watched()) else { return Ok(()) };
-        let has_posted_name = node.find_person(node.author().to_string()).await.is_ok_and(|own| own.nick.is_some());
-        if has_posted_name || node.profile_state().await?.nick.is_some() {
-            return Ok(());
-        }
-        node.change_state(StateChange::Nick(login.clone())).await?;
-        self.notice(format!("you appear as {login}; /nick in the chat changes that")).await
+        self.answers.is_person()
     }
 
     /// Shows the warnings about the profile. If another program runs the node, that one has shown them.
@@ -143,62 +161,33 @@ impl Context {
         Ok(())
     }
 
-    /// Opens a room to read its history, which it must have here. This is only a visit: what a user only reads does not
-    /// stay in their chats.
-    pub(super) async fn open_stored(&mut self, name: &RoomName) -> Result<Room, Failure> {
-        self.check_stored(name).await?;
-        Ok(self.client.visit_room(name).await?)
-    }
-
-    pub(super) async fn is_stored(&self, name: &RoomName) -> Result<bool, Failure> {
-        // Listing all rooms opens the periods of each.
-        if name.is_private() && self.client.line_counts(Some(name.clone())).await.is_ok_and(|it| !it.is_empty()) {
-            return Ok(true);
-        }
-        Ok(self.client.stored_rooms().await?.iter().any(|room| room.name == *name))
-    }
-
-    /// Fails unless the profile has this room.
-    pub(super) async fn check_stored(&mut self, name: &RoomName) -> Result<(), Failure> {
-        if !self.is_stored(name).await? {
-            let message = format!("this profile has no room {name}: `distchat rooms` lists its rooms");
-            self.say(&Report::Error { code: "no-such-room".into(), message }).await?;
-            return Err(Failure::nothing());
+    /// Warns of public rooms whose names suggest other readers. With `asks`, a person can stop the command if one is new.
+    pub(super) async fn warn_of_rooms(&mut self, rooms: Vec<RoomName>, asks: bool) -> Result<(), Failure> {
+        for lookalike in warnings::lookalikes(&self.client, rooms).await? {
+            self.notice(lookalike.warning).await?;
+            if asks && lookalike.is_new {
+                let consent = Consent::Assumed { fallback: "it is posted there" };
+                let question = Question::yes_or_no("post in the public room anyway?", consent);
+                self.confirm(&question.unchanged("nothing was sent")).await?;
+            }
         }
         Ok(())
     }
 
-    /// Gives others time to fetch what was sent, if the node ends with this command.
-    pub(super) async fn linger(&self) {
-        self.linger_for(Keeper::MemberOrRelay).await;
-    }
-
-    pub(super) async fn linger_for(&self, keeper: Keeper) {
-        if self.client.attached_to().is_none() {
-            session::linger(self.client.clone(), self.args.linger, keeper).await;
+    /// Warns of a text with a secret in it.
+    pub(super) async fn warn_of_text(&mut self, room: &RoomName, text: &str) -> Result<(), Failure> {
+        match warnings::of_text(room, text) {
+            Some(warning) => self.notice(warning).await,
+            None => Ok(()),
         }
     }
 
-    /// Gives a node that was started for this command time to fetch what its relays have kept.
-    pub(super) async fn fetch_mail(&self) {
-        if self.client.attached_to().is_none() {
-            mailbox::exchange_within(&self.client, self.args.linger).await;
+    /// Says what a chat would show as the alerts of a room.
+    pub(super) async fn warn_of_alerts(&mut self, room: &RoomName) -> Result<(), Failure> {
+        for warning in Box::pin(warnings::of_alerts(&self.client, room)).await {
+            self.notice(warning).await?;
         }
-    }
-
-    /// Gives a node that was started for this command time to find others.
-    pub(super) async fn await_peers(&self) {
-        const POLL_INTERVAL: Duration = Duration::from_millis(50);
-        if self.client.attached_to().is_none() {
-            let found = async {
-                while self.client.peers().is_empty() {
-                    tokio::time::sleep(POLL_INTERVAL).await;
-                }
-                // Other nodes answer at about the same time.
-                tokio::time::sleep(self.args.linger.min(Duration::from_secs(1))).await;
-            };
-            let _ = tokio::time::timeout(self.args.linger, found).await;
-        }
+        Ok(())
     }
 
     /// Stops the node if it runs in this process, and waits until all output has been written.
@@ -208,19 +197,12 @@ impl Context {
     }
 }
 
-fn require(is_agreed: bool, otherwise: &str) -> Result<(), Failure> {
-    is_agreed.then_some(()).ok_or_else(|| Failure::usage(format!("{otherwise}: answer y, or give --yes")))
-}
-
-/// Starts reading stdin, up to a line of more than `limit` bytes.
-pub(super) fn stdin(limit: usize) -> Result<Stdin, Failure> {
-    Stdin::start(limit).map_err(|error| Failure::unexpected(format!("stdin cannot be read: {error}")))
-}
-
 #[cfg(test)]
 mod tests {
     use std::ffi::OsString;
     use std::io::{ErrorKind, Write};
+
+    use distchat_node::Config;
 
     use super::*;
     use crate::cli::args;

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
+use distchat_client::command::Command;
 use distchat_client::counts;
 use distchat_client::exit::Failure;
 use distchat_client::private::roll;
@@ -87,7 +88,8 @@ impl Export {
         if self.output.is_none() && std::io::stdout().is_terminal() {
             return Err(Failure::usage("the output is binary: write it to a file with -o FILE".to_owned()));
         }
-        let room = context.open_stored(&self.target).await?;
+        context.run(Some(&self.target), Command::Visit).await?;
+        let room = Room::new(context.client.clone(), self.target.clone());
         let (path, is_private) = (self.output.clone(), self.target.is_alias());
         let full_name = context.client.full_name(&self.target).await?;
         if is_private {

@@ -1,14 +1,10 @@
 //! The commands for single lines: editing, deleting and pinning.
 
 use clap::{Args, Subcommand};
-use distchat_client::execute;
-use distchat_client::exit::Failure;
-use distchat_client::report::Report;
-use distchat_node::{Key, Page, Post, RoomName};
+use distchat_client::command::{Command, Listing, TARGET};
+use distchat_node::{Post, RoomName};
 
-use super::Context;
 use super::catch_up::CatchUp;
-use super::private::warnings;
 
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
 pub(crate) enum Verb {
@@ -64,46 +60,27 @@ impl Verb {
         }
     }
 
-    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+    pub(super) fn room(&self) -> &RoomName {
         match self {
-            Self::Edit { line, text } => {
-                let text = text.join(" ");
-                warnings::of_text(context, &line.target, &text).await?;
-                line.post(context, |to| Post::Edit { to, text: text.clone() }).await
-            }
-            Self::Delete(line) => line.post(context, |to| Post::Retraction { to }).await,
-            Self::Pin(line) => line.post(context, |to| Post::Pin { to, pinned: true }).await,
-            Self::Unpin(line) => line.post(context, |to| Post::Pin { to, pinned: false }).await,
-            Self::Pins(Pins { target, catch_up }) => {
-                let (room, caught_up) = catch_up.open(context, target).await?;
-                let lines = room.lines(Page::Pinned).await?;
-                context.say(&Report::Lines { room: room.name().clone(), page: Page::Pinned, lines }).await?;
-                caught_up
-            }
+            Self::Edit { line, .. } | Self::Delete(line) | Self::Pin(line) | Self::Unpin(line) => &line.target,
+            Self::Pins(pins) => &pins.target,
+        }
+    }
+
+    pub(super) fn command(&self) -> Command {
+        match self {
+            Self::Edit { line, text } => line.change(Post::Edit { to: TARGET, text: text.join(" ") }),
+            Self::Delete(line) => line.change(Post::Retraction { to: TARGET }),
+            Self::Pin(line) => line.change(Post::Pin { to: TARGET, pinned: true }),
+            Self::Unpin(line) => line.change(Post::Pin { to: TARGET, pinned: false }),
+            Self::Pins(pins) => pins.catch_up.before(Listing::Pins),
         }
     }
 }
 
 impl Selector {
-    async fn post(&self, context: &mut Context, about: impl Fn(Key) -> Post) -> Result<(), Failure> {
-        let room = context.open_stored(&self.target).await?;
-        let line = execute::find_target(&room, &about(Key::MIN), self.id.as_deref(), false).await?;
-        room.post(about(line.key)).await?;
-        if let Some(done) = execute::confirmation(&about(line.key), &line) {
-            context.notice(done).await?;
-        }
-        context.linger().await;
-        let (node, name) = (&context.client, room.name());
-        let is_earlier =
-            name.is_private() && node.successions().await.unwrap_or_default().iter().any(|it| it.earlier == *name);
-        if is_earlier && node.room_info(name).is_none_or(|info| info.peers == 0) && !room.delivered().await? {
-            context
-                .notice(format!(
-                    "nobody else is in {name} now: the others keep the message until you are online together"
-                ))
-                .await?;
-        }
-        Ok(())
+    fn change(&self, post: Post) -> Command {
+        Command::ChangeLine { post, id: self.id.clone() }
     }
 }
 

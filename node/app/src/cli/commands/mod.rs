@@ -1,6 +1,6 @@
-//! The program's commands, one a file.
+//! The program's commands. Most only turn their arguments into a [`Command`], which a [`Context`] carries out and prints.
 //!
-//! Each works through a [`Context`], which holds the node and the output. Its result becomes the exit code.
+//! The others stream files, run until they are stopped, or replace the profile. No other front end has them.
 
 mod addresses;
 mod backup;
@@ -16,14 +16,11 @@ mod forget;
 mod history;
 mod homes;
 mod hook;
-mod id;
 mod import;
 mod line;
-mod peers;
 mod private;
 mod progress;
 mod relay;
-mod rooms;
 mod search;
 mod send;
 pub(super) mod service;
@@ -33,12 +30,14 @@ mod verify;
 mod web;
 
 use clap::Subcommand;
+use distchat_client::command::Command;
+use distchat_client::execute::warnings;
 use distchat_client::exit::Failure;
-use distchat_client::report::Report;
 use distchat_client::rpc::FrontEnd;
 use distchat_node::RoomName;
 
 pub(crate) use self::{backup::Job, context::Context};
+use super::terminal::answers;
 
 /// What to do instead of chatting.
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
@@ -66,10 +65,19 @@ pub(crate) enum Verb {
     Restore(backup::Restore),
     Forget(forget::Forget),
     Verify(verify::Verify),
-    Rooms(rooms::Rooms),
+    /// List your rooms, and other rooms on this network
+    ///
+    /// If distchat is not running yet, this looks for others for up to --linger seconds. Room names are not sent over the
+    /// network, so a room that you do not know is listed without its name.
+    Rooms,
     /// Show how much disk space each room takes, and who uses the most
     Usage,
-    Peers(peers::Peers),
+    /// Show who is online, and this computer's addresses
+    ///
+    /// Also shows their rooms, and how far their clocks are off. You see a person's name only if you share a room. If
+    /// distchat is not running yet, this looks for others for up to --linger seconds, in the rooms of --room or else those
+    /// you have joined.
+    Peers,
     Here(homes::Here),
     Addresses(addresses::Addresses),
     /// Show your name, your key, and where your profile is stored
@@ -174,31 +182,39 @@ impl Verb {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let asks = match self {
             // A question would take the message for its answer.
-            Self::Send(send) => !(send.reads_stdin() && crate::cli::terminal::prompt::has_waiting_input()),
+            Self::Send(send) => !(send.reads_stdin() && answers::has_waiting_input()),
             Self::Share(share) => !share.yes,
             _ => false,
         };
-        private::warnings::check_rooms(context, self.named_rooms(context), asks).await?;
-        let posts = !matches!(self, Self::Line(line::Verb::Pins(_)))
-            && matches!(self, Self::Send(_) | Self::Share(_) | Self::Line(_) | Self::Private(_));
-        if posts && self.clone().target_mut().is_some_and(|room| room.is_private() && room.team().is_none()) {
+        context.warn_of_rooms(self.named_rooms(context), asks).await?;
+        let room = self.clone().target_mut().cloned();
+        let written_room = room.as_ref().filter(|_| self.writes());
+        if written_room.is_some_and(|room| room.is_private() && room.team().is_none()) {
             // Another device may have given the alias to a new room. A node of an older release does not wait.
             let _ = context.client.await_devices().await;
         }
         if matches!(self, Self::Daemon | Self::Web(_)) {
             hook::check(context).await?;
         }
-        let result = self.perform(context).await;
-        if let Some(room) = self.clone().target_mut().filter(|_| posts && result.is_ok()) {
-            team::check_posted(context, room).await?;
-        }
-        match self
-            .clone()
-            .target_mut()
-            .filter(|_| !matches!(self, Self::Here(_) | Self::Private(private::Verb::Via { .. })))
+        let result = Box::pin(self.perform(context)).await;
+        if let Some(room) = written_room
+            && result.is_ok()
         {
-            Some(room) => result.and(private::warnings::of_alerts(context, room).await),
-            None => result,
+            warnings::check_membership(&context.client, room).await?;
+        }
+        let is_about_alerts = matches!(self, Self::Here(_) | Self::Private(private::Verb::Via { .. }));
+        match room {
+            Some(room) if !is_about_alerts => result.and(context.warn_of_alerts(&room).await),
+            _ => result,
+        }
+    }
+
+    /// Whether the command may write in its room.
+    fn writes(&self) -> bool {
+        match self {
+            Self::Line(line::Verb::Pins(_)) => false,
+            Self::Send(_) | Self::Share(_) | Self::Line(_) | Self::Private(_) => true,
+            _ => false,
         }
     }
 
@@ -206,27 +222,30 @@ impl Verb {
         match self {
             Self::Send(send) => send.run(context).await,
             Self::Tail(tail) => tail.run(context).await,
-            Self::History(history) => history.run(context).await,
-            Self::Search(search) => search.run(context).await,
+            Self::History(history) => context.run(Some(&history.target), history.command()).await,
+            Self::Search(search) => context.run(None, search.command(&context.args)).await,
             Self::Export(export) => export.run(context).await,
             Self::Import(import) => import.run(context).await,
-            Self::Forget(forget) => forget.run(context).await,
+            Self::Forget(forget) => context.run(Some(&forget.target), forget.command()).await,
             Self::Verify(verify) => verify.run(context).await,
-            Self::Line(verb) => verb.run(context).await,
+            Self::Line(verb) => context.run(Some(verb.room()), verb.command()).await,
             Self::Share(share) => share.run(context).await,
-            Self::Files(list) => list.run(context).await,
+            Self::Files(list) => context.run(Some(&list.target), list.command()).await,
             Self::Get(get) => get.run(context).await,
             Self::Private(verb) => verb.run(context).await,
-            Self::Team(team) => Box::pin(team.run(context)).await,
-            Self::Hook(hook) => hook.run(context).await,
+            Self::Team(team) => team.run(context).await,
+            Self::Hook(hook) => context.run(None, hook.command()).await,
             Self::Link(link) => link.run(context).await,
-            Self::Devices(devices) => devices.run(context).await,
+            Self::Devices(devices) => context.run(None, devices.command()).await,
             Self::Retire(retire) => Box::pin(retire.run(context)).await,
-            Self::Rooms(rooms) => rooms.run(context).await,
-            Self::Usage => context.say(&Report::Usage(context.client.usage().await?)).await,
-            Self::Peers(peers) => peers.run(context).await,
-            Self::Here(here) => here.run(context).await,
-            Self::Addresses(addresses) => addresses.run(context).await,
+            Self::Rooms => context.run(None, Command::Catalogue).await,
+            Self::Usage => context.run(None, Command::Usage).await,
+            Self::Peers => {
+                let rooms = context.args.rooms_are_given.then(|| context.args.rooms.clone());
+                context.run(None, Command::Peers(rooms)).await
+            }
+            Self::Here(here) => context.run(here.target.as_ref(), here.command()).await,
+            Self::Addresses(addresses) => context.run(None, addresses.command()).await,
             Self::Web(web) => {
                 distchat_client::notify::beside(
                     context.client.clone(),
@@ -235,7 +254,7 @@ impl Verb {
                 )
                 .await
             }
-            Self::Id => id::run(context).await,
+            Self::Id => context.run(None, Command::Identity).await,
             Self::Daemon => daemon::run(context).await,
             Self::Backup(_) | Self::Restore(_) | Self::Relay(_) | Self::Lab(_) => Ok(()),
             Self::Config | Self::Completions(_) | Self::Doctor(_) | Self::Man(_) => Ok(()),

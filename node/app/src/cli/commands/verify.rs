@@ -1,6 +1,7 @@
 //! `distchat verify`: checks every byte of the histories, or a person's key.
 
 use clap::Args;
+use distchat_client::command::Command;
 use distchat_client::exit::Failure;
 use distchat_client::private::Action;
 use distchat_client::report::Report;
@@ -27,7 +28,7 @@ impl Verify {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let Some(who) = self.who.clone() else { return histories(context).await };
         let trust = self.same.as_ref().map(|same| if same == "yes" { Trust::Verified } else { Trust::Mismatch });
-        super::private::act(context, None, Action::Verify(who, trust)).await
+        context.run(None, Command::Private(Action::Verify(who, trust))).await
     }
 }
 

@@ -2,8 +2,8 @@
 
 use std::io::{self, IsTerminal};
 
-/// Whether the command seems to be typed at a terminal. Some scripts pass for that, so it may only ask a
-/// [`Prompt`](super::prompt::Prompt).
+/// Whether the command seems to be typed at a terminal. Some scripts pass for that, so a question
+/// that depends on this must give up by itself.
 pub(crate) fn is_typed() -> bool {
     io::stdin().is_terminal() && io::stderr().is_terminal() && is_shell_job()
 }

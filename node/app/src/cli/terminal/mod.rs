@@ -1,5 +1,13 @@
 //! What a command reads from the person at the terminal.
 
-pub(super) mod job;
+pub(super) mod answers;
+mod job;
 pub(super) mod paste;
-pub(super) mod prompt;
+
+use distchat_client::exit::Failure;
+use distchat_client::stdio::input::Stdin;
+
+/// Starts reading stdin, up to a line of more than `limit` bytes.
+pub(super) fn stdin(limit: usize) -> Result<Stdin, Failure> {
+    Stdin::start(limit).map_err(|error| Failure::unexpected(format!("stdin cannot be read: {error}")))
+}

@@ -4,6 +4,7 @@
 //! clients ask for these with flags, which that release ignores.
 
 mod candidates;
+pub(super) mod capabilities;
 mod lines;
 pub(super) mod state;
 pub(super) mod teams;
@@ -148,11 +149,6 @@ pub(super) fn request_for(level: u32, request: &Request) -> Option<Value> {
 /// Returns the fields by which each request asks a node of this level for teams, and says that its keys need no check.
 pub(super) fn flags_for(level: u32) -> &'static str {
     if level > 1 { r#","teams":true,"exact":true"# } else { "" }
-}
-
-/// A released node ignores a post's token.
-pub(super) fn knows_tokens(level: u32) -> bool {
-    level > 0
 }
 
 /// Explains why a node calls a request invalid. A stub makes only valid ones, so the node does not know it yet.

@@ -4,12 +4,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use distchat_client::exit::Failure;
+use distchat_client::question::{self, Question};
 use distchat_client::service::Service;
 use tokio::task::block_in_place;
 
 use crate::cli::commands::export::sync_name;
 use crate::cli::commands::service::{Control, on, report};
-use crate::cli::terminal::prompt::Prompt;
 
 /// `--name` takes no longer name.
 const MAX_NAME: usize = 64;
@@ -47,8 +47,9 @@ impl<'a> Consent<'a> {
         let stop = if is_running { "stop DistributedChat, " } else { "" };
         let steps = format!("{stop}keep that profile and its messages under another name, and {verb} in its place");
         let fact = format!("this computer already has a profile `{name}`");
-        let prompt = Prompt { question: &format!("{fact}. Do you want to {steps}?"), fallback: "nothing is changed" };
-        if is_given || control.ask(prompt).await? == Some(true) {
+        let if_unanswered = question::Consent::Withheld { fallback: "nothing is changed" };
+        let question = Question::yes_or_no(format!("{fact}. Do you want to {steps}?"), if_unanswered);
+        if is_given || control.agrees(&question).await? {
             return Ok(consent);
         }
         let message = format!("{fact}: add --set-aside to {steps}. To use both, choose another --name");

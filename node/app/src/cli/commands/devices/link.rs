@@ -7,6 +7,7 @@ use distchat_client::catch_up;
 use distchat_client::devices::report::DeviceReport;
 use distchat_client::escape::visible;
 use distchat_client::exit::{Failure, IN_USE};
+use distchat_client::question::{self, Question};
 use distchat_client::report::Report;
 use distchat_client::rpc::{Client, Problem};
 use distchat_client::units::seconds;
@@ -107,8 +108,10 @@ impl Link {
             }
         };
         context.say(&Report::Device(DeviceReport::Asking { name: name.clone(), host })).await?;
+        let question = Question::yes_or_no("is that your device?", question::Consent::Required)
+            .unchanged("the device was not linked");
         if !self.yes
-            && let Err(refusal) = context.confirm("is that your device?", "the device was not linked").await
+            && let Err(refusal) = context.confirm(&question).await
         {
             node.answer_link(false).await?;
             sleep(REFUSING).await;

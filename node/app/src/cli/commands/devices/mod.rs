@@ -8,12 +8,10 @@ mod retiring;
 mod teams;
 
 use clap::Args;
-use distchat_client::devices::{self, Action};
-use distchat_client::exit::Failure;
-use distchat_client::report::Report;
+use distchat_client::command::Command;
+use distchat_client::devices::Action;
 
 pub(crate) use self::{link::Link, retire::Retire};
-use super::Context;
 
 /// List your linked computers, and copies of this profile
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
@@ -28,12 +26,12 @@ pub(crate) struct Devices {
 }
 
 impl Devices {
-    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        if self.accept.is_none() {
-            context.await_peers().await;
-        }
-        let action = self.accept.clone().map(Action::Accept).or_else(|| self.forget.clone().map(Action::Forget));
-        let report = devices::run(&context.client, action.unwrap_or(Action::List)).await?;
-        context.say(&Report::Device(report)).await
+    pub(super) fn command(&self) -> Command {
+        let action = match (self.accept.clone(), self.forget.clone()) {
+            (Some(id), _) => Action::Accept(id),
+            (None, Some(id)) => Action::Forget(id),
+            (None, None) => Action::List,
+        };
+        Command::Device(action)
     }
 }

@@ -13,6 +13,7 @@ use distchat_client::devices::report::DeviceReport;
 use distchat_client::exit::{Failure, IN_USE};
 use distchat_client::private::report::{Private, moved_on};
 use distchat_client::private::roll::Roll;
+use distchat_client::question::{Consent, Question};
 use distchat_client::report::Report;
 use distchat_client::rpc::{Client, FrontEnd, Problem};
 use distchat_client::units::Moment;
@@ -23,8 +24,7 @@ use futures::future::join_all;
 use tokio::task::block_in_place;
 
 use super::retiring::{Pending, Retiring};
-use crate::cli::commands::{context::Context, private::tell};
-use crate::cli::terminal::prompt::Prompt;
+use crate::cli::commands::Context;
 
 /// Replace your key after a computer is lost or stolen.
 ///
@@ -117,7 +117,7 @@ impl Retire {
             );
             context.notice(done).await?;
         }
-        context.linger().await;
+        context.policy.waiting.linger(&context.client).await;
         if failed.is_empty() { Ok(()) } else { Err(Failure::unexpected(failed.join("; "))) }
     }
 
@@ -143,7 +143,8 @@ impl Retire {
                 .await?;
         }
         if !self.yes {
-            context.confirm(&format!("replace your key {}?", old.short()), "your key stays as it is").await?;
+            let question = Question::yes_or_no(format!("replace your key {}?", old.short()), Consent::Required);
+            context.confirm(&question.unchanged("your key stays as it is")).await?;
         }
         Ok(old)
     }
@@ -192,8 +193,8 @@ impl Retire {
                 break;
             };
             context.notice(moved_on(moved)).await?;
-            let prompt = Prompt { question: "join their new room first?", fallback: "you do not join it" };
-            if !self.yes && !context.agrees_in_time(prompt).await? {
+            let consent = Consent::RequiredInTime { fallback: "you do not join it" };
+            if !self.yes && !context.agrees(&Question::yes_or_no("join their new room first?", consent)).await? {
                 break;
             }
             node.accept_invitation(key).await?;
@@ -224,7 +225,8 @@ impl Retire {
         };
         if !self.yes {
             tell(context, roll.reports(|members| Private::Remaining { room: room.clone(), members })).await?;
-            if !roll.members.is_empty() && !context.agrees("invite these people to the new room?").await? {
+            let question = Question::yes_or_no("invite these people to the new room?", Consent::Required);
+            if !roll.members.is_empty() && !context.agrees(&question).await? {
                 return context.notice(still_read(room, old)).await.map(Ok);
             }
         }
@@ -285,5 +287,12 @@ async fn spread(context: &Context) -> Result<(), Failure> {
     let rooms = node.rooms();
     // It is no error if nobody is there.
     join_all(rooms.iter().map(|room| catch_up::wait(node, &room.name, context.args.linger))).await;
+    Ok(())
+}
+
+async fn tell(context: &mut Context, reports: Vec<Private>) -> Result<(), Failure> {
+    for report in reports {
+        context.mention(&Report::Private(report)).await?;
+    }
     Ok(())
 }

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use distchat_client::catch_up;
 use distchat_client::exit::Failure;
 use distchat_client::files::batch::Batch;
 use distchat_client::files::find::{self, Wanted};
@@ -17,7 +18,7 @@ use futures::FutureExt;
 use tokio::sync::Notify;
 
 use super::{Bars, mention};
-use crate::cli::commands::{Context, catch_up};
+use crate::cli::commands::Context;
 
 /// How often the room's state is checked while it catches up.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -132,7 +133,10 @@ impl Get {
         {
             return Ok(wanted);
         }
-        let mut catching_up = Box::pin(catch_up::wait(context, &self.target));
+        let mut catching_up = Box::pin(async {
+            let caught_up = catch_up::wait(&context.client, &self.target, context.args.linger).await;
+            caught_up.map_err(|why| Failure::from(catch_up::behind(why)))
+        });
         let (early, caught_up) = tokio::select! {
             caught_up = &mut catching_up => (None, caught_up),
             Some(file) = Box::pin(self.likely_file(context, room, target)) => {

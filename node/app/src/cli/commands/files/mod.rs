@@ -4,9 +4,9 @@ mod get;
 mod share;
 
 use clap::Args;
+use distchat_client::command::{Command, Listing};
 use distchat_client::escape::visible_start;
 use distchat_client::exit::Failure;
-use distchat_client::files;
 use distchat_client::files::report::FileReport;
 use distchat_client::report::Report;
 use distchat_node::RoomName;
@@ -33,10 +33,8 @@ pub(crate) struct List {
 }
 
 impl List {
-    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        let (room, caught_up) = self.catch_up.open(context, &self.target).await?;
-        context.say(&Report::File(files::list(&room, self.newest).await?.into())).await?;
-        caught_up
+    pub(super) fn command(&self) -> Command {
+        self.catch_up.before(Listing::Files { newest: self.newest })
     }
 }
 

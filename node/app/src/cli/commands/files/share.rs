@@ -4,12 +4,15 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use distchat_client::command::Command;
+use distchat_client::execute::warnings;
 use distchat_client::exit::Failure;
 use distchat_client::files::photo::unchecked_warning;
 use distchat_client::files::report::FileReport;
 use distchat_client::files::selection::{self, Filter, Notes};
 use distchat_client::files::source::Source;
 use distchat_client::files::{blocking, share, some};
+use distchat_client::question::{Consent, Question};
 use distchat_client::rpc::{Problem, Room};
 use distchat_client::session::Keeper;
 use distchat_client::{profile, units};
@@ -19,7 +22,6 @@ use tokio_util::sync::CancellationToken;
 
 use super::{Bars, mention};
 use crate::cli::commands::{Context, private};
-use crate::cli::terminal::prompt::Prompt;
 
 /// After how long `--wait` says why it waits for a small file.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -84,13 +86,14 @@ impl Share {
     pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let command = self.clone();
         let Checked { sources, warnings, unchecked } = blocking(move || command.checked_sources()).await?;
-        let target = private::destination(context, &self.target).await?;
-        private::warnings::of_text(context, &target, &self.caption).await?;
-        if context.is_watched() && target.is_public() && !context.is_stored(&target).await? {
-            context.notice(private::warnings::new_room(&target)).await?;
+        let opened = context.execute(context.start(None), Command::WriteTo(self.target.clone())).await?;
+        let target = opened.current.unwrap_or_else(|| self.target.clone());
+        context.warn_of_text(&target, &self.caption).await?;
+        if context.is_watched() && target.is_public() && opened.is_new_room {
+            context.notice(warnings::new_room(&target)).await?;
         }
-        let nick = context.args.session(&context.client).nick;
-        let (room, mut files) = (profile::open_as(&context.client, &target, nick.as_deref()).await?, Vec::new());
+        let room = Room::new(context.client.clone(), target.clone());
+        let mut files = Vec::new();
         for warning in warnings {
             context.notice(warning).await?;
         }
@@ -118,12 +121,11 @@ impl Share {
     /// Says that files may keep their position. At a terminal, asks whether to go on.
     async fn warn_unchecked(&self, context: &mut Context, names: &str) -> Result<(), Failure> {
         context.notice(unchecked_warning(names)).await?;
-        if context.is_watched() && !self.yes {
-            let prompt = Prompt { question: "share anyway?", fallback: "it is shared" };
-            context.confirm_if_answered(prompt, "nothing was shared").await
-        } else {
-            Ok(())
+        if self.yes {
+            return Ok(());
         }
+        let question = Question::yes_or_no("share anyway?", Consent::Assumed { fallback: "it is shared" });
+        context.confirm(&question.unchanged("nothing was shared")).await
     }
 
     /// Blocks.
@@ -220,7 +222,7 @@ async fn linger(context: &mut Context, room: &Room, files: Vec<SharedFile>) -> R
         return Ok(());
     }
     // A relay keeps no files.
-    context.linger_for(Keeper::Member).await;
+    context.policy.waiting.linger_for(&context.client, Keeper::Member).await;
     let time = if room.delivered().await? { context.args.linger } else { Duration::ZERO };
     let until = Instant::now() + time;
     for file in files {

@@ -1,23 +1,16 @@
 //! The commands for private rooms and conversations.
 
 pub(super) mod pasted;
-pub(super) mod via;
-pub(super) mod warnings;
-
-use std::time::Duration;
 
 use clap::Subcommand;
+use distchat_client::command::Command;
 use distchat_client::exit::Failure;
 use distchat_client::private::invitees::Invitees;
 use distchat_client::private::moving::Moving;
-use distchat_client::private::report::Private;
-use distchat_client::private::roll::Roll;
-use distchat_client::private::via::mailbox;
-use distchat_client::private::{self, Action, secret};
-use distchat_client::report::Report;
-use distchat_client::{catch_up, units};
+use distchat_client::private::via::Via;
+use distchat_client::private::{self, Action};
+use distchat_client::units;
 use distchat_node::{Lifetime, RoomName, Secret};
-use futures::future::join_all;
 
 use super::context::Context;
 
@@ -142,137 +135,58 @@ pub(crate) enum Verb {
 
 impl Verb {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        match self.clone() {
-            Self::Private { label, keep, via: None } => act(context, None, Action::Create(label, keep, None)).await,
-            Self::Private { label, keep, via: Some(via) } => {
-                let relay = pasted::address(context, via.expose()).await?;
-                act(context, None, Action::Create(label, keep, Some(relay))).await
+        let action = self.clone().action(context).await?;
+        context.run(self.room(), Command::Private(action)).await
+    }
+
+    fn room(&self) -> Option<&RoomName> {
+        match self {
+            Self::Via { target, .. }
+            | Self::Invite { target, .. }
+            | Self::Remove { target, .. }
+            | Self::Move { target, .. }
+            | Self::Dismiss { target } => Some(target),
+            _ => None,
+        }
+    }
+
+    /// Reads from stdin what the arguments leave out.
+    async fn action(self, context: &mut Context) -> Result<Action, Failure> {
+        Ok(match self {
+            Self::Private { label, keep, via: None } => Action::Create(label, keep, None),
+            Self::Private { label, keep, via: Some(address) } => {
+                let relay = pasted::address(context, address.expose()).await?;
+                Action::Create(label, keep, Some(relay))
             }
-            Self::Via { target, words } => {
-                via::run(context, &target, &Vec::from_iter(words.iter().map(|word| &**word.expose())).join(" ")).await
+            Self::Via { words, .. } => Action::Via(None, relay_choice(context, &words).await?),
+            Self::Invite { who, .. } if who.is_empty() => Action::Invite(None),
+            Self::Invite { who, .. } => Action::Invite(Some(Invitees::Listed(who))),
+            Self::Accept { all: true, .. } => Action::Accept(Some(private::ALL.to_owned().into())),
+            Self::Accept { who, .. } => {
+                let which = pasted::invitation(context, &who).await?;
+                Action::Accept(which.map(Secret::from))
             }
-            Self::Move { target, label, with, without, yes } => {
+            Self::Decline { who } if who.is_empty() => Action::Decline(None),
+            Self::Decline { who } => Action::Decline(Some(who.join(" ").into())),
+            Self::Remove { who, yes, .. } => Action::Remove { who, confirmed: yes },
+            Self::Move { label, with, without, yes, .. } => {
                 let with = (!with.is_empty()).then_some(with);
-                move_on(context, &target, &Moving { label, with, without, confirmed: yes }).await
+                Action::Move(Moving { label, with, without, confirmed: yes })
             }
-            Self::Invite { target, who } if who.is_empty() => act(context, Some(&target), Action::Invite(None)).await,
-            Self::Invite { target, who } => {
-                act(context, Some(&target), Action::Invite(Some(Invitees::Listed(who)))).await?;
-                context.linger().await;
-                Ok(())
-            }
-            Self::Accept { who, all } => {
-                let which = if all { Some(private::ALL.to_owned()) } else { pasted::invitation(context, &who).await? };
-                if which.as_deref().is_some_and(secret::is_meant) {
-                    context.take_login_name().await?;
-                } else {
-                    fetch_invitations(context).await;
-                }
-                act(context, None, Action::Accept(which.map(Into::into))).await?;
-                context.linger().await;
-                Ok(())
-            }
-            Self::Decline { who } => {
-                act(context, None, Action::Decline((!who.is_empty()).then(|| who.join(" ").into()))).await
-            }
-            Self::Rebind { who, key } => act(context, None, Action::Rebind { name: who, key }).await,
-            Self::Remove { target, who, yes } => remove(context, target, &who, yes).await,
-            Self::Dismiss { target } => act(context, Some(&target), Action::Dismiss).await,
-            Self::Contacts => act(context, None, Action::Contacts).await,
-            Self::Block { who } => act(context, None, Action::Block(who)).await,
-            Self::Unblock { who } => act(context, None, Action::Unblock(who)).await,
-        }
+            Self::Dismiss { .. } => Action::Dismiss,
+            Self::Contacts => Action::Contacts,
+            Self::Rebind { who, key } => Action::Rebind { name: who, key },
+            Self::Block { who } => Action::Block(who),
+            Self::Unblock { who } => Action::Unblock(who),
+        })
     }
 }
 
-pub(super) async fn act(context: &mut Context, room: Option<&RoomName>, action: Action) -> Result<(), Failure> {
-    let depends_on_mail = match &action {
-        Action::Accept(Some(text)) => !secret::is_meant(text.expose()),
-        // The user means the invitation that they have seen, and not one that comes now.
-        Action::Accept(None) => context.client.invitations().await?.is_empty(),
-        action => matches!(action, Action::Invite(_) | Action::Contacts),
-    };
-    if depends_on_mail {
-        context.fetch_mail().await;
+async fn relay_choice(context: &mut Context, words: &[Secret<String>]) -> Result<Via, Failure> {
+    let words: Vec<&str> = words.iter().map(|word| word.expose().as_str()).collect();
+    if words == ["-"] {
+        let address = pasted::address(context, "-").await?;
+        return Ok(Via::Set(Some(address)));
     }
-    let mut reports = private::run(&context.client, room, action).await?;
-    reports.extend(private::via::try_new(&context.client, &reports, Duration::MAX).await);
-    let notices = private::after_joining(&context.client, &reports, "distchat ").await;
-    tell(context, reports.clone()).await?;
-    for notice in notices {
-        context.notice(notice).await?;
-    }
-    for team in reports.iter().filter_map(|it| if let Private::Joined(room) = it { room.team() } else { None }) {
-        super::catch_up::with_team(context, team).await?;
-    }
-    Ok(())
-}
-
-/// Returns the room to post in. For a conversation, warns if the user may mean somebody else.
-pub(super) async fn destination(context: &mut Context, target: &RoomName) -> Result<RoomName, Failure> {
-    if !target.is_conversation() {
-        return Ok(target.clone());
-    }
-    mailbox::look_for(&context.client, target).await;
-    let mut doubts = Vec::new();
-    let contact = private::addressee(&context.client, target.as_str(), &mut doubts).await?;
-    tell(context, doubts).await.map(|()| contact.room)
-}
-
-/// Another device of the user may hold invitations that this one lacks. It is no error if none answers.
-async fn fetch_invitations(context: &Context) {
-    let node = &context.client;
-    if node.attached_to().is_none() && node.await_devices().await.is_ok() {
-        let is_here =
-            |device: &distchat_node::Device| device.kind == distchat_node::DeviceKind::Linked && device.online;
-        if node.devices().await.is_ok_and(|devices| devices.iter().any(is_here)) {
-            let rooms = Vec::from_iter(node.rooms().into_iter().filter(|room| room.name.is_conversation()));
-            join_all(rooms.iter().map(|room| catch_up::wait(node, &room.name, context.args.linger))).await;
-        }
-    }
-}
-
-pub(super) async fn tell(context: &mut Context, reports: Vec<Private>) -> Result<(), Failure> {
-    for report in reports {
-        context.mention(&Report::Private(report)).await?;
-    }
-    Ok(())
-}
-
-async fn remove(context: &mut Context, room: RoomName, who: &[String], yes: bool) -> Result<(), Failure> {
-    if let Some(warning) = private::catch_up(&context.client, &room, context.args.linger).await? {
-        context.notice(warning).await?;
-    }
-    warnings::of_alerts(context, &room).await?;
-    let roll = Roll::without(&context.client, &room, who).await;
-    if roll.is_err() {
-        // This start may have finished a removal that was interrupted.
-        context.linger().await;
-    }
-    let roll = roll?;
-    if !yes {
-        tell(context, roll.reports(|members| Private::Remaining { room: room.clone(), members })).await?;
-        context.confirm("invite these people to the new room?", &format!("{room} stays as it is")).await?;
-    }
-    let reports = roll.replace(&context.client, room).await?;
-    tell(context, reports).await?;
-    context.linger().await;
-    Ok(())
-}
-
-async fn move_on(context: &mut Context, room: &RoomName, moving: &Moving) -> Result<(), Failure> {
-    context.check_stored(room).await?;
-    if let Some(warning) = moving.catch_up(&context.client, room, context.args.linger).await? {
-        context.notice(warning).await?;
-    }
-    warnings::of_alerts(context, room).await?;
-    let roll = moving.roll(&context.client, room).await?;
-    if !moving.confirmed {
-        tell(context, roll.reports(|members| Private::Moving { room: room.clone(), members })).await?;
-        context.confirm("invite these people to the new room?", &format!("{room} stays as it is")).await?;
-    }
-    let reports = moving.go(&context.client, room, &roll).await?;
-    tell(context, reports).await?;
-    context.linger().await;
-    Ok(())
+    Via::parse(&words.join(" ")).map_err(Failure::usage)
 }

@@ -11,6 +11,7 @@ use distchat_client::escape::visible;
 use distchat_client::exit::{Failure, IN_USE};
 use distchat_client::files::blocking;
 use distchat_client::printer::Printer;
+use distchat_client::question::{Consent, Question};
 use distchat_client::rpc::{Client, FrontEnd, running_node};
 use distchat_client::service::{self, Page};
 use distchat_client::stdio::diagnostics::Diagnostics;
@@ -19,7 +20,7 @@ use distchat_client::stdio::output;
 use super::web::{self, Addresses, Web, opener};
 use super::{Context, Verb};
 use crate::cli::args::Args;
-use crate::cli::terminal::prompt::Prompt;
+use crate::cli::terminal::answers::Answers;
 use crate::cli::{self, kept};
 
 /// An opener that has not failed by now is the browser itself.
@@ -135,10 +136,9 @@ impl<'a> Control<'a> {
             "--name {name} creates a separate identity with no teams or messages, which the icon does not open. To set \
              the name that others see, use --nick {name} instead"
         ));
-        match self.ask(Prompt { question: "create a separate identity?", fallback: "it is created" }).await? {
-            Some(false) => Err(Failure::usage("nothing was created".to_owned())),
-            _ => Ok(()),
-        }
+        let question =
+            Question::yes_or_no("create a separate identity?", Consent::Assumed { fallback: "it is created" });
+        if self.agrees(&question).await? { Ok(()) } else { Err(Failure::usage("nothing was created".to_owned())) }
     }
 
     /// Applies `--room` and `--nick` once. At each login, they would undo what the user has changed since.
@@ -155,7 +155,7 @@ impl<'a> Control<'a> {
             resolved?;
             context.warn().await?;
             let named = if context.args.rooms_are_given { context.args.rooms.clone() } else { Vec::new() };
-            super::private::warnings::of_rooms(&mut context, named).await?;
+            context.warn_of_rooms(named, false).await?;
             web::join_rooms(&mut context, None).await
         };
         joining.await.and(context.close().await)
@@ -198,16 +198,8 @@ impl<'a> Control<'a> {
         })
     }
 
-    /// Returns whether a person agrees, or `None` for a script.
-    pub(super) async fn ask(&self, prompt: Prompt<'_>) -> Result<Option<bool>, Failure> {
-        if self.args.json || !crate::cli::terminal::job::is_typed() {
-            return Ok(None);
-        }
-        let say = async |text: String| {
-            self.notice(&text);
-            Ok(())
-        };
-        prompt.ask(say).await
+    pub(super) async fn agrees(&self, question: &Question) -> Result<bool, Failure> {
+        Answers::new(self.args.json).agrees(question, |text| self.notice(text)).await
     }
 
     pub(super) fn notice(&self, text: &str) {

@@ -2,6 +2,7 @@
 
 mod cursor_file;
 mod delivery;
+mod pages;
 mod resume;
 
 use std::collections::{BTreeSet, HashSet};
@@ -9,6 +10,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Args;
+use distchat_client::command::Listing;
 use distchat_client::exit::Failure;
 use distchat_client::report::Report;
 use distchat_client::rpc::{Notification, Room};
@@ -16,9 +18,9 @@ use distchat_client::stdio::output;
 use distchat_client::units::Moment;
 use distchat_node::{Change, Event, Key, Line, MessageId, Page, RoomName, Update};
 
+use self::pages::{show, show_after};
 use super::Context;
 use super::catch_up::CatchUp;
-use super::history::{show, show_between};
 
 /// How many messages are kept that a new node reports before it is ready. Further ones are printed at once.
 const BETWEEN: usize = 4096;
@@ -84,7 +86,7 @@ impl Tail {
         match self.since {
             Some(since) => {
                 printed.last = since.place();
-                show_between(context, &room, since.place(), None, |line| printed.read(line)).await?;
+                show_after(context, &room, since.place(), |line| printed.read(line)).await?;
             }
             None => {
                 // Read at least one message, even if none is to be printed: it tells where to continue.
@@ -110,14 +112,17 @@ impl Tail {
         }
     }
 
-    /// See [`CatchUp::open`].
+    /// Opens the room. The second result is the command's own, once it has printed the messages.
     async fn open(&self, context: &mut Context) -> Result<(Room, Result<(), Failure>), Failure> {
-        let (room, caught_up) = if self.follow && !self.catch_up.sync {
-            // It need not be stored here yet: somebody may begin to write in it.
-            (context.client.visit_room(&self.target).await?, Ok(()))
-        } else {
-            self.catch_up.open(context, &self.target).await?
-        };
+        // A room that is followed need not be stored here yet: somebody may begin to write in it.
+        let only_follows = self.follow && !self.catch_up.sync;
+        let mut caught_up = Ok(());
+        if !only_follows {
+            let start = context.start(Some(&self.target));
+            let outcome = context.execute(start, self.catch_up.before(Listing::Nothing)).await?;
+            caught_up = outcome.behind.map_or(Ok(()), |problem| Err(problem.into()));
+        }
+        let room = context.client.visit_room(&self.target).await?;
         Ok((room.with_earlier(false), caught_up))
     }
 }
@@ -217,7 +222,7 @@ async fn follow(
                 if printed.read.len() > READ {
                     printed.read.clear();
                 }
-                show_between(context, room, printed.last, None, |line| printed.read(line)).await?;
+                show_after(context, room, printed.last, |line| printed.read(line)).await?;
                 for line in between.take().into_iter().flatten() {
                     if printed.is_unprinted(&line) {
                         context.say(&Report::Line { room: room.name().clone(), line }).await?;

@@ -12,8 +12,7 @@ use tokio::task::block_in_place;
 
 use super::cursor_file::CursorFile;
 use super::delivery::Delivery;
-use super::{Context, Tail, show, show_between, show_change};
-use crate::cli::commands::private::warnings;
+use super::{Context, Tail, show, show_after, show_change};
 
 /// How long one request waits for a message.
 const WAIT_MS: u64 = 3_600_000;
@@ -43,7 +42,7 @@ pub(super) async fn run(tail: &Tail, context: &mut Context, path: &Path) -> Resu
         }
     };
     if tail.follow {
-        warnings::of_alerts(context, room.name()).await?;
+        context.warn_of_alerts(room.name()).await?;
     }
     let mut is_in_gap = false;
     loop {
@@ -82,7 +81,7 @@ async fn show_start(tail: &Tail, context: &mut Context, room: &Room) -> Result<H
     let mut printed = HashSet::new();
     let wanted = |line: &Line| !line.non_member && !line.body.is_deleted() && printed.insert(line.key.id);
     match tail.since {
-        Some(since) => show_between(context, room, since.place(), None, wanted).await?,
+        Some(since) => show_after(context, room, since.place(), wanted).await?,
         None => {
             let lines = room.lines(Page::Newest(tail.newest)).await?;
             show(context, room, lines.into_iter().filter(wanted).collect()).await?;
@@ -107,7 +106,7 @@ async fn wait(
             () = &mut reader_gone => return Err(Failure::unread()),
             Some(notification) = events.next() => match notification {
                 Notification::Update(Update::Moved(moved)) if moved.room == *room.name() => {
-                    warnings::of_alerts(context, room.name()).await?;
+                    context.warn_of_alerts(room.name()).await?;
                 }
                 Notification::Update(update) => show_change(context, room, update).await?,
                 Notification::Gone | Notification::Back => {}

@@ -17,7 +17,6 @@ use distchat_node::{RoomName, StateChange};
 use distchat_web::{self, CODE_MINUTES, Options, PublicUrl, Server};
 
 use super::Context;
-use super::private::warnings;
 use crate::cli::{self, kept};
 
 /// The light border that a QR code needs, in modules.
@@ -94,7 +93,7 @@ impl Web {
         };
         if let Some(room) = &self.guests {
             secret::check_room(&context.client, room).await?;
-            warnings::of_rooms(context, vec![room.clone()]).await?;
+            context.warn_of_rooms(vec![room.clone()], false).await?;
         }
         let events = context.client.events().await;
         join_rooms(context, self.guests.clone()).await?;

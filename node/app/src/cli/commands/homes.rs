@@ -2,13 +2,9 @@
 
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use distchat_client::catch_up;
-use distchat_client::exit::Failure;
-use distchat_client::homes::{self, Action};
-use distchat_client::report::Report;
-use distchat_node::{AuthorId, RoomName};
-
-use super::Context;
+use distchat_client::command::Command;
+use distchat_client::homes::Action;
+use distchat_node::RoomName;
 
 /// Trust this network, so that anybody on it can join a public room.
 ///
@@ -41,7 +37,7 @@ pub(crate) struct Here {
 }
 
 impl Here {
-    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+    pub(super) fn command(&self) -> Command {
         let action = match self.clone() {
             Self { guard: Some(on), .. } => Action::Guard(on),
             Self { admit: Some(who), .. } => Action::Admit(who),
@@ -49,17 +45,6 @@ impl Here {
             Self { list: true, .. } => Action::List,
             _ => Action::Add { confirmed: true },
         };
-        if let Some(room) = &self.target {
-            context.check_stored(room).await?;
-            // Only an open room holds anybody, and a new node has to find them first.
-            let needs_held = matches!(&action, Action::Admit(who) if AuthorId::from_hex(who).is_none());
-            if (needs_held || action == Action::List) && context.client.attached_to().is_none() {
-                context.client.visit_room(room).await?;
-                // It is no error if nobody is there.
-                let _ = catch_up::wait(&context.client, room, context.args.linger).await;
-            }
-        }
-        let report = homes::run(&context.client, self.target.as_ref(), action).await?;
-        context.mention(&Report::Home(report)).await
+        Command::Home(action)
     }
 }

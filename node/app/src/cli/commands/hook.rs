@@ -1,0 +1,38 @@
+//! `distchat hook`: webhooks.
+
+use clap::Args;
+use distchat_client::command::Command;
+use distchat_client::exit::Failure;
+use distchat_client::hooks::{self, Action};
+use distchat_node::RoomName;
+
+use super::Context;
+
+/// Let other tools post to a room, through webhooks.
+///
+/// A webhook is a URL for tools that can post to Slack or Mattermost. Without a command, lists your webhooks.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Hook {
+    #[command(subcommand)]
+    action: Option<Action>,
+}
+
+impl Hook {
+    /// The room of a hook that is removed need not exist any more.
+    pub(super) fn room_mut(&mut self) -> Option<&mut RoomName> {
+        if let Some(Action::Add { target, .. }) = &mut self.action { Some(target) } else { None }
+    }
+
+    pub(super) fn command(&self) -> Command {
+        Command::Hook(self.action.clone().unwrap_or(Action::List))
+    }
+}
+
+/// Waits until the hooks are served and their rooms are open, and warns of those that do not work.
+pub(super) async fn check(context: &mut Context) -> Result<(), Failure> {
+    // An older node has no hooks, and this one reports an unreadable file itself.
+    for warning in context.client.hooks().await.unwrap_or_default().iter().filter_map(hooks::Hook::warning) {
+        context.notice(warning).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,35 @@
+//! `distchat team`.
+
+use clap::Args;
+use distchat_client::command::Command;
+use distchat_client::exit::Failure;
+use distchat_client::team::Action;
+
+use super::Context;
+use super::private::pasted;
+
+/// Create a team, and manage its rooms and members.
+///
+/// Every member has all rooms of the team, so you invite or remove a person only once. Without a command, lists your
+/// teams.
+#[derive(Args, Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Team {
+    #[command(subcommand)]
+    action: Option<Action>,
+}
+
+impl Team {
+    pub(super) fn is_about_relay(&self) -> bool {
+        matches!(self.action, Some(Action::Create { .. } | Action::Via { .. }))
+    }
+
+    pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
+        let mut action = self.action.clone().unwrap_or(Action::List);
+        if let Action::Create { via: Some(address), .. } | Action::Via { address: Some(address), .. } = &mut action
+            && address.expose() == "-"
+        {
+            *address = pasted::address(context, "-").await?.expose().into();
+        }
+        context.run(None, Command::Team(action.into())).await
+    }
+}

@@ -1,0 +1,160 @@
+//! Asks a [`Question`] in a shell, and reads yes or no.
+
+use std::io::IsTerminal;
+use std::time::Duration;
+
+use distchat_client::exit::Failure;
+use distchat_client::policy::Stdin;
+use distchat_client::question::{Consent, Question};
+use distchat_client::stdio::input::{self, Input, LONGEST};
+
+/// How long a question that can give up waits for the first key.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// Where the answers to a command's questions come from.
+pub(crate) struct Answers {
+    source: Stdin,
+    /// A redirected stdin, from the first question on. It reads ahead, so all questions share it.
+    redirected: Option<input::Stdin>,
+}
+
+impl Answers {
+    /// Whoever asks for JSON is taken for a script.
+    pub(crate) fn new(prints_json: bool) -> Self {
+        let source = if !std::io::stdin().is_terminal() {
+            Stdin::Redirected
+        } else if !prints_json && super::job::is_typed() {
+            Stdin::Person
+        } else {
+            Stdin::Terminal
+        };
+        Self { source, redirected: None }
+    }
+
+    pub(crate) fn source(&self) -> Stdin {
+        self.source
+    }
+
+    pub(crate) fn is_person(&self) -> bool {
+        self.source == Stdin::Person
+    }
+
+    /// Returns whether the command may go on. `say` shows a notice.
+    pub(crate) async fn agrees(&mut self, question: &Question, mut say: impl FnMut(&str)) -> Result<bool, Failure> {
+        if !question.text.is_empty() {
+            say(&question.text);
+        }
+        let Some(prompt) = &question.prompt else { return Ok(false) };
+        let is_assumed = matches!(prompt.consent, Consent::Assumed { .. });
+        match prompt.consent {
+            Consent::Assumed { .. } | Consent::Withheld { .. } if !self.is_person() => Ok(is_assumed),
+            Consent::Assumed { fallback } | Consent::Withheld { fallback } | Consent::RequiredInTime { fallback }
+                if self.source != Stdin::Redirected =>
+            {
+                let answer = ask_in_time(&prompt.text, fallback, say).await;
+                Ok(answer.unwrap_or(is_assumed))
+            }
+            _ => {
+                say(&format!("{} [y/N]", prompt.text));
+                self.read().await
+            }
+        }
+    }
+
+    async fn read(&mut self) -> Result<bool, Failure> {
+        if self.source != Stdin::Redirected {
+            return Ok(read_from_terminal().await);
+        }
+        let lines = match &mut self.redirected {
+            Some(lines) => lines,
+            None => self.redirected.insert(super::stdin(LONGEST)?),
+        };
+        let answer = lines.next().await;
+        Ok(matches!(answer, Some(Input::Line(line)) if is_yes(&line)))
+    }
+}
+
+/// Returns whether the user agrees, or `None` if nobody answers.
+async fn ask_in_time(prompt: &str, fallback: &str, mut say: impl FnMut(&str)) -> Option<bool> {
+    if terminal::is_in_background() {
+        return None;
+    }
+    let seconds = PATIENCE.as_secs();
+    if terminal::SEES_KEYS {
+        say(&format!("{prompt} [y/N] (after {seconds} seconds without a key, {fallback})"));
+    } else {
+        say(&format!("{prompt} [y/N]"));
+    }
+    let has_key = tokio::task::spawn_blocking(|| terminal::has_key_within(PATIENCE)).await.unwrap_or(false);
+    if !has_key {
+        say(&format!("no key was pressed for {seconds} seconds, so {fallback}"));
+        return None;
+    }
+    Some(read_from_terminal().await)
+}
+
+/// Reads one line from the terminal, and returns whether it says yes. It does not read ahead: a message may follow.
+async fn read_from_terminal() -> bool {
+    let line = tokio::task::spawn_blocking(|| std::io::stdin().lines().next()?.ok()).await;
+    line.ok().flatten().is_some_and(|line| is_yes(&line))
+}
+
+/// Whether a line has been entered already.
+pub(crate) fn has_waiting_input() -> bool {
+    #[cfg(unix)]
+    return input::wait_for_stdin(Some(Duration::ZERO));
+    #[cfg(not(unix))]
+    false
+}
+
+fn is_yes(answer: &str) -> bool {
+    matches!(&*answer.trim().to_lowercase(), "y" | "yes")
+}
+
+#[cfg(unix)]
+mod terminal {
+    use std::io::stdin;
+    use std::time::Duration;
+
+    use rustix::process::getpgrp;
+    use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcgetpgrp, tcsetattr};
+
+    use distchat_client::stdio::input::wait_for_stdin;
+
+    pub(super) const SEES_KEYS: bool = true;
+
+    /// The system would stop a background job that reads the terminal.
+    pub(super) fn is_in_background() -> bool {
+        tcgetpgrp(stdin()).is_ok_and(|foreground| foreground != getpgrp())
+    }
+
+    /// Blocks.
+    pub(super) fn has_key_within(time: Duration) -> bool {
+        wait_for_stdin(Some(time)) || has_unfinished_line().unwrap_or(false)
+    }
+
+    /// The terminal keeps a line to itself until Enter, unless its line editing is off.
+    fn has_unfinished_line() -> rustix::io::Result<bool> {
+        let editing = tcgetattr(stdin())?;
+        let mut unedited = editing.clone();
+        unedited.local_modes.remove(LocalModes::ICANON);
+        tcsetattr(stdin(), OptionalActions::Now, &unedited)?;
+        let waiting = rustix::io::ioctl_fionread(stdin());
+        tcsetattr(stdin(), OptionalActions::Now, &editing)?;
+        Ok(waiting? > 0)
+    }
+}
+
+/// On Windows, a question waits for its answer. Only the commands of teams have one there: see [`super::job`].
+#[cfg(not(unix))]
+mod terminal {
+    pub(super) const SEES_KEYS: bool = false;
+
+    pub(super) fn is_in_background() -> bool {
+        false
+    }
+
+    pub(super) fn has_key_within(_time: std::time::Duration) -> bool {
+        true
+    }
+}

@@ -1,0 +1,198 @@
+//! Everything that a user can ask for. A front end makes a [`Command`] of its input, and [`crate::execute`] carries it out.
+
+use std::time::Duration;
+
+use distchat_node::{AuthorId, Key, Multiaddr, NotifyLevel, Page, Post, Query, RoomName};
+
+use crate::private::moving::Moving;
+use crate::private::roll::Roll;
+use crate::private::via::Via;
+use crate::units::Moment;
+use crate::{devices, files, homes, hooks, private, team};
+
+/// Stands for the message that a post is about, until that has been chosen.
+pub const TARGET: Key = Key::MIN;
+
+/// A command of the user. Unless it names a room, it is about the current one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Command {
+    Join(RoomName),
+    Leave(Option<RoomName>),
+    /// List the open rooms.
+    Rooms,
+    /// List the profile's rooms, and those that others are in.
+    Catalogue,
+    Usage,
+    Fingerprint,
+    Crash(Option<RoomName>),
+    Restart(Option<RoomName>),
+    /// Delete the room from this profile.
+    ForgetRoom {
+        confirmed: bool,
+    },
+    /// Delete the messages of one person from an old room.
+    Thin {
+        who: String,
+        confirmed: bool,
+    },
+
+    /// Open a room or a conversation for the posts of a script, without joining it.
+    WriteTo(RoomName),
+    /// Something to write. If it is about [`TARGET`], the newest line that fits is chosen.
+    Post(Post),
+    /// Post about the stored line whose id begins so, or else the newest that fits, and hand that over to the others.
+    ChangeLine {
+        post: Post,
+        id: Option<String>,
+    },
+    /// Hand what was posted over to the others, and say how far it has come.
+    Deliver(Delivery),
+
+    Lines(Page),
+    /// Read a stored room, which need not be open. With `sync`, it catches up first.
+    Read {
+        listing: Listing,
+        sync: bool,
+    },
+    /// Open a stored room for a front end that reads it itself, without joining it.
+    Visit,
+    /// Show the topic.
+    Topic,
+    /// Search by a typed text, with its filters.
+    Search(String),
+    /// Search, once the index is complete.
+    Find {
+        query: Box<Query>,
+        newest: usize,
+    },
+    Inbox,
+    ReadInbox,
+    /// Show the thread of the line whose id begins so, or else the latest thread.
+    Thread(Option<String>),
+    /// Mark the room as unread from the line whose id begins so, or else from the latest by others.
+    Unread(Option<String>),
+    /// Set what notifies the user in the room, or say how it is.
+    Notify(Option<NotifyLevel>),
+
+    Who,
+    Mute(Option<String>),
+    Unmute(String),
+    Nick(String),
+    /// Turn the signs of typing on or off, or say how they are.
+    Typing(Option<bool>),
+    /// Show the user's key and profile.
+    Identity,
+
+    /// List who is connected. A node that has just started meets them in these rooms, or else in the joined ones.
+    Peers(Option<Vec<RoomName>>),
+    Counters,
+    Connect(Multiaddr),
+    Addresses,
+    ForgetAddress(Multiaddr),
+    Home(homes::Action),
+    /// Go to a [new room](homes::new_room) for the people on this network.
+    NewRoomHere,
+
+    Private(private::Action),
+    Team(Box<team::Action>),
+    Device(devices::Action),
+    File(files::Action),
+    Hook(hooks::Action),
+    Agreed(Agreed),
+
+    Help,
+    /// Show the help of one command.
+    Explain(String),
+    Quit,
+}
+
+/// The step behind a question. It names exactly what the user was shown, so nothing that happens meanwhile is agreed to unseen.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Agreed {
+    Team(Box<team::Action>),
+    /// Replace the private room by one with these members.
+    Removal(Roll),
+    Move {
+        label: RoomName,
+        roll: Roll,
+    },
+    ForgetRoom,
+    Thin(AuthorId),
+}
+
+/// What is shown of a stored room.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Listing {
+    History(History),
+    Pins,
+    Files {
+        newest: usize,
+    },
+    /// The front end reads the room itself.
+    Nothing,
+}
+
+/// Which messages of a room are shown.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct History {
+    pub newest: Option<usize>,
+    pub since: Option<Moment>,
+    pub until: Option<Moment>,
+    /// Whether a program gets the messages of earlier rooms, too. People always do.
+    pub with_earlier: bool,
+}
+
+/// What a script waits for after its posts.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Delivery {
+    /// The last post. A receipt for it covers all earlier ones of the same author.
+    pub last: Option<Key>,
+    /// Whether the profile did not have the room before.
+    pub is_new_room: bool,
+    /// How many other members must have the post on disk within `timeout`.
+    pub receipts: usize,
+    pub timeout: Duration,
+}
+
+impl Command {
+    /// Whether this gives the current room's readers something new, or new company.
+    pub fn is_for_readers(&self) -> bool {
+        match self {
+            Self::Post(Post::Retraction { .. } | Post::Reaction { .. }) => false,
+            Self::Post(_)
+            | Self::Private(private::Action::Invite(_) | private::Action::Remove { confirmed: true, .. })
+            | Self::Agreed(Agreed::Removal(_))
+            | Self::File(files::Action::Share(_)) => true,
+            _ => false,
+        }
+    }
+
+    /// Whether this changes something in the current room.
+    pub fn acts_here(&self) -> bool {
+        let changes_room = matches!(
+            self,
+            Self::Post(_)
+                | Self::Leave(None)
+                | Self::Home(homes::Action::Add { .. } | homes::Action::Admit(_))
+                | Self::File(files::Action::Share(_))
+                | Self::Private(private::Action::Invite(Some(_)))
+                | Self::Private(private::Action::Via(None, Via::Set(_) | Via::Answer { .. }))
+        );
+        changes_room || self.makes_successor()
+    }
+
+    /// Whether the current room continues as a new private room.
+    pub fn makes_successor(&self) -> bool {
+        matches!(
+            self,
+            Self::Private(private::Action::Remove { confirmed: true, .. })
+                | Self::Private(private::Action::Move(Moving { confirmed: true, .. }))
+                | Self::Agreed(Agreed::Removal(_) | Agreed::Move { .. })
+        )
+    }
+
+    /// Whether this is pointless once nobody reads its output.
+    pub fn only_prints(&self) -> bool {
+        matches!(self, Self::Read { .. } | Self::Find { .. })
+    }
+}

@@ -1,0 +1,158 @@
+//! Handing a script's posts over to the members and the relay, and saying how far they have come.
+
+use distchat_node::{Key, RoomName, RoomRelay};
+use tokio::time::{sleep, timeout};
+
+use super::run::Run;
+use super::waiting::POLL_INTERVAL;
+use super::warnings;
+use crate::command::Delivery;
+use crate::nearby::{self, SEEN};
+use crate::policy::Waiting;
+use crate::private::report::Private;
+use crate::private::via::mailbox;
+use crate::private::via::report::RelayReport;
+use crate::report::Report;
+use crate::rpc::{Client, Problem, Room};
+use crate::session::{self, Keeper};
+
+pub(super) async fn deliver(run: &mut Run, delivery: Delivery) -> Result<(), Problem> {
+    let room = run.room()?;
+    if delivery.receipts > 0 {
+        return await_receipts(run, &room, &delivery).await;
+    }
+    linger(run.policy().waiting, &room, delivery.last).await;
+    if let Some(last) = delivery.last {
+        deposit(run, &room, last).await?;
+        if room.name().is_conversation() {
+            locate_direct_message(run, &room, last).await?;
+        }
+    }
+    if delivery.is_new_room && !room.name().is_alias() {
+        warn_if_alone(run, &room).await?;
+    }
+    Ok(())
+}
+
+async fn await_receipts(run: &mut Run, room: &Room, delivery: &Delivery) -> Result<(), Problem> {
+    let Some(last) = delivery.last else { return Ok(()) };
+    let confirming = room.on_disks(last, delivery.receipts);
+    let confirming = session::handing_over(room.client(), delivery.timeout, confirming);
+    match timeout(delivery.timeout, confirming).await {
+        Ok(Ok(receipt)) => {
+            run.tell(Report::OnDisks { room: room.name().clone(), message: last.id, receipt }).await;
+            deposit(run, room, last).await?;
+            Ok(())
+        }
+        // The node has ended in the meantime, and there is no other.
+        Ok(Err(problem)) => {
+            Err(Problem::new("unconfirmed", format!("the message is stored here, and perhaps nowhere else: {problem}")))
+        }
+        Err(_elapsed) => {
+            let receipts = room.receipts(vec![last]).await?;
+            let confirmed = receipts.into_iter().flatten().next().map_or(0, |receipt| receipt.on.len());
+            let is_at_relay = deposit(run, room, last).await?;
+            let relay = if is_at_relay { " and at the relay" } else { "" };
+            let seconds = delivery.timeout.as_secs_f64();
+            let wanted = delivery.receipts;
+            let message = format!(
+                "after {seconds} s, {confirmed} of {wanted} other members have the message on disk; it is stored \
+                 here{relay}, and others get it when they connect"
+            );
+            Err(Problem::new("unconfirmed", message))
+        }
+    }
+}
+
+/// Like [`Waiting::linger`], but a direct message that can reach a relay need only be carried.
+async fn linger(waiting: Waiting, room: &Room, last: Option<Key>) {
+    let node = room.client();
+    let name = room.name();
+    if name.is_public() {
+        return waiting.linger_for(node, Keeper::Peer).await;
+    }
+    let has_relay = name.is_conversation() && !mailbox::of(node, name).await.is_empty();
+    let carried = async {
+        while !is_carried(node, name, last).await {
+            sleep(POLL_INTERVAL).await;
+        }
+    };
+    tokio::select! {
+        () = waiting.linger(node) => {}
+        () = carried, if has_relay => {}
+    }
+}
+
+/// Hands what was sent to the room's relay, if it has one, and says what came of it. Returns whether the relay has it.
+async fn deposit(run: &mut Run, room: &Room, last: Key) -> Result<bool, Problem> {
+    let node = room.client();
+    let name = room.name();
+    let node_runs_on = node.attached_to().is_some();
+    let mut relays = mailbox::of(node, name).await;
+    if relays.is_empty() {
+        return Ok(false);
+    }
+    if name.is_conversation() {
+        // A node that runs on seals a direct message when its time has come.
+        if node_runs_on || room.delivered().await? {
+            return Ok(false);
+        }
+        node.hand_over().await?;
+    }
+    // A relay that does not answer must not hold up the members of one LAN.
+    if relays.iter().any(mailbox::is_connected) || !room.delivered().await? {
+        relays = mailbox::exchange(node, name).await;
+    }
+    let is_sealed = !name.is_conversation() || is_carried(node, name, Some(last)).await;
+    // It is not known which of several rooms has the envelope.
+    if let Some(lacking) = relays.iter().find(|relay| !relay.is_deposited) {
+        let state = RelayReport::State { room: lacking.room.clone(), relay: Some(lacking.clone().into()) };
+        run.tell(Report::Private(Private::Relay(state))).await;
+        let when = if node_runs_on { "distchat keeps trying" } else { "it is sent when you next start distchat" };
+        run.notice(format!("the relay does not have it yet; {when}")).await;
+        return Ok(false);
+    }
+    let Some(first) = relays.first().filter(|_| is_sealed) else { return Ok(false) };
+    let deposited = RelayReport::Deposited { room: name.clone(), relay: first.relay.clone() };
+    run.tell(Report::Private(Private::Relay(deposited))).await;
+    if let Some(message) = relays.iter().find_map(RoomRelay::clock_warning) {
+        run.tell(Report::Error { code: "relay-clock".into(), message }).await;
+    }
+    Ok(true)
+}
+
+async fn is_carried(node: &Client, conversation: &RoomName, key: Option<Key>) -> bool {
+    let carried = node.carried(conversation.clone()).await.unwrap_or_default();
+    key.is_some_and(|key| carried.contains(&key))
+}
+
+/// Says where a direct message is, if the node ends now and the other author does not have it.
+async fn locate_direct_message(run: &mut Run, room: &Room, last: Key) -> Result<(), Problem> {
+    let node = room.client();
+    if node.attached_to().is_some() || room.delivered().await? {
+        return Ok(());
+    }
+    let room = room.name().clone();
+    let keys = node.carried(room.clone()).await?;
+    let report = if keys.contains(&last) { Private::Carried { room, keys } } else { Private::Undelivered(room) };
+    run.tell(Report::Private(report)).await;
+    Ok(())
+}
+
+/// Says that a new room is empty: its name may be a typo.
+async fn warn_if_alone(run: &mut Run, room: &Room) -> Result<(), Problem> {
+    let node = room.client();
+    let name = room.name();
+    let seen = node.seen_rooms(SEEN).await?;
+    let has_others = seen.iter().any(|seen| seen.name.as_ref() == Some(name));
+    if has_others || room.delivered().await? {
+        return Ok(());
+    }
+    let mut notice = format!("{}, and nobody else is in it", warnings::new_room(name));
+    let other_rooms = nearby::rooms(node, name).await;
+    if let Some(others) = nearby::describe(&other_rooms) {
+        notice += &format!("; {others}");
+    }
+    run.notice(notice).await;
+    Ok(())
+}

@@ -1,0 +1,144 @@
+//! Other computers: who is connected, their addresses, and the networks that a public room trusts.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use distchat_node::{AuthorId, Multiaddr, PeerInfo, RoomId, RoomName};
+
+use super::people::MEMBERS;
+use super::rooms;
+use super::run::Run;
+use super::waiting::POLL_INTERVAL;
+use crate::nearby::SEEN;
+use crate::question::alert;
+use crate::report::Report;
+use crate::rpc::{Client, Problem};
+use crate::{catch_up, homes};
+
+/// In how many rooms the name of a peer is looked for. There may be thousands, and each has to be loaded for that.
+const NAMED: usize = 16;
+
+pub(super) async fn peers(run: &mut Run, rooms: Option<Vec<RoomName>>) -> Result<(), Problem> {
+    let node = run.node();
+    let waiting = run.policy().waiting;
+    waiting.find_peers(&node).await;
+    // A node that was running before has the rooms open that its user wants.
+    if let Some(patience) = waiting.for_own_node(&node) {
+        meet(run, rooms, patience).await?;
+    }
+    let peers = node.peers();
+    let far = node.far_peers().await.unwrap_or_default();
+    let nicks = names_of(&node, &peers).await;
+    run.tell(Report::Peers { peers, nicks, listen: node.listeners(), far }).await;
+    Ok(())
+}
+
+/// Visits those of the user's rooms that peers are in: only there do they prove who they are. They see the user come, so
+/// a room that the user has left is not visited.
+async fn meet(run: &mut Run, rooms: Option<Vec<RoomName>>, patience: Duration) -> Result<(), Problem> {
+    let node = run.node();
+    let rooms = match rooms {
+        Some(rooms) => rooms,
+        None => node.profile_state().await?.joined,
+    };
+    let mut by_topic: BTreeMap<String, RoomName> =
+        rooms.into_iter().map(|name| (RoomId::of(&name).topic().short(), name)).collect();
+    let mut expected = Vec::new();
+    for seen in node.seen_rooms(SEEN).await? {
+        let Some(name) = by_topic.remove(&seen.topic) else { continue };
+        match node.visit_room(&name).await {
+            Ok(_) => expected.push((name, seen.peers)),
+            Err(problem) => run.tell(problem.into()).await,
+        }
+    }
+    let has_met = |(name, peers): &(RoomName, usize)| node.room_info(name).is_some_and(|info| info.peers >= *peers);
+    let meeting = async {
+        while !expected.iter().all(has_met) {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    };
+    // Somebody may only pretend to be in a room.
+    let _ = tokio::time::timeout(patience, meeting).await;
+    Ok(())
+}
+
+/// Returns the names that peers have in the rooms.
+async fn names_of(node: &Client, peers: &[PeerInfo]) -> BTreeMap<AuthorId, String> {
+    let mut nicks = BTreeMap::new();
+    let mut asked = BTreeSet::new();
+    for peer in peers {
+        let Some(author) = peer.author else { continue };
+        for name in peer.rooms.iter().take(NAMED) {
+            if nicks.contains_key(&author) {
+                break;
+            }
+            let Some(room) = node.room(name) else { continue };
+            let is_first_time = asked.insert(name);
+            if is_first_time {
+                // A room that cannot answer now leaves people with the digits of their keys.
+                let members = room.members(MEMBERS).await.unwrap_or_default();
+                let named = members.into_iter().filter(|member| member.nick != member.author.short());
+                nicks.extend(named.map(|member| (member.author, member.nick)));
+            }
+        }
+    }
+    nicks
+}
+
+pub(super) async fn counters(run: &mut Run) -> Result<(), Problem> {
+    let counters = run.node().counters().await?;
+    run.tell(Report::Counters(counters)).await;
+    Ok(())
+}
+
+pub(super) async fn connect(run: &mut Run, address: Multiaddr) -> Result<(), Problem> {
+    run.node().connect(address.clone(), true).await?;
+    run.notice(format!("connecting to {address}; failed attempts are repeated")).await;
+    Ok(())
+}
+
+pub(super) async fn addresses(run: &mut Run) -> Result<(), Problem> {
+    let remembered = run.node().remembered().await?;
+    run.tell(Report::Addresses(remembered)).await;
+    Ok(())
+}
+
+pub(super) async fn forget(run: &mut Run, address: Multiaddr) -> Result<(), Problem> {
+    run.node().forget(address.clone()).await?;
+    run.notice(format!("{address} is forgotten; a connection that exists stays until it ends")).await;
+    Ok(())
+}
+
+pub(super) async fn home(run: &mut Run, mut action: homes::Action) -> Result<(), Problem> {
+    let node = run.node();
+    if run.context.current.is_some() {
+        let room = rooms::stored(run).await?;
+        find_held_peers(run, &room, &action).await?;
+        let is_unconfirmed = action == homes::Action::Add { confirmed: false };
+        if is_unconfirmed && run.policy().asks_in_doubt() {
+            match alert::before_adding_home(&node, &room).await? {
+                Some(question) => return run.ask(question).await,
+                None => action = homes::Action::List,
+            }
+        }
+    }
+    let report = homes::run(&node, run.context.current.as_ref(), action).await?;
+    run.tell(Report::Home(report)).await;
+    Ok(())
+}
+
+/// Only an open room holds anybody, and a new node has to find them first.
+async fn find_held_peers(run: &Run, room: &RoomName, action: &homes::Action) -> Result<(), Problem> {
+    let node = run.node();
+    let needs_held_peers = match action {
+        homes::Action::List => true,
+        homes::Action::Admit(who) => AuthorId::from_hex(who).is_none(),
+        _ => false,
+    };
+    if needs_held_peers && let Some(patience) = run.policy().waiting.for_own_node(&node) {
+        node.visit_room(room).await?;
+        // It is no error if nobody is there.
+        let _ = catch_up::wait(&node, room, patience).await;
+    }
+    Ok(())
+}

@@ -1,0 +1,109 @@
+//! The user's name, key and devices, and the members of a room.
+
+use distchat_node::{Config, StateChange};
+
+use super::run::Run;
+use crate::devices::report::DeviceReport;
+use crate::policy::{Asking, Stdin};
+use crate::report::Report;
+use crate::rpc::Problem;
+use crate::{devices, private, profile, question};
+
+/// How many members are listed at most.
+pub(super) const MEMBERS: usize = 1_000;
+
+pub(super) async fn members(run: &mut Run) -> Result<(), Problem> {
+    let room = run.room()?;
+    let members = room.members(MEMBERS).await?;
+    run.tell(Report::Members { room: room.name().clone(), members }).await;
+    Ok(())
+}
+
+pub(super) async fn mute(run: &mut Run, who: Option<String>, muted: bool) -> Result<(), Problem> {
+    if !run.policy().is_person() {
+        return Err(Problem::new("only-on-screen", "a script gets all messages: filter the output instead"));
+    }
+    let report = profile::mute(&run.room()?, who.as_deref(), muted).await?;
+    run.tell(report).await;
+    Ok(())
+}
+
+pub(super) async fn rename(run: &mut Run, nick: String) -> Result<(), Problem> {
+    let node = run.node();
+    let is_person = run.policy().is_person();
+    for failed_room in profile::set_nick(&node, node.rooms(), &nick, is_person).await? {
+        run.tell(failed_room).await;
+    }
+    run.notice(format!("your name is now {nick}")).await;
+    if !is_person {
+        run.outcome.nick = Some(nick);
+    }
+    Ok(())
+}
+
+/// Gives a chatting person without a name their login name. Call it once it is certain that they write something.
+pub(super) async fn name_before_writing(run: &Run) -> Result<(), Problem> {
+    let is_owner = run.policy().is_person() && run.context.guest.is_none();
+    match run.room() {
+        Ok(room) if is_owner => profile::take_login_name(&room).await,
+        _ => Ok(()),
+    }
+}
+
+/// Gives a person without a name their login name, before a command brings them to new people.
+pub(super) async fn name_before_meeting(run: &mut Run) -> Result<(), Problem> {
+    if run.policy().asking != Asking::InShell(Stdin::Person) {
+        return name_before_writing(run).await;
+    }
+    let node = run.node();
+    // Another profile goes by its own name.
+    let is_default_profile = node.profile() == Config::default().profile;
+    if run.context.nick.is_some() || !is_default_profile {
+        return Ok(());
+    }
+    let Some(login) = profile::login_name() else { return Ok(()) };
+    let user = node.find_person(node.author().to_string()).await;
+    let has_posted_name = user.is_ok_and(|user| user.nick.is_some());
+    if has_posted_name || node.profile_state().await?.nick.is_some() {
+        return Ok(());
+    }
+    node.change_state(StateChange::Nick(login.clone())).await?;
+    // A chat has said so beforehand.
+    run.notice(format!("you appear as {login}; /nick in the chat changes that")).await;
+    Ok(())
+}
+
+pub(super) async fn typing(run: &mut Run, on: Option<bool>) -> Result<(), Problem> {
+    let report = profile::set_typing(&run.node(), on).await?;
+    run.tell(report).await;
+    Ok(())
+}
+
+pub(super) async fn identity(run: &mut Run) -> Result<(), Problem> {
+    let node = run.node();
+    let report = Report::Id {
+        author: node.author(),
+        profile: node.profile().to_owned(),
+        directory: node.directory().map(ToOwned::to_owned),
+        process: node.attached_to(),
+    };
+    run.tell(report).await;
+    let retirement = private::own_retirement(&node).await;
+    run.notices(retirement).await;
+    Ok(())
+}
+
+pub(super) async fn devices(run: &mut Run, action: devices::Action) -> Result<(), Problem> {
+    let node = run.node();
+    if matches!(action, devices::Action::List | devices::Action::Forget(_)) {
+        run.policy().waiting.find_peers(&node).await;
+    }
+    let report = devices::run(&node, action).await?;
+    if let DeviceReport::Asking { name, host } = &report
+        && run.policy().has_buttons()
+    {
+        return run.ask(question::choices::link(name, host)).await;
+    }
+    run.tell(Report::Device(report)).await;
+    Ok(())
+}

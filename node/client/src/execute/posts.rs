@@ -1,0 +1,159 @@
+//! Writing in a room.
+
+use std::time::Duration;
+
+use distchat_node::{Key, Line, Page, Post, RoomName};
+
+use super::run::Run;
+use super::target::{self, DefaultTarget, LOOK_BACK};
+use super::{people, rooms, warnings};
+use crate::private::secret;
+use crate::private::via::mailbox;
+use crate::question::addressee;
+use crate::report::{COPIES_STAY, Report};
+use crate::rpc::{Problem, Room};
+use crate::{catch_up, clock, profile, text};
+
+/// How long a computer whose clock was never set waits for a peer, who tells it the time.
+const CLOCK_WAIT: Duration = Duration::from_secs(3);
+
+pub(super) async fn write_to(run: &mut Run, mut name: RoomName) -> Result<(), Problem> {
+    let node = run.node();
+    if name.is_conversation() {
+        mailbox::look_for(&node, &name).await;
+        name = rooms::conversation(run, &name).await?;
+    }
+    if run.context.token.is_some() && !node.capabilities().tokens {
+        let why = "the distchat that is running is an older release, which ignores --token: restart it";
+        return Err(Problem::new("node-too-old", why));
+    }
+    run.outcome.is_new_room = !rooms::is_stored(&node, &name).await?;
+    let room = profile::open_as(&node, &name, run.context.nick.as_deref()).await?;
+    if !clock::is_set()
+        && let Err(why) = catch_up::wait(&node, &name, CLOCK_WAIT).await
+    {
+        run.notice(format!("this computer's clock is not set, and {why}")).await;
+    }
+    warn_of_new_name(run, room).await?;
+    run.outcome.current = Some(name);
+    Ok(())
+}
+
+/// A script's `--nick` renames the whole profile in the room, which its user may not expect.
+async fn warn_of_new_name(run: &mut Run, room: Room) -> Result<(), Problem> {
+    let Some(nick) = run.context.nick.clone() else { return Ok(()) };
+    let room = room.with_earlier(false);
+    let recent = room.lines(Page::Newest(LOOK_BACK)).await?;
+    let latest_own = recent.iter().rfind(|line| line.own);
+    if latest_own.is_none_or(|line| line.nick != nick) {
+        let name = room.name();
+        let advice = "--name PROFILE keeps a script apart";
+        run.notice(format!("this profile is now called {nick} in {name}, also for later messages; {advice}")).await;
+    }
+    Ok(())
+}
+
+pub(super) async fn post(run: &mut Run, post: Post) -> Result<(), Problem> {
+    let room = run.room()?;
+    post_in(run, &room, post, None).await
+}
+
+pub(super) async fn change_line(run: &mut Run, post: Post, id: Option<String>) -> Result<(), Problem> {
+    let node = run.node();
+    let room = rooms::visit_stored(run).await?;
+    post_in(run, &room, post, id.as_deref()).await?;
+    run.policy().waiting.linger(&node).await;
+
+    let name = room.name();
+    let successions = if name.is_private() { node.successions().await.unwrap_or_default() } else { Vec::new() };
+    let is_earlier_room = successions.iter().any(|succession| succession.earlier == *name);
+    let is_alone = node.room_info(name).is_none_or(|info| info.peers == 0);
+    if is_earlier_room && is_alone && !room.delivered().await? {
+        let notice = format!("nobody else is in {name} now: the others keep the message until you are online together");
+        run.notice(notice).await;
+    }
+    Ok(())
+}
+
+async fn post_in(run: &mut Run, room: &Room, mut post: Post, id: Option<&str>) -> Result<(), Problem> {
+    // A chat has checked the typed line.
+    if run.policy().is_shell()
+        && let Post::Text { text } | Post::Edit { text, .. } = &post
+    {
+        run.notices(warnings::of_text(room.name(), text)).await;
+    }
+    let mut done = None;
+    if target::open_target(&mut post).is_some() {
+        let line = target::find(room, &post, id, run.policy().is_person()).await?;
+        if let Some(target) = post.target_mut() {
+            *target = line.key;
+        }
+        done = confirmation(&post, &line);
+    }
+    people::name_before_writing(run).await?;
+    run.outcome.posted = store(run, room, post).await?;
+    run.notices(done).await;
+    Ok(())
+}
+
+/// Returns the key of the post, if it is a line.
+async fn store(run: &mut Run, room: &Room, post: Post) -> Result<Option<Key>, Problem> {
+    let token = run.context.token;
+    if let Some(guest) = run.context.guest {
+        let is_line = post.is_line();
+        let key = room.post_as(guest, post, token).await?;
+        return Ok(is_line.then_some(key));
+    }
+    let Some(message) = room.post_once(post, token).await? else { return Ok(None) };
+    let key = message.key;
+    // A chat gets the line as an event.
+    if run.policy().is_shell() {
+        run.tell(Report::Posted { room: room.name().clone(), line: Box::new(message.into()) }).await;
+    }
+    Ok(Some(key))
+}
+
+pub(super) async fn message(run: &mut Run, to: RoomName, text: String) -> Result<(), Problem> {
+    let result = try_message(run, &to, text).await;
+    run.outcome.unsent = result.clone().err();
+    result
+}
+
+async fn try_message(run: &mut Run, to: &RoomName, text: String) -> Result<(), Problem> {
+    let node = run.node();
+    if let Some(question) = addressee::check(&node, run.context.current.as_ref(), to, &text).await {
+        if run.policy().asks_in_doubt() {
+            return run.ask(question).await;
+        }
+        run.notice(format!("{} It is addressed to {to}.", question.text)).await;
+    }
+    let name = rooms::conversation(run, to).await?;
+    let room = node.open_room(&name).await?;
+    if run.policy().is_person() {
+        profile::take_login_name(&room).await?;
+    }
+    room.post(Post::text(text)).await?;
+    run.outcome.written_to = Some(room.name().clone());
+    Ok(())
+}
+
+/// Says what a post has done to its target.
+fn confirmation(post: &Post, target: &Line) -> Option<String> {
+    let done = DefaultTarget::of(post).done?;
+    let id = target.key.id.short();
+    if post.is_revision() {
+        return Some(format!("message {id} is {done}; it was \"{}\"; {COPIES_STAY}", excerpt(target, 200)));
+    }
+    let who = text::with_bot(target, format!("<{}>", target.nick));
+    Some(format!("message {id} is {done}: {who} {}", excerpt(target, 40)))
+}
+
+/// Returns the start of a line's text, in one row and without an invitation's secret.
+fn excerpt(line: &Line, most: usize) -> String {
+    let text = secret::hide(&line.display_text()).replace('\n', " ");
+    let mut start: String = text.chars().take(most).collect();
+    if start.len() < text.len() {
+        start.push('…');
+    }
+    start
+}

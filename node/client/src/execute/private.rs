@@ -1,0 +1,296 @@
+//! The commands for private rooms and contacts.
+
+use std::time::Duration;
+
+use distchat_node::{
+    DeviceKind, Lifetime, PrivateError, RelayAddress, RoomName, Secret, TeamError, Trust, safety_code,
+};
+use futures::FutureExt;
+use futures::future::{BoxFuture, join_all};
+
+use super::run::Run;
+use super::{people, posts, successors};
+use crate::private::invitees::Invitees;
+use crate::private::report::Private;
+use crate::private::via::report::RelayReport;
+use crate::private::via::{self, Via};
+use crate::private::{self, Action, invitations, roll, secret};
+use crate::question::{self, addressee, alert};
+use crate::report::Report;
+use crate::rpc::{Client, Problem};
+use crate::session::Keeper;
+use crate::{catch_up, team};
+
+/// For how long nothing may arrive while a newcomer fetches the rooms of a team.
+const STALLED: Duration = Duration::from_secs(6);
+
+pub(super) fn dispatch(run: &mut Run, action: Action) -> BoxFuture<'_, Result<(), Problem>> {
+    match action {
+        Action::Create(label, lifetime, relay) => create(run, label, lifetime, relay).boxed(),
+        Action::Via(room, choice) => relay(run, room, choice).boxed(),
+        Action::Invite(who) => invite(run, who).boxed(),
+        Action::Accept(which) => accept(run, which).boxed(),
+        Action::Decline(which) => decline(run, which).boxed(),
+        Action::Remove { who, confirmed } => successors::remove(run, who, confirmed).boxed(),
+        Action::Move(moving) => successors::move_on(run, moving).boxed(),
+        Action::Dismiss => successors::dismiss(run).boxed(),
+        Action::Message { to, text } => posts::message(run, to, text).boxed(),
+        Action::Block(who) => set_blocked(run, who, true).boxed(),
+        Action::Unblock(who) => set_blocked(run, who, false).boxed(),
+        Action::Verify(who, None) => show_code(run, who).boxed(),
+        Action::Verify(who, Some(trust)) => set_trust(run, who, trust).boxed(),
+        Action::Rebind { name, key } => rebind(run, name, key).boxed(),
+        Action::Contacts => contacts(run).boxed(),
+    }
+}
+
+/// Fails unless this is a private room outside of a team.
+pub(super) fn require_private(room: Option<&RoomName>) -> Result<RoomName, Problem> {
+    match room {
+        Some(room) if room.team().is_some() => Err(TeamError::TeamRoom(room.clone()).into()),
+        Some(room) if room.is_private() => Ok(room.clone()),
+        Some(room) => Err(PrivateError::NotPrivate(room.clone()).into()),
+        None => Err(Problem::new("room-not-open", "no private room is open; /private LABEL makes one")),
+    }
+}
+
+/// Tells what was done. Before that, it tries a relay that a room has got, and enters a room that was joined.
+pub(super) async fn conclude(run: &mut Run, mut reports: Vec<Private>) -> Result<(), Problem> {
+    let node = run.node();
+    let policy = run.policy();
+    let relay_state = via::try_new(&node, &reports, policy.waiting.for_relay()).await;
+    reports.extend(relay_state);
+    let notices = private::after_joining(&node, &reports, policy.prefix()).await;
+    let nick = run.context.nick.clone();
+    for report in reports {
+        if let Private::Joined(room) = &report {
+            run.enter(room, nick.as_deref()).await?;
+        }
+        run.tell(Report::Private(report)).await;
+    }
+    run.notices(notices).await;
+    Ok(())
+}
+
+async fn create(
+    run: &mut Run,
+    label: RoomName,
+    lifetime: Option<Lifetime>,
+    relay: Option<Box<RelayAddress>>,
+) -> Result<(), Problem> {
+    let node = run.node();
+    let room = match (lifetime, relay) {
+        (None, None) => node.create_private(label).await?,
+        (Some(lifetime), None) => node.create_forgetting(label, lifetime).await?,
+        (lifetime, Some(relay)) => node.create_via(label, lifetime, *relay).await?,
+    };
+    conclude(run, vec![Private::Joined(room)]).await
+}
+
+async fn relay(run: &mut Run, named: Option<RoomName>, choice: Via) -> Result<(), Problem> {
+    let node = run.node();
+    let room = match named {
+        Some(named) => Some(node.resolve(&named, Vec::new()).await?),
+        None => run.context.current.clone(),
+    };
+    let room = require_private(room.as_ref())?;
+    fetch_proposals(run, &room, &choice).await?;
+    let is_posted = matches!(choice, Via::Set(_));
+    let mut reports = choice.run(&node, room).await?;
+    if run.policy().has_buttons()
+        && let Some(Private::Relay(RelayReport::Proposed(proposal))) = reports.last()
+    {
+        let question = question::choices::relay(proposal);
+        reports.pop();
+        run.tell_private(reports).await;
+        return run.ask(question).await;
+    }
+    conclude(run, reports).await?;
+    if is_posted {
+        // The members do not look into the new relay's mailbox yet.
+        run.policy().waiting.linger_for(&node, Keeper::Member).await;
+    }
+    Ok(())
+}
+
+/// A proposal or a move may have come while the node was not running.
+async fn fetch_proposals(run: &Run, room: &RoomName, choice: &Via) -> Result<(), Problem> {
+    let node = run.node();
+    let Some(patience) = run.policy().waiting.for_own_node(&node) else { return Ok(()) };
+    // An answer is meant for the proposal that the user has seen, and not for one that comes now.
+    if matches!(choice, Via::Answer { .. }) {
+        let proposals = node.relay_proposals().await?;
+        if proposals.iter().any(|proposal| proposal.room == *room) {
+            return Ok(());
+        }
+    }
+    node.visit_room(room).await?;
+    // If nobody can say, what is known here counts.
+    let _ = catch_up::wait(&node, room, patience).await;
+    Ok(())
+}
+
+async fn invite(run: &mut Run, who: Option<Invitees>) -> Result<(), Problem> {
+    let node = run.node();
+    let waiting = run.policy().waiting;
+    let room = require_private(run.context.current.as_ref())?;
+    if let Some(Invitees::Typed(text)) = &who
+        && run.policy().asks_in_doubt()
+        && let Some(question) = addressee::check_invitees(&node, &room, text).await
+    {
+        // A room that others have moved on from has its own question, and a line gets only one.
+        let moves = alert::of_moves(&node).await;
+        if moves.iter().all(|alert| alert.room.as_ref() != Some(&room)) {
+            return run.ask(question).await;
+        }
+    }
+    waiting.fetch_mail(&node).await;
+    let is_sent = who.is_some();
+    if is_sent {
+        people::name_before_meeting(run).await?;
+    }
+    let reports = private::invite(&node, &room, who).await?;
+    conclude(run, reports).await?;
+    if is_sent {
+        waiting.linger(&node).await;
+    }
+    Ok(())
+}
+
+async fn accept(run: &mut Run, which: Option<Secret<String>>) -> Result<(), Problem> {
+    let node = run.node();
+    let is_in_conversation = run.context.current.as_ref().is_some_and(RoomName::is_conversation);
+    if which.is_none()
+        && run.policy().asks_in_doubt()
+        && !is_in_conversation
+        && let Some(question) = alert::before_accepting(&node).await
+    {
+        return run.ask(question).await;
+    }
+    let reports = match which {
+        Some(text) if secret::is_meant(text.expose()) => {
+            people::name_before_meeting(run).await?;
+            vec![Private::Joined(via::invitation::accept(&node, text).await?)]
+        }
+        Some(text) if secret::has_token(text.expose()) => {
+            let why = "this is only a relay's address: an invitation begins with the room's label and a `~`";
+            return Err(Problem::new("bad-invitation", why));
+        }
+        which => accept_received(run, which).await?,
+    };
+    let teams: Vec<String> = reports.iter().filter_map(joined_team).collect();
+    conclude(run, reports).await?;
+    for team in teams {
+        fetch_team(run, &team).await?;
+    }
+    run.policy().waiting.linger(&node).await;
+    Ok(())
+}
+
+/// Accepts an invitation or a request that was sent to the user.
+async fn accept_received(run: &mut Run, which: Option<Secret<String>>) -> Result<Vec<Private>, Problem> {
+    let node = run.node();
+    let waiting = run.policy().waiting;
+    if let Some(patience) = waiting.for_own_node(&node) {
+        fetch_from_devices(&node, patience).await;
+        // Without a name, the user means the invitation that they have seen, and not one that comes now.
+        if which.is_some() || node.invitations().await?.is_empty() {
+            waiting.fetch_mail(&node).await;
+        }
+    }
+    let has_invitations = node.invitations().await.is_ok_and(|invitations| !invitations.is_empty());
+    if has_invitations {
+        people::name_before_meeting(run).await?;
+    }
+    invitations::accept_several(&node, run.context.current.as_ref(), which.as_ref()).await
+}
+
+/// Another device of the user may hold invitations that this one lacks. It is no error if none answers.
+async fn fetch_from_devices(node: &Client, patience: Duration) {
+    if node.await_devices().await.is_err() {
+        return;
+    }
+    let devices = node.devices().await.unwrap_or_default();
+    let is_any_online = devices.iter().any(|device| device.kind == DeviceKind::Linked && device.online);
+    if is_any_online {
+        let mut conversations = node.rooms();
+        conversations.retain(|room| room.name.is_conversation());
+        join_all(conversations.iter().map(|room| catch_up::wait(node, &room.name, patience))).await;
+    }
+}
+
+fn joined_team(report: &Private) -> Option<String> {
+    let Private::Joined(room) = report else { return None };
+    room.team().map(str::to_owned)
+}
+
+/// A node that ends with this command fetches all rooms of a team that the user has joined.
+async fn fetch_team(run: &mut Run, team: &str) -> Result<(), Problem> {
+    let node = run.node();
+    let node_ends = run.policy().waiting.for_own_node(&node).is_some();
+    if node_ends && !team::sync::rooms(&node, team, STALLED).await? {
+        run.notice(format!("not all of the history of {team} is here yet: the rest comes while distchat runs")).await;
+    }
+    Ok(())
+}
+
+async fn decline(run: &mut Run, which: Option<Secret<String>>) -> Result<(), Problem> {
+    let declined = invitations::decline(&run.node(), run.context.current.as_ref(), which.as_ref()).await?;
+    run.tell(Report::Private(declined)).await;
+    Ok(())
+}
+
+async fn set_blocked(run: &mut Run, who: String, is_blocked: bool) -> Result<(), Problem> {
+    let node = run.node();
+    let author = node.contact(who).await?.author;
+    let contact = if is_blocked { node.block(author).await? } else { node.allow(author).await? };
+    run.tell(Report::Private(Private::Contact(contact))).await;
+    Ok(())
+}
+
+async fn show_code(run: &mut Run, who: String) -> Result<(), Problem> {
+    let node = run.node();
+    let mut doubts = Vec::new();
+    let contact = private::addressee(&node, &who, &mut doubts).await?;
+    run.tell_private(doubts).await;
+    let code = safety_code(node.author(), contact.author);
+    if run.policy().has_buttons() {
+        return run.ask(question::choices::codes(&contact, &code)).await;
+    }
+    run.tell(Report::Private(Private::Code { contact, code })).await;
+    Ok(())
+}
+
+async fn set_trust(run: &mut Run, who: String, trust: Trust) -> Result<(), Problem> {
+    let node = run.node();
+    let author = node.contact(who).await?.author;
+    let contact = node.set_trust(author, trust).await?;
+    run.tell(Report::Private(Private::Contact(contact))).await;
+    Ok(())
+}
+
+async fn rebind(run: &mut Run, name: String, key: String) -> Result<(), Problem> {
+    let report = private::rebind(&run.node(), name, key).await?;
+    // The user stays in the conversation, under its new alias.
+    if let Private::Rebound { contact, was, .. } = &report
+        && run.context.current.as_ref() == Some(was)
+    {
+        run.enter(&contact.room, None).await?;
+    }
+    run.tell(Report::Private(report)).await;
+    Ok(())
+}
+
+async fn contacts(run: &mut Run) -> Result<(), Problem> {
+    let node = run.node();
+    run.policy().waiting.fetch_mail(&node).await;
+    let contacts = node.contacts().await?;
+    let invitations = node.invitations().await?;
+    let mut reports = vec![Private::Contacts { contacts, invitations }];
+    for (contact, offered) in private::retired(&node).await {
+        reports.push(Private::Retired { contact, offered });
+    }
+    reports.extend(roll::awaited(&node).await);
+    run.tell_private(reports).await;
+    Ok(())
+}

@@ -1,0 +1,155 @@
+//! Reading and searching rooms.
+
+use std::time::{Duration, Instant};
+
+use distchat_node::{Found, Key, Line, Page, Query};
+
+use super::rooms;
+use super::run::Run;
+use crate::command::{History, Listing};
+use crate::report::Report;
+use crate::rpc::{MAX_FOUND, Problem, Room};
+use crate::slash::HISTORY;
+use crate::units::Moment;
+use crate::{catch_up, files, search};
+
+/// How many messages are read at once.
+const PAGE: usize = 256;
+/// How often to check whether the search index is complete.
+const INDEX_POLL: Duration = Duration::from_millis(100);
+/// How long to wait for an index that makes no progress: the disk may be full.
+const INDEX_PATIENCE: Duration = Duration::from_secs(10);
+
+pub(super) async fn lines(run: &mut Run, page: Page) -> Result<(), Problem> {
+    let room = run.room()?;
+    let mut lines = room.lines(page.clone()).await?;
+    let hides_muted = run.policy().is_person() && run.context.guest.is_none();
+    if hides_muted {
+        lines.retain(|line| !line.muted);
+    }
+    run.tell(Report::Lines { room: room.name().clone(), page, lines }).await;
+    Ok(())
+}
+
+pub(super) async fn topic(run: &mut Run) -> Result<(), Problem> {
+    let room = run.room()?;
+    let topic = room.topic().await?;
+    let notice = match topic.as_ref().and_then(|topic| topic.current()) {
+        Some(topic) => format!("topic of {}: {topic}", room.name()),
+        None => format!("{} has no topic; /topic TEXT sets one", room.name()),
+    };
+    run.notice(notice).await;
+    Ok(())
+}
+
+pub(super) async fn read(run: &mut Run, listing: Listing, sync: bool) -> Result<(), Problem> {
+    let node = run.node();
+    let room = if sync { catch_up(run).await? } else { rooms::visit_stored(run).await? };
+    if !sync && node.attached_to().is_none() {
+        let hint = "distchat was not running, so newer messages may be missing: --sync fetches them first";
+        run.notice(hint.to_owned()).await;
+    }
+    run.outcome.current = Some(room.name().clone());
+    match listing {
+        Listing::History(history) => print_history(run, room, &history).await?,
+        Listing::Pins => lines(run, Page::Pinned).await?,
+        Listing::Files { newest } => {
+            let files = files::list(&room, newest).await?;
+            run.tell(Report::File(files.into())).await;
+        }
+        Listing::Nothing => {}
+    }
+    Ok(())
+}
+
+/// Visits the current room, and waits until it is in sync. If that fails, what is here can still be read.
+async fn catch_up(run: &mut Run) -> Result<Room, Problem> {
+    let node = run.node();
+    let name = run.current()?;
+    let room = node.visit_room(&name).await?;
+    let caught_up = catch_up::wait(&node, &name, run.policy().waiting.for_members()).await;
+    run.outcome.behind = caught_up.err().map(catch_up::behind);
+    Ok(room)
+}
+
+async fn print_history(run: &mut Run, room: Room, history: &History) -> Result<(), Problem> {
+    let room = room.with_earlier(history.with_earlier || run.policy().is_for_people());
+    let until = history.until.map(Moment::place);
+    if let Some(since) = history.since {
+        return print_between(run, &room, since.place(), until).await;
+    }
+    // One more shows whether the default leaves anything out.
+    let count = history.newest.unwrap_or(HISTORY + 1);
+    let page = until.map_or(Page::Newest(count), |until| Page::Before(until, count));
+    let mut lines = room.lines(page).await?;
+    let is_cut = history.newest.is_none() && lines.len() > HISTORY;
+    if is_cut {
+        lines.remove(0);
+        run.notice(format!("these are only the newest {HISTORY}: -n N or --since WHEN prints more")).await;
+    }
+    print(run, &room, lines).await;
+    Ok(())
+}
+
+async fn print_between(run: &mut Run, room: &Room, mut after: Key, until: Option<Key>) -> Result<(), Problem> {
+    loop {
+        let mut page = room.lines(Page::After(after, PAGE)).await?;
+        if let Some(until) = until {
+            page.retain(|line| line.key < until);
+        }
+        let last_of_full_page = page.get(PAGE - 1).map(|line| line.key);
+        print(run, room, page).await;
+        match last_of_full_page {
+            Some(last) => after = last,
+            None => return Ok(()),
+        }
+    }
+}
+
+async fn print(run: &mut Run, room: &Room, lines: Vec<Line>) {
+    for line in lines {
+        run.tell(Report::Line { room: room.name().clone(), line: line.into() }).await;
+    }
+}
+
+pub(super) async fn search(run: &mut Run, words: String) -> Result<(), Problem> {
+    let found = search::run(&run.node(), &words).await?;
+    run.tell(Report::Found(found)).await;
+    Ok(())
+}
+
+pub(super) async fn find(run: &mut Run, query: Query, newest: usize) -> Result<(), Problem> {
+    let found = find_when_indexed(run, &query, newest).await?;
+    let hits = found.hits.len();
+    let is_complete = found.indexing.is_none();
+    run.tell(Report::Found(found)).await;
+    if newest > MAX_FOUND && hits == MAX_FOUND {
+        run.notice(format!("only the newest {MAX_FOUND} are shown: add words to find others")).await;
+    }
+    match hits {
+        0 if is_complete => Err(Problem::already_told("nothing-found")),
+        0 => Err(Problem::new("search", "nothing was found so far; try again later")),
+        _ => Ok(()),
+    }
+}
+
+/// A node that was started for this command has only begun to build the index, and would never get further if each command
+/// ended at once. Any other node completes it by itself, which may take long while much is written there.
+async fn find_when_indexed(run: &mut Run, query: &Query, newest: usize) -> Result<Found, Problem> {
+    let node = run.node();
+    let waits = run.policy().waiting.for_own_node(&node).is_some();
+    let mut done = 0;
+    let mut last_progress = Instant::now();
+    loop {
+        let found = node.find(query.clone(), newest).await?;
+        let Some(indexing) = found.indexing.filter(|_| waits) else { return Ok(found) };
+        if indexing.done != done {
+            done = indexing.done;
+            last_progress = Instant::now();
+        } else if last_progress.elapsed() > INDEX_PATIENCE {
+            return Ok(found);
+        }
+        run.tell(Report::Indexing { done, of: indexing.of }).await;
+        tokio::time::sleep(INDEX_POLL).await;
+    }
+}

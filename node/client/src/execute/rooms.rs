@@ -1,0 +1,193 @@
+//! Entering, leaving and listing rooms.
+
+use std::collections::BTreeMap;
+
+use distchat_node::{RoomName, RoomRef, StateChange};
+
+use super::run::Run;
+use crate::homes::new_room;
+use crate::nearby::SEEN;
+use crate::private::{self, roll, secret};
+use crate::question::switch;
+use crate::report::{Report, Row};
+use crate::rpc::{Client, Problem, Room};
+
+pub(super) async fn join(run: &mut Run, typed: RoomName) -> Result<(), Problem> {
+    let node = run.node();
+    let name = resolve(run, typed).await?;
+    // A room that is open already is entered all the same: it may be open only for as long as somebody reads it.
+    let already_open = node.room_info(&name);
+    // Opening a conversation sends nothing, not even a name.
+    let takes_nick = already_open.is_none() && !name.is_conversation();
+    let nick = run.context.nick.clone().filter(|_| takes_nick);
+    if let Err(problem) = run.enter(&name, nick.as_deref()).await {
+        if node.room(&name).is_none() {
+            run.outcome.closed = Some(name);
+        }
+        return Err(problem);
+    }
+    if let Some(info) = already_open {
+        run.tell(Report::Switched(info)).await;
+    }
+    if let Some(notice) = namesake_notice(&node, &name) {
+        run.tell(notice).await;
+    }
+    Ok(())
+}
+
+/// Returns the room that a user means.
+async fn resolve(run: &mut Run, typed: RoomName) -> Result<RoomName, Problem> {
+    let node = run.node();
+    match typed.to_ref() {
+        RoomRef::Public(_) | RoomRef::Secret => {
+            secret::check_room(&node, &typed).await?;
+            Ok(typed)
+        }
+        RoomRef::Private(_) => node.resolve(&typed, Vec::new()).await,
+        RoomRef::Direct(_) => conversation(run, &typed).await,
+    }
+}
+
+/// Returns the conversation with a person, and warns if the user may mean somebody else.
+pub(super) async fn conversation(run: &mut Run, typed: &RoomName) -> Result<RoomName, Problem> {
+    let mut doubts = Vec::new();
+    let contact = private::addressee(&run.node(), typed.as_str(), &mut doubts).await?;
+    run.tell_private(doubts).await;
+    Ok(contact.room)
+}
+
+/// Says so if a public room is named like a private one.
+pub(crate) fn namesake_notice(node: &Client, room: &RoomName) -> Option<Report> {
+    let open = node.rooms();
+    let alias = switch::namesake(room, open.iter().map(|info| &info.name))?;
+    Some(Report::Notice(switch::namesake_warning(room, alias)))
+}
+
+/// Has the room that a person has gone to opened at later starts, too.
+pub(super) async fn remember_joined(run: &Run) -> Result<(), Problem> {
+    let room = run.outcome.entered.as_ref().or(run.outcome.written_to.as_ref());
+    if let Some(room) = room
+        && run.policy().is_person()
+    {
+        run.context.node.change_state(StateChange::Joined(room.clone())).await?;
+    }
+    Ok(())
+}
+
+pub(super) async fn new_room_here(run: &mut Run) -> Result<(), Problem> {
+    let old = run.current()?;
+    let new = new_room::choose(&run.node(), &old).await?;
+    join(run, new.clone()).await?;
+    run.notice(format!("{new} is open to this network, without the messages of {old}; others type /join {new}")).await;
+    Ok(())
+}
+
+pub(super) async fn leave(run: &mut Run, named: Option<RoomName>) -> Result<(), Problem> {
+    let node = run.node();
+    let name = named.map_or_else(|| run.current(), Ok)?;
+    let is_current = run.context.current.as_ref() == Some(&name);
+    match node.leave_room(name.clone()).await {
+        // Another program has left it, or it has not been opened yet.
+        Err(problem) if problem.code == "room-not-open" && is_current => {}
+        left => left?,
+    }
+    if is_current {
+        // Lines must not pass between a private room and a public one unasked.
+        let next = node.rooms().into_iter().rfind(|room| !room.name.is_alias() && !name.is_alias());
+        run.outcome.current = next.map(|room| room.name);
+    }
+    // An older node has no hooks.
+    let hooks = node.hooks().await.unwrap_or_default();
+    for hook in hooks {
+        if hook.room == name {
+            run.notice(format!("the webhook {} posts nothing until you open {name} again", hook.name)).await;
+        }
+    }
+    run.outcome.closed = Some(name);
+    Ok(())
+}
+
+pub(super) async fn list_open(run: &mut Run) -> Result<(), Problem> {
+    let rooms = run.node().rooms();
+    let current = run.context.current.clone();
+    run.tell(Report::Rooms { rooms, current }).await;
+    Ok(())
+}
+
+pub(super) async fn list_all(run: &mut Run) -> Result<(), Problem> {
+    let node = run.node();
+    run.policy().waiting.find_peers(&node).await;
+    let open: BTreeMap<RoomName, Row> = node.rooms().iter().map(|info| (info.name.clone(), info.into())).collect();
+    let closed = Row { room: None, topic: None, messages: 0, peers: 0, state: "closed" };
+    let mut rows = Vec::new();
+    for stored in node.stored_rooms().await? {
+        rows.push(match open.get(&stored.name) {
+            Some(open) => Row { peers: 0, ..open.clone() },
+            None => Row { room: Some(stored.name), messages: stored.messages, ..closed.clone() },
+        });
+    }
+    for seen in node.seen_rooms(SEEN).await? {
+        let own = rows.iter_mut().find(|row| row.room.is_some() && row.room == seen.name);
+        match own {
+            Some(row) => row.peers = seen.peers,
+            None => rows.push(Row { room: seen.name, topic: Some(seen.topic), peers: seen.peers, ..closed.clone() }),
+        }
+    }
+    run.tell(Report::Catalogue { rooms: rows }).await;
+    Ok(())
+}
+
+pub(super) async fn usage(run: &mut Run) -> Result<(), Problem> {
+    let usage = run.node().usage().await?;
+    run.tell(Report::Usage(usage)).await;
+    Ok(())
+}
+
+pub(super) async fn fingerprint(run: &mut Run) -> Result<(), Problem> {
+    let room = run.room()?;
+    let info = room.fingerprint().await?;
+    run.tell(Report::Fingerprint { room: room.name().clone(), info }).await;
+    if let Some(earlier) = roll::earlier_messages(room.client(), room.name()).await {
+        run.notice(format!("this fingerprint does not cover {earlier}")).await;
+    }
+    Ok(())
+}
+
+pub(super) async fn crash(run: &mut Run, named: Option<RoomName>) -> Result<(), Problem> {
+    let name = named.map_or_else(|| run.current(), Ok)?;
+    run.open_room(&name)?.crash().await
+}
+
+pub(super) async fn restart(run: &mut Run, named: Option<RoomName>) -> Result<(), Problem> {
+    let name = named.map_or_else(|| run.current(), Ok)?;
+    run.open_room(&name)?.restart().await
+}
+
+pub(super) async fn is_stored(node: &Client, name: &RoomName) -> Result<bool, Problem> {
+    // Listing all rooms opens the periods of each.
+    if name.is_private() {
+        let counts = node.line_counts(Some(name.clone())).await;
+        if counts.is_ok_and(|counts| !counts.is_empty()) {
+            return Ok(true);
+        }
+    }
+    let stored = node.stored_rooms().await?;
+    Ok(stored.iter().any(|room| room.name == *name))
+}
+
+/// Returns the name of the current room, and fails unless the profile has it. A chat's current room is open, so it has.
+pub(super) async fn stored(run: &mut Run) -> Result<RoomName, Problem> {
+    let name = run.current()?;
+    if !run.policy().is_shell() || is_stored(&run.node(), &name).await? {
+        return Ok(name);
+    }
+    let message = format!("this profile has no room {name}: `distchat rooms` lists its rooms");
+    run.tell(Report::Error { code: "no-such-room".into(), message }).await;
+    Err(Problem::already_told("no-such-room"))
+}
+
+/// Opens the current room, which must be stored. This is only a visit: what a user only reads does not stay in their chats.
+pub(super) async fn visit_stored(run: &mut Run) -> Result<Room, Problem> {
+    let name = stored(run).await?;
+    run.node().visit_room(&name).await
+}

@@ -1,0 +1,127 @@
+//! A command while it is carried out: what it has started from, and where its reports go.
+
+use distchat_node::RoomName;
+use tokio::sync::mpsc;
+
+use super::{Context, Outcome};
+use crate::policy::{Policy, Reader};
+use crate::private::report::Private;
+use crate::question::Question;
+use crate::report::Report;
+use crate::rpc::{Client, Problem, Room};
+use crate::text::Wording;
+use crate::{counts, profile};
+
+pub(super) struct Run {
+    pub(super) context: Context,
+    pub(super) outcome: Outcome,
+    /// Takes the reports in place of the outcome.
+    stream: Option<mpsc::Sender<Report>>,
+}
+
+impl Run {
+    pub(super) fn new(context: Context, stream: Option<mpsc::Sender<Report>>) -> Self {
+        let outcome = Outcome { current: context.current.clone(), ..Outcome::default() };
+        Self { context, outcome, stream }
+    }
+
+    pub(super) fn node(&self) -> Client {
+        self.context.node.clone()
+    }
+
+    pub(super) fn policy(&self) -> Policy {
+        self.context.policy
+    }
+
+    /// Returns the name of the current room.
+    pub(super) fn current(&self) -> Result<RoomName, Problem> {
+        self.context.current.clone().ok_or_else(Problem::no_room)
+    }
+
+    /// Returns the current room, which must be open.
+    pub(super) fn room(&self) -> Result<Room, Problem> {
+        self.open_room(&self.current()?)
+    }
+
+    pub(super) fn open_room(&self, name: &RoomName) -> Result<Room, Problem> {
+        // A command in a shell does not follow the list of another process's rooms. That node says if one is closed.
+        if self.policy().is_shell() {
+            return Ok(Room::new(self.node(), name.clone()));
+        }
+        let Some(room) = self.context.node.room(name) else {
+            return Err(Problem::new("room-not-open", format!("the room {name} is not open; /join {name} opens it")));
+        };
+        Ok(room.with_earlier(self.policy().is_for_people()))
+    }
+
+    /// Takes a chat to a room that the command has made or joined.
+    pub(super) async fn enter(&mut self, room: &RoomName, nick: Option<&str>) -> Result<(), Problem> {
+        if !self.policy().is_shell() {
+            profile::open_as(&self.context.node, room, nick).await?;
+        }
+        self.outcome.entered = Some(room.clone());
+        self.outcome.current = Some(room.clone());
+        Ok(())
+    }
+
+    pub(super) async fn tell(&mut self, report: Report) {
+        let report = self.counted_for_reader(report).await;
+        match &self.stream {
+            // If nobody listens any more, a change is finished all the same.
+            Some(stream) => _ = stream.send(report).await,
+            None => self.outcome.reports.push(report),
+        }
+    }
+
+    pub(super) async fn tell_private(&mut self, reports: Vec<Private>) {
+        for report in reports {
+            self.tell(Report::Private(report)).await;
+        }
+    }
+
+    pub(super) async fn notice(&mut self, text: String) {
+        self.tell(Report::Notice(text)).await;
+    }
+
+    pub(super) async fn notices(&mut self, texts: impl IntoIterator<Item = String>) {
+        let texts: Vec<String> = texts.into_iter().collect();
+        for text in texts {
+            self.notice(text).await;
+        }
+    }
+
+    /// Ends the command with a question. The page shows nothing beside that, so the warnings so far become a part of it.
+    pub(super) async fn ask(&mut self, mut question: Question) -> Result<(), Problem> {
+        if self.policy().has_buttons() {
+            let reports = std::mem::take(&mut self.outcome.reports);
+            for warning in reports.into_iter().filter_map(warning_text) {
+                question.text.push('\n');
+                question.text.push_str(&warning);
+            }
+        }
+        self.tell(Report::Question(question.into())).await;
+        Ok(())
+    }
+
+    /// People are told of lines where a program is told of messages of all kinds.
+    async fn counted_for_reader(&self, mut report: Report) -> Report {
+        let Reader::People(wording) = self.policy().reader else { return report };
+        Box::pin(counts::count_lines(&self.context.node, &mut report)).await;
+        if wording == Wording::Released {
+            return report;
+        }
+        let recounted = Box::pin(counts::recount(&self.context.node, &report)).await;
+        recounted.unwrap_or(report)
+    }
+}
+
+fn warning_text(report: Report) -> Option<String> {
+    match report {
+        Report::Notice(text) => Some(text),
+        Report::Private(private) => {
+            let (_rows, notice) = private.text("/");
+            notice
+        }
+        _ => None,
+    }
+}

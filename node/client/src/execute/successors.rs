@@ -1,0 +1,111 @@
+//! Continuing a room as a new private one, without somebody or with chosen people.
+
+use distchat_node::RoomName;
+
+use super::private::{conclude, require_private};
+use super::run::Run;
+use super::{people, rooms, warnings};
+use crate::command::Agreed;
+use crate::policy::Asking;
+use crate::private::moving::Moving;
+use crate::private::report::Private;
+use crate::private::roll::Roll;
+use crate::report::Report;
+use crate::rpc::Problem;
+use crate::{private, question};
+
+pub(super) async fn remove(run: &mut Run, who: Vec<String>, confirmed: bool) -> Result<(), Problem> {
+    let node = run.node();
+    let waiting = run.policy().waiting;
+    let room = require_private(run.context.current.as_ref())?;
+    node.open_room(&room).await?;
+    let behind = private::catch_up(&node, &room, waiting.for_members()).await;
+    run.notices(behind).await;
+    tell_alerts(run, &room).await;
+    let roll = match Roll::without(&node, &room, &who).await {
+        Ok(roll) => roll,
+        Err(problem) => {
+            // This start may have finished a removal that was interrupted.
+            waiting.linger(&node).await;
+            return Err(problem);
+        }
+    };
+    if confirmed {
+        return replace(run, roll).await;
+    }
+    if run.policy().has_buttons() {
+        run.tell_private(roll.exclusions().into_iter().collect()).await;
+        let question = question::successor::removal(&node, &room, &who, roll).await;
+        return run.ask(question).await;
+    }
+    run.tell_private(roll.reports(|members| Private::Remaining { room: room.clone(), members })).await;
+    if run.policy().is_shell() {
+        return run.ask(question::successor::invite_listed(&room, Agreed::Removal(roll))).await;
+    }
+    Ok(())
+}
+
+pub(super) async fn replace(run: &mut Run, roll: Roll) -> Result<(), Problem> {
+    let node = run.node();
+    let reports = roll.replace(&node, run.current()?).await?;
+    run.tell_private(reports).await;
+    run.policy().waiting.linger(&node).await;
+    Ok(())
+}
+
+pub(super) async fn move_on(run: &mut Run, moving: Moving) -> Result<(), Problem> {
+    let node = run.node();
+    let room = rooms::stored(run).await?;
+    let behind = moving.catch_up(&node, &room, run.policy().waiting.for_members()).await?;
+    run.notices(behind).await;
+    tell_alerts(run, &room).await;
+    let roll = moving.roll(&node, &room).await?;
+    let label = moving.label;
+    if moving.confirmed {
+        return move_with(run, label, roll).await;
+    }
+    if run.policy().asks_in_doubt() {
+        let question = question::successor::moving(&node, &room, label, roll).await;
+        return run.ask(question).await;
+    }
+    run.tell_private(roll.reports(|members| Private::Moving { room: room.clone(), members })).await;
+    if run.policy().asking == Asking::Never {
+        return Ok(());
+    }
+    run.ask(question::successor::invite_listed(&room, Agreed::Move { label, roll })).await
+}
+
+pub(super) async fn move_with(run: &mut Run, label: RoomName, roll: Roll) -> Result<(), Problem> {
+    let node = run.node();
+    let old = run.current()?;
+    people::name_before_meeting(run).await?;
+    let new = node.move_room(old.clone(), label, roll.authors()).await?;
+    let mut reports = Vec::new();
+    // A private room's alias passes to its successor.
+    if old.is_public() {
+        reports.push(Private::Joined(new.clone()));
+    }
+    reports.extend(roll.reports(|members| Private::Moved { room: new, members }));
+    conclude(run, reports).await?;
+    run.policy().waiting.linger(&node).await;
+    Ok(())
+}
+
+pub(super) async fn dismiss(run: &mut Run) -> Result<(), Problem> {
+    let node = run.node();
+    let room = require_private(run.context.current.as_ref())?;
+    node.dismiss_moves(room.clone()).await?;
+    let successions = node.successions().await.unwrap_or_default();
+    let is_earlier_room = successions.iter().any(|succession| succession.earlier == room);
+    let report = if is_earlier_room { Private::Unawaited(room) } else { Private::Dismissed(room) };
+    run.tell(Report::Private(report)).await;
+    Ok(())
+}
+
+/// Somebody else may have made a successor already. A chat has that on its screen.
+async fn tell_alerts(run: &mut Run, room: &RoomName) {
+    if run.policy().is_shell() {
+        let alerts = warnings::of_alerts(&run.node(), room).await;
+        run.notices(alerts).await;
+    }
+}

@@ -1,0 +1,149 @@
+//! Which line a post is about, if the user has not pointed at one.
+
+use distchat_node::{Key, Line, Page, Post};
+
+use crate::command::TARGET;
+use crate::rpc::{Problem, Room};
+
+/// How many lines are searched at once.
+pub const LOOK_BACK: usize = 200;
+
+/// Returns the target of a post, if it has yet to be chosen.
+pub fn open_target(post: &mut Post) -> Option<&mut Key> {
+    post.target_mut().filter(|target| **target == TARGET)
+}
+
+/// Whether the user can edit or delete a line that they have chosen. It may be their bot's.
+pub fn is_revisable(line: &Line) -> bool {
+    line.own && !line.body.is_deleted()
+}
+
+/// Which line a post is about, if the user has selected none: the newest that fits.
+pub struct DefaultTarget {
+    pub among: Page,
+    /// Whether older lines are searched, too.
+    pub(crate) looks_further: bool,
+    pub fits: fn(&Line) -> bool,
+    /// What such a line is, and the error's code if there is none.
+    pub missing: (&'static str, &'static str),
+    /// What the user is told of that line afterwards, if the post has no line of its own to show it.
+    pub done: Option<&'static str>,
+}
+
+impl DefaultTarget {
+    /// For a person, to whom their bots are somebody else.
+    pub fn of(post: &Post) -> Self {
+        let answer = Self {
+            among: Page::Newest(LOOK_BACK),
+            looks_further: false,
+            fits: |line| !line.is_by_user() && !line.future,
+            missing: ("recent message by others", "nothing-to-answer"),
+            done: None,
+        };
+        match post {
+            Post::Edit { .. } | Post::Retraction { .. } => Self {
+                looks_further: true,
+                fits: |line| line.is_by_user() && !line.body.is_deleted(),
+                missing: ("message of yours that is not deleted", "nothing-to-change"),
+                done: Some(if matches!(post, Post::Edit { .. }) { "changed" } else { "deleted" }),
+                ..answer
+            },
+            Post::Pin { pinned: true, .. } => Self {
+                looks_further: true,
+                fits: |line| !line.body.is_deleted() && !line.future,
+                missing: ("message that can be pinned", "nothing-to-change"),
+                done: Some("pinned"),
+                ..answer
+            },
+            Post::Pin { pinned: false, .. } => Self {
+                among: Page::Pinned,
+                fits: |line| line.pinned,
+                missing: ("message that is pinned", "nothing-to-change"),
+                done: Some("unpinned"),
+                ..answer
+            },
+            _ => answer,
+        }
+    }
+
+    /// A script may be the bot itself, so it must not skip a bot's line and change an earlier one.
+    fn of_script(post: &Post) -> Self {
+        let of_person = Self::of(post);
+        if post.is_revision() { Self { fits: is_revisable, ..of_person } } else { of_person }
+    }
+}
+
+/// Returns the line that a post is about: the one whose id begins with these digits, or else its [`DefaultTarget`].
+pub(super) async fn find(room: &Room, post: &Post, id: Option<&str>, is_person: bool) -> Result<Line, Problem> {
+    let target = if is_person { DefaultTarget::of(post) } else { DefaultTarget::of_script(post) };
+    let (wanted, code) = target.missing;
+    let Some(line) = newest_that_fits(room, &target, id, is_person).await? else {
+        let which = id.map(|id| format!(" and has the id {id}")).unwrap_or_default();
+        return Err(Problem::new(code, format!("{} has no {wanted}{which}", room.name())));
+    };
+    match objection(room, post, &line, id.is_some()).await? {
+        Some(why) => Err(Problem::new(code, why)),
+        None => Ok(line),
+    }
+}
+
+async fn newest_that_fits(
+    room: &Room,
+    target: &DefaultTarget,
+    id: Option<&str>,
+    hides_muted: bool,
+) -> Result<Option<Line>, Problem> {
+    let is_meant = |line: &&Line| {
+        let is_hidden = hides_muted && line.muted;
+        let has_id = id.is_none_or(|id| line.key.id.to_string().starts_with(id));
+        (target.fits)(line) && !is_hidden && has_id
+    };
+    let mut page = room.lines(target.among.clone()).await?;
+    loop {
+        if let Some(line) = page.iter().rfind(is_meant) {
+            return Ok(Some(line.clone()));
+        }
+        match page.first() {
+            Some(first) if target.looks_further => page = room.lines(Page::Before(first.key, LOOK_BACK)).await?,
+            _ => return Ok(None),
+        }
+    }
+}
+
+/// Says why a post must not be about this line. `is_named` is whether the user has given its id.
+async fn objection(room: &Room, post: &Post, line: &Line, is_named: bool) -> Result<Option<String>, Problem> {
+    if !post.is_revision() {
+        return Ok(None);
+    }
+    if !is_named && line.future && is_forked(room).await? {
+        let why = "since this computer's clock was wrong, it is not known which message is your latest: give its id";
+        return Ok(Some(why.to_owned()));
+    }
+    if let Some(earlier) = &line.earlier {
+        return Ok(Some(format!("this message was written in {earlier}: it can only be deleted, and only there")));
+    }
+    if !is_named && may_be_of_another_bot(post, line) {
+        let verb = if matches!(post, Post::Edit { .. }) { "edit" } else { "delete" };
+        let name = room.name();
+        let id = line.key.id.short();
+        return Ok(Some(format!(
+            "nothing was changed, since the latest message is a bot's, and another program may have sent it: \
+             `distchat {verb} {name} --id {id}` chooses it, and `distchat history {name} --json` has all ids"
+        )));
+    }
+    Ok(None)
+}
+
+/// Whether a script would change a bot's line that need not be its own. Webhooks and other scripts write with the same key.
+/// An edit that names the same bot leaves no doubt.
+fn may_be_of_another_bot(post: &Post, line: &Line) -> bool {
+    match (post, &line.bot) {
+        (Post::Edit { text, .. }, Some(bot)) => !text.starts_with(&bot.prefix()),
+        (Post::Retraction { .. }, Some(_)) => true,
+        _ => false,
+    }
+}
+
+async fn is_forked(room: &Room) -> Result<bool, Problem> {
+    Ok(room.members(1).await?.iter().any(|member| member.own && member.forked))
+}

@@ -1,0 +1,111 @@
+//! The commands for teams: catching up, asking, acting, and letting the members hear of it.
+
+use distchat_node::RoomName;
+use futures::future::try_join_all;
+
+use super::run::Run;
+use super::waiting::ANSWER_OF_MEMBERS;
+use super::{people, private};
+use crate::policy::{Asking, Stdin};
+use crate::private::report::Private;
+use crate::private::via;
+use crate::report::Report;
+use crate::rpc::Problem;
+use crate::team::{self, Action, Done, sync};
+use crate::{catch_up, question};
+
+pub(super) async fn prepare(run: &mut Run, mut action: Action) -> Result<(), Problem> {
+    catch_up(run, &action).await?;
+    let Some(question) = question::team::before(&run.node(), &mut action).await? else {
+        return perform(run, action).await;
+    };
+    let asking = run.policy().asking;
+    // A script that answers nothing gets everything but a removal.
+    let is_removal = matches!(action, Action::Remove { .. });
+    let is_assumed = asking == Asking::InShell(Stdin::Redirected) && !is_removal;
+    if action.is_confirmed() || is_assumed {
+        if run.policy().is_shell() {
+            run.notice(question.text).await;
+        }
+        return perform(run, action).await;
+    }
+    if asking == Asking::Never {
+        let change = question.answers.first().map_or("do it", |answer| &answer.label);
+        return Err(Problem::new("usage", format!("{} Nothing was done: add --yes to {change}.", question.text)));
+    }
+    run.ask(question).await
+}
+
+/// Learns what the action depends on.
+async fn catch_up(run: &mut Run, action: &Action) -> Result<(), Problem> {
+    let node = run.node();
+    let waiting = run.policy().waiting;
+    let patience = waiting.for_members();
+    // A chat follows its teams all the time. It waits only before a right is taken away, since it may have just started.
+    let is_new_node = waiting.for_own_node(&node).is_some();
+    if *action == Action::List && is_new_node {
+        let teams = node.teams().await?;
+        try_join_all(teams.iter().map(|team| sync::catch_up(&node, &team.name, patience))).await?;
+    }
+    if let Some(team) = action.team()
+        && (is_new_node || action.revokes())
+    {
+        let has_answer = sync::catch_up(&node, team, patience).await?;
+        let ends_membership = matches!(action, Action::Remove { .. } | Action::Leave { .. });
+        if has_answer && ends_membership && node.attached_to().is_none() {
+            // Messages that are not here by then are marked as written afterwards.
+            waiting.fetch_mail(&node).await;
+            sync::rooms(&node, team, ANSWER_OF_MEMBERS).await?;
+        }
+    }
+    match action {
+        Action::Create { from: Some(source), .. } | Action::Room { from: Some(source), .. } if source.is_private() => {
+            catch_up_source(run, source).await?;
+        }
+        Action::Invite { who, .. } if !who.is_empty() => waiting.find_peers(&node).await,
+        _ => {}
+    }
+    Ok(())
+}
+
+/// Fetches the newest messages of a room whose history comes into a team.
+async fn catch_up_source(run: &mut Run, source: &RoomName) -> Result<(), Problem> {
+    let node = run.node();
+    let resolved = node.resolve(source, Vec::new()).await?;
+    node.visit_room(&resolved).await?;
+    if let Err(why) = catch_up::wait(&node, source, run.policy().waiting.for_members()).await {
+        run.notice(format!("{why}: the new room may lack its newest messages")).await;
+    }
+    Ok(())
+}
+
+pub(super) async fn perform(run: &mut Run, action: Action) -> Result<(), Problem> {
+    let node = run.node();
+    let waiting = run.policy().waiting;
+    if matches!(action, Action::Create { .. } | Action::Invite { .. }) {
+        people::name_before_meeting(run).await?;
+    }
+    match Box::pin(team::run(&node, action.clone())).await? {
+        Done::Created(room) => private::conclude(run, vec![Private::Joined(room)]).await?,
+        Done::Reported(reports) => {
+            for report in reports {
+                run.tell(Report::Team(report.into())).await;
+            }
+        }
+    }
+    // A chat gets the node's warning if the relay does not answer.
+    if let Action::Via { team, .. } = &action
+        && run.policy().is_shell()
+    {
+        let relays = node.exchange_mail(Vec::new()).await?;
+        let relay = relays.iter().find(|relay| relay.room.team() == Some(team));
+        run.notices(relay.map(via::report::state)).await;
+    }
+    if let Some(undelivered) = sync::spread(&node, &action, waiting.for_team()).await? {
+        run.tell(Report::Team(undelivered.into())).await;
+    }
+    if action.is_change() {
+        waiting.linger(&node).await;
+    }
+    Ok(())
+}

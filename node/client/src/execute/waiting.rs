@@ -1,0 +1,86 @@
+//! What a command waits for. A node that was started for it knows nobody yet, and ends before others have its messages.
+
+use std::time::Duration;
+
+use tokio::time::{sleep, timeout};
+
+use crate::policy::Waiting;
+use crate::private::via::mailbox;
+use crate::rpc::Client;
+use crate::session::{self, Keeper};
+
+/// How often a condition is checked that no event announces.
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// How long a chat waits for another member's node. The chat may have just started.
+const FIND_MEMBERS: Duration = Duration::from_secs(3);
+/// How long a chat waits for a relay, or for the members to take a change. The node warns of a later failure.
+const ANSWER_IN_CHAT: Duration = Duration::from_millis(1500);
+/// How long members who are connected may take, whatever `--linger` says. A silent one is disconnected before that.
+pub(super) const ANSWER_OF_MEMBERS: Duration = Duration::from_secs(3);
+/// How long after the first peer the others are expected. They answer at about the same time.
+const FURTHER_PEERS: Duration = Duration::from_secs(1);
+
+impl Waiting {
+    /// Returns how long to wait for others, if the node was started for this command and ends with it.
+    pub(super) fn for_own_node(self, node: &Client) -> Option<Duration> {
+        match self {
+            Self::ToTheEnd { linger } if node.attached_to().is_none() => Some(linger),
+            _ => None,
+        }
+    }
+
+    /// Returns how long to wait for the first member of a room.
+    pub(super) fn for_members(self) -> Duration {
+        match self {
+            Self::Briefly => FIND_MEMBERS,
+            Self::ToTheEnd { linger } => linger,
+        }
+    }
+
+    /// Returns how long to try a new relay. The node gives up by itself after some seconds.
+    pub(super) fn for_relay(self) -> Duration {
+        match self {
+            Self::Briefly => ANSWER_IN_CHAT,
+            Self::ToTheEnd { .. } => Duration::MAX,
+        }
+    }
+
+    /// Returns how long to wait until a team has heard of a change.
+    pub(super) fn for_team(self) -> Duration {
+        match self {
+            Self::Briefly => ANSWER_IN_CHAT,
+            Self::ToTheEnd { linger } => linger.max(ANSWER_OF_MEMBERS),
+        }
+    }
+
+    /// Gives a node that was started for this command time to find others.
+    pub(super) async fn find_peers(self, node: &Client) {
+        let Some(linger) = self.for_own_node(node) else { return };
+        let finding = async {
+            while node.peers().is_empty() {
+                sleep(POLL_INTERVAL).await;
+            }
+            sleep(FURTHER_PEERS).await;
+        };
+        // It is no error if nobody is there.
+        let _ = timeout(linger, finding).await;
+    }
+
+    /// Gives a node that was started for this command time to fetch what its relays have kept.
+    pub(super) async fn fetch_mail(self, node: &Client) {
+        if let Some(linger) = self.for_own_node(node) {
+            mailbox::exchange_within(node, linger).await;
+        }
+    }
+
+    /// Gives a member or a relay time to fetch what was sent, if the node ends with this command.
+    pub async fn linger(self, node: &Client) {
+        self.linger_for(node, Keeper::MemberOrRelay).await;
+    }
+
+    pub async fn linger_for(self, node: &Client, keeper: Keeper) {
+        if let Some(linger) = self.for_own_node(node) {
+            session::linger(node.clone(), linger, keeper).await;
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! Where front ends differ on purpose. Everything else about a command is the same in all of them.
+
+use std::time::Duration;
+
+use crate::text::Wording;
+
+/// How a front end wants its commands carried out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Policy {
+    pub asking: Asking,
+    pub waiting: Waiting,
+    pub reader: Reader,
+}
+
+/// How the user can answer a question.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Asking {
+    /// Not at all: a script feeds a chat. It is told of a doubt, and confirms by repeating a command with `yes`.
+    Never,
+    /// A person types in a chat. A doubt is a question, and `/remove` or `/verify` are repeated with `yes`.
+    InChat,
+    /// On the page, every confirmation is a question.
+    WithButtons,
+    /// A command in a shell reads yes or no from stdin.
+    InShell(Stdin),
+}
+
+/// What is behind the stdin of a command in a shell.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Stdin {
+    /// A pipe or a file.
+    Redirected,
+    /// A terminal, perhaps inherited by a script.
+    Terminal,
+    /// A person, who has typed the command and reads its output.
+    Person,
+}
+
+/// How long a command waits for other computers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Waiting {
+    /// The program runs on and finishes the rest later, while typed lines wait behind the command.
+    Briefly,
+    /// The program ends with the command. If it runs the node, it catches up first and hands its messages over afterwards.
+    ToTheEnd { linger: Duration },
+}
+
+/// Who reads the results.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reader {
+    People(Wording),
+    /// It gets JSON.
+    Program,
+}
+
+impl Policy {
+    /// For the full-screen chat.
+    pub const CHAT: Self =
+        Self { asking: Asking::InChat, waiting: Waiting::Briefly, reader: Reader::People(Wording::Plain) };
+    /// For the web page.
+    pub const PAGE: Self = Self { asking: Asking::WithButtons, ..Self::CHAT };
+
+    /// Whether a doubtful command ends with a question instead of a warning.
+    pub fn asks_in_doubt(self) -> bool {
+        matches!(self.asking, Asking::InChat | Asking::WithButtons)
+    }
+
+    /// Whether a person chats. Only they join rooms for later runs, and have mutes.
+    pub(crate) fn is_person(self) -> bool {
+        self.asks_in_doubt() && self.is_for_people()
+    }
+
+    pub(crate) fn is_for_people(self) -> bool {
+        self.reader != Reader::Program
+    }
+
+    pub(crate) fn has_buttons(self) -> bool {
+        self.asking == Asking::WithButtons
+    }
+
+    /// Whether this is one command in a shell, which has no open rooms and no screen with alerts.
+    pub(crate) fn is_shell(self) -> bool {
+        matches!(self.asking, Asking::InShell(_))
+    }
+
+    /// Returns what stands before a command's name in a hint.
+    pub(crate) fn prefix(self) -> &'static str {
+        if self.is_shell() { "distchat " } else { "/" }
+    }
+}

@@ -1,0 +1,37 @@
+//! The questions for results that a terminal's user answers by typing another command.
+
+use distchat_node::{Contact, RelayProposal, Trust};
+
+use super::Question;
+use crate::command::Command;
+use crate::devices;
+use crate::private::Action;
+use crate::private::via::{Via, report};
+
+/// Asks whether a contact has the same safety code.
+pub(crate) fn codes(contact: &Contact, code: &str) -> Question {
+    let name = contact.room.label();
+    let key = contact.author;
+    let text = format!("Meet or call {name} ({}), and compare this code with their screen:\n{code}", key.short());
+    let verdict = |trust| Command::Private(Action::Verify(key.to_string(), Some(trust)));
+    Question::new("verify", text)
+        .answer("The codes match", verdict(Trust::Verified))
+        .answer("The codes differ", verdict(Trust::Mismatch))
+}
+
+/// Asks whether a device gets the user's key.
+pub(crate) fn link(name: &str, host: &str) -> Question {
+    let answer = |allow| Command::Device(devices::Action::Answer(allow));
+    Question::new("new device", devices::report::asking(name, host))
+        .answer("Refuse", answer(false))
+        .answer(format!("Link {name}"), answer(true))
+}
+
+/// Asks whether to follow a member to another relay.
+pub(crate) fn relay(proposal: &RelayProposal) -> Question {
+    let text = format!("{}.\n{}.", report::proposed(proposal), report::consequence(proposal));
+    let answer = |yes| Command::Private(Action::Via(Some(proposal.room.clone()), Via::Answer { yes, id: None }));
+    // The page chooses an answer by its label, so it does not fit a relay that is proposed in the meantime.
+    let follow = format!("Use {}", proposal.relay.as_deref().unwrap_or("no relay"));
+    Question::new("relay", text).answer(follow, answer(true)).answer("Change nothing", answer(false))
+}

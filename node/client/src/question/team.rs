@@ -1,0 +1,157 @@
+//! The questions before a change of a team that cannot be taken back.
+
+use distchat_node::{Person, Role, RoomName, Team, TeamChange, TeamError};
+
+use super::{Consent, Question};
+use crate::command::{Agreed, Command};
+use crate::rpc::{Client, MEMBERS, Problem};
+use crate::team::report::{name, names};
+use crate::team::{Action, team_of};
+
+/// What the user must know before a change.
+struct Warning {
+    text: String,
+    /// What the user agrees to, such as "leave acme".
+    change: String,
+}
+
+/// Returns the question about an action, if it needs one. Fails if the user may not do it anyway.
+///
+/// The action then names people by their keys, so that nobody who takes a name meanwhile is meant.
+pub(crate) async fn before(node: &Client, action: &mut Action) -> Result<Option<Question>, Problem> {
+    let warning = match action {
+        Action::Create { from: Some(source), .. } => Some(bringing(node, source, None).await?),
+        Action::Room { target, from: Some(source), .. } => {
+            let team = node.team(team_of(target)?).await?;
+            Some(bringing(node, source, Some(&team)).await?)
+        }
+        Action::Remove { team, who, .. } => Some(removing(node, team, who).await?),
+        Action::Owner { team, who, .. } => Some(handing_over(node, team, who).await?),
+        Action::Admin { team, who, off: true, .. } => demoting(node, team, who).await?,
+        Action::Leave { team, .. } => leaving(node, team).await?,
+        _ => None,
+    };
+    let Some(Warning { text, change }) = warning else { return Ok(None) };
+    let consent = Consent::RequiredInTime { fallback: "nothing is changed" };
+    let question = Question::yes_or_no(format!("{change}?"), consent).unchanged("nothing was changed");
+    let question = Question { title: "team", text, ..question };
+    Ok(Some(question.answer(change, Command::Agreed(Agreed::Team(action.clone().into())))))
+}
+
+async fn removing(node: &Client, team: &str, who: &mut Vec<String>) -> Result<Warning, Problem> {
+    let known = node.team(team.to_owned()).await?;
+    let mut removed: Vec<Person> = Vec::new();
+    for typed in std::mem::take(who) {
+        let person = node.team_member(team.to_owned(), typed).await?;
+        node.check_team_change(team.to_owned(), TeamChange::Remove(person.author)).await?;
+        if removed.contains(&person) {
+            continue;
+        }
+        who.push(person.author.to_string());
+        removed.push(person.clone());
+        let companions =
+            known.members.iter().filter(|member| member.role == Role::Member && member.came_with.contains(&person));
+        removed.extend(companions.map(|member| member.person.clone()));
+    }
+    let people = names(&removed);
+    let mut text =
+        format!("{people} will get nothing new in any room of {}. They keep what they already have.", known.name);
+    if removed.len() > who.len() {
+        text += " People who joined with the same invitation go together.";
+    }
+    let unaddressed = known.invitations.iter().filter(|invitation| invitation.to.is_none());
+    let open: Vec<String> = unaddressed.map(|invitation| invitation.id.short()).collect();
+    if !open.is_empty() {
+        text += &format!(" These invitations are still open, so cancel any that they may have: {}.", open.join(", "));
+    }
+    if let Some(undoing) = undoing(&known, &removed) {
+        text += &format!(" {undoing}");
+    }
+    Ok(Warning { text, change: format!("remove {people}") })
+}
+
+async fn handing_over(node: &Client, team: &str, who: &mut String) -> Result<Warning, Problem> {
+    let person = node.team_member(team.to_owned(), who.clone()).await?;
+    node.check_team_change(team.to_owned(), TeamChange::Role(person.author, Role::Owner)).await?;
+    *who = person.author.to_string();
+    let heir = name(&person);
+    let text = format!("You stay an admin of {team}. Only {heir} can hand it back.");
+    Ok(Warning { text, change: format!("make {heir} the owner") })
+}
+
+async fn demoting(node: &Client, team: &str, who: &mut String) -> Result<Option<Warning>, Problem> {
+    let person = node.team_member(team.to_owned(), who.clone()).await?;
+    node.check_team_change(team.to_owned(), TeamChange::Role(person.author, Role::Member)).await?;
+    let known = node.team(team.to_owned()).await?;
+    let Some(text) = undoing(&known, std::slice::from_ref(&person)) else { return Ok(None) };
+    *who = person.author.to_string();
+    Ok(Some(Warning { text, change: format!("make {} an ordinary member", name(&person)) }))
+}
+
+async fn leaving(node: &Client, team: &str) -> Result<Option<Warning>, Problem> {
+    let known = node.team(team.to_owned()).await?;
+    let text = if known.members.len() == 1 {
+        "You are its only member, so the team ends on this computer. Its rooms stay readable; once you `forget` them, it \
+         is gone."
+    } else if known.role.is_some() {
+        node.check_team_change(team.to_owned(), TeamChange::Leave).await?;
+        "You leave on all your devices, and can still read what you have. What you have sent but nobody has received is \
+         not delivered. Coming back takes a new invitation."
+    } else {
+        return Ok(None);
+    };
+    Ok(Some(Warning { text: text.to_owned(), change: format!("leave {team}") }))
+}
+
+/// Warns if admins lose their role while this node may not know what they have done.
+fn undoing(team: &Team, people: &[Person]) -> Option<String> {
+    let admins = team.members.iter().filter(|member| member.role == Role::Admin && people.contains(&member.person));
+    let admins = names(admins.map(|member| &member.person));
+    if team.is_in_sync || admins.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "This computer is not up to date with the team. Whoever {admins} removed since comes back and can read \
+         everything, and whoever they invited is out."
+    ))
+}
+
+async fn bringing(node: &Client, source: &mut RoomName, team: Option<&Team>) -> Result<Warning, Problem> {
+    if source.is_conversation() || source.is_secret() {
+        return Err(TeamError::Source(source.clone()).into());
+    }
+    *source = node.resolve(source, Vec::new()).await?;
+    let text = if source.is_public() {
+        format!(
+            "{source} is public, and stays open. Members see its history in the new room once they have joined {source}, \
+             too."
+        )
+    } else {
+        new_readers(node, source, team).await?
+    };
+    Ok(Warning { text, change: format!("bring {source} along") })
+}
+
+/// Says who will read a private room that is brought into a team, and who stays behind.
+async fn new_readers(node: &Client, source: &RoomName, team: Option<&Team>) -> Result<String, Problem> {
+    if let Some(old_team) = source.team()
+        && node.team(old_team.to_owned()).await?.role == Some(Role::Member)
+    {
+        return Err(TeamError::ForeignSource(source.clone()).into());
+    }
+    let members = team.map_or(&[][..], |team| &team.members);
+    let colleagues: Vec<&Person> = members.iter().filter(|member| !member.own).map(|member| &member.person).collect();
+    let today =
+        if colleagues.is_empty() { String::new() } else { format!("{}, and ", names(colleagues.iter().copied())) };
+    let mut text = format!(
+        "The whole history of {source} will be read by {today}everybody who ever joins the team. {source} becomes \
+         read-only for members, so give bots and scripts the new name."
+    );
+    let mut outside = node.visit_room(source).await?.members(MEMBERS).await?;
+    outside.retain(|member| !member.own && colleagues.iter().all(|colleague| colleague.author != member.author));
+    if !outside.is_empty() {
+        let nicks: Vec<&str> = outside.iter().map(|member| member.nick.as_str()).collect();
+        text += &format!(" Not in the team, and so left behind until they are invited: {}.", nicks.join(", "));
+    }
+    Ok(text)
+}

@@ -1,0 +1,26 @@
+//! What a running node can do, which may be of an older release than its client.
+
+/// The abilities that release 0.4 or 0.5 lacks, and that a front end must know of beforehand.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Capabilities {
+    /// A post with a token can be repeated, and several texts can be posted at once.
+    pub tokens: bool,
+    /// It tells and hears who is typing.
+    pub typing: bool,
+    /// It keeps the mutes itself, and has a room loaded again when they change.
+    pub mutes: bool,
+    /// It has the inbox and threads, and says what notifies the user.
+    pub inbox: bool,
+}
+
+impl Capabilities {
+    /// Those of this release.
+    pub const ALL: Self = Self::of_level(crate::rpc::wire::LEVEL);
+
+    /// Returns those of a node with this [level](crate::rpc::wire::LEVEL).
+    pub(in crate::rpc) const fn of_level(level: u32) -> Self {
+        let since_0_5 = level >= 1;
+        let since_0_6 = level >= 2;
+        Self { tokens: since_0_5, typing: since_0_5, mutes: since_0_5, inbox: since_0_6 }
+    }
+}
