@@ -154,6 +154,18 @@ pub struct Delivery {
     pub timeout: Duration,
 }
 
+impl From<private::Action> for Command {
+    fn from(action: private::Action) -> Self {
+        Self::Private(action)
+    }
+}
+
+impl From<team::Action> for Command {
+    fn from(action: team::Action) -> Self {
+        Self::Team(action.into())
+    }
+}
+
 impl Command {
     /// Whether this gives the current room's readers something new, or new company.
     pub fn is_for_readers(&self) -> bool {

@@ -3,12 +3,13 @@
 import { Inbox } from "./attention/inbox.js";
 import { notifyOfLines, notifyOfPush } from "./attention/notifier.js";
 import { GuestPositions, Positions, shownCount } from "./attention/positions.js";
+import { press } from "./buttons.js";
 import { Composer } from "./composer/composer.js";
 import { Drafts } from "./composer/drafts.js";
-import { Outbox, Partners, submit } from "./composer/outbox.js";
+import { Outbox, Partners } from "./composer/outbox.js";
 import { call, isConnected, tryLater } from "./connection.js";
 import { viewFor } from "./controls.js";
-import { confirm, openDialog } from "./dialogs.js";
+import { choose, confirm, openDialog } from "./dialogs.js";
 import { Remembered, attempt, byId, focusInput, h, isAttended, sleep, toast, update } from "./dom.js";
 import { coversChat, linesInPanel, makeWayFor, updatePanel } from "./lists/panel.js";
 import { showAlerts } from "./panels/alerts.js";
@@ -27,7 +28,7 @@ import { Transcript } from "./transcript/transcript.js";
 import { Typing } from "./typing.js";
 import { COPIES_STAY, roomLabel } from "./words.js";
 
-/** @import { Input, Line, Output, Push, State } from "./types.js" */
+/** @import { Button, Input, Line, Output, Push, State } from "./types.js" */
 /** @import { Reader } from "./transcript/line.js" */
 
 const TICK_MS = 400;
@@ -77,7 +78,8 @@ export class Chat {
         thread ? this.drafts.giveBack(room, text, thread) : this.#composer.giveBack(room, text),
       done: ({ room, input, thread }, output) => {
         if (output.entered && !thread) this.#composer.carryOver(room ?? "", output.entered);
-        this.#show(room ?? "", input, output);
+        const [typedCommand = ""] = "line" in input ? input.line.split(" ") : [];
+        this.#show(room ?? "", typedCommand, output);
       },
     });
     for (const id of ["to-newest", "mark-read"])
@@ -178,29 +180,30 @@ export class Chat {
 
   /** @type {(room: string, key: string) => Promise<void>} */
   async jump(room, key) {
-    if (!this.#info(room)) await this.command(`/join ${room}`);
+    if (!this.#info(room)) await this.command({ do: "join", room });
     this.open(room, key);
   }
 
   /**
-   * Runs the slash command behind a control, at once.
-   * @type {(line: string, room?: string) => Promise<void>}
+   * Carries out a button's command, at once.
+   * @type {(button: Button, room?: string) => Promise<void>}
    */
-  command = async (line, room = this.room) => {
-    const output = await submit({ room: room || null, input: { line } });
-    if (output) this.#show(room, { line }, output);
+  command = async (button, room = this.room) => {
+    const output = await press(button, room || null, choose);
+    const title = button.do === "show_invitation" ? "Invitation" : "Result";
+    if (output) this.#show(room, title, output);
   };
 
-  /** @type {(room: string, input: Input, output: Output) => void} */
-  #show(room, input, { posted, entered, left, data, hits, notices }) {
+  /** @type {(room: string, title: string, output: Output) => void} */
+  #show(room, title, { posted, entered, left, data, hits, advice, notices, form }) {
     if (entered || (left && room === this.room)) this.open(entered ?? "");
-    const [title = ""] = "line" in input ? input.line.split(" ") : [];
+    const texts = advice === null ? notices : [advice, ...notices];
     if (hits.length)
       void attempt(async () => (await import("./lists/room.js")).showLines(this, title, hits[0]?.room ?? room, hits));
-    else if (title === "/verify") data.forEach((text) => toast(text));
-    else if (data.length) openDialog(title, h("pre", {}, data.join("\n")), ...notices.map((text) => h("p", {}, text)));
-    else if ("line" in input && /^\/team\s+remove\s/i.test(input.line)) notices.forEach(keepResult);
-    else notices.forEach((text) => toast(text));
+    else if (form === "toasts") data.forEach((text) => toast(text));
+    else if (form === "banners") texts.forEach(keepResult);
+    else if (data.length) openDialog(title, h("pre", {}, data.join("\n")), ...texts.map((text) => h("p", {}, text)));
+    else texts.forEach((text) => toast(text));
     if (!posted && !this.state.guest) void this.#showAbout().catch(tryLater);
   }
 

@@ -33,7 +33,7 @@ export class Typing {
   /**
    * @param {State} state
    * @param {Remembered} remembered Keeps a guest's switch. The owner's is the profile's.
-   * @param {(line: string) => Promise<void>} command
+   * @param {import("./buttons.js").Command} command
    */
   constructor(state, remembered, command) {
     this.#state = state;
@@ -75,7 +75,10 @@ export class Typing {
   }
 
   async toggle() {
-    if (!this.#state.guest) return this.#command(this.isOff ? "/typing on" : "/typing off");
+    if (!this.#state.guest) {
+      await this.#command({ do: "show_typing", on: this.isOff });
+      return;
+    }
     this.#remembered.set("typing", this.isOff ? "" : "off");
     this.#stop();
     this.#show();

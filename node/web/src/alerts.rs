@@ -10,6 +10,7 @@ use serde::Serialize;
 
 use super::calls::Caller;
 use super::lines::escaped;
+use super::submit::Button;
 
 /// How many lines that are dated in the future are counted.
 const FUTURE: usize = 200;
@@ -20,9 +21,37 @@ pub(super) struct Alert {
     title: &'static str,
     summary: String,
     text: Vec<String>,
-    /// Each label with the line that a user would type for it.
+    choices: Vec<Choice>,
+    /// For a page of release 0.6: each label with the line that a user would type for it.
     answers: Vec<(String, String)>,
     is_new: bool,
+}
+
+#[derive(Serialize)]
+struct Choice {
+    label: String,
+    button: Button,
+}
+
+impl From<alert::Alert> for Alert {
+    fn from(alert: alert::Alert) -> Self {
+        let mut choices = Vec::new();
+        for answer in alert.question().answers {
+            match Button::for_answer(answer.command) {
+                Some(button) => choices.push(Choice { label: escaped(&answer.label), button }),
+                None => tracing::error!(alert.title, "the page has no button for an answer to this alert"),
+            }
+        }
+        Self {
+            room: alert.room,
+            title: alert.title,
+            summary: escaped(&alert.summary),
+            text: alert.text.lines().map(escaped).collect(),
+            choices,
+            answers: alert.answers.into_iter().map(|(label, line)| (escaped(&label), line)).collect(),
+            is_new: alert.is_new,
+        }
+    }
 }
 
 /// A request for a conversation, or an invitation in one.
@@ -34,7 +63,7 @@ pub(super) struct Waiting {
     label: Option<String>,
     /// Who has moved on, if that room is a successor.
     moved: Option<String>,
-    /// Selects an invitation for `/accept` and `/decline`.
+    /// Selects an invitation to accept or decline.
     id: Option<String>,
     /// The name under which a request comes, if another contact has it.
     namesake: Option<String>,
@@ -50,17 +79,13 @@ operations! {
 
     #[operation("alerts", Read, page = Owner)]
     fn alerts(&self, room: Option<RoomName>) -> Vec<Alert> {
-        let shown = |alert::Alert { room, title, summary, text, answers, is_new, .. }| {
-            let answers = answers.into_iter().map(|(label, line)| (escaped(&label), line)).collect();
-            Alert { room, title, summary: escaped(&summary), text: text.lines().map(escaped).collect(), answers, is_new }
-        };
         let mut alerts = alert::all(&self.web.node, room.as_ref()).await;
         if let Some(room) = &room {
             alerts.extend(relay_trouble(&self.web.node, room).await);
             alerts.extend(future(&self.web.node, room).await);
         }
         let outdated = outdated(self).await;
-        Ok(alerts.into_iter().map(shown).chain(outdated).collect())
+        Ok(alerts.into_iter().map(Alert::from).chain(outdated).collect())
     }
 
     #[operation("inbox", Read, page = Owner)]
@@ -93,6 +118,7 @@ async fn outdated(caller: &Caller) -> Option<Alert> {
             "DistributedChat was updated or moved, but the old version still runs. {stop}, and open it again."
         ),
         text: vec!["Closing this page does not end the old version. Your messages and settings stay.".to_owned()],
+        choices: Vec::new(),
         answers: Vec::new(),
         is_new: false,
     })

@@ -40,6 +40,7 @@ pub(super) const SOURCES: Sources = sources![
     "attention/notify.js",
     "attention/positions.js",
     "back.js",
+    "buttons.js",
     "chat.js",
     "composer/completion.js",
     "composer/commands.js",

@@ -63,7 +63,8 @@ operations! {
         if matches!(slash::read_typed(line.clone()), Typed::Text(_) | Typed::Nothing) {
             return Err(Problem::new("usage", "the page has no such command"));
         }
-        self.run(self.context_without_questions(room), read(line)?, None).await
+        let output = self.run(self.context_without_questions(room), read(line)?, None).await?;
+        Ok(output.for_typist())
     }
 
     #[operation("cancel", Idempotent, page = Owner)]

@@ -39,7 +39,7 @@ const storedItems = (remembered, name) => JSON.parse(remembered.get(name) || "[]
  * Has the program carry out an input, and asks its questions. Returns null if the user cancels.
  * @type {(item: Item, again?: boolean) => Promise<Output | null>}
  */
-export async function submit(item, again = false) {
+async function submit(item, again = false) {
   const request = { ...item };
   delete request.thread;
   const output = await call("submit", { ...request, again });

@@ -3,7 +3,7 @@
 import { ask, confirm } from "../dialogs.js";
 import { byId, h } from "../dom.js";
 
-/** @import { Command } from "./sidebar.js" */
+/** @import { Command } from "../buttons.js" */
 
 /**
  * Opens the dialog with a name that typing replaces.
@@ -12,7 +12,7 @@ import { byId, h } from "../dom.js";
 export function rename({ nick, isGuest }, command) {
   const mark = isGuest ? "Others see “(guest)” after it. " : "";
   const note = nick === null ? "You can change it at any time." : `${mark}Earlier messages keep your old name.`;
-  const choices = { Change: (/** @type {string} */ name) => command(`/nick ${name}`) };
+  const choices = { Change: (/** @type {string} */ name) => command({ do: "rename", name }) };
   ask("Your name", "The name beside your messages", choices, h("small", {}, note));
   const input = /** @type {HTMLInputElement} */ (byId("dialog").querySelector("input"));
   input.value = nick ?? "";

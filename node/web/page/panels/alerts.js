@@ -5,13 +5,13 @@ import { choose } from "../dialogs.js";
 import { button, byId, h, update } from "../dom.js";
 
 /** @import { Alert } from "../types.js" */
-/** @import { Command } from "./sidebar.js" */
+/** @import { Command } from "../buttons.js" */
 
 /** @type {(alert: Alert, command: Command) => Promise<void>} */
-async function decide({ room, title, text, answers }, command) {
-  const chosen = await choose({ title, text, answers: answers.map(([label]) => label) });
-  const [, line] = answers.find(([label]) => label === chosen) ?? [];
-  if (line) await command(line, room ?? undefined);
+async function decide({ room, title, text, choices }, command) {
+  const label = await choose({ title, text, answers: choices.map((choice) => choice.label) });
+  const chosen = choices.find((choice) => choice.label === label);
+  if (chosen) await command(chosen.button, room ?? undefined);
 }
 
 /** @type {(currentRoom: () => string, command: Command) => Promise<void>} */
@@ -30,7 +30,7 @@ export async function showAlerts(currentRoom, command) {
       { class: "banner" },
       h("bdi", {}, alert.summary),
       " ",
-      button(alert.answers.length ? "Review" : "Details", ask),
+      button(alert.choices.length ? "Review" : "Details", ask),
     );
   };
   update(byId("alerts"), shown, () => shown.map(banner));

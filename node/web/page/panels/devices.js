@@ -5,13 +5,14 @@ import { confirm, openDialog, whileOpen } from "../dialogs.js";
 import { button, h, update } from "../dom.js";
 
 /** @import { DeviceRow, Devices, LinkCode } from "../types.js" */
-/** @import { Command } from "./sidebar.js" */
+/** @import { Command } from "../buttons.js" */
 
 /** @type {(device: DeviceRow, command: Command) => HTMLElement} */
-function row({ text, clone }, command) {
-  /** @type {(warning: string, accept: string) => unknown} */
-  const decide = (warning, accept) => confirm("A copy of your profile", warning, "It is mine", () => command(accept));
-  return h("li", {}, h("bdi", {}, text), " ", clone && button("Review", () => decide(clone[0], clone[1])));
+function row({ text, id, clone }, command) {
+  const [warning = ""] = clone ?? [];
+  const accept = () => id && command({ do: "accept_copy", device: id });
+  const review = () => confirm("A copy of your profile", warning, "It is mine", accept);
+  return h("li", {}, h("bdi", {}, text), " ", clone && button("Review", review));
 }
 
 /** @type {(command: Command) => Promise<void>} */

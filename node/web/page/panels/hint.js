@@ -2,7 +2,7 @@
 
 import { button, byId, h, update } from "../dom.js";
 
-/** @import { Command } from "./sidebar.js" */
+/** @import { Command } from "../buttons.js" */
 /** @import { Hint } from "../types.js" */
 
 /**
@@ -20,7 +20,7 @@ export function showHint(room, hint, command) {
     const text = (shown.doctor ?? "nobody else is here").replace(/^./, (first) => first.toUpperCase());
     const parts = `${text}.`.split("`").map((part, at) => (at % 2 ? h("code", {}, part) : part));
     const rooms = shown.rooms.map(({ name, peers }) =>
-      button(h("span", {}, "Join ", h("bdi", {}, name), ` (${peers})`), () => command(`/join ${name}`)),
+      button(h("span", {}, "Join ", h("bdi", {}, name), ` (${peers})`), () => command({ do: "join", room: name })),
     );
     const close = button("×", dismiss, { class: "icon", "aria-label": "Dismiss this hint" });
     return [

@@ -6,16 +6,10 @@ import { ask } from "../dialogs.js";
 import { button, h, sleep, update } from "../dom.js";
 import { LIFETIMES } from "../words.js";
 
-/** @import { Command } from "./sidebar.js" */
+/** @import { Command } from "../buttons.js" */
 /** @import { NearbyRoom } from "../types.js" */
 
 const REFRESH_MS = 2000;
-
-/**
- * Other chats write `#` before a room's name. `/join` takes a name as it is.
- * @type {(name: string) => string}
- */
-const withoutHash = (name) => name.replace(/^#(?=.)/, "");
 
 /** @type {(room: string, command: Command, joinTeam: (invitation: string) => unknown) => Promise<void>} */
 export async function showJoin(room, command, joinTeam) {
@@ -29,14 +23,14 @@ export async function showJoin(room, command, joinTeam) {
   const choices = {
     Join: (/** @type {string} */ name) => {
       if (/~team~/i.test(name)) return joinTeam(name);
-      if (name.includes("~") || hasSecret(name)) return command(`/accept ${name}`);
+      if (name.includes("~") || hasSecret(name)) return command({ do: "accept", invitation: name });
       if (keep.value)
         throw new Error("Only a new private room can have disappearing messages: choose “Create as private”.");
       if (relay()) throw new Error("Only a private room can use a relay: choose “Create as private”.");
-      return command(`/join ${withoutHash(name)}`);
+      return command({ do: "join_by_name", name });
     },
     "Create as private": (/** @type {string} */ name) =>
-      command(`/private ${name}${keep.value && ` --keep ${keep.value}`}${relay() && ` --via ${relay()}`}`),
+      command({ do: "create_private", name, keep: keep.value || null, relay: relay() || null }),
   };
   const note = "Anybody on this network can join a room by its name. A private room needs an invitation.";
   const nearby = h("section", { id: "nearby", hidden: true });
@@ -53,7 +47,11 @@ export async function showJoin(room, command, joinTeam) {
   });
   /** @type {(room: NearbyRoom) => HTMLElement} */
   const entry = ({ name, peers }) => {
-    const join = button(h("bdi", {}, name), async () => (await command(`/join ${name}`), close()), { class: "entry" });
+    const enter = async () => {
+      await command({ do: "join", room: name });
+      close();
+    };
+    const join = button(h("bdi", {}, name), enter, { class: "entry" });
     join.append(h("small", {}, peers === 1 ? "1 person" : `${peers} people`));
     return h("li", {}, join);
   };

@@ -54,9 +54,9 @@ const ownerSections = ({ room, rooms, command }, blocked) => [
     ...blocked.map(({ room, author }) => {
       const name = room.replace(/^dm\//, "");
       const unblock = async () => {
-        await command(`/unblock ${author}`);
+        await command({ do: "block", author, blocked: false });
         // This lists the conversation again, without going there.
-        await call("submit", { input: { line: `/join ${room}` } });
+        await call("press", { button: { do: "join", room } });
       };
       return row(`${name} (${author.slice(0, 8)})`, button("Unblock", unblock, { "aria-label": `Unblock ${name}` }));
     }),

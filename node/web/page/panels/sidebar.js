@@ -6,7 +6,6 @@ import { isTeamHistory, teamNameOf, teams } from "../teams/list.js";
 import { roomLabel } from "../words.js";
 
 /** @import { Chat } from "../chat.js" */
-/** @typedef {(line: string, room?: string) => Promise<unknown>} Command */
 
 const SECTIONS = { public: "Rooms", private: "Private rooms", direct: "Direct messages" };
 

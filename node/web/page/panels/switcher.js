@@ -87,7 +87,7 @@ export async function showSwitcher(chat) {
 
   for (const [author, name] of await knownPeople(chat.rooms)) {
     const detail = h("small", {}, `direct message · ${author.slice(0, 8)}`);
-    if (author !== chat.me) places.push({ name, detail, go: () => chat.command(`/msg ${author}`) });
+    if (author !== chat.me) places.push({ name, detail, go: () => chat.command({ do: "message", author }) });
   }
   draw();
 }

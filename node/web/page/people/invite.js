@@ -24,14 +24,11 @@ export async function showInvite({ room, rooms, me, command }) {
       element.hidden = !(box.checked || folded(nick).includes(wanted) || author.startsWith(wanted));
   });
   const invite = async () => {
-    const who =
-      rows
-        .filter(({ box }) => box.checked)
-        .map(({ author }) => author)
-        .join(", ") || typed.value.trim();
-    if (!who) throw new Error("Choose somebody, or type a name or a key.");
+    const authors = rows.filter(({ box }) => box.checked).map(({ author }) => author);
+    const name = typed.value.trim();
+    if (!authors.length && !name) throw new Error("Choose somebody, or type a name or a key.");
     close();
-    await command(`/invite ${who}`, room);
+    await command(authors.length ? { do: "invite", authors } : { do: "invite_by_name", name }, room);
   };
   const form = h(
     "form",
@@ -47,7 +44,7 @@ export async function showInvite({ room, rooms, me, command }) {
       "div",
       { class: "buttons" },
       h("button", { class: "primary" }, "Invite"),
-      button("Show the invitation instead", () => command("/invite", room)),
+      button("Show the invitation instead", () => command({ do: "show_invitation" }, room)),
     ),
   );
   const { close } = openDialog(`Invite to ${room}`, form);

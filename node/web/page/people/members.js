@@ -6,12 +6,12 @@ import { findTeam, teamNameOf, whyReadOnly } from "../teams/list.js";
 import { roomLabel } from "../words.js";
 
 /** @import { Chat } from "../chat.js" */
-/** @import { Member } from "../types.js" */
+/** @import { Button, Member } from "../types.js" */
 
 /** @type {(chat: Chat, members: Member[]) => void} */
 export function showMembers(chat, members) {
   const [{ room, kind, me, isGuest }, { openTeam }] = [chat.reader(), chat];
-  const command = (/** @type {string} */ line) => attempt(() => chat.command(line, room));
+  const command = (/** @type {Button} */ pressed) => attempt(() => chat.command(pressed, room));
   const team = teamNameOf(room);
   const [isInTeam, canWrite] = [!!findTeam(team)?.role, !whyReadOnly(room)];
   const entry = (/** @type {Member} */ { author, nick, ambiguous, unknown, online, muted }) => {
@@ -33,7 +33,7 @@ export function showMembers(chat, members) {
     return items.length ? [h("h2", {}, `${title} · ${items.length}`), h("ul", {}, ...items)] : [];
   };
   const leave = async () => {
-    await chat.command("/leave", room);
+    await chat.command({ do: "leave" }, room);
     const typed = kind === "public" ? "its name" : room;
     const way = team ? "open it in the team’s list of rooms" : `choose “Join or create a room”, and enter ${typed}`;
     toast(`The messages of ${roomLabel(room)} stay on this computer. To return, ${way}.`);
@@ -46,13 +46,15 @@ export function showMembers(chat, members) {
       button("Invite somebody", async () => (await import("./invite.js")).showInvite(chat)),
     canWrite &&
       button("Set the topic", () =>
-        ask("Topic", "The new topic, or - for none", { Set: (text) => command(`/topic ${text}`) }),
+        ask("Topic", "The new topic, or - for none", {
+          Set: (text) => command({ do: "set_topic", text: text === "-" ? "" : text }),
+        }),
       ),
     kind !== "direct" &&
       !team &&
       button("Move to a new room", () =>
         ask("Move to a new private room", "Name of the new room", {
-          "Choose people": (label) => command(`/move ${label}`),
+          "Choose people": (name) => command({ do: "move", name }),
         }),
       ),
     button(team ? "Close this room" : "Leave", () => attempt(leave)),

@@ -15,18 +15,21 @@ export async function showPerson(chat, { author, nick }, anchor) {
   const role = team?.members.find(isThem)?.role;
   const outranks = !!team && !!role && (team.role === "owner" || (isAdmin(team) && role === "member"));
   const hasKey = !member?.guest;
-  const run = (/** @type {string} */ command) => () => chat.command(`${command} ${author}`, room);
+  const run = (/** @type {import("../types.js").Button} */ button) => () => chat.command(button, room);
   const facts = [author.slice(0, 8), role, contact?.verified && "verified", contact?.blocked && "blocked"];
   openMenu(
     nick,
     anchor,
     [
-      hasKey && !contact?.blocked && ["Send a message", run("/msg")],
-      hasKey && ["Verify…", run("/verify")],
-      member?.muted ? ["Unmute", run("/unmute")] : ["Mute in this room", run("/mute")],
-      hasKey && (contact?.blocked ? ["Unblock", run("/unblock")] : ["Block", () => block(chat, nick, author)]),
-      kind === "private" && !team && !!member && ["Remove from the room…", run("/remove")],
-      outranks && ["Remove from the team…", run(`/team remove ${team.name}`)],
+      hasKey && !contact?.blocked && ["Send a message", run({ do: "message", author })],
+      hasKey && ["Verify…", run({ do: "verify", author })],
+      [member?.muted ? "Unmute" : "Mute in this room", run({ do: "mute", author, muted: !member?.muted })],
+      hasKey &&
+        (contact?.blocked
+          ? ["Unblock", run({ do: "block", author, blocked: false })]
+          : ["Block", () => block(chat, nick, author)]),
+      kind === "private" && !team && !!member && ["Remove from the room…", run({ do: "remove", author })],
+      outranks && ["Remove from the team…", run({ do: "remove_from_team", team: team.name, author })],
     ],
     h("small", {}, facts.filter(Boolean).join(" · ")),
   );

@@ -9,7 +9,7 @@ import { roomLabel } from "../words.js";
 
 /** @type {(chat: Chat, name: string, author: string) => Promise<void>} */
 export async function block(chat, name, author) {
-  await chat.command(`/block ${author}`);
+  await chat.command({ do: "block", author, blocked: true });
   toast(
     `\u2068${name}\u2069 is blocked: you get no direct messages or invitations from them. You can undo this in Settings.`,
   );
@@ -18,22 +18,26 @@ export async function block(chat, name, author) {
 /** @type {(name: string, author: string, command: Chat["command"]) => void} */
 function askToRebind(name, author, command) {
   const warning = `Your messages to ${name} will go to this person from now on. Anybody can take a name, so first meet or call ${name}, and ask whether their new key is ${author.slice(0, 8)}.`;
-  confirm(`Is this really ${name}?`, warning, "Use the new key", () => command(`/rebind ${name} ${author}`));
+  confirm(`Is this really ${name}?`, warning, "Use the new key", () =>
+    command({ do: "rebind", contact: name, author }),
+  );
 }
 
 /** @type {(chat: Chat, waiting: Waiting) => HTMLElement} */
 export function renderWaiting(chat, { room, author, label, moved, id, namesake, relay, team }) {
   const { command, joinTeam } = chat;
-  const acceptRequest = () => (chat.open(room), command("/accept", room));
+  const accept = () => {
+    if (id) return team ? joinTeam(id) : command({ do: "accept", invitation: id });
+    chat.open(room);
+    return command({ do: "accept", invitation: null }, room);
+  };
   const what =
     label === null
       ? ["wants to talk to you."]
       : [team ? "invites you to the team " : "invites you to ", h("bdi", {}, label), "."];
   const buttons = [
-    button("Accept", () => (!id ? acceptRequest() : team ? joinTeam(id) : command(`/accept ${id}`)), {
-      class: "primary",
-    }),
-    id !== null && button("Decline", () => command(`/decline ${id}`)),
+    button("Accept", accept, { class: "primary" }),
+    id !== null && button("Decline", () => command({ do: "decline", invitation: id })),
     namesake !== null && button("Use their new key…", () => askToRebind(namesake, author, command)),
     button("Block", () => block(chat, room.replace(/^dm\//, ""), author)),
   ];

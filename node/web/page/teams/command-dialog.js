@@ -1,13 +1,14 @@
 // A dialog whose controls run commands. It comes back after a question, and its results stay until the next command.
 
-import { Problem, call, tryLater } from "../connection.js";
+import { press } from "../buttons.js";
+import { Problem, tryLater } from "../connection.js";
 import { choose, openDialog } from "../dialogs.js";
 import { h, messageOf } from "../dom.js";
 import { keepResult } from "./banners.js";
 import { followTeams, loadTeams } from "./list.js";
 
 /** @import { Chat } from "../chat.js" */
-/** @import { Output } from "../types.js" */
+/** @import { Button, Output, Question } from "../types.js" */
 
 export class CommandDialog {
   #title;
@@ -53,20 +54,19 @@ export class CommandDialog {
 
   /**
    * Returns null if the command was cancelled or has failed.
-   * @type {(line: string, meanwhile?: string) => Promise<Output | null>}
+   * @type {(button: Button, meanwhile?: string) => Promise<Output | null>}
    */
-  async run(line, meanwhile) {
+  async run(button, meanwhile) {
     // A double click must not make two invitations.
     if (this.#isBusy) return null;
     this.#setBusy(true);
     if (meanwhile) this.tell([meanwhile]);
     try {
-      const output = await this.#submit(line);
+      const output = await press(button, null, (question) => this.#ask(question));
       await loadTeams().catch(tryLater);
       // A user who has closed the dialog may be typing in another room by now.
       if (output?.entered && this.isOpen) (this.close(), this.chat.open(output.entered));
-      // With a room or an invitation, the first notice only names the commands to type next.
-      this.tell(output?.notices.slice(output.entered || output.data.length ? 1 : 0) ?? []);
+      this.tell(output?.notices ?? []);
       return output;
     } catch (error) {
       this.tell([messageOf(error)], !(error instanceof Problem && error.code === "team-waiting"));
@@ -83,12 +83,10 @@ export class CommandDialog {
     this.content.setAttribute("aria-busy", String(isBusy));
   }
 
-  /** @type {(line: string, answer?: string) => Promise<Output | null>} */
-  async #submit(line, answer) {
-    const output = await call("submit", { input: { line }, answer });
-    if (!output.question) return output;
-    const chosen = await choose({ ...output.question, title: this.#title });
+  /** @type {(question: Question) => Promise<string | null>} */
+  async #ask(question) {
+    const answer = await choose({ ...question, title: this.#title });
     this.open();
-    return chosen === null ? null : this.#submit(line, chosen);
+    return answer;
   }
 }

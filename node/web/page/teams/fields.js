@@ -1,4 +1,4 @@
-// The forms and rows of the teams' dialogs. What a user types becomes one word of a command, and never an option.
+// The forms and rows of the teams' dialogs.
 
 import { hasSecret } from "../composer/drafts.js";
 import { attempt, h } from "../dom.js";
@@ -63,11 +63,11 @@ export function relayField(label, required) {
 
 /**
  * Offers the rooms whose history can come into a team.
- * @type {(rooms: Room[], team?: string) => {element: HTMLElement, option: () => string}}
+ * @type {(rooms: Room[], team?: string) => {element: HTMLElement, room: () => string | null}}
  */
 export function historyField(rooms, team = "") {
   const sources = rooms.filter(({ name, kind }) => kind !== "direct" && teamNameOf(name) !== team);
   const select = h("select", {}, ...options([["", "No room"]]), ...options(sources.map(({ name }) => [name, name])));
   const element = h("label", { hidden: sources.length === 0 }, "Include the earlier messages of", select);
-  return { element, option: () => select.value && `--from=${select.value}` };
+  return { element, room: () => select.value || null };
 }

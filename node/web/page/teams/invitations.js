@@ -33,7 +33,10 @@ function sendingForm(dialog, name) {
   /** @type {HTMLSelectElement} */
   const picked = h("select", { change: adjust });
   const send = async () => {
-    if (await dialog.run(`/team invite ${name} ${picked.value || typed.value}`)) (element.reset(), adjust());
+    const output = await dialog.run({ do: "invite_to_team", team: name, name: picked.value || typed.value.trim() });
+    if (!output) return;
+    element.reset();
+    adjust();
   };
   const element = form("Send the invitation", send, h("label", {}, "Or send one to", picked), other);
   /** @type {Promise<Map<string, string>> | undefined} */
@@ -56,8 +59,10 @@ function sendingForm(dialog, name) {
 export function invitationsTab(dialog, name) {
   const [made, open, whoCan, sending] = [h("div", { hidden: true }), h("div"), h("p"), sendingForm(dialog, name)];
   const create = async () => {
-    const invitation = (await dialog.run(`/team invite ${name}`))?.data[0];
-    if (invitation) (made.replaceChildren(copyable(invitation)), (made.hidden = false));
+    const output = await dialog.run({ do: "invite_to_team", team: name, name: null });
+    if (!output?.invitation) return;
+    made.replaceChildren(copyable(output.invitation));
+    made.hidden = false;
   };
   /** @type {(invitation: TeamInvitation) => HTMLElement} */
   const entry = ({ id, by, to, expires_ms }) => {
@@ -70,7 +75,7 @@ export function invitationsTab(dialog, name) {
     const about = [h("bdi", {}, to === null ? "For one person" : `For ${to}`), h("small", {}, ...facts)];
     return row(
       about,
-      button("Cancel", () => dialog.run(`/team cancel ${name} ${id}`)),
+      button("Cancel", () => dialog.run({ do: "cancel_invitation", team: name, invitation: id })),
     );
   };
   const controls = h(

@@ -5,7 +5,7 @@ import { row } from "./fields.js";
 import { isAdmin } from "./list.js";
 
 /** @import { Tab } from "./dialog.js" */
-/** @import { Team, TeamMember } from "../types.js" */
+/** @import { Button, Team, TeamMember } from "../types.js" */
 
 const dateTime = timeFormat({ dateStyle: "medium", timeStyle: "short" });
 
@@ -28,15 +28,16 @@ export function membersTab(dialog, name) {
         ),
     ];
     if (isOwn) return row(about);
-    /** @type {(label: string, line: string) => HTMLElement} */
-    const action = (label, line) => button(label, () => dialog.run(line), { "aria-label": `${label}: ${nick}` });
+    /** @type {(label: string, pressed: Button) => HTMLElement} */
+    const action = (label, pressed) => button(label, () => dialog.run(pressed), { "aria-label": `${label}: ${nick}` });
     return row(
       about,
-      action("Message", `/msg ${author}`),
-      owns && role === "member" && action("Make admin", `/team admin ${name} ${author}`),
-      owns && role === "admin" && action("Remove as admin", `/team admin ${name} ${author} --off`),
-      owns && action("Make owner", `/team owner ${name} ${author}`),
-      (owns || (isAdmin(team) && role === "member")) && action("Remove", `/team remove ${name} ${author}`),
+      action("Message", { do: "message", author }),
+      owns && role === "member" && action("Make admin", { do: "make_admin", team: name, author, admin: true }),
+      owns && role === "admin" && action("Remove as admin", { do: "make_admin", team: name, author, admin: false }),
+      owns && action("Make owner", { do: "make_owner", team: name, author }),
+      (owns || (isAdmin(team) && role === "member")) &&
+        action("Remove", { do: "remove_from_team", team: name, author }),
     );
   };
   const element = h("ul");

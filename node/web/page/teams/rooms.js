@@ -6,7 +6,7 @@ import { form, historyField, nameField, options, row } from "./fields.js";
 import { isAdmin } from "./list.js";
 
 /** @import { Tab } from "./dialog.js" */
-/** @import { Team } from "../types.js" */
+/** @import { Button, Team } from "../types.js" */
 
 /** @type {Tab} */
 export function roomsTab(dialog, name) {
@@ -15,20 +15,19 @@ export function roomsTab(dialog, name) {
   const entry = (room, team) => {
     const isArchived = team.archived.includes(room);
     const facts = [isArchived && "archived", !isOpen(room) && "closed"].filter(Boolean).join(" · ");
-    /** @type {(label: string, line: string) => HTMLElement} */
-    const action = (label, line) => button(label, () => dialog.run(line), { "aria-label": `${label} ${room}` });
+    /** @type {(label: string, pressed: Button) => HTMLElement} */
+    const action = (label, pressed) => button(label, () => dialog.run(pressed), { "aria-label": `${label} ${room}` });
     return row(
       [h("bdi", {}, room), h("small", {}, facts)],
-      action("Open", `/join ${room}`),
-      isAdmin(team) &&
-        (isArchived ? action("Unarchive", `/team archive ${room} --off`) : action("Archive", `/team archive ${room}`)),
+      action("Open", { do: "join", room }),
+      isAdmin(team) && action(isArchived ? "Unarchive" : "Archive", { do: "archive", room, archived: !isArchived }),
     );
   };
   const [room, history] = [nameField("The room’s name", `${name}/`), historyField(dialog.chat.rooms, name)];
   const [list, keep] = [h("ul"), h("select", {}, ...options(Object.entries(LIFETIMES)))];
   const creation = form(
     "Create the room",
-    () => dialog.run(`/team room ${room.name()} ${history.option()} ${keep.value && `--keep=${keep.value}`}`),
+    () => dialog.run({ do: "create_team_room", name: room.name(), from: history.room(), keep: keep.value || null }),
     h("h3", {}, "A new room for all members"),
     room.element,
     h("label", {}, "Disappearing messages (cannot be changed later)", keep),

@@ -13,7 +13,7 @@ export function settingsTab(dialog, name) {
   const field = relayField("Relay address", true);
   const scope = h("small", {}, "This applies to your computer only. An admin sets the relay for everybody.");
   const set = async () => {
-    if (await dialog.run(`/team via ${name} ${field.address()}`)) setting.reset();
+    if (await dialog.run({ do: "set_team_relay", team: name, relay: field.address() })) setting.reset();
   };
   const setting = form("Use this relay", set, field.element, scope);
   const show = (/** @type {Team} */ team) => {
@@ -27,12 +27,14 @@ export function settingsTab(dialog, name) {
           ? `The team uses the relay ${relay}.`
           : "The team has no relay. To chat over the internet it needs one: a computer that all members can reach, and that passes on their encrypted messages.",
       ),
-      ...(relay && isAdmin(team) ? [button("Turn off", () => dialog.run(`/team via ${name} off`))] : []),
+      ...(relay && isAdmin(team)
+        ? [button("Turn off", () => dialog.run({ do: "set_team_relay", team: name, relay: null }))]
+        : []),
     ]);
     update(leaving, [role, joining, members.length], () => [
       role === "owner" && members.length > 1
         ? h("p", {}, "You own this team. To leave it, first choose “Make owner” for somebody under “Members”.")
-        : button(joining ? "Give up joining" : "Leave the team", () => dialog.run(`/team leave ${name}`)),
+        : button(joining ? "Give up joining" : "Leave the team", () => dialog.run({ do: "leave_team", team: name })),
     ]);
   };
   return { element: h("div", { class: "stack" }, state, setting, h("h3", {}, "Leaving"), leaving), show };

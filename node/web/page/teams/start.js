@@ -19,7 +19,7 @@ function joiningDialog(chat, title) {
   const dialog = new CommandDialog(chat, title, () => {
     const room = teams.find((team) => team.role && !before.includes(team.name))?.rooms[0];
     // While the user's own command runs, this does nothing.
-    if (room) void dialog.run(`/join ${room}`);
+    if (room) void dialog.run({ do: "join", room });
   });
   return dialog;
 }
@@ -31,22 +31,22 @@ function joiningDialog(chat, title) {
 export async function joinTeam(chat, invitation) {
   const dialog = joiningDialog(chat, "Join a team");
   dialog.open();
-  await dialog.run(`/accept ${invitation}`, JOINING);
+  await dialog.run({ do: "accept", invitation }, JOINING);
 }
 
 /** @param {Chat} chat */
 export function showStart(chat) {
   const dialog = joiningDialog(chat, "Join or create a team");
   const invitation = textInput({ required: true });
-  // `/accept` would take any other text for a person's name.
+  // The program would take any other text for a person's name.
   const join = () =>
     hasSecret(invitation.value)
-      ? dialog.run(`/accept ${invitation.value}`, JOINING)
+      ? dialog.run({ do: "accept", invitation: invitation.value.trim() }, JOINING)
       : dialog.tell(["This is not an invitation. Ask an admin of the team for one, and paste all of it."], true);
   const [team, history] = [nameField("The team’s name"), historyField(chat.rooms)];
   const relay = relayField("Relay address (optional, to chat over the internet)", false);
   const create = () =>
-    dialog.run(`/team create ${team.name()} ${history.option()} ${relay.address() && `--via=${relay.address()}`}`);
+    dialog.run({ do: "create_team", name: team.name(), from: history.room(), relay: relay.address() || null });
   dialog.content.append(
     h(
       "p",

@@ -21,7 +21,8 @@ pub(crate) struct Devices {
 #[derive(Serialize)]
 struct DeviceRow {
     text: String,
-    /// Of a clone: the warning, and the line that accepts it.
+    id: Option<String>,
+    /// Of a clone: the warning, and for a page of release 0.6 the line that accepts it.
     clone: Option<(String, String)>,
 }
 
@@ -40,7 +41,8 @@ operations! {
             let warning = escaped(&format!("{}; {}.", device.clone_warning(), device.clone_remedy()));
             let clone = device.id.filter(|_| device.kind == DeviceKind::Clone);
             let clone = clone.map(|id| (warning, format!("/devices accept {id}")));
-            DeviceRow { text: escaped(&row(device, &Clock::local())), clone }
+            let id = device.id.map(|id| id.to_string());
+            DeviceRow { text: escaped(&row(device, &Clock::local())), id, clone }
         };
         let (rows, state) = (self.web.node.devices().await?.iter().map(shown).collect(), self.web.node.link_state().await?);
         let asking = if let Some(LinkState::Asking { name, host }) = &state { Some(escaped(&asking(name, host))) } else { None };

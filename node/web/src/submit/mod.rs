@@ -1,20 +1,22 @@
-//! What the user enters on the page. It is parsed, checked and carried out as in the other front ends.
+//! What the user enters or presses on the page. It is checked and carried out as in the other front ends.
 
-use distchat_client::clock::Clock;
+mod buttons;
+mod output;
+
 use distchat_client::command::Command;
-use distchat_client::execute::target;
-use distchat_client::execute::{self, Context};
+use distchat_client::execute::{self, Context, target};
 use distchat_client::policy::Policy;
-use distchat_client::private::{Action, secret};
-use distchat_client::question::{self, Answer};
-use distchat_client::report::{OutputLine, Report};
+use distchat_client::private::secret;
+use distchat_client::question::{self, Answer, Question};
+use distchat_client::report::Report;
 use distchat_client::rpc::{Problem, operations};
-use distchat_client::slash;
-use distchat_client::text::TextView;
-use distchat_client::{emoji, nearby};
+use distchat_client::{emoji, nearby, slash};
 use distchat_node::{AuthorId, Page, Post, PostToken, RoomName};
 use serde::{Deserialize, Serialize};
 
+pub(super) use self::buttons::Button;
+use self::output::Form;
+pub(super) use self::output::Output;
 use super::Web;
 use super::access::forbidden;
 use super::calls::Caller;
@@ -27,32 +29,6 @@ pub(super) enum Input {
     Line(String),
     /// A post about a line that the user has pointed at.
     Post(Post),
-}
-
-/// What came of an input.
-#[derive(Default, Serialize)]
-pub(super) struct Output {
-    /// Nothing was done yet. The page repeats the call with the label of the user's answer.
-    question: Option<Question>,
-    /// Whether something else was done first, and the user gets the input back.
-    gives_back: bool,
-    /// The line that was posted.
-    pub(super) posted: Option<HexKey>,
-    entered: Option<RoomName>,
-    /// Whether the room of the input was left.
-    left: bool,
-    /// Output that takes a dialog.
-    data: Vec<String>,
-    /// Lines that the user can go to.
-    hits: Vec<Hit>,
-    notices: Vec<String>,
-}
-
-#[derive(Serialize)]
-pub(super) struct Question {
-    title: &'static str,
-    text: Vec<String>,
-    answers: Vec<String>,
 }
 
 operations! {
@@ -77,19 +53,19 @@ operations! {
             }
             Input::Post(post) => (slash::line(&post), Ok(Command::Post(slash::with_emoji(post)))),
         };
-        if self.user.guest().is_some() {
-            // Before any question, which may name the host's private rooms.
-            check_for_guest(read.as_ref().map_err(Problem::clone)?)?;
-        }
+        self.check_rights(&read)?;
         if let (Some(room), None) = (&room, self.user.guest()) {
             check_partner(&self.web, room, partner).await?;
         }
-        let (mut command, mut gives_back) = (read, false);
-        if let Some(mut asked) = question::about_line(&self.web.node, &line, command.as_ref().ok(), room.as_ref()).await {
-            asked.answers.retain(|answer| self.user.guest().is_none() || Ok(&answer.command) == command.as_ref());
-            let Some(chosen) = chosen(&asked, answer.as_deref()) else { return Ok(asking(&asked)) };
-            (command, gives_back) = (Ok(chosen.command), chosen.keeps_line);
-        }
+        let mut gives_back = false;
+        let command = match self.question_about(&line, &read, room.as_ref()).await {
+            None => read,
+            Some(question) => {
+                let Some(chosen) = chosen(&question, answer.as_deref()) else { return Ok(Output::asking(&question)) };
+                gives_back = chosen.keeps_line;
+                Ok(chosen.command)
+            }
+        };
         // A target that is chosen again may be another line.
         let is_exact = matches!(&command, Ok(Command::Post(post)) if target::open_target(&mut post.clone()).is_none());
         if again && !(is_exact && token.is_some() && self.web.node.capabilities().tokens) {
@@ -97,11 +73,51 @@ operations! {
             return Err(Problem::new("unconfirmed", why));
         }
         let context = Context { token, ..self.context(room) };
-        Ok(Output { gives_back, ..self.run(context, command?, answer.as_deref()).await? })
+        let output = self.run(context, command?, answer.as_deref()).await?;
+        Ok(Output { gives_back, ..output.for_typist() })
+    }
+
+    #[operation("press", Once, page = Guests)]
+    fn press(&self, room: Option<RoomName>, button: Button, answer: Option<String>) -> Output {
+        let typed = button.typed_text().to_owned();
+        let read = button.command();
+        self.check_rights(&read)?;
+        let command = match self.question_about(&typed, &read, room.as_ref()).await {
+            None => read?,
+            Some(question) => match chosen(&question, answer.as_deref()) {
+                Some(chosen) => chosen.command,
+                None => return Ok(Output::asking(&question)),
+            },
+        };
+        self.run(self.context(room), command, answer.as_deref()).await
     }
 }
 
 impl Caller {
+    /// Call it before any question, which may name the host's private rooms.
+    fn check_rights(&self, read: &Result<Command, Problem>) -> Result<(), Problem> {
+        match (self.user.guest(), read) {
+            (None, _) => Ok(()),
+            (Some(_), Ok(command)) => check_for_guest(command),
+            (Some(_), Err(problem)) => Err(problem.clone()),
+        }
+    }
+
+    /// Returns the question about a typed text, if it needs one. A guest can only go ahead, or cancel.
+    async fn question_about(
+        &self,
+        typed: &str,
+        read: &Result<Command, Problem>,
+        room: Option<&RoomName>,
+    ) -> Option<Question> {
+        let command = read.as_ref().ok();
+        let mut question = question::about_line(&self.web.node, typed, command, room).await?;
+        if self.user.guest().is_some() {
+            question.answers.retain(|answer| Some(&answer.command) == command);
+        }
+        Some(question)
+    }
+
     async fn as_meant(&self, line: &str, room: Option<&RoomName>) -> String {
         let node = &self.web.node;
         let mut known = Vec::new();
@@ -118,7 +134,7 @@ impl Caller {
         Context { guest: self.user.guest_id(), ..Context::new(self.web.node.clone(), current, Policy::PAGE) }
     }
 
-    /// Carries out a command, and returns its output as text.
+    /// Carries out a command, or the answer with this label to its question.
     pub(super) async fn run(
         &self,
         context: Context,
@@ -141,18 +157,17 @@ impl Caller {
                 _ => {}
             }
         }
-        // The page's lists show what these have changed.
-        let is_silent = matches!(command, Command::Private(Action::Accept(_) | Action::Block(_) | Action::Unblock(_)));
-        let outcome = Box::pin(execute::execute(context.clone(), command)).await;
+        let form = Form::of(&command);
+        let outcome = execute::execute(context.clone(), command).await;
         let left = outcome.closed.is_some() && outcome.closed == context.current;
-        let mut output =
-            Output { posted: outcome.posted.map(HexKey), entered: outcome.entered, left, ..Output::default() };
-        let mut view = TextView::new(Clock::local());
+        let posted = outcome.posted.map(HexKey);
+        let mut output = Output { posted, entered: outcome.entered, left, form, ..Output::default() };
+        let mut texts = Vec::new();
         for report in outcome.reports {
             match report {
                 Report::Error { code, message } => return Err(Problem { code, message }),
-                Report::Question(asked) => {
-                    let Some(chosen) = chosen(&asked, answer) else { return Ok(asking(&asked)) };
+                Report::Question(question) => {
+                    let Some(chosen) = chosen(&question, answer) else { return Ok(Output::asking(&question)) };
                     return Box::pin(self.run(context, chosen.command, None)).await;
                 }
                 Report::Switched(_) => {}
@@ -160,13 +175,10 @@ impl Caller {
                 Report::Lines { room, lines, .. } if context.policy.asks_in_doubt() && !lines.is_empty() => {
                     output.hits = lines.iter().filter(|line| !line.future).map(|line| Hit::new(&room, line)).collect();
                 }
-                report => view.render(&report).into_iter().for_each(|line| match line {
-                    OutputLine::Data(_) if is_silent || output.entered.is_some() => {}
-                    OutputLine::Data(text) => output.data.push(text),
-                    OutputLine::Notice(text) => output.notices.push(text.trim_start_matches("* ").to_owned()),
-                }),
+                report => texts.push(report),
             }
         }
+        output.render(&texts);
         Ok(output)
     }
 }
@@ -210,14 +222,6 @@ pub(super) fn check_for_guest(command: &Command) -> Result<(), Problem> {
 }
 
 /// Returns the answer with this label.
-fn chosen(question: &question::Question, label: Option<&str>) -> Option<Answer> {
+fn chosen(question: &Question, label: Option<&str>) -> Option<Answer> {
     question.answers.iter().find(|answer| Some(&*escaped(&answer.label)) == label).cloned()
-}
-
-fn asking(question::Question { title, text, answers, .. }: &question::Question) -> Output {
-    let answers = answers.iter().map(|answer| escaped(&answer.label)).collect();
-    Output {
-        question: Some(Question { title, text: text.lines().map(escaped).collect(), answers }),
-        ..Output::default()
-    }
 }

@@ -1,4 +1,4 @@
-//! What the page shows of teams. Its buttons submit the lines that a user would type.
+//! What the page shows of teams.
 
 use distchat_client::rpc::{Problem, operations};
 use distchat_client::team::report::{name, role, standing};

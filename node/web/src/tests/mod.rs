@@ -52,6 +52,7 @@ fn guests_have_only_these_operations_and_each_names_a_room() {
             "refresh",
             "fetch",
             "submit",
+            "press",
             "about",
             "search-room",
             "search-room-page",

@@ -1,0 +1,186 @@
+//! The commands that the page's buttons can give. People are named by their keys, since names can change.
+
+use distchat_client::command::Command;
+use distchat_client::private::invitees::Invitees;
+use distchat_client::private::moving::Moving;
+use distchat_client::private::via::{self, Via};
+use distchat_client::private::{self, secret};
+use distchat_client::question::room_name;
+use distchat_client::rpc::Problem;
+use distchat_client::{devices, emoji, homes, team, units};
+use distchat_node::{AuthorId, Lifetime, Post, RoomName, Secret};
+use serde::{Deserialize, Serialize};
+
+/// What a button does. A field called `name` holds what the user has typed into a form.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(tag = "do", rename_all = "snake_case")]
+pub(crate) enum Button {
+    Join { room: RoomName },
+    JoinByName { name: String },
+    Leave,
+    SetTopic { text: String },
+    Rename { name: String },
+    ShowTyping { on: bool },
+
+    Message { author: AuthorId },
+    Verify { author: AuthorId },
+    Mute { author: AuthorId, muted: bool },
+    Block { author: AuthorId, blocked: bool },
+    Rebind { contact: String, author: AuthorId },
+
+    CreatePrivate { name: String, keep: Option<String>, relay: Option<Secret<String>> },
+    ShowInvitation,
+    Invite { authors: Vec<AuthorId> },
+    InviteByName { name: String },
+    /// Takes a pasted invitation or the id of one that was sent. Without either, it accepts the room's request.
+    Accept { invitation: Option<Secret<String>> },
+    Decline { invitation: Secret<String> },
+    Remove { author: AuthorId },
+    Move { name: String },
+    Dismiss,
+    AnswerRelay { room: RoomName, proposal: String, yes: bool },
+
+    TrustNetwork,
+    NewRoomHere,
+    GuardRooms { on: bool },
+    AnswerLink { allow: bool },
+    AcceptCopy { device: String },
+
+    CreateTeam { name: String, from: Option<RoomName>, relay: Option<Secret<String>> },
+    CreateTeamRoom { name: String, from: Option<RoomName>, keep: Option<String> },
+    Archive { room: RoomName, archived: bool },
+    /// Without `name`, it makes an invitation to pass on.
+    InviteToTeam { team: String, name: Option<String> },
+    CancelInvitation { team: String, invitation: Secret<String> },
+    MakeAdmin { team: String, author: AuthorId, admin: bool },
+    MakeOwner { team: String, author: AuthorId },
+    RemoveFromTeam { team: String, author: AuthorId },
+    LeaveTeam { team: String },
+    SetTeamRelay { team: String, relay: Option<Secret<String>> },
+}
+
+impl Button {
+    /// Returns the text that the user has typed, which may be an invitation by mistake.
+    pub(super) fn typed_text(&self) -> &str {
+        match self {
+            Self::SetTopic { text } => text,
+            Self::JoinByName { name }
+            | Self::Rename { name }
+            | Self::CreatePrivate { name, .. }
+            | Self::InviteByName { name }
+            | Self::Move { name } => name,
+            _ => "",
+        }
+    }
+
+    pub(super) fn command(self) -> Result<Command, Problem> {
+        use private::Action as Private;
+        use team::Action as Team;
+
+        Ok(match self {
+            Self::Join { room } => Command::Join(room),
+            Self::JoinByName { name } => Command::Join(typed_room(&name)?),
+            Self::Leave => Command::Leave(None),
+            Self::SetTopic { text } => Command::Post(Post::Topic { text: emoji::expand(&text) }),
+            Self::Rename { name } => Command::Nick(emoji::expand(&name)),
+            Self::ShowTyping { on } => Command::Typing(Some(on)),
+
+            Self::Message { author } => Command::Join(RoomName::direct(&author.to_string()).map_err(usage)?),
+            Self::Verify { author } => Private::Verify(author.to_string(), None).into(),
+            Self::Mute { author, muted: true } => Command::Mute(Some(author.to_string())),
+            Self::Mute { author, muted: false } => Command::Unmute(author.to_string()),
+            Self::Block { author, blocked: true } => Private::Block(author.to_string()).into(),
+            Self::Block { author, blocked: false } => Private::Unblock(author.to_string()).into(),
+            Self::Rebind { contact, author } => Private::Rebind { name: contact, key: author.to_string() }.into(),
+
+            Self::CreatePrivate { name, keep, relay } => {
+                let relay = relay.map(|relay| via::address(relay.expose())).transpose().map_err(usage)?;
+                Private::Create(typed_room(&name)?, lifetime(keep)?, relay).into()
+            }
+            Self::ShowInvitation => Private::Invite(None).into(),
+            Self::Invite { authors } => {
+                let keys = authors.iter().map(AuthorId::to_string).collect();
+                Private::Invite(Some(Invitees::Listed(keys))).into()
+            }
+            Self::InviteByName { name } => Private::Invite(Some(Invitees::Typed(name))).into(),
+            Self::Accept { invitation } => Private::Accept(invitation).into(),
+            Self::Decline { invitation } => Private::Decline(Some(invitation)).into(),
+            Self::Remove { author } => Private::Remove { who: vec![author.to_string()], confirmed: false }.into(),
+            Self::Move { name } => {
+                let label = typed_room(&name)?;
+                Private::Move(Moving { label, with: None, without: Vec::new(), confirmed: false }).into()
+            }
+            Self::Dismiss => Private::Dismiss.into(),
+            Self::AnswerRelay { room, proposal, yes } => {
+                Private::Via(Some(room), Via::Answer { yes, id: Some(proposal) }).into()
+            }
+
+            Self::TrustNetwork => Command::Home(homes::Action::Add { confirmed: false }),
+            Self::NewRoomHere => Command::NewRoomHere,
+            Self::GuardRooms { on } => Command::Home(homes::Action::Guard(on)),
+            Self::AnswerLink { allow } => Command::Device(devices::Action::Answer(allow)),
+            Self::AcceptCopy { device } => Command::Device(devices::Action::Accept(device)),
+
+            Self::CreateTeam { name, from, relay } => Team::Create { team: name, via: relay, from, yes: false }.into(),
+            Self::CreateTeamRoom { name, from, keep } => {
+                Team::Room { target: typed_room(&name)?, keep: lifetime(keep)?, from, yes: false }.into()
+            }
+            Self::Archive { room, archived } => Team::Archive { target: room, off: !archived }.into(),
+            Self::InviteToTeam { team, name } => Team::Invite { team, who: name.into_iter().collect() }.into(),
+            Self::CancelInvitation { team, invitation } => Team::Cancel { team, which: invitation }.into(),
+            Self::MakeAdmin { team, author, admin } => {
+                Team::Admin { team, who: author.to_string(), off: !admin, yes: false }.into()
+            }
+            Self::MakeOwner { team, author } => Team::Owner { team, who: author.to_string(), yes: false }.into(),
+            Self::RemoveFromTeam { team, author } => {
+                Team::Remove { team, who: vec![author.to_string()], yes: false }.into()
+            }
+            Self::LeaveTeam { team } => Team::Leave { team, yes: false }.into(),
+            Self::SetTeamRelay { team, relay } => {
+                let address = relay.unwrap_or_else(|| "off".to_owned().into());
+                Team::Via { team, address: Some(address) }.into()
+            }
+        })
+    }
+
+    /// Returns the button for an answer to an alert.
+    pub(crate) fn for_answer(answer: Command) -> Option<Self> {
+        Some(match answer {
+            Command::NewRoomHere => Self::NewRoomHere,
+            Command::Home(homes::Action::Add { confirmed: false }) => Self::TrustNetwork,
+            Command::Home(homes::Action::Guard(on)) => Self::GuardRooms { on },
+            Command::Device(devices::Action::Answer(allow)) => Self::AnswerLink { allow },
+            Command::Device(devices::Action::Accept(device)) => Self::AcceptCopy { device },
+            Command::Private(private::Action::Accept(invitation)) => Self::Accept { invitation },
+            Command::Private(private::Action::Dismiss) => Self::Dismiss,
+            Command::Private(private::Action::Via(Some(room), Via::Answer { yes, id: Some(proposal) })) => {
+                Self::AnswerRelay { room, proposal, yes }
+            }
+            Command::Private(private::Action::Rebind { name, key }) => {
+                Self::Rebind { contact: name, author: AuthorId::from_hex(&key)? }
+            }
+            Command::Private(private::Action::Remove { who, .. }) => {
+                Self::Remove { author: AuthorId::from_hex(who.first()?)? }
+            }
+            Command::Team(action) => {
+                let team::Action::Remove { team, who, .. } = *action else { return None };
+                Self::RemoveFromTeam { team, author: AuthorId::from_hex(who.first()?)? }
+            }
+            _ => return None,
+        })
+    }
+}
+
+/// Reads a room's name as other chats write it, such as "Design Team".
+fn typed_room(text: &str) -> Result<RoomName, Problem> {
+    let meant = room_name::suggest(text);
+    RoomName::parse_local(meant.as_deref().unwrap_or(text)).map_err(usage)
+}
+
+fn lifetime(text: Option<String>) -> Result<Option<Lifetime>, Problem> {
+    text.map(|text| units::lifetime(&text)).transpose().map_err(usage)
+}
+
+fn usage(why: impl ToString) -> Problem {
+    Problem::new("usage", secret::hide(&why.to_string()))
+}

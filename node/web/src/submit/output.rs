@@ -1,0 +1,123 @@
+//! What the page gets back for a command.
+
+use distchat_client::clock::Clock;
+use distchat_client::command::{Agreed, Command};
+use distchat_client::private::Action;
+use distchat_client::private::report::Private;
+use distchat_client::question;
+use distchat_client::report::{OutputLine, Report};
+use distchat_client::team::{self, TeamReport};
+use distchat_client::text::TextView;
+use distchat_node::RoomName;
+use serde::Serialize;
+
+use crate::lines::{HexKey, Hit, escaped};
+
+/// What came of an input.
+#[derive(Default, Serialize)]
+pub(crate) struct Output {
+    /// Nothing was done yet. The page repeats the call with the label of the user's answer.
+    pub(super) question: Option<Question>,
+    /// Whether something else was done first, and the user gets the input back.
+    pub(super) gives_back: bool,
+    /// The line that was posted.
+    pub(crate) posted: Option<HexKey>,
+    pub(super) entered: Option<RoomName>,
+    /// Whether the room of the input was left.
+    pub(super) left: bool,
+    /// A new invitation to a team.
+    pub(super) invitation: Option<String>,
+    /// Rows of output, as a terminal gets them.
+    pub(super) data: Vec<String>,
+    /// Lines that the user can go to.
+    pub(super) hits: Vec<Hit>,
+    /// Names the commands to type next. A dialog has buttons for those.
+    pub(super) advice: Option<String>,
+    pub(super) notices: Vec<String>,
+    pub(super) form: Form,
+}
+
+/// How the page shows the rows and the notices.
+#[derive(Clone, Copy, Default, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Form {
+    /// Rows take a dialog. Notices without any are toasts.
+    #[default]
+    Dialog,
+    Toasts,
+    /// They stay until the user dismisses them.
+    Banners,
+    /// The page's lists show what has changed, so there are no rows.
+    NoticesOnly,
+}
+
+#[derive(Serialize)]
+pub(super) struct Question {
+    title: &'static str,
+    text: Vec<String>,
+    answers: Vec<String>,
+}
+
+impl Form {
+    pub(super) fn of(command: &Command) -> Self {
+        match command {
+            Command::Private(Action::Accept(_) | Action::Block(_) | Action::Unblock(_)) => Self::NoticesOnly,
+            Command::Private(Action::Verify(..)) => Self::Toasts,
+            Command::Team(action) | Command::Agreed(Agreed::Team(action))
+                if matches!(**action, team::Action::Remove { .. }) =>
+            {
+                Self::Banners
+            }
+            _ => Self::Dialog,
+        }
+    }
+}
+
+impl Output {
+    pub(super) fn asking(question: &question::Question) -> Self {
+        let text = question.text.lines().map(escaped).collect();
+        let answers = question.answers.iter().map(|answer| escaped(&answer.label)).collect();
+        Self { question: Some(Question { title: question.title, text, answers }), ..Self::default() }
+    }
+
+    /// Adds reports as text.
+    pub(super) fn render(&mut self, reports: &[Report]) {
+        let shows_rows = !matches!(self.form, Form::NoticesOnly) && self.entered.is_none();
+        let mut view = TextView::new(Clock::local());
+        for report in reports {
+            if let Some(invitation) = team_invitation(report) {
+                self.invitation = Some(invitation.to_owned());
+            }
+            for line in view.render(report) {
+                match line {
+                    OutputLine::Data(row) if shows_rows => self.data.push(row),
+                    OutputLine::Data(_) => {}
+                    OutputLine::Notice(text) => self.add_notice(text.trim_start_matches("* "), report),
+                }
+            }
+        }
+    }
+
+    fn add_notice(&mut self, text: &str, report: &Report) {
+        let is_advice = matches!(report, Report::Private(Private::Joined(_))) || team_invitation(report).is_some();
+        if is_advice && self.advice.is_none() {
+            self.advice = Some(text.to_owned());
+        } else {
+            self.notices.push(text.to_owned());
+        }
+    }
+
+    /// Makes the advice the first notice. Whoever types commands wants it, and earlier pages look for it there.
+    pub(crate) fn for_typist(mut self) -> Self {
+        if let Some(advice) = self.advice.take() {
+            self.notices.insert(0, advice);
+        }
+        self
+    }
+}
+
+fn team_invitation(report: &Report) -> Option<&str> {
+    let Report::Team(report) = report else { return None };
+    let TeamReport::Invitation { text, .. } = &**report else { return None };
+    Some(text.expose())
+}
