@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use distchat_crdt::{RoomName, Topic};
+use thiserror::Error;
 
 use super::{effects::Renamed, rooms::Rooms};
 use crate::model::{
@@ -12,7 +13,7 @@ use crate::model::{
         decision::{Field, Part, RoomKey, Value},
         ledger::{Agreed, Follower, Ledger, Values, Wanted},
     },
-    error::RoomError,
+    error::{NickError, RoomError},
     inbox::NotifyLevel,
     post::check_nick,
     state::{ProfileState, StateChange, StoredState},
@@ -23,15 +24,36 @@ const MAX_ENTRIES: usize = 65_536;
 /// The values of [`Field::Notify`].
 const LEVELS: [(NotifyLevel, Value); 2] = [(NotifyLevel::None, Value::Number(0)), (NotifyLevel::All, Value::Number(1))];
 
+/// Why the state does not take a change.
+#[derive(Debug, Error)]
+pub(crate) enum StateError {
+    #[error(transparent)]
+    Nick(#[from] NickError),
+    #[error("a private room's state is kept under its alias: use that")]
+    SecretName,
+    #[error("a profile remembers {MAX_ENTRIES} rooms or mutes: forget some first")]
+    Full,
+}
+
+impl From<StateError> for RoomError {
+    fn from(error: StateError) -> Self {
+        match error {
+            StateError::Nick(error) => Self::Nick(error),
+            StateError::SecretName | StateError::Full => Self::Store(error.to_string()),
+        }
+    }
+}
+
 /// Checks a change and applies it. Returns whether it made a difference.
-pub(crate) fn apply(stored: &mut StoredState, change: &StateChange, now_ms: u64) -> Result<bool, RoomError> {
+pub(crate) fn apply(stored: &mut StoredState, change: &StateChange, now_ms: u64) -> Result<bool, StateError> {
     let state = &mut stored.state;
     let entries = match change {
         StateChange::Nick(nick) => {
             let nick = check_nick(nick)?;
             stored.configured_nick.take_if(|configured| configured != nick);
             // The same name again still replaces the names of single rooms.
-            (state.nick, stored.named_ms) = (Some(nick.to_owned()), now_ms);
+            state.nick = Some(nick.to_owned());
+            stored.named_ms = now_ms;
             return Ok(true);
         }
         StateChange::Joined(_) => state.joined.len(),
@@ -40,23 +62,24 @@ pub(crate) fn apply(stored: &mut StoredState, change: &StateChange, now_ms: u64)
         _ if change.room().is_some_and(|room| state.rooms.contains_key(room)) => 0,
         _ => state.rooms.len(),
     };
-    let refusal = match change.room() {
-        Some(room) if room.is_secret() => "a private room's state is kept under its alias: use that".to_owned(),
-        _ if entries >= MAX_ENTRIES => format!("a profile remembers {MAX_ENTRIES} rooms or mutes: forget some first"),
-        _ => {
-            let mut has_changed = state.apply(change);
-            match change {
-                StateChange::Read { room, up_to } if state.read(room) == Some(*up_to) => {
-                    stored.read_ms.insert(room.clone(), now_ms);
-                    has_changed = true;
-                }
-                StateChange::Forgotten(room) => drop(stored.read_ms.remove(room)),
-                _ => {}
-            }
-            return Ok(has_changed);
+    if change.room().is_some_and(RoomName::is_secret) {
+        return Err(StateError::SecretName);
+    }
+    if entries >= MAX_ENTRIES {
+        return Err(StateError::Full);
+    }
+    let mut has_changed = state.apply(change);
+    match change {
+        StateChange::Read { room, up_to } if state.read(room) == Some(*up_to) => {
+            stored.read_ms.insert(room.clone(), now_ms);
+            has_changed = true;
         }
-    };
-    Err(RoomError::Store(refusal))
+        StateChange::Forgotten(room) => {
+            stored.read_ms.remove(room);
+        }
+        _ => {}
+    }
+    Ok(has_changed)
 }
 
 /// Returns how what is kept under aliases follows their rooms. A successor keeps the marks of its alias, and the earlier room must

@@ -391,6 +391,17 @@ impl Rooms {
         found
     }
 
+    /// Returns a room's last successor, or else the room itself.
+    pub(crate) fn last_of(&self, room: Topic) -> Option<&Entry> {
+        let own = self.get(room);
+        if own.is_some_and(|entry| entry.departure().is_none()) {
+            return own;
+        }
+        let follows_room = |entry: &&Entry| self.earlier(entry).iter().any(|earlier| earlier.full_name.topic == room);
+        let successor = self.iter().filter(|entry| entry.departure().is_none()).find(follows_room);
+        successor.or(own)
+    }
+
     /// Returns the full names of the rooms that show the lines of this one.
     pub(crate) fn later(&self, room: Topic) -> Vec<RoomName> {
         let shows = |later: &&Entry| self.earlier(later).iter().any(|it| it.full_name.topic == room);

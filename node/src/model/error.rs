@@ -76,13 +76,7 @@ pub enum RoomError {
     Store(String),
 }
 
-const TOKEN_REUSED: &str = "this token was used for another message, so nothing was posted: take a new one";
-
 impl RoomError {
-    pub(crate) fn token_reused() -> Self {
-        Self::Store(TOKEN_REUSED.to_owned())
-    }
-
     /// A short name for programs.
     pub fn code(&self) -> &'static str {
         match self {
@@ -98,9 +92,29 @@ impl RoomError {
             Self::NoReceipt => "no-receipt",
             Self::Closed => "closed",
             Self::Clock => "clock",
-            Self::Store(why) if why == TOKEN_REUSED => "token-reused",
+            // The released value keeps only the text of a typed error.
+            Self::Store(_) if *self == Self::from(PostError::TokenReused) => "token-reused",
             Self::Store(_) => "store",
         }
+    }
+}
+
+/// Why a post is refused, where [`RoomError`] has no variant for the reason.
+#[derive(Debug, Error)]
+pub(crate) enum PostError {
+    #[error("this token was used for another message, so nothing was posted: take a new one")]
+    TokenReused,
+    #[error("this token was used for other texts: take a new one")]
+    TokenReusedForTexts,
+    #[error("this message was written in {room}: it can only be deleted, and only there")]
+    TargetInEarlierRoom { room: RoomName },
+    #[error("this message has disappeared, or is not on this computer")]
+    TargetGone,
+}
+
+impl From<PostError> for RoomError {
+    fn from(error: PostError) -> Self {
+        Self::Store(error.to_string())
     }
 }
 

@@ -332,6 +332,10 @@ impl EventHub {
         }
     }
 
+    pub(crate) fn warn(&self, code: &'static str, message: String) {
+        self.emit(Event::Warning { code: code.into(), message });
+    }
+
     /// Closes the channels: readers get the events so far, and then learn that no more will follow.
     pub(crate) fn end(&self) {
         *self.channels.write().unwrap_or_else(PoisonError::into_inner) = None;

@@ -1,9 +1,19 @@
-//! Why a node does not start.
+//! Why a node does not start, and why a running one refuses or fails.
+
+use std::{io, path::PathBuf};
 
 use thiserror::Error;
 
 use super::profile::ProfileError;
-use crate::{model::error::NickError, net::NetError, store::StoreError};
+use crate::{
+    model::{
+        error::{NickError, RoomError},
+        file::FileError,
+        private::PrivateError,
+    },
+    net::NetError,
+    store::StoreError,
+};
 
 /// Why a node did not start. Nothing was changed, except that directories and a key may have been created, and the files of an
 /// earlier release migrated.
@@ -61,3 +71,81 @@ macro_rules! start_error_from {
     )*};
 }
 start_error_from!(ProfileError, StoreError, NetError, NickError);
+
+/// A file or a directory of the profile cannot be written.
+#[derive(Debug, Error)]
+#[error("{} cannot be written: {error}", path.display())]
+pub(super) struct Unwritable {
+    pub(super) path: PathBuf,
+    pub(super) error: io::Error,
+}
+
+/// Why a running node refuses or fails, where [`RoomError`] has no variant for the reason.
+#[derive(Debug, Error)]
+pub(super) enum NodeError {
+    /// The full name of a room cannot be given an alias.
+    #[error(transparent)]
+    NoAlias(PrivateError),
+    #[error(
+        "you have reached the limit of {max} rooms with disappearing messages, archived ones included: leave one first"
+    )]
+    TooManyForgetting { max: usize },
+    #[error("this message is not in the inbox")]
+    NotInInbox,
+    /// The copies of a room's shared files cannot be removed.
+    #[error(transparent)]
+    FilesRemain(FileError),
+    /// The account cannot note that a deletion is over.
+    #[error("{0}; the deletion is repeated at the next start, so do not use the room until then")]
+    DeletionUnsaved(Unwritable),
+    #[error(transparent)]
+    Unwritable(Unwritable),
+    #[error("{} cannot be used: {error}", path.display())]
+    Unusable { path: PathBuf, error: io::Error },
+    /// A decision for the user's other devices cannot be encoded.
+    #[error(transparent)]
+    Decision(ciborium::ser::Error<io::Error>),
+}
+
+impl From<NodeError> for RoomError {
+    fn from(error: NodeError) -> Self {
+        Self::Store(error.to_string())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{account::marks::StateError, model::error::PostError, node::account_file::AccountError};
+
+    fn check(typed: impl Into<RoomError>, code: &str, text: &str) {
+        let released: RoomError = typed.into();
+        assert_eq!((released.code(), released.to_string().as_str()), (code, text));
+    }
+
+    fn unwritable() -> Unwritable {
+        Unwritable { path: "account.cbor".into(), error: io::Error::other("no space") }
+    }
+
+    #[test]
+    fn typed_errors_keep_their_released_codes_and_texts() {
+        check(
+            PostError::TokenReused,
+            "token-reused",
+            "this token was used for another message, so nothing was posted: take a new one",
+        );
+        check(PostError::TokenReusedForTexts, "store", "this token was used for other texts: take a new one");
+        check(StateError::Nick(NickError), "bad-nick", &NickError.to_string());
+        check(StateError::Full, "store", "a profile remembers 65536 rooms or mutes: forget some first");
+        check(AccountError::Closed, "closed", "distchat has shut down");
+        check(AccountError::Refused(RoomError::Empty.into()), "empty", "the message is empty");
+        check(AccountError::Unwritable(unwritable()), "store", "account.cbor cannot be written: no space");
+        check(NodeError::NoAlias(PrivateError::NoInvitation), "store", "there is no such invitation");
+        check(
+            NodeError::DeletionUnsaved(unwritable()),
+            "store",
+            "account.cbor cannot be written: no space; the deletion is repeated at the next start, so do not use the \
+             room until then",
+        );
+    }
+}

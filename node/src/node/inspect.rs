@@ -30,7 +30,7 @@ use distchat_crdt::RoomName;
 use libp2p::{Multiaddr, PeerId};
 
 use super::{
-    account::file::peek,
+    account_file::peek,
     config::{Config, default_run_dir},
 };
 use crate::{

@@ -3,12 +3,16 @@
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    sync::Arc,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
-use distchat_crdt::RoomName;
+use distchat_crdt::{RoomName, Topic, sync::SyncState};
+use tokio::sync::mpsc;
 
-use crate::room::{OwnPosts, Slot};
+use crate::{
+    model::{error::RoomError, event::RoomInfo},
+    room::{OwnPosts, Room, Shared, Slot},
+};
 
 /// How many rooms a node may have open. The first gossip frame to each peer must hold the topics of all of them.
 pub(super) const MAX_ROOMS: usize = crate::net::MAX_TOPICS;
@@ -68,7 +72,79 @@ impl Registry {
         self.slots.values()
     }
 
+    pub(super) fn into_slots(self) -> impl Iterator<Item = Arc<Slot>> {
+        self.slots.into_values()
+    }
+
     pub(super) fn is_full(&self) -> bool {
         self.slots.len() >= MAX_ROOMS
+    }
+}
+
+/// Finds the rooms that are open, and makes handles to them. Clones share the registry.
+#[derive(Clone)]
+pub(super) struct OpenRooms {
+    registry: Arc<Mutex<Registry>>,
+    /// Each handle to a room gets these two.
+    shared: Arc<Shared>,
+    restarts: mpsc::Sender<Arc<Slot>>,
+}
+
+impl OpenRooms {
+    pub(super) fn new(shared: Arc<Shared>, restarts: mpsc::Sender<Arc<Slot>>) -> Self {
+        Self { registry: Arc::default(), shared, restarts }
+    }
+
+    /// Finds a room by its alias or its full name.
+    pub(super) fn get(&self, name: &RoomName) -> Option<Room> {
+        let alias = self.shared.account().rooms.alias(name);
+        let slot = self.registry().get(&alias)?.clone();
+        // The alias of a full name may just be passing to it.
+        let is_meant = alias == *name || slot.access.full_name.expose() == name;
+        is_meant.then(|| self.handle(slot))
+    }
+
+    /// Like [`Self::get`], for a room that must be open.
+    pub(super) fn require(&self, name: &RoomName) -> Result<Room, RoomError> {
+        self.get(name).ok_or_else(|| RoomError::Left(name.clone()))
+    }
+
+    pub(super) fn is_open(&self, name: &RoomName) -> bool {
+        self.get(name).is_some()
+    }
+
+    pub(super) fn is_in_sync(&self, name: &RoomName) -> bool {
+        self.get(name).is_some_and(|room| room.info().sync == SyncState::InSync)
+    }
+
+    /// The slots of all rooms and periods, in a copy, so that the registry need not stay locked.
+    pub(super) fn slots(&self) -> Vec<Arc<Slot>> {
+        self.registry().iter().cloned().collect()
+    }
+
+    /// Describes the rooms, without their periods.
+    pub(super) fn infos(&self) -> Vec<RoomInfo> {
+        let registry = self.registry();
+        let rooms = registry.iter().filter(|slot| slot.access.period.is_none());
+        rooms.map(|slot| slot.info()).collect()
+    }
+
+    /// Returns the rooms that show the lines of this one, as an earlier room.
+    pub(super) fn successors(&self, room: Topic) -> Vec<Arc<Slot>> {
+        let shows_room = |slot: &&Arc<Slot>| {
+            let follows_room = slot.access.lineage.earlier.iter().any(|earlier| earlier.full_name.topic == room);
+            slot.access.period.is_none() && follows_room
+        };
+        self.registry().iter().filter(shows_room).cloned().collect()
+    }
+
+    pub(super) fn handle(&self, slot: Arc<Slot>) -> Room {
+        Room::new(slot, self.shared.clone(), self.restarts.clone())
+    }
+
+    /// Locks the registry, which is changed only [in turn](super::opening::Turns). The lock is held only briefly, and never
+    /// while something can panic. So the data is consistent even if the lock is poisoned.
+    pub(super) fn registry(&self) -> MutexGuard<'_, Registry> {
+        self.registry.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -5,9 +5,10 @@ use std::{cmp::Reverse, collections::BTreeMap};
 use distchat_crdt::{AuthorId, RoomId, RoomName, Topic};
 use libp2p::PeerId;
 
-use super::{Node, account::intents, verification::Verification};
+use super::{Node, verification::Verification};
 use crate::model::{error::RoomError, verify::VerifyError};
 
+pub(super) mod stored;
 #[cfg(test)]
 mod tests;
 pub(super) mod usage;
@@ -50,15 +51,7 @@ impl Node {
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn stored_rooms(&self) -> Result<Vec<StoredRoom>, RoomError> {
-        let rooms = self.0.shared.store.rooms().await?;
-        let stored = |(name, messages)| StoredRoom { name: self.0.account.read().rooms.shown(&name), messages };
-        let mut rooms: Vec<StoredRoom> = rooms.into_iter().map(stored).collect();
-        for period in self.0.stored_periods(|_| true).await {
-            let messages: u64 = period.store.rooms().await?.iter().map(|(_, messages)| messages).sum();
-            rooms.iter_mut().filter(|room| room.name == period.room).for_each(|room| room.messages += messages);
-        }
-        rooms.sort_by(|a, b| a.name.cmp(&b.name));
-        Ok(rooms)
+        self.inner.stored.list().await
     }
 
     /// Counts the lines of each author in a stored room, or in all of them.
@@ -66,11 +59,11 @@ impl Node {
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn line_counts(&self, room: Option<&RoomName>) -> Result<Vec<LineCount>, RoomError> {
-        let known = &self.0.account.read().rooms;
-        let counts = self.0.shared.store.line_counts(room.map(|room| known.full_name(room))).await?;
+        let known = &self.inner.account.read().rooms;
+        let counts = self.inner.shared.store.line_counts(room.map(|room| known.full_name(room))).await?;
         let count = |(room, author, lines)| LineCount { room: known.shown(&room), author, lines };
         let mut counts: Vec<LineCount> = counts.into_iter().map(count).collect();
-        for period in self.0.stored_periods(|alias| room.is_none_or(|room| room == alias)).await {
+        for period in self.inner.stored.periods(|alias| room.is_none_or(|room| room == alias)).await {
             for (_, author, lines) in period.store.line_counts(None).await? {
                 match counts.iter_mut().find(|count| (&count.room, count.author) == (&period.room, author)) {
                     Some(count) => count.lines += lines,
@@ -90,8 +83,10 @@ impl Node {
     /// If the history cannot be written or the node has shut down. A part of the room may be gone then: call it again. After a
     /// kill, the next start finishes it.
     pub async fn forget_room(&self, name: &RoomName) -> Result<bool, RoomError> {
-        let (before, erased) = (self.0.account.read(), intents::erase(self, name, None).await?);
-        super::teams::forget_rosters(self, &before).await.map(|()| erased > 0)
+        let before = self.inner.account.read();
+        let erased = self.inner.driver.eraser.erase(name, None).await?;
+        self.inner.team_driver.forget_rosters(&before).await?;
+        Ok(erased > 0)
     }
 
     /// Returns the rooms that connected peers subscribe to, at most `at_most`.
@@ -104,18 +99,18 @@ impl Node {
     /// If the history cannot be read or the node has shut down.
     pub async fn seen_rooms(&self, at_most: usize) -> Result<Vec<SeenRoom>, RoomError> {
         let mut names: Vec<RoomName> = self.rooms().into_iter().map(|room| room.name).collect();
-        names.extend(self.0.shared.store.rooms().await?.into_iter().map(|(name, _)| name));
-        let known = &self.0.account.read().rooms;
+        names.extend(self.inner.shared.store.rooms().await?.into_iter().map(|(name, _)| name));
+        let known = &self.inner.account.read().rooms;
         let by_topic = |name: RoomName| (RoomId::of(&known.full_name(&name)).topic(), known.shown(&name));
         let names: BTreeMap<Topic, RoomName> = names.into_iter().map(by_topic).collect();
-        let mut seen = self.0.shared.network.subscribers().await.map_err(|_| RoomError::Closed)?;
+        let mut seen = self.inner.shared.network.subscribers().await.map_err(|_| RoomError::Closed)?;
         // Those who were removed from a team still subscribe to its rooms.
         for (topic, peers) in &mut seen {
             let team = known.get(*topic).and_then(|room| room.team);
-            peers.retain(|peer| team.is_none_or(|team| self.0.account.clearances.is_inside(team, *peer)));
+            peers.retain(|peer| team.is_none_or(|team| self.inner.account.clearances().is_inside(team, *peer)));
         }
         seen.retain(|(_, peers)| !peers.is_empty());
-        let periods: Vec<Topic> = self.0.shared.periods.ids().iter().map(|id| id.topic).collect();
+        let periods: Vec<Topic> = self.inner.shared.periods.ids().iter().map(|id| id.topic).collect();
         let seen = seen.into_iter().filter(|(topic, _)| !periods.contains(topic)).map(|(topic, peers)| SeenRoom {
             topic,
             name: names.get(&topic).cloned(),
@@ -165,8 +160,8 @@ impl Node {
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn verify(&self) -> Result<Verification, VerifyError> {
-        let shared = &self.0.shared;
-        let audit = shared.store.audit(self.0.author, shared.verifier.clone()).await?;
-        Ok(Verification::new(audit, self.0.account.read()))
+        let shared = &self.inner.shared;
+        let audit = shared.store.audit(self.inner.author, shared.verifier.clone()).await?;
+        Ok(Verification::new(audit, self.inner.account.read()))
     }
 }

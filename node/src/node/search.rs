@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use distchat_crdt::{RoomName, Timestamp, Topic, clock::Clocks};
 
-use super::{Node, periods::StoredPeriod};
+use super::{Node, rooms::stored::StoredPeriod};
 use crate::{
     model::{
         error::SearchError,
@@ -60,7 +60,8 @@ impl Node {
     /// # Errors
     /// As for [`Node::search`].
     pub async fn find(&self, query: &Query, limit: usize) -> Result<Found, SearchError> {
-        let (known, shared) = (&self.0.account.read().rooms, &self.0.shared);
+        let known = &self.inner.account.read().rooms;
+        let shared = &self.inner.shared;
         let named: Vec<RoomName> = query.rooms.iter().map(|room| known.alias(room)).collect();
         let mut parts = Vec::new();
         for entry in named.iter().filter_map(|room| known.find(room)) {
@@ -100,7 +101,7 @@ impl Node {
                 .is_none_or(|it| it.vouches_for(topic, message.author, message.key.time, message.seq))
         };
         found.hits.retain(|hit| is_vouched(&hit.room, None, hit));
-        for StoredPeriod { room, id, period, store, .. } in self.0.stored_periods(is_wanted).await {
+        for StoredPeriod { room, id, period, store, .. } in self.inner.stored.periods(is_wanted).await {
             // A query may consist of its room alone, and needs some filter then.
             let more = match store.find(in_rooms(&[], Some(Timestamp::MAX.millis()))?, limit).await {
                 Err(_) if period.expiry_ms() <= now_ms() => continue,
@@ -121,11 +122,11 @@ impl Node {
         found.hits.truncate(limit);
         let horizon = Clocks::default().read(shared.now()).horizon;
         let is_shown = |room, author| {
-            author == self.0.author
+            author == self.inner.author
                 || known.find(room).and_then(|entry| entry.partner.as_ref()).is_none_or(|with| with.author == author)
         };
         let hits = found.hits.iter().filter(|hit| is_shown(&hit.room, hit.message.author)).map(|hit| {
-            let message = room::shown(self.0.author, &hit.message, hit.nick.clone(), horizon);
+            let message = room::shown(self.inner.author, &hit.message, hit.nick.clone(), horizon);
             Hit { room: known.shown(&hit.room), message: (&message).into() }
         });
         Ok(Found { hits: hits.collect(), indexing: found.indexing })

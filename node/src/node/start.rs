@@ -3,34 +3,39 @@
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Mutex},
     time::Duration,
 };
 
 use distchat_crdt::{Signer, Zip215};
-use tokio::{
-    sync::{Notify, mpsc},
-    task::JoinHandle,
-    time::Instant,
-};
+use tokio::{sync::mpsc, task::JoinHandle, time::Instant};
 use tokio_util::sync::CancellationToken;
 
 use super::{
     Builder, Inner, Node, Tasks,
-    account::file::AccountFile,
+    account::AccountDriver,
+    account_file::AccountFile,
+    arrivals::ArrivalReader,
     config::{DEFAULT_PROFILE, default_run_dir},
-    devices::{self, Devices},
+    devices::Devices,
     disk,
     error::{StartError, StartErrorKind},
     homes::{self, HomeNetworks},
-    open_slots,
-    private::{self, Private},
+    inbox::Inbox,
+    observer::Observer,
+    opening::{Launcher, Opener, Periods, Turns},
+    private::Private,
     profile::Profile,
-    registry::Registry,
+    registry::OpenRooms,
+    rooms::stored::StoredRooms,
+    services::Services,
+    state::{UserState, takeover::take_over_nick},
     supervisor::Supervisor,
+    teams::{TeamDriver, Teams},
+    wiring::Wiring,
 };
 use crate::{
-    account::{homes::PublicRooms, plan},
+    account::{homes::PublicRooms, plan, rooms::Entry},
     files::{self, Catalog},
     model::{
         event::Event,
@@ -40,7 +45,7 @@ use crate::{
         update::{EventHub, Subscription, Update},
     },
     net::{self, AddressBook, DEFAULT_PORT, Gate, NetConfig, NetEvent, presence::Heard},
-    room::{ChangedRooms, OwnPeers, Retirements, Shared, Wakes, presence},
+    room::{ChangedRooms, Retirements, Shared, Wakes, presence},
     store::{self, PeriodStores, Store},
     util::{poller::Poller, saved::Saved, time::now_ms},
 };
@@ -55,7 +60,41 @@ impl Node {
     /// Like [`Node::subscribe`], but begins with what people have done since the node began to start. This needs
     /// [`Builder::backlog`]. If any of that is no longer kept, an [`Event::Warning`] with the code `lagged` says so.
     pub fn subscribe_from_start(&self) -> Subscription<Update> {
-        self.0.shared.events.subscribe_from_start()
+        self.inner.shared.events.subscribe_from_start()
+    }
+
+    /// Lets the parts finish what the last run has left, and starts their tasks.
+    async fn start_parts(&self, defer_rooms: bool, backlog: bool) {
+        let inner = &self.inner;
+        let shared = &inner.shared;
+        let services = &inner.services;
+        if let Some(directory) = self.directory() {
+            let default_nick = shared.default_nick.as_deref();
+            let taken_over = take_over_nick(&shared.state, &shared.store, directory, inner.author, default_nick).await;
+            if let Err(error) = taken_over {
+                tracing::warn!(%error, "the last name is looked up again at the next start");
+            }
+        }
+        shared.overlay.get_or_init(|| Arc::<Inner>::downgrade(inner));
+        // Even the shortest command erases what has expired. The task tells users if that fails.
+        inner.periods.follow_clock().await.ok();
+        // The tasks go on if the caller drops its handle, so the profile must stay locked.
+        services.hold(self.clone());
+        services.supervise("eraser of rooms that forget", &inner.periods, Periods::run);
+        inner.homes.start(services);
+        Box::pin(inner.team_driver.recover()).await;
+        Box::pin(inner.driver.start(services, defer_rooms)).await;
+        inner.private.start_conversations(services);
+        inner.devices.start(services).await;
+        inner.team_driver.start(services);
+        // This comes last, which gives a caller that subscribes a head start of several round trips on the mail.
+        inner.private.relays.start();
+        if backlog {
+            services.supervise("timer of the backlog", &shared.events, |events| async move {
+                tokio::time::sleep(BACKLOG).await;
+                events.keep_backlog(false);
+            });
+        }
     }
 }
 
@@ -64,25 +103,25 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     if let Some(nick) = &config.nick {
         check_nick(nick)?;
     }
-    let (memory, name, data_dir) = (config.memory, config.profile.clone(), config.data_dir.clone());
+    let memory = config.memory;
+    let name = config.profile.clone();
+    let data_dir = config.data_dir.clone();
     let opened = tokio::task::spawn_blocking(move || open(memory, &name, data_dir, files.quota, conversations)).await;
-    let (profile, (store, periods), book, homes, account, state, catalog, warnings) =
+    let Opened { profile, store, periods, book, homes, account, state, catalog, warnings } =
         opened.map_err(|_| StartErrorKind::Thread)??;
     state.edit(|stored| {
         stored.configured_nick = config.nick.map(|nick| nick.trim().to_owned());
         let rooms = &account.read().rooms;
-        stored.state.notes = rooms.notes_alias(profile.key().author()).map(|it| it.name()).filter(|it| !it.is_notes());
-        let past = rooms.iter().filter(|room| {
-            room.departure().is_some_and(|it| room.alias.team().is_some() || !plan::is_recent(it, now_ms()))
-        });
-        stored.state.past = past.map(|room| room.alias.name()).collect();
+        let notes = rooms.notes_alias(account.me()).map(|alias| alias.name());
+        stored.state.notes = notes.filter(|alias| !alias.is_notes());
+        stored.state.past = rooms.iter().filter(|room| is_past(room)).map(|room| room.alias.name()).collect();
         false
     });
     let (file_requests, file_request_receiver) = mpsc::channel(QUEUE);
     let (heard, heard_receiver) = mpsc::channel(QUEUE);
     let (device_requests, device_request_receiver) = mpsc::channel(QUEUE);
     let (greetings, greeting_receiver) = mpsc::channel(QUEUE);
-    let events = EventHub::new();
+    let events = Arc::new(EventHub::new());
     events.keep_backlog(backlog);
     let verifier = Arc::new(Zip215::new(rand::random()));
     // A history that cannot be read is reported when a room is opened, which also reads its retirements.
@@ -105,7 +144,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         teams: Some(greetings),
         // A peer's gate learns this node's author from the reception, too.
         has_reception: conversations || home_guard != HomeGuard::Off,
-        gate: Some(Gate::new(home_guard != HomeGuard::Off, account.clearances.clone())),
+        gate: Some(Gate::new(home_guard != HomeGuard::Off, account.clearances().clone())),
         poller: poller.clone(),
     };
     let (net_events, net_event_receiver) = mpsc::channel(QUEUE);
@@ -129,7 +168,7 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
     );
     let shared = Arc::new(Shared {
         store,
-        periods,
+        periods: Arc::new(periods),
         network,
         events,
         signer: profile.key().clone(),
@@ -142,21 +181,22 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         default_nick,
         room_limit: config.room_limit,
         pins: Arc::default(),
-        own_peers: OwnPeers::default(),
-        retirements,
+        own_peers: Arc::default(),
+        retirements: Arc::new(retirements),
         account: account.changes(),
         plan: Default::default(),
-        observed: Notify::new(),
-        mail: Notify::new(),
-        relay_work: Notify::new(),
-        arrived: ChangedRooms::default(),
+        observed: Arc::default(),
+        mail: Arc::default(),
+        relay_work: Arc::default(),
+        arrived: Arc::default(),
         changed_files: ChangedRooms::default(),
         presence: presence::Presence::default(),
         overlay: Default::default(),
     });
-    let (stop, rooms) = (CancellationToken::new(), Arc::new(Mutex::new(Registry::default())));
+    let stop = CancellationToken::new();
     let (starts, start_receiver) = mpsc::channel(QUEUE);
     let (restarts, restart_receiver) = mpsc::channel(QUEUE);
+    let rooms = OpenRooms::new(shared.clone(), restarts);
     let supervisor = Supervisor::new(shared.clone()).run(start_receiver, restart_receiver, stop.clone());
     let watcher = watch_network(network_task, net_event_receiver, shared.clone(), rooms.clone(), stop_network.clone());
     let tasks = Tasks {
@@ -166,66 +206,88 @@ pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
         presence: tokio::spawn(tell_presence(shared.clone(), heard_receiver, rooms.clone(), stop.clone())),
         saver: tokio::spawn(save(shared.clone(), book.clone(), homes.clone(), stop_network.clone())),
     };
-    let node = Node(Arc::new(Inner {
+
+    let account = Arc::new(account);
+    let wiring = Wiring {
+        stored: Arc::new(StoredRooms::new(&shared, account.clone())),
+        observer: Arc::new(Observer::new(&shared, account.clone(), rooms.clone())),
+        state: Arc::new(UserState::new(shared.state.clone(), shared.events.clone(), stop.clone())),
+        public_rooms: homes,
+        files: files::Service::start(shared.clone(), files, catalog, file_request_receiver),
+        turns: Turns::default(),
+        services: Services::new(shared.events.clone()),
+        team_news: Arc::default(),
+        is_in_memory: profile.dir().is_none(),
+        shared,
+        account,
+        rooms,
+        stop,
+    };
+    let launcher = Arc::new(Launcher::new(&wiring, starts));
+    let periods = Arc::new(Periods::new(&wiring, launcher.clone()));
+    let opener = Arc::new(Opener::new(&wiring, launcher, periods.clone()));
+    let homes = Arc::new(HomeNetworks::new(&wiring, home_guard));
+    let driver = Arc::new(AccountDriver::new(&wiring, &opener, &periods, &homes));
+    let private = Private::new(&wiring, &driver, &homes, !no_envelopes);
+    let team_driver = Arc::new(TeamDriver::new(&wiring, greeting_receiver, &driver.upkeep, &private.relays));
+    let teams = Teams::new(&wiring, &team_driver, &driver, &private.relays, &periods);
+    let devices = Devices::new(&wiring, device_request_receiver, &driver, &homes, &private, &team_driver);
+    let inbox = Inbox::new(&wiring);
+    let arrivals = Arc::new(ArrivalReader::new(&wiring));
+    let inner = Arc::new(Inner {
         profile: profile.name().to_owned(),
         directory: profile.dir().map(Path::to_owned),
         author: profile.key().author(),
         warnings: [profile.warnings(), &warnings].concat(),
-        account,
-        private: Private::new(!no_envelopes),
-        devices: Devices::new(device_request_receiver),
-        teams: super::teams::Driver::new(greeting_receiver),
-        files: files::Service::start(shared.clone(), files, catalog, file_request_receiver),
-        scanner: super::inbox::Scanner::new(),
         locked: Mutex::new(Some(profile)),
-        shared,
+        shared: wiring.shared,
         book,
-        homes: HomeNetworks::new(homes, home_guard),
-        rooms,
-        opening: Arc::default(),
-        starts,
-        restarts,
-        services: Default::default(),
-        stop_services: CancellationToken::new(),
-        stop,
+        account: wiring.account,
+        rooms: wiring.rooms,
+        stored: wiring.stored,
+        observer: wiring.observer,
+        state: wiring.state,
+        files: wiring.files,
+        turns: wiring.turns,
+        periods,
+        opener,
+        homes,
+        driver,
+        private,
+        team_driver,
+        teams,
+        devices,
+        inbox,
+        arrivals,
+        services: wiring.services,
+        stop: wiring.stop,
         stop_network,
         tasks: Mutex::new(Some(tasks)),
         ended: CancellationToken::new(),
-    }));
-    if let Err(error) = super::state::takeover::take_over_nick(&node).await {
-        tracing::warn!(%error, "the last name is looked up again at the next start");
-    }
-    node.0.shared.overlay.get_or_init(|| Arc::<Inner>::downgrade(&node.0));
-    // Even the shortest command erases what has expired. The task tells users if that fails.
-    node.0.turn_periods().await.ok();
-    node.supervise("eraser of rooms that forget", super::periods::run);
-    node.start_homes();
-    Box::pin(super::teams::recover(&node)).await;
-    Box::pin(private::start(&node, defer_rooms)).await;
-    devices::start(&node).await;
-    super::teams::start(&node);
-    // This comes last, which gives a caller that subscribes a head start of several round trips on the mail.
-    node.supervise("exchange with relays", private::relays::rounds::run);
-    if backlog {
-        node.supervise("timer of the backlog", |node| async move {
-            tokio::time::sleep(BACKLOG).await;
-            node.0.shared.events.keep_backlog(false);
-        });
-    }
+    });
+    let node = Node { inner };
+    Box::pin(node.start_parts(defer_rooms, backlog)).await;
     Ok(node)
 }
 
+/// Whether a room has a successor, and is a team's or was replaced long ago.
+fn is_past(room: &Entry) -> bool {
+    let Some(departure) = room.departure() else { return false };
+    room.alias.team().is_some() || !plan::is_recent(departure, now_ms())
+}
+
 /// What a profile holds, and warnings about it.
-type Opened = (
-    Profile,
-    (Store, PeriodStores),
-    AddressBook,
-    Saved<PublicRooms>,
-    AccountFile,
-    Saved<StoredState>,
-    Catalog,
-    Vec<String>,
-);
+struct Opened {
+    profile: Profile,
+    store: Store,
+    periods: PeriodStores,
+    book: AddressBook,
+    homes: Saved<PublicRooms>,
+    account: AccountFile,
+    state: Saved<StoredState>,
+    catalog: Catalog,
+    warnings: Vec<String>,
+}
 
 /// Opens the profile and its history. This blocks.
 fn open(
@@ -247,7 +309,7 @@ fn open(
     let (state, state_lost) = super::state::load(profile.dir());
     let (catalog, unlisted) = Catalog::load(profile.dir(), file_quota);
     warnings.extend([addresses_lost, homes_lost, state_lost].into_iter().flatten().chain(unlisted));
-    Ok((profile, (store, periods), book, homes, account, state, catalog, warnings))
+    Ok(Opened { profile, store, periods, book, homes, account, state, catalog, warnings })
 }
 
 /// Saves the profile's state until `stop`. If that fails, users get a warning.
@@ -267,15 +329,8 @@ async fn save(shared: Arc<Shared>, addresses: AddressBook, homes: Saved<PublicRo
 }
 
 /// Tells peers and users who is typing, and which guests are online, until `stop`.
-async fn tell_presence(
-    shared: Arc<Shared>,
-    heard: mpsc::Receiver<Heard>,
-    rooms: Arc<Mutex<Registry>>,
-    stop: CancellationToken,
-) {
-    let slot_of = |handle| {
-        rooms.lock().unwrap_or_else(PoisonError::into_inner).iter().find(|slot| slot.handle() == handle).cloned()
-    };
+async fn tell_presence(shared: Arc<Shared>, heard: mpsc::Receiver<Heard>, rooms: OpenRooms, stop: CancellationToken) {
+    let slot_of = |handle| rooms.registry().iter().find(|slot| slot.handle() == handle).cloned();
     stop.run_until_cancelled(presence::run(&shared, heard, slot_of)).await;
 }
 
@@ -285,7 +340,7 @@ async fn watch_network(
     mut task: JoinHandle<()>,
     mut events: mpsc::Receiver<NetEvent>,
     shared: Arc<Shared>,
-    rooms: Arc<Mutex<Registry>>,
+    rooms: OpenRooms,
     stop: CancellationToken,
 ) {
     loop {
@@ -309,7 +364,9 @@ async fn watch_network(
             }
             NetEvent::Disconnected { peer, address } => {
                 let author = shared.forget_proof(&peer);
-                open_slots(&rooms).iter().for_each(|slot| slot.peer_gone(&peer));
+                for slot in rooms.slots() {
+                    slot.peer_gone(&peer);
+                }
                 shared.events.emit(Event::Peer { peer_id: peer, author, connected: false, address });
             }
             NetEvent::Warning { code, message } => shared.events.emit(Event::Warning { code: code.into(), message }),
@@ -318,12 +375,14 @@ async fn watch_network(
 }
 
 /// Watches the disk. Whenever it works again, lets the sleeping rooms go on; those that are awake see it themselves.
-async fn watch_disk(shared: Arc<Shared>, rooms: Arc<Mutex<Registry>>, poller: Poller, stop: CancellationToken) {
+async fn watch_disk(shared: Arc<Shared>, rooms: OpenRooms, poller: Poller, stop: CancellationToken) {
     let mut disk = shared.store.disk();
     let resume = async {
         while disk.changed().await.is_ok() {
             if disk.borrow_and_update().is_none() {
-                open_slots(&rooms).iter().for_each(|slot| slot.disk_works(&shared.events));
+                for slot in rooms.slots() {
+                    slot.disk_works(&shared.events);
+                }
             }
         }
     };

@@ -1,5 +1,8 @@
 //! Rooms whose tasks and disks fail at the worst moment, and callers that stop waiting.
 
+mod own_posts;
+mod sleep;
+
 use std::{sync::mpsc::sync_channel, time::Duration};
 
 use distchat_crdt::{Draft, Keypair, RoomId, Timestamp};
@@ -49,7 +52,7 @@ async fn post_at_the_final_crash_reports_its_true_result() {
         while !restarted(&events.next().await.unwrap()) {}
         room.fingerprint().await.unwrap();
     }
-    let store = node.0.shared.store.clone();
+    let store = node.inner.shared.store.clone();
     let (release, held) = sync_channel(0);
     store.hold(held).await;
     let said = {
@@ -75,7 +78,7 @@ async fn post_at_the_final_crash_reports_its_true_result() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nick_that_missed_the_disk_is_posted_again() {
     let (node, room) = start("alice").await;
-    let (store, mut events) = (node.0.shared.store.clone(), node.events());
+    let (store, mut events) = (node.inner.shared.store.clone(), node.events());
     store.sql("CREATE TEMP TRIGGER full BEFORE INSERT ON message BEGIN SELECT RAISE(ABORT, 'no space'); END").await;
     room.broadcast("lost").await.unwrap_err();
     store.sql("DROP TRIGGER full").await;
@@ -111,7 +114,7 @@ async fn cancelled_shutdown_still_completes() {
     let disk = tempfile::tempdir().unwrap();
     let config = Config { memory: false, data_dir: Some(disk.path().to_owned()), ..config("alice") };
     let node = Node::start(config.clone()).await.unwrap();
-    let store = node.0.shared.store.clone();
+    let store = node.inner.shared.store.clone();
     let (release, held) = sync_channel(0);
     store.hold(held).await;
     tokio::time::timeout(Duration::from_millis(100), node.shutdown()).await.unwrap_err();
@@ -137,7 +140,7 @@ async fn cancelled_leave_still_leaves_the_room() {
     let (node, mut room) = start("alice").await;
     let name = room.name().clone();
     room.broadcast("hello").await.unwrap();
-    let (store, mut events) = (node.0.shared.store.clone(), node.events());
+    let (store, mut events) = (node.inner.shared.store.clone(), node.events());
     for so_far in ["as soon as it began", "while the disk was waited for"] {
         let (release, held) = sync_channel(0);
         store.hold(held).await;
@@ -169,7 +172,7 @@ async fn unpolled_room_future_blocks_nobody() {
     let (node, room) = start("alice").await;
     let name = "other".parse().unwrap();
     let (release, held) = sync_channel(0);
-    node.0.shared.store.hold(held).await;
+    node.inner.shared.store.hold(held).await;
     let mut opening = Box::pin(node.open_room(&name));
     assert!((&mut opening).now_or_never().is_none(), "it needs the store");
     let mut leaving = Box::pin(node.leave_room(room.name()));
@@ -190,7 +193,7 @@ async fn rooms_are_opened_though_the_network_has_given_up() {
     let mut events = node.events();
     let mut warning = String::new();
     while warning != "network-stopped" {
-        node.0.shared.network.crash().await;
+        node.inner.shared.network.crash().await;
         warning = loop {
             if let Event::Warning { code, .. } = events.next().await.unwrap() {
                 break code.into_owned();
@@ -209,7 +212,7 @@ async fn rooms_are_opened_though_the_network_has_given_up() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn leave_cancelled_before_its_turn_keeps_the_room() {
     let (node, room) = start("alice").await;
-    let turn = node.0.opening.lock().await;
+    let turn = node.inner.turns.lock().await;
     assert!(node.leave_room(room.name()).now_or_never().is_none());
     drop(turn);
     // This call waits for the same lock. If the room were still being left, it would be gone afterwards.
@@ -223,7 +226,7 @@ async fn leave_cancelled_before_its_turn_keeps_the_room() {
 #[tokio::test]
 async fn cancelled_open_leaves_no_orphan_room() {
     let node = Node::start(config("alice")).await.unwrap();
-    let (store, name) = (node.0.shared.store.clone(), "general".parse().unwrap());
+    let (store, name) = (node.inner.shared.store.clone(), "general".parse().unwrap());
     let mut opening = Box::pin(node.open_room(&name));
     for _ in 0..10 {
         assert!((&mut opening).now_or_never().is_none(), "the network stands still");
@@ -255,7 +258,7 @@ async fn the_newest_messages_are_read_while_the_history_is_loaded() {
     node.leave_room(&name).await.unwrap();
 
     let mut events = node.events();
-    let loading = node.0.shared.store.hold_loading().await;
+    let loading = node.inner.shared.store.hold_loading().await;
     let room = node.open_room(&name).await.unwrap();
     let newest = texts(&room).await;
     assert_eq!(newest.len(), 100);
@@ -453,7 +456,7 @@ async fn messages_committed_with_a_crashing_one_are_reported_once() {
         messages.push(draft.sign(&forked).unwrap().bytes().to_vec());
     }
 
-    let (mut events, store) = (alice.events(), alice.0.shared.store.clone());
+    let (mut events, store) = (alice.events(), alice.inner.shared.store.clone());
     let (release, held) = sync_channel(0);
     store.hold(held).await;
     let importing = tokio::spawn({
@@ -496,7 +499,7 @@ async fn damage_found_at_runtime_is_reported_and_repaired_at_next_start() {
         room.broadcast(text).await.unwrap();
     }
     let mut events = node.events();
-    let store = node.0.shared.store.clone();
+    let store = node.inner.shared.store.clone();
     store.sql("DROP TRIGGER message_removed; DELETE FROM message WHERE room = 1 AND seq = 1").await;
     room.crash().await.unwrap();
     let (mut states, mut told) = (Vec::new(), None);
@@ -539,7 +542,7 @@ async fn a_room_whose_disk_is_full_pauses_and_goes_on() {
     let other = node.open_room(&"other".parse().unwrap()).await.unwrap();
     let said = room.broadcast("before").await.unwrap();
     let mut events = node.events();
-    let store = node.0.shared.store.clone();
+    let store = node.inner.shared.store.clone();
     store.sql("PRAGMA max_page_count = 1").await;
     let long = "x".repeat(16_000);
     for room in [&room, &room, &other] {
@@ -560,4 +563,36 @@ async fn a_room_whose_disk_is_full_pauses_and_goes_on() {
     let told = texts(&room).await.into_iter().map(|(_, text)| text).collect::<Vec<_>>();
     assert_eq!(told, ["before", "after"]);
     node.shutdown().await;
+}
+
+#[tokio::test]
+async fn dropped_node_keeps_its_profile_locked() {
+    let directory = tempfile::tempdir().unwrap();
+    let config = Config { memory: false, offline: true, data_dir: Some(directory.path().into()), ..config("alice") };
+    let node = Node::start(config.clone()).await.unwrap();
+    let running = Arc::downgrade(&node.inner);
+    drop(node);
+
+    let in_use = Node::start(config).await.unwrap_err();
+    assert_eq!(in_use.exit_code(), 3, "{in_use}");
+    let node = Node { inner: running.upgrade().unwrap() };
+    node.shutdown().await;
+}
+
+#[tokio::test]
+async fn parts_are_freed_after_the_shutdown() {
+    let node = Node::builder().memory(true).offline(true).conversations(true).start().await.unwrap();
+    node.teams().create("acme", None, None).await.unwrap();
+    node.inbox().start_notifications();
+    // Nearly every part holds the account.
+    let account = Arc::downgrade(&node.inner.account);
+    node.shutdown().await;
+    drop(node);
+
+    let freed = async {
+        while account.strong_count() > 0 {
+            tokio::task::yield_now().await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(60), freed).await.unwrap();
 }

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use distchat_crdt::{
-    Draft, Key, Message, Timestamp,
+    DecodeError, Draft, Key, Message, RoomName, Timestamp,
     sync::{Imported, MAX_PAGE},
     team::EntryId,
 };
+use thiserror::Error;
 
 use super::{Command, Room};
 use crate::{
@@ -16,6 +17,21 @@ use crate::{
 
 /// How many bytes of messages are exported or imported in one call, at most.
 pub const MAX_CARRY_PAGE: usize = MAX_PAGE;
+
+#[derive(Debug, Error)]
+enum ExportError {
+    #[error("{room} has disappearing messages, and so cannot be exported")]
+    RoomForgets { room: RoomName },
+    /// The message with a team's revocations cannot be signed.
+    #[error(transparent)]
+    Revocations(DecodeError),
+}
+
+impl From<ExportError> for RoomError {
+    fn from(error: ExportError) -> Self {
+        Self::Store(error.to_string())
+    }
+}
 
 /// A page of a room's messages, as they are on disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -79,10 +95,7 @@ impl Room {
     /// As for [`Room::messages`], and if the room forgets.
     pub async fn export(&self, before: Option<Key>, max_bytes: usize) -> Result<ExportPage, RoomError> {
         if self.lifetime().is_some() {
-            return Err(RoomError::Store(format!(
-                "{} has disappearing messages, and so cannot be exported",
-                self.name()
-            )));
+            return Err(ExportError::RoomForgets { room: self.name().clone() }.into());
         }
         let space = max_bytes
             .min(MAX_CARRY_PAGE)
@@ -98,7 +111,7 @@ impl Room {
     }
 
     /// Returns a message that keeps a node with an older roster from passing an export on to the removed.
-    fn revocations(&self) -> Result<Option<Vec<u8>>, RoomError> {
+    fn revocations(&self) -> Result<Option<Vec<u8>>, ExportError> {
         let account = self.shared.account();
         let known = self
             .slot
@@ -117,7 +130,7 @@ impl Room {
             kind: REVOCATIONS,
             body,
         };
-        let message = draft.sign(&*self.shared.signer).map_err(|error| RoomError::Store(error.to_string()))?;
+        let message = draft.sign(&*self.shared.signer).map_err(ExportError::Revocations)?;
         Ok(Some(message.bytes().to_vec()))
     }
 

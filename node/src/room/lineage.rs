@@ -155,6 +155,11 @@ impl super::Slot {
 }
 
 impl super::Room {
+    /// See [`super::Slot::parts`].
+    pub(crate) async fn parts(&self) -> Result<Vec<Part>, StoreError> {
+        self.slot.parts(&self.shared).await
+    }
+
     /// Returns the key of the message with this id, if it is here. With `near`, only those within a second of that time are looked
     /// at. Without, the search goes back from the newest message, so an unknown id reads all keys.
     ///

@@ -8,7 +8,7 @@ use tokio::task::unconstrained;
 
 use super::{Command, Room, slot::Poster};
 use crate::model::{
-    error::RoomError,
+    error::{PostError, RoomError},
     kinds::{self, Role},
     line::Line,
     post::{Post, PostToken, Posted},
@@ -87,8 +87,10 @@ impl Room {
         let bodies = texts.iter().map(|text| kinds::filled(text.as_ref())).collect::<Result<Vec<_>, _>>()?;
         self.check_writable()?;
         let messages = self.post_for_user(kind::TEXT, bodies, token).await?;
-        if !messages.iter().map(Message::body).eq(texts.iter().map(|text| text.as_ref().as_bytes())) {
-            return Err(RoomError::Store("this token was used for other texts: take a new one".to_owned()));
+        let stored_bodies = messages.iter().map(Message::body);
+        let given_bodies = texts.iter().map(|text| text.as_ref().as_bytes());
+        if !stored_bodies.eq(given_bodies) {
+            return Err(PostError::TokenReusedForTexts.into());
         }
         Ok(messages.iter().map(|message| self.posted(message)).collect())
     }
@@ -247,5 +249,6 @@ impl Room {
 
 /// Fails if a repeated token has returned another message than the one that was to be posted.
 pub(super) fn same_post(message: Message, kind: u32, body: &[u8]) -> Result<Message, RoomError> {
-    if (message.kind(), message.body()) == (kind, body) { Ok(message) } else { Err(RoomError::token_reused()) }
+    let is_same = message.kind() == kind && message.body() == body;
+    if is_same { Ok(message) } else { Err(PostError::TokenReused.into()) }
 }

@@ -19,7 +19,11 @@ use tokio::{task::unconstrained, time::Instant};
 
 use super::{Room, Slot, periods::Series};
 use crate::{
-    model::{error::RoomError, kinds::Role, post::PostToken},
+    model::{
+        error::{PostError, RoomError},
+        kinds::Role,
+        post::PostToken,
+    },
     util::time::now_ms,
 };
 
@@ -124,10 +128,9 @@ impl Room {
         let span = self.span().await?;
         let part = span.part_of(target).await?;
         match part.map(|part| (&part.earlier, part.period)) {
-            Some((Some(earlier), _)) if role.is_revision() => Err(RoomError::Store(format!(
-                "this message was written in {}: it can only be deleted, and only there",
-                earlier.name
-            ))),
+            Some((Some(earlier), _)) if role.is_revision() => {
+                Err(PostError::TargetInEarlierRoom { room: earlier.name.clone() }.into())
+            }
             Some((None, Some(period))) => self.open_period(period).ok_or_else(expired),
             None if self.slot.access.is_anchor() => Err(expired()),
             _ => self.current_part().await,
@@ -178,5 +181,5 @@ impl Room {
 }
 
 fn expired() -> RoomError {
-    RoomError::Store("this message has disappeared, or is not on this computer".to_owned())
+    PostError::TargetGone.into()
 }

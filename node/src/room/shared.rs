@@ -30,9 +30,9 @@ use crate::{
 /// What all rooms of a node share.
 pub(crate) struct Shared {
     pub(crate) store: Store,
-    pub(crate) periods: PeriodStores,
+    pub(crate) periods: Arc<PeriodStores>,
     pub(crate) network: Network,
-    pub(crate) events: EventHub,
+    pub(crate) events: Arc<EventHub>,
     pub(crate) signer: Arc<dyn Signer>,
     pub(crate) verifier: Arc<dyn Verifier>,
     /// The rooms that must be woken.
@@ -49,20 +49,20 @@ pub(crate) struct Shared {
     /// How many bytes of messages a room may hold.
     pub(crate) room_limit: u64,
     pub(crate) pins: Arc<Pins>,
-    pub(crate) own_peers: OwnPeers,
-    pub(crate) retirements: Retirements,
+    pub(crate) own_peers: Arc<OwnPeers>,
+    pub(crate) retirements: Arc<Retirements>,
     pub(crate) account: watch::Receiver<Arc<Account>>,
     /// What should be open now, and to whom.
     pub(crate) plan: watch::Sender<Arc<Plan>>,
     /// Wakes the task that makes the plan: a private room has a new member, or there is an invitation, a move or a via.
-    pub(crate) observed: Notify,
+    pub(crate) observed: Arc<Notify>,
     /// Wakes the courier: there may be a direct message to send, or an envelope to open.
-    pub(crate) mail: Notify,
+    pub(crate) mail: Arc<Notify>,
     /// Wakes the task of relays: a private room was opened or closed, or has a new own message.
-    pub(crate) relay_work: Notify,
+    pub(crate) relay_work: Arc<Notify>,
     pub(crate) changed_files: ChangedRooms<super::FileChange>,
     /// The rooms in which others have written.
-    pub(crate) arrived: ChangedRooms<()>,
+    pub(crate) arrived: Arc<ChangedRooms<()>>,
     pub(crate) presence: Presence,
     /// Set once the node has started.
     pub(crate) overlay: OnceLock<Weak<dyn Overlay>>,

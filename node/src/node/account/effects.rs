@@ -1,92 +1,189 @@
-//! Lets the open rooms follow a change of the account. All of this runs in turn.
+//! Saves a change of the account, and lets the open rooms follow it. All of this runs in turn.
+
+use std::sync::Arc;
 
 use distchat_crdt::{RoomName, relay::RelayAddress};
+use tokio::sync::Notify;
 
 use crate::{
     account::{
+        Input,
         effects::{Effect, Renamed},
         marks,
         names::SecretName,
+        rooms::Entry,
     },
-    model::{error::RoomError, private::Standing, update::Update},
-    node::Node,
+    files,
+    model::{
+        error::RoomError,
+        private::{PrivateError, Standing},
+        update::{EventHub, Update},
+    },
+    net::Network,
+    node::{
+        account_file::AccountFile,
+        opening::{Opener, Turns},
+        registry::OpenRooms,
+        state::UserState,
+        wiring::Wiring,
+    },
 };
 
-/// The account has changed for good, so one failure must not hold up the rest.
-pub(super) async fn perform(node: &Node, effects: Vec<Effect>) {
-    for effect in effects {
+pub(in crate::node) struct Committer {
+    account: Arc<AccountFile>,
+    opener: Arc<Opener>,
+    rooms: OpenRooms,
+    turns: Turns,
+    state: Arc<UserState>,
+    files: Arc<files::Service>,
+    network: Network,
+    events: Arc<EventHub>,
+    mail: Arc<Notify>,
+    relay_work: Arc<Notify>,
+}
+
+impl Committer {
+    pub(super) fn new(wiring: &Wiring, opener: &Arc<Opener>) -> Self {
+        Self {
+            account: wiring.account.clone(),
+            opener: opener.clone(),
+            rooms: wiring.rooms.clone(),
+            turns: wiring.turns.clone(),
+            state: wiring.state.clone(),
+            files: wiring.files.clone(),
+            network: wiring.shared.network.clone(),
+            events: wiring.shared.events.clone(),
+            mail: wiring.shared.mail.clone(),
+            relay_work: wiring.shared.relay_work.clone(),
+        }
+    }
+
+    /// Saves a change, and lets the open rooms follow it. Returns the room that it has added or entered. Nobody opens a room by
+    /// an alias that is changing meanwhile.
+    pub(in crate::node) async fn commit(self: &Arc<Self>, input: Input) -> Result<Option<Entry>, PrivateError> {
+        let committer = self.clone();
+        let committing = Box::pin(async move {
+            let (room, effects) = committer.account.apply(input).await?;
+            // The account has changed for good, so one failure must not hold up the rest.
+            for effect in effects {
+                committer.perform(effect).await;
+            }
+            Ok(room)
+        });
+        self.turns.run(committing).await.unwrap_or(Err(RoomError::Closed.into()))
+    }
+
+    /// Like [`Self::commit`], for an input that always has a room.
+    pub(super) async fn commit_room(self: &Arc<Self>, input: Input) -> Result<Entry, PrivateError> {
+        let room = self.commit(input).await?;
+        room.ok_or(RoomError::Closed.into())
+    }
+
+    async fn perform(&self, effect: Effect) {
         match effect {
             Effect::Rename(renamed) => {
-                for alias in rename(node, &renamed).await {
-                    report(node, &alias, node.clone().open(alias.clone()).await);
+                for alias in self.rename(&renamed).await {
+                    self.open(&alias).await;
                 }
             }
-            Effect::Open(alias) => report(node, &alias, node.clone().open(alias.name()).await),
+            Effect::Open(alias) => self.open(&alias).await,
             Effect::Close(alias) => {
-                let slot = node.0.rooms().remove(&alias);
-                if let Some(slot) = slot {
-                    node.0.leave(&slot).await;
+                if let Some(slot) = self.opener.close_unreported(&alias).await {
+                    self.events.emit(slot.event());
                 }
             }
-            Effect::Standing(alias, standing) => report(node, &alias, set_standing(node, &alias, standing).await),
-            Effect::LeftRelay(room, relay) => report(node, room.expose(), leave_relay(node, &room, &relay).await),
-            Effect::Request(contact) => node.hub().emit(Update::Request(contact)),
-            Effect::Warning(code, message) => node.warn(code, message),
+            Effect::Standing(alias, standing) => {
+                let result = self.set_standing(&alias, standing).await;
+                self.report(&alias, result);
+            }
+            Effect::LeftRelay(room, relay) => {
+                let result = self.leave_relay(&room, &relay).await;
+                self.report(room.expose(), result);
+            }
+            Effect::Request(contact) => self.events.emit(Update::Request(contact)),
+            Effect::Warning(code, message) => self.events.warn(code, message),
         }
     }
-}
 
-fn report<T>(node: &Node, room: &RoomName, result: Result<T, RoomError>) {
-    if let Some(error) = result.err().filter(|error| *error != RoomError::Closed) {
-        node.warn("decision-failed", format!("{room} follows your decision only at the next start: {error}"));
+    async fn open(&self, alias: &RoomName) {
+        let result = self.opener.open(alias).await;
+        self.report(alias, result);
     }
-}
 
-/// Closes the rooms, and returns the aliases that are to be opened again.
-async fn rename(node: &Node, renamed: &[Renamed]) -> Vec<RoomName> {
-    let slots = Vec::from_iter(renamed.iter().map(|it| node.0.rooms().remove(&it.from)));
-    for slot in slots.iter().flatten() {
-        node.0.leave_unreported(slot).await;
-    }
-    for change in marks::after_renaming(&node.state(), renamed) {
-        if let Err(error) = node.0.change_state(change) {
-            tracing::warn!(%error, "a renamed room has lost a mute or its reading position");
+    fn report<T>(&self, room: &RoomName, result: Result<T, RoomError>) {
+        match result {
+            Ok(_) | Err(RoomError::Closed) => {}
+            Err(error) => {
+                let message = format!("{room} follows your decision only at the next start: {error}");
+                self.events.warn("decision-failed", message);
+            }
         }
     }
-    let (account, mut open) = (node.0.account.read(), Vec::new());
-    for (Renamed { from, to, is_taken_over }, slot) in renamed.iter().zip(slots) {
-        drop(node.0.rooms().recall(from));
-        let is_earlier = account.rooms.find(to).is_some_and(|entry| entry.departure().is_some());
-        if *is_taken_over && (is_earlier || (from.is_conversation() && slot.is_some())) {
-            node.hub().emit(Update::Replaced { room: from.name(), old: to.name() });
-            open.extend(slot.iter().flat_map(|_| [to.name(), from.name()]));
-        } else if let Some(slot) = slot {
-            node.hub().emit(slot.event());
-            open.push(to.name());
-        }
-    }
-    open
-}
 
-async fn set_standing(node: &Node, alias: &RoomName, standing: Standing) -> Result<(), RoomError> {
-    node.0.shared.mail.notify_one();
-    let Some(room) = node.room(alias) else { return Ok(()) };
-    room.slot().access.set_standing(standing);
-    node.0.files.watch(room.slot());
-    room.greet(false).await
-}
-
-async fn leave_relay(node: &Node, room: &SecretName, left: &RelayAddress) -> Result<(), RoomError> {
-    let new = node.0.account.read().rooms.get(room.topic).and_then(|entry| entry.via.relay.clone());
-    // Another relay that answers replaces the mailbox by itself. A copy on another host has the same one, with other content.
-    let links = node.0.shared.network.links();
-    let answers =
-        new.zip(links).is_some_and(|(new, links)| new.key() != left.key() && links.status(&new).welcome.is_some());
-    if let Some(room) = node.room(room.expose()).filter(|_| !answers) {
-        for slot in room.slot().periods().iter().chain([room.slot()]) {
-            slot.store.end_mailbox(slot.number).await?;
+    /// Closes the rooms, and returns the aliases that are to be opened again.
+    async fn rename(&self, renamed: &[Renamed]) -> Vec<RoomName> {
+        let mut slots = Vec::new();
+        for room in renamed {
+            let slot = self.rooms.registry().remove(&room.from);
+            slots.push(slot);
         }
+        for slot in slots.iter().flatten() {
+            self.opener.stop_room(slot).await;
+        }
+        let changes = marks::after_renaming(&self.state.read().state, renamed);
+        for change in changes {
+            if let Err(error) = self.state.change(change) {
+                tracing::warn!(%error, "a renamed room has lost a mute or its reading position");
+            }
+        }
+        let account = self.account.read();
+        let mut to_open = Vec::new();
+        for (Renamed { from, to, is_taken_over }, slot) in renamed.iter().zip(slots) {
+            drop(self.rooms.registry().recall(from));
+            let was_open = slot.is_some();
+            let is_earlier = account.rooms.find(to).is_some_and(|entry| entry.departure().is_some());
+            let is_open_conversation = from.is_conversation() && was_open;
+            let is_replaced = *is_taken_over && (is_earlier || is_open_conversation);
+            if is_replaced {
+                self.events.emit(Update::Replaced { room: from.name(), old: to.name() });
+                if was_open {
+                    to_open.extend([to.name(), from.name()]);
+                }
+            } else if let Some(slot) = slot {
+                self.events.emit(slot.event());
+                to_open.push(to.name());
+            }
+        }
+        to_open
     }
-    node.0.shared.relay_work.notify_one();
-    Ok(())
+
+    async fn set_standing(&self, alias: &RoomName, standing: Standing) -> Result<(), RoomError> {
+        self.mail.notify_one();
+        let Some(room) = self.rooms.get(alias) else { return Ok(()) };
+        room.slot().access.set_standing(standing);
+        self.files.watch(room.slot());
+        room.greet(false).await
+    }
+
+    async fn leave_relay(&self, room: &SecretName, left: &RelayAddress) -> Result<(), RoomError> {
+        let is_replaced = self.has_other_relay(room, left);
+        if !is_replaced && let Some(room) = self.rooms.get(room.expose()) {
+            let mut slots = room.slot().periods();
+            slots.push(room.slot().clone());
+            for slot in slots {
+                slot.store.end_mailbox(slot.number).await?;
+            }
+        }
+        self.relay_work.notify_one();
+        Ok(())
+    }
+
+    /// Another relay that answers replaces the mailbox by itself. A copy on another host has the same one, with other content.
+    fn has_other_relay(&self, room: &SecretName, left: &RelayAddress) -> bool {
+        let account = self.account.read();
+        let Some(entry) = account.rooms.get(room.topic) else { return false };
+        let Some(new) = &entry.via.relay else { return false };
+        let Some(links) = self.network.links() else { return false };
+        new.key() != left.key() && links.status(new).welcome.is_some()
+    }
 }

@@ -1,8 +1,10 @@
-//! Carries out the account's intents.
+//! Carries out the account's intents that post.
 
-use distchat_crdt::{AuthorId, RoomName, Timestamp, clock::FUTURE_LIMIT_MS, private::Invitation};
+use std::sync::Arc;
 
-use super::observe;
+use distchat_crdt::{RoomName, Timestamp, clock::FUTURE_LIMIT_MS, kind, private::Invitation};
+
+use super::Resolver;
 use crate::{
     account::{
         Account, Input, cut,
@@ -13,42 +15,96 @@ use crate::{
     model::{
         error::RoomError,
         kinds::{self, CUT},
-        line::Change,
-        post::{Post, check_nick},
-        state::StateChange,
-        update::Update,
+        post::{Post, PostToken, check_nick},
+        update::EventHub,
     },
-    node::Node,
-    room::{Overlay, Room},
+    node::{
+        account_file::AccountFile,
+        homes::HomeNetworks,
+        observer::Observer,
+        opening::{Closing, Opener},
+        registry::OpenRooms,
+        wiring::Wiring,
+    },
+    room::{Retirements, Room},
+    store::{PeriodStores, Store},
     util::time::now_ms,
 };
 
-/// Carries out intents that post. One that fails stays, unless its room refuses. The caller holds the lock `work`.
-pub(super) async fn post(node: &Node, is_due: impl Fn(&Intent) -> bool) -> Result<(), RoomError> {
-    let account = node.0.account.read();
-    let is_due = |intent: &&Intent| !matches!(intent.task, Task::Erase { .. }) && is_due(intent);
-    let due = Vec::from_iter(account.intents.iter().filter(is_due));
-    if due.is_empty() {
-        return Ok(());
-    }
-    let mut poster = Poster { node, account: &account, seen: &*observe::all(node).await?, opened: Vec::new() };
-    let (mut done, mut result) = (Vec::new(), Ok(()));
-    for intent in due {
-        let is_retired = node.0.shared.retirements.has(&node.author());
-        let posted = if is_retired { Ok(()) } else { Box::pin(poster.post(intent)).await };
-        match (posted, consequence(&intent.task).filter(|_| node.0.shared.store.disk().borrow().is_none())) {
-            (Ok(()), _) => done.push(intent.token),
-            (Err(error @ (RoomError::Paused { .. } | RoomError::TooLong { .. })), Some((code, consequence))) => {
-                node.warn(code, format!("{consequence}: {error}"));
-                done.push(intent.token);
-            }
-            (Err(error), _) => result = result.and(Err(error)),
+pub(super) struct Poster {
+    account: Arc<AccountFile>,
+    observer: Arc<Observer>,
+    rooms: OpenRooms,
+    resolver: Arc<Resolver>,
+    opener: Arc<Opener>,
+    homes: Arc<HomeNetworks>,
+    store: Store,
+    periods: Arc<PeriodStores>,
+    retirements: Arc<Retirements>,
+    events: Arc<EventHub>,
+}
+
+impl Poster {
+    pub(super) fn new(
+        wiring: &Wiring,
+        opener: &Arc<Opener>,
+        resolver: &Arc<Resolver>,
+        homes: &Arc<HomeNetworks>,
+    ) -> Self {
+        Self {
+            account: wiring.account.clone(),
+            observer: wiring.observer.clone(),
+            rooms: wiring.rooms.clone(),
+            resolver: resolver.clone(),
+            opener: opener.clone(),
+            homes: homes.clone(),
+            store: wiring.shared.store.clone(),
+            periods: wiring.shared.periods.clone(),
+            retirements: wiring.shared.retirements.clone(),
+            events: wiring.shared.events.clone(),
         }
     }
-    for room in poster.opened {
-        result = result.and(node.close_room(&room).await);
+
+    /// Carries out the intents that are due. One that fails stays, unless its room refuses. The caller holds the upkeep's lock.
+    pub(super) async fn post(&self, is_due: impl Fn(&Intent) -> bool) -> Result<(), RoomError> {
+        let account = self.account.read();
+        let mut due: Vec<&Intent> = account.intents.iter().collect();
+        due.retain(|intent| !matches!(intent.task, Task::Erase { .. }) && is_due(intent));
+        if due.is_empty() {
+            return Ok(());
+        }
+        let seen = self.observer.all().await?;
+        let mut batch = Batch { poster: self, account: &account, seen: &seen, opened: Vec::new() };
+        let mut done = Vec::new();
+        let mut result = Ok(());
+        for intent in due {
+            let is_retired = self.retirements.has(&self.account.me());
+            let posted = if is_retired { Ok(()) } else { Box::pin(batch.post(intent)).await };
+            match posted.or_else(|error| self.give_up(&intent.task, error)) {
+                Ok(()) => done.push(intent.token),
+                Err(error) => result = result.and(Err(error)),
+            }
+        }
+        for room in batch.opened {
+            let closed = self.opener.close(&room, Closing::Temporary).await;
+            result = result.and(closed);
+        }
+        let noted = self.account.note(Input::Finished(done)).await;
+        result.and(noted)
     }
-    result.and(node.0.account.note(Input::Finished(done)).await)
+
+    /// Gives up a task that its room refuses, with a warning. Returns the error if the task is to be tried again.
+    fn give_up(&self, task: &Task, error: RoomError) -> Result<(), RoomError> {
+        let is_refused = matches!(error, RoomError::Paused { .. } | RoomError::TooLong { .. });
+        let disk_works = self.store.disk().borrow().is_none();
+        match consequence(task) {
+            Some((code, consequence)) if is_refused && disk_works => {
+                self.events.warn(code, format!("{consequence}: {error}"));
+                Ok(())
+            }
+            _ => Err(error),
+        }
+    }
 }
 
 /// Returns the warning for a task that is given up because its room is full. An invitation never is.
@@ -64,153 +120,108 @@ fn consequence(task: &Task) -> Option<(&'static str, &'static str)> {
     })
 }
 
-struct Poster<'a> {
-    node: &'a Node,
+/// The intents of one call, which all see the same account.
+struct Batch<'a> {
+    poster: &'a Poster,
     account: &'a Account,
     seen: &'a Observed,
     /// The public rooms that were opened for a post.
     opened: Vec<RoomName>,
 }
 
-impl Poster<'_> {
+impl Batch<'_> {
     async fn open(&mut self, room: &SecretName) -> Result<Room, RoomError> {
         let name = room.expose();
-        if name.is_public() && self.node.room(name).is_none() {
+        if name.is_public() && !self.poster.rooms.is_open(name) {
             self.opened.push(name.clone());
-            return self.node.open_carrier(name).await;
+            self.poster.homes.guard_carrier(name).await;
         }
-        self.node.open_room(name).await
+        self.poster.resolver.open_room(name).await
     }
 
     async fn post(&mut self, intent: &Intent) -> Result<(), RoomError> {
+        let token = intent.token;
         match &intent.task {
-            Task::Introduce(room) => {
-                let room = self.open(room).await?;
-                room.catch_up().await?;
-                let nick = room.info().nick.filter(|nick| check_nick(nick).is_ok());
-                let nick = nick.unwrap_or_else(|| self.account.me.short());
-                let (kind, body) = kinds::encode(&Post::Nick { nick })?;
-                room.post_in_part(kind, vec![body], Some(intent.token)).await.map(drop)
-            }
+            Task::Introduce(room) => self.introduce(room, token).await,
             Task::Cut { room, successor, at_ms } => {
-                let bodies = self.cut(room, Timestamp::end_of_millis(at_ms + FUTURE_LIMIT_MS)).await?;
-                self.open(successor).await?.post_bodies(CUT, bodies, Some(intent.token)).await.map(drop)
+                let until = Timestamp::end_of_millis(at_ms + FUTURE_LIMIT_MS);
+                let bodies = self.cut(room, until).await?;
+                let successor = self.open(successor).await?;
+                successor.post_bodies(CUT, bodies, Some(token)).await.map(drop)
             }
-            // Opening a room that was forgotten meanwhile would bring it back.
-            Task::Topic { room, .. } if self.node.0.shared.store.find_room(room.expose()).await?.is_none() => Ok(()),
-            Task::Topic { room, successor } => {
-                let (topic, successor) = (self.open(room).await?.topic().await?, self.open(successor).await?);
-                let has_own = successor.topic().await?.is_some();
-                let Some(text) = topic.as_ref().and_then(|it| it.current()).filter(|_| !has_own) else { return Ok(()) };
-                let part = successor.current_part().await?;
-                part.post_body(distchat_crdt::kind::TOPIC, text.into(), Some(intent.token)).await.map(drop)
-            }
+            Task::Topic { room, successor } => self.copy_topic(room, successor, token).await,
             Task::Farewell { room, text } => {
-                let part = self.open(room).await?.current_part().await?;
-                part.post_body(distchat_crdt::kind::TEXT, text.clone().into(), Some(intent.token)).await.map(drop)
+                let room = self.open(room).await?;
+                let part = room.current_part().await?;
+                part.post_body(kind::TEXT, text.clone().into(), Some(token)).await.map(drop)
             }
-            _ => {
-                let mut result = Ok(());
-                // One conversation's failure does not hold up the others.
-                for post in intent.posts(self.account, self.seen) {
-                    let posting =
-                        async { self.open(&post.room).await?.post_body(post.kind, post.body, Some(post.token)).await };
-                    result = result.and(posting.await.map(drop));
-                }
-                result
-            }
+            _ => self.post_prepared(intent).await,
         }
+    }
+
+    async fn introduce(&mut self, room: &SecretName, token: PostToken) -> Result<(), RoomError> {
+        let room = self.open(room).await?;
+        room.catch_up().await?;
+        let valid_nick = room.info().nick.filter(|nick| check_nick(nick).is_ok());
+        let nick = valid_nick.unwrap_or_else(|| self.account.me.short());
+        let (kind, body) = kinds::encode(&Post::Nick { nick })?;
+        room.post_in_part(kind, vec![body], Some(token)).await.map(drop)
+    }
+
+    async fn copy_topic(
+        &mut self,
+        room: &SecretName,
+        successor: &SecretName,
+        token: PostToken,
+    ) -> Result<(), RoomError> {
+        // Opening a room that was forgotten meanwhile would bring it back.
+        let is_stored = self.poster.store.find_room(room.expose()).await?.is_some();
+        if !is_stored {
+            return Ok(());
+        }
+        let room = self.open(room).await?;
+        let topic = room.topic().await?;
+        let successor = self.open(successor).await?;
+        let has_own_topic = successor.topic().await?.is_some();
+        if has_own_topic {
+            return Ok(());
+        }
+        let Some(text) = topic.as_ref().and_then(|topic| topic.current()) else { return Ok(()) };
+        let part = successor.current_part().await?;
+        part.post_body(kind::TOPIC, text.into(), Some(token)).await.map(drop)
+    }
+
+    /// Posts the messages that the account makes for an intent. One conversation's failure does not hold up the others.
+    async fn post_prepared(&mut self, intent: &Intent) -> Result<(), RoomError> {
+        let mut result = Ok(());
+        for post in intent.posts(self.account, self.seen) {
+            let posted = match self.open(&post.room).await {
+                Ok(room) => room.post_body(post.kind, post.body, Some(post.token)).await.map(drop),
+                Err(error) => Err(error),
+            };
+            result = result.and(posted);
+        }
+        result
     }
 
     /// Returns the messages of the cut of a room and its periods.
     async fn cut(&self, room: &SecretName, until: Timestamp) -> Result<Vec<Vec<u8>>, RoomError> {
-        let (shared, name) = (&self.node.0.shared, room.expose());
-        let Some(number) = shared.store.find_room(name).await? else { return Ok(Vec::new()) };
-        let mut bodies = cut::bodies(&room.mark, &shared.store.tips(number, until).await?);
-        for period in name.lifetime().into_iter().flat_map(|lifetime| lifetime.periods_at(now_ms())) {
-            if let Some((store, number)) = shared.periods.get(name, period).await? {
-                bodies.extend(cut::bodies(&Invitation::mark(&period.name(name)), &store.tips(number, until).await?));
+        let name = room.expose();
+        let Some(number) = self.poster.store.find_room(name).await? else { return Ok(Vec::new()) };
+        let tips = self.poster.store.tips(number, until).await?;
+        let mut bodies = cut::bodies(&room.mark, &tips);
+        if let Some(lifetime) = name.lifetime() {
+            for period in lifetime.periods_at(now_ms()) {
+                let Some((store, number)) = self.poster.periods.get(name, period).await? else { continue };
+                let mark = Invitation::mark(&period.name(name));
+                let tips = store.tips(number, until).await?;
+                bodies.extend(cut::bodies(&mark, &tips));
             }
         }
         if bodies.len() > cut::MAX_MESSAGES {
-            return Err(RoomError::Paused {
-                room: self.account.rooms.alias(name),
-                why: "it has too many authors".into(),
-            });
+            let alias = self.account.rooms.alias(name);
+            return Err(RoomError::Paused { room: alias, why: "it has too many authors".into() });
         }
         Ok(bodies)
     }
-}
-
-/// Deletes a room, or one author's messages in it. Returns how many rooms or messages that were.
-pub(in crate::node) async fn erase(node: &Node, room: &RoomName, author: Option<AuthorId>) -> Result<u64, RoomError> {
-    let (own, room) = (node.clone(), room.clone());
-    let erasing = node.0.in_turn(Box::pin(async move {
-        let account = &own.0.account;
-        let room = account.read().rooms.full_name(&room);
-        let (intend, mut freed) = (Input::Erase(room.clone(), author), 0);
-        if account.note(intend.clone()).await.is_err() {
-            // Forgetting is how users free a full disk. Thinning must be on disk first, or the messages would come back.
-            if author.is_none() {
-                freed = delete(&own, &room.into(), None).await?;
-            }
-            account.note(intend).await?;
-        }
-        Ok(freed.max(finish_erasing(&own).await?))
-    }));
-    erasing.await.unwrap_or(Err(RoomError::Closed))
-}
-
-/// Carries out the intents that erase. One that fails is given up: later, the room may be in use again. Must be called in turn.
-pub(in crate::node) async fn finish_erasing(node: &Node) -> Result<u64, RoomError> {
-    let mut result = Ok(0);
-    for Intent { token, task } in &node.0.account.read().intents {
-        if let Task::Erase { room, author } = task {
-            result = delete(node, room, *author).await;
-            let end = if result.is_ok() { Input::Finished(vec![*token]) } else { Input::Abandoned(*token) };
-            let unsaved = |error| match error {
-                RoomError::Store(why) => RoomError::Store(format!(
-                    "{why}; the deletion is repeated at the next start, so do not use the room until then"
-                )),
-                other => other,
-            };
-            node.0.account.note(end).await.map_err(unsaved)?;
-        }
-    }
-    result
-}
-
-async fn delete(node: &Node, room: &SecretName, author: Option<AuthorId>) -> Result<u64, RoomError> {
-    let (inner, account, name) = (&node.0, node.0.account.read(), room.expose());
-    let (alias, mut holders) = (account.rooms.alias(name), account.rooms.later(room.topic));
-    let (open, store) = (inner.rooms().remove(&alias), &inner.shared.store);
-    if let Some(slot) = &open {
-        inner.leave_unreported(slot).await;
-    }
-    holders.extend(author.map(|_| name.clone()));
-    let failed = |error: crate::model::file::FileError| RoomError::Store(error.to_string());
-    let removed = inner.files.remove_shared(name, author, &holders).await.map_err(failed);
-    let mut changed = Vec::from_iter(inner.successors(room.topic).iter().map(|slot| slot.name.clone()));
-    let deleted = if let Some(author) = author {
-        let thinning = async {
-            let Some(number) = removed.and(Ok(store.find_room(name).await?))? else { return Ok(0) };
-            Ok(store.thin(number, author, inner.author).await?)
-        };
-        let deleted = thinning.await;
-        if open.is_some() {
-            node.clone().open(alias.clone()).await?;
-        }
-        changed.push(alias);
-        deleted
-    } else {
-        open.inspect(|slot| node.hub().emit(slot.event()));
-        drop(inner.rooms().recall(&alias));
-        removed.and(inner.files.forget(room.topic).await.map_err(failed))?;
-        inner.erase_periods(name).await?;
-        let had = store.forget(name.clone()).await?;
-        inner.homes.rooms.edit(|homes| homes.rooms.remove(&room.topic).is_some());
-        inner.change_state(StateChange::Forgotten(account.rooms.shown(name))).map(|()| had.into())
-    };
-    changed.into_iter().for_each(|room| node.hub().emit(Update::Line { room, change: Change::Reload }));
-    deleted
 }

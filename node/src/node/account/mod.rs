@@ -1,48 +1,151 @@
 //! Drives the [account](crate::account), and decides nothing.
 //!
-//! Each change is saved in the [`mod@file`], and then the open rooms follow its [`effects`]. One task does the [`upkeep`]: it
-//! [`observe`]s the history, makes the plan, and carries out the [`intents`].
+//! Each change is saved in the [file](super::account_file), and then the open rooms follow its [`effects`]. [`contacts`] and the
+//! [`resolver`] turn names into people and rooms. One task does the [`upkeep`]: it [observes](super::observer) the history, makes
+//! the plan, and carries out the [`intents`] that post. [`erasing`] carries out the others.
 
+mod contacts;
 mod effects;
-pub(super) mod file;
-pub(super) mod intents;
-pub(super) mod observe;
-pub(super) mod upkeep;
+mod erasing;
+mod intents;
+mod resolver;
+mod upkeep;
 
-use super::Node;
+use std::{sync::Arc, time::Duration};
+
+use distchat_crdt::RoomName;
+use tokio::time::timeout;
+
+use self::intents::Poster;
+pub(super) use self::{contacts::Contacts, effects::Committer, erasing::Eraser, resolver::Resolver, upkeep::Upkeep};
+use super::{
+    account_file::AccountFile,
+    homes::HomeNetworks,
+    opening::{Opener, Periods},
+    services::Services,
+    wiring::Wiring,
+};
 use crate::{
-    account::{Input, rooms::Entry},
-    model::{error::RoomError, private::PrivateError},
+    account::{Input, plan, rooms::Entry},
+    model::{private::PrivateError, update::EventHub},
+    room::Room,
+    store::Store,
+    util::time::now_ms,
 };
 
-/// Saves a change, and lets the open rooms follow it. Returns the room that it has added or entered. Nobody opens a room by an
-/// alias that is changing meanwhile.
-pub(super) async fn commit(node: &Node, input: Input) -> Result<Option<Entry>, PrivateError> {
-    let own = node.clone();
-    let committing = node.0.in_turn(Box::pin(async move {
-        let (room, effects) = own.0.account.apply(input).await?;
-        effects::perform(&own, effects).await;
-        Ok(room)
-    }));
-    committing.await.unwrap_or(Err(RoomError::Closed.into()))
+/// How long a shutdown waits for each of its last steps.
+pub(super) const LAST_STEP: Duration = Duration::from_secs(2);
+/// See [`crate::Builder::defer_rooms`].
+const DEFERRED: Duration = Duration::from_secs(1);
+
+/// The parts that change the account. Others hold only those that they use.
+pub(super) struct AccountDriver {
+    pub(super) committer: Arc<Committer>,
+    pub(super) contacts: Arc<Contacts>,
+    pub(super) resolver: Arc<Resolver>,
+    pub(super) upkeep: Arc<Upkeep>,
+    pub(super) eraser: Arc<Eraser>,
+    account: Arc<AccountFile>,
+    opener: Arc<Opener>,
+    store: Store,
+    events: Arc<EventHub>,
 }
 
-/// Like [`commit`], for an input that always has a room.
-pub(super) async fn commit_room(node: &Node, input: Input) -> Result<Entry, PrivateError> {
-    commit(node, input).await?.ok_or(RoomError::Closed.into())
-}
+impl AccountDriver {
+    pub(super) fn new(
+        wiring: &Wiring,
+        opener: &Arc<Opener>,
+        periods: &Arc<Periods>,
+        homes: &Arc<HomeNetworks>,
+    ) -> Self {
+        let committer = Arc::new(Committer::new(wiring, opener));
+        let contacts = Arc::new(Contacts::new(wiring, &committer));
+        let resolver = Arc::new(Resolver::new(wiring, opener, &committer, &contacts));
+        let poster = Poster::new(wiring, opener, &resolver, homes);
+        let upkeep = Arc::new(Upkeep::new(wiring, &committer, poster));
+        let eraser = Arc::new(Eraser::new(wiring, opener, periods));
+        Self {
+            committer,
+            contacts,
+            resolver,
+            upkeep,
+            eraser,
+            account: wiring.account.clone(),
+            opener: opener.clone(),
+            store: wiring.shared.store.clone(),
+            events: wiring.shared.events.clone(),
+        }
+    }
 
-/// Commits a change, and carries out its intents. Once it has begun, it completes even if the caller stops waiting.
-pub(super) async fn carry_out(node: &Node, input: Input) -> Result<Option<Entry>, PrivateError> {
-    let node = node.clone();
-    let working = tokio::spawn(async move {
-        let _work = node.0.account.work.lock().await;
-        let earlier = node.0.account.read();
-        let room = commit(&node, input).await?;
-        // The courier needs the plan before it sees an invitation.
-        upkeep::replan(&node).await?;
-        intents::post(&node, |intent| !earlier.intents.contains(intent)).await?;
-        Ok(room)
-    });
-    working.await.unwrap_or(Err(RoomError::Closed.into()))
+    /// Finishes what was interrupted, opens the rooms that are joined, and starts the upkeep.
+    pub(super) async fn start(self: &Arc<Self>, services: &Services, defer_rooms: bool) {
+        if let Err(error) = self.eraser.resume().await {
+            let message = format!("an interrupted `forget` is not finished, so repeat it: {error}");
+            self.events.warn(error.code(), message);
+        }
+        // They have no alias if release 0.4 has stored them, or the account was lost. A history that cannot be read is
+        // reported when a room is opened.
+        for name in self.store.secret_rooms().await.unwrap_or_default() {
+            if let Err(error) = self.resolver.resolve(&name, &[]).await {
+                tracing::warn!(room = %name, %error, "a private room has no alias");
+            }
+        }
+        let seen = self.upkeep.refresh().await.unwrap_or_default();
+        let reported = upkeep::waiting_at_start(&self.account.read(), &seen);
+        if let Err(error) = self.upkeep.resume().await {
+            let message = format!("an interrupted removal or invitation is not finished yet: {error}");
+            self.events.warn(error.code(), message);
+        }
+        if defer_rooms {
+            services.supervise("opening of joined rooms", self, |driver| async move {
+                tokio::time::sleep(DEFERRED).await;
+                driver.open_joined().await;
+            });
+        } else {
+            self.open_joined().await;
+        }
+        services.supervise("upkeep of private rooms", &self.upkeep, move |upkeep| upkeep.run(reported.clone()));
+    }
+
+    async fn open_joined(&self) {
+        let account = self.account.read();
+        for entry in account.rooms.sorted() {
+            if entry.partner.is_some() && !self.account.has_conversations() {
+                continue;
+            }
+            // The user may have left the room while earlier ones were opened.
+            let latest = self.account.read();
+            let is_due = latest.rooms.get(entry.topic()).is_some_and(|entry| plan::is_open(&latest, entry, now_ms()));
+            if !is_due {
+                continue;
+            }
+            if let Err(error) = self.resolver.open_room(&entry.alias).await {
+                self.events.warn(error.code(), format!("{} cannot be opened: {error}", entry.alias));
+            }
+        }
+    }
+
+    /// See [`crate::Node::join`].
+    pub(super) async fn join(&self, name: &RoomName) -> Result<Room, PrivateError> {
+        if name.is_public() {
+            let room = self.resolver.open_room(name).await?;
+            self.opener.note_public(name, true).await;
+            return Ok(room);
+        }
+        let alias = Box::pin(self.resolver.resolve(name, &[])).await?;
+        let left_room = self.account.read().rooms.find(&alias).filter(|entry| !entry.is_joined()).map(Entry::topic);
+        if let Some(topic) = left_room {
+            self.upkeep.carry_out(Input::Join(topic)).await?;
+        }
+        Ok(self.resolver.open_room(&alias).await?)
+    }
+
+    /// Tries once more to post what is left, before a shutdown.
+    pub(super) async fn finish_intents(&self) {
+        let resumed = timeout(LAST_STEP, self.upkeep.resume()).await;
+        let has_finished = matches!(resumed, Ok(Ok(())));
+        if !has_finished && !self.account.read().intents.is_empty() {
+            tracing::warn!("a removal or an invitation is finished at the next start");
+        }
+    }
 }

@@ -2,14 +2,24 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use distchat_crdt::{Key, RoomName, relay::RelayAddress};
-use tokio::time::sleep;
+use distchat_crdt::{AuthorId, Key, relay::RelayAddress};
+use tokio::{
+    sync::{Mutex, Notify, watch},
+    time::sleep,
+};
 
-use super::{commit, intents, observe};
+use super::{Committer, intents::Poster};
 use crate::{
-    account::{Account, Input, invitations, moves, names::Mark, observed::Observed, plan::Plan, relays, teams},
-    model::{error::RoomError, update::Update},
-    node::Node,
+    account::{
+        Account, Input, invitations, moves, names::Mark, observed::Observed, plan::Plan, relays, rooms::Entry, teams,
+    },
+    model::{
+        error::RoomError,
+        private::PrivateError,
+        update::{EventHub, Update},
+    },
+    net::Network,
+    node::{account_file::AccountFile, observer::Observer, registry::OpenRooms, wiring::Wiring},
     util::time::now_ms,
 };
 
@@ -21,7 +31,7 @@ const TICK: Duration = Duration::from_secs(60 * 60);
 
 /// Something that users are told of once.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::node) enum Reported {
+pub(super) enum Reported {
     /// The relay may arrive after its invitation, and accepting would dial it.
     Invitation(Key, Option<RelayAddress>),
     Move(Mark),
@@ -29,108 +39,189 @@ pub(in crate::node) enum Reported {
 }
 
 /// Returns what waits for the user.
-pub(in crate::node) fn waiting(account: &Account, seen: &Observed) -> Vec<(Reported, Update)> {
+fn waiting(account: &Account, seen: &Observed) -> Vec<(Reported, Update)> {
     let mut all = Vec::new();
     for (mark, moved) in moves::open(account, seen) {
         all.push((Reported::Move(mark), Update::Moved(moved.into())));
     }
-    for it in invitations::pending(account, seen) {
-        all.push((Reported::Invitation(it.key, it.relay.clone()), Update::Invited(it.describe(account, seen).into())));
+    for pending in invitations::pending(account, seen) {
+        let invitation = pending.describe(account, seen);
+        all.push((Reported::Invitation(pending.key, pending.relay.clone()), Update::Invited(invitation.into())));
     }
-    for it in teams::invitations::describe_pending(account, seen) {
-        all.push((Reported::Invitation(it.key, None), Update::Invited(it.into())));
+    for invitation in teams::invitations::describe_pending(account, seen) {
+        all.push((Reported::Invitation(invitation.key, None), Update::Invited(invitation.into())));
     }
-    for it in relays::proposals(account, seen).into_iter().filter(|it| !it.is_declined && it.by.author != account.me) {
-        all.push((Reported::Proposal(it.key), Update::RelayProposed(it.into())));
+    for proposal in relays::proposals(account, seen) {
+        let is_own = proposal.by.author == account.me;
+        if !proposal.is_declined && !is_own {
+            all.push((Reported::Proposal(proposal.key), Update::RelayProposed(proposal.into())));
+        }
     }
     all
 }
 
-/// `reported` had come before the start. Users ask for these.
-pub(in crate::node) async fn run(node: Node, mut reported: BTreeSet<Reported>) {
-    let (mut changes, mut pause, mut failure) = (node.0.account.changes(), PAUSE, None);
-    loop {
-        let posted = resume(&node).await;
-        let telling = async {
-            let seen = refresh(&node).await?;
-            (!seen.retirements.is_empty()).then(|| node.0.teams.changed.notify_one());
-            let before = std::mem::take(&mut reported);
-            for (what, update) in waiting(&node.0.account.read(), &seen) {
-                if !before.contains(&what) && node.0.account.has_conversations {
-                    node.hub().emit(update);
-                }
-                reported.insert(what);
+/// Returns what has come before the start. Users ask for these, so they count as reported.
+pub(super) fn waiting_at_start(account: &Account, seen: &Observed) -> BTreeSet<Reported> {
+    waiting(account, seen).into_iter().map(|(subject, _)| subject).collect()
+}
+
+pub(in crate::node) struct Upkeep {
+    /// Held while intents are carried out, or a plan is made. So each invitation is either intended or observed.
+    work: Mutex<()>,
+    plan: watch::Sender<Arc<Plan>>,
+    account: Arc<AccountFile>,
+    committer: Arc<Committer>,
+    poster: Poster,
+    observer: Arc<Observer>,
+    rooms: OpenRooms,
+    network: Network,
+    events: Arc<EventHub>,
+    observed: Arc<Notify>,
+    mail: Arc<Notify>,
+    relay_work: Arc<Notify>,
+    team_news: Arc<Notify>,
+}
+
+impl Upkeep {
+    pub(super) fn new(wiring: &Wiring, committer: &Arc<Committer>, poster: Poster) -> Self {
+        Self {
+            work: Mutex::default(),
+            plan: wiring.shared.plan.clone(),
+            account: wiring.account.clone(),
+            committer: committer.clone(),
+            poster,
+            observer: wiring.observer.clone(),
+            rooms: wiring.rooms.clone(),
+            network: wiring.shared.network.clone(),
+            events: wiring.shared.events.clone(),
+            observed: wiring.shared.observed.clone(),
+            mail: wiring.shared.mail.clone(),
+            relay_work: wiring.shared.relay_work.clone(),
+            team_news: wiring.team_news.clone(),
+        }
+    }
+
+    pub(super) async fn run(self: Arc<Self>, mut reported: BTreeSet<Reported>) {
+        let mut changes = self.account.changes();
+        let mut pause = PAUSE;
+        let mut last_error = None;
+        loop {
+            let posted = self.resume().await;
+            let told = self.report(&mut reported).await;
+            let result = posted.and(told);
+            let work_waits = result != Ok(false);
+            let error = result.err();
+            if error != last_error
+                && let Some(error) = &error
+            {
+                tracing::warn!(%error, "invitations and moves wait, and are tried again");
             }
-            note_told(&node).await
-        };
-        let result = posted.and(telling.await);
-        let (work_waits, error) = (result != Ok(false), result.err());
-        if let Some(error) = error.as_ref().filter(|_| error != failure) {
-            tracing::warn!(%error, "invitations and moves wait, and are tried again");
+            last_error = error;
+            let has_earlier = !self.plan.borrow().earlier.is_empty();
+            tokio::select! {
+                () = self.observed.notified() => pause = PAUSE,
+                _ = changes.changed() => pause = PAUSE,
+                () = sleep(pause), if work_waits => pause = (2 * pause).min(LONGEST_PAUSE),
+                () = sleep(TICK), if has_earlier => self.relay_work.notify_one(),
+            }
+            // A peer that has entered is in its room's status by then.
+            sleep(PAUSE).await;
         }
-        failure = error;
-        let has_earlier = !node.0.shared.plan().earlier.is_empty();
-        tokio::select! {
-            () = node.0.shared.observed.notified() => pause = PAUSE,
-            _ = changes.changed() => pause = PAUSE,
-            () = sleep(pause), if work_waits => pause = (2 * pause).min(LONGEST_PAUSE),
-            () = sleep(TICK), if has_earlier => node.0.shared.relay_work.notify_one(),
+    }
+
+    /// Tells the user what is new. Returns whether anybody is still getting a move.
+    async fn report(self: &Arc<Self>, reported: &mut BTreeSet<Reported>) -> Result<bool, RoomError> {
+        let seen = self.refresh().await?;
+        if !seen.retirements.is_empty() {
+            self.team_news.notify_one();
         }
-        // A peer that has entered is in its room's status by then.
-        sleep(PAUSE).await;
-    }
-}
-
-/// Carries out the intents that are left to post.
-pub(in crate::node) async fn resume(node: &Node) -> Result<(), RoomError> {
-    let _work = node.0.account.work.lock().await;
-    Box::pin(intents::post(node, |_| true)).await
-}
-
-/// Makes the plan anew, and returns what it follows from. No caller that stops waiting holds up the others.
-pub(in crate::node) async fn refresh(node: &Node) -> Result<Arc<Observed>, RoomError> {
-    let node = node.clone();
-    let planning = tokio::spawn(async move {
-        let _work = node.0.account.work.lock().await;
-        replan(&node).await
-    });
-    planning.await.unwrap_or(Err(RoomError::Closed))
-}
-
-/// The caller holds the lock `work`.
-pub(super) async fn replan(node: &Node) -> Result<Arc<Observed>, RoomError> {
-    let (shared, seen) = (&node.0.shared, observe::news(node).await?);
-    // Without a disk, the plan matters all the more: it refuses posts in a room that could not follow.
-    if let Err(error) = commit(node, Input::Review(seen.clone())).await {
-        tracing::debug!(%error, "the account is reviewed again later");
-    }
-    let plan = Arc::new(Plan::of(&node.0.account.read(), &seen, now_ms()));
-    if shared.plan.send_replace(plan.clone()) != plan {
-        shared.network.gate().inspect(|gate| gate.notify());
-        [&shared.relay_work, &shared.mail].iter().for_each(|task| task.notify_one());
-    }
-    Ok(seen)
-}
-
-/// Notes who has stayed behind in an earlier room, and has got the move. Returns whether anybody is still getting it.
-async fn note_told(node: &Node) -> Result<bool, RoomError> {
-    let (account, plan, mut waits) = (node.0.account.read(), node.0.shared.plan(), false);
-    for (topic, earlier) in &plan.earlier {
-        let name: Option<&RoomName> = account.rooms.get(*topic).map(|entry| entry.name.expose());
-        let Some(room) = name.and_then(|name| node.room(name)) else { continue };
-        let mut outsiders = Vec::from_iter(room.slot().status.borrow().peers.iter().map(|peer| peer.author));
-        outsiders
-            .retain(|author| !earlier.admitted.contains(author) && plan.admits(*topic, *author, false) == Some(true));
-        if outsiders.is_empty() || account.intents.iter().any(|intent| intent.room().topic == *topic) {
-            continue;
+        let before = std::mem::take(reported);
+        for (subject, update) in waiting(&self.account.read(), &seen) {
+            if !before.contains(&subject) && self.account.has_conversations() {
+                self.events.emit(update);
+            }
+            reported.insert(subject);
         }
-        waits = true;
-        // A receipt covers all earlier messages of the same author.
-        if let Some((last, _)) = room.store()?.tip(room.slot().number, account.me).await? {
-            let receipt = room.receipt(last).await?;
-            outsiders.retain(|author| receipt.on.contains(author));
-        }
-        node.0.account.note(Input::Told(*topic, outsiders)).await?;
+        self.note_told().await
     }
-    Ok(waits)
+
+    /// Commits a change, and carries out its intents. Once it has begun, it completes even if the caller stops waiting.
+    pub(in crate::node) async fn carry_out(self: &Arc<Self>, input: Input) -> Result<Option<Entry>, PrivateError> {
+        let upkeep = self.clone();
+        let working = tokio::spawn(async move {
+            let _work = upkeep.work.lock().await;
+            let before = upkeep.account.read();
+            let room = upkeep.committer.commit(input).await?;
+            // The courier needs the plan before it sees an invitation.
+            upkeep.replan().await?;
+            upkeep.poster.post(|intent| !before.intents.contains(intent)).await?;
+            Ok(room)
+        });
+        working.await.unwrap_or(Err(RoomError::Closed.into()))
+    }
+
+    /// Carries out the intents that are left to post.
+    pub(super) async fn resume(&self) -> Result<(), RoomError> {
+        let _work = self.work.lock().await;
+        Box::pin(self.poster.post(|_| true)).await
+    }
+
+    /// Makes the plan anew, and returns what it follows from. No caller that stops waiting holds up the others.
+    pub(in crate::node) async fn refresh(self: &Arc<Self>) -> Result<Arc<Observed>, RoomError> {
+        let upkeep = self.clone();
+        let planning = tokio::spawn(async move {
+            let _work = upkeep.work.lock().await;
+            upkeep.replan().await
+        });
+        planning.await.unwrap_or(Err(RoomError::Closed))
+    }
+
+    /// The caller holds the lock `work`.
+    async fn replan(&self) -> Result<Arc<Observed>, RoomError> {
+        let seen = self.observer.news().await?;
+        // Without a disk, the plan matters all the more: it refuses posts in a room that could not follow.
+        if let Err(error) = self.committer.commit(Input::Review(seen.clone())).await {
+            tracing::debug!(%error, "the account is reviewed again later");
+        }
+        let plan = Arc::new(Plan::of(&self.account.read(), &seen, now_ms()));
+        let old_plan = self.plan.send_replace(plan.clone());
+        if old_plan != plan {
+            if let Some(gate) = self.network.gate() {
+                gate.notify();
+            }
+            self.relay_work.notify_one();
+            self.mail.notify_one();
+        }
+        Ok(seen)
+    }
+
+    /// Notes who has stayed behind in an earlier room, and has got the move. Returns whether anybody is still getting it.
+    async fn note_told(&self) -> Result<bool, RoomError> {
+        let account = self.account.read();
+        let plan = self.plan.borrow().clone();
+        let mut waits = false;
+        for (&topic, earlier) in &plan.earlier {
+            let Some(entry) = account.rooms.get(topic) else { continue };
+            let Some(room) = self.rooms.get(entry.name.expose()) else { continue };
+            let mut outsiders: Vec<AuthorId> =
+                room.slot().status.borrow().peers.iter().map(|peer| peer.author).collect();
+            outsiders.retain(|author| {
+                let is_member = earlier.admitted.contains(author);
+                !is_member && plan.admits(topic, *author, false) == Some(true)
+            });
+            let has_unposted = account.intents.iter().any(|intent| intent.room().topic == topic);
+            if outsiders.is_empty() || has_unposted {
+                continue;
+            }
+            waits = true;
+            // A receipt covers all earlier messages of the same author.
+            let own_tip = room.store()?.tip(room.slot().number, account.me).await?;
+            if let Some((last, _)) = own_tip {
+                let receipt = room.receipt(last).await?;
+                outsiders.retain(|author| receipt.on.contains(author));
+            }
+            self.account.note(Input::Told(topic, outsiders)).await?;
+        }
+        Ok(waits)
+    }
 }

@@ -2,19 +2,23 @@
 
 mod reading;
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use distchat_crdt::RoomName;
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
 
-use super::Node;
+use super::{account_file::AccountFile, opening::Turns, registry::OpenRooms, wiring::Wiring};
 use crate::{
+    account::plan::Plan,
     model::{
         cursor::{ArrivalPage, Cursor, CursorError, short},
         error::RoomError,
         event::Event,
-        update::Update,
+        update::{EventHub, Update},
     },
     room::Room,
+    store::Store,
     util::time::now_ms,
 };
 
@@ -24,7 +28,50 @@ const MAX_PAGE: usize = 256;
 const UNDECIDED: Duration = Duration::from_secs(1);
 const IDLE: Duration = Duration::from_secs(30);
 
-/// The lines of an open room in the order in which they reached this device: see [`Node::arrivals`].
+/// What the readers of all rooms use.
+pub(super) struct ArrivalReader {
+    account: Arc<AccountFile>,
+    plan: watch::Receiver<Arc<Plan>>,
+    rooms: OpenRooms,
+    turns: Turns,
+    store: Store,
+    events: Arc<EventHub>,
+    stop: CancellationToken,
+}
+
+impl ArrivalReader {
+    pub(super) fn new(wiring: &Wiring) -> Self {
+        Self {
+            account: wiring.account.clone(),
+            plan: wiring.shared.plan.subscribe(),
+            rooms: wiring.rooms.clone(),
+            turns: wiring.turns.clone(),
+            store: wiring.shared.store.clone(),
+            events: wiring.shared.events.clone(),
+            stop: wiring.stop.clone(),
+        }
+    }
+
+    /// Fails if nothing will arrive in a room any more, and says why.
+    fn check_not_ended(&self, room: &Room) -> Result<(), CursorError> {
+        let access = &room.slot().access;
+        let account = self.account.read();
+        let team = account.teams.state(access.lineage.team);
+        let is_former_member = team.is_some_and(|team| team.former.contains_key(&account.me));
+        if is_former_member {
+            room.check_writable()?;
+        }
+        if access.is_replaced
+            && let Some(successor) = account.rooms.last_of(access.lineage.topic)
+            && successor.alias.team().is_some()
+        {
+            return Err(CursorError::Continued(successor.alias.name()));
+        }
+        Ok(())
+    }
+}
+
+/// The lines of an open room in the order in which they reached this device: see [`Node::arrivals`](crate::Node::arrivals).
 ///
 /// A key cannot say where to resume, because a line that was written offline lands in the middle of the transcript. A [`Cursor`]
 /// can, also after a restart or a removal. Own and muted lines are included. Deleted ones and those of a team's former members are
@@ -48,16 +95,25 @@ const IDLE: Duration = Duration::from_secs(30);
 /// # Ok(())
 /// # }
 /// ```
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Arrivals {
-    node: Node,
+    reader: Arc<ArrivalReader>,
     room: RoomName,
     with_history: bool,
 }
 
+impl std::fmt::Debug for Arrivals {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Arrivals")
+            .field("room", &self.room)
+            .field("with_history", &self.with_history)
+            .finish_non_exhaustive()
+    }
+}
+
 impl Arrivals {
-    pub(super) fn new(node: Node, room: RoomName) -> Self {
-        Self { node, room, with_history: false }
+    pub(super) fn new(reader: Arc<ArrivalReader>, room: RoomName) -> Self {
+        Self { reader, room, with_history: false }
     }
 
     /// Whether to include the [history](crate::Arrival::history). Without it, a bot that joins answers no old commands.
@@ -71,7 +127,7 @@ impl Arrivals {
     /// # Errors
     /// If the room is not open, or cannot be read.
     pub async fn end(&self) -> Result<Cursor, CursorError> {
-        self.in_room(|room| async move { Ok(reading::end(&self.node, &room).await?) }).await
+        self.in_room(|room| async move { Ok(reading::end(&room).await?) }).await
     }
 
     /// Returns at most so many lines after a cursor, and never more than 256.
@@ -80,25 +136,16 @@ impl Arrivals {
     /// As for [`Self::end`], if the cursor is another room's, and at the end of a room in which nothing can arrive any more.
     pub async fn read(&self, after: &Cursor, at_most: usize) -> Result<ArrivalPage, CursorError> {
         self.in_room(|room| async move {
-            let lineage = &room.slot().access.lineage;
-            let mut rooms = lineage.earlier.iter().map(|it| it.full_name.topic).chain([lineage.topic]).map(short);
-            if !rooms.any(|room| room == after.room || after.parts.contains_key(&room)) {
+            if !is_cursor_of(after, &room) {
                 return Err(CursorError::OtherRoom(room.name().clone()));
             }
-            let page = reading::page(&self.node, &room, after, at_most.clamp(1, MAX_PAGE), self.with_history).await?;
-            let account = self.node.0.account.read();
-            if page.cursor == *after
-                && account.teams.state(lineage.team).is_some_and(|it| it.former.contains_key(&account.me))
-            {
-                // Nothing will arrive any more, and this says why.
-                room.check_writable()?;
+            let at_most = at_most.clamp(1, MAX_PAGE);
+            let page = reading::page(&self.reader, &room, after, at_most, self.with_history).await?;
+            let is_at_end = page.cursor == *after;
+            if is_at_end {
+                self.reader.check_not_ended(&room)?;
             }
-            match self.node.current_room(lineage.topic) {
-                Some((next, _)) if page.cursor == *after && room.slot().access.is_replaced && next.team().is_some() => {
-                    Err(CursorError::Continued(next))
-                }
-                _ => Ok(page),
-            }
+            Ok(page)
         })
         .await
     }
@@ -109,12 +156,12 @@ impl Arrivals {
     /// As for [`Self::read`].
     pub async fn wait(&self, after: &Cursor, at_most: usize) -> Result<ArrivalPage, CursorError> {
         loop {
-            let mut updates = self.node.hub().subscribe_to_lines();
+            let mut updates = self.reader.events.subscribe_to_lines();
             let page = self.read(after, at_most).await?;
             if page.cursor != *after {
                 return Ok(page);
             }
-            let alias = self.node.0.account.read().rooms.alias(&self.room);
+            let alias = self.reader.account.read().rooms.alias(&self.room);
             let changed = async {
                 while let Some(update) = updates.next().await {
                     match update {
@@ -138,16 +185,24 @@ impl Arrivals {
     {
         let mut result = Err(RoomError::Closed.into());
         for _ in 0..3 {
-            result = match self.node.room(&self.room) {
+            result = match self.reader.rooms.get(&self.room) {
                 Some(room) => Box::pin(read(room)).await,
-                None if self.node.0.stop.is_cancelled() => return Err(RoomError::Closed.into()),
-                None => Err(RoomError::Left(self.node.0.account.read().rooms.shown(&self.room)).into()),
+                None if self.reader.stop.is_cancelled() => return Err(RoomError::Closed.into()),
+                None => Err(RoomError::Left(self.reader.account.read().rooms.shown(&self.room)).into()),
             };
             if !matches!(result, Err(CursorError::Room(RoomError::Left(_) | RoomError::Closed))) {
                 break;
             }
-            self.node.0.in_turn(async {}).await.ok();
+            self.reader.turns.await_earlier().await;
         }
         result
     }
+}
+
+/// Whether a cursor was made in a room, or in one of its earlier rooms.
+fn is_cursor_of(cursor: &Cursor, room: &Room) -> bool {
+    let lineage = &room.slot().access.lineage;
+    let earlier = lineage.earlier.iter().map(|earlier| earlier.full_name.topic);
+    let mut ids = earlier.chain([lineage.topic]).map(short);
+    ids.any(|id| id == cursor.room || cursor.parts.contains_key(&id))
 }

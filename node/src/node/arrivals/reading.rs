@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use distchat_crdt::{AuthorId, Key, clock::FUTURE_LIMIT_MS};
 
+use super::ArrivalReader;
 use crate::{
     model::{
         cursor::{Arrival, ArrivalPage, Cursor, MAX_PENDING, Position, short},
@@ -13,7 +14,6 @@ use crate::{
         kinds::Role,
         line::Line,
     },
-    node::Node,
     room::{Part, Room},
     store::arrivals::Logged,
     util::time::now_ms,
@@ -51,12 +51,12 @@ impl Log<'_> {
     }
 }
 
-pub(super) async fn end(node: &Node, room: &Room) -> Result<Cursor, RoomError> {
+pub(super) async fn end(room: &Room) -> Result<Cursor, RoomError> {
     let id = short(room.slot().access.lineage.topic);
     let mut cursor =
         Cursor { room: id, joined_ms: room.joined_ms().await?, read_ms: now_ms(), stale_ms: 0, parts: BTreeMap::new() };
     if room.is_accepted().await? {
-        for part in room.slot().parts(&node.0.shared).await? {
+        for part in room.parts().await? {
             cursor.parts.entry(short(part.topic)).or_default().position = part.store.last_arrival(part.number).await?;
         }
     }
@@ -64,7 +64,7 @@ pub(super) async fn end(node: &Node, room: &Room) -> Result<Cursor, RoomError> {
 }
 
 pub(super) async fn page(
-    node: &Node,
+    reader: &ArrivalReader,
     room: &Room,
     after: &Cursor,
     at_most: usize,
@@ -74,14 +74,15 @@ pub(super) async fn page(
     if !room.is_accepted().await? {
         return Ok(page);
     }
-    let (lineage, now_ms) = (&room.slot().access.lineage, now_ms());
-    let topics = Vec::from_iter(lineage.topics(now_ms).into_iter().map(short));
+    let lineage = &room.slot().access.lineage;
+    let now_ms = now_ms();
+    let topics: Vec<_> = lineage.topics(now_ms).into_iter().map(short).collect();
     page.cursor.parts.retain(|part, _| topics.contains(part));
     page.cursor.room = short(lineage.topic);
-    let mut reading = Reading { node, room, at_most, with_history, page };
+    let mut reading = Reading { reader, room, at_most, with_history, page };
     reading.fill().await?;
     let mut page = reading.page;
-    if let Some(lifetime_ms) = lineage.lifetime.map(|it| it.millis()) {
+    if let Some(lifetime_ms) = lineage.lifetime.map(|lifetime| lifetime.millis()) {
         page.gap |= after.read_ms.saturating_add(lifetime_ms) < now_ms;
         if !page.has_more && page.cursor.read_ms.saturating_add(lifetime_ms / MOVES_PER_LIFETIME) < now_ms {
             page.cursor.read_ms = now_ms;
@@ -91,7 +92,7 @@ pub(super) async fn page(
 }
 
 struct Reading<'a> {
-    node: &'a Node,
+    reader: &'a ArrivalReader,
     room: &'a Room,
     at_most: usize,
     with_history: bool,
@@ -101,29 +102,38 @@ struct Reading<'a> {
 impl Reading<'_> {
     async fn fill(&mut self) -> Result<(), RoomError> {
         // These are older than the lines, so `may_count_later` errs towards keeping one.
-        let (account, parts) = (self.node.0.account.read(), self.room.slot().parts(&self.node.0.shared).await?);
+        let account = self.reader.account.read();
+        let parts = self.room.parts().await?;
         let team = account.teams.state(self.room.slot().access.team());
         let may_count_later = |part: &Part, Entry { key, author, .. }, is_shown: bool| {
-            let is_removed = team.and_then(|it| it.former.get(&author)).is_some_and(|it| !it.revocations.is_empty());
+            let former = team.and_then(|team| team.former.get(&author));
+            let is_removed = former.is_some_and(|former| !former.revocations.is_empty());
             !is_removed && (is_shown || part.may_show_later(author, key))
         };
-        let (plan, mut logs) = (self.node.0.shared.plan(), Vec::new());
+        let plan = self.reader.plan.borrow().clone();
+        let mut logs = Vec::new();
         for part in &parts {
             logs.push(self.log(part).await?);
         }
         let new = merge(&mut logs, self.at_most);
-        let pending = logs.iter().enumerate().flat_map(|(nth, log)| log.pending.iter().map(move |it| (nth, *it)));
-        let entries = Vec::from_iter(pending.chain(new));
-        let lines = self.room.lines_at(entries.iter().map(|(_, (_, entry))| entry.key).collect()).await?;
-        let mut lines = BTreeMap::from_iter(lines.into_iter().map(|line| (line.key, line)));
+        let mut entries = Vec::new();
+        for (index, log) in logs.iter().enumerate() {
+            entries.extend(log.pending.iter().map(|pending| (index, *pending)));
+        }
+        entries.extend(new);
+        let keys = entries.iter().map(|(_, (_, entry))| entry.key).collect();
+        let lines = self.room.lines_at(keys).await?;
+        let mut lines: BTreeMap<Key, Line> = lines.into_iter().map(|line| (line.key, line)).collect();
         let ArrivalPage { lines: taken, cursor, has_more, gap } = &mut self.page;
-        for (log, (position, entry)) in entries.into_iter().filter_map(|(nth, it)| Some((logs.get(nth)?, it))) {
+        for (index, (position, entry)) in entries {
+            let Some(log) = logs.get(index) else { continue };
             if taken.len() == self.at_most {
                 *has_more = true;
                 return Ok(());
             }
             let progress = cursor.parts.entry(short(log.part.topic)).or_default();
-            if !progress.pending.remove(&position.number) {
+            let was_pending = progress.pending.remove(&position.number);
+            if !was_pending {
                 progress.position = position;
             }
             cursor.read_ms = cursor.read_ms.max(entry.arrived_ms);
@@ -137,12 +147,14 @@ impl Reading<'_> {
                     }
                 }
                 line if may_count_later(log.part, entry, line.is_some()) => {
-                    let earlier = log.part.earlier.as_ref().and_then(|it| plan.earlier.get(&it.full_name.topic));
+                    let earlier =
+                        log.part.earlier.as_ref().and_then(|earlier| plan.earlier.get(&earlier.full_name.topic));
                     if progress.pending.len() < MAX_PENDING {
                         progress.pending.insert(position.number);
-                    } else if earlier.is_none_or(|it| it.admitted.contains(&entry.author)) {
+                    } else if earlier.is_none_or(|earlier| earlier.admitted.contains(&entry.author)) {
                         // Those who were removed displace nothing.
-                        *gap |= progress.pending.pop_first().is_some();
+                        let displaced = progress.pending.pop_first();
+                        *gap |= displaced.is_some();
                         progress.pending.insert(position.number);
                     }
                 }
@@ -161,33 +173,42 @@ impl Reading<'_> {
     /// Reads a log up to its first lines, or to its end. A stale position starts over.
     async fn log<'a>(&mut self, part: &'a Part) -> Result<Log<'a>, RoomError> {
         let mut joined_ms = self.page.cursor.joined_ms;
-        if let Some(earlier) = part.earlier.as_ref().filter(|_| self.room.slot().access.team().is_some()) {
+        let is_team_room = self.room.slot().access.team().is_some();
+        if is_team_room && let Some(earlier) = &part.earlier {
             // A team's new room may bring the history of a room in which this device was not.
-            joined_ms =
-                joined_ms.max(self.node.0.shared.store.added_ms(vec![earlier.full_name.expose().clone()]).await?);
+            let added_ms = self.reader.store.added_ms(vec![earlier.full_name.expose().clone()]).await?;
+            joined_ms = joined_ms.max(added_ms);
         }
-        let (ArrivalPage { cursor, gap, .. }, mut count) = (&mut self.page, self.at_most + 1);
+        let ArrivalPage { cursor, gap, .. } = &mut self.page;
+        let mut count = self.at_most + 1;
         let progress = cursor.parts.entry(short(part.topic)).or_default();
         loop {
-            let (from_ms, stale_ms) =
-                if self.with_history { (0, 0) } else { (joined_ms.saturating_sub(FUTURE_LIMIT_MS), cursor.stale_ms) };
+            let from_ms = if self.with_history { 0 } else { joined_ms.saturating_sub(FUTURE_LIMIT_MS) };
+            let stale_ms = if self.with_history { 0 } else { cursor.stale_ms };
             let choose = move |&Logged { key, author, kind, arrived_ms, .. }: &Logged<'_>| {
                 let is_wanted = Role::of(kind).is_line() && key.time.millis() >= from_ms && arrived_ms >= stale_ms;
                 is_wanted.then_some(Entry { key, author, arrived_ms })
             };
             match part.store.arrivals(part.number, progress.position, count, choose).await? {
-                None => (*progress, cursor.stale_ms, *gap) = (Default::default(), cursor.read_ms, true),
-                Some(it) if it.chosen.is_empty() && it.has_more => (progress.position, count) = (it.end, SKIPPED),
-                Some(it) => {
+                None => {
+                    *progress = Default::default();
+                    cursor.stale_ms = cursor.read_ms;
+                    *gap = true;
+                }
+                Some(stretch) if stretch.chosen.is_empty() && stretch.has_more => {
+                    progress.position = stretch.end;
+                    count = SKIPPED;
+                }
+                Some(stretch) => {
                     let pending = part.store.arrivals_at(part.number, progress.pending.clone(), choose).await?;
                     progress.pending = pending.iter().map(|(position, _)| position.number).collect();
                     return Ok(Log {
                         part,
                         joined_ms,
                         pending,
-                        new: it.chosen.into(),
-                        end: it.end,
-                        has_more: it.has_more,
+                        new: stretch.chosen.into(),
+                        end: stretch.end,
+                        has_more: stretch.has_more,
                     });
                 }
             }
@@ -199,7 +220,7 @@ impl Reading<'_> {
 fn merge(logs: &mut [Log<'_>], at_most: usize) -> Vec<(usize, (Position, Entry))> {
     let next = || {
         let open = logs.iter_mut().enumerate().filter(|(_, log)| log.has_more || !log.new.is_empty());
-        let (nth, log) = open.min_by_key(|(_, log)| log.new.front().map(|(_, it)| (it.arrived_ms, it.key)))?;
+        let (nth, log) = open.min_by_key(|(_, log)| log.new.front().map(|(_, entry)| (entry.arrived_ms, entry.key)))?;
         Some((nth, log.new.pop_front()?))
     };
     std::iter::from_fn(next).take(at_most).collect()

@@ -2,7 +2,7 @@
 //!
 //! The invariant: until the file `key` is replaced, the profile is an unused one. After that it is a device.
 
-use std::{fs, io, path::Path, time::Duration};
+use std::{collections::BTreeSet, fs, io, path::Path, time::Duration};
 
 use distchat_crdt::{
     AuthorId, RoomId, RoomName, Signer,
@@ -18,13 +18,15 @@ use crate::{
         devices::{Devices, short_name},
     },
     model::{devices::DeviceError, error::RoomError},
-    net::devices::{Grant, Outcome, Request, Response},
+    net::{
+        Network,
+        devices::{Grant, Outcome, Request, Response},
+    },
     node::{
-        Builder, Node,
-        account::file,
+        Builder, Node, account_file,
         author_key::AuthorKey,
         config::Config,
-        error::StartError,
+        error::{NodeError, StartError, Unwritable},
         profile::{self, Profile},
     },
     util::{durable, time::now_ms},
@@ -77,8 +79,10 @@ impl Builder {
             return Err(DeviceError::InMemory);
         }
         check_unused(&config).await?;
-        let (data_dir, name) = (config.data_dir.clone(), config.profile.clone());
-        let opening = spawn_blocking(move || (Profile::open(data_dir.as_deref(), &name), file::device_name(&name)));
+        let data_dir = config.data_dir.clone();
+        let name = config.profile.clone();
+        let opening =
+            spawn_blocking(move || (Profile::open(data_dir.as_deref(), &name), account_file::device_name(&name)));
         let (profile, name) = opening.await.map_err(|_| RoomError::Closed)?;
         let profile = profile.map_err(StartError::from)?;
 
@@ -86,8 +90,11 @@ impl Builder {
         // Its own task shuts it down even if the caller stops waiting.
         let (done, ended) = tokio::sync::oneshot::channel::<()>();
         let ending = node.clone();
-        let ending = tokio::spawn(async move { (ended.await.ok(), ending.shutdown().await) });
-        let grant = fetch(&node, code, patience, &name, asking).await;
+        let ending = tokio::spawn(async move {
+            ended.await.ok();
+            ending.shutdown().await;
+        });
+        let grant = fetch(&node.inner.shared.network, code, patience, &name, asking).await;
         drop(done);
         let installed = spawn_blocking(move || install(&profile, &*grant?)).await;
         ending.await.map_err(|_| RoomError::Closed)?;
@@ -98,11 +105,14 @@ impl Builder {
 /// A profile is unused if its history has nothing but its own names, and it knows nobody.
 async fn check_unused(config: &Config) -> Result<(), DeviceError> {
     let node = Node::start(Config { offline: true, nick: None, ..config.clone() }).await?;
-    let store = &node.0.shared.store;
-    let (authors, has_written) = (store.authors(None).await, store.has_more_than_names().await);
-    let is_alone = node.0.account.read().rooms.iter().next().is_none() && !node.has_devices();
+    let store = &node.inner.shared.store;
+    let authors = store.authors(None).await;
+    let has_written = store.has_more_than_names().await;
+    let account = node.inner.account.read();
     node.shutdown().await;
-    let knows_others = authors.map_err(RoomError::from)?.iter().any(|(_, author, _)| *author != node.author());
+    let is_alone = account.rooms.iter().next().is_none() && !account.devices.has_others();
+    let authors = authors.map_err(RoomError::from)?;
+    let knows_others = authors.iter().any(|(_, author, _)| *author != node.author());
     if !is_alone || knows_others || has_written.map_err(RoomError::from)? {
         return Err(DeviceError::Used(config.profile.clone()));
     }
@@ -110,22 +120,25 @@ async fn check_unused(config: &Config) -> Result<(), DeviceError> {
 }
 
 async fn fetch(
-    node: &Node,
+    network: &Network,
     code: &LinkCode,
     patience: Duration,
     name: &str,
     asking: impl FnOnce(&str),
 ) -> Result<Box<Grant>, DeviceError> {
-    let old = tokio::time::timeout(patience, find(node, code)).await.map_err(|_| DeviceError::NotFound)?;
-    let (mut asking, mut heard) = (Some(asking), Instant::now());
+    let old = tokio::time::timeout(patience, find(network, code)).await.map_err(|_| DeviceError::NotFound)?;
+    let mut asking = Some(asking);
+    let mut heard = Instant::now();
     while heard.elapsed() < SILENCE {
-        match ask(node, code, old, Some(name)).await {
+        match ask(network, code, old, Some(name)).await {
             Some(Outcome::Granted(grant)) => return Ok(grant),
             Some(Outcome::Refused) => return Err(DeviceError::Refused),
             Some(Outcome::Expired) => return Err(DeviceError::Expired),
             Some(Outcome::Waiting) => {
                 heard = Instant::now();
-                asking.take().into_iter().for_each(|asking| asking(name));
+                if let Some(asking) = asking.take() {
+                    asking(name);
+                }
             }
             None => {}
         }
@@ -135,12 +148,17 @@ async fn fetch(
 }
 
 /// Returns the peer that knows the code.
-async fn find(node: &Node, code: &LinkCode) -> PeerId {
-    let (mut asked, mut answers) = (std::collections::BTreeSet::new(), FuturesUnordered::new());
+async fn find(network: &Network, code: &LinkCode) -> PeerId {
+    let mut asked = BTreeSet::new();
+    let mut answers = FuturesUnordered::new();
     loop {
-        for (peer, _) in node.0.shared.network.peers().into_iter().filter(|(peer, _)| asked.insert(*peer)) {
+        for (peer, _) in network.peers() {
+            let is_new = asked.insert(peer);
+            if !is_new {
+                continue;
+            }
             answers.push(async move {
-                let outcome = ask(node, code, peer, None).await;
+                let outcome = ask(network, code, peer, None).await;
                 if outcome.is_none() {
                     tokio::time::sleep(10 * POLL).await;
                 }
@@ -158,32 +176,48 @@ async fn find(node: &Node, code: &LinkCode) -> PeerId {
 }
 
 /// Returns a peer's answer, if it proves that the peer knows the code.
-async fn ask(node: &Node, code: &LinkCode, peer: PeerId, name: Option<&str>) -> Option<Outcome> {
-    let (new, old) = (node.peer_id().to_bytes(), peer.to_bytes());
-    let request = Request::Link { proof: code.proof(Side::New, &new, &old)?, name: name.map(str::to_owned) };
-    match tokio::time::timeout(ANSWER, node.0.shared.network.ask_device(peer, request)).await.ok()?? {
-        Response::Link { proof, outcome } if Some(proof) == code.proof(Side::Old, &new, &old) => Some(outcome),
-        _ => None,
-    }
+async fn ask(network: &Network, code: &LinkCode, peer: PeerId, name: Option<&str>) -> Option<Outcome> {
+    let new = network.peer_id().to_bytes();
+    let old = peer.to_bytes();
+    let own_proof = code.proof(Side::New, &new, &old)?;
+    let request = Request::Link { proof: own_proof, name: name.map(str::to_owned) };
+    let response = tokio::time::timeout(ANSWER, network.ask_device(peer, request)).await;
+    let Ok(Some(Response::Link { proof, outcome })) = response else { return None };
+    let knows_code = Some(proof) == code.proof(Side::Old, &new, &old);
+    knows_code.then_some(outcome)
 }
 
 /// Blocks.
 pub(super) fn install(profile: &Profile, grant: &Grant) -> Result<Linked, DeviceError> {
     let directory = profile.dir().ok_or(DeviceError::InMemory)?;
-    let write = || {
-        let author = AuthorKey::from_seed(*grant.seed.expose())?.author();
-        clear(directory)?;
-        let mut account = Account::new(author);
-        account.devices = Devices::linked(grant.id, &grant.from, grant.nick.clone(), now_ms());
-        grant.left.iter().for_each(|room| account.rooms.set_joined(RoomId::of(room).topic(), false));
-        file::write(directory, &account)?;
-        profile::write_key(directory, grant.seed.expose())?;
-        Ok(author)
+    let author = match become_device(directory, grant) {
+        Ok(author) => author,
+        Err(error) => {
+            let error = NodeError::Unwritable(Unwritable { path: directory.to_owned(), error });
+            return Err(RoomError::from(error).into());
+        }
     };
-    let failed = |error: io::Error| RoomError::Store(format!("{} cannot be written: {error}", directory.display()));
-    let [rooms, left] =
-        [&grant.rooms, &grant.left].map(|all| all.iter().filter(|it| it.is_public()).cloned().collect());
-    Ok(Linked { author: write().map_err(failed)?, from: short_name(&grant.from.name), rooms, left })
+    let only_public = |rooms: &[RoomName]| rooms.iter().filter(|room| room.is_public()).cloned().collect();
+    Ok(Linked {
+        author,
+        from: short_name(&grant.from.name),
+        rooms: only_public(&grant.rooms),
+        left: only_public(&grant.left),
+    })
+}
+
+/// Writes the account and the key. Returns the key's author. Blocks.
+fn become_device(directory: &Path, grant: &Grant) -> io::Result<AuthorId> {
+    let author = AuthorKey::from_seed(*grant.seed.expose())?.author();
+    clear(directory)?;
+    let mut account = Account::new(author);
+    account.devices = Devices::linked(grant.id, &grant.from, grant.nick.clone(), now_ms());
+    for room in &grant.left {
+        account.rooms.set_joined(RoomId::of(room).topic(), false);
+    }
+    account_file::write(directory, &account)?;
+    profile::write_key(directory, grant.seed.expose())?;
+    Ok(author)
 }
 
 /// Removes what belongs to the unused key. The history goes last: its absence beside other files would pass for a loss.

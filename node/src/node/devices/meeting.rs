@@ -1,98 +1,158 @@
 //! The tasks that find out whether a peer with the user's key is a device or a clone.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use futures::future::join_all;
 use libp2p::PeerId;
+use tokio::sync::{Mutex, mpsc};
 
+use super::{list::DeviceList, offer::Offers, rounds::Decisions};
 use crate::{
     account::devices::DeviceInput,
-    model::{
-        devices::{DeviceKind, Identity},
-        error::RoomError,
+    model::{devices::Identity, error::RoomError, update::EventHub},
+    net::{
+        Network, Pins,
+        devices::{Asked, Request, Response},
     },
-    net::devices::{Asked, Request, Response},
-    node::{Node, open_slots},
-    room::OwnPeer,
+    node::{account_file::AccountFile, registry::OpenRooms, wiring::Wiring},
+    room::{OwnPeer, OwnPeers},
 };
 
 /// The pause after a greeting without an answer: at first, and at most. A peer of an older release never answers.
-const PAUSE: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(60));
+const PAUSE: Duration = Duration::from_millis(250);
+const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 
-/// Greets each peer that has proved the user's key, and notes when it has gone.
-pub(super) async fn greet(node: Node) {
-    let shared = &node.0.shared;
-    let (mut pause, mut before) = (PAUSE.0, BTreeMap::<PeerId, OwnPeer>::new());
-    loop {
-        let met = shared.own_peers.all();
-        let mut new = shared.pins.peers_of(node.author());
-        new.retain(|peer| !met.contains_key(peer));
-        let greetings = new.iter().map(async |peer| {
-            let hello = Request::Hello(node.identity(DeviceInput::Identify).await?);
-            match shared.network.ask_device(*peer, hello).await {
-                Some(Response::Hello(identity)) => meet(&node, *peer, &identity).await,
-                _ => Ok(()),
+pub(super) struct Meeting {
+    requests: Mutex<mpsc::Receiver<Asked>>,
+    list: Arc<DeviceList>,
+    offers: Arc<Offers>,
+    decisions: Arc<Decisions>,
+    account: Arc<AccountFile>,
+    rooms: OpenRooms,
+    network: Network,
+    pins: Arc<Pins>,
+    own_peers: Arc<OwnPeers>,
+    events: Arc<EventHub>,
+}
+
+impl Meeting {
+    pub(super) fn new(
+        wiring: &Wiring,
+        requests: mpsc::Receiver<Asked>,
+        list: &Arc<DeviceList>,
+        offers: &Arc<Offers>,
+        decisions: &Arc<Decisions>,
+    ) -> Self {
+        Self {
+            requests: Mutex::new(requests),
+            list: list.clone(),
+            offers: offers.clone(),
+            decisions: decisions.clone(),
+            account: wiring.account.clone(),
+            rooms: wiring.rooms.clone(),
+            network: wiring.shared.network.clone(),
+            pins: wiring.shared.pins.clone(),
+            own_peers: wiring.shared.own_peers.clone(),
+            events: wiring.shared.events.clone(),
+        }
+    }
+
+    /// Refuses all requests of this run.
+    pub(super) async fn close(&self) {
+        self.requests.lock().await.close();
+    }
+
+    /// Greets each peer that has proved the user's key, and notes when it has gone.
+    pub(super) async fn greet(self: Arc<Self>) {
+        let mut pause = PAUSE;
+        let mut met_before = BTreeMap::<PeerId, OwnPeer>::new();
+        loop {
+            let met = self.own_peers.all();
+            let mut new = self.pins.peers_of(self.account.me());
+            new.retain(|peer| !met.contains_key(peer));
+            let mut greetings = Vec::new();
+            for peer in &new {
+                greetings.push(self.say_hello(*peer));
             }
-        });
-        let greeted = join_all(greetings).await;
-        before.retain(|peer, own| own.is_device && !met.contains_key(peer));
-        let noted = node.note_device(DeviceInput::Saw(before.values().map(|own| own.id).collect())).await;
-        for error in greeted.into_iter().chain([noted]).filter_map(Result::err) {
-            tracing::warn!(%error, "another device is not noted");
-        }
-        before = shared.own_peers.all();
-        tokio::select! {
-            () = shared.own_peers.changed.notified() => pause = PAUSE.0,
-            () = tokio::time::sleep(pause), if !new.is_empty() => pause = (2 * pause).min(PAUSE.1),
-        }
-    }
-}
-
-/// Answers greetings, and requests for the key.
-pub(super) async fn answer(node: Node) {
-    let mut requests = node.0.devices.requests.lock().await;
-    while let Some(Asked { peer, request, reply }) = requests.recv().await {
-        let is_own = node.0.shared.pins.get(&peer).is_some_and(|(author, _)| author == node.author());
-        let response = match request {
-            Request::Hello(identity) if is_own => answer_hello(&node, peer, &identity).await,
-            Request::Hello(_) => Ok(Response::Unknown),
-            Request::Link { proof, name } => super::offer::answer_link(&node, peer, proof, name).await,
-        };
-        match response {
-            // The peer may be gone.
-            Ok(response) => drop(reply.send(response)),
-            Err(error) => node.warn("devices-unsaved", format!("another device gets no answer: {error}")),
+            let mut results = join_all(greetings).await;
+            let gone_devices = met_before
+                .iter()
+                .filter(|(peer, own_peer)| own_peer.is_device && !met.contains_key(peer))
+                .map(|(_, own_peer)| own_peer.id)
+                .collect();
+            let noted = self.list.note(DeviceInput::Saw(gone_devices)).await;
+            results.push(noted);
+            for error in results.into_iter().filter_map(Result::err) {
+                tracing::warn!(%error, "another device is not noted");
+            }
+            met_before = self.own_peers.all();
+            tokio::select! {
+                () = self.own_peers.changed.notified() => pause = PAUSE,
+                () = tokio::time::sleep(pause), if !new.is_empty() => pause = (2 * pause).min(LONGEST_PAUSE),
+            }
         }
     }
-}
 
-async fn answer_hello(node: &Node, peer: PeerId, other: &Identity) -> Result<Response, RoomError> {
-    let own = node.identity(DeviceInput::Identify).await?;
-    meet(node, peer, other).await?;
-    Ok(Response::Hello(own))
-}
+    async fn say_hello(&self, peer: PeerId) -> Result<(), RoomError> {
+        let own = self.list.identify(DeviceInput::Identify).await?;
+        match self.network.ask_device(peer, Request::Hello(own)).await {
+            Some(Response::Hello(other)) => self.meet(peer, &other).await,
+            _ => Ok(()),
+        }
+    }
 
-async fn meet(node: &Node, peer: PeerId, identity: &Identity) -> Result<(), RoomError> {
-    let shared = &node.0.shared;
-    node.note_device(DeviceInput::Met(identity.clone())).await?;
-    let is_device = node.0.account.read().devices.is_device(identity.id);
-    let is_new = shared.own_peers.note(peer, OwnPeer { id: identity.id, is_device });
-    if shared.pins.get(&peer).is_none() {
-        shared.own_peers.gone(&peer);
+    /// Answers greetings, and requests for the key.
+    pub(super) async fn answer(self: Arc<Self>) {
+        let mut requests = self.requests.lock().await;
+        while let Some(Asked { peer, request, reply }) = requests.recv().await {
+            let is_own = self.pins.get(&peer).is_some_and(|(author, _)| author == self.account.me());
+            let response = match request {
+                Request::Hello(identity) if is_own => self.answer_hello(peer, &identity).await,
+                Request::Hello(_) => Ok(Response::Unknown),
+                Request::Link { proof, name } => self.offers.answer(peer, proof, name).await,
+            };
+            match response {
+                // The peer may be gone.
+                Ok(response) => drop(reply.send(response)),
+                Err(error) => self.events.warn("devices-unsaved", format!("another device gets no answer: {error}")),
+            }
+        }
     }
-    shared.own_peers.changed.notify_one();
-    let clone = node.devices().into_iter().find(|it| (it.id, it.kind) == (Some(identity.id), DeviceKind::Clone));
-    if let Some(clone) = clone.filter(|_| is_new) {
-        node.warn("clone", format!("{}; {}", clone.clone_warning(), clone.clone_remedy()));
+
+    async fn answer_hello(&self, peer: PeerId, other: &Identity) -> Result<Response, RoomError> {
+        let own = self.list.identify(DeviceInput::Identify).await?;
+        self.meet(peer, other).await?;
+        Ok(Response::Hello(own))
     }
-    if is_device {
-        node.0.devices.rounds.lock().await.release_positions();
-        shared.own_peers.decided.notify_one();
-        for slot in open_slots(&node.0.rooms).into_iter().filter(|slot| slot.access.partner().is_some()) {
-            if let Err(error) = node.0.handle(slot).greet(false).await {
+
+    async fn meet(&self, peer: PeerId, identity: &Identity) -> Result<(), RoomError> {
+        self.list.note(DeviceInput::Met(identity.clone())).await?;
+        let is_device = self.account.read().devices.is_device(identity.id);
+        let is_new = self.own_peers.note(peer, OwnPeer { id: identity.id, is_device });
+        let has_left = self.pins.get(&peer).is_none();
+        if has_left {
+            self.own_peers.gone(&peer);
+        }
+        self.own_peers.changed.notify_one();
+        if is_new && let Some(clone) = self.list.find_clone(identity.id) {
+            self.events.warn("clone", format!("{}; {}", clone.clone_warning(), clone.clone_remedy()));
+        }
+        if is_device {
+            self.decisions.release_positions().await;
+            self.own_peers.decided.notify_one();
+            self.greet_in_conversations().await;
+        }
+        Ok(())
+    }
+
+    async fn greet_in_conversations(&self) {
+        for slot in self.rooms.slots() {
+            if slot.access.partner().is_none() {
+                continue;
+            }
+            if let Err(error) = self.rooms.handle(slot).greet(false).await {
                 tracing::debug!(%error, "a conversation does not greet another device");
             }
         }
     }
-    Ok(())
 }

@@ -3,8 +3,8 @@
 //! The invariant: the key goes only to the one peer that has proved the code first, and only after the user has agreed.
 
 use std::{
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
+    sync::{Arc, Mutex, MutexGuard, PoisonError, Weak},
+    time::{Duration, Instant},
 };
 
 use distchat_crdt::{
@@ -14,6 +14,7 @@ use distchat_crdt::{
 };
 use libp2p::PeerId;
 
+use super::list::DeviceList;
 use crate::{
     account::devices::{DeviceInput, short_name},
     model::{
@@ -21,24 +22,32 @@ use crate::{
         error::RoomError,
         private::PrivateError,
     },
-    net::devices::{Grant, MAX_GRANTED_ROOMS, Outcome, Response},
-    node::Node,
+    net::{
+        Network,
+        devices::{Grant, MAX_GRANTED_ROOMS, Outcome, Response},
+    },
+    node::{
+        account_file::AccountFile, homes::HomeNetworks, registry::OpenRooms, rooms::stored::StoredRooms,
+        state::UserState, wiring::Wiring,
+    },
+    room::Retirements,
     util::time::now_ms,
 };
 
 #[derive(Debug)]
-pub(super) struct Offer {
+struct Offer {
     code: LinkCode,
     /// By both clocks: one stands still while the computer sleeps, and the other can be set back.
-    made: (std::time::Instant, u64),
+    made_at: Instant,
+    made_ms: u64,
     asker: Option<PeerId>,
     state: LinkState,
 }
 
 impl Offer {
     fn is_over(&self) -> bool {
-        let (instant, ms) = self.made;
-        instant.elapsed().max(Duration::from_millis(now_ms().saturating_sub(ms))) > LinkOffer::LIFETIME
+        let age_by_wall_clock = Duration::from_millis(now_ms().saturating_sub(self.made_ms));
+        self.made_at.elapsed().max(age_by_wall_clock) > LinkOffer::LIFETIME
     }
 
     fn state(&mut self) -> LinkState {
@@ -94,76 +103,139 @@ impl LinkOffer {
     }
 }
 
-pub(super) fn offer_link(node: &Node) -> Result<LinkOffer, DeviceError> {
-    if !node.0.account.has_conversations {
-        return Err(PrivateError::Off.into());
-    }
-    if node.0.shared.retirements.has(&node.author()) {
-        return Err(DeviceError::Retired);
-    }
-    node.directory().ok_or(DeviceError::InMemory)?;
-    let (code, made) = (LinkCode::new(rand::random()), (std::time::Instant::now(), now_ms()));
-    let offer = Arc::new(Mutex::new(Offer { code, made, asker: None, state: LinkState::Open }));
-    let earlier = std::mem::replace(&mut *lock(&node.0.devices.offer), Arc::downgrade(&offer));
-    earlier.upgrade().inspect(|earlier| lock(earlier).expire());
-    Ok(LinkOffer(offer))
+/// The stored public rooms, open ones first.
+pub(super) struct PublicRooms {
+    pub(super) joined: Vec<RoomName>,
+    left: Vec<RoomName>,
 }
 
-/// Returns the stored public rooms, open ones first: those that the user is in, and those that they have left.
-pub(super) async fn public_rooms(node: &Node) -> Result<(Vec<RoomName>, Vec<RoomName>), RoomError> {
-    let mut rooms: Vec<RoomName> = node.stored_rooms().await?.into_iter().map(|room| room.name).collect();
-    let account = node.0.account.read();
-    let is_left = |room: &RoomName| account.rooms.is_left(RoomId::of(room).topic());
-    rooms.retain(RoomName::is_public);
-    rooms.sort_by_cached_key(|room| (is_left(room), node.room(room).is_none()));
-    rooms.truncate(MAX_GRANTED_ROOMS);
-    for room in rooms.iter().filter(|room| node.room(room).is_none()) {
-        node.guard_carrier(room).await;
-    }
-    Ok(rooms.into_iter().partition(|room| !is_left(room)))
+/// Makes offers, and answers those who ask for the key.
+pub(super) struct Offers {
+    /// The newest offer, while its holder keeps it.
+    newest: Mutex<Weak<Mutex<Offer>>>,
+    list: Arc<DeviceList>,
+    account: Arc<AccountFile>,
+    retirements: Arc<Retirements>,
+    state: Arc<UserState>,
+    rooms: OpenRooms,
+    stored: Arc<StoredRooms>,
+    homes: Arc<HomeNetworks>,
+    network: Network,
+    default_nick: Option<String>,
+    is_in_memory: bool,
 }
 
-pub(super) async fn answer_link(
-    node: &Node,
-    peer: PeerId,
-    proof: Proof,
-    name: Option<String>,
-) -> Result<Response, RoomError> {
-    let Some((proof, state)) = check_link(node, peer, proof, name) else { return Ok(Response::Unknown) };
-    let outcome = match state {
-        LinkState::Open | LinkState::Asking { .. } => Outcome::Waiting,
-        LinkState::Refused => Outcome::Refused,
-        LinkState::Expired => Outcome::Expired,
-        LinkState::Allowed(id) => {
-            let from = node.identity(DeviceInput::Grant).await?;
-            let configured = node.0.shared.state.read().configured_nick.clone();
-            let nick = configured.or_else(|| node.0.shared.default_nick.clone());
-            let (seed, (rooms, left)) = (node.0.account.key.seed(), public_rooms(node).await?);
-            Outcome::Granted(Grant { seed, id, from, nick, rooms, left }.into())
+impl Offers {
+    pub(super) fn new(wiring: &Wiring, list: &Arc<DeviceList>, homes: &Arc<HomeNetworks>) -> Self {
+        Self {
+            newest: Mutex::default(),
+            list: list.clone(),
+            account: wiring.account.clone(),
+            retirements: wiring.shared.retirements.clone(),
+            state: wiring.state.clone(),
+            rooms: wiring.rooms.clone(),
+            stored: wiring.stored.clone(),
+            homes: homes.clone(),
+            network: wiring.shared.network.clone(),
+            default_nick: wiring.shared.default_nick.clone(),
+            is_in_memory: wiring.is_in_memory,
         }
-    };
-    Ok(Response::Link { proof, outcome })
-}
-
-/// If a peer knows the code, returns this side's proof, and the state as that peer sees it.
-fn check_link(node: &Node, peer: PeerId, proof: Proof, name: Option<String>) -> Option<(Proof, LinkState)> {
-    let offer = lock(&node.0.devices.offer).upgrade()?;
-    let mut offer = lock(&offer);
-    let (new, old) = (peer.to_bytes(), node.peer_id().to_bytes());
-    let expected = offer.code.proof(Side::New, &new, &old)?;
-    aws_lc_rs::constant_time::verify_slices_are_equal(&expected.0, &proof.0).ok()?;
-    if let (LinkState::Open, Some(name)) = (offer.state(), name) {
-        let address = node.peers().into_iter().find(|info| info.peer_id == peer).map(|info| info.address.to_string());
-        let host = address.as_ref().and_then(|address| address.split('/').nth(2)).unwrap_or_default().to_owned();
-        (offer.asker, offer.state) = (Some(peer), LinkState::Asking { name: short_name(&name), host });
     }
-    let is_spent = offer.asker.is_some_and(|asker| asker != peer) || offer.is_over();
-    Some((offer.code.proof(Side::Old, &new, &old)?, if is_spent { LinkState::Expired } else { offer.state() }))
+
+    pub(super) fn make(&self) -> Result<LinkOffer, DeviceError> {
+        if !self.account.has_conversations() {
+            return Err(PrivateError::Off.into());
+        }
+        if self.retirements.has(&self.account.me()) {
+            return Err(DeviceError::Retired);
+        }
+        if self.is_in_memory {
+            return Err(DeviceError::InMemory);
+        }
+        let offer = Arc::new(Mutex::new(Offer {
+            code: LinkCode::new(rand::random()),
+            made_at: Instant::now(),
+            made_ms: now_ms(),
+            asker: None,
+            state: LinkState::Open,
+        }));
+        let earlier = std::mem::replace(&mut *lock(&self.newest), Arc::downgrade(&offer));
+        if let Some(earlier) = earlier.upgrade() {
+            lock(&earlier).expire();
+        }
+        Ok(LinkOffer(offer))
+    }
+
+    /// Returns the rooms for a new device. Those that are not open hold back strangers from then on.
+    pub(super) async fn public_rooms(&self) -> Result<PublicRooms, RoomError> {
+        let stored = self.stored.list().await?;
+        let mut rooms: Vec<RoomName> = stored.into_iter().map(|room| room.name).filter(RoomName::is_public).collect();
+        let account = self.account.read();
+        let is_left = |room: &RoomName| account.rooms.is_left(RoomId::of(room).topic());
+        rooms.sort_by_cached_key(|room| (is_left(room), !self.rooms.is_open(room)));
+        rooms.truncate(MAX_GRANTED_ROOMS);
+        for room in &rooms {
+            if !self.rooms.is_open(room) {
+                self.homes.guard_carrier(room).await;
+            }
+        }
+        let (left, joined) = rooms.into_iter().partition(is_left);
+        Ok(PublicRooms { joined, left })
+    }
+
+    pub(super) async fn answer(&self, peer: PeerId, proof: Proof, name: Option<String>) -> Result<Response, RoomError> {
+        let Some((proof, state)) = self.check(peer, proof, name) else { return Ok(Response::Unknown) };
+        let outcome = match state {
+            LinkState::Open | LinkState::Asking { .. } => Outcome::Waiting,
+            LinkState::Refused => Outcome::Refused,
+            LinkState::Expired => Outcome::Expired,
+            LinkState::Allowed(id) => {
+                let grant = self.grant(id).await?;
+                Outcome::Granted(grant.into())
+            }
+        };
+        Ok(Response::Link { proof, outcome })
+    }
+
+    async fn grant(&self, id: DeviceId) -> Result<Grant, RoomError> {
+        let from = self.list.identify(DeviceInput::Grant).await?;
+        let configured_nick = self.state.read().configured_nick.clone();
+        let nick = configured_nick.or_else(|| self.default_nick.clone());
+        let rooms = self.public_rooms().await?;
+        Ok(Grant { seed: self.account.key().seed(), id, from, nick, rooms: rooms.joined, left: rooms.left })
+    }
+
+    /// If a peer knows the code, returns this side's proof, and the state as that peer sees it.
+    fn check(&self, peer: PeerId, proof: Proof, name: Option<String>) -> Option<(Proof, LinkState)> {
+        let offer = lock(&self.newest).upgrade()?;
+        let mut offer = lock(&offer);
+        let new = peer.to_bytes();
+        let old = self.network.peer_id().to_bytes();
+        let expected = offer.code.proof(Side::New, &new, &old)?;
+        aws_lc_rs::constant_time::verify_slices_are_equal(&expected.0, &proof.0).ok()?;
+        let state = offer.state();
+        if state == LinkState::Open
+            && let Some(name) = name
+        {
+            offer.asker = Some(peer);
+            offer.state = LinkState::Asking { name: short_name(&name), host: self.host_of(peer).unwrap_or_default() };
+        }
+        let has_other_asker = offer.asker.is_some_and(|asker| asker != peer);
+        let is_spent = has_other_asker || offer.is_over();
+        let own_proof = offer.code.proof(Side::Old, &new, &old)?;
+        let state_for_peer = if is_spent { LinkState::Expired } else { offer.state() };
+        Some((own_proof, state_for_peer))
+    }
+
+    fn host_of(&self, peer: PeerId) -> Option<String> {
+        let (_, address) = self.network.peers().into_iter().find(|(connected, _)| *connected == peer)?;
+        address.to_string().split('/').nth(2).map(str::to_owned)
+    }
 }
 
 #[cfg(test)]
 impl LinkOffer {
     pub(super) fn age(&self, by: Duration) {
-        lock(&self.0).made.1 -= by.as_millis() as u64;
+        lock(&self.0).made_ms -= by.as_millis() as u64;
     }
 }

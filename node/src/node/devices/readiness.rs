@@ -1,15 +1,25 @@
 //! A node that has just started waits for the user's other devices: one may have removed somebody meanwhile. A restored profile
 //! waits for the members of its private rooms instead.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use distchat_crdt::sync::SyncState;
 use tokio::time::{Instant, sleep};
 
+use super::rounds::Decisions;
 use crate::{
+    account::rooms::Entry,
     model::private::relay::{RelayState, RoomRelay},
-    node::{Node, account::upkeep},
-    room::Readiness,
+    node::{
+        account::Upkeep,
+        account_file::AccountFile,
+        private::{Conversations, Private, relays::Relays},
+        registry::OpenRooms,
+        services::Services,
+        teams::TeamDriver,
+        wiring::Wiring,
+    },
+    room::{OwnPeers, Readiness, Retirements},
 };
 
 /// How long a device may take to be found, and how long the node waits in all while it is catching up.
@@ -17,58 +27,126 @@ const FINDING: Duration = Duration::from_millis(2500);
 const CATCHING_UP: Duration = Duration::from_secs(10);
 const POLL: Duration = Duration::from_millis(20);
 
-pub(super) async fn run(node: Node) {
-    let (own_peers, start) = (&node.0.shared.own_peers, Instant::now());
-    // Posts must not wait for ever if this is cancelled.
-    let _release = Release(&node);
-    let readiness = loop {
-        if !own_peers.are_several() {
-            if has_heard_members(&node).await {
-                break Readiness::Ready;
-            }
-        } else if node.own_room().await.is_ok_and(|room| room.info().sync == SyncState::InSync) {
-            node.agree_now().await;
-            if !node.0.account.read().is_behind() {
-                break Readiness::Ready;
-            }
-        }
-        if start.elapsed() >= FINDING && (start.elapsed() >= CATCHING_UP || !is_catching_up(&node).await) {
-            break Readiness::Unanswered;
-        }
-        sleep(POLL).await;
-    };
-    // A member or a relay may have brought the move.
-    if let Err(error) = upkeep::refresh(&node).await {
-        tracing::warn!(%error, "it is not known whether another device has moved on");
-    }
-    own_peers.readiness.send_replace(readiness);
+pub(super) struct StartWait {
+    own_peers: Arc<OwnPeers>,
+    decisions: Arc<Decisions>,
+    account: Arc<AccountFile>,
+    upkeep: Arc<Upkeep>,
+    conversations: Arc<Conversations>,
+    relays: Arc<Relays>,
+    teams: Arc<TeamDriver>,
+    rooms: OpenRooms,
+    retirements: Arc<Retirements>,
+    is_online: bool,
 }
 
-struct Release<'a>(&'a Node);
+impl StartWait {
+    pub(super) fn new(
+        wiring: &Wiring,
+        decisions: &Arc<Decisions>,
+        upkeep: &Arc<Upkeep>,
+        private: &Private,
+        teams: &Arc<TeamDriver>,
+    ) -> Self {
+        Self {
+            own_peers: wiring.shared.own_peers.clone(),
+            decisions: decisions.clone(),
+            account: wiring.account.clone(),
+            upkeep: upkeep.clone(),
+            conversations: private.conversations.clone(),
+            relays: private.relays.clone(),
+            teams: teams.clone(),
+            rooms: wiring.rooms.clone(),
+            retirements: wiring.shared.retirements.clone(),
+            is_online: wiring.shared.network.gate().is_some(),
+        }
+    }
+
+    /// Lets posts wait, if there is anybody to wait for.
+    pub(super) fn start(self: &Arc<Self>, services: &Services) {
+        let is_retired = self.retirements.has(&self.account.me());
+        if self.own_peers.may_have_moved() && self.is_online && !is_retired {
+            self.own_peers.readiness.send_replace(Readiness::Waiting);
+            services.supervise("wait for other devices", self, Self::run);
+        }
+    }
+
+    async fn run(self: Arc<Self>) {
+        let start = Instant::now();
+        // Posts must not wait for ever if this is cancelled.
+        let _release = Release { own_peers: &self.own_peers };
+        let readiness = loop {
+            let is_ready = if self.own_peers.are_several() {
+                self.agree_with_devices().await
+            } else {
+                self.has_heard_members().await
+            };
+            if is_ready {
+                break Readiness::Ready;
+            }
+            let waited = start.elapsed();
+            let gives_up = waited >= CATCHING_UP || (waited >= FINDING && !self.is_catching_up().await);
+            if gives_up {
+                break Readiness::Unanswered;
+            }
+            sleep(POLL).await;
+        };
+        // A member or a relay may have brought the move.
+        if let Err(error) = self.upkeep.refresh().await {
+            tracing::warn!(%error, "it is not known whether another device has moved on");
+        }
+        self.own_peers.readiness.send_replace(readiness);
+    }
+
+    /// Follows the other devices' decisions, if all have arrived. Returns whether this profile is up to date then.
+    async fn agree_with_devices(&self) -> bool {
+        let Ok(own_room) = self.conversations.own_room().await else { return false };
+        if own_room.info().sync != SyncState::InSync {
+            return false;
+        }
+        self.decisions.agree_if_several().await;
+        !self.account.read().is_behind()
+    }
+
+    async fn has_heard_members(&self) -> bool {
+        let relays = self.relays.statuses().await;
+        let account = self.account.read();
+        let has_heard_teams =
+            account.teams.iter().all(|team| team.role(account.me).is_none() || self.teams.has_heard(team));
+        let has_heard_room = |entry: &Entry| {
+            let is_fetched = relays.iter().any(|relay| relay.room == *entry.alias && relay.is_fetched);
+            is_fetched || self.rooms.is_in_sync(&entry.alias)
+        };
+        has_heard_teams && account.rooms.current().filter(|entry| entry.is_joined()).all(has_heard_room)
+    }
+
+    async fn is_catching_up(&self) -> bool {
+        let has_device = !self.own_peers.devices().is_empty();
+        if has_device || self.is_syncing() {
+            return true;
+        }
+        let relays = self.relays.statuses().await;
+        relays.iter().any(is_fetching)
+    }
+
+    fn is_syncing(&self) -> bool {
+        self.rooms.infos().iter().any(|room| {
+            room.name.is_private() && matches!(room.sync, SyncState::Comparing | SyncState::CatchingUp { .. })
+        })
+    }
+}
+
+fn is_fetching(relay: &RoomRelay) -> bool {
+    let may_answer = matches!(relay.state, RelayState::Connecting | RelayState::Connected);
+    may_answer && !relay.is_fetched && relay.problem.is_none()
+}
+
+struct Release<'a> {
+    own_peers: &'a OwnPeers,
+}
 
 impl Drop for Release<'_> {
     fn drop(&mut self) {
-        self.0.0.shared.own_peers.advance(Readiness::Waiting, Readiness::Unanswered);
+        self.own_peers.advance(Readiness::Waiting, Readiness::Unanswered);
     }
-}
-
-async fn has_heard_members(node: &Node) -> bool {
-    let (relays, account) = (node.relays().await, node.0.account.read());
-    account.teams.iter().all(|team| team.role(account.me).is_none() || crate::node::teams::has_heard(node, team))
-        && account.rooms.current().filter(|entry| entry.is_joined()).all(|entry| {
-            node.room(&entry.alias).is_some_and(|room| room.info().sync == SyncState::InSync)
-                || relays.iter().any(|relay| relay.room == *entry.alias && relay.is_fetched)
-        })
-}
-
-async fn is_catching_up(node: &Node) -> bool {
-    let is_fetching = |relay: &RoomRelay| {
-        matches!(relay.state, RelayState::Connecting | RelayState::Connected)
-            && !relay.is_fetched
-            && relay.problem.is_none()
-    };
-    let is_syncing = |sync| matches!(sync, SyncState::Comparing | SyncState::CatchingUp { .. });
-    !node.0.shared.own_peers.devices().is_empty()
-        || node.rooms().iter().any(|room| room.name.is_private() && is_syncing(room.sync))
-        || node.relays().await.iter().any(is_fetching)
 }

@@ -1,6 +1,6 @@
 //! Giving up the user's key for that of a new profile.
 
-use distchat_crdt::{AuthorId, Key, RoomId, RoomName, Timestamp, device::Retired, kind};
+use distchat_crdt::{Key, Message, RoomId, RoomName, Signer, Timestamp, device::Retired, kind};
 
 use crate::{
     account::{Input, marks},
@@ -9,72 +9,107 @@ use crate::{
         error::RoomError,
         private::{PrivateError, Standing},
     },
-    node::{
-        Node,
-        account::{commit, observe},
-    },
+    node::Node,
     room::{MAX_CARRY_PAGE, Room},
 };
 
-pub(super) async fn retire(node: &Node, new: &Node, until: Timestamp) -> Result<Vec<RoomName>, DeviceError> {
-    if !(node.0.account.has_conversations && new.0.account.has_conversations) {
-        return Err(PrivateError::Off.into());
-    }
-    if new.author() == node.author() {
-        return Err(PrivateError::Key(new.author()).into());
-    }
-    commit(new, Input::Inherit(node.0.account.read())).await?;
-    let nick = observe::people(node, Some(node.author())).await?.person(node.author()).nick;
-    let (state, homes) = (marks::inherited(node.state(), nick), node.0.homes.rooms.read().clone());
-    new.0.shared.state.edit(|stored| std::mem::replace(&mut stored.state, state) != stored.state);
-    new.0.homes.rooms.edit(|own| own.inherit(homes));
-
-    let contacts = node.contacts();
-    let is_wanted = |name: &RoomName| contacts.iter().all(|it| it.room != *name || it.standing == Standing::Accepted);
-    let stored = node.stored_rooms().await?.into_iter().filter(|room| room.messages > 0 && is_wanted(&room.name));
-    let mut rooms = Vec::new();
-    for stored in stored {
-        let room = node.open_room(&stored.name).await?;
-        match post_retirement(node, &room, new, until).await {
-            // A full room takes nothing, and must not keep the others from hearing of it.
-            Err(error @ RoomError::Paused { .. }) => node.warn("retirement-unsent", error.to_string()),
-            posted => posted?,
+// A retirement concerns nearly every part of two nodes.
+impl Node {
+    /// See [`Node::retire`].
+    pub(super) async fn retire_key(&self, new: &Self, until: Timestamp) -> Result<Vec<RoomName>, DeviceError> {
+        if !self.inner.account.has_conversations() || !new.inner.account.has_conversations() {
+            return Err(PrivateError::Off.into());
         }
-        rooms.extend((!room.name().is_conversation()).then_some(room));
+        if new.author() == self.author() {
+            return Err(PrivateError::Key(new.author()).into());
+        }
+        new.inherit_from(self).await?;
+        let rooms = self.announce_retirement(&*new.inner.shared.signer, until).await?;
+        // The new profile then carries the envelopes, too.
+        self.hand_over().await?;
+        for room in rooms {
+            let heir = new.open_room(room.full_name()).await?;
+            copy_with_periods(&room, &heir).await?;
+        }
+        let account = new.inner.account.read();
+        let joined = account.rooms.current().filter(|room| room.is_joined());
+        Ok(joined.map(|room| room.alias.name()).collect())
     }
-    // The new profile then carries the envelopes, too.
-    node.hand_over().await?;
-    for room in rooms {
-        let heir = new.open_room(room.full_name()).await?;
-        copy(&room, &heir).await?;
-        for from in room.slot().periods() {
-            if let Some(to) = heir.slot().periods().into_iter().find(|to| to.id == from.id) {
-                copy(&room.part(from), &heir.part(to)).await?;
+
+    /// Takes over the account, the state and the homes.
+    async fn inherit_from(&self, old: &Self) -> Result<(), PrivateError> {
+        self.inner.driver.committer.commit(Input::Inherit(old.inner.account.read())).await?;
+        let nick = old.inner.observer.own_nick().await?;
+        let inherited = marks::inherited(old.state(), nick);
+        self.inner.shared.state.edit(|stored| {
+            let before = std::mem::replace(&mut stored.state, inherited);
+            before != stored.state
+        });
+        self.inner.homes.inherit(&old.inner.homes);
+        Ok(())
+    }
+
+    /// Posts the retirement in each room and accepted conversation that has a message. Returns the rooms.
+    async fn announce_retirement(&self, successor: &dyn Signer, until: Timestamp) -> Result<Vec<Room>, RoomError> {
+        let contacts = self.contacts();
+        let mut rooms = Vec::new();
+        for stored in self.stored_rooms().await? {
+            let is_unaccepted =
+                contacts.iter().any(|contact| contact.room == stored.name && contact.standing != Standing::Accepted);
+            if stored.messages == 0 || is_unaccepted {
+                continue;
+            }
+            let room = self.open_room(&stored.name).await?;
+            match self.post_retirement(&room, successor, until).await {
+                // A full room takes nothing, and must not keep the others from hearing of it.
+                Err(error @ RoomError::Paused { .. }) => self.hub().warn("retirement-unsent", error.to_string()),
+                posted => posted?,
+            }
+            if !room.name().is_conversation() {
+                rooms.push(room);
             }
         }
+        Ok(rooms)
     }
-    Ok(new.0.account.read().rooms.current().filter(|room| room.is_joined()).map(|room| room.alias.name()).collect())
+
+    async fn post_retirement(&self, room: &Room, successor: &dyn Signer, until: Timestamp) -> Result<(), RoomError> {
+        let store = &self.inner.shared.store;
+        let number = room.slot().number;
+        let id = RoomId::of(room.full_name());
+        let offers_successor = |message: &Message| {
+            let claim = Retired::read(&id, self.author(), message.body(), &*self.inner.shared.verifier);
+            claim.is_some_and(|claim| claim.successor == successor.author())
+        };
+        let posted = store.retirements(Some(number)).await?;
+        if posted.iter().any(offers_successor) {
+            return Ok(());
+        }
+        let mut tips = store.own_tips(number, Key::last_of(until)).await?;
+        // Older releases show only this.
+        let text = format!(
+            "I no longer use this key. My new one is {}: check that with me in person.",
+            successor.author().short()
+        );
+        let notice = room.post_body(kind::TEXT, text.into_bytes(), None).await?;
+        // As a tip, it vouches for all own messages before it.
+        if until >= notice.time() {
+            tips.insert(0, notice.key());
+        }
+        let body = Retired::body(&id, self.author(), successor, &tips);
+        room.post_body(kind::RETIRED, body, None).await?;
+        room.catch_up().await
+    }
 }
 
-async fn post_retirement(node: &Node, room: &Room, new: &Node, until: Timestamp) -> Result<(), RoomError> {
-    let (shared, number, id) = (&node.0.shared, room.slot().number, RoomId::of(room.full_name()));
-    let offered = |message: &distchat_crdt::Message| -> Option<AuthorId> {
-        Retired::read(&id, node.author(), message.body(), &*shared.verifier).map(|claim| claim.successor)
-    };
-    if shared.store.retirements(Some(number)).await?.iter().any(|it| offered(it) == Some(new.author())) {
-        return Ok(());
+async fn copy_with_periods(room: &Room, heir: &Room) -> Result<(), RoomError> {
+    copy(room, heir).await?;
+    for from in room.slot().periods() {
+        let same_period = heir.slot().periods().into_iter().find(|to| to.id == from.id);
+        if let Some(to) = same_period {
+            copy(&room.part(from), &heir.part(to)).await?;
+        }
     }
-    let mut tips = shared.store.own_tips(number, Key::last_of(until)).await?;
-    // Older releases show only this.
-    let text =
-        format!("I no longer use this key. My new one is {}: check that with me in person.", new.author().short());
-    let text = room.post_body(kind::TEXT, text.into_bytes(), None).await?;
-    // As a tip, it vouches for all own messages before it.
-    if until >= text.time() {
-        tips.insert(0, text.key());
-    }
-    room.post_body(kind::RETIRED, Retired::body(&id, node.author(), &*new.0.shared.signer, &tips), None).await?;
-    room.catch_up().await
+    Ok(())
 }
 
 async fn copy(from: &Room, to: &Room) -> Result<(), RoomError> {

@@ -57,20 +57,26 @@ async fn device(directory: &TempDir, id: u8) -> Node {
     builder(directory, &id.to_string()).offline(true).start().await.unwrap()
 }
 
+async fn own_room(node: &Node) -> Room {
+    node.inner.private.conversations.own_room().await.unwrap()
+}
+
 async fn carry_room(from: &Room, to: &Room) {
     to.import(from.export(None, MAX_CARRY_PAGE).await.unwrap().messages).await.unwrap();
 }
 
 async fn carry(from: &Node, to: &Node) {
     from.agree_now().await;
-    carry_room(&from.own_room().await.unwrap(), &to.own_room().await.unwrap()).await;
+    carry_room(&own_room(from).await, &own_room(to).await).await;
     to.agree_now().await;
 }
 
 /// Everything that devices must agree on, by full names.
 fn summary(node: &Node) -> Vec<String> {
     let ledger = Default::default();
-    let values = [sharing::news(&node.0.account.read(), &ledger).0, rounds::state_news(node, &ledger).0].concat();
+    let (of_account, _) = sharing::news(&node.inner.account.read(), &ledger);
+    let (of_state, _) = node.inner.devices.decisions.state_news(&ledger);
+    let values = [of_account, of_state].concat();
     // An alias is each device's own, and of rival successors each device has followed its own.
     let shown = |(field, value): (Field, Value)| match (field, value) {
         (Field::Alias(_), _) => None,
@@ -128,7 +134,7 @@ async fn three_devices_end_in_the_same_state() {
             for (from, to) in [(0, 1), (1, 2), (2, 0), (0, 1)] {
                 carry_and_check(&nodes[from], &nodes[to]).await;
             }
-            counts.push(nodes[0].own_room().await.unwrap().fingerprint().await.unwrap().messages);
+            counts.push(own_room(&nodes[0]).await.fingerprint().await.unwrap().messages);
         }
         assert_eq!(counts[2], counts[3], "applying a decision writes nothing");
         assert_eq!([summary(&nodes[1]), summary(&nodes[2])], [summary(&nodes[0]), summary(&nodes[0])]);
@@ -139,10 +145,10 @@ async fn three_devices_end_in_the_same_state() {
 /// Checks that each alias still means its room, or a later one of that.
 async fn carry_and_check(from: &Node, to: &Node) {
     let before: Vec<_> =
-        to.aliases().into_iter().map(|alias| (to.0.account.read().rooms.full_name(&alias), alias)).collect();
+        to.aliases().into_iter().map(|alias| (to.inner.account.read().rooms.full_name(&alias), alias)).collect();
     carry(from, to).await;
     for (old, alias) in before {
-        let new = to.0.account.read().rooms.full_name(&alias);
+        let new = to.inner.account.read().rooms.full_name(&alias);
         assert!(new == old || distchat_crdt::private::moves_between(&old, &new) > Some(0), "{alias} was rebound");
         assert!(to.room(&alias).is_none_or(|room| *room.full_name() == new), "{alias} is open as another room");
     }
@@ -177,7 +183,7 @@ async fn removal_reaches_another_device_although_the_old_room_is_forgotten() {
     one.agree_now().await;
     one.forget_room(&old).await.unwrap();
     carry(&one, &two).await;
-    assert_eq!(two.0.account.read().rooms.full_name(&team), one.0.account.read().rooms.full_name(&team));
+    assert_eq!(two.inner.account.read().rooms.full_name(&team), one.inner.account.read().rooms.full_name(&team));
     tokio::join!(one.shutdown(), two.shutdown());
 }
 
@@ -286,14 +292,14 @@ async fn contact_that_a_release_has_called_me_stays_a_conversation() {
     let name = node.join(&node.allow(other).await.unwrap().room).await.unwrap().full_name().clone();
     node.shutdown().await;
     let (profile, partner) =
-        (node.directory().unwrap(), node.0.account.read().rooms.with(other).unwrap().partner.clone());
+        (node.directory().unwrap(), node.inner.account.read().rooms.with(other).unwrap().partner.clone());
     let released = cbor!({"rooms" => {"dm/me" => {"full_name" => name, "joined" => true, "partner" => partner}}});
     crate::util::saved::write(&profile.join("private.cbor"), &released.unwrap()).unwrap();
     std::fs::remove_file(profile.join("account.cbor")).unwrap();
 
     let node = start().await;
     for (name, is_hidden) in [(RoomName::parse_local("dm/me").unwrap(), false), (node.state().notes.unwrap(), true)] {
-        node.own_room().await.unwrap();
+        own_room(&node).await;
         let room = node.open_room(&name).await.unwrap();
         room.post(&Post::text("hello")).await.unwrap();
         assert_eq!(node.state().is_hidden(&room.info()), is_hidden, "{name}");

@@ -5,33 +5,31 @@
 
 use distchat_crdt::AuthorId;
 
+use super::HomeNetworks;
 use crate::{
+    account::plan::Plan,
     model::error::RoomError,
     net::{Gate, Visit},
-    node::{Node, open_slots},
     room::Slot,
 };
 
-pub(super) async fn review(node: &Node, gate: &Gate) -> Result<(), RoomError> {
-    let (network, mut visits) = (&node.0.shared.network, gate.visits());
+pub(super) async fn review(homes: &HomeNetworks, gate: &Gate) -> Result<(), RoomError> {
+    let mut visits = gate.visits();
     if visits.is_empty() {
         return Ok(());
     }
-    let (ready, plan) = (network.peers(), node.0.shared.plan());
+    let ready = homes.network.peers();
+    let plan = homes.plan.borrow().clone();
     visits.retain(|visit| ready.iter().any(|(peer, _)| *peer == visit.peer));
-    for slot in open_slots(&node.0.rooms) {
-        let (topic, room) = (slot.id.topic(), slot.access.lineage.topic);
-        for &Visit { peer, author, is_far, is_waiting, is_inside, .. } in visits.iter().filter(|it| it.topic == topic) {
-            let may_be_in = match author {
-                _ if slot.access.is_replaced => author.and_then(|author| plan.admits(room, author, is_far)),
-                _ if !is_far => Some(true),
-                Some(author) if !plan.admits_from_afar(author) => Some(false),
-                Some(author) if is_waiting => is_known(node, &slot, author).await?.then_some(true),
-                _ => None,
-            };
-            match may_be_in {
-                Some(true) if is_waiting => network.admit(peer, topic, false).await,
-                Some(false) if is_inside => network.revoke(peer).await,
+    for slot in homes.open_rooms.slots() {
+        let topic = slot.id.topic();
+        for visit in &visits {
+            if visit.topic != topic {
+                continue;
+            }
+            match may_be_in(homes, &plan, &slot, visit).await? {
+                Some(true) if visit.is_waiting => homes.network.admit(visit.peer, topic, false).await,
+                Some(false) if visit.is_inside => homes.network.revoke(visit.peer).await,
                 _ => {}
             }
         }
@@ -39,9 +37,28 @@ pub(super) async fn review(node: &Node, gate: &Gate) -> Result<(), RoomError> {
     Ok(())
 }
 
-async fn is_known(node: &Node, slot: &Slot, author: AuthorId) -> Result<bool, RoomError> {
-    let entry = node.0.homes.room(&slot.id.topic());
+/// Returns `None` if the peer is neither admitted nor sent away.
+async fn may_be_in(homes: &HomeNetworks, plan: &Plan, slot: &Slot, visit: &Visit) -> Result<Option<bool>, RoomError> {
+    if slot.access.is_replaced {
+        let room = slot.access.lineage.topic;
+        return Ok(visit.author.and_then(|author| plan.admits(room, author, visit.is_far)));
+    }
+    if !visit.is_far {
+        return Ok(Some(true));
+    }
+    let Some(author) = visit.author else { return Ok(None) };
+    if !plan.admits_from_afar(author) {
+        return Ok(Some(false));
+    }
+    let may_enter = visit.is_waiting && is_known(homes, slot, author).await?;
+    Ok(may_enter.then_some(true))
+}
+
+async fn is_known(homes: &HomeNetworks, slot: &Slot, author: AuthorId) -> Result<bool, RoomError> {
+    let entry = homes.room(&slot.id.topic());
     // The user's devices may stand in both offices.
-    let may_be = author != node.author() && !entry.strangers.contains(&author);
-    Ok(may_be && (entry.authors.contains(&author) || slot.store.has_author(slot.number, author).await?))
+    if author == homes.account.me() || entry.strangers.contains(&author) {
+        return Ok(false);
+    }
+    Ok(entry.authors.contains(&author) || slot.store.has_author(slot.number, author).await?)
 }

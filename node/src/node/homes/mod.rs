@@ -5,29 +5,35 @@
 //! against an accident, not against an attacker. Far peers and earlier rooms have an [`admission`] of their own.
 
 mod admission;
+mod commands;
 mod next_hops;
 mod review;
 mod rules;
 mod survey;
 
-use std::{path::Path, time::Duration};
+use std::{path::Path, sync::Arc, time::Duration};
 
 use distchat_crdt::{AuthorId, RoomId, RoomName, Topic};
 use libp2p::Multiaddr;
+use tokio::sync::{Mutex, watch};
 
 use self::{
     review::{Held, Review},
     survey::Place,
 };
-use super::{Node, account::observe};
-use crate::model::{
-    error::RoomError,
-    home::{HeldPeer, HomeError, HomeGuard, Homes, NetworkId},
-};
+use super::{account_file::AccountFile, observer::Observer, registry::OpenRooms, services::Services, wiring::Wiring};
 use crate::{
-    account::homes::{PublicRoom, PublicRooms},
-    net::{ConnectError, Remembered},
-    room::Room,
+    account::{
+        homes::{PublicRoom, PublicRooms},
+        plan::Plan,
+    },
+    model::{
+        error::RoomError,
+        home::{HeldPeer, HomeError, HomeGuard, Homes, NetworkId},
+        update::EventHub,
+    },
+    net::Network,
+    store::Store,
     util::saved::Saved,
 };
 
@@ -37,17 +43,72 @@ const PAUSE: Duration = Duration::from_millis(100);
 
 /// A node's part for home networks.
 pub(super) struct HomeNetworks {
-    pub(super) rooms: Saved<PublicRooms>,
-    review: tokio::sync::Mutex<Review>,
+    rooms: Saved<PublicRooms>,
+    review: Mutex<Review>,
+    account: Arc<AccountFile>,
+    plan: watch::Receiver<Arc<Plan>>,
+    open_rooms: OpenRooms,
+    observer: Arc<Observer>,
+    store: Store,
+    network: Network,
+    events: Arc<EventHub>,
 }
 
 impl HomeNetworks {
     /// `guard` is what the node was started with.
-    pub(super) fn new(rooms: Saved<PublicRooms>, guard: HomeGuard) -> Self {
+    pub(super) fn new(wiring: &Wiring, guard: HomeGuard) -> Self {
         if guard == HomeGuard::On {
-            hold_by_default(&rooms);
+            hold_by_default(&wiring.public_rooms);
         }
-        Self { rooms, review: tokio::sync::Mutex::default() }
+        Self {
+            rooms: wiring.public_rooms.clone(),
+            review: Mutex::default(),
+            account: wiring.account.clone(),
+            plan: wiring.shared.plan.subscribe(),
+            open_rooms: wiring.rooms.clone(),
+            observer: wiring.observer.clone(),
+            store: wiring.shared.store.clone(),
+            network: wiring.shared.network.clone(),
+            events: wiring.shared.events.clone(),
+        }
+    }
+
+    pub(super) fn start(self: &Arc<Self>, services: &Services) {
+        if self.network.gate().is_some() {
+            services.supervise("guard of home networks", self, review::run);
+        }
+    }
+
+    /// Lets a room that is opened only for a moment hold back strangers, even if the user has not chosen yet.
+    pub(super) async fn guard_carrier(&self, room: &RoomName) {
+        let mut review = self.review.lock().await;
+        if let Ok(topic) = public_topic(room) {
+            review.rules.carriers.insert(topic);
+        }
+    }
+
+    /// Handles at once what is at the gate. At the end of a short run, this is where a room gets its home, so it waits a
+    /// little until the network can be told.
+    pub(super) async fn review_now(&self) {
+        let Some(gate) = self.network.home_gate() else { return };
+        let mut review = self.review.lock().await;
+        for _ in 0..SURVEYS {
+            if let Err(error) = review.run(self, gate).await {
+                tracing::debug!(%error, "peers wait for the next review");
+            }
+            if review.unplaced.is_empty() {
+                break;
+            }
+            tokio::time::sleep(PAUSE).await;
+            review.refresh(self).await;
+        }
+        gate.notify();
+    }
+
+    /// Takes over the homes of the profile whose key this one's replaces.
+    pub(super) fn inherit(&self, old: &Self) {
+        let inherited = old.rooms.read().clone();
+        self.rooms.edit(|own| own.inherit(inherited));
     }
 
     fn room(&self, topic: &Topic) -> PublicRoom {
@@ -56,6 +117,137 @@ impl HomeNetworks {
 
     fn edit_room(&self, topic: Topic, edit: impl FnOnce(&mut PublicRoom)) {
         self.rooms.edit(|rooms| rooms.edit_room(topic, edit));
+    }
+
+    fn guard(&self) -> HomeGuard {
+        if self.network.home_gate().is_none() {
+            return HomeGuard::Off;
+        }
+        match self.rooms.read().holds {
+            None => HomeGuard::Undecided,
+            Some(false) => HomeGuard::Off,
+            Some(true) => HomeGuard::On,
+        }
+    }
+
+    fn set_guard(&self, on: bool) -> Result<(), HomeError> {
+        let gate = self.network.home_gate().ok_or(HomeError::Off)?;
+        self.rooms.edit(|rooms| {
+            let before = rooms.holds.replace(on);
+            before != Some(on)
+        });
+        gate.notify();
+        Ok(())
+    }
+
+    async fn held_peers(&self) -> Result<Vec<HeldPeer>, RoomError> {
+        let all_held: Vec<Held> = self.review.lock().await.held.values().cloned().collect();
+        let mut peers = Vec::new();
+        for held in &all_held {
+            let peer = self.describe_held(held).await?;
+            peers.extend(peer);
+        }
+        Ok(peers)
+    }
+
+    /// Returns `None` if the room was left meanwhile.
+    async fn describe_held(&self, held: &Held) -> Result<Option<HeldPeer>, RoomError> {
+        let Some(slot) = held.slot.upgrade() else { return Ok(None) };
+        let people = self.observer.people(Some(held.author)).await?;
+        let network = match &held.place {
+            Place::On(network) => Some(network.clone()),
+            _ => None,
+        };
+        let was_asked = self.room(&slot.id.topic()).was_asked(&held.network());
+        Ok(Some(HeldPeer {
+            room: slot.name.clone(),
+            person: people.person(held.author),
+            address: held.address.clone(),
+            network,
+            is_new: held.is_past_grace() && !was_asked,
+        }))
+    }
+
+    async fn keep_held(&self, room: &RoomName) -> Result<(), HomeError> {
+        let topic = public_topic(room)?;
+        let review = self.review.lock().await;
+        for held in review.held_from(topic) {
+            self.edit_room(topic, |entry| entry.add_asked(held.network()));
+        }
+        Ok(())
+    }
+
+    async fn admit_author(&self, room: &RoomName, author: AuthorId) -> Result<(), HomeError> {
+        let topic = public_topic(room)?;
+        let gate = self.network.gate().ok_or(HomeError::Off)?;
+        let mut review = self.review.lock().await;
+        self.edit_room(topic, |entry| {
+            entry.add_author(author);
+            entry.strangers.retain(|stranger| *stranger != author);
+            // The user has chosen the person, and not this network.
+            for held in review.held_from(topic) {
+                if held.author == author
+                    && let Place::On(network) = &held.place
+                {
+                    entry.add_away(network.clone());
+                }
+            }
+        });
+        review.held.retain(|(held_from, _), held| *held_from != topic || held.author != author);
+        gate.notify();
+        Ok(())
+    }
+
+    async fn homes_of(&self, room: &RoomName) -> Result<Homes, HomeError> {
+        let topic = public_topic(room)?;
+        self.network.home_gate().ok_or(HomeError::Off)?;
+        let here = self.networks_for(topic).await;
+        Ok(Homes { room: room.clone(), homes: self.room(&topic).homes, here })
+    }
+
+    /// Returns the networks that this host is on: those with peers that are held back from the room, or else all.
+    async fn networks_for(&self, topic: Topic) -> Vec<NetworkId> {
+        for _ in 0..SURVEYS {
+            let mut review = self.review.lock().await;
+            review.refresh(self).await;
+            if let Some(networks) = review.survey.networks() {
+                let has_held = |network: &NetworkId| review.held_from(topic).any(|held| held.is_on(network));
+                let (with_held, others): (Vec<_>, Vec<_>) = networks.into_iter().partition(has_held);
+                return if with_held.is_empty() { others } else { with_held };
+            }
+            drop(review);
+            tokio::time::sleep(PAUSE).await;
+        }
+        Vec::new()
+    }
+
+    async fn add_home(&self, room: &RoomName) -> Result<Homes, HomeError> {
+        let topic = public_topic(room)?;
+        let here = self.homes_of(room).await?.here;
+        if here.is_empty() {
+            return Err(HomeError::NoNetwork);
+        }
+        self.edit_room(topic, |entry| {
+            for network in &here {
+                entry.add_home(network);
+            }
+        });
+        self.review_now().await;
+        Ok(Homes { room: room.clone(), homes: self.room(&topic).homes, here })
+    }
+
+    fn remove_home(&self, room: &RoomName, home: &NetworkId) -> Result<(), HomeError> {
+        let topic = public_topic(room)?;
+        if !self.room(&topic).is_home(home) {
+            return Err(HomeError::NoSuchHome(room.clone()));
+        }
+        self.edit_room(topic, |entry| entry.homes.retain(|other| !other.matches(home)));
+        Ok(())
+    }
+
+    /// Forgets who has first answered at an address.
+    fn forget_address(&self, address: &Multiaddr) {
+        self.rooms.edit(|rooms| rooms.forget_address(address));
     }
 }
 
@@ -70,7 +262,13 @@ pub(super) fn load(directory: Option<&Path>, is_new: bool) -> (Saved<PublicRooms
 }
 
 fn hold_by_default(rooms: &Saved<PublicRooms>) {
-    rooms.edit(|rooms| rooms.holds.is_none() && *rooms.holds.insert(true));
+    rooms.edit(|rooms| {
+        let is_undecided = rooms.holds.is_none();
+        if is_undecided {
+            rooms.holds = Some(true);
+        }
+        is_undecided
+    });
 }
 
 fn public_topic(room: &RoomName) -> Result<Topic, HomeError> {
@@ -78,202 +276,4 @@ fn public_topic(room: &RoomName) -> Result<Topic, HomeError> {
         return Err(HomeError::NotPublic(room.clone()));
     }
     Ok(RoomId::of(room).topic())
-}
-
-impl Node {
-    /// Whether public rooms hold back strangers outside of their home networks: see [`crate::Builder::home_guard`].
-    pub fn home_guard(&self) -> HomeGuard {
-        match self.0.shared.network.home_gate().map(|_| self.0.homes.rooms.read().holds) {
-            None | Some(Some(false)) => HomeGuard::Off,
-            Some(None) => HomeGuard::Undecided,
-            Some(Some(true)) => HomeGuard::On,
-        }
-    }
-
-    /// Turns the guard on or off for this profile, also in later runs. Peers that have entered stay.
-    ///
-    /// # Errors
-    /// If the node was started without the guard.
-    pub fn set_home_guard(&self, on: bool) -> Result<(), HomeError> {
-        let gate = self.0.shared.network.home_gate().ok_or(HomeError::Off)?;
-        self.0.homes.rooms.edit(|rooms| rooms.holds.replace(on) != Some(on));
-        gate.notify();
-        Ok(())
-    }
-
-    /// The connected peers that are held back from open rooms.
-    ///
-    /// # Errors
-    /// If the history cannot be read or the node has shut down.
-    pub async fn held_peers(&self) -> Result<Vec<HeldPeer>, RoomError> {
-        let held: Vec<Held> = self.0.homes.review.lock().await.held.values().cloned().collect();
-        let mut peers = Vec::new();
-        for held in &held {
-            peers.extend(self.describe_held(held).await?);
-        }
-        Ok(peers)
-    }
-
-    /// Notes that the user was asked about the peers that are held back from a room. They stay held, but none on their
-    /// networks [is new](HeldPeer::is_new) again.
-    ///
-    /// # Errors
-    /// If the room is not public.
-    pub async fn keep_held(&self, room: &RoomName) -> Result<(), HomeError> {
-        let (topic, review) = (public_topic(room)?, self.0.homes.review.lock().await);
-        for (_, held) in review.held.iter().filter(|((of, _), _)| *of == topic) {
-            self.0.homes.edit_room(topic, |entry| entry.add_asked(held.network()));
-        }
-        Ok(())
-    }
-
-    /// Lets an author enter a public room on any network. Their room and this one then merge, for good.
-    ///
-    /// # Errors
-    /// If the room is not public, or the node was started offline.
-    pub async fn admit_author(&self, room: &RoomName, author: AuthorId) -> Result<(), HomeError> {
-        let (topic, gate) = (public_topic(room)?, self.0.shared.network.gate().ok_or(HomeError::Off)?);
-        let mut review = self.0.homes.review.lock().await;
-        self.0.homes.edit_room(topic, |entry| {
-            entry.add_author(author);
-            entry.strangers.retain(|stranger| *stranger != author);
-            // The user has chosen the person, and not this network.
-            for (_, held) in review.held.iter().filter(|((of, _), held)| (*of, held.author) == (topic, author)) {
-                if let Place::On(network) = &held.place {
-                    entry.add_away(network.clone());
-                }
-            }
-        });
-        review.held.retain(|(of, _), held| (*of, held.author) != (topic, author));
-        gate.notify();
-        Ok(())
-    }
-
-    /// Returns the home networks of a public room.
-    ///
-    /// # Errors
-    /// If the room is not public, or the node was started without the guard.
-    pub async fn homes(&self, room: &RoomName) -> Result<Homes, HomeError> {
-        let topic = public_topic(room)?;
-        self.0.shared.network.home_gate().ok_or(HomeError::Off)?;
-        let here = self.networks_for(topic).await;
-        Ok(Homes { room: room.clone(), homes: self.0.homes.room(&topic).homes, here })
-    }
-
-    /// Makes this network a home of a public room, so that everybody on it enters. Of several networks, it takes those
-    /// of the held peers, or else all.
-    ///
-    /// # Errors
-    /// As for [`Node::homes`], and if this host is on no network.
-    pub async fn add_home(&self, room: &RoomName) -> Result<Homes, HomeError> {
-        let (topic, Homes { here, .. }) = (public_topic(room)?, self.homes(room).await?);
-        if here.is_empty() {
-            return Err(HomeError::NoNetwork);
-        }
-        self.0.homes.edit_room(topic, |entry| here.iter().for_each(|network| entry.add_home(network)));
-        self.review_homes().await;
-        Ok(Homes { room: room.clone(), homes: self.0.homes.room(&topic).homes, here })
-    }
-
-    /// Makes a network no longer a home of a public room. Those who have entered there remain known.
-    ///
-    /// # Errors
-    /// If the room is not public, or has no such home.
-    pub fn remove_home(&self, room: &RoomName, home: &NetworkId) -> Result<(), HomeError> {
-        let topic = public_topic(room)?;
-        if !self.0.homes.room(&topic).is_home(home) {
-            return Err(HomeError::NoSuchHome(room.clone()));
-        }
-        self.0.homes.edit_room(topic, |entry| entry.homes.retain(|other| !other.matches(home)));
-        Ok(())
-    }
-
-    /// Like [`Node::connect`]. Once the address has worked, later runs of this profile dial it, too, until it has not
-    /// worked for 30 days.
-    ///
-    /// # Errors
-    /// As for [`Node::connect`].
-    pub async fn remember(&self, address: Multiaddr) -> Result<(), ConnectError> {
-        // The user means whoever is there now.
-        self.0.homes.rooms.edit(|rooms| rooms.forget_address(&address));
-        self.0.shared.network.remember(address).await
-    }
-
-    /// The remembered addresses: those given to [`Node::remember`], and those of members on other networks or in a VPN.
-    pub fn remembered(&self) -> Vec<Remembered> {
-        self.0.book.addresses()
-    }
-
-    /// Stops dialling an address, and forgets it. A connection that exists stays. Returns whether the address was known.
-    ///
-    /// # Errors
-    /// If the node has shut down.
-    pub async fn forget(&self, address: Multiaddr) -> Result<bool, ConnectError> {
-        self.0.homes.rooms.edit(|rooms| rooms.forget_address(&address));
-        self.0.shared.network.forget(address).await
-    }
-
-    /// Opens a stored room only for an envelope. It holds back strangers even if the user has not chosen yet.
-    pub(super) async fn open_carrier(&self, room: &RoomName) -> Result<Room, RoomError> {
-        self.guard_carrier(room).await;
-        self.open_room(room).await
-    }
-
-    pub(super) async fn guard_carrier(&self, room: &RoomName) {
-        self.0.homes.review.lock().await.rules.carriers.extend(public_topic(room).ok());
-    }
-
-    pub(super) fn start_homes(&self) {
-        if self.0.shared.network.gate().is_some() {
-            self.supervise("guard of home networks", review::run);
-        }
-    }
-
-    /// Handles at once what is at the gate. At the end of a short run, this is where a room gets its home, so it waits a
-    /// little until the network can be told.
-    pub(super) async fn review_homes(&self) {
-        let Some(gate) = self.0.shared.network.home_gate() else { return };
-        let mut review = self.0.homes.review.lock().await;
-        for _ in 0..SURVEYS {
-            if let Err(error) = review.run(self, gate).await {
-                tracing::debug!(%error, "peers wait for the next review");
-            }
-            if review.unplaced.is_empty() {
-                break;
-            }
-            tokio::time::sleep(PAUSE).await;
-            review.refresh(&self.0.homes).await;
-        }
-        gate.notify();
-    }
-
-    async fn networks_for(&self, topic: Topic) -> Vec<NetworkId> {
-        for _ in 0..SURVEYS {
-            let mut review = self.0.homes.review.lock().await;
-            review.refresh(&self.0.homes).await;
-            if let Some(networks) = review.survey.networks() {
-                let has_held = |network: &NetworkId| {
-                    let is_on_it = |held: &Held| matches!(&held.place, Place::On(on) if on.matches(network));
-                    review.held.iter().any(|((of, _), held)| *of == topic && is_on_it(held))
-                };
-                let (with_held, others): (Vec<_>, Vec<_>) = networks.into_iter().partition(has_held);
-                return if with_held.is_empty() { others } else { with_held };
-            }
-            drop(review);
-            tokio::time::sleep(PAUSE).await;
-        }
-        Vec::new()
-    }
-
-    /// Returns `None` if the room was left meanwhile.
-    async fn describe_held(&self, held: &Held) -> Result<Option<HeldPeer>, RoomError> {
-        let Some(slot) = held.slot.upgrade() else { return Ok(None) };
-        Ok(Some(HeldPeer {
-            room: slot.name.clone(),
-            person: observe::people(self, Some(held.author)).await?.person(held.author),
-            address: held.address.clone(),
-            network: held.place.network().filter(|_| matches!(held.place, Place::On(_))).cloned(),
-            is_new: held.is_past_grace() && !self.0.homes.room(&slot.id.topic()).was_asked(&held.network()),
-        }))
-    }
 }

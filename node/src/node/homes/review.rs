@@ -18,10 +18,9 @@ use crate::{
     model::{
         error::RoomError,
         home::{HomeGuard, NetworkId},
-        update::Update,
+        update::{EventHub, Update},
     },
     net::{Arrival, Candidate, Gate},
-    node::{Node, open_slots},
     room::Slot,
 };
 
@@ -75,109 +74,149 @@ impl Held {
         self.place.network().cloned().unwrap_or_default()
     }
 
+    pub(super) fn is_on(&self, network: &NetworkId) -> bool {
+        matches!(&self.place, Place::On(own) if own.matches(network))
+    }
+
     pub(super) fn is_past_grace(&self) -> bool {
         self.since.elapsed() >= GRACE
     }
 }
 
-pub(super) async fn run(node: Node) {
-    let Some(gate) = node.0.shared.network.gate().cloned() else { return };
+pub(super) async fn run(homes: Arc<HomeNetworks>) {
+    let Some(gate) = homes.network.gate() else { return };
     let mut retry = UNRESOLVED.0;
     loop {
-        let mut review = node.0.homes.review.lock().await;
-        let is_unresolved = review.run(&node, &gate).await.unwrap_or_else(|error| {
-            tracing::warn!(%error, "peers wait, because it is not known whether they are members");
-            true
-        });
+        let mut review = homes.review.lock().await;
+        let is_unresolved = match review.run(&homes, gate).await {
+            Ok(is_unresolved) => is_unresolved,
+            Err(error) => {
+                tracing::warn!(%error, "peers wait, because it is not known whether they are members");
+                true
+            }
+        };
         retry = if is_unresolved { (2 * retry).min(UNRESOLVED.1) } else { UNRESOLVED.0 };
-        let next = |held: &Held| GRACE.checked_sub(held.since.elapsed()).unwrap_or(HELD);
-        let pause = review.held.values().map(next).chain(is_unresolved.then_some(retry)).min();
+        let until_review = |held: &Held| GRACE.checked_sub(held.since.elapsed()).unwrap_or(HELD);
+        let pause = review.held.values().map(until_review).chain(is_unresolved.then_some(retry)).min();
         drop(review);
         let is_due = tokio::time::timeout(pause.unwrap_or(Duration::MAX), gate.changed()).await.is_err();
         if (is_due || is_unresolved) && gate.has_homes() {
-            node.0.homes.review.lock().await.refresh(&node.0.homes).await;
+            let mut review = homes.review.lock().await;
+            review.refresh(&homes).await;
         }
     }
 }
 
 impl Review {
+    pub(super) fn held_from(&self, room: Topic) -> impl Iterator<Item = &Held> {
+        self.held.iter().filter(move |((topic, _), _)| *topic == room).map(|(_, held)| held)
+    }
+
     /// Surveys the interfaces again.
     pub(super) async fn refresh(&mut self, homes: &HomeNetworks) {
-        let (now, known) = (Instant::now(), homes.rooms.read().gateways());
+        let now = Instant::now();
+        let known = homes.rooms.read().gateways();
         // After a failure no network is known, so that strangers are held.
         let interfaces = tokio::task::spawn_blocking(move || survey::interfaces(&known)).await.unwrap_or_default();
         self.survey.update(now, interfaces);
     }
 
     /// Handles everything at the gate. Returns whether anything waits for its network to be told.
-    pub(super) async fn run(&mut self, node: &Node, gate: &Gate) -> Result<bool, RoomError> {
-        admission::review(node, gate).await?;
+    pub(super) async fn run(&mut self, homes: &HomeNetworks, gate: &Gate) -> Result<bool, RoomError> {
+        admission::review(homes, gate).await?;
         if !gate.has_homes() {
             return Ok(false);
         }
-        let (mut candidates, arrivals, listeners) = (gate.candidates(), gate.take_arrivals(), node.listeners());
+        let mut candidates = gate.candidates();
         candidates.retain(|candidate| !candidate.route.is_far);
-        let is_stale = self.listeners != listeners
-            || candidates.iter().any(|it| !it.waits_for.is_empty() && Some(it.route.since) > self.survey.taken)
-            || arrivals.iter().any(|arrival| matches!(arrival, Arrival::Import(_)));
+        self.place_arrivals(homes, gate.take_arrivals(), &candidates).await;
+        let has_unresolved_candidates = self.judge_all(homes, &candidates).await?;
+        self.report_held(homes).await?;
+        Ok(has_unresolved_candidates || !self.unplaced.is_empty())
+    }
+
+    /// Brings the survey up to date, and notes the arrivals whose network can be told.
+    async fn place_arrivals(&mut self, homes: &HomeNetworks, arrivals: Vec<Arrival>, candidates: &[Candidate]) {
+        let listeners = homes.network.listeners();
+        let has_newer_candidate = candidates
+            .iter()
+            .any(|candidate| !candidate.waits_for.is_empty() && Some(candidate.route.since) > self.survey.taken);
+        let has_import = arrivals.iter().any(|arrival| matches!(arrival, Arrival::Import(_)));
+        let is_stale = self.listeners != listeners || has_newer_candidate || has_import;
         self.unplaced.extend(arrivals);
         self.listeners = listeners;
         if is_stale {
-            self.refresh(&node.0.homes).await;
+            self.refresh(homes).await;
         }
-        self.unplaced.retain(|arrival| !self.rules.note_arrival(node, arrival, &self.survey));
+        for arrival in std::mem::take(&mut self.unplaced) {
+            let is_noted = self.rules.note_arrival(homes, &arrival, &self.survey);
+            if !is_noted {
+                self.unplaced.push(arrival);
+            }
+        }
+    }
 
-        let mut is_unresolved = !self.unplaced.is_empty();
-        let slots: BTreeMap<Topic, Arc<Slot>> = match candidates.is_empty() {
-            true => BTreeMap::new(),
-            false => open_slots(&node.0.rooms).into_iter().map(|slot| (slot.id.topic(), slot)).collect(),
-        };
-        let ready: BTreeSet<PeerId> = node.0.shared.network.peers().into_iter().map(|(peer, _)| peer).collect();
-        let mut held = BTreeMap::new();
+    /// Admits or holds each candidate. Returns whether any waits for its network to be told.
+    async fn judge_all(&mut self, homes: &HomeNetworks, candidates: &[Candidate]) -> Result<bool, RoomError> {
+        let mut slots = BTreeMap::new();
+        if !candidates.is_empty() {
+            slots.extend(homes.open_rooms.slots().into_iter().map(|slot| (slot.id.topic(), slot)));
+        }
+        let ready: BTreeSet<PeerId> = homes.network.peers().into_iter().map(|(peer, _)| peer).collect();
         self.placed.retain(|peer, _| ready.contains(peer));
-        for candidate in candidates.iter().filter(|candidate| ready.contains(&candidate.peer)) {
-            let given = candidate.given.as_ref().zip(candidate.author);
-            let is_given = given.is_some_and(|(address, author)| {
-                node.0.homes.rooms.edit(|rooms| rooms.note_answer(address, author));
-                node.0.homes.rooms.read().first_at(address) == Some(author)
-            });
+        let mut is_unresolved = false;
+        let mut all_held = BTreeMap::new();
+        for candidate in candidates {
+            let peer = candidate.peer;
+            if !ready.contains(&peer) {
+                continue;
+            }
+            let is_given = note_given_address(homes, candidate);
             let place = self.place(candidate);
-            for (topic, slot) in candidate.waits_for.iter().filter_map(|topic| Some((*topic, slots.get(topic)?))) {
+            for &topic in &candidate.waits_for {
+                let Some(slot) = slots.get(&topic) else { continue };
                 let verdict =
-                    if is_given { Verdict::Admit } else { self.rules.judge(node, slot, candidate, &place).await? };
+                    if is_given { Verdict::Admit } else { self.rules.judge(homes, slot, candidate, &place).await? };
                 match verdict {
                     Verdict::Wait => is_unresolved |= place == Place::Unresolved,
-                    Verdict::Hold(author) if self.rules.is_enforced(node, &topic) => {
-                        let since = self.held.get(&(topic, candidate.peer)).map_or_else(Instant::now, |it| it.since);
-                        let (slot, address) = (Arc::downgrade(slot), candidate.route.address.clone());
-                        held.insert(
-                            (topic, candidate.peer),
-                            Held { slot, author, address, place: place.clone(), since },
-                        );
+                    Verdict::Hold(author) if self.rules.is_enforced(homes, &topic) => {
+                        let since = self.held.get(&(topic, peer)).map_or_else(Instant::now, |held| held.since);
+                        let address = candidate.route.address.clone();
+                        let held = Held { slot: Arc::downgrade(slot), author, address, place: place.clone(), since };
+                        all_held.insert((topic, peer), held);
                     }
                     Verdict::Hold(author) => {
-                        node.0.homes.edit_room(topic, |entry| entry.add_stranger(author));
-                        self.warn_unguarded(node, slot, &place);
-                        node.0.shared.network.admit(candidate.peer, topic, false).await;
+                        homes.edit_room(topic, |entry| entry.add_stranger(author));
+                        self.warn_unguarded(&homes.events, slot, &place);
+                        homes.network.admit(peer, topic, false).await;
                     }
                     Verdict::Admit => {
-                        let is_away =
-                            matches!(&place, Place::On(network) if node.0.homes.room(&topic).is_away(network));
-                        let is_away = is_away && node.home_guard() != HomeGuard::Off;
-                        node.0.shared.network.admit(candidate.peer, topic, is_away).await;
+                        let is_away = matches!(&place, Place::On(network) if homes.room(&topic).is_away(network));
+                        let is_guarded = homes.guard() != HomeGuard::Off;
+                        homes.network.admit(peer, topic, is_away && is_guarded).await;
                     }
                 }
             }
         }
-        self.held = held;
-        for ((topic, _), held) in self.held.iter().filter(|(_, held)| held.is_past_grace()) {
-            if self.told.insert((*topic, held.network()))
-                && let Some(peer) = node.describe_held(held).await?.filter(|peer| peer.is_new)
+        self.held = all_held;
+        Ok(is_unresolved)
+    }
+
+    /// Asks the user about held peers, once for each room and network.
+    async fn report_held(&mut self, homes: &HomeNetworks) -> Result<(), RoomError> {
+        for ((topic, _), held) in &self.held {
+            if !held.is_past_grace() {
+                continue;
+            }
+            let is_first = self.told.insert((*topic, held.network()));
+            if is_first
+                && let Some(peer) = homes.describe_held(held).await?
+                && peer.is_new
             {
-                node.0.shared.events.emit(Update::Held(peer.into()));
+                homes.events.emit(Update::Held(peer.into()));
             }
         }
-        Ok(is_unresolved)
+        Ok(())
     }
 
     /// Returns where a peer is. After this host has moved, a connection from the old network lingers, and must not pass
@@ -195,16 +234,24 @@ impl Review {
         place
     }
 
-    fn warn_unguarded(&mut self, node: &Node, slot: &Slot, place: &Place) {
-        if let Some(network) = place.network()
-            && self.warned.insert((slot.id.topic(), network.clone()))
-        {
+    fn warn_unguarded(&mut self, events: &EventHub, slot: &Slot, place: &Place) {
+        let Some(network) = place.network() else { return };
+        let is_first = self.warned.insert((slot.id.topic(), network.clone()));
+        if is_first {
             let message = format!(
                 "a stranger now shares the whole history of {}, on {network}, which is not a trusted network; \
                  `distchat here --guard on` makes new people wait for your approval there",
                 slot.name
             );
-            node.warn("new-network", message);
+            events.warn("new-network", message);
         }
     }
+}
+
+/// Notes who has answered at an address that the user has given. Returns whether that is the author who was there first.
+fn note_given_address(homes: &HomeNetworks, candidate: &Candidate) -> bool {
+    let Some(address) = &candidate.given else { return false };
+    let Some(author) = candidate.author else { return false };
+    homes.rooms.edit(|rooms| rooms.note_answer(address, author));
+    homes.rooms.read().first_at(address) == Some(author)
 }

@@ -7,12 +7,14 @@ use std::{
 
 use distchat_crdt::{AuthorId, Topic};
 
-use super::survey::{Place, Survey};
+use super::{
+    HomeNetworks,
+    survey::{Place, Survey},
+};
 use crate::{
     account::homes::Stage,
     model::{error::RoomError, guest::GuestId, home::HomeGuard},
     net::{Arrival, Candidate},
-    node::Node,
     room::Slot,
 };
 
@@ -37,8 +39,8 @@ pub(super) struct Rules {
 
 impl Rules {
     /// Whether strangers are held back from a room, and not only warned of.
-    pub(super) fn is_enforced(&self, node: &Node, topic: &Topic) -> bool {
-        node.home_guard() == HomeGuard::On || self.carriers.contains(topic)
+    pub(super) fn is_enforced(&self, homes: &HomeNetworks, topic: &Topic) -> bool {
+        homes.guard() == HomeGuard::On || self.carriers.contains(topic)
     }
 
     fn awaits_lan(&self, topic: &Topic) -> bool {
@@ -46,12 +48,11 @@ impl Rules {
     }
 
     /// Notes who has entered a room, and gives it its first home. Returns false if that has to wait.
-    pub(super) fn note_arrival(&mut self, node: &Node, arrival: &Arrival, survey: &Survey) -> bool {
-        let homes = &node.0.homes;
+    pub(super) fn note_arrival(&mut self, homes: &HomeNetworks, arrival: &Arrival, survey: &Survey) -> bool {
         let (topic, networks) = match arrival {
             Arrival::Import(topic) => (*topic, survey.networks()),
             // The user takes their devices anywhere.
-            Arrival::Peer { author, .. } if *author == node.author() => return true,
+            Arrival::Peer { author, .. } if *author == homes.account.me() => return true,
             Arrival::Peer { topic, author, route, is_away } => {
                 homes.edit_room(*topic, |entry| entry.add_author(*author));
                 match survey.place(route) {
@@ -75,7 +76,8 @@ impl Rules {
                 }
             }
         };
-        let is_first = !node.has_devices() && (homes.room(&topic).stage != Stage::Settled || self.awaits_lan(&topic));
+        let may_get_home = homes.room(&topic).stage != Stage::Settled || self.awaits_lan(&topic);
+        let is_first = may_get_home && !homes.account.has_devices();
         homes.edit_room(topic, |entry| {
             entry.stage = entry.stage.max(Stage::Shared);
             for network in networks.iter().flatten() {
@@ -90,29 +92,30 @@ impl Rules {
 
     pub(super) async fn judge(
         &self,
-        node: &Node,
+        homes: &HomeNetworks,
         slot: &Slot,
         candidate: &Candidate,
         place: &Place,
     ) -> Result<Verdict, RoomError> {
-        let (homes, shared, topic) = (&node.0.homes, &node.0.shared, slot.id.topic());
+        let topic = slot.id.topic();
         let entry = homes.room(&topic);
         let is_home = matches!(place, Place::On(network) if entry.is_home(network));
-        if node.home_guard() == HomeGuard::Off || *place == Place::ThisHost || is_home {
+        if homes.guard() == HomeGuard::Off || *place == Place::ThisHost || is_home {
             return Ok(Verdict::Admit);
         }
-        let is_alone = is_alone_in(node, slot).await?;
-        if matches!(place, Place::On(_)) && (is_alone || (self.awaits_lan(&topic) && !node.has_devices())) {
+        let is_alone = is_alone_in(homes, slot).await?;
+        let came_with_first = self.awaits_lan(&topic) && !homes.account.has_devices();
+        if matches!(place, Place::On(_)) && (is_alone || came_with_first) {
             return Ok(Verdict::Admit);
         }
         let Some(author) = candidate.author else { return Ok(Verdict::Wait) };
         // Colleagues behind a router open new rooms together, too.
         let is_colleague = || homes.rooms.read().rooms.values().any(|other| other.authors.contains(&author));
-        let is_known = author == node.author()
+        let is_known = author == homes.account.me()
             || entry.authors.contains(&author)
             || (is_alone && is_colleague())
-            || shared.network.gate().is_some_and(|gate| gate.is_vouched(topic, author))
-            || shared.store.has_author(slot.number, author).await?;
+            || homes.network.gate().is_some_and(|gate| gate.is_vouched(topic, author))
+            || homes.store.has_author(slot.number, author).await?;
         Ok(match place {
             _ if is_known => Verdict::Admit,
             Place::Unresolved => Verdict::Wait,
@@ -123,12 +126,14 @@ impl Rules {
 
 /// Whether a room was never shared with another host. That may have happened while the guard was off, or through
 /// another profile on this host, so its messages count, too. One of several devices cannot know what the others have shared.
-async fn is_alone_in(node: &Node, slot: &Slot) -> Result<bool, RoomError> {
-    let (entry, own) = (node.0.homes.room(&slot.id.topic()), node.author());
-    if entry.stage != Stage::Alone || node.has_devices() {
+async fn is_alone_in(homes: &HomeNetworks, slot: &Slot) -> Result<bool, RoomError> {
+    let entry = homes.room(&slot.id.topic());
+    if entry.stage != Stage::Alone || homes.account.has_devices() {
         return Ok(false);
     }
+    let me = homes.account.me();
     let is_from_elsewhere =
-        move |author, nick: &[u8]| author != own && !entry.authors.contains(&author) && !GuestId::is_nick(nick);
-    Ok(!node.0.shared.store.any_author(slot.number, is_from_elsewhere).await?)
+        move |author, nick: &[u8]| author != me && !entry.authors.contains(&author) && !GuestId::is_nick(nick);
+    let was_shared = homes.store.any_author(slot.number, is_from_elsewhere).await?;
+    Ok(!was_shared)
 }

@@ -1,76 +1,103 @@
 //! The inbox: the lines of all open rooms that concern the user.
 //!
 //! A [`scan`] follows each room's arrival log, and stores the keys of such lines. They are judged again whenever they are read, so
-//! a line that was deleted, or whose author was muted, is gone from the inbox.
+//! a line that was deleted, or whose author was muted, is gone from the inbox. The [`notifier`] scans as lines arrive.
 
+mod notifier;
 mod scan;
 
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
-    sync::atomic::Ordering,
-    time::Duration,
+    sync::Arc,
 };
 
-use distchat_crdt::{Key, RoomName, sync::SyncState};
-use tokio::time::{Instant, timeout};
+use distchat_crdt::{Key, RoomName};
+use tokio::sync::Mutex;
 
-pub(super) use self::scan::Scanner;
-use super::{Node, open_slots};
+use self::{notifier::Notifier, scan::Scanner};
+use super::{error::NodeError, registry::OpenRooms, services::Services, state::UserState, wiring::Wiring};
 use crate::{
     model::{
         error::RoomError,
         inbox::{InboxItem, uphold},
+        line::Line,
         state::StateChange,
-        update::Update,
+        update::{EventHub, Update},
     },
     room::{Part, Room},
     store::arrivals::inbox::{Entry, MAX_ENTRIES, Mark},
 };
 
-/// A room is scanned once nothing has arrived there for this long, so that a burst is not slowed, and notifies once.
-const QUIET: Duration = Duration::from_millis(100);
-/// How long a room waits for that at most, and how long while it catches up.
-const BUSY: Duration = Duration::from_secs(2);
-const CATCHING_UP: Duration = Duration::from_secs(30);
-/// How often a room is looked at while it awaits pending lines, or cannot be read.
-const RETRY: Duration = Duration::from_secs(20);
-
-/// The mentions, replies and direct messages of all open rooms: see [`Node::inbox`]. Each room keeps its newest 1,000.
+/// The mentions, replies and direct messages of all open rooms: see [`Node::inbox`](crate::Node::inbox). Each room keeps its newest 1,000.
 ///
 /// An item is read once the room's [position](crate::StateChange::Read) passes it, on any device. One that arrives behind the
 /// position stays unread until it is marked. The mark of a single item holds on this device only.
-#[derive(Clone, Debug)]
-pub struct Inbox(pub(super) Node);
+#[derive(Clone)]
+pub struct Inbox {
+    /// Held while items are chosen and marked, so that each such call sees those before it.
+    marking: Arc<Mutex<()>>,
+    scanner: Arc<Scanner>,
+    notifier: Arc<Notifier>,
+    rooms: OpenRooms,
+    state: Arc<UserState>,
+    events: Arc<EventHub>,
+    services: Services,
+}
+
+impl std::fmt::Debug for Inbox {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Inbox").finish_non_exhaustive()
+    }
+}
+
+/// An entry's place in the list. The greatest comes first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    is_unread: bool,
+    at_ms: u64,
+    key: Key,
+    is_private: bool,
+    /// The index of its room.
+    room: usize,
+}
 
 impl Inbox {
+    pub(super) fn new(wiring: &Wiring) -> Self {
+        let scanner = Arc::new(Scanner::new(wiring));
+        Self {
+            marking: Arc::default(),
+            notifier: Arc::new(Notifier::new(wiring, &scanner)),
+            scanner,
+            rooms: wiring.rooms.clone(),
+            state: wiring.state.clone(),
+            events: wiring.shared.events.clone(),
+            services: wiring.services.clone(),
+        }
+    }
+
     /// Returns at most so many items, and never more than 1,000: the unread ones first, and the newest first among both.
     ///
     /// # Errors
     /// If the history cannot be read, or the node has shut down. A failed room is left out.
     pub async fn list(&self, at_most: usize) -> Result<Vec<InboxItem>, RoomError> {
-        let (rooms, mut ranked) = (self.rooms(), Vec::new());
-        for (nth, room) in rooms.iter().enumerate() {
-            let (parts, read) = (unless_gone(self.entries(room).await)?, self.position(room));
-            let entries = parts.into_iter().flat_map(|(_, entries)| entries);
-            ranked.extend(entries.map(|it| (it.is_unread(read), it.at_ms, it.key, room.name().is_private(), nth)));
-        }
-        ranked.sort_unstable_by_key(|rank| Reverse(*rank));
-        let (at_most, mut items, mut listed) = (at_most.min(MAX_ENTRIES), Vec::new(), BTreeSet::new());
+        let at_most = at_most.min(MAX_ENTRIES);
+        let rooms = rooms_with_inbox(&self.rooms);
+        let ranked = self.rank(&rooms).await?;
+        let mut items = Vec::new();
+        let mut listed = BTreeSet::new();
         for ranks in ranked.chunks(at_most.max(32)) {
-            let mut lines = BTreeMap::new();
-            for (nth, room) in rooms.iter().enumerate() {
-                let keys = ranks.iter().filter(|(.., of)| *of == nth).map(|(_, _, key, ..)| *key).collect();
-                let mut found = unless_gone(room.lines_at(keys).await)?;
-                found.iter_mut().for_each(uphold);
-                lines.extend(found.into_iter().map(|line| ((nth, line.key), (room.name().clone(), line))));
-            }
-            for &(unread, _, key, _, nth) in ranks {
+            let mut lines = read_lines(&rooms, ranks).await?;
+            for rank in ranks {
+                let Some((room, line)) = lines.remove(&(rank.room, rank.key)) else { continue };
+                if line.concern.is_none() || line.future {
+                    continue;
+                }
                 // A successor also shows the lines of a public room that is still open.
-                let found = lines
-                    .remove(&(nth, key))
-                    .filter(|(_, it)| it.concern.is_some() && !it.future && listed.insert(key));
-                items.extend(found.map(|(room, line)| InboxItem { room, line, unread }));
+                let is_first = listed.insert(rank.key);
+                if is_first {
+                    items.push(InboxItem { room, line, unread: rank.is_unread });
+                }
             }
             if items.len() >= at_most {
                 break;
@@ -83,8 +110,9 @@ impl Inbox {
     /// From now on, the node fills the inbox as lines arrive, and reports [`Update::Notification`]. Subscribe first: it begins with what
     /// has arrived since the inbox was last read, also in earlier runs. Without this, the inbox catches up when it is read.
     pub fn start_notifications(&self) {
-        if !self.0.0.scanner.notifies.swap(true, Ordering::Relaxed) {
-            self.0.supervise("inbox", run);
+        let is_first_call = self.scanner.begin_notifying();
+        if is_first_call {
+            self.services.supervise("inbox", &self.notifier, Notifier::run);
         }
     }
 
@@ -93,9 +121,14 @@ impl Inbox {
     /// # Errors
     /// If the room is not open, or the history cannot be read.
     pub async fn is_unread(&self, room: &RoomName, key: Key) -> Result<bool, RoomError> {
-        let room = self.room(room)?;
-        let entry = self.entries(&room).await?.into_iter().flat_map(|(_, all)| all).find(|entry| entry.key == key);
-        Ok(entry.map_or(Some(key) > self.position(&room), |entry| entry.is_unread(self.position(&room))))
+        let room = self.rooms.require(room)?;
+        let parts = self.entries(&room).await?;
+        let entry = parts.iter().flat_map(|(_, entries)| entries).find(|entry| entry.key == key);
+        let position = self.position(&room);
+        Ok(match entry {
+            Some(entry) => entry.is_unread(position),
+            None => Some(key) > position,
+        })
     }
 
     /// Marks an item as unread, or as read. The room's position stays.
@@ -103,9 +136,13 @@ impl Inbox {
     /// # Errors
     /// If the room is not open, the line is not in the inbox, or the history cannot be written.
     pub async fn set_unread(&self, room: &RoomName, key: Key, unread: bool) -> Result<(), RoomError> {
+        let room = self.rooms.require(room)?;
         let mark = if unread { Mark::Unread } else { Mark::Read };
-        let found = self.mark(&self.room(room)?, mark, |entry, _| entry.key == key).await?;
-        found.map(drop).ok_or_else(|| RoomError::Store("this message is not in the inbox".to_owned()))
+        let marked = self.mark(&room, mark, |entry, _| entry.key == key).await?;
+        if marked.is_none() {
+            return Err(NodeError::NotInInbox.into());
+        }
+        Ok(())
     }
 
     /// Notes that lines have been on the user's screen. They are read, unless the user has marked them as unread.
@@ -113,8 +150,10 @@ impl Inbox {
     /// # Errors
     /// If the room is not open, or the history cannot be written.
     pub async fn mark_seen(&self, room: &RoomName, keys: &[Key]) -> Result<(), RoomError> {
-        let is_seen = |entry: &Entry, unread| unread && entry.mark != Mark::Unread && keys.contains(&entry.key);
-        self.mark(&self.room(room)?, Mark::Read, is_seen).await.map(drop)
+        let room = self.rooms.require(room)?;
+        let is_seen = |entry: &Entry, is_unread| is_unread && entry.mark != Mark::Unread && keys.contains(&entry.key);
+        self.mark(&room, Mark::Read, is_seen).await?;
+        Ok(())
     }
 
     /// Marks all items as read, on all devices. The rooms' positions stay.
@@ -122,9 +161,10 @@ impl Inbox {
     /// # Errors
     /// If the history cannot be written.
     pub async fn mark_all_read(&self) -> Result<(), RoomError> {
-        for room in self.rooms() {
-            if let Some(up_to) = unless_gone(self.mark(&room, Mark::Read, |_, unread| unread).await)? {
-                self.0.change_state(StateChange::InboxRead { room: room.name().clone(), up_to })?;
+        for room in rooms_with_inbox(&self.rooms) {
+            let marked = self.mark(&room, Mark::Read, |_, is_unread| is_unread).await;
+            if let Some(up_to) = unless_gone(marked)? {
+                self.state.change_for_user(StateChange::InboxRead { room: room.name().clone(), up_to })?;
             }
         }
         Ok(())
@@ -137,26 +177,50 @@ impl Inbox {
         mark: Mark,
         is_chosen: impl Fn(&Entry, bool) -> bool,
     ) -> Result<Option<Key>, RoomError> {
-        let _turn = self.0.0.scanner.marking.lock().await;
-        let (parts, read, mut last) = (self.entries(room).await?, self.position(room), None);
+        let _turn = self.marking.lock().await;
+        let parts = self.entries(room).await?;
+        let position = self.position(room);
+        let mut greatest = None;
         for (part, entries) in parts {
-            let keys = Vec::from_iter(entries.iter().filter(|it| is_chosen(it, it.is_unread(read))).map(|it| it.key));
-            last = last.max(keys.iter().max().copied());
+            let chosen = entries.iter().filter(|entry| is_chosen(entry, entry.is_unread(position)));
+            let keys: Vec<Key> = chosen.map(|entry| entry.key).collect();
+            greatest = greatest.max(keys.iter().max().copied());
             if !keys.is_empty() {
                 part.store.mark_inbox(part.number, keys, mark).await?;
-                self.0.hub().emit(Update::Inbox { room: room.name().clone() });
+                self.events.emit(Update::Inbox { room: room.name().clone() });
             }
         }
-        Ok(last)
+        Ok(greatest)
+    }
+
+    /// Returns the entries of these rooms in the order of the list.
+    async fn rank(&self, rooms: &[Room]) -> Result<Vec<Rank>, RoomError> {
+        let mut ranked = Vec::new();
+        for (index, room) in rooms.iter().enumerate() {
+            let parts = unless_gone(self.entries(room).await)?;
+            let position = self.position(room);
+            for entry in parts.iter().flat_map(|(_, entries)| entries) {
+                ranked.push(Rank {
+                    is_unread: entry.is_unread(position),
+                    at_ms: entry.at_ms,
+                    key: entry.key,
+                    is_private: room.name().is_private(),
+                    room: index,
+                });
+            }
+        }
+        ranked.sort_unstable_by_key(|rank| Reverse(*rank));
+        Ok(ranked)
     }
 
     async fn entries(&self, room: &Room) -> Result<Vec<(Part, Vec<Entry>)>, RoomError> {
-        if let Err(error) = unless_gone(Box::pin(scan::run(&self.0, room)).await) {
+        let scanned = Box::pin(self.scanner.scan(room)).await;
+        if let Err(error) = unless_gone(scanned) {
             // A full disk must not hide what is in the inbox already.
             tracing::warn!(room = %room.name(), %error, "the inbox may lack the latest messages");
         }
         let mut entries = Vec::new();
-        for part in room.slot().parts(&self.0.0.shared).await? {
+        for part in room.parts().await? {
             let mut of_part = part.store.inbox(part.number).await?;
             of_part.retain(|entry| entry.mark != Mark::Pending);
             entries.push((part, of_part));
@@ -165,60 +229,30 @@ impl Inbox {
     }
 
     fn position(&self, room: &Room) -> Option<Key> {
-        self.0.0.shared.state.read().state.inbox_position(room.name())
+        self.state.read().state.inbox_position(room.name())
     }
+}
 
-    fn room(&self, name: &RoomName) -> Result<Room, RoomError> {
-        self.0.room(name).ok_or_else(|| RoomError::Left(name.clone()))
-    }
+/// An earlier room is read through its successor, whose cut says what counts.
+fn rooms_with_inbox(rooms: &OpenRooms) -> Vec<Room> {
+    let slots = rooms.slots().into_iter().filter(|slot| slot.access.has_inbox());
+    slots.map(|slot| rooms.handle(slot)).collect()
+}
 
-    /// An earlier room is read through its successor, whose cut says what counts.
-    fn rooms(&self) -> Vec<Room> {
-        let slots = open_slots(&self.0.0.rooms).into_iter().filter(|slot| slot.access.has_inbox());
-        slots.map(|slot| self.0.0.handle(slot)).collect()
+/// Returns the lines of some entries with their rooms' names, by the room's index and the key.
+async fn read_lines(rooms: &[Room], ranks: &[Rank]) -> Result<BTreeMap<(usize, Key), (RoomName, Line)>, RoomError> {
+    let mut lines = BTreeMap::new();
+    for (index, room) in rooms.iter().enumerate() {
+        let keys = ranks.iter().filter(|rank| rank.room == index).map(|rank| rank.key).collect();
+        let found = room.lines_at(keys).await;
+        for mut line in unless_gone(found)? {
+            uphold(&mut line);
+            lines.insert((index, line.key), (room.name().clone(), line));
+        }
     }
+    Ok(lines)
 }
 
 fn unless_gone<T: Default>(result: Result<T, RoomError>) -> Result<T, RoomError> {
     if matches!(result, Err(RoomError::Left(_) | RoomError::Failed(_))) { Ok(T::default()) } else { result }
-}
-
-/// Scans rooms as lines arrive, which notifies.
-async fn run(node: Node) {
-    // The rooms to scan, each with its first arrival since the last scan, and the time at which it is quiet.
-    let mut waiting = BTreeMap::<RoomName, (Instant, Instant)>::new();
-    loop {
-        let pause = waiting.values().map(|(_, quiet)| quiet.saturating_duration_since(Instant::now())).min();
-        let arrived = timeout(pause.unwrap_or(Duration::MAX), node.0.shared.arrived.take()).await.unwrap_or_default();
-        let (now, mut before) = (Instant::now(), std::mem::take(&mut waiting));
-        for room in node.inbox().rooms() {
-            let lineage = &room.slot().access.lineage;
-            let mut times = before.remove(room.name());
-            if lineage
-                .earlier
-                .iter()
-                .map(|it| it.full_name.topic)
-                .chain([lineage.topic])
-                .any(|it| arrived.contains_key(&it))
-            {
-                times = Some((times.map_or(now, |(first, _)| first.min(now)), now + QUIET));
-            }
-            let Some((first, quiet)) = times else { continue };
-            let is_due = match room.info().sync {
-                SyncState::CatchingUp { .. } => now >= (quiet + BUSY).min(first + CATCHING_UP),
-                _ => now >= quiet.min(first + BUSY),
-            };
-            if is_due {
-                let is_done = Box::pin(scan::run(&node, &room)).await.unwrap_or_else(|error| {
-                    tracing::debug!(room = %room.name(), %error, "the room is scanned for the inbox again later");
-                    false
-                });
-                times = (!is_done).then_some((now + RETRY, now + RETRY));
-            }
-            waiting.extend(times.map(|times| (room.name().clone(), times)));
-        }
-        if !waiting.is_empty() {
-            tokio::time::sleep(QUIET).await;
-        }
-    }
 }

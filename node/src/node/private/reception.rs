@@ -4,20 +4,23 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    sync::Arc,
     time::Duration,
 };
 
 use distchat_crdt::{
-    RoomId, Signature,
+    RoomId, Signature, Signer, Verifier,
     sync::{Enter, Peer, Proof, Refusal, Request, Response, sign_peer, verify_peer},
 };
 use libp2p::PeerId;
 use tokio::sync::oneshot;
 
+use super::Conversations;
 use crate::{
-    model::private::PrivateError,
-    net::{self, Inbox, NetInput, Pin, RECEPTION, RequestError},
-    node::Node,
+    model::{private::PrivateError, update::EventHub},
+    net::{self, Inbox, NetInput, Network, Pin, Pins, RECEPTION, RequestError},
+    node::{account_file::AccountFile, registry::OpenRooms, services::Services, wiring::Wiring},
+    room::OwnPeers,
     util::time::ticker,
 };
 
@@ -30,8 +33,20 @@ const PAUSE: Duration = Duration::from_millis(500);
 /// Beyond so many pins, those of peers that left without having identified themselves are removed.
 const PINS: usize = 1024;
 
-struct Reception {
-    node: Node,
+pub(super) struct Reception {
+    account: Arc<AccountFile>,
+    conversations: Arc<Conversations>,
+    rooms: OpenRooms,
+    network: Network,
+    pins: Arc<Pins>,
+    own_peers: Arc<OwnPeers>,
+    signer: Arc<dyn Signer>,
+    verifier: Arc<dyn Verifier>,
+    events: Arc<EventHub>,
+}
+
+/// What one run of the task keeps.
+struct Session {
     handle: u32,
     signature: Signature,
     /// The peers whose introduction has failed, with the number of the next try.
@@ -40,46 +55,67 @@ struct Reception {
     told_full: bool,
 }
 
-pub(super) async fn run(node: Node) {
-    let shared = node.0.shared.clone();
-    let (sender, mut inputs) = net::inputs(INPUTS);
-    // If the network has ended, users have been told.
-    let Ok(handle) = shared.network.join_directly(RECEPTION, Inbox::new(sender, shared.pins.clone())).await else {
-        return;
-    };
-    let signature = sign_peer(&*shared.signer, &Peer::new(&shared.network.peer_id().to_bytes()));
-    let mut reception = Reception { node, handle, signature, again: BTreeMap::new(), told_full: false };
-    let mut retry = ticker(PAUSE);
-    loop {
-        tokio::select! {
-            input = inputs.recv() => match input {
-                Some(input) => reception.take(input).await,
-                None => return,
-            },
-            _ = retry.tick(), if !reception.again.is_empty() => {
-                std::mem::take(&mut reception.again).into_iter().for_each(|(peer, id)| reception.introduce(peer, id));
+impl Reception {
+    pub(super) fn new(wiring: &Wiring, conversations: &Arc<Conversations>) -> Self {
+        Self {
+            account: wiring.account.clone(),
+            conversations: conversations.clone(),
+            rooms: wiring.rooms.clone(),
+            network: wiring.shared.network.clone(),
+            pins: wiring.shared.pins.clone(),
+            own_peers: wiring.shared.own_peers.clone(),
+            signer: wiring.shared.signer.clone(),
+            verifier: wiring.shared.verifier.clone(),
+            events: wiring.shared.events.clone(),
+        }
+    }
+
+    pub(super) fn start(self: &Arc<Self>, services: &Services) {
+        if self.account.has_conversations() || self.network.home_gate().is_some() {
+            services.supervise("reception of direct messages", self, Self::run);
+        }
+    }
+
+    async fn run(self: Arc<Self>) {
+        let (sender, mut inputs) = net::inputs(INPUTS);
+        let inbox = Inbox::new(sender, self.pins.clone());
+        // If the network has ended, users have been told.
+        let Ok(handle) = self.network.join_directly(RECEPTION, inbox).await else { return };
+        let own_peer = Peer::new(&self.network.peer_id().to_bytes());
+        let signature = sign_peer(&*self.signer, &own_peer);
+        let mut session = Session { handle, signature, again: BTreeMap::new(), told_full: false };
+        let mut retry = ticker(PAUSE);
+        loop {
+            tokio::select! {
+                input = inputs.recv() => match input {
+                    Some(input) => self.take(&mut session, input).await,
+                    None => return,
+                },
+                _ = retry.tick(), if !session.again.is_empty() => {
+                    for (peer, id) in std::mem::take(&mut session.again) {
+                        self.introduce(&session, peer, id);
+                    }
+                }
             }
         }
     }
-}
 
-impl Reception {
-    async fn take(&mut self, input: NetInput) {
+    async fn take(&self, session: &mut Session, input: NetInput) {
         match input {
-            NetInput::PeerUp { peer } => self.introduce(peer, 1),
+            NetInput::PeerUp { peer } => self.introduce(session, peer, 1),
             NetInput::PeerDown { peer } => {
-                self.node.0.shared.pins.retain(|pinned| *pinned != peer);
-                self.node.0.shared.own_peers.gone(&peer);
+                self.pins.retain(|pinned| *pinned != peer);
+                self.own_peers.gone(&peer);
             }
             NetInput::Request { peer, request: Request::Enter(enter), reply, .. } => {
-                self.asked(peer, &enter, reply).await
+                self.asked(session, peer, &enter, reply).await;
             }
             NetInput::Response { response: Err(RequestError::Gone), .. } => {}
             NetInput::Response { peer, id, response: Err(_) } if id < TRIES => {
-                self.again.insert(peer, id + 1);
+                session.again.insert(peer, id + 1);
             }
             NetInput::Response { peer, id, response: Ok(Response::Refused(Refusal::Busy)) } if id < TRIES_IF_BUSY => {
-                self.again.insert(peer, id + 1);
+                session.again.insert(peer, id + 1);
             }
             NetInput::Response { .. }
             | NetInput::Request { .. }
@@ -88,39 +124,47 @@ impl Reception {
         }
     }
 
-    fn introduce(&self, peer: PeerId, id: u64) {
-        let (topic, proof) = (RoomId(rand::random()).topic(), Proof(rand::random()));
-        let enter = Enter { topic, handle: self.handle, proof, author: self.node.author(), signature: self.signature };
-        self.node.0.shared.network.request(self.handle, peer, id, Request::Enter(enter));
+    fn introduce(&self, session: &Session, peer: PeerId, id: u64) {
+        let enter = Enter {
+            topic: RoomId(rand::random()).topic(),
+            handle: session.handle,
+            proof: Proof(rand::random()),
+            author: self.account.me(),
+            signature: session.signature,
+        };
+        self.network.request(session.handle, peer, id, Request::Enter(enter));
     }
 
     /// Answers an enter for a room that is not open. The answer to a wanted conversation is "unknown", too: once it is open,
     /// it enters at the peer.
-    async fn asked(&mut self, peer: PeerId, enter: &Enter, reply: oneshot::Sender<Response>) {
-        // The peer may be gone.
-        let refuse = |reply: oneshot::Sender<Response>, refusal| drop(reply.send(Response::Refused(refusal)));
-        let known = self.node.0.shared.pins.get(&peer);
-        let Some((author, topic)) = known.or_else(|| self.pin(peer, enter)) else {
-            return refuse(reply, Refusal::Unknown);
+    async fn asked(&self, session: &mut Session, peer: PeerId, enter: &Enter, reply: oneshot::Sender<Response>) {
+        let earlier_pin = self.pins.get(&peer);
+        let pin = match earlier_pin {
+            Some(pin) => Some(pin),
+            None => self.pin(peer, enter),
         };
-        let greeted = if topic == Some(enter.topic) {
-            match self.node.admit(author).await {
+        let Some((author, conversation)) = pin else { return refuse(reply, Refusal::Unknown) };
+        let wants_conversation = conversation == Some(enter.topic);
+        let greeted = if wants_conversation {
+            match self.conversations.admit(author).await {
                 Ok(room) => {
                     refuse(reply, Refusal::Unknown);
                     room.greet(true).await
                 }
                 Err(error) => {
-                    self.report(&error);
+                    self.report(session, &error);
                     // The peer tries again, so it gets in once there is a place, or it is unblocked.
                     return refuse(reply, Refusal::Busy);
                 }
             }
         } else {
             refuse(reply, Refusal::Unknown);
-            let contact = self.node.0.account.read().rooms.with(author).map(|entry| entry.alias.name());
-            let Some(room) = contact.filter(|_| known.is_none()).and_then(|alias| self.node.room(&alias)) else {
+            if earlier_pin.is_some() {
                 return;
-            };
+            }
+            let account = self.account.read();
+            let Some(entry) = account.rooms.with(author) else { return };
+            let Some(room) = self.rooms.get(&entry.alias) else { return };
             room.greet(false).await
         };
         if let Err(error) = greeted {
@@ -130,32 +174,37 @@ impl Reception {
 
     /// Pins the author of an enter to its peer, if the signature holds.
     fn pin(&self, peer: PeerId, enter: &Enter) -> Option<Pin> {
-        let shared = &self.node.0.shared;
-        if !verify_peer(&*shared.verifier, &enter.author, &Peer::new(&peer.to_bytes()), &enter.signature) {
+        if !verify_peer(&*self.verifier, &enter.author, &Peer::new(&peer.to_bytes()), &enter.signature) {
             return None;
         }
-        if shared.pins.count() >= PINS {
-            let connected: BTreeSet<PeerId> = shared.network.peers().into_iter().map(|(peer, _)| peer).collect();
-            shared.pins.retain(|peer| connected.contains(peer));
+        if self.pins.count() >= PINS {
+            let connected: BTreeSet<PeerId> = self.network.peers().into_iter().map(|(peer, _)| peer).collect();
+            self.pins.retain(|peer| connected.contains(peer));
         }
-        let conversation = self.node.0.account.keys().and_then(|keys| keys.conversation_with(enter.author));
+        let conversation = self.account.keys().and_then(|keys| keys.conversation_with(enter.author));
         let pin = (enter.author, conversation.map(|name| name.topic));
-        shared.pins.pin(peer, pin);
-        if enter.author == self.node.author() {
-            shared.own_peers.changed.notify_one();
+        self.pins.pin(peer, pin);
+        if enter.author == self.account.me() {
+            self.own_peers.changed.notify_one();
         }
         Some(pin)
     }
 
-    fn report(&mut self, error: &PrivateError) {
+    fn report(&self, session: &mut Session, error: &PrivateError) {
         match error {
-            PrivateError::TooManyRequests if !std::mem::replace(&mut self.told_full, true) => {
-                self.node.warn(error.code(), error.to_string());
+            PrivateError::TooManyRequests if !session.told_full => {
+                session.told_full = true;
+                self.events.warn(error.code(), error.to_string());
             }
             PrivateError::TooManyRequests | PrivateError::Blocked(_) => {
-                tracing::debug!(%error, "a conversation is refused")
+                tracing::debug!(%error, "a conversation is refused");
             }
             _ => tracing::warn!(%error, "a conversation cannot be opened"),
         }
     }
+}
+
+fn refuse(reply: oneshot::Sender<Response>, refusal: Refusal) {
+    // The peer may be gone.
+    let _ = reply.send(Response::Refused(refusal));
 }

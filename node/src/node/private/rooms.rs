@@ -1,19 +1,16 @@
 //! What users do with private rooms: creating and joining them, invitations, and successors.
 
 use distchat_crdt::{
-    AuthorId, Key, RoomId, RoomName, RoomRef, Topic,
-    private::{self, CONVERSATION, Lifetime},
+    AuthorId, Key, RoomId, RoomName, Topic,
+    private::{self, Lifetime},
     relay::RelayAddress,
     team,
 };
 
 use crate::{
     account::{
-        Input,
-        contacts::ContactInput,
-        invitations, members, moves,
+        Input, invitations, members, moves,
         names::{Label, SecretName},
-        rooms::Entry,
         successors, teams,
     },
     model::{
@@ -22,10 +19,7 @@ use crate::{
         private::{Exclusion, Invitation, Move, Person, PrivateError, Succession},
         team::TeamError,
     },
-    node::{
-        Node,
-        account::{carry_out, commit_room, intents, observe, upkeep},
-    },
+    node::Node,
     room::Room,
 };
 
@@ -35,7 +29,7 @@ const MAX_CANDIDATES: usize = 10_000;
 impl Node {
     /// The aliases of all private rooms and conversations, also of those that were left, or that only another device has opened.
     pub fn aliases(&self) -> Vec<RoomName> {
-        self.0.account.read().rooms.sorted().into_iter().map(|entry| entry.alias.name()).collect()
+        self.inner.account.read().rooms.sorted().into_iter().map(|entry| entry.alias.name()).collect()
     }
 
     /// Returns the name under which this node reports a room. That of a public room stays as it is.
@@ -46,28 +40,7 @@ impl Node {
     /// # Errors
     /// If the alias, the person or the other author is unknown, or the alias cannot be saved.
     pub async fn resolve(&self, name: &RoomName, authors: &[AuthorId]) -> Result<RoomName, PrivateError> {
-        let account = self.0.account.read();
-        if let Some(entry) = account.rooms.find(name) {
-            return Ok(entry.alias.name());
-        }
-        if let Some(team) = name.team() {
-            account.teams.find(team)?.check_member(account.me)?;
-            return Err(TeamError::UnknownRoom(name.clone()).into());
-        }
-        Ok(match name.to_ref() {
-            RoomRef::Public(_) => name.clone(),
-            RoomRef::Secret if self.0.account.key.own_room().as_ref() == Some(name) => {
-                self.change_contact(ContactInput::Notes).await?.room
-            }
-            RoomRef::Secret if name.label() == CONVERSATION => self.restore_conversation(name, authors).await?.room,
-            RoomRef::Secret => {
-                commit_room(self, Input::Adopt(name.clone().into(), observe::all(self).await?)).await?.alias.name()
-            }
-            RoomRef::Direct(who) => self.contact(who).await?.room,
-            RoomRef::Private(label) => {
-                account.rooms.relabelled(label).ok_or(PrivateError::UnknownRoom(name.clone()))?.alias.name()
-            }
-        })
+        self.inner.driver.resolver.resolve(name, authors).await
     }
 
     /// [Resolves](Node::resolve) a name, and opens the room. A private room or a conversation is also opened at every
@@ -76,28 +49,15 @@ impl Node {
     /// # Errors
     /// As for [`Node::resolve`] and [`Node::open_room`].
     pub async fn join(&self, name: &RoomName) -> Result<Room, PrivateError> {
-        if name.is_public() {
-            let room = self.open_room(name).await?;
-            self.note_public(name, true).await;
-            return Ok(room);
-        }
-        let name = Box::pin(self.resolve(name, &[])).await?;
-        let left = self.0.account.read().rooms.find(&name).filter(|entry| !entry.is_joined()).map(Entry::topic);
-        if let Some(room) = left {
-            carry_out(self, Input::Join(room)).await?;
-        }
-        Ok(self.open_room(&name).await?)
+        self.inner.driver.join(name).await
     }
 
     /// Returns the alias and the topic of a room's last successor, or else its own. Unlike an alias, the topic of a
     /// [full name](Room::full_name) never comes to mean another room. A forgotten room has none, nor has a public one without a successor.
     pub fn current_room(&self, room: Topic) -> Option<(RoomName, Topic)> {
-        let rooms = &self.0.account.read().rooms;
-        let own = rooms.get(room);
-        let is_last = |entry: &&Entry| entry.departure().is_none();
-        let follows = |entry: &&Entry| rooms.earlier(entry).iter().any(|it| it.full_name.topic == room);
-        let current = own.filter(is_last).or_else(|| rooms.iter().filter(is_last).find(follows));
-        current.or(own).map(|entry| (entry.alias.name(), entry.topic()))
+        let account = self.inner.account.read();
+        let entry = account.rooms.last_of(room)?;
+        Some((entry.alias.name(), entry.topic()))
     }
 
     /// Opens a room for a program that posts unattended, and so must not undo that the user has left or forgotten it.
@@ -106,20 +66,28 @@ impl Node {
     /// [`RoomError::Left`] in those cases, and [`RoomError::Paused`] if the user cannot write there, as in an archived room. Otherwise
     /// as for [`Node::open_room`].
     pub async fn open_to_post(&self, name: &RoomName) -> Result<Room, RoomError> {
-        if self.room(name).is_none() {
+        if !self.inner.rooms.is_open(name) {
             // Its alias may just be passing to a successor.
-            self.0.in_turn(async {}).await.ok();
+            self.inner.turns.await_earlier().await;
         }
-        let account = self.0.account.read();
-        let is_left = account.rooms.is_left(RoomId::of(&account.rooms.full_name(name)).topic());
+        let account = self.inner.account.read();
+        let topic = RoomId::of(&account.rooms.full_name(name)).topic();
+        if account.rooms.is_left(topic) {
+            return Err(RoomError::Left(name.clone()));
+        }
         let room = match self.room(name) {
-            Some(room) if !is_left => room,
-            None if !is_left && self.stored_rooms().await?.iter().any(|it| it.name == *name) => {
+            Some(room) => room,
+            None => {
+                let stored_rooms = self.stored_rooms().await?;
+                let is_stored = stored_rooms.iter().any(|stored| stored.name == *name);
+                if !is_stored {
+                    return Err(RoomError::Left(name.clone()));
+                }
                 self.open_room(name).await?
             }
-            _ => return Err(RoomError::Left(name.clone())),
         };
-        room.check_writable().map(|()| room)
+        room.check_writable()?;
+        Ok(room)
     }
 
     /// Creates a private room, and joins it. Its alias is `p/LABEL`, with a number if that is taken.
@@ -145,12 +113,15 @@ impl Node {
         lifetime: Option<Lifetime>,
         relay: Option<RelayAddress>,
     ) -> Result<Room, PrivateError> {
-        lifetime.map_or(Ok(()), |_| self.0.check_forgetting_limit())?;
-        self.enter_by(Input::Create(Label::of(label)?, lifetime, relay)).await
+        if lifetime.is_some() {
+            self.inner.periods.check_limit()?;
+        }
+        let label = Label::of(label)?;
+        self.enter_by(Input::Create(label, lifetime, relay)).await
     }
 
     async fn enter_by(&self, input: Input) -> Result<Room, PrivateError> {
-        let entry = carry_out(self, input).await?.ok_or(RoomError::Closed)?;
+        let entry = self.inner.driver.upkeep.carry_out(input).await?.ok_or(RoomError::Closed)?;
         Ok(self.open_room(entry.name.expose()).await?)
     }
 
@@ -163,7 +134,7 @@ impl Node {
     /// If the text has a typo, the room cannot be opened, or a team has refused or [not answered](TeamError::Waiting).
     pub async fn accept(&self, invitation: &str) -> Result<Room, PrivateError> {
         if let Some(invitation) = team::Invitation::read(invitation) {
-            return Box::pin(self.teams().join(invitation)).await;
+            return Box::pin(self.inner.teams.join(invitation)).await;
         }
         let typo = if team::Invitation::is_meant(invitation) {
             TeamError::Invitation.into()
@@ -183,9 +154,10 @@ impl Node {
     /// # Errors
     /// If there is no such invitation, or the room cannot be opened.
     pub async fn accept_invitation(&self, key: Key) -> Result<Room, PrivateError> {
-        let (seen, account) = (observe::news(self).await?, self.0.account.read());
-        if let Some(sent) = teams::invitations::pending(&account, &seen).into_iter().find(|it| it.key == key) {
-            let joined = Box::pin(self.teams().join(sent.content.clone())).await;
+        let seen = self.inner.observer.news().await?;
+        let account = self.inner.account.read();
+        if let Some(sent) = teams::invitations::pending(&account, &seen).into_iter().find(|sent| sent.key == key) {
+            let joined = Box::pin(self.inner.teams.join(sent.content.clone())).await;
             if let Err(PrivateError::Team(TeamError::Refused(_))) = joined {
                 self.decline_invitation(key).await.ok();
             }
@@ -202,10 +174,12 @@ impl Node {
         from: Option<AuthorId>,
         relay: Option<RelayAddress>,
     ) -> Result<Room, PrivateError> {
-        let seen = observe::all(self).await?;
-        let alias = successors::alias_for(&self.0.account.read(), &room, &seen);
-        let relay = Box::pin(self.try_offer(alias.as_ref(), relay)).await?;
-        self.enter_by(Input::Accept { room, from, relay, seen: observe::all(self).await? }).await
+        let seen = self.inner.observer.all().await?;
+        let alias = successors::alias_for(&self.inner.account.read(), &room, &seen);
+        let relay = Box::pin(self.inner.private.relays.try_offer(alias.as_ref(), relay)).await?;
+        // Trying the relay may have brought mail.
+        let seen = self.inner.observer.all().await?;
+        self.enter_by(Input::Accept { room, from, relay, seen }).await
     }
 
     /// Sends an author the invitation to a private room, in their conversation.
@@ -215,10 +189,11 @@ impl Node {
     /// the node sends it once it can, also after a restart.
     pub async fn invite(&self, room: &RoomName, author: AuthorId) -> Result<(), PrivateError> {
         self.await_devices().await;
-        let topic = self.0.account.read().rooms.private(room)?.topic();
-        self.0.shared.check_unretired(room)?;
-        self.0.shared.check_unfrozen(room, topic)?;
-        carry_out(self, Input::Invite { room: topic, to: author, seen: observe::all(self).await? }).await.map(drop)
+        let topic = self.inner.account.read().rooms.private(room)?.topic();
+        self.inner.shared.check_unretired(room)?;
+        self.inner.shared.check_unfrozen(room, topic)?;
+        let seen = self.inner.observer.all().await?;
+        self.inner.driver.upkeep.carry_out(Input::Invite { room: topic, to: author, seen }).await.map(drop)
     }
 
     /// The invitations that have come and were neither accepted nor declined, oldest first. One to a room that the user
@@ -227,7 +202,8 @@ impl Node {
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn invitations(&self) -> Result<Vec<Invitation>, RoomError> {
-        let (seen, account) = (observe::news(self).await?, self.0.account.read());
+        let seen = self.inner.observer.news().await?;
+        let account = self.inner.account.read();
         let mut all = teams::invitations::describe_pending(&account, &seen);
         all.extend(invitations::pending(&account, &seen).iter().map(|pending| pending.describe(&account, &seen)));
         all.sort_by_key(|invitation| invitation.key);
@@ -239,7 +215,8 @@ impl Node {
     /// # Errors
     /// If there is no such invitation, or the decision cannot be saved.
     pub async fn decline_invitation(&self, key: Key) -> Result<(), PrivateError> {
-        carry_out(self, Input::Decline(key, observe::news(self).await?)).await.map(drop)
+        let seen = self.inner.observer.news().await?;
+        self.inner.driver.upkeep.carry_out(Input::Decline(key, seen)).await.map(drop)
     }
 
     /// Returns who was invited to a private room by this node's author, or together with them, and is not blocked. They
@@ -248,10 +225,12 @@ impl Node {
     /// # Errors
     /// If the room is not private, or the history cannot be read.
     pub async fn invited(&self, room: &RoomName) -> Result<Vec<Person>, PrivateError> {
-        let topic = self.0.account.read().rooms.private(room)?.topic();
-        let (account, seen) = (self.0.account.read(), observe::all(self).await?);
+        let topic = self.inner.account.read().rooms.private(room)?.topic();
+        let account = self.inner.account.read();
+        let seen = self.inner.observer.all().await?;
         let invited = members::invited(&account, &seen, topic).into_iter();
-        Ok(invited.filter(|it| members::is_reachable(&account, &seen, *it)).map(|it| seen.people.person(it)).collect())
+        let reachable = invited.filter(|author| members::is_reachable(&account, &seen, *author));
+        Ok(reachable.map(|author| seen.people.person(author)).collect())
     }
 
     /// Returns who should move on from an open room, if the user removes these people: all who have joined, have written, are online
@@ -266,16 +245,34 @@ impl Node {
         others: &[AuthorId],
     ) -> Result<Vec<(Member, Option<Exclusion>)>, PrivateError> {
         self.await_devices().await;
-        let room = self.room(room).ok_or_else(|| RoomError::Left(room.clone()))?;
-        let (present, account, seen) =
-            (room.members(MAX_CANDIDATES).await?, self.0.account.read(), observe::all(self).await?);
-        let others = Vec::from_iter(present.iter().map(|member| member.author).chain(others.iter().copied()));
-        let mut rest = members::candidates(&account, &seen, RoomId::of(room.full_name()).topic(), removed, &others);
-        let mut all = Vec::from_iter(present.into_iter().filter_map(|it| rest.remove(&it.author).map(|why| (it, why))));
-        for (author, exclusion) in rest.into_iter().take(MAX_CANDIDATES - all.len().min(MAX_CANDIDATES)) {
+        let room = self.inner.rooms.require(room)?;
+        let present = room.members(MAX_CANDIDATES).await?;
+        let account = self.inner.account.read();
+        let seen = self.inner.observer.all().await?;
+        let mut known: Vec<AuthorId> = present.iter().map(|member| member.author).collect();
+        known.extend(others);
+        let topic = RoomId::of(room.full_name()).topic();
+        let mut remaining = members::candidates(&account, &seen, topic, removed, &known);
+        let mut all = Vec::new();
+        for member in present {
+            if let Some(exclusion) = remaining.remove(&member.author) {
+                all.push((member, exclusion));
+            }
+        }
+        let space = MAX_CANDIDATES.saturating_sub(all.len());
+        for (author, exclusion) in remaining.into_iter().take(space) {
             let nick = seen.people.person(author).nick.unwrap_or_else(|| author.short());
-            let [nick_shared, online, own, forked] = [false; 4];
-            all.push((Member { author, nick, nick_shared, online, own, forked, messages: 0, missing: 0 }, exclusion));
+            let member = Member {
+                author,
+                nick,
+                nick_shared: false,
+                online: false,
+                own: false,
+                forked: false,
+                messages: 0,
+                missing: 0,
+            };
+            all.push((member, exclusion));
         }
         Ok(all)
     }
@@ -290,7 +287,7 @@ impl Node {
     /// If the room is not private or has a successor, a member is blocked, there are too many, or the decision cannot be saved: then
     /// nothing has changed. If only the history cannot be written, the move holds, and the node finishes it, also after a restart.
     pub async fn replace_private(&self, room: &RoomName, members: &[AuthorId]) -> Result<Room, PrivateError> {
-        let label = RoomName::parse(self.0.account.read().rooms.private(room)?.name.expose().label());
+        let label = RoomName::parse(self.inner.account.read().rooms.private(room)?.name.expose().label());
         self.move_room(room, &label.map_err(|_| PrivateError::Label)?, members).await
     }
 
@@ -299,7 +296,7 @@ impl Node {
     /// # Errors
     /// If the label is not valid, or `p/LABEL` means another room.
     pub fn check_move(&self, room: &RoomName, label: &RoomName) -> Result<(), PrivateError> {
-        successors::names(&self.0.account.read().rooms, room, &Label::of(label)?, Default::default()).map(drop)
+        successors::names(&self.inner.account.read().rooms, room, &Label::of(label)?, Default::default()).map(drop)
     }
 
     /// Like [`Node::replace_private`], with a new label, and also for a public room. That keeps its name and stays writable,
@@ -314,11 +311,12 @@ impl Node {
         members: &[AuthorId],
     ) -> Result<Room, PrivateError> {
         self.check_move(room, label)?;
-        self.0.shared.check_unretired(room)?;
+        self.inner.shared.check_unretired(room)?;
         // The list is for this room. If another device has replaced that meanwhile, the move is refused.
         let old = self.open_room(room).await?;
         self.await_devices().await;
-        let (seen, room) = (observe::all(self).await?, self.0.account.read().rooms.alias(old.full_name()));
+        let seen = self.inner.observer.all().await?;
+        let room = self.inner.account.read().rooms.alias(old.full_name());
         self.enter_by(Input::Move { room, label: Label::of(label)?, members: members.to_vec(), seen }).await
     }
 
@@ -328,8 +326,8 @@ impl Node {
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn moves(&self) -> Result<Vec<Move>, RoomError> {
-        let seen = observe::news(self).await?;
-        Ok(moves::open(&self.0.account.read(), &seen).into_iter().map(|(_, moved)| moved).collect())
+        let seen = self.inner.observer.news().await?;
+        Ok(moves::open(&self.inner.account.read(), &seen).into_iter().map(|(_, moved)| moved).collect())
     }
 
     /// Dismisses the present [moves](Node::moves) of a private room. Their invitations can still be accepted. For an earlier room,
@@ -338,8 +336,9 @@ impl Node {
     /// # Errors
     /// If the room is not private, or the decision cannot be saved.
     pub async fn dismiss_moves(&self, room: &RoomName) -> Result<(), PrivateError> {
-        let room = self.0.account.read().rooms.private(room)?.topic();
-        carry_out(self, Input::Dismiss(room, observe::news(self).await?)).await.map(drop)
+        let room = self.inner.account.read().rooms.private(room)?.topic();
+        let seen = self.inner.observer.news().await?;
+        self.inner.driver.upkeep.carry_out(Input::Dismiss(room, seen)).await.map(drop)
     }
 
     /// The rooms that the user has moved on from, and who has not followed yet.
@@ -347,8 +346,8 @@ impl Node {
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn successions(&self) -> Result<Vec<Succession>, RoomError> {
-        let seen = upkeep::refresh(self).await?;
-        Ok(self.0.shared.plan().successions(&self.0.account.read(), &seen.people))
+        let seen = self.inner.driver.upkeep.refresh().await?;
+        Ok(self.inner.shared.plan().successions(&self.inner.account.read(), &seen.people))
     }
 
     /// Fails unless [`Node::thin_room`] can be used on a room.
@@ -356,7 +355,7 @@ impl Node {
     /// # Errors
     /// If the room has no successor here, or forgets.
     pub fn check_thinnable(&self, room: &RoomName) -> Result<(), PrivateError> {
-        let rooms = &self.0.account.read().rooms;
+        let rooms = &self.inner.account.read().rooms;
         match rooms.find(room) {
             _ if rooms.full_name(room).lifetime().is_some() => Err(PrivateError::NotThinnable),
             Some(entry) if entry.departure().is_some() => Ok(()),
@@ -377,6 +376,6 @@ impl Node {
         if author == self.author() {
             return Err(PrivateError::NotThinnable);
         }
-        Ok(intents::erase(self, room, Some(author)).await?)
+        Ok(self.inner.driver.eraser.erase(room, Some(author)).await?)
     }
 }

@@ -28,7 +28,7 @@ async fn said(count: usize) -> Vec<Vec<u8>> {
 async fn import_interrupted_by_a_crash_reports_its_true_result() {
     let messages = said(5).await;
     let (node, room) = offline("alice").await;
-    let store = node.0.shared.store.clone();
+    let store = node.inner.shared.store.clone();
     let mut events = node.events();
     let (release, held) = sync_channel(0);
     store.hold(held).await;
@@ -54,7 +54,7 @@ async fn import_interrupted_by_a_crash_reports_its_true_result() {
 async fn an_import_that_does_not_fit_the_disk_took_nothing_in() {
     let messages = said(5).await;
     let (node, room) = offline("alice").await;
-    let store = node.0.shared.store.clone();
+    let store = node.inner.shared.store.clone();
     store.sql("CREATE TEMP TRIGGER full BEFORE INSERT ON message BEGIN SELECT RAISE(ABORT, 'no space'); END").await;
     assert!(matches!(room.import(messages.clone()).await, Err(RoomError::Store(_))));
     store.sql("DROP TRIGGER full").await;
@@ -149,7 +149,7 @@ async fn in_memory_history_is_verified_too() {
     assert_eq!(report.fingerprint, room.fingerprint().await.unwrap().fingerprint);
     assert_eq!(verification.step().await.unwrap(), None);
 
-    node.0.shared.store.sql("UPDATE message SET kind = 1 WHERE kind = 0 AND seq = 7").await;
+    node.inner.shared.store.sql("UPDATE message SET kind = 1 WHERE kind = 0 AND seq = 7").await;
     let mut verification = node.verify().await.unwrap();
     verification.step().await.unwrap();
     let Some(Verified::Room(report)) = verification.step().await.unwrap() else { panic!("no report") };

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     model::{error::RoomError, private::Person},
-    node::{Node, account::observe},
+    node::Node,
 };
 
 const AUTHORS: usize = 5;
@@ -54,11 +54,13 @@ impl Node {
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn usage(&self) -> Result<Vec<RoomUsage>, RoomError> {
-        let (store, people, mut all) = (&self.0.shared.store, observe::people(self, None).await?, Vec::new());
-        let periods = self.0.stored_periods(|_: &RoomName| true).await;
+        let store = &self.inner.shared.store;
+        let people = self.inner.observer.people(None).await?;
+        let periods = self.inner.stored.periods(|_: &RoomName| true).await;
+        let mut all = Vec::new();
         for (name, _) in store.rooms().await? {
             let Some(number) = store.find_room(&name).await? else { continue };
-            let room = self.0.account.read().rooms.shown(&name);
+            let room = self.inner.account.read().rooms.shown(&name);
             let mut parts = vec![(store, number, RoomId::of(&name).topic())];
             parts.extend(periods.iter().filter(|it| it.room == room).map(|it| (&it.store, it.number, it.id.topic)));
             let (mut shares, mut files) = (BTreeMap::<AuthorId, (u64, u64)>::new(), Vec::new());
@@ -68,7 +70,7 @@ impl Node {
                     let share = shares.entry(author).or_default();
                     *share = (share.0 + messages, share.1 + bytes);
                 }
-                files.extend(self.0.files.sizes(topic));
+                files.extend(self.inner.files.sizes(topic));
             }
             let (messages, bytes) = shares.values().fold((0, 0), |sum, share| (sum.0 + share.0, sum.1 + share.1));
             let mut shares = Vec::from_iter(shares);

@@ -7,19 +7,28 @@ pub(super) mod takeover;
 #[cfg(test)]
 mod tests;
 
-use std::{path::Path, time::Duration};
+use std::{
+    collections::VecDeque,
+    ops::RangeInclusive,
+    path::Path,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
 
 use distchat_crdt::{AuthorId, Key, RoomName};
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
 
-use super::{Inner, Node};
+use super::Node;
 use crate::{
-    account::marks,
+    account::marks::{self, StateError},
     model::{
         error::RoomError,
         line::{Change, Line, Page},
         state::{ProfileState, StateChange, StoredState, Unread},
         update::{EventHub, Update},
     },
+    room::Room,
     util::{saved::Saved, time::now_ms},
 };
 
@@ -28,6 +37,8 @@ const FILE: &str = "state.cbor";
 const READ_DELAY: Duration = Duration::from_secs(10);
 /// How many of a room's newest lines are searched for unread ones, at each attempt.
 const COUNTED: [usize; 3] = [100, 1_000, 10_000];
+/// How many moves of a reading position are remembered.
+const REMEMBERED: usize = 256;
 
 /// Reads the state of a profile, and takes over what a release has changed. Returns a warning if it is lost. Blocks.
 pub(super) fn load(directory: Option<&Path>) -> (Saved<StoredState>, Option<String>) {
@@ -42,7 +53,7 @@ pub(super) fn apply_and_report(
     stored: &mut StoredState,
     change: StateChange,
     events: &EventHub,
-) -> Result<bool, RoomError> {
+) -> Result<bool, StateError> {
     let has_changed = marks::apply(stored, &change, now_ms())?;
     if has_changed {
         events.emit(Update::State(change.clone()));
@@ -53,11 +64,111 @@ pub(super) fn apply_and_report(
     Ok(has_changed)
 }
 
+/// Changes the state, and tells front ends.
+pub(super) struct UserState {
+    saved: Saved<StoredState>,
+    /// The newest moves of reading positions on this device. A catch-up brings the newest lines first, so a user who watches it
+    /// passes the others before they are there.
+    moves: Mutex<VecDeque<PositionMove>>,
+    events: Arc<EventHub>,
+    stop: CancellationToken,
+}
+
+struct PositionMove {
+    room: RoomName,
+    passed: RangeInclusive<Key>,
+    at_ms: u64,
+}
+
+impl UserState {
+    pub(super) fn new(saved: Saved<StoredState>, events: Arc<EventHub>, stop: CancellationToken) -> Self {
+        Self { saved, moves: Mutex::default(), events, stop }
+    }
+
+    /// Changes wait until the result is dropped.
+    pub(super) fn read(&self) -> watch::Ref<'_, StoredState> {
+        self.saved.read()
+    }
+
+    pub(super) fn change(&self, change: StateChange) -> Result<(), StateError> {
+        let delay = if matches!(change, StateChange::Read { .. }) { READ_DELAY } else { Duration::ZERO };
+        let mut result = Ok(false);
+        self.saved.edit_within(delay, |stored| {
+            if let StateChange::Read { room, up_to } = &change
+                && let Some(from) = stored.state.read(room)
+                && from < *up_to
+            {
+                self.note_move(room, from.next()..=*up_to);
+            }
+            result = apply_and_report(stored, change, &self.events);
+            matches!(result, Ok(true))
+        });
+        result.map(drop)
+    }
+
+    /// Like [`Self::change`], but refuses once the node shuts down, because the change might not be saved.
+    pub(super) fn change_for_user(&self, change: StateChange) -> Result<(), RoomError> {
+        if self.stop.is_cancelled() {
+            return Err(RoomError::Closed);
+        }
+        self.change(change)?;
+        Ok(())
+    }
+
+    fn note_move(&self, room: &RoomName, passed: RangeInclusive<Key>) {
+        let mut moves = self.moves();
+        moves.truncate(REMEMBERED - 1);
+        moves.push_front(PositionMove { room: room.clone(), passed, at_ms: now_ms() });
+    }
+
+    /// Whether a room's reading position has passed a place on this device lately, and before a time.
+    pub(super) fn was_passed(&self, room: &RoomName, key: Key, before_ms: u64) -> bool {
+        self.moves().iter().any(|moved| moved.room == *room && moved.passed.contains(&key) && moved.at_ms < before_ms)
+    }
+
+    // The list is consistent at any time, so a poisoned lock can be used.
+    fn moves(&self) -> MutexGuard<'_, VecDeque<PositionMove>> {
+        self.moves.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    async fn count_unread(&self, room: &Room) -> Result<Unread, RoomError> {
+        let position = self.read().state.read(room.name());
+        let mut lines = Vec::new();
+        for count in COUNTED {
+            let end = Key::last_of(room.info().horizon);
+            lines = room.lines(Page::Before(end, count)).await?;
+            let reaches_position =
+                lines.first().is_some_and(|oldest| position.is_none_or(|position| oldest.key <= position));
+            if lines.len() < count || reaches_position {
+                break;
+            }
+        }
+        let read_ms = self.read().read_ms.get(room.name()).copied();
+        if read_ms.is_none() {
+            let newest = lines.last().map(|line| line.key);
+            let up_to = position.or(newest).unwrap_or(Key::MIN);
+            self.change_for_user(StateChange::Read { room: room.name().clone(), up_to })?;
+        }
+        lines.retain(|line| {
+            let is_after_position = Some(line.key) > position;
+            is_after_position || read_ms.is_some_and(|read_ms| came_late_after(line, read_ms))
+        });
+        Ok(Unread::among(&lines, position.and(Some(Key::MIN)), &room.info()))
+    }
+}
+
+/// Whether a line is late, and has arrived after a time.
+fn came_late_after(line: &Line, time_ms: u64) -> bool {
+    let Some(delay) = line.delay else { return false };
+    let arrived_ms = u128::from(line.key.time.millis()) + delay.as_millis();
+    arrived_ms > u128::from(time_ms)
+}
+
 impl Node {
     /// Returns a copy of the user's name, joined rooms, reading positions and mutes. They do not affect which rooms the
     /// node opens, or which messages it reports.
     pub fn state(&self) -> ProfileState {
-        self.0.shared.state.read().state.clone()
+        self.inner.state.read().state.clone()
     }
 
     /// Changes the [state](Node::state) for all front ends, which get an [`Update::State`] if that made a difference. If it
@@ -66,12 +177,12 @@ impl Node {
     /// # Errors
     /// If a name is invalid, a private room is not given by its alias, the state is full, or the node has shut down.
     pub fn change_state(&self, change: StateChange) -> Result<(), RoomError> {
-        if self.0.stop.is_cancelled() { Err(RoomError::Closed) } else { self.0.change_state(change) }
+        self.inner.state.change_for_user(change)
     }
 
     /// Whether the user has muted an author in a room. This is cheap.
     pub fn is_muted(&self, room: &RoomName, author: AuthorId) -> bool {
-        self.0.shared.state.read().state.is_muted(room, author)
+        self.inner.state.read().state.is_muted(room, author)
     }
 
     /// Counts the unread ones among the newest 10,000 lines of an open room. In a room that the user has never seen, the
@@ -80,40 +191,7 @@ impl Node {
     /// # Errors
     /// If the room is not open or has failed, or the history cannot be read.
     pub async fn unread(&self, room: &RoomName) -> Result<Unread, RoomError> {
-        let room = self.room(room).ok_or_else(|| RoomError::Left(room.clone()))?;
-        let (read, mut lines) = (self.0.shared.state.read().state.read(room.name()), Vec::new());
-        for count in COUNTED {
-            lines = room.lines(Page::Before(Key::last_of(room.info().horizon), count)).await?;
-            if lines.len() < count || lines.first().is_some_and(|first| read.is_none_or(|read| first.key <= read)) {
-                break;
-            }
-        }
-        let read_ms = self.0.shared.state.read().read_ms.get(room.name()).copied();
-        if read_ms.is_none() {
-            let up_to = read.or(lines.last().map(|newest| newest.key)).unwrap_or(Key::MIN);
-            self.change_state(StateChange::Read { room: room.name().clone(), up_to })?;
-        }
-        let arrived_ms = |line: &Line| Some(u128::from(line.key.time.millis()) + line.delay?.as_millis());
-        lines.retain(|line| {
-            Some(line.key) > read || read_ms.is_some_and(|read_ms| arrived_ms(line) > Some(read_ms.into()))
-        });
-        Ok(Unread::among(&lines, read.and(Some(Key::MIN)), &room.info()))
-    }
-}
-
-impl Inner {
-    pub(super) fn change_state(&self, change: StateChange) -> Result<(), RoomError> {
-        let delay = if matches!(change, StateChange::Read { .. }) { READ_DELAY } else { Duration::ZERO };
-        let mut result = Ok(false);
-        self.shared.state.edit_within(delay, |stored| {
-            if let StateChange::Read { room, up_to } = &change
-                && let Some(from) = stored.state.read(room).filter(|from| from < up_to)
-            {
-                self.scanner.note_passed(room, from.next()..=*up_to);
-            }
-            result = apply_and_report(stored, change, &self.shared.events);
-            result == Ok(true)
-        });
-        result.map(drop)
+        let room = self.inner.rooms.require(room)?;
+        self.inner.state.count_unread(&room).await
     }
 }

@@ -9,7 +9,7 @@ use std::{
     path::Path,
 };
 
-use distchat_crdt::RoomName;
+use distchat_crdt::{AuthorId, RoomName};
 use serde::Deserialize;
 
 use super::FILE;
@@ -20,8 +20,13 @@ use crate::{
         error::RoomError,
         state::{ProfileState, ReleasedRoom, StateChange, StoredState},
     },
-    node::Node,
-    util::{private, saved, time::now_ms},
+    node::error::NodeError,
+    store::{Store, StoreError},
+    util::{
+        private,
+        saved::{self, Saved},
+        time::now_ms,
+    },
 };
 
 const CHAT_FILE: &str = "chat.cbor";
@@ -68,27 +73,37 @@ fn changes(room: &RoomName, before: ReleasedRoom, now: &ReleasedRoom) -> Vec<Sta
 
 /// Once, makes the name that a person has in their public rooms the one for rooms in which they have none. If those differ,
 /// one may be a script's, and a name from a private room is not meant for everybody. A profile that only scripts or the library have used stays as it is.
-pub(in crate::node) async fn take_over_nick(node: &Node) -> Result<(), RoomError> {
-    let (shared, Some(directory)) = (&node.0.shared, node.directory()) else { return Ok(()) };
-    if shared.state.read().is_nick_taken_over {
+pub(in crate::node) async fn take_over_nick(
+    state: &Saved<StoredState>,
+    store: &Store,
+    directory: &Path,
+    me: AuthorId,
+    default_nick: Option<&str>,
+) -> Result<(), StoreError> {
+    if state.read().is_nick_taken_over {
         return Ok(());
     }
     let files = [CHAT_FILE, "web.json"].map(|file| directory.join(file));
     let has_person = tokio::task::spawn_blocking(move || files.iter().any(|file| file.exists())).await;
     let mut names = BTreeSet::new();
     if has_person.unwrap_or(false) {
-        let joined = node.state().joined;
-        for (room, _, nick) in shared.store.authors(Some(node.author())).await? {
-            let (nick, is_used) =
-                (String::from_utf8_lossy(&nick).into_owned(), joined.is_empty() || joined.contains(&room));
-            if is_used && room.is_public() && check_nick(&nick).is_ok() && shared.default_nick.as_ref() != Some(&nick) {
+        let joined = state.read().state.joined.clone();
+        for (room, _, nick) in store.authors(Some(me)).await? {
+            let nick = String::from_utf8_lossy(&nick).into_owned();
+            let is_used = joined.is_empty() || joined.contains(&room);
+            let is_chosen = default_nick != Some(nick.as_str());
+            if is_used && room.is_public() && check_nick(&nick).is_ok() && is_chosen {
                 names.insert(nick);
             }
         }
     }
-    shared.state.edit(|stored| {
-        stored.state.nick = stored.state.nick.take().or(names.pop_first().filter(|_| names.is_empty()));
-        !std::mem::replace(&mut stored.is_nick_taken_over, true)
+    let only_name = if names.len() == 1 { names.pop_first() } else { None };
+    state.edit(|stored| {
+        if stored.state.nick.is_none() {
+            stored.state.nick = only_name;
+        }
+        let was_taken_over = std::mem::replace(&mut stored.is_nick_taken_over, true);
+        !was_taken_over
     });
     Ok(())
 }
@@ -98,16 +113,20 @@ impl ProfileState {
     /// node of release 0.4 or the 0.5 preview, which keeps no state. A later node would overwrite the change. Blocks.
     ///
     /// # Errors
-    /// As for [`Node::change_state`], and if the file cannot be read or written.
+    /// As for [`Node::change_state`](crate::Node::change_state), and if the file cannot be read or written.
     pub fn beside_released_node(directory: &Path, change: Option<&StateChange>) -> Result<Self, RoomError> {
         let path = directory.join(FILE);
-        let failed = |error| RoomError::Store(format!("{} cannot be used: {error}", path.display()));
-        let lock = private::open(OpenOptions::new().write(true).create(true), &directory.join("chat.lock"));
-        let _lock = lock.and_then(|lock| lock.lock().map(|()| lock)).map_err(failed)?;
-        let mut stored = saved::read(&path).map_err(failed)?;
+        let unusable = |error| NodeError::Unusable { path: path.clone(), error };
+        let lock_path = directory.join("chat.lock");
+        let lock = private::open(OpenOptions::new().write(true).create(true), &lock_path).map_err(unusable)?;
+        lock.lock().map_err(unusable)?;
+        let mut stored = saved::read(&path).map_err(unusable)?;
         chat_file(&mut stored, directory);
-        if change.map_or(Ok(false), |change| marks::apply(&mut stored, change, now_ms()))? {
-            saved::write(&path, &stored).map_err(failed)?;
+        if let Some(change) = change {
+            let has_changed = marks::apply(&mut stored, change, now_ms())?;
+            if has_changed {
+                saved::write(&path, &stored).map_err(unusable)?;
+            }
         }
         Ok(stored.state)
     }

@@ -2,32 +2,33 @@
 //!
 //! It never waits for a room: the rooms of a team may be waiting for it.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use distchat_crdt::{
-    AuthorId, Signature,
+    AuthorId, Signature, Verifier,
     sync::{Peer, sign_peer, verify_peer},
     team::{Action, Epoch, Role, TeamId},
 };
 use futures::{StreamExt, stream::FuturesUnordered};
 use libp2p::PeerId;
 use tokio::{
-    sync::Mutex,
+    sync::{Mutex, Notify, mpsc},
     time::{Instant, sleep, sleep_until, timeout},
 };
 
-use super::{
-    has_heard,
-    links::{LinkId, Progress, Version},
-};
+use super::links::{LinkId, Links, Progress, Version};
 use crate::{
     account::{
         Input,
         teams::{Record, TeamInput, greetings},
     },
     model::team::greeting::Greeting,
-    net::teams::{Asked, Frame},
-    node::{Node, private::relays::rosters},
+    net::{
+        Network,
+        teams::{Asked, Frame},
+    },
+    node::{account_file::AccountFile, private::relays::RosterMail, services::Services, wiring::Wiring},
+    room::OwnPeers,
     util::time::now_ms,
 };
 
@@ -42,182 +43,261 @@ const RELAY_OPINION: Duration = Duration::from_secs(3);
 const CLAIMING: Duration = Duration::from_secs(3);
 const POLL: Duration = Duration::from_millis(20);
 
-struct Exchange {
-    node: Node,
-    me: PeerId,
-    signature: Signature,
+pub(super) struct Exchange {
+    requests: Mutex<mpsc::Receiver<Asked>>,
     /// A newcomer asks one member at a time, or each would write a join.
     claiming: Mutex<()>,
-}
-
-pub(super) async fn run(node: Node) {
-    let (shared, driver, clearances) = (&node.0.shared, &node.0.teams, &node.0.account.clearances);
-    let me = shared.network.peer_id();
-    let exchange = Exchange {
-        node: node.clone(),
-        claiming: Mutex::default(),
-        me,
-        signature: sign_peer(&*shared.signer, &Peer::new(&me.to_bytes())),
-    };
-    let (mut requests, mut account, mut peers) =
-        (driver.requests.lock().await, node.0.account.changes(), shared.network.peer_changes());
-    let (mut asking, mut answering, mut admitting) =
-        (FuturesUnordered::new(), FuturesUnordered::new(), FuturesUnordered::new());
-    driver.links.clear();
-    loop {
-        let (connected, current) = (clearances.sessions(), node.0.account.read());
-        let ready = BTreeMap::from_iter(
-            peers.borrow_and_update().iter().filter_map(|(peer, _)| Some((*peer, *connected.get(peer)?))),
-        );
-        let (due, retry_at) = driver.links.due(&current, &ready);
-        asking.extend(due.into_iter().filter_map(|(id, author)| Some(exchange.ask(id, *ready.get(&id.1)?, author))));
-        let confirmed = tokio::select! {
-            Some(confirmed) = asking.next() => confirmed,
-            Some(confirmed) = answering.next() => confirmed,
-            Some(()) = admitting.next() => None,
-            Some(asked) = requests.recv(), if answering.len() + admitting.len() < AT_ONCE => {
-                answering.push(exchange.answer(asked));
-                None
-            }
-            Ok(()) = peers.changed() => {
-                (!current.teams.is_empty()).then(|| driver.changed.notify_one());
-                None
-            }
-            _ = account.changed() => None,
-            () = shared.network.settle(None), if !clearances.is_settled(None) => None,
-            () = sleep_until(retry_at.unwrap_or_else(Instant::now)), if retry_at.is_some() => None,
-        };
-        // A peer that is not ready yet is greeted once it is.
-        admitting.extend(confirmed.and_then(|it: Confirmed| Some(exchange.admit(*ready.get(&it.id.1)?, it))));
-    }
+    /// Proves that this peer is the user's.
+    signature: Signature,
+    links: Arc<Links>,
+    rosters: Arc<RosterMail>,
+    account: Arc<AccountFile>,
+    network: Network,
+    own_peers: Arc<OwnPeers>,
+    verifier: Arc<dyn Verifier>,
+    team_news: Arc<Notify>,
 }
 
 /// A peer's word that it enforces an epoch.
 struct Confirmed {
-    id: LinkId,
+    team: TeamId,
+    peer: PeerId,
     author: AuthorId,
     epoch: Epoch,
 }
 
 impl Exchange {
+    pub(super) fn new(
+        wiring: &Wiring,
+        requests: mpsc::Receiver<Asked>,
+        links: &Arc<Links>,
+        rosters: &Arc<RosterMail>,
+    ) -> Self {
+        let own_peer = Peer::new(&wiring.shared.network.peer_id().to_bytes());
+        Self {
+            requests: Mutex::new(requests),
+            claiming: Mutex::default(),
+            signature: sign_peer(&*wiring.shared.signer, &own_peer),
+            links: links.clone(),
+            rosters: rosters.clone(),
+            account: wiring.account.clone(),
+            network: wiring.shared.network.clone(),
+            own_peers: wiring.shared.own_peers.clone(),
+            verifier: wiring.shared.verifier.clone(),
+            team_news: wiring.team_news.clone(),
+        }
+    }
+
+    /// Keeps the teams offline for this run.
+    pub(super) async fn close(&self) {
+        self.requests.lock().await.close();
+    }
+
+    pub(super) fn start(self: &Arc<Self>, services: &Services) {
+        let is_open = self.requests.try_lock().is_ok_and(|requests| !requests.is_closed());
+        if is_open {
+            services.supervise("greeting of team members", self, Self::run);
+        }
+    }
+
+    async fn run(self: Arc<Self>) {
+        let clearances = self.account.clearances();
+        let mut requests = self.requests.lock().await;
+        let mut account_changes = self.account.changes();
+        let mut peers = self.network.peer_changes();
+        let mut asking = FuturesUnordered::new();
+        let mut answering = FuturesUnordered::new();
+        let mut admitting = FuturesUnordered::new();
+        self.links.clear();
+        loop {
+            let sessions = clearances.sessions();
+            let account = self.account.read();
+            let mut ready = BTreeMap::new();
+            for (peer, _) in peers.borrow_and_update().iter() {
+                if let Some(session) = sessions.get(peer) {
+                    ready.insert(*peer, *session);
+                }
+            }
+            let (due, retry_at) = self.links.due(&account, &ready);
+            for ((team, peer), author) in due {
+                if let Some(session) = ready.get(&peer) {
+                    asking.push(self.ask((team, peer), *session, author));
+                }
+            }
+            let confirmed: Option<Confirmed> = tokio::select! {
+                Some(confirmed) = asking.next() => confirmed,
+                Some(confirmed) = answering.next() => confirmed,
+                Some(()) = admitting.next() => None,
+                Some(asked) = requests.recv(), if answering.len() + admitting.len() < AT_ONCE => {
+                    answering.push(self.answer(asked));
+                    None
+                }
+                Ok(()) = peers.changed() => {
+                    if !account.teams.is_empty() {
+                        self.team_news.notify_one();
+                    }
+                    None
+                }
+                _ = account_changes.changed() => None,
+                () = self.network.settle(None), if !clearances.is_settled(None) => None,
+                () = sleep_until(retry_at.unwrap_or_else(Instant::now)), if retry_at.is_some() => None,
+            };
+            // A peer that is not ready yet is greeted once it is.
+            if let Some(confirmed) = confirmed
+                && let Some(session) = ready.get(&confirmed.peer)
+            {
+                admitting.push(self.admit(*session, confirmed));
+            }
+        }
+    }
+
     fn record(&self, team: TeamId) -> Option<Record> {
-        self.node.0.account.read().teams.get(team).cloned()
+        self.account.read().teams.get(team).cloned()
     }
 
     fn frame(&self, (team, peer): LinkId, greeting: Greeting) -> Box<Frame> {
-        let team = team.proof(&self.me.to_bytes(), &peer.to_bytes());
-        Frame { team, author: self.node.author(), signature: self.signature, greeting }.into()
+        let proof = team.proof(&self.network.peer_id().to_bytes(), &peer.to_bytes());
+        Box::new(Frame { team: proof, author: self.account.me(), signature: self.signature, greeting })
     }
 
     fn is_about(&self, (team, peer): LinkId, frame: &Frame) -> bool {
-        frame.team == team.proof(&peer.to_bytes(), &self.me.to_bytes())
-            && verify_peer(&*self.node.0.shared.verifier, &frame.author, &Peer::new(&peer.to_bytes()), &frame.signature)
+        let sender = peer.to_bytes();
+        let knows_team = frame.team == team.proof(&sender, &self.network.peer_id().to_bytes());
+        knows_team && verify_peer(&*self.verifier, &frame.author, &Peer::new(&sender), &frame.signature)
     }
 
     /// Returns the team once the greeting is on disk, and the next greeting.
-    async fn take(
-        &self,
-        (team, peer): LinkId,
-        Frame { author, greeting, .. }: &Frame,
-        sent: Option<&Greeting>,
-    ) -> Option<(Record, Greeting)> {
-        let noted = self.node.0.account.note(Input::Team(team, TeamInput::of(*author, greeting, sent))).await;
+    async fn take(&self, (team, peer): LinkId, frame: &Frame, sent: Option<&Greeting>) -> Option<(Record, Greeting)> {
+        let input = TeamInput::of(frame.author, &frame.greeting, sent);
+        let noted = self.account.note(Input::Team(team, input)).await;
         let record = self.record(team)?;
-        noted.inspect_err(|error| tracing::warn!(%error, "a change of a team is taken later")).ok()?;
-        self.node.0.teams.links.note(&record, peer, *author, greeting);
-        self.node.0.teams.links.has_heard().then(|| self.node.0.teams.changed.notify_one());
-        let next = greetings::compose(&record, self.node.author(), *author, Some(greeting), now_ms());
+        if let Err(error) = noted {
+            tracing::warn!(%error, "a change of a team is taken later");
+            return None;
+        }
+        self.links.note(&record, peer, frame.author, &frame.greeting);
+        if self.links.has_heard() {
+            self.team_news.notify_one();
+        }
+        let next = greetings::compose(&record, self.account.me(), frame.author, Some(&frame.greeting), now_ms());
         Some((record, next))
     }
 
     fn confirmed(&self, record: &Record, peer: PeerId, frame: &Frame) -> Option<Confirmed> {
-        let (author, epoch) = (frame.author, frame.greeting.epoch?);
-        record.policy(self.node.author()).admits(author, epoch).then_some(Confirmed {
-            id: (record.id(), peer),
-            author,
-            epoch,
-        })
+        let author = frame.author;
+        let epoch = frame.greeting.epoch?;
+        let is_admitted = record.policy(self.account.me()).admits(author, epoch);
+        is_admitted.then_some(Confirmed { team: record.id(), peer, author, epoch })
     }
 
     async fn answer(&self, Asked { peer, frame, reply }: Asked) -> Option<Confirmed> {
-        let team =
-            self.node.0.account.read().teams.iter().map(Record::id).find(|team| self.is_about((*team, peer), &frame));
-        let Some(team) = team else { return reply.send(None).ok().and(None) };
-        let (record, mut next) = self.take((team, peer), &frame, None).await?;
-        self.node.0.teams.links.note_asked((team, peer), &frame.greeting, next.claim.take().is_some());
-        reply.send(Some(self.frame((team, peer), next))).ok()?;
+        let team = self.account.read().teams.iter().map(Record::id).find(|team| self.is_about((*team, peer), &frame));
+        let Some(team) = team else {
+            // The peer may be gone.
+            let _ = reply.send(None);
+            return None;
+        };
+        let id = (team, peer);
+        let (record, mut next) = self.take(id, &frame, None).await?;
+        let claim = next.claim.take();
+        self.links.note_asked(id, &frame.greeting, claim.is_some());
+        reply.send(Some(self.frame(id, next))).ok()?;
         self.confirmed(&record, peer, &frame)
     }
 
     async fn ask(&self, id: LinkId, session: Instant, author: Option<AuthorId>) -> Option<Confirmed> {
-        let (progress, confirmed) =
-            self.take_turns(id, author).await.unwrap_or((Progress::Failed(Instant::now()), None));
-        self.node.0.teams.links.finish(id, session, progress);
+        let Some((progress, confirmed)) = self.take_turns(id, author).await else {
+            self.links.finish(id, session, Progress::Failed(Instant::now()));
+            return None;
+        };
+        self.links.finish(id, session, progress);
         confirmed
     }
 
-    async fn take_turns(
-        &self,
-        id @ (team, peer): LinkId,
-        author: Option<AuthorId>,
-    ) -> Option<(Progress, Option<Confirmed>)> {
-        let (mut record, me) = (self.record(team)?, self.node.author());
-        let mut sent = author
-            .map_or_else(|| greetings::opening(&record), |to| greetings::compose(&record, me, to, None, now_ms()));
-        let mut turn = None;
+    async fn take_turns(&self, id: LinkId, author: Option<AuthorId>) -> Option<(Progress, Option<Confirmed>)> {
+        let (team, peer) = id;
+        let me = self.account.me();
+        let mut record = self.record(team)?;
+        let mut sent = match author {
+            Some(to) => greetings::compose(&record, me, to, None, now_ms()),
+            None => greetings::opening(&record),
+        };
+        let mut turn_to_claim = None;
         for _ in 0..MAX_TURNS {
-            let answer = self.node.0.shared.network.greet(peer, self.frame(id, sent.clone())).await?;
+            let answer = self.network.greet(peer, self.frame(id, sent.clone())).await?;
             let Some(answer) = answer.filter(|answer| self.is_about(id, answer)) else {
                 return Some((Progress::Foreign, None));
             };
             let (mut after, mut next) = self.take(id, &answer, Some(&sent)).await?;
-            if next.claim.is_some() && turn.is_none() {
-                turn = Some(timeout(CLAIMING, self.claiming.lock()).await);
+            if next.claim.is_some() && turn_to_claim.is_none() {
+                turn_to_claim = Some(timeout(CLAIMING, self.claiming.lock()).await);
                 after = self.record(team)?;
                 next = greetings::compose(&after, me, answer.author, Some(&answer.greeting), now_ms());
             }
             if greetings::is_over(&sent, &answer.greeting, &next) {
-                return Some((
-                    Progress::Told(Version::of(&record, me, Some(answer.author)).into()),
-                    self.confirmed(&after, peer, &answer),
-                ));
+                let version = Version::of(&record, me, Some(answer.author));
+                let confirmed = self.confirmed(&after, peer, &answer);
+                return Some((Progress::Told(version.into()), confirmed));
             }
-            (record, sent) = (after, next);
+            record = after;
+            sent = next;
         }
         None
     }
 
-    /// The first member whom a node meets after an absence may be one who was removed meanwhile. So it waits a moment for another.
-    async fn admit(&self, session: Instant, Confirmed { id: (team, peer), author, epoch }: Confirmed) {
-        let (node, clearances) = (&self.node, &self.node.0.account.clearances);
-        while let Some(record) = self.record(team)
-            && session.elapsed() < if rosters::is_expected(node, &record) { RELAY_OPINION } else { SECOND_OPINION }
-            && !has_just_joined(&record, [author, node.author()])
-            && self.may_be_removed(&record, author)
-            && clearances.authors_inside(team).iter().all(|inside| *inside == node.author())
-            && !has_heard(node, &record)
-        {
+    async fn admit(&self, session: Instant, Confirmed { team, peer, author, epoch }: Confirmed) {
+        while self.awaits_second_opinion(team, author, session) {
             sleep(POLL).await;
         }
-        if clearances.confirm(team, peer, author, epoch) {
-            node.0.shared.network.let_in(peer, team).await;
-            node.0.teams.changed.notify_one();
+        let is_cleared = self.account.clearances().confirm(team, peer, author, epoch);
+        if is_cleared {
+            self.network.let_in(peer, team).await;
+            self.team_news.notify_one();
         }
     }
 
+    /// The first member whom a node meets after an absence may be one who was removed meanwhile. So it waits a moment for another.
+    fn awaits_second_opinion(&self, team: TeamId, author: AuthorId, session: Instant) -> bool {
+        let Some(record) = self.record(team) else { return false };
+        let patience = if self.rosters.is_expected(&record) { RELAY_OPINION } else { SECOND_OPINION };
+        if session.elapsed() >= patience {
+            return false;
+        }
+        let me = self.account.me();
+        let is_alone = self.account.clearances().authors_inside(team).iter().all(|inside| *inside == me);
+        is_alone
+            && !has_just_joined(&record, [author, me])
+            && self.may_be_removed(&record, author)
+            && !self.has_heard(&record)
+    }
+
+    /// Whether an admin may have removed an author without this node's knowledge.
     fn may_be_removed(&self, record: &Record, author: AuthorId) -> bool {
-        let me = self.node.author();
-        let mut admins = record.team().members.iter().filter(|(admin, it)| it.role >= Role::Admin && **admin != author);
-        author != me && admins.any(|(admin, _)| *admin != me || self.node.0.shared.own_peers.may_have_moved())
+        let me = self.account.me();
+        if author == me {
+            return false;
+        }
+        record.team().members.iter().any(|(remover, member)| {
+            let is_other_admin = member.role >= Role::Admin && *remover != author;
+            let may_act_elsewhere = *remover != me || self.own_peers.may_have_moved();
+            is_other_admin && may_act_elsewhere
+        })
+    }
+
+    /// Whether somebody has spoken since the start who would know of a removal: the relay, the owner, or two members. A single
+    /// one may be the removed.
+    pub(super) fn has_heard(&self, team: &Record) -> bool {
+        let level = self.links.level_with(team);
+        let has_owner = level.iter().any(|author| team.team().role(*author) == Some(Role::Owner));
+        level.len() > 1 || has_owner || self.rosters.is_fetched(team.id())
     }
 }
 
 /// A newcomer has nothing to leak, and cannot have been removed yet.
 fn has_just_joined(record: &Record, either: [AuthorId; 2]) -> bool {
-    let mut recent = record
-        .team()
-        .log
-        .iter()
-        .filter(|entry| Duration::from_millis(entry.time_ms().abs_diff(now_ms())) < SECOND_OPINION);
-    recent.any(|entry| matches!(entry.action(), Action::Join(claim) if either.contains(&claim.member)))
+    record.team().log.iter().any(|entry| {
+        let age = Duration::from_millis(entry.time_ms().abs_diff(now_ms()));
+        let is_their_join = matches!(entry.action(), Action::Join(claim) if either.contains(&claim.member));
+        age < SECOND_OPINION && is_their_join
+    })
 }

@@ -1,19 +1,19 @@
 //! What users do with teams.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use distchat_crdt::{
     AuthorId, RoomName, Timestamp,
     private::Lifetime,
     relay::RelayAddress,
-    team::{Invitation, Role},
+    team::{Invitation, Role, TeamId},
 };
 use tokio::time::timeout;
 
-use super::{own_nick, tips};
+use super::{TeamDriver, links::Links, tips::TipReader};
 use crate::{
     account::{
-        Input,
+        Account, Input,
         rooms::Entry,
         teams::{
             Founding, Record, TeamInput,
@@ -31,10 +31,18 @@ use crate::{
     },
     node::{
         Node,
-        account::{carry_out, commit, observe, upkeep},
-        private::relays::{rosters, trial::Trial},
+        account::AccountDriver,
+        account_file::AccountFile,
+        observer::Observer,
+        opening::Periods,
+        private::relays::{Relays, Trial},
+        registry::OpenRooms,
+        rooms::stored::StoredRooms,
+        services::Services,
+        state::UserState,
+        wiring::Wiring,
     },
-    room::Room,
+    room::{Retirements, Room},
     util::time::now_ms,
 };
 
@@ -61,36 +69,81 @@ const JOINING: Duration = Duration::from_secs(15);
 /// # Ok(())
 /// # }
 /// ```
-#[derive(Clone, Debug)]
-pub struct Teams(pub(in crate::node) Node);
+#[derive(Clone)]
+pub struct Teams {
+    links: Arc<Links>,
+    tips: Arc<TipReader>,
+    account: Arc<AccountFile>,
+    driver: Arc<AccountDriver>,
+    relays: Arc<Relays>,
+    observer: Arc<Observer>,
+    rooms: OpenRooms,
+    stored: Arc<StoredRooms>,
+    periods: Arc<Periods>,
+    retirements: Arc<Retirements>,
+    state: Arc<UserState>,
+    services: Services,
+    default_nick: Option<String>,
+    is_online: bool,
+}
+
+impl std::fmt::Debug for Teams {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Teams").finish_non_exhaustive()
+    }
+}
 
 impl Teams {
+    pub(in crate::node) fn new(
+        wiring: &Wiring,
+        teams: &TeamDriver,
+        driver: &Arc<AccountDriver>,
+        relays: &Arc<Relays>,
+        periods: &Arc<Periods>,
+    ) -> Self {
+        Self {
+            links: teams.links.clone(),
+            tips: teams.tips.clone(),
+            account: wiring.account.clone(),
+            driver: driver.clone(),
+            relays: relays.clone(),
+            observer: wiring.observer.clone(),
+            rooms: wiring.rooms.clone(),
+            stored: wiring.stored.clone(),
+            periods: periods.clone(),
+            retirements: wiring.shared.retirements.clone(),
+            state: wiring.state.clone(),
+            services: wiring.services.clone(),
+            default_nick: wiring.shared.default_nick.clone(),
+            is_online: wiring.shared.network.gate().is_some(),
+        }
+    }
+
     /// All teams of this profile by name, also those that the user is no longer in.
     ///
     /// # Errors
     /// If the history cannot be read or the node has shut down.
     pub async fn list(&self) -> Result<Vec<Team>, RoomError> {
-        let Self(node) = self;
         if self.is_empty() {
             return Ok(Vec::new());
         }
-        let (people, account, links) = (observe::people(node, None).await?, node.0.account.read(), &node.0.teams.links);
-        let mut all = Vec::from_iter(account.teams.iter().map(|record| {
-            let is_deposited = mail::is_deposited(record)
-                && (rosters::is_fetched(node, record.id()) || record.role(account.me).is_none());
-            let is_known = is_deposited || (links.is_delivered(record) && !rosters::is_expected(node, record));
-            let has_rooms = record.team().rooms.iter().all(|room| account.rooms.get(room.topic).is_some());
-            let is_in_sync = is_known && has_rooms && !links.is_exchanging(record) && !links.has_heard();
-            let online = &node.0.account.clearances.authors_inside(record.id()) | &links.level_with(record);
-            Report { account: &account, record, people: &people, now_ms: now_ms() }.team(&online, is_in_sync)
-        }));
+        let people = self.observer.people(None).await?;
+        let account = self.account.read();
+        let mut all = Vec::new();
+        for record in account.teams.iter() {
+            let is_in_sync = self.is_in_sync(&account, record);
+            let mut online = self.account.clearances().authors_inside(record.id());
+            online.extend(self.links.level_with(record));
+            let report = Report { account: &account, record, people: &people, now_ms: now_ms() };
+            all.push(report.team(&online, is_in_sync));
+        }
         all.sort_by(|one, other| one.name.cmp(&other.name));
         Ok(all)
     }
 
     /// Whether there are none. This is cheap.
     pub fn is_empty(&self) -> bool {
-        self.0.0.account.read().teams.is_empty()
+        self.account.read().teams.is_empty()
     }
 
     /// One of these.
@@ -99,7 +152,9 @@ impl Teams {
     /// As for [`Teams::list`], and if there is no such team.
     pub async fn get(&self, team: &str) -> Result<Team, PrivateError> {
         let name = self.record(team)?.alias;
-        Ok(self.list().await?.into_iter().find(|team| team.name == name).ok_or(TeamError::Unknown(name))?)
+        let all = self.list().await?;
+        let found = all.into_iter().find(|team| team.name == name);
+        Ok(found.ok_or(TeamError::Unknown(name))?)
     }
 
     /// Founds a team, whose owner the user is. Returns its room `general`, to which `from` is as for [`Teams::create_room`].
@@ -112,10 +167,12 @@ impl Teams {
         relay: Option<RelayAddress>,
         from: Option<&RoomName>,
     ) -> Result<Room, PrivateError> {
-        self.0.check_relay(None, relay.as_ref())?;
+        self.relays.check(None, relay.as_ref())?;
         self.check_source(from).await?;
-        let founding = Founding { name: name.to_owned(), nick: own_nick(&self.0).await?, relay, from: from.cloned() };
-        self.open(self.carry_out(Input::Found(founding)).await?).await
+        let nick = self.own_nick().await?;
+        let founding = Founding { name: name.to_owned(), nick, relay, from: from.cloned() };
+        let entry = self.carry_out(Input::Found(founding)).await?;
+        self.open(entry).await
     }
 
     /// Creates the room `TEAM/ROOM`, which every member gets.
@@ -131,12 +188,16 @@ impl Teams {
         lifetime: Option<Lifetime>,
         from: Option<&RoomName>,
     ) -> Result<Room, PrivateError> {
-        let record = self.record(room.team().ok_or_else(|| TeamError::NotTeamRoom(room.clone()))?)?;
+        let team = room.team().ok_or_else(|| TeamError::NotTeamRoom(room.clone()))?;
+        let record = self.record(team)?;
         let label = RoomName::parse(room.label()).map_err(|_| PrivateError::Label)?;
-        rooms::check_new(&self.0.0.account.read(), &record, &label, from)?;
-        lifetime.map_or(Ok(()), |_| self.0.0.check_forgetting_limit())?;
+        rooms::check_new(&self.account.read(), &record, &label, from)?;
+        if lifetime.is_some() {
+            self.periods.check_limit()?;
+        }
         self.check_source(from).await?;
-        self.open(self.command(&record, Command::Room { label, lifetime, from: from.cloned() }).await?).await
+        let entry = self.command(&record, Command::Room { label, lifetime, from: from.cloned() }).await?;
+        self.open(entry).await
     }
 
     /// Makes an invitation for one person, which holds for a week. With an author, it is only for them, and is sent to them.
@@ -147,9 +208,9 @@ impl Teams {
         let record = self.record(team)?;
         let invitation = invitations::new(&record, rand::random());
         let text = invitation.expose().into();
-        self.command(&record, Command::Invite { invitation, to, seen: observe::all(&self.0).await? })
-            .await
-            .map(|_| text)
+        let seen = self.observer.all().await?;
+        self.command(&record, Command::Invite { invitation, to, seen }).await?;
+        Ok(text)
     }
 
     /// Finds a member by nick, by key, or by at least 8 first digits of that.
@@ -157,9 +218,11 @@ impl Teams {
     /// # Errors
     /// If nobody fits, or several do.
     pub async fn find_member(&self, team: &str, who: &str) -> Result<Person, PrivateError> {
-        let (people, account) = (observe::people(&self.0, None).await?, self.0.0.account.read());
-        Report { account: &account, record: account.teams.find(team)?, people: &people, now_ms: now_ms() }
-            .find_member(who)
+        let people = self.observer.people(None).await?;
+        let account = self.account.read();
+        let record = account.teams.find(team)?;
+        let report = Report { account: &account, record, people: &people, now_ms: now_ms() };
+        report.find_member(who)
     }
 
     /// The public and private rooms that the user shares with an author outside of teams. A removal does not hold there.
@@ -167,8 +230,8 @@ impl Teams {
     /// # Errors
     /// As for [`Teams::list`].
     pub async fn rooms_with(&self, author: AuthorId) -> Result<Vec<RoomName>, RoomError> {
-        let seen = observe::all(&self.0).await?;
-        Ok(report::rooms_with(&self.0.0.account.read(), &seen, author))
+        let seen = self.observer.all().await?;
+        Ok(report::rooms_with(&self.account.read(), &seen, author))
     }
 
     /// Fails unless the user's role allows a change for the whole team.
@@ -176,18 +239,19 @@ impl Teams {
     /// # Errors
     /// The reason why it does not.
     pub fn check(&self, team: &str, change: &TeamChange) -> Result<(), TeamError> {
-        let (Self(node), record, account) = (self, self.record(team)?, self.0.0.account.read());
+        let record = self.record(team)?;
+        let account = self.account.read();
         commands::check(&record, account.me, change)?;
         // Giving up a role voids what the user has done with it elsewhere, if that is not known here.
         let steps_down = matches!(change, TeamChange::Leave | TeamChange::Role(_, Role::Owner))
             && record.team().members.len() > 1
             && record.role(account.me) >= Some(Role::Admin);
-        let has_heard = node.0.teams.links.is_delivered(&record) || rosters::is_fetched(node, record.id());
-        if steps_down && (account.devices.has_others() || account.is_behind()) && !has_heard {
-            Err(TeamError::Unheard)
-        } else {
-            Ok(())
+        let may_have_acted_elsewhere = account.devices.has_others() || account.is_behind();
+        let has_heard = self.links.is_delivered(&record) || self.relays.rosters().is_fetched(record.id());
+        if steps_down && may_have_acted_elsewhere && !has_heard {
+            return Err(TeamError::Unheard);
         }
+        Ok(())
     }
 
     /// Changes a team. Nothing that this node takes in after a removal reaches the removed person through honest nodes.
@@ -195,14 +259,13 @@ impl Teams {
     /// # Errors
     /// If the user's role does not allow it, a relay refuses, or the change cannot be saved.
     pub async fn change(&self, team: &str, change: TeamChange) -> Result<(), PrivateError> {
-        let (Self(node), record, mut trial) = (self, self.record(team)?, None);
+        let record = self.record(team)?;
+        let mut trial = None;
         if let TeamChange::Relay(Some(relay)) = &change {
-            node.check_relay(None, Some(relay))?;
+            self.relays.check(None, Some(relay))?;
             // All members would follow to an address whose token was replaced.
-            if let Some(room) =
-                record.team().rooms.iter().filter_map(|it| node.room(&it.name)).find(|it| it.check_writable().is_ok())
-            {
-                trial = Some(Box::pin(Trial::run(node, &room, relay)).await?);
+            if let Some(room) = self.writable_room(&record) {
+                trial = Some(Box::pin(Trial::run(&self.relays, &room, relay)).await?);
             }
         }
         if self.check(team, &change) == Err(TeamError::Unheard) {
@@ -210,10 +273,11 @@ impl Teams {
         }
         let going = match change {
             TeamChange::Remove(who) => report::came_with(&record, who).chain([who]).collect(),
-            TeamChange::Leave => vec![node.author()],
+            TeamChange::Leave => vec![self.account.me()],
             _ => Vec::new(),
         };
-        self.command(&record, Command::Change(change, tips(node, &record, &going, Timestamp::MAX).await?)).await?;
+        let tips = self.tips.read(&record, &going, Timestamp::MAX).await?;
+        self.command(&record, Command::Change(change, tips)).await?;
         drop(trial);
         Ok(())
     }
@@ -226,58 +290,101 @@ impl Teams {
     /// # Errors
     /// If the key is not retired, a team is behind, or a profile cannot be written. The other teams are done all the same.
     pub async fn retire(&self, new: &Node) -> Result<(), PrivateError> {
-        let (Self(node), account, heir, mut result) = (self, self.0.0.account.read(), new.author(), Ok(None));
-        let until = node.0.shared.retirements.since(&account.me).ok_or(PrivateError::Key(account.me))?;
-        for team in account.teams.iter().filter(|team| team.role(account.me).is_some()) {
-            let command = Command::Retire {
-                heir,
-                nick: own_nick(node).await?,
-                tips: tips(node, team, &[account.me], until).await?,
-            };
-            result = result.and(commit(node, Input::Team(team.id(), TeamInput::Command(command))).await);
+        let account = self.account.read();
+        let until = self.retirements.since(&account.me).ok_or(PrivateError::Key(account.me))?;
+        let mut result = Ok(());
+        for team in account.teams.iter() {
+            if team.role(account.me).is_none() {
+                continue;
+            }
+            let nick = self.own_nick().await?;
+            let tips = self.tips.read(team, &[account.me], until).await?;
+            let command = Command::Retire { heir: new.author(), nick, tips };
+            let committed = self.commit(team.id(), TeamInput::Command(command)).await;
+            result = result.and(committed);
         }
-        for team in node.0.account.read().teams.iter() {
-            commit(new, Input::Team(team.id(), TeamInput::Recover(team.roster.entries().cloned().collect()))).await?;
+        let retired = self.account.read();
+        let heir = new.teams();
+        for team in retired.teams.iter() {
+            let entries = team.roster.entries().cloned().collect();
+            heir.commit(team.id(), TeamInput::Recover(entries)).await?;
         }
-        result.map(drop)
+        result
     }
 
     pub(in crate::node) async fn join(&self, invitation: Invitation) -> Result<Room, PrivateError> {
-        let (Self(node), id, key) = (self, invitation.team, invitation.key());
-        node.check_relay(None, invitation.relay.as_ref())?;
-        self.carry_out(Input::JoinTeam(invitation, own_nick(node).await?)).await?;
-        if node.0.shared.network.gate().is_some() {
-            let mut changes = node.0.account.changes();
-            let answered =
-                changes.wait_for(|it| it.teams.get(id).is_none_or(|team| !team.is_joining || team.refusal.is_some()));
-            node.0.stop_services.run_until_cancelled(timeout(JOINING, answered)).await;
+        let id = invitation.team;
+        let key = invitation.key();
+        self.relays.check(None, invitation.relay.as_ref())?;
+        let nick = self.own_nick().await?;
+        self.carry_out(Input::JoinTeam(invitation, nick)).await?;
+        if self.is_online {
+            self.await_answer(id).await;
         }
-        let record = node.0.account.read().teams.get(id).cloned().ok_or(PrivateError::NoInvitation)?;
+        let record = self.account.read().teams.get(id).cloned().ok_or(PrivateError::NoInvitation)?;
         if record.is_joining {
             let Some(refusal) = record.refusal else { return Err(TeamError::Waiting(record.alias).into()) };
-            commit(node, Input::Team(id, TeamInput::Abandon)).await?;
+            self.commit(id, TeamInput::Abandon).await?;
             return Err(TeamError::Refused(refusal).into());
         }
-        upkeep::refresh(node).await?;
-        if invitations::open(&record, now_ms()).any(|(open, _)| *open == key) {
+        self.driver.upkeep.refresh().await?;
+        let is_unused = invitations::open(&record, now_ms()).any(|(open, _)| *open == key);
+        if is_unused {
             return Err(TeamError::Unused(record.alias).into());
         }
         let first = record.team().rooms.iter().min_by_key(|room| room.is_archived).ok_or(RoomError::Closed)?;
-        node.join(&first.name).await
+        self.driver.join(&first.name).await
+    }
+
+    /// Waits until a member has let the user in, or has refused.
+    async fn await_answer(&self, team: TeamId) {
+        let is_answered = |account: &Arc<Account>| {
+            account.teams.get(team).is_none_or(|record| !record.is_joining || record.refusal.is_some())
+        };
+        let mut changes = self.account.changes();
+        let answered = timeout(JOINING, changes.wait_for(is_answered));
+        self.services.until_stopped(answered).await;
     }
 
     fn record(&self, team: &str) -> Result<Record, TeamError> {
-        self.0.0.account.read().teams.find(team).cloned()
+        self.account.read().teams.find(team).cloned()
+    }
+
+    /// See [`Team::is_in_sync`].
+    fn is_in_sync(&self, account: &Account, record: &Record) -> bool {
+        let links = &self.links;
+        let rosters = self.relays.rosters();
+        let is_outside = record.role(account.me).is_none();
+        let is_at_relay = mail::is_deposited(record) && (rosters.is_fetched(record.id()) || is_outside);
+        let is_at_member = links.is_delivered(record) && !rosters.is_expected(record);
+        let has_rooms = record.team().rooms.iter().all(|room| account.rooms.get(room.topic).is_some());
+        let is_busy = links.is_exchanging(record) || links.has_heard();
+        (is_at_relay || is_at_member) && has_rooms && !is_busy
+    }
+
+    fn writable_room(&self, team: &Record) -> Option<Room> {
+        let mut open = team.team().rooms.iter().filter_map(|room| self.rooms.get(&room.name));
+        open.find(|room| room.check_writable().is_ok())
+    }
+
+    /// The name under which the user founds or joins a team. It is empty if they have none.
+    async fn own_nick(&self) -> Result<String, RoomError> {
+        let written = self.observer.own_nick().await?;
+        let stored = self.state.read();
+        let chosen = stored.configured_nick.clone().or_else(|| stored.state.nick.clone());
+        let nick = chosen.or(written).or_else(|| self.default_nick.clone());
+        Ok(nick.unwrap_or_default())
     }
 
     /// Any name is that of a public room, so a typo would bring nothing along.
     async fn check_source(&self, from: Option<&RoomName>) -> Result<(), PrivateError> {
-        match from.filter(|from| from.is_public()) {
-            Some(from) if self.0.stored_rooms().await?.iter().all(|it| it.name != *from || it.messages == 0) => {
-                Err(TeamError::Source(from.clone()).into())
-            }
-            _ => Ok(()),
+        let Some(public) = from.filter(|from| from.is_public()) else { return Ok(()) };
+        let stored = self.stored.list().await?;
+        let has_messages = stored.iter().any(|room| room.name == *public && room.messages > 0);
+        if !has_messages {
+            return Err(TeamError::Source(public.clone()).into());
         }
+        Ok(())
     }
 
     async fn command(&self, team: &Record, command: Command) -> Result<Option<Entry>, PrivateError> {
@@ -285,13 +392,20 @@ impl Teams {
     }
 
     async fn carry_out(&self, input: Input) -> Result<Option<Entry>, PrivateError> {
-        if self.0.0.shared.retirements.has(&self.0.author()) {
-            return Err(PrivateError::Retired(self.0.author()));
+        let me = self.account.me();
+        if self.retirements.has(&me) {
+            return Err(PrivateError::Retired(me));
         }
-        carry_out(&self.0, input).await
+        self.driver.upkeep.carry_out(input).await
+    }
+
+    async fn commit(&self, team: TeamId, input: TeamInput) -> Result<(), PrivateError> {
+        self.driver.committer.commit(Input::Team(team, input)).await?;
+        Ok(())
     }
 
     async fn open(&self, entry: Option<Entry>) -> Result<Room, PrivateError> {
-        Ok(self.0.open_room(entry.ok_or(RoomError::Closed)?.name.expose()).await?)
+        let entry = entry.ok_or(RoomError::Closed)?;
+        Ok(self.driver.resolver.open_room(entry.name.expose()).await?)
     }
 }

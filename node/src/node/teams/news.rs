@@ -2,20 +2,21 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use distchat_crdt::{RoomId, Timestamp, device::Retired, team::Role};
-use tokio::time::sleep;
+use tokio::{sync::Notify, time::sleep};
 
-use super::{copy_rosters, note_heard, tips};
+use super::bookkeeping::Bookkeeper;
 use crate::{
     account::{
-        Account, Input,
-        teams::{Record, TeamInput, report::Report},
+        Account,
+        teams::{Record, report::Report},
     },
-    model::{error::RoomError, line::Change, team::TeamStanding, update::Update},
-    node::{
-        Node,
-        account::{observe, upkeep},
+    model::{
+        error::RoomError,
+        line::Change,
+        team::TeamStanding,
+        update::{EventHub, Update},
     },
+    node::{account::Upkeep, account_file::AccountFile, observer::Observer, services::Services, wiring::Wiring},
     util::time::now_ms,
 };
 
@@ -23,100 +24,130 @@ use crate::{
 const PAUSE: Duration = Duration::from_millis(100);
 const RETRY: Duration = Duration::from_secs(5);
 
-pub(super) async fn run(node: Node, mut reported: Arc<Account>) {
-    let (mut changes, mut online) = (node.0.account.changes(), BTreeMap::new());
-    reported.teams.iter().filter(|it| it.standing(reported.me) == TeamStanding::Behind).for_each(|it| warn(&node, it));
-    loop {
-        let mut result = copy_rosters(&node).await.and(note_heard(&node).await);
-        let (account, mut is_reported) = (node.0.account.read(), true);
-        for team in account.teams.iter() {
-            let (before, inside) = (reported.teams.get(team.id()), node.0.account.clearances.authors_inside(team.id()));
-            if before.is_none_or(|it| it.roster != team.roster || it.standing(account.me) != team.standing(account.me))
-            {
-                result = result.and(Box::pin(report(&node, before, team)).await.inspect_err(|_| is_reported = false));
+pub(super) struct News {
+    bookkeeper: Arc<Bookkeeper>,
+    account: Arc<AccountFile>,
+    upkeep: Arc<Upkeep>,
+    observer: Arc<Observer>,
+    events: Arc<EventHub>,
+    team_news: Arc<Notify>,
+}
+
+impl News {
+    pub(super) fn new(wiring: &Wiring, bookkeeper: &Arc<Bookkeeper>, upkeep: &Arc<Upkeep>) -> Self {
+        Self {
+            bookkeeper: bookkeeper.clone(),
+            account: wiring.account.clone(),
+            upkeep: upkeep.clone(),
+            observer: wiring.observer.clone(),
+            events: wiring.shared.events.clone(),
+            team_news: wiring.team_news.clone(),
+        }
+    }
+
+    pub(super) fn start(self: &Arc<Self>, services: &Services) {
+        let at_start = self.account.read();
+        services.supervise("news of teams", self, move |news| news.run(at_start.clone()));
+    }
+
+    async fn run(self: Arc<Self>, mut reported: Arc<Account>) {
+        let mut changes = self.account.changes();
+        let mut online = BTreeMap::new();
+        for team in reported.teams.iter() {
+            if team.standing(reported.me) == TeamStanding::Behind {
+                self.warn_if_outside(team);
             }
-            if online.insert(team.id(), inside.clone()).unwrap_or_default() != inside || before != Some(team) {
-                node.hub().emit(Update::Team { team: team.alias.clone(), event: None });
+        }
+        loop {
+            let copied = self.bookkeeper.copy_rosters().await;
+            let noted = self.bookkeeper.note_heard().await;
+            let mut result = copied.and(noted);
+            let account = self.account.read();
+            let mut is_reported = true;
+            for team in account.teams.iter() {
+                let before = reported.teams.get(team.id());
+                let inside = self.account.clearances().authors_inside(team.id());
+                let has_news = before.is_none_or(|before| {
+                    before.roster != team.roster || before.standing(account.me) != team.standing(account.me)
+                });
+                if has_news {
+                    let told = Box::pin(self.report(before, team)).await;
+                    is_reported &= told.is_ok();
+                    result = result.and(told);
+                }
+                let inside_before = online.insert(team.id(), inside.clone()).unwrap_or_default();
+                if inside_before != inside || before != Some(team) {
+                    self.events.emit(Update::Team { team: team.alias.clone(), event: None });
+                }
+                let retired = Box::pin(self.bookkeeper.copy_retirements(team)).await;
+                result = result.and(retired);
             }
-            result = result.and(Box::pin(copy_retirements(&node, team)).await);
-        }
-        for gone in reported.teams.iter().filter(|team| account.teams.get(team.id()).is_none()) {
-            node.hub().emit(Update::Team { team: gone.alias.clone(), event: None });
-        }
-        if is_reported {
-            reported = account;
-        }
-        if let Err(error) = &result {
-            tracing::warn!(%error, "the upkeep of teams is tried again");
-        }
-        sleep(PAUSE).await;
-        tokio::select! {
-            _ = changes.changed() => {}
-            () = node.0.teams.changed.notified() => {}
-            () = sleep(RETRY), if result.is_err() => {}
+            for team in reported.teams.iter() {
+                let is_gone = account.teams.get(team.id()).is_none();
+                if is_gone {
+                    self.events.emit(Update::Team { team: team.alias.clone(), event: None });
+                }
+            }
+            if is_reported {
+                reported = account;
+            }
+            if let Err(error) = &result {
+                tracing::warn!(%error, "the upkeep of teams is tried again");
+            }
+            sleep(PAUSE).await;
+            tokio::select! {
+                _ = changes.changed() => {}
+                () = self.team_news.notified() => {}
+                () = sleep(RETRY), if result.is_err() => {}
+            }
         }
     }
-}
 
-fn warn(node: &Node, team: &Record) {
-    if let Err(error) = team.check_member(node.author()) {
-        node.warn(error.code(), format!("{}: {error}", team.alias));
+    fn warn_if_outside(&self, team: &Record) {
+        if let Err(error) = team.check_member(self.account.me()) {
+            self.events.warn(error.code(), format!("{}: {error}", team.alias));
+        }
     }
-}
 
-async fn report(node: &Node, before: Option<&Record>, team: &Record) -> Result<(), RoomError> {
-    match team.standing(node.author()) {
-        standing if before.map(|it| it.standing(node.author())) == Some(standing) => {}
-        TeamStanding::Removed => {
-            node.warn("team-removed", format!("you are no longer in the team {}: its rooms are read-only", team.alias))
-        }
-        TeamStanding::Refused(_) => warn(node, team),
-        TeamStanding::Behind if team.has_roster() => warn(node, team),
-        _ => {}
-    }
-    // New rooms have their aliases after this.
-    upkeep::refresh(node).await?;
-    // A newcomer is not told the team's whole past.
-    let Some(before) = before.filter(|it| it.team().nicks.contains_key(&node.author())) else { return Ok(()) };
-    let (people, account) = (observe::people(node, None).await?, node.0.account.read());
-    let report = |record| Report { account: &account, record, people: &people, now_ms: now_ms() };
-    for event in report(team).log(Some(before)) {
-        node.hub().emit(Update::Team { team: team.alias.clone(), event: Some(event.into()) });
-    }
-    let known = report(before).alerts();
-    for alert in report(team).alerts().into_iter().filter(|alert| !known.contains(alert)) {
-        node.warn("team-alert", format!("{}: {alert}", team.alias));
-    }
-    if before.team().former != team.team().former {
-        for entry in account.rooms.iter().filter(|entry| entry.team == Some(team.id())) {
-            node.hub().emit(Update::Line { room: entry.alias.name(), change: Change::Reload });
+    fn report_standing(&self, team: &Record) {
+        match team.standing(self.account.me()) {
+            TeamStanding::Removed => {
+                let message = format!("you are no longer in the team {}: its rooms are read-only", team.alias);
+                self.events.warn("team-removed", message);
+            }
+            TeamStanding::Refused(_) => self.warn_if_outside(team),
+            TeamStanding::Behind if team.has_roster() => self.warn_if_outside(team),
+            _ => {}
         }
     }
-    Ok(())
-}
 
-/// Takes the keys that were retired out of the roster. That of the owner stays until it has handed over.
-async fn copy_retirements(node: &Node, team: &Record) -> Result<(), RoomError> {
-    let (shared, me) = (&node.0.shared, node.author());
-    let is_due = |author| author != me && team.team().role(author).is_some_and(|role| role < Role::Owner);
-    for author in
-        node.retirements().iter().map(|it| it.author).filter(|it| is_due(*it) && team.check_member(me).is_ok())
-    {
-        // A message has the id of its room, which is the key of a private one.
-        let rooms = shared.store.rooms().await?.into_iter().map(|(name, _)| name);
-        let harmless = Vec::from_iter(
-            rooms.filter(|it| it.is_public() || it.team_id() == Some(team.id())).map(|it| RoomId::of(&it)),
-        );
-        let message = shared.store.retirements(None).await?.into_iter().find(|it| {
-            it.author() == author
-                && harmless.contains(&it.room())
-                && shared.verifier.verify_one(it)
-                && Retired::read(&it.room(), author, it.body(), &*shared.verifier).is_some()
-        });
-        if let Some(message) = message {
-            let tips = tips(node, team, &[author], message.time().min(Timestamp::MAX)).await?;
-            node.0.account.note(Input::Team(team.id(), TeamInput::Retired(message, tips))).await?;
+    async fn report(&self, before: Option<&Record>, team: &Record) -> Result<(), RoomError> {
+        let me = self.account.me();
+        let standing_before = before.map(|before| before.standing(me));
+        if standing_before != Some(team.standing(me)) {
+            self.report_standing(team);
         }
+        // New rooms have their aliases after this.
+        self.upkeep.refresh().await?;
+        // A newcomer is not told the team's whole past.
+        let Some(before) = before.filter(|before| before.team().nicks.contains_key(&me)) else { return Ok(()) };
+        let people = self.observer.people(None).await?;
+        let account = self.account.read();
+        let report_on = |record| Report { account: &account, record, people: &people, now_ms: now_ms() };
+        for event in report_on(team).log(Some(before)) {
+            self.events.emit(Update::Team { team: team.alias.clone(), event: Some(event.into()) });
+        }
+        let known_alerts = report_on(before).alerts();
+        for alert in report_on(team).alerts() {
+            if !known_alerts.contains(&alert) {
+                self.events.warn("team-alert", format!("{}: {alert}", team.alias));
+            }
+        }
+        if before.team().former != team.team().former {
+            for entry in account.rooms.iter().filter(|entry| entry.team == Some(team.id())) {
+                self.events.emit(Update::Line { room: entry.alias.name(), change: Change::Reload });
+            }
+        }
+        Ok(())
     }
-    Ok(())
 }

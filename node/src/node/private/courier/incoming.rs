@@ -1,13 +1,13 @@
 //! Opening envelopes. They name no recipient, so each is tried with the key that this node shares with its author.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use distchat_crdt::{AuthorId, Message, RoomId, private::Conversation};
 
 use crate::{
     model::{error::RoomError, private::PrivateError},
-    node::{Node, author_key::AuthorKey},
-    store::Place,
+    node::{author_key::AuthorKey, private::Conversations},
+    store::{Place, Store},
 };
 
 /// For how many authors the key is kept during a round. Deriving one takes as long as trying fifty envelopes.
@@ -22,28 +22,37 @@ struct Opened {
     messages: Vec<Vec<u8>>,
 }
 
+/// A page of envelopes that were tried.
+struct Page {
+    last: Place,
+    /// Those for others.
+    foreign: Vec<Place>,
+    opened: BTreeMap<AuthorId, Opened>,
+    /// The keys that are known after this page.
+    keys: Keys,
+}
+
 /// Tries all unopened envelopes, and imports those for this node. Returns whether any have to wait.
-pub(in crate::node::private) async fn open_envelopes(node: &Node) -> Result<bool, PrivateError> {
-    let (store, mut keys) = (&node.0.shared.store, Keys::new());
-    let (mut after, mut waits, mut done) = (None, false, Vec::new());
+pub(super) async fn open_envelopes(
+    store: &Store,
+    own: &Arc<AuthorKey>,
+    conversations: &Conversations,
+) -> Result<bool, PrivateError> {
+    let mut keys = Keys::new();
+    let mut after = None;
+    let mut done = Vec::new();
+    let mut waits = false;
     loop {
-        let own = node.0.account.key.clone();
-        let next = async move {
-            let page = store.unopened(after).await?;
-            let Some(&(last, _)) = page.last() else { return Ok(None) };
-            let sorted = tokio::task::spawn_blocking(move || (last, sort(page, &own, &mut keys), keys)).await;
-            sorted.map(Some).map_err(|_| RoomError::Closed)
-        };
         // The writer notes one page while the next is tried.
-        let noted = async move { if done.is_empty() { Ok(()) } else { store.mark_opened(done).await } };
-        let (next, noted) = tokio::join!(next, noted);
-        noted.map_err(RoomError::from)?;
-        let Some((last, (foreign, opened), kept)) = next? else { return Ok(waits) };
-        (after, done, keys) = (Some(last), foreign, kept);
-        for (author, Opened { envelopes, messages }) in opened {
-            let imported = async { Ok(node.admit(author).await?.import(messages).await?) };
-            match imported.await {
-                Ok(_) | Err(PrivateError::Blocked(_)) => done.extend(envelopes),
+        let (page, noted) = tokio::join!(try_page(store, own.clone(), after, keys), mark_opened(store, done));
+        noted?;
+        let Some(page) = page? else { return Ok(waits) };
+        after = Some(page.last);
+        done = page.foreign;
+        keys = page.keys;
+        for (author, Opened { envelopes, messages }) in page.opened {
+            match import(conversations, author, messages).await {
+                Ok(()) | Err(PrivateError::Blocked(_)) => done.extend(envelopes),
                 Err(error) => {
                     tracing::debug!(%error, "envelopes wait");
                     waits = true;
@@ -53,32 +62,59 @@ pub(in crate::node::private) async fn open_envelopes(node: &Node) -> Result<bool
     }
 }
 
-/// Separates the envelopes for others from those for this node.
-fn sort(
-    page: Vec<(Place, Option<Message>)>,
-    own: &AuthorKey,
-    keys: &mut Keys,
-) -> (Vec<Place>, BTreeMap<AuthorId, Opened>) {
-    let (mut foreign, mut opened) = (Vec::new(), BTreeMap::<AuthorId, Opened>::new());
-    for (place, envelope) in page {
-        if keys.len() >= KEYS {
-            keys.clear();
+async fn try_page(
+    store: &Store,
+    own: Arc<AuthorKey>,
+    after: Option<Place>,
+    keys: Keys,
+) -> Result<Option<Page>, RoomError> {
+    let envelopes = store.unopened(after).await?;
+    let Some(&(last, _)) = envelopes.last() else { return Ok(None) };
+    let mut page = Page { last, foreign: Vec::new(), opened: BTreeMap::new(), keys };
+    let trying = tokio::task::spawn_blocking(move || {
+        for (place, envelope) in envelopes {
+            page.add(place, envelope, &own);
         }
-        let content = envelope.and_then(|envelope| {
-            let author = envelope.author();
-            let conversation = keys.entry(author).or_insert_with(|| own.conversation(author)).as_ref()?;
-            let messages = Message::decode_all(&conversation.open(envelope.body())?).ok()?;
-            let room = RoomId::of(conversation.name());
-            let belong = messages.iter().all(|message| message.author() == author && message.room() == room);
-            (belong && !messages.is_empty()).then_some((author, messages))
-        });
-        let Some((author, messages)) = content else {
-            foreign.push(place);
-            continue;
-        };
-        let of_author = opened.entry(author).or_default();
+        page
+    });
+    let page = trying.await.map_err(|_| RoomError::Closed)?;
+    Ok(Some(page))
+}
+
+async fn mark_opened(store: &Store, envelopes: Vec<Place>) -> Result<(), RoomError> {
+    if !envelopes.is_empty() {
+        store.mark_opened(envelopes).await?;
+    }
+    Ok(())
+}
+
+async fn import(conversations: &Conversations, author: AuthorId, messages: Vec<Vec<u8>>) -> Result<(), PrivateError> {
+    let room = conversations.admit(author).await?;
+    room.import(messages).await?;
+    Ok(())
+}
+
+impl Page {
+    fn add(&mut self, place: Place, envelope: Option<Message>, own: &AuthorKey) {
+        if self.keys.len() >= KEYS {
+            self.keys.clear();
+        }
+        let Some(envelope) = envelope else { return self.foreign.push(place) };
+        let author = envelope.author();
+        let conversation = self.keys.entry(author).or_insert_with(|| own.conversation(author));
+        let messages = conversation.as_ref().and_then(|conversation| open(&envelope, conversation));
+        let Some(messages) = messages else { return self.foreign.push(place) };
+        let of_author = self.opened.entry(author).or_default();
         of_author.envelopes.push(place);
         of_author.messages.extend(messages.iter().map(|message| message.bytes().to_vec()));
     }
-    (foreign, opened)
+}
+
+/// Returns an envelope's messages, if all are its author's in this conversation.
+fn open(envelope: &Message, conversation: &Conversation) -> Option<Vec<Message>> {
+    let content = conversation.open(envelope.body())?;
+    let messages = Message::decode_all(&content).ok()?;
+    let room = RoomId::of(conversation.name());
+    let all_belong = messages.iter().all(|message| message.author() == envelope.author() && message.room() == room);
+    (all_belong && !messages.is_empty()).then_some(messages)
 }

@@ -5,34 +5,98 @@
 mod incoming;
 mod outgoing;
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
-use self::outgoing::Unreachable;
-pub(super) use self::{
-    incoming::open_envelopes,
-    outgoing::{Urgency, send_envelopes},
+use tokio::sync::{MutexGuard, Notify};
+
+pub(super) use self::outgoing::Urgency;
+use self::outgoing::{Outbox, Unreachable};
+use super::Conversations;
+use crate::{
+    model::private::PrivateError,
+    node::{
+        account::AccountDriver, account_file::AccountFile, homes::HomeNetworks, services::Services, wiring::Wiring,
+    },
+    store::Store,
 };
-use crate::node::Node;
 
 /// The pause between two rounds. While work waits and nothing happens, it doubles up to the longest.
 const PAUSE: Duration = Duration::from_millis(200);
 const LONGEST_PAUSE: Duration = Duration::from_secs(5);
 
-pub(super) async fn run(node: Node) {
-    let mut unreachable = Unreachable::default();
-    let (mut pause, mut failure) = (PAUSE, None);
-    loop {
-        let results = [open_envelopes(&node).await, send_envelopes(&node, Urgency::Overdue(&mut unreachable)).await];
-        let work_waits = results.iter().any(|result| *result != Ok(false));
-        let error = results.into_iter().find_map(Result::err);
-        if let Some(error) = error.as_ref().filter(|_| error != failure) {
-            tracing::warn!(%error, "direct messages wait, and are tried again");
+pub(super) struct Courier {
+    outbox: Outbox,
+    account: Arc<AccountFile>,
+    conversations: Arc<Conversations>,
+    store: Store,
+    mail: Arc<Notify>,
+}
+
+impl Courier {
+    pub(super) fn new(
+        wiring: &Wiring,
+        driver: &AccountDriver,
+        conversations: &Arc<Conversations>,
+        homes: &Arc<HomeNetworks>,
+        sends_envelopes: bool,
+    ) -> Self {
+        Self {
+            outbox: Outbox::new(wiring, driver, homes, sends_envelopes),
+            account: wiring.account.clone(),
+            conversations: conversations.clone(),
+            store: wiring.shared.store.clone(),
+            mail: wiring.shared.mail.clone(),
         }
-        failure = error;
-        tokio::time::sleep(PAUSE).await;
-        tokio::select! {
-            () = node.0.shared.mail.notified() => pause = PAUSE,
-            () = tokio::time::sleep(pause), if work_waits => pause = (2 * pause).min(LONGEST_PAUSE),
+    }
+
+    pub(super) fn start(self: &Arc<Self>, services: &Services) {
+        if self.account.has_conversations() {
+            services.supervise("courier of direct messages", self, Self::run);
         }
+    }
+
+    async fn run(self: Arc<Self>) {
+        let mut unreachable = Unreachable::default();
+        let mut pause = PAUSE;
+        let mut last_error = None;
+        loop {
+            let opened = self.open_envelopes().await;
+            let sent = self.send_envelopes(Urgency::Overdue(&mut unreachable)).await;
+            let work_waits = opened != Ok(false) || sent != Ok(false);
+            let error = opened.and(sent).err();
+            if error != last_error
+                && let Some(error) = &error
+            {
+                tracing::warn!(%error, "direct messages wait, and are tried again");
+            }
+            last_error = error;
+            tokio::time::sleep(PAUSE).await;
+            tokio::select! {
+                () = self.mail.notified() => pause = PAUSE,
+                () = tokio::time::sleep(pause), if work_waits => pause = (2 * pause).min(LONGEST_PAUSE),
+            }
+        }
+    }
+
+    /// Does one round now. Its failures are left to the task, which tries again and reports them.
+    pub(super) async fn run_once(&self) {
+        if self.account.has_conversations() {
+            self.open_envelopes().await.ok();
+            self.send_envelopes(Urgency::Overdue(&mut Unreachable::default())).await.ok();
+        }
+    }
+
+    async fn open_envelopes(&self) -> Result<bool, PrivateError> {
+        incoming::open_envelopes(&self.store, self.account.key(), &self.conversations).await
+    }
+
+    /// Works through the outbox. Returns whether anything is left in it.
+    pub(super) async fn send_envelopes(&self, urgency: Urgency<'_>) -> Result<bool, PrivateError> {
+        self.outbox.send(urgency).await
+    }
+
+    /// Waits until the outbox is not worked on, and keeps it so until the result is dropped.
+    pub(super) async fn pause(&self) -> MutexGuard<'_, ()> {
+        self.outbox.lock().await
     }
 }

@@ -1,25 +1,40 @@
 //! The outbox of conversations: noting what was delivered, and sealing what cannot be.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use distchat_crdt::{
     AuthorId, Key, RoomId, RoomName, kind,
     private::ENVELOPE_CONTENT,
     sync::{MAX_LOOKED_UP, MAX_PAGE},
 };
-use tokio::time::Instant;
+use tokio::{
+    sync::{Mutex, MutexGuard, Notify, watch},
+    time::Instant,
+};
 
 use crate::{
-    account::{plan::Carriers, rooms::Entry},
+    account::{
+        contacts::ContactInput,
+        plan::{Carriers, Plan},
+        rooms::Entry,
+    },
     model::{
         error::RoomError,
         event::RoomState,
         private::{Contact, PrivateError, Standing},
-        update::Update,
+        update::{EventHub, Update},
     },
-    node::{Node, account::observe},
-    room::Room,
-    store::{Place, RoomNo, Stage},
+    net::Pins,
+    node::{
+        account::{AccountDriver, Contacts, Resolver},
+        account_file::AccountFile,
+        homes::HomeNetworks,
+        observer::Observer,
+        registry::OpenRooms,
+        wiring::Wiring,
+    },
+    room::{Retirements, Room},
+    store::{Place, RoomNo, Stage, Store},
 };
 
 /// For how long the other author must be out of reach before messages are sealed. While they are connected, however
@@ -28,7 +43,9 @@ const OVERDUE: Duration = Duration::from_secs(2);
 
 /// Since when messages have been waiting for each author who is out of reach.
 #[derive(Default)]
-pub(in crate::node::private) struct Unreachable(BTreeMap<AuthorId, Instant>);
+pub(in crate::node::private) struct Unreachable {
+    since: BTreeMap<AuthorId, Instant>,
+}
 
 /// Which undelivered messages are sealed.
 pub(in crate::node::private) enum Urgency<'a> {
@@ -39,181 +56,280 @@ pub(in crate::node::private) enum Urgency<'a> {
     OpeningRooms,
 }
 
+pub(super) struct Outbox {
+    /// Held while the outbox is worked on, so that no message is sealed twice.
+    turn: Mutex<()>,
+    sends_envelopes: bool,
+    account: Arc<AccountFile>,
+    plan: watch::Receiver<Arc<Plan>>,
+    contacts: Arc<Contacts>,
+    resolver: Arc<Resolver>,
+    observer: Arc<Observer>,
+    rooms: OpenRooms,
+    homes: Arc<HomeNetworks>,
+    store: Store,
+    pins: Arc<Pins>,
+    retirements: Arc<Retirements>,
+    events: Arc<EventHub>,
+    mail: Arc<Notify>,
+}
+
 /// A conversation with messages in the outbox.
-struct Outbox<'a> {
-    node: &'a Node,
+struct Undelivered {
     number: RoomNo,
-    /// The full name: the alias may come to mean another conversation meanwhile.
-    name: RoomName,
+    /// The alias may come to mean another conversation meanwhile.
+    full_name: RoomName,
     contact: Contact,
 }
 
-/// Works through the outbox. Returns whether anything is left in it.
-pub(in crate::node::private) async fn send_envelopes(
-    node: &Node,
-    mut urgency: Urgency<'_>,
-) -> Result<bool, PrivateError> {
-    let private = &node.0.private;
-    if !node.0.account.has_conversations {
-        return Ok(false);
-    }
-    let _turn = private.outbox.lock().await;
-    let rooms = node.0.shared.store.outbox_rooms().await.map_err(RoomError::from)?;
-    let mut result = Ok(!rooms.is_empty());
-    for (number, name) in rooms {
-        let contact = node.0.account.read().rooms.find(&name).and_then(Entry::contact);
-        let Some(contact) = contact.filter(|contact| contact.standing != Standing::Blocked) else { continue };
-        if node.0.shared.retirements.has(&contact.author) {
-            continue;
-        }
-        // One conversation's failure does not hold up the others.
-        if let Err(error) = (Outbox { node, number, name, contact }).work(&mut urgency).await {
-            result = Err(error);
-        }
-    }
-    result
-}
-
-impl Outbox<'_> {
-    async fn work(&self, urgency: &mut Urgency<'_>) -> Result<(), PrivateError> {
-        let (node, Contact { author, standing, .. }) = (self.node, &self.contact);
-        if *standing == Standing::Request {
-            // The user has answered.
-            node.allow(*author).await?;
-        }
-        let is_connected = !node.0.shared.pins.peers_of(*author).is_empty();
-        let room = if is_connected { Some(node.open_room(&self.name).await?) } else { node.room(&self.name) };
-        let has_entered = |room: &Room| room.slot().status.borrow().peers.iter().any(|peer| peer.author == *author);
-        let is_reachable = room.as_ref().is_some_and(has_entered);
-        let waits = !self.keys(Stage::Waiting).await?.is_empty();
-        let is_due = match urgency {
-            Urgency::Overdue(Unreachable(since)) if is_reachable || !waits => {
-                since.remove(author);
-                false
-            }
-            Urgency::Overdue(Unreachable(since)) => {
-                since.entry(*author).or_insert_with(Instant::now).elapsed() >= OVERDUE
-            }
-            Urgency::Now | Urgency::OpeningRooms => waits,
-        };
-        if let Some(room) = room.filter(|_| is_reachable || is_due) {
-            self.note_delivered(&room).await?;
-        }
-        if is_due && node.0.private.envelopes {
-            self.seal(matches!(urgency, Urgency::OpeningRooms)).await?;
-        }
-        Ok(self.note_carried().await?)
-    }
-
-    /// Returns the oldest messages up to a stage, as many as peers are asked about at once.
-    async fn keys(&self, up_to: Stage) -> Result<Vec<Key>, RoomError> {
-        let letters = self.node.0.shared.store.outbox(self.number, Stage::Waiting..=up_to, MAX_LOOKED_UP).await?;
-        Ok(letters.into_iter().map(|letter| letter.key).collect())
-    }
-
+impl Undelivered {
     fn places(&self, keys: &[Key]) -> Vec<Place> {
         keys.iter().map(|key| (self.number, *key)).collect()
     }
+}
 
-    async fn note_delivered(&self, room: &Room) -> Result<(), RoomError> {
-        loop {
-            let keys = self.keys(Stage::Carried).await?;
-            let receipts = keys.iter().zip(room.receipts(&keys).await?);
-            // A message without a receipt is not in the history any more.
-            let done =
-                receipts.filter(|(_, receipt)| receipt.as_ref().is_none_or(|it| it.on.contains(&self.contact.author)));
-            let done: Vec<Key> = done.map(|(key, _)| *key).collect();
-            if done.is_empty() {
-                return Ok(());
-            }
-            self.node.0.shared.store.mark_delivered(self.places(&done)).await?;
+/// The messages for one envelope.
+struct Batch {
+    keys: Vec<Key>,
+    bytes: Vec<u8>,
+}
+
+/// The messages that one room carries, and the envelope of each.
+#[derive(Default)]
+struct Sealed {
+    keys: Vec<Key>,
+    envelopes: Vec<Key>,
+}
+
+impl Outbox {
+    pub(super) fn new(
+        wiring: &Wiring,
+        driver: &AccountDriver,
+        homes: &Arc<HomeNetworks>,
+        sends_envelopes: bool,
+    ) -> Self {
+        Self {
+            turn: Mutex::default(),
+            sends_envelopes,
+            account: wiring.account.clone(),
+            plan: wiring.shared.plan.subscribe(),
+            contacts: driver.contacts.clone(),
+            resolver: driver.resolver.clone(),
+            observer: wiring.observer.clone(),
+            rooms: wiring.rooms.clone(),
+            homes: homes.clone(),
+            store: wiring.shared.store.clone(),
+            pins: wiring.shared.pins.clone(),
+            retirements: wiring.shared.retirements.clone(),
+            events: wiring.shared.events.clone(),
+            mail: wiring.shared.mail.clone(),
         }
     }
 
-    async fn seal(&self, may_open: bool) -> Result<(), PrivateError> {
-        let (store, author) = (&self.node.0.shared.store, self.contact.author);
-        let conversation = self.node.0.account.key.conversation(author).ok_or(PrivateError::Key(author))?;
+    pub(super) async fn lock(&self) -> MutexGuard<'_, ()> {
+        self.turn.lock().await
+    }
+
+    /// Works through the outbox. Returns whether anything is left in it.
+    pub(super) async fn send(&self, mut urgency: Urgency<'_>) -> Result<bool, PrivateError> {
+        if !self.account.has_conversations() {
+            return Ok(false);
+        }
+        let _turn = self.lock().await;
+        let rooms = self.store.outbox_rooms().await.map_err(RoomError::from)?;
+        let mut result = Ok(!rooms.is_empty());
+        for (number, full_name) in rooms {
+            let contact = self.account.read().rooms.find(&full_name).and_then(Entry::contact);
+            let Some(contact) = contact else { continue };
+            if contact.standing == Standing::Blocked || self.retirements.has(&contact.author) {
+                continue;
+            }
+            let conversation = Undelivered { number, full_name, contact };
+            // One conversation's failure does not hold up the others.
+            if let Err(error) = self.work_on(&conversation, &mut urgency).await {
+                result = Err(error);
+            }
+        }
+        result
+    }
+
+    async fn work_on(&self, conversation: &Undelivered, urgency: &mut Urgency<'_>) -> Result<(), PrivateError> {
+        let author = conversation.contact.author;
+        if conversation.contact.standing == Standing::Request {
+            // The user has answered.
+            self.contacts.change_author(author, ContactInput::Allow).await?;
+        }
+        let is_connected = !self.pins.peers_of(author).is_empty();
+        let room = if is_connected {
+            Some(self.resolver.open_room(&conversation.full_name).await?)
+        } else {
+            self.rooms.get(&conversation.full_name)
+        };
+        let is_reachable = room.as_ref().is_some_and(|room| has_entered(room, author));
+        let waits = !self.keys(conversation, Stage::Waiting).await?.is_empty();
+        let is_due = match urgency {
+            Urgency::Overdue(unreachable) if is_reachable || !waits => {
+                unreachable.since.remove(&author);
+                false
+            }
+            Urgency::Overdue(unreachable) => {
+                let since = unreachable.since.entry(author).or_insert_with(Instant::now);
+                since.elapsed() >= OVERDUE
+            }
+            Urgency::Now | Urgency::OpeningRooms => waits,
+        };
+        if (is_reachable || is_due)
+            && let Some(room) = room
+        {
+            self.note_delivered(conversation, &room).await?;
+        }
+        if is_due && self.sends_envelopes {
+            let may_open = matches!(urgency, Urgency::OpeningRooms);
+            self.seal(conversation, may_open).await?;
+        }
+        Ok(self.note_carried(conversation).await?)
+    }
+
+    /// Returns the oldest messages up to a stage, as many as peers are asked about at once.
+    async fn keys(&self, conversation: &Undelivered, up_to: Stage) -> Result<Vec<Key>, RoomError> {
+        let letters = self.store.outbox(conversation.number, Stage::Waiting..=up_to, MAX_LOOKED_UP).await?;
+        Ok(letters.into_iter().map(|letter| letter.key).collect())
+    }
+
+    async fn note_delivered(&self, conversation: &Undelivered, room: &Room) -> Result<(), RoomError> {
+        loop {
+            let keys = self.keys(conversation, Stage::Carried).await?;
+            let receipts = room.receipts(&keys).await?;
+            let mut done = Vec::new();
+            for (key, receipt) in keys.into_iter().zip(receipts) {
+                // A message without a receipt is not in the history any more.
+                let is_done = receipt.is_none_or(|receipt| receipt.on.contains(&conversation.contact.author));
+                if is_done {
+                    done.push(key);
+                }
+            }
+            if done.is_empty() {
+                return Ok(());
+            }
+            self.store.mark_delivered(conversation.places(&done)).await?;
+        }
+    }
+
+    async fn seal(&self, conversation: &Undelivered, may_open: bool) -> Result<(), PrivateError> {
+        let author = conversation.contact.author;
+        let secret = self.account.key().conversation(author).ok_or(PrivateError::Key(author))?;
         let mut carriers = Vec::new();
         loop {
-            let keys = self.keys(Stage::Waiting).await?.into_iter().rev().collect();
-            let messages = store.read(self.number, keys, MAX_PAGE).await.map_err(RoomError::from)?;
-            let mut batches: Vec<(Vec<Key>, Vec<u8>)> = Vec::new();
-            for (key, bytes) in messages.into_iter().rev() {
-                match batches.last_mut().filter(|(_, batch)| batch.len() + bytes.len() <= ENVELOPE_CONTENT) {
-                    Some((keys, batch)) => {
-                        keys.push(key);
-                        batch.extend(bytes);
-                    }
-                    None => batches.push((vec![key], bytes)),
-                }
+            let batches = self.next_batches(conversation).await?;
+            if batches.is_empty() {
+                return Ok(());
             }
-            if carriers.is_empty() && !batches.is_empty() {
-                carriers = self.carriers(may_open).await?;
+            if carriers.is_empty() {
+                carriers = self.carriers(author, may_open).await?;
             }
-            let Some((carrier, others)) = carriers.split_first().filter(|_| !batches.is_empty()) else { return Ok(()) };
-            for (keys, batch) in batches {
-                let too_long = RoomError::TooLong { len: batch.len(), max: ENVELOPE_CONTENT };
-                let body = conversation.seal(rand::random(), &batch).ok_or(too_long)?;
-                let post = async |room: &Room| room.post_body(kind::ENVELOPE, body.clone(), None).await;
-                let envelope = (carrier.slot().number, post(carrier).await?.key());
+            let Some((carrier, others)) = carriers.split_first() else { return Ok(()) };
+            for batch in batches {
+                let too_long = RoomError::TooLong { len: batch.bytes.len(), max: ENVELOPE_CONTENT };
+                let body = secret.seal(rand::random(), &batch.bytes).ok_or(too_long)?;
+                let envelope = carrier.post_body(kind::ENVELOPE, body.clone(), None).await?;
                 let mut copied = Ok(());
                 for other in others {
-                    copied = copied.and(post(other).await.map(drop));
+                    let posted = other.post_body(kind::ENVELOPE, body.clone(), None).await;
+                    copied = copied.and(posted.map(drop));
                 }
-                store.mark_sealed(self.places(&keys), envelope).await.map_err(RoomError::from)?;
+                let place = (carrier.slot().number, envelope.key());
+                self.store.mark_sealed(conversation.places(&batch.keys), place).await.map_err(RoomError::from)?;
                 copied?;
             }
         }
     }
 
+    /// Reads a page of the messages that wait, and divides it among envelopes.
+    async fn next_batches(&self, conversation: &Undelivered) -> Result<Vec<Batch>, RoomError> {
+        let mut keys = self.keys(conversation, Stage::Waiting).await?;
+        keys.reverse();
+        let messages = self.store.read(conversation.number, keys, MAX_PAGE).await?;
+        let mut batches: Vec<Batch> = Vec::new();
+        for (key, bytes) in messages.into_iter().rev() {
+            match batches.last_mut() {
+                Some(batch) if batch.bytes.len() + bytes.len() <= ENVELOPE_CONTENT => {
+                    batch.keys.push(key);
+                    batch.bytes.extend(bytes);
+                }
+                _ => batches.push(Batch { keys: vec![key], bytes }),
+            }
+        }
+        Ok(batches)
+    }
+
     /// Returns the rooms that get an envelope: those with a relay, and another if that has more peers, because a relay may be
     /// down, or unused by the addressee. The first is the one that is expected to carry it soon.
-    async fn carriers(&self, may_open: bool) -> Result<Vec<Room>, RoomError> {
-        let (node, to) = (self.node, self.contact.author);
-        let (people, account) = (observe::people(node, Some(to)).await?, node.0.account.read());
-        let Carriers { relayed, others } = node.0.shared.plan().carriers(&account, &people, to);
-        let takes_messages = |room: &Room| !matches!(room.info().state, RoomState::Paused | RoomState::Failed);
-        let open =
-            |names: &[RoomName]| Vec::from_iter(names.iter().filter_map(|it| node.room(it)).filter(takes_messages));
-        let mut carriers = open(&relayed);
+    async fn carriers(&self, to: AuthorId, may_open: bool) -> Result<Vec<Room>, RoomError> {
+        let people = self.observer.people(Some(to)).await?;
+        let account = self.account.read();
+        let plan = self.plan.borrow().clone();
+        let Carriers { relayed, others } = plan.carriers(&account, &people, to);
+        let mut carriers = self.usable(&relayed);
         let is_busier = |room: &Room| carriers.first().is_none_or(|first| room.info().peers > first.info().peers);
-        let busiest = open(&others).into_iter().filter(is_busier).max_by_key(|room| room.info().peers);
-        carriers.splice(..0, busiest);
-        let is_closed =
-            |name: &&RoomName| node.room(name).is_none() && !account.rooms.is_left(RoomId::of(name).topic());
-        if let Some(stored) = relayed.iter().chain(&others).find(is_closed).filter(|_| may_open && carriers.is_empty())
-        {
-            carriers.extend(Some(node.open_carrier(stored).await?).filter(takes_messages));
+        let busiest = self.usable(&others).into_iter().filter(is_busier).max_by_key(|room| room.info().peers);
+        if let Some(busiest) = busiest {
+            carriers.insert(0, busiest);
+        }
+        if !carriers.is_empty() || !may_open {
+            return Ok(carriers);
+        }
+        let may_be_opened =
+            |name: &&RoomName| !self.rooms.is_open(name) && !account.rooms.is_left(RoomId::of(name).topic());
+        let stored = relayed.iter().chain(&others).find(may_be_opened);
+        if let Some(stored) = stored {
+            self.homes.guard_carrier(stored).await;
+            let room = self.resolver.open_room(stored).await?;
+            if takes_messages(&room) {
+                carriers.push(room);
+            }
         }
         Ok(carriers)
     }
 
-    async fn note_carried(&self) -> Result<(), RoomError> {
-        let shared = &self.node.0.shared;
-        let mut sealed = BTreeMap::<RoomName, (Vec<Key>, Vec<Key>)>::new();
-        for letter in shared.store.outbox(self.number, Stage::Sealed..=Stage::Sealed, MAX_LOOKED_UP).await? {
+    /// Returns those of the rooms that are open, and take messages.
+    fn usable(&self, names: &[RoomName]) -> Vec<Room> {
+        names.iter().filter_map(|name| self.rooms.get(name)).filter(takes_messages).collect()
+    }
+
+    async fn note_carried(&self, conversation: &Undelivered) -> Result<(), RoomError> {
+        let mut by_carrier = BTreeMap::<RoomName, Sealed>::new();
+        for letter in self.store.outbox(conversation.number, Stage::Sealed..=Stage::Sealed, MAX_LOOKED_UP).await? {
             if let Some((carrier, envelope)) = letter.envelope {
-                let (keys, envelopes) = sealed.entry(carrier).or_default();
-                keys.push(letter.key);
-                envelopes.push(envelope);
+                let sealed = by_carrier.entry(carrier).or_default();
+                sealed.keys.push(letter.key);
+                sealed.envelopes.push(envelope);
             }
         }
-        for (carrier, (keys, envelopes)) in sealed {
-            let Some(carrier) = self.node.room(&carrier) else { continue };
-            let mut carried = shared.store.are_deposited(carrier.slot().number, envelopes.clone()).await?;
+        for (carrier, Sealed { keys, envelopes }) in by_carrier {
+            let Some(carrier) = self.rooms.get(&carrier) else { continue };
+            let mut carried = self.store.are_deposited(carrier.slot().number, envelopes.clone()).await?;
             if carrier.info().peers > 0 {
-                for (is_carried, receipt) in carried.iter_mut().zip(carrier.receipts(&envelopes).await?) {
+                let receipts = carrier.receipts(&envelopes).await?;
+                for (is_carried, receipt) in carried.iter_mut().zip(receipts) {
                     *is_carried |= receipt.is_some_and(|receipt| !receipt.on.is_empty());
                 }
             }
             let keys: Vec<Key> =
                 keys.into_iter().zip(carried).filter_map(|(key, is_carried)| is_carried.then_some(key)).collect();
             if !keys.is_empty() {
-                shared.store.mark_carried(self.places(&keys)).await?;
-                shared.events.emit(Update::Carried { room: self.contact.room.clone(), keys });
-                shared.mail.notify_one();
+                self.store.mark_carried(conversation.places(&keys)).await?;
+                self.events.emit(Update::Carried { room: conversation.contact.room.clone(), keys });
+                self.mail.notify_one();
             }
         }
         Ok(())
     }
+}
+
+fn has_entered(room: &Room, author: AuthorId) -> bool {
+    room.slot().status.borrow().peers.iter().any(|peer| peer.author == author)
+}
+
+fn takes_messages(room: &Room) -> bool {
+    !matches!(room.info().state, RoomState::Paused | RoomState::Failed)
 }

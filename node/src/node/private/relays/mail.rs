@@ -16,16 +16,20 @@ use distchat_crdt::{
 };
 use libp2p::PeerId;
 use thiserror::Error;
+use tokio::sync::{Notify, watch};
 
-use super::rosters;
+use super::RosterMail;
 use crate::{
-    account::{DAY_MS, Input},
+    account::{DAY_MS, Input, plan::Plan},
     model::error::RoomError,
-    net::relay::{
-        LinkStatus, peer_id,
-        wire::{Item, Refusal, Request, Response},
+    net::{
+        Network,
+        relay::{
+            LinkStatus, peer_id,
+            wire::{Item, Refusal, Request, Response},
+        },
     },
-    node::Node,
+    node::{account_file::AccountFile, registry::OpenRooms, wiring::Wiring},
     room::Slot,
     store::{Stage, StoreError},
     util::time::now_ms,
@@ -42,6 +46,8 @@ pub(super) enum Failure {
     Silent,
     #[error(transparent)]
     Refused(Refusal),
+    #[error("a change of the team is too long")]
+    ParcelTooLong,
     #[error(transparent)]
     Room(#[from] RoomError),
 }
@@ -87,8 +93,46 @@ struct Skipped {
     position: u64,
 }
 
+/// What the exchanges of all rooms share.
+pub(super) struct MailboxClient {
+    account: Arc<AccountFile>,
+    plan: watch::Receiver<Arc<Plan>>,
+    rosters: Arc<RosterMail>,
+    rooms: OpenRooms,
+    network: Network,
+    /// Wakes the courier.
+    mail: Arc<Notify>,
+}
+
+impl MailboxClient {
+    pub(super) fn new(wiring: &Wiring, rosters: &Arc<RosterMail>) -> Self {
+        Self {
+            account: wiring.account.clone(),
+            plan: wiring.shared.plan.subscribe(),
+            rosters: rosters.clone(),
+            rooms: wiring.rooms.clone(),
+            network: wiring.shared.network.clone(),
+            mail: wiring.shared.mail.clone(),
+        }
+    }
+
+    /// Returns `None` unless the relay serves this node.
+    pub(super) fn mailbox(
+        self: &Arc<Self>,
+        slot: Arc<Slot>,
+        address: &RelayAddress,
+        link: &LinkStatus,
+    ) -> Option<Mailbox> {
+        let (_, id) = link.welcome?;
+        let relay = peer_id(address)?;
+        let tag = Tag::of(&slot.id);
+        let number = link.mail.get(&tag).copied();
+        Some(Mailbox { client: self.clone(), slot, tag, place: address.place(), relay, id, number })
+    }
+}
+
 pub(super) struct Mailbox {
-    node: Node,
+    client: Arc<MailboxClient>,
     pub(super) slot: Arc<Slot>,
     pub(super) tag: Tag,
     pub(super) place: String,
@@ -98,82 +142,94 @@ pub(super) struct Mailbox {
 }
 
 impl Mailbox {
-    /// Returns `None` unless the relay serves this node.
-    pub(super) fn new(node: &Node, slot: Arc<Slot>, address: &RelayAddress, link: &LinkStatus) -> Option<Self> {
-        let ((_, id), relay) = (link.welcome?, peer_id(address)?);
-        let (tag, place) = (Tag::of(&slot.id), address.place());
-        Some(Self { node: node.clone(), tag, slot, place, relay, id, number: link.mail.get(&tag).copied() })
-    }
-
     /// Fetches a page and deposits an item. `always` fetches also if the relay has told of nothing new.
     pub(super) async fn exchange(&self, before: &Progress, always: bool) -> Progress {
-        let (store, room) = (&self.slot.store, self.slot.number);
-        let mut skipped = before.skipped.filter(|it| Some(it.entries) == self.roster().map(|it| it.entries().len()));
-        let always = always || skipped.is_some() != before.skipped.is_some();
-        let after = match store.cursor(room, self.id).await {
-            Ok(None) => store.begin_mailbox(room, self.id).await.and(self.renew_move().await).map(|()| Some(0)),
-            known => known.map(|after| after.filter(|_| always || self.number != before.fetched)),
-        };
+        let entries = self.roster().map(|roster| roster.entries().len());
+        let mut skipped = before.skipped.filter(|skipped| Some(skipped.entries) == entries);
+        let may_open_skipped = before.skipped.is_some() && skipped.is_none();
+        let has_news = self.number != before.fetched;
+        let cursor = self.cursor(always || may_open_skipped || has_news).await;
         let mut refused = before.refused.filter(|(at, _)| at.elapsed() < RETRY);
         let fetching = async {
-            let Some(after) = after? else { return Ok(false) };
-            self.fetch(after, after > 0 && !before.has_more, &mut skipped).await
+            let Some(cursor) = cursor? else { return Ok(false) };
+            let is_new_mail = cursor > 0 && !before.has_more;
+            self.fetch(cursor, is_new_mail, &mut skipped).await
         };
         let depositing = async {
-            let Some((_, refusal)) = refused else { return self.deposit_outbox().await };
-            Err(Failure::Refused(refusal))
+            match refused {
+                Some((_, refusal)) => Err(Failure::Refused(refusal)),
+                None => self.deposit_outbox().await,
+            }
         };
-        let (fetching, depositing) = tokio::join!(fetching, depositing);
-        if let Err(Failure::Refused(refusal @ (Refusal::Stored | Refusal::StoredPerTag))) = depositing {
+        let (fetched, deposited) = tokio::join!(fetching, depositing);
+        if let Err(Failure::Refused(refusal @ (Refusal::Stored | Refusal::StoredPerTag))) = deposited {
             refused.get_or_insert((Instant::now(), refusal));
         }
+        let is_at_end = fetched == Ok(false);
         Progress {
-            fetched: self.number.filter(|_| fetching == Ok(false)),
-            has_more: fetching == Ok(true) || depositing == Ok(true),
-            failure: depositing.and(fetching).err(),
+            fetched: if is_at_end { self.number } else { None },
+            has_more: fetched == Ok(true) || deposited == Ok(true),
+            failure: deposited.and(fetched).err(),
             refused,
             skipped,
         }
     }
 
+    /// Returns the place from which to fetch. A mailbox that is new to the room is always fetched, a known one if it `is_due`.
+    async fn cursor(&self, is_due: bool) -> Result<Option<u64>, StoreError> {
+        if let Some(cursor) = self.slot.store.cursor(self.slot.number, self.id).await? {
+            return Ok(is_due.then_some(cursor));
+        }
+        let begun = self.slot.store.begin_mailbox(self.slot.number, self.id).await;
+        let renewed = self.renew_move().await;
+        begun.and(renewed)?;
+        Ok(Some(0))
+    }
+
     async fn ask(&self, request: Request) -> Option<Response> {
-        self.node.0.shared.network.ask_relay(self.relay, request).await
+        self.client.network.ask_relay(self.relay, request).await
     }
 
     fn roster(&self) -> Option<Roster> {
-        Some(self.node.0.account.read().teams.get(self.slot.access.team()?)?.roster.clone())
+        let team = self.slot.access.team()?;
+        let account = self.client.account.read();
+        account.teams.get(team).map(|record| record.roster.clone())
     }
 
     /// The removed still have the older keys of a team, so what they deposit is left out.
     fn open(&self, item: &[u8], roster: Option<&Roster>) -> Option<Vec<Message>> {
         let room = &self.slot.id;
         let Some(team) = roster.map(Roster::team) else {
-            return Message::decode_all(&mailbox_key(room).open(item)?).ok();
+            let content = mailbox_key(room).open(item)?;
+            return Message::decode_all(&content).ok();
         };
-        let mut messages =
-            Message::decode_all(&team.keys.iter().rev().find_map(|key| key.of_room(room).open(item))?).ok()?;
-        let are_known = messages.iter().all(|it| team.nicks.contains_key(&it.author()));
-        messages.retain(|it| team.vouches_for(room.topic(), it.author(), it.time(), it.seq()));
+        let content = team.keys.iter().rev().find_map(|key| key.of_room(room).open(item))?;
+        let mut messages = Message::decode_all(&content).ok()?;
+        let are_known = messages.iter().all(|message| team.nicks.contains_key(&message.author()));
+        messages.retain(|message| team.vouches_for(room.topic(), message.author(), message.time(), message.seq()));
         are_known.then_some(messages)
     }
 
     async fn fetch(&self, cursor: u64, is_new_mail: bool, skipped: &mut Option<Skipped>) -> Result<bool, Failure> {
-        let (after, roster) = (skipped.map_or(cursor, |it| it.position), self.roster());
-        let (items, last, more) = match self.ask(Request::Fetch { tag: self.tag, after }).await {
-            Some(Response::Page { items, last, more }) => (items, last, more),
-            other => return Err(Failure::of(other)),
-        };
+        let after = skipped.map_or(cursor, |skipped| skipped.position);
+        let roster = self.roster();
+        let response = self.ask(Request::Fetch { tag: self.tag, after }).await;
+        let Some(Response::Page { items, last, more }) = response else { return Err(Failure::of(response)) };
         let opened: Vec<_> = items.iter().filter_map(|item| self.open(item, roster.as_ref())).collect();
-        if opened.len() < items.len() && roster.is_none() {
-            let (room, count) = (&self.slot.name, items.len() - opened.len());
-            tracing::warn!(%room, relay = self.place, count, "items that no member has sealed are ignored");
+        let unopened = items.len() - opened.len();
+        if unopened > 0 && roster.is_none() {
+            let room = &self.slot.name;
+            tracing::warn!(%room, relay = self.place, count = unopened, "items that no member has sealed are ignored");
         }
         if !opened.is_empty() {
             let messages = opened.iter().flatten().map(|message| message.bytes().to_vec()).collect();
-            self.node.0.handle(self.slot.clone()).import_as(messages, is_new_mail).await?;
+            let room = self.client.rooms.handle(self.slot.clone());
+            room.import_as(messages, is_new_mail).await?;
         }
-        if let Some(roster) = roster.filter(|_| skipped.is_some() || opened.len() < items.len()) {
-            skipped.get_or_insert(Skipped { entries: roster.entries().len(), position: last }).position = last;
+        let has_skipped = skipped.is_some() || unopened > 0;
+        if has_skipped && let Some(roster) = roster {
+            let entries = skipped.map_or(roster.entries().len(), |skipped| skipped.entries);
+            *skipped = Some(Skipped { entries, position: last });
         } else if last != after {
             self.slot.store.advance_cursor(self.slot.number, last).await?;
         }
@@ -181,25 +237,33 @@ impl Mailbox {
     }
 
     async fn deposit_outbox(&self) -> Result<bool, Failure> {
-        let (store, room) = (&self.slot.store, self.slot.number);
-        if store.renew_nick(room).await? {
+        let store = &self.slot.store;
+        let room = self.slot.number;
+        let is_nick_renewed = store.renew_nick(room).await?;
+        if is_nick_renewed {
             self.renew_move().await?;
         }
-        let (topic, account) = (self.slot.id.topic(), self.node.0.account.read());
+        let topic = self.slot.id.topic();
+        let account = self.client.account.read();
         let waiting = store.outbox(room, Stage::Waiting..=Stage::Waiting, BATCH).await?;
         let mut keys: Vec<Key> = waiting.iter().rev().map(|letter| letter.key).collect();
         if keys.is_empty() {
-            let is_awaited = self.node.0.shared.plan().earlier.get(&topic).is_some_and(|it| it.is_undeposited);
-            if is_awaited && account.intents.iter().all(|intent| intent.room().topic != topic) {
-                self.node.0.account.note(Input::Deposited(topic)).await?;
+            let is_awaited =
+                self.client.plan.borrow().earlier.get(&topic).is_some_and(|earlier| earlier.is_undeposited);
+            let has_unposted = account.intents.iter().any(|intent| intent.room().topic == topic);
+            if is_awaited && !has_unposted {
+                self.client.account.note(Input::Deposited(topic)).await?;
             }
             return Ok(false);
         }
-        if self.slot.access.team().is_some_and(|team| !rosters::is_fetched(&self.node, team)) {
+        let awaits_roster = self.slot.access.team().is_some_and(|team| !self.client.rosters.is_fetched(team));
+        if awaits_roster {
             return Ok(false);
         }
         let messages = store.read(room, keys.clone(), MAX_GOSSIP).await?;
-        if let Some(((newest, _), (oldest, _))) = messages.first().zip(messages.last()) {
+        if let Some((newest, _)) = messages.first()
+            && let Some((oldest, _)) = messages.last()
+        {
             // Those that were skipped are not in the history any more.
             keys.retain(|key| key >= oldest);
             let bytes: Vec<u8> = messages.iter().rev().flat_map(|(_, bytes)| bytes).copied().collect();
@@ -207,36 +271,39 @@ impl Mailbox {
         }
         store.mark_deposited(room, &keys).await?;
         // An envelope may have been among them.
-        self.node.0.shared.mail.notify_one();
+        self.client.mail.notify_one();
         Ok(keys.len() < waiting.len() || waiting.len() == BATCH || self.slot.access.is_replaced)
     }
 
     /// Puts an earlier room's moves into the outbox again, and the envelopes for those who have not followed. The relay deletes
     /// what is old.
     async fn renew_move(&self) -> Result<(), StoreError> {
-        let (inner, topic) = (&self.node.0, self.slot.id.topic());
-        let (plan, account) = (inner.shared.plan(), inner.account.read());
-        let Some((earlier, entry)) = plan.earlier.get(&topic).zip(account.rooms.get(topic)) else { return Ok(()) };
+        let topic = self.slot.id.topic();
+        let plan = self.client.plan.borrow().clone();
+        let account = self.client.account.read();
+        let Some(earlier) = plan.earlier.get(&topic) else { return Ok(()) };
+        let Some(entry) = account.rooms.get(topic) else { return Ok(()) };
+        let departed_ms = entry.departure().map_or(0, |departure| departure.at_ms);
         // Another device's clock may be behind.
-        let since = Timestamp::from_millis(entry.departure().map_or(0, |it| it.at_ms).saturating_sub(DAY_MS));
-        let (key, awaited, keys) = (inner.account.key.clone(), earlier.awaited.clone(), OnceLock::new());
+        let since = Timestamp::from_millis(departed_ms.saturating_sub(DAY_MS));
+        let key = self.client.account.key().clone();
+        let awaited = earlier.awaited.clone();
+        let conversations = OnceLock::<Vec<_>>::new();
         let is_awaited = move |envelope: &[u8]| {
-            let keys = keys.get_or_init(|| Vec::from_iter(awaited.iter().filter_map(|it| key.conversation(*it))));
-            keys.iter().any(|conversation| conversation.open(envelope).is_some())
+            let derive = || awaited.iter().filter_map(|author| key.conversation(*author)).collect();
+            conversations.get_or_init(derive).iter().any(|conversation| conversation.open(envelope).is_some())
         };
         self.slot.store.renew_move(self.slot.number, since, is_awaited).await
     }
 
     /// Deposits concatenated messages. Those of a period are kept until the `newest` one expires.
     pub(super) async fn deposit(&self, messages: &[u8], newest: Key) -> Result<(), Failure> {
-        let lifetime = self.slot.access.period.and(self.slot.access.lineage.lifetime);
-        let age_ms = now_ms().saturating_sub(newest.time.millis());
-        let keep = lifetime.map(|it| (it.millis().saturating_sub(age_ms) / 1000).try_into().unwrap_or(u32::MAX));
+        let keep = self.seconds_left(newest);
         if keep == Some(0) {
             return Ok(());
         }
         let key = match self.slot.access.team() {
-            Some(team) => rosters::deposit_key(&self.node, team).await?.of_room(&self.slot.id),
+            Some(team) => self.client.rosters.deposit_key(team).await?.of_room(&self.slot.id),
             None => mailbox_key(&self.slot.id),
         };
         let item = key.seal(messages).and_then(Item::new);
@@ -245,5 +312,14 @@ impl Mailbox {
             Some(Response::Deposited) => Ok(()),
             other => Err(Failure::of(other)),
         }
+    }
+
+    /// Returns the time until a message expires, if this is a period.
+    fn seconds_left(&self, message: Key) -> Option<u32> {
+        self.slot.access.period?;
+        let lifetime = self.slot.access.lineage.lifetime?;
+        let age_ms = now_ms().saturating_sub(message.time.millis());
+        let left_ms = lifetime.millis().saturating_sub(age_ms);
+        Some(u32::try_from(left_ms / 1000).unwrap_or(u32::MAX))
     }
 }

@@ -1,15 +1,19 @@
 //! Carries the rosters of teams through the mailboxes of their relays. This comes first in each round.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use distchat_crdt::{
+    AuthorId,
     relay::RelayAddress,
     team::{MailboxKey, TeamId, open_parcel, seal_parcel},
 };
 use libp2p::PeerId;
-use tokio::{task::spawn_blocking, time::Instant};
+use tokio::{sync::watch, task::spawn_blocking, time::Instant};
 
-use super::{mail::Failure, rounds::link_status};
+use super::{
+    link_status,
+    mail::{Failure, RETRY},
+};
 use crate::{
     account::{
         Input,
@@ -18,12 +22,15 @@ use crate::{
             mail::{self, MailInput, Parcel},
         },
     },
-    model::{error::RoomError, private::relay::RelayState},
-    net::relay::{
-        peer_id,
-        wire::{Item, Request, Response},
+    model::{error::RoomError, private::relay::RelayState, team::greeting::Greeting, update::EventHub},
+    net::{
+        Network,
+        relay::{
+            peer_id,
+            wire::{Item, Request, Response},
+        },
     },
-    node::Node,
+    node::{account_file::AccountFile, author_key::AuthorKey, wiring::Wiring},
     util::time::now_ms,
 };
 
@@ -34,118 +41,175 @@ const TICK: Duration = Duration::from_secs(60 * 60);
 
 /// What the last exchange came to.
 #[derive(Clone, Default)]
-pub(super) struct Progress {
+struct Progress {
     /// The mailbox and the tag's number, if it was fetched to the end.
     fetched: Option<(u64, Option<u64>)>,
     deposit_at: Option<Instant>,
-    pub(super) failure: Option<Failure>,
+    failure: Option<Failure>,
 }
 
-/// The relays that teams need, each with the team if it is its present one.
-pub(super) fn wanted(node: &Node) -> Vec<(Option<TeamId>, RelayAddress)> {
-    let account = node.0.account.read();
-    let present =
-        account.teams.iter().filter_map(|team| Some((Some(team.id()), mail::relay(team, account.me)?.clone())));
-    present.chain(account.teams.iter().filter_map(|team| Some((None, team.mail.former(now_ms())?.clone())))).collect()
-}
-
-pub(super) fn progress(node: &Node, team: TeamId) -> Progress {
-    node.0.private.relays.rosters.borrow().get(&team).cloned().unwrap_or_default()
-}
-
-pub(in crate::node) fn is_fetched(node: &Node, team: TeamId) -> bool {
-    progress(node, team).fetched.is_some()
-}
-
-/// Whether a team has a relay that has not failed.
-pub(in crate::node) fn is_expected(node: &Node, team: &Record) -> bool {
-    let state = mail::relay(team, node.author()).map(|relay| link_status(node, relay).state);
-    matches!(state, Some(RelayState::Connecting | RelayState::Connected)) && progress(node, team.id()).failure.is_none()
-}
-
-/// When the next round is needed at the latest.
-pub(super) fn deadline(node: &Node) -> Option<Instant> {
-    let next = |it: &Progress| match it.failure {
-        Some(_) => Instant::now() + super::mail::RETRY,
-        None => it.deposit_at.unwrap_or_else(|| Instant::now() + TICK),
-    };
-    node.0.private.relays.rosters.borrow().values().map(next).min()
-}
-
-/// Returns the key for messages that were read before this call.
-pub(super) async fn deposit_key(node: &Node, team: TeamId) -> Result<MailboxKey, Failure> {
-    let key = || node.0.account.read().teams.get(team).and_then(|record| mail::key(record, node.author()));
-    if key().is_none() {
-        node.0.account.note(Input::Team(team, TeamInput::Mail(MailInput::NeedKey))).await?;
+impl Progress {
+    fn next_round(&self) -> Instant {
+        if self.failure.is_some() {
+            return Instant::now() + RETRY;
+        }
+        self.deposit_at.unwrap_or_else(|| Instant::now() + TICK)
     }
-    key().ok_or(Failure::Silent)
 }
 
-/// `is_urgent` fetches also if the relay has told of nothing new, and leaves no deposit to others.
-pub(super) async fn round(node: &Node, is_urgent: bool) {
-    let mut all = BTreeMap::new();
-    for team in node.0.account.read().teams.iter() {
-        if let Some(mailbox) = mail::relay(team, node.author()).and_then(|relay| Mailbox::new(node, team.id(), relay)) {
-            let mut progress = progress(node, team.id());
-            let failure = mailbox.exchange(&mut progress, is_urgent).await.err();
-            if let Some(failure) = failure.as_ref().filter(|it| it.is_news() && failure != progress.failure) {
-                node.warn("relay-mail", format!("changes of the team {} wait for its relay: {failure}", team.alias));
+pub(in crate::node) struct RosterMail {
+    progress: watch::Sender<BTreeMap<TeamId, Progress>>,
+    account: Arc<AccountFile>,
+    network: Network,
+    events: Arc<EventHub>,
+}
+
+impl RosterMail {
+    pub(super) fn new(wiring: &Wiring) -> Self {
+        Self {
+            progress: watch::Sender::default(),
+            account: wiring.account.clone(),
+            network: wiring.shared.network.clone(),
+            events: wiring.shared.events.clone(),
+        }
+    }
+
+    /// The relays that teams need, each with the team if it is its present one.
+    pub(super) fn wanted(&self) -> Vec<(Option<TeamId>, RelayAddress)> {
+        let account = self.account.read();
+        let mut wanted = Vec::new();
+        for team in account.teams.iter() {
+            if let Some(present) = mail::relay(team, account.me) {
+                wanted.push((Some(team.id()), present.clone()));
             }
-            all.insert(team.id(), Progress { failure, ..progress });
         }
-        if let Some(former) = team.mail.former(now_ms()).and_then(|relay| Mailbox::new(node, team.id(), relay))
-            && let Err(error) = former.deposit(mail::parcels(team, node.author(), now_ms()), MailInput::Parted).await
-        {
-            tracing::debug!(%error, "a former relay is told in a later round");
+        for team in account.teams.iter() {
+            if let Some(former) = team.mail.former(now_ms()) {
+                wanted.push((None, former.clone()));
+            }
         }
+        wanted
     }
-    node.0.private.relays.rosters.send_replace(all);
+
+    fn progress(&self, team: TeamId) -> Progress {
+        self.progress.borrow().get(&team).cloned().unwrap_or_default()
+    }
+
+    pub(super) fn failure(&self, team: TeamId) -> Option<Failure> {
+        self.progress(team).failure
+    }
+
+    pub(in crate::node) fn is_fetched(&self, team: TeamId) -> bool {
+        self.progress(team).fetched.is_some()
+    }
+
+    /// Whether a team has a relay that has not failed.
+    pub(in crate::node) fn is_expected(&self, team: &Record) -> bool {
+        let Some(relay) = mail::relay(team, self.account.me()) else { return false };
+        let link = link_status(&self.network, relay);
+        let may_answer = matches!(link.state, RelayState::Connecting | RelayState::Connected);
+        may_answer && self.failure(team.id()).is_none()
+    }
+
+    /// When the next round is needed at the latest.
+    pub(super) fn deadline(&self) -> Option<Instant> {
+        self.progress.borrow().values().map(Progress::next_round).min()
+    }
+
+    /// Returns the key for messages that were read before this call.
+    pub(super) async fn deposit_key(&self, team: TeamId) -> Result<MailboxKey, Failure> {
+        if self.key(team).is_none() {
+            self.account.note(Input::Team(team, TeamInput::Mail(MailInput::NeedKey))).await?;
+        }
+        self.key(team).ok_or(Failure::Silent)
+    }
+
+    fn key(&self, team: TeamId) -> Option<MailboxKey> {
+        let account = self.account.read();
+        let record = account.teams.get(team)?;
+        mail::key(record, self.account.me())
+    }
+
+    /// `is_urgent` fetches also if the relay has told of nothing new, and leaves no deposit to others.
+    pub(super) async fn round(&self, is_urgent: bool) {
+        let account = self.account.read();
+        let me = self.account.me();
+        let mut all = BTreeMap::new();
+        for team in account.teams.iter() {
+            if let Some(mailbox) = self.mailbox(team.id(), mail::relay(team, me)) {
+                let mut progress = self.progress(team.id());
+                let failure = mailbox.exchange(&mut progress, is_urgent).await.err();
+                if failure != progress.failure
+                    && let Some(failure) = &failure
+                    && failure.is_news()
+                {
+                    let message = format!("changes of the team {} wait for its relay: {failure}", team.alias);
+                    self.events.warn("relay-mail", message);
+                }
+                all.insert(team.id(), Progress { failure, ..progress });
+            }
+            if let Some(former) = self.mailbox(team.id(), team.mail.former(now_ms())) {
+                let parcels = mail::parcels(team, me, now_ms());
+                if let Err(error) = former.deposit(parcels, MailInput::Parted).await {
+                    tracing::debug!(%error, "a former relay is told in a later round");
+                }
+            }
+        }
+        self.progress.send_replace(all);
+    }
+
+    /// Returns `None` unless there is a relay, and it serves this node.
+    fn mailbox(&self, team: TeamId, address: Option<&RelayAddress>) -> Option<Mailbox<'_>> {
+        let address = address?;
+        let link = link_status(&self.network, address);
+        let relay = peer_id(address)?;
+        let (_, id) = link.welcome?;
+        let number = link.mail.get(&team.tag()).copied();
+        Some(Mailbox { account: &self.account, network: &self.network, team, relay, id, number })
+    }
 }
 
 struct Mailbox<'a> {
-    node: &'a Node,
+    account: &'a AccountFile,
+    network: &'a Network,
     team: TeamId,
     relay: PeerId,
     id: u64,
     number: Option<u64>,
 }
 
-impl<'a> Mailbox<'a> {
-    fn new(node: &'a Node, team: TeamId, address: &RelayAddress) -> Option<Self> {
-        let link = link_status(node, address);
-        Some(Self {
-            node,
-            team,
-            relay: peer_id(address)?,
-            id: link.welcome?.1,
-            number: link.mail.get(&team.tag()).copied(),
-        })
-    }
-
+impl Mailbox<'_> {
     fn record(&self) -> Result<Record, RoomError> {
-        self.node.0.account.read().teams.get(self.team).cloned().ok_or(RoomError::Closed)
+        self.account.read().teams.get(self.team).cloned().ok_or(RoomError::Closed)
     }
 
     async fn note(&self, input: MailInput) -> Result<(), Failure> {
-        Ok(self.node.0.account.note(Input::Team(self.team, TeamInput::Mail(input))).await?)
+        self.account.note(Input::Team(self.team, TeamInput::Mail(input))).await?;
+        Ok(())
     }
 
     async fn exchange(&self, progress: &mut Progress, is_urgent: bool) -> Result<(), Failure> {
-        if progress.fetched.take() != Some((self.id, self.number)) || is_urgent {
-            while self.fetch().await? {}
+        let last_fetched = progress.fetched.take();
+        let mut has_more = is_urgent || last_fetched != Some((self.id, self.number));
+        while has_more {
+            has_more = self.fetch().await?;
         }
         progress.fetched = Some((self.id, self.number));
 
-        let (record, me) = (self.record()?, self.node.author());
-        let (heads, planned) = (record.roster.heads(), progress.deposit_at.take());
+        let record = self.record()?;
+        let me = self.account.me();
+        let heads = record.roster.heads();
+        let planned = progress.deposit_at.take();
         // The roster may have named another relay.
-        if mail::is_due(&record, me, now_ms()) && mail::relay(&record, me).and_then(peer_id) == Some(self.relay) {
+        let is_present_relay = mail::relay(&record, me).and_then(peer_id) == Some(self.relay);
+        if is_present_relay && mail::is_due(&record, me, now_ms()) {
             let is_own = heads.iter().filter_map(|head| record.roster.get(head)).any(|entry| entry.author() == me);
-            if is_urgent || is_own || planned.is_some_and(|at| at <= Instant::now()) {
-                self.deposit(mail::parcels(&record, me, now_ms()), MailInput::Deposited(heads.clone())).await?;
+            let has_waited = planned.is_some_and(|at| at <= Instant::now());
+            if is_urgent || is_own || has_waited {
+                let parcels = mail::parcels(&record, me, now_ms());
+                self.deposit(parcels, MailInput::Deposited(heads.clone())).await?;
             } else {
-                progress.deposit_at = planned
-                    .or_else(|| Some(Instant::now() + Duration::from_millis(rand::random_range(STEPPING_IN_MS))));
+                progress.deposit_at = Some(planned.unwrap_or_else(time_to_step_in));
             }
         }
         match mail::receipt(&record, me) {
@@ -156,49 +220,28 @@ impl<'a> Mailbox<'a> {
 
     /// Returns whether there is more.
     async fn fetch(&self) -> Result<bool, Failure> {
-        let (after, team, key, me) =
-            (self.record()?.mail.position(self.id), self.team, self.node.0.account.key.clone(), self.node.author());
-        let (items, last, more) =
-            match self.node.0.shared.network.ask_relay(self.relay, Request::Fetch { tag: team.tag(), after }).await {
-                Some(Response::Page { items, last, more }) => (items, last, more),
-                other => return Err(Failure::of(other)),
-            };
+        let team = self.team;
+        let after = self.record()?.mail.position(self.id);
+        let response = self.network.ask_relay(self.relay, Request::Fetch { tag: team.tag(), after }).await;
+        let Some(Response::Page { items, last, more }) = response else { return Err(Failure::of(response)) };
+        let key = self.account.key().clone();
+        let me = self.account.me();
         // The other items are for other readers.
-        let open = move |item: &Item| {
-            let (from, content) = open_parcel(team, key.seed().expose(), me, item)?;
-            Some((from, ciborium::from_reader(&content[..]).ok()?))
-        };
-        let parcels =
-            spawn_blocking(move || items.iter().filter_map(open).collect()).await.map_err(|_| RoomError::Closed)?;
+        let opening = spawn_blocking(move || items.iter().filter_map(|item| open(team, &key, me, item)).collect());
+        let parcels = opening.await.map_err(|_| RoomError::Closed)?;
         self.note(MailInput::Fetched { mailbox: self.id, position: last, parcels }).await?;
         Ok(more && last > after)
     }
 
     async fn deposit(&self, parcels: Vec<Parcel>, done: MailInput) -> Result<(), Failure> {
-        for (readers, greeting) in parcels {
-            let (team, key) = (self.team, self.node.0.account.key.clone());
-            let sealing = spawn_blocking(move || {
-                let mut content = Vec::new();
-                ciborium::into_writer(&greeting, &mut content).ok()?;
-                seal_parcel(team, &*key, &readers, &content, rand::random())?
-                    .into_iter()
-                    .map(Item::new)
-                    .collect::<Option<Vec<_>>>()
-            });
-            for item in sealing
-                .await
-                .ok()
-                .flatten()
-                .ok_or_else(|| RoomError::Store("a change of the team is too long".into()))?
-            {
-                match self
-                    .node
-                    .0
-                    .shared
-                    .network
-                    .ask_relay(self.relay, Request::Deposit { tag: team.tag(), keep: None, item })
-                    .await
-                {
+        let team = self.team;
+        for parcel in parcels {
+            let key = self.account.key().clone();
+            let sealed = spawn_blocking(move || seal(team, &key, &parcel)).await;
+            let Ok(Some(items)) = sealed else { return Err(Failure::ParcelTooLong) };
+            for item in items {
+                let request = Request::Deposit { tag: team.tag(), keep: None, item };
+                match self.network.ask_relay(self.relay, request).await {
                     Some(Response::Deposited) => {}
                     other => return Err(Failure::of(other)),
                 }
@@ -206,4 +249,23 @@ impl<'a> Mailbox<'a> {
         }
         self.note(done).await
     }
+}
+
+fn time_to_step_in() -> Instant {
+    Instant::now() + Duration::from_millis(rand::random_range(STEPPING_IN_MS))
+}
+
+/// Returns the sender and the content of a parcel for this user. Blocks.
+fn open(team: TeamId, key: &AuthorKey, me: AuthorId, item: &Item) -> Option<(AuthorId, Greeting)> {
+    let (from, content) = open_parcel(team, key.seed().expose(), me, item)?;
+    let greeting = ciborium::from_reader(&content[..]).ok()?;
+    Some((from, greeting))
+}
+
+/// Blocks.
+fn seal(team: TeamId, key: &AuthorKey, (readers, greeting): &Parcel) -> Option<Vec<Item>> {
+    let mut content = Vec::new();
+    ciborium::into_writer(greeting, &mut content).ok()?;
+    let sealed = seal_parcel(team, key, readers, &content, rand::random())?;
+    sealed.into_iter().map(Item::new).collect()
 }

@@ -7,28 +7,39 @@ use std::{
     time::Duration,
 };
 
-use distchat_crdt::relay::{RelayAddress, Tag};
+use distchat_crdt::{
+    RoomName,
+    relay::{RelayAddress, Tag},
+};
 use futures::{StreamExt, stream};
 use libp2p::PeerId;
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio::{
+    sync::{Mutex, Notify, watch},
+    time::{Instant, sleep, sleep_until, timeout},
+};
 
 use super::{
-    mail::{Failure, Mailbox, RETRY},
-    rosters,
+    RosterMail, link_status,
+    mail::{Failure, Mailbox, MailboxClient, Progress, RETRY},
 };
 use crate::{
     account::{
         Input,
+        plan::Plan,
         relays::{self, RelayInput},
         rooms::Entry,
     },
     model::{
         event::RoomState,
         private::relay::{MAX_RELAYS, RelayState},
+        update::EventHub,
     },
-    net::relay::{LinkStatus, Wanted, peer_id},
-    node::{Node, account::observe, open_slots},
-    room::Slot,
+    net::{
+        Network,
+        relay::{Wanted, peer_id},
+    },
+    node::{account_file::AccountFile, observer::Observer, registry::OpenRooms, services::Services, wiring::Wiring},
+    room::{Room, Slot},
     util::time::now_ms,
 };
 
@@ -39,156 +50,293 @@ pub(super) const PAUSE: Duration = Duration::from_millis(50);
 /// How long a relay that hangs may keep the links from following the user's choice.
 const SLOW_ROUND: Duration = Duration::from_secs(1);
 
-pub(in crate::node) async fn run(node: Node) {
-    let Some(mut links) = node.0.shared.network.links().map(|links| links.changes()) else { return };
-    let (mut account, mut plan) = (node.0.account.changes(), node.0.shared.plan.subscribe());
-    plan.mark_changed();
-    loop {
-        let mut round = pin!(round(&node, false));
-        let has_more = loop {
-            want_links(&node);
-            if let Ok(has_more) = timeout(SLOW_ROUND, &mut round).await {
-                break has_more;
+/// An open room or period that uses a relay.
+pub(super) struct Relayed {
+    pub(super) slot: Arc<Slot>,
+    pub(super) address: RelayAddress,
+}
+
+/// A relay that an open room has left, and that is to get the proposal.
+pub(super) struct FormerRelay {
+    room: Entry,
+    address: RelayAddress,
+}
+
+impl FormerRelay {
+    /// Whether it is the room's present relay on another host.
+    pub(super) fn has_moved(&self) -> bool {
+        self.room.via.relay.as_ref().is_some_and(|present| present.key() == self.address.key())
+    }
+}
+
+pub(super) struct MailRounds {
+    /// Held during a round.
+    turn: Mutex<()>,
+    /// The result of the last round, by the id of the mailbox and the tag.
+    progress: watch::Sender<BTreeMap<(u64, Tag), Progress>>,
+    /// The addresses on [trial](super::trial), by the rooms' full names.
+    trials: watch::Sender<BTreeMap<RoomName, RelayAddress>>,
+    /// The former hosts of present relays that have not answered. At most one for each change by the user.
+    silent: watch::Sender<BTreeSet<RelayAddress>>,
+    client: Arc<MailboxClient>,
+    rosters: Arc<RosterMail>,
+    account: Arc<AccountFile>,
+    plan: watch::Receiver<Arc<Plan>>,
+    observer: Arc<Observer>,
+    rooms: OpenRooms,
+    network: Network,
+    events: Arc<EventHub>,
+    relay_work: Arc<Notify>,
+    services: Services,
+}
+
+impl MailRounds {
+    pub(super) fn new(wiring: &Wiring, rosters: &Arc<RosterMail>) -> Self {
+        Self {
+            turn: Mutex::default(),
+            progress: watch::Sender::default(),
+            trials: watch::Sender::default(),
+            silent: watch::Sender::default(),
+            client: Arc::new(MailboxClient::new(wiring, rosters)),
+            rosters: rosters.clone(),
+            account: wiring.account.clone(),
+            plan: wiring.shared.plan.subscribe(),
+            observer: wiring.observer.clone(),
+            rooms: wiring.rooms.clone(),
+            network: wiring.shared.network.clone(),
+            events: wiring.shared.events.clone(),
+            relay_work: wiring.shared.relay_work.clone(),
+            services: wiring.services.clone(),
+        }
+    }
+
+    pub(super) async fn run(self: Arc<Self>) {
+        let Some(links) = self.network.links() else { return };
+        let mut link_changes = links.changes();
+        let mut account_changes = self.account.changes();
+        let mut plan_changes = self.plan.clone();
+        plan_changes.mark_changed();
+        loop {
+            let mut round = pin!(self.round(false));
+            let has_more = loop {
+                self.want_links();
+                if let Ok(has_more) = timeout(SLOW_ROUND, &mut round).await {
+                    break has_more;
+                }
+            };
+            let has_failed = self.progress.borrow().values().any(|progress| progress.failure.is_some());
+            sleep(PAUSE).await;
+            let roster_at = self.rosters.deadline();
+            tokio::select! {
+                () = std::future::ready(()), if has_more => {}
+                () = self.relay_work.notified() => {}
+                _ = link_changes.changed() => {}
+                _ = account_changes.changed() => {}
+                _ = plan_changes.changed() => self.end_unused_mailboxes().await,
+                () = sleep_until(roster_at.unwrap_or_else(Instant::now)), if roster_at.is_some() => {}
+                () = sleep(RETRY), if has_failed => {}
             }
-        };
-        let has_failed = node.0.private.relays.progress.borrow().values().any(|progress| progress.failure.is_some());
-        sleep(PAUSE).await;
-        let roster_at = rosters::deadline(&node);
-        tokio::select! {
-            () = std::future::ready(()), if has_more => {}
-            () = node.0.shared.relay_work.notified() => {}
-            _ = links.changed() => {}
-            _ = account.changed() => {}
-            _ = plan.changed() => end_unused_mailboxes(&node).await,
-            () = sleep_until(roster_at.unwrap_or_else(Instant::now)), if roster_at.is_some() => {}
-            () = sleep(RETRY), if has_failed => {}
         }
     }
-}
 
-/// The open rooms and periods that use a relay.
-pub(super) fn relayed(node: &Node) -> Vec<(Arc<Slot>, RelayAddress)> {
-    let (account, plan, trials) =
-        (node.0.account.read(), node.0.shared.plan(), node.0.private.relays.trials.borrow().clone());
-    let with_relay = |slot: Arc<Slot>| {
-        let entry = account.rooms.get(slot.access.lineage.topic)?;
-        Some((slot, trials.get(entry.name.expose()).or_else(|| plan.relay(&account, entry))?.clone()))
-    };
-    open_slots(&node.0.rooms).into_iter().filter_map(with_relay).collect()
-}
+    pub(super) fn progress(&self, mailbox: u64, tag: Tag) -> Progress {
+        self.progress.borrow().get(&(mailbox, tag)).cloned().unwrap_or_default()
+    }
 
-/// The outbox of a room that no longer uses its relay would grow with each own message.
-async fn end_unused_mailboxes(node: &Node) {
-    let _turn = node.0.private.relays.turn.lock().await;
-    let (open, used) = (open_slots(&node.0.rooms), relayed(node));
-    for slot in open.iter().filter(|slot| slot.name.is_private() && used.iter().all(|(used, _)| used.id != slot.id)) {
-        if *slot.state.borrow() != RoomState::Left
-            && let Err(error) = slot.store.end_mailbox(slot.number).await
-        {
-            tracing::debug!(room = %slot.name, %error, "a former mailbox is forgotten later");
+    pub(super) fn begin_trial(&self, full_name: &RoomName, address: &RelayAddress) {
+        self.trials.send_modify(|trials| {
+            trials.insert(full_name.clone(), address.clone());
+        });
+        self.want_links();
+    }
+
+    pub(super) fn end_trial(&self, full_name: &RoomName) {
+        self.trials.send_modify(|trials| {
+            trials.remove(full_name);
+        });
+        self.relay_work.notify_one();
+    }
+
+    pub(super) fn relayed(&self) -> Vec<Relayed> {
+        let account = self.account.read();
+        let plan = self.plan.borrow().clone();
+        let trials = self.trials.borrow().clone();
+        let mut relayed = Vec::new();
+        for slot in self.rooms.slots() {
+            let Some(entry) = account.rooms.get(slot.access.lineage.topic) else { continue };
+            let on_trial = trials.get(entry.name.expose());
+            if let Some(address) = on_trial.or_else(|| plan.relay(&account, entry)) {
+                relayed.push(Relayed { slot, address: address.clone() });
+            }
+        }
+        relayed
+    }
+
+    pub(super) fn former(&self) -> Vec<FormerRelay> {
+        let account = self.account.read();
+        let mut former = Vec::new();
+        for (room, address) in relays::former(&account, now_ms()) {
+            if self.rooms.is_open(&room.alias) {
+                former.push(FormerRelay { room: room.clone(), address: address.clone() });
+            }
+        }
+        former
+    }
+
+    /// The outbox of a room that has left its relay would grow with each own message.
+    async fn end_unused_mailboxes(&self) {
+        let _turn = self.turn.lock().await;
+        let open = self.rooms.slots();
+        let relayed = self.relayed();
+        for slot in open {
+            let uses_relay = relayed.iter().any(|room| room.slot.id == slot.id);
+            let is_left = *slot.state.borrow() == RoomState::Left;
+            if !slot.name.is_private() || uses_relay || is_left {
+                continue;
+            }
+            if let Err(error) = slot.store.end_mailbox(slot.number).await {
+                tracing::debug!(room = %slot.name, %error, "a former mailbox is forgotten later");
+            }
         }
     }
-}
 
-/// The open rooms with a former relay that is to get the proposal.
-pub(super) fn former(node: &Node) -> Vec<(Entry, RelayAddress)> {
-    let account = node.0.account.read();
-    let open = relays::former(&account, now_ms()).into_iter().filter(|(entry, _)| node.room(&entry.alias).is_some());
-    open.map(|(entry, relay)| (entry.clone(), relay.clone())).collect()
-}
+    /// Tells the network which links are needed, and returns their addresses.
+    pub(super) fn want_links(&self) -> Vec<RelayAddress> {
+        let mut former = self.former();
+        former.retain(|relay| !self.silent.borrow().contains(&relay.address));
+        let mut pinned: Vec<RelayAddress> = self.trials.borrow().values().cloned().collect();
+        pinned.extend(former.iter().filter(|relay| relay.has_moved()).map(|relay| relay.address.clone()));
 
-/// Whether a former relay is the room's present one on another host.
-pub(super) fn has_moved((room, former): &(Entry, RelayAddress)) -> bool {
-    room.via.relay.as_ref().is_some_and(|relay| relay.key() == former.key())
-}
-
-/// Tells the network which links are needed, and returns their addresses.
-pub(super) fn want_links(node: &Node) -> Vec<RelayAddress> {
-    let (relays, mut wanted, mut former) = (&node.0.private.relays, BTreeMap::<PeerId, Wanted>::new(), former(node));
-    former.retain(|(_, address)| !relays.silent.borrow().contains(address));
-    // There is one link to a key. It goes to the host that is on trial, or that the members are to be called away from.
-    let mut pinned = Vec::from_iter(relays.trials.borrow().values().cloned());
-    pinned.extend(former.iter().filter(|it| has_moved(it)).map(|(_, address)| address.clone()));
-    let current = relayed(node).into_iter().map(|(slot, address)| (Some(Tag::of(&slot.id)), Some(slot), address));
-    let teams = rosters::wanted(node).into_iter().map(|(team, address)| (team.map(|team| team.tag()), None, address));
-    for (tag, slot, address) in current.chain(teams).chain(former.into_iter().map(|(_, address)| (None, None, address)))
-    {
-        let has_place = |relay: &PeerId| wanted.len() < MAX_RELAYS || wanted.contains_key(relay);
-        let is_pinned_away =
-            pinned.iter().find(|it| it.key() == address.key()).is_some_and(|it| it.place() != address.place());
-        let Some(relay) = peer_id(&address).filter(|relay| has_place(relay) && !is_pinned_away) else { continue };
-        let Wanted { addresses, tags, rooms } = wanted.entry(relay).or_default();
-        addresses.insert(address);
-        tags.extend(tag);
-        rooms.extend(slot.filter(|slot| !slot.access.is_replaced).map(|slot| slot.name.clone()));
-    }
-    let addresses = wanted.values().flat_map(|wanted| &wanted.addresses).cloned().collect();
-    node.0.shared.network.links().inspect(|links| links.want(wanted));
-    addresses
-}
-
-pub(super) fn link_status(node: &Node, address: &RelayAddress) -> LinkStatus {
-    match node.0.shared.network.links() {
-        Some(links) => links.status(address),
-        None => LinkStatus { state: RelayState::Offline, ..LinkStatus::default() },
-    }
-}
-
-/// Exchanges a part of each room's mail. `always` fetches also where the relay has told of nothing new. Returns whether
-/// there is more.
-pub(in crate::node) async fn round(node: &Node, always: bool) -> bool {
-    let relays = &node.0.private.relays;
-    let (_turn, mut exchanges) = (relays.turn.lock().await, Vec::new());
-    Box::pin(rosters::round(node, always || node.0.stop_services.is_cancelled())).await;
-    let before = node.0.account.read();
-    for (slot, address) in relayed(node) {
-        let Some(mailbox) = Mailbox::new(node, slot, &address, &link_status(node, &address)) else { continue };
-        let before = relays.progress(mailbox.id, mailbox.tag);
-        exchanges.push(async move { (mailbox.exchange(&before, always).await, before, mailbox) });
-    }
-    let (mut all, mut warnings) = (BTreeMap::new(), BTreeSet::new());
-    let mut exchanges = stream::iter(exchanges).buffer_unordered(AT_ONCE);
-    while let Some((progress, before, mailbox)) = exchanges.next().await {
-        if let Some(failure) = progress.failure.as_ref().filter(|it| it.is_news() && progress.failure != before.failure)
-        {
-            warnings.insert(format!("{}: {}", mailbox.slot.name, failure.problem(&mailbox.place)));
+        let mut links = WantedLinks { pinned, wanted: BTreeMap::new() };
+        for Relayed { slot, address } in self.relayed() {
+            let Some(link) = links.add(address) else { continue };
+            link.tags.insert(Tag::of(&slot.id));
+            if !slot.access.is_replaced {
+                link.rooms.insert(slot.name.clone());
+            }
         }
-        all.insert((mailbox.id, mailbox.tag), progress);
-    }
-    // A deposit may have added a key to a roster.
-    let has_more = before.teams != node.0.account.read().teams || all.values().any(|progress| progress.has_more);
-    relays.progress.send_replace(all);
-    warnings.into_iter().for_each(|warning| node.warn("relay-mail", warning));
-    for former in former(node) {
-        if let Err(error) = Box::pin(tell_former(node, &former)).await {
-            tracing::debug!(relay = former.1.place(), %error, "a former relay is told in a later round");
+        for (team, address) in self.rosters.wanted() {
+            let Some(link) = links.add(address) else { continue };
+            link.tags.extend(team.map(|team| team.tag()));
         }
-    }
-    has_more
-}
+        for relay in former {
+            links.add(relay.address);
+        }
 
-/// Leaves the newest proposal at a former relay, if that is connected, and forgets the relay.
-async fn tell_former(node: &Node, former: &(Entry, RelayAddress)) -> Result<(), Failure> {
-    let ((entry, relay), silent) = (former, &node.0.private.relays.silent);
-    let (Some(room), link) = (node.room(entry.name.expose()), link_status(node, relay)) else { return Ok(()) };
-    if let Some(mailbox) = Mailbox::new(node, room.slot().clone(), relay, &link) {
-        let keys = Vec::from_iter(observe::messages(node).await?.proposal(&entry.name).map(|proposal| proposal.key));
-        for (key, bytes) in room.store()?.read(room.slot().number, keys, usize::MAX).await? {
+        let addresses = links.wanted.values().flat_map(|link| &link.addresses).cloned().collect();
+        if let Some(network_links) = self.network.links() {
+            network_links.want(links.wanted);
+        }
+        addresses
+    }
+
+    /// Exchanges a part of each room's mail. `always` fetches also where the relay has told of nothing new. Returns whether
+    /// there is more.
+    pub(super) async fn round(&self, always: bool) -> bool {
+        let _turn = self.turn.lock().await;
+        let is_urgent = always || self.services.is_stopped();
+        Box::pin(self.rosters.round(is_urgent)).await;
+        let account_before = self.account.read();
+        let mut exchanges = Vec::new();
+        for Relayed { slot, address } in self.relayed() {
+            let link = link_status(&self.network, &address);
+            let Some(mailbox) = self.client.mailbox(slot, &address, &link) else { continue };
+            let before = self.progress(mailbox.id, mailbox.tag);
+            exchanges.push(async move {
+                let after = mailbox.exchange(&before, always).await;
+                (mailbox, before, after)
+            });
+        }
+        let mut all = BTreeMap::new();
+        let mut warnings = BTreeSet::new();
+        let mut exchanges = stream::iter(exchanges).buffer_unordered(AT_ONCE);
+        while let Some((mailbox, before, after)) = exchanges.next().await {
+            if after.failure != before.failure
+                && let Some(failure) = &after.failure
+                && failure.is_news()
+            {
+                warnings.insert(format!("{}: {}", mailbox.slot.name, failure.problem(&mailbox.place)));
+            }
+            all.insert((mailbox.id, mailbox.tag), after);
+        }
+        // A deposit may have added a key to a roster.
+        let have_teams_changed = account_before.teams != self.account.read().teams;
+        let has_more = have_teams_changed || all.values().any(|progress| progress.has_more);
+        self.progress.send_replace(all);
+        for warning in warnings {
+            self.events.warn("relay-mail", warning);
+        }
+        for former in self.former() {
+            if let Err(error) = Box::pin(self.tell_former(&former)).await {
+                tracing::debug!(relay = former.address.place(), %error, "a former relay is told in a later round");
+            }
+        }
+        has_more
+    }
+
+    /// Leaves the newest proposal at a former relay, if that is connected, and forgets the relay.
+    async fn tell_former(&self, former: &FormerRelay) -> Result<(), Failure> {
+        let FormerRelay { room: entry, address } = former;
+        let Some(room) = self.rooms.get(entry.name.expose()) else { return Ok(()) };
+        let link = link_status(&self.network, address);
+        if let Some(mailbox) = self.client.mailbox(room.slot().clone(), address, &link) {
+            self.deposit_proposal(entry, &room, &mailbox).await?;
+        } else if self.is_given_up(former) {
+            let place = address.place();
+            let remedy = format!("send the members elsewhere the new invitation (`invite {}`)", entry.alias);
+            let message = format!("{place} does not answer, so nobody is asked through it: {remedy}");
+            self.events.warn("host-changed", message);
+        } else {
+            let has_failed = !matches!(link.state, RelayState::Connecting | RelayState::Offline);
+            if former.has_moved() && has_failed {
+                let is_new = self.silent.send_if_modified(|silent| silent.insert(address.clone()));
+                if is_new {
+                    self.relay_work.notify_one();
+                }
+            }
+            return Ok(());
+        }
+        self.account.note(Input::Relay(entry.topic(), RelayInput::Parted(address.clone()))).await?;
+        Ok(())
+    }
+
+    async fn deposit_proposal(&self, entry: &Entry, room: &Room, mailbox: &Mailbox) -> Result<(), Failure> {
+        let seen = self.observer.messages().await?;
+        let keys = seen.proposal(&entry.name).map(|proposal| proposal.key).into_iter().collect();
+        let messages = room.store()?.read(room.slot().number, keys, usize::MAX).await?;
+        for (key, bytes) in messages {
             mailbox.deposit(&bytes, key).await?;
         }
-    } else if silent.borrow().contains(relay)
-        && entry.via.relay.iter().any(|it| link_status(node, it).welcome.is_some())
-    {
-        let (room, place) = (&entry.alias, relay.place());
-        let remedy = format!("send the members elsewhere the new invitation (`invite {room}`)");
-        node.warn("host-changed", format!("{place} does not answer, so nobody is asked through it: {remedy}"));
-    } else {
-        if has_moved(former) && !matches!(link.state, RelayState::Connecting | RelayState::Offline) {
-            silent
-                .send_if_modified(|silent| silent.insert(relay.clone()))
-                .then(|| node.0.shared.relay_work.notify_one());
-        }
-        return Ok(());
+        Ok(())
     }
-    Ok(node.0.account.note(Input::Relay(entry.topic(), RelayInput::Parted(relay.clone()))).await?)
+
+    /// Whether a former host has not answered, while the present one does.
+    fn is_given_up(&self, former: &FormerRelay) -> bool {
+        let is_silent = self.silent.borrow().contains(&former.address);
+        let present = former.room.via.relay.as_ref();
+        is_silent && present.is_some_and(|present| link_status(&self.network, present).welcome.is_some())
+    }
+}
+
+/// The links that the network is to keep.
+struct WantedLinks {
+    /// There is one link to a key. It goes to the host that is on trial, or that the members are to be called away from.
+    pinned: Vec<RelayAddress>,
+    wanted: BTreeMap<PeerId, Wanted>,
+}
+
+impl WantedLinks {
+    /// Adds an address to its relay's link, and returns that. Returns `None` if the address is left out.
+    fn add(&mut self, address: RelayAddress) -> Option<&mut Wanted> {
+        let relay = peer_id(&address)?;
+        let has_place = self.wanted.len() < MAX_RELAYS || self.wanted.contains_key(&relay);
+        let pinned = self.pinned.iter().find(|pinned| pinned.key() == address.key());
+        let is_pinned_away = pinned.is_some_and(|pinned| pinned.place() != address.place());
+        if !has_place || is_pinned_away {
+            return None;
+        }
+        let link = self.wanted.entry(relay).or_default();
+        link.addresses.insert(address);
+        Some(link)
+    }
 }

@@ -1,7 +1,6 @@
 //! What was written since the node started is remembered, with the receipts for it, when the room's task ends or the
 //! room is left.
 
-use super::tests::{config, texts, until};
 use super::*;
 use crate::Receipt;
 
@@ -11,7 +10,7 @@ async fn unconfirmed_post_stays_undelivered_after_leaving() {
         let config = Config { offline: true, nick: Some("ana".into()), ..config("alice") };
         let node = Node::start(config).await.unwrap();
         if sleeps {
-            node.0.shared.wakes.let_all_sleep();
+            node.inner.shared.wakes.let_all_sleep();
         }
         let name = "general".parse().unwrap();
         let mut room = node.open_room(&name).await.unwrap();
@@ -48,9 +47,9 @@ async fn receipt_outlives_its_peer() {
         match end {
             "crashes" => room.crash().await.unwrap(),
             "falls asleep" => {
-                alice.0.shared.wakes.let_all_sleep();
+                alice.inner.shared.wakes.let_all_sleep();
                 room.fingerprint().await.unwrap();
-                let slot = alice.0.rooms().get(&name).unwrap().clone();
+                let slot = alice.inner.rooms.registry().get(&name).unwrap().clone();
                 until(|| !slot.is_awake()).await;
             }
             _ => {

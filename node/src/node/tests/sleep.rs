@@ -5,9 +5,8 @@ use std::{collections::BTreeSet, time::Duration};
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 use tokio::time::{sleep, timeout};
 
-use super::tests::config;
 use super::*;
-use crate::Event;
+use crate::{Event, node::registry::MAX_ROOMS};
 
 /// Longer than anything here takes on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(120);
@@ -18,13 +17,13 @@ fn name(text: &str) -> RoomName {
 
 async fn start(profile: &str) -> Node {
     let node = Node::start(config(profile)).await.unwrap();
-    node.0.shared.wakes.let_all_sleep();
+    node.inner.shared.wakes.let_all_sleep();
     node
 }
 
 impl Node {
     fn slot(&self, room: &str) -> Arc<Slot> {
-        self.0.rooms().get(&name(room)).unwrap().clone()
+        self.inner.rooms.registry().get(&name(room)).unwrap().clone()
     }
 
     async fn until_asleep(&self, room: &str) {
@@ -107,7 +106,7 @@ async fn posts_arrive_while_rooms_fall_asleep() {
             bob.until_asleep(room).await;
         }
     }
-    let woken = alice.0.shared.wakes.count() + bob.0.shared.wakes.count();
+    let woken = alice.inner.shared.wakes.count() + bob.inner.shared.wakes.count();
     assert!(woken >= 4 * rooms.len(), "they did not sleep: woken {woken} times");
     let info = alice.rooms().remove(0);
     assert_eq!((info.peers, info.sync), (1, crate::SyncState::InSync), "who was there is there");
@@ -144,9 +143,9 @@ async fn a_room_that_sleeps_in_between_does_not_crash_more_often() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_room_that_sleeps_while_the_disk_fails_goes_on_once_it_works() {
     let node = Node::start(Config { room_limit: 20_000, ..config("alice") }).await.unwrap();
-    node.0.shared.wakes.let_all_sleep();
+    node.inner.shared.wakes.let_all_sleep();
     let [full, room] = [node.open_room(&name("full")).await.unwrap(), node.open_room(&name("general")).await.unwrap()];
-    let (long, store, mut events) = ("x".repeat(16_000), node.0.shared.store.clone(), node.events());
+    let (long, store, mut events) = ("x".repeat(16_000), node.inner.shared.store.clone(), node.events());
     for _ in 0..2 {
         full.broadcast(&long).await.unwrap();
     }
@@ -173,7 +172,7 @@ async fn number_of_rooms_is_bounded() {
     let room = node.open_room(&name("general")).await.unwrap();
     let slot = node.slot("general");
     for n in 1..MAX_ROOMS {
-        node.0.rooms().add_as(name(&format!("room{n}")), slot.clone());
+        node.inner.rooms.registry().add_as(name(&format!("room{n}")), slot.clone());
     }
     let refused = node.open_room(&name("more")).await.unwrap_err();
     assert_eq!(refused, RoomError::TooManyRooms { max: MAX_ROOMS });

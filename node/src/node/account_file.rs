@@ -11,6 +11,7 @@ use std::{
 
 use distchat_crdt::{AuthorId, Signer};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use thiserror::Error;
 use tokio::sync::{Mutex, watch};
 
 use crate::{
@@ -23,6 +24,7 @@ use crate::{
     node::{
         author_key::AuthorKey,
         config::DEFAULT_PROFILE,
+        error::Unwritable,
         profile::{Profile, ProfileError},
     },
     util::{durable, saved, time::now_ms},
@@ -52,29 +54,60 @@ enum Place {
     Closed,
 }
 
+/// Why the account has not changed.
+#[derive(Debug, Error)]
+pub(super) enum AccountError {
+    #[error(transparent)]
+    Refused(#[from] PrivateError),
+    #[error(transparent)]
+    Unwritable(#[from] Unwritable),
+    #[error("{}", RoomError::Closed)]
+    Closed,
+}
+
+impl From<AccountError> for RoomError {
+    fn from(error: AccountError) -> Self {
+        match error {
+            AccountError::Refused(PrivateError::Room(error)) => error,
+            AccountError::Closed => Self::Closed,
+            AccountError::Refused(_) | AccountError::Unwritable(_) => Self::Store(error.to_string()),
+        }
+    }
+}
+
+impl From<AccountError> for PrivateError {
+    fn from(error: AccountError) -> Self {
+        match error {
+            AccountError::Refused(error) => error,
+            AccountError::Unwritable(_) | AccountError::Closed => Self::Room(error.into()),
+        }
+    }
+}
+
 #[derive(Debug)]
-pub(in crate::node) struct AccountFile {
+pub(super) struct AccountFile {
     account: watch::Sender<Arc<Account>>,
     /// Held during a change.
     place: Arc<Mutex<Place>>,
-    pub(in crate::node) key: Arc<AuthorKey>,
-    pub(in crate::node) has_conversations: bool,
-    /// Held while intents are carried out, or a plan is made. So each invitation is either intended or observed.
-    pub(super) work: Mutex<()>,
+    key: Arc<AuthorKey>,
+    has_conversations: bool,
     /// The gate has these, too. They get the policies of teams before anybody sees a change.
-    pub(in crate::node) clearances: Clearances,
+    clearances: Clearances,
 }
 
 impl AccountFile {
     /// Reads the account, or imports the files of a release. The history must have its newest schema by then, so that the
     /// release refuses the profile. Blocks.
-    pub(in crate::node) fn load(
+    pub(super) fn load(
         profile: &Profile,
         has_conversations: bool,
         warnings: &mut Vec<String>,
     ) -> Result<Self, ProfileError> {
-        let (key, place) =
-            (profile.key().clone(), profile.dir().map_or(Place::InMemory, |it| Place::At(it.to_owned())));
+        let key = profile.key().clone();
+        let place = match profile.dir() {
+            Some(directory) => Place::At(directory.to_owned()),
+            None => Place::InMemory,
+        };
         let mut account = match profile.dir() {
             Some(directory) => open(directory, key.author(), warnings)?,
             None => Account::new(key.author()),
@@ -82,63 +115,89 @@ impl AccountFile {
         account.devices.name = device_name(profile.name());
         let clearances = Clearances::default();
         clearances.set_policies(account.teams.policies(account.me));
-        let (account, place) = (watch::Sender::new(account.into()), Arc::new(place.into()));
-        Ok(Self { account, place, key, has_conversations, work: Mutex::default(), clearances })
+        Ok(Self {
+            account: watch::Sender::new(account.into()),
+            place: Arc::new(place.into()),
+            key,
+            has_conversations,
+            clearances,
+        })
     }
 
-    pub(in crate::node) fn read(&self) -> Arc<Account> {
+    pub(super) fn read(&self) -> Arc<Account> {
         self.account.borrow().clone()
     }
 
-    pub(in crate::node) fn changes(&self) -> watch::Receiver<Arc<Account>> {
+    pub(super) fn changes(&self) -> watch::Receiver<Arc<Account>> {
         self.account.subscribe()
     }
 
-    pub(in crate::node) fn keys(&self) -> Option<&dyn Keys> {
+    /// The user.
+    pub(super) fn me(&self) -> AuthorId {
+        self.key.author()
+    }
+
+    pub(super) fn key(&self) -> &Arc<AuthorKey> {
+        &self.key
+    }
+
+    pub(super) fn has_conversations(&self) -> bool {
+        self.has_conversations
+    }
+
+    /// Whether the user has another device, connected or not.
+    pub(super) fn has_devices(&self) -> bool {
+        self.read().devices.has_others()
+    }
+
+    pub(super) fn clearances(&self) -> &Clearances {
+        &self.clearances
+    }
+
+    pub(super) fn keys(&self) -> Option<&dyn Keys> {
         self.has_conversations.then_some(&*self.key)
     }
 
     /// Takes an input, all or nothing. Once the file is being written, this completes even if the caller is gone.
-    pub(super) async fn apply(&self, input: Input) -> Result<(Option<Entry>, Vec<Effect>), PrivateError> {
+    pub(super) async fn apply(&self, input: Input) -> Result<(Option<Entry>, Vec<Effect>), AccountError> {
         let place = self.place.clone().lock_owned().await;
         let is_heard =
             matches!(input, Input::Team(_, TeamInput::Greeted(..) | TeamInput::Answered(..) | TeamInput::Mail(_)));
         let Change { account, room, effects } = handle(&self.read(), input, self.keys(), Some(&*self.key))?;
-        let result = (room.and_then(|room| account.rooms.get(room).cloned()), effects);
+        let entry = room.and_then(|room| account.rooms.get(room).cloned());
         if account == *self.read() {
-            return Ok(result);
+            return Ok((entry, effects));
         }
         if is_heard {
             // Another member's removal is enforced also if it cannot be saved.
             self.clearances.set_policies(account.teams.policies(account.me));
         }
-        let (sender, clearances) = (self.account.clone(), self.clearances.clone());
-        let written = tokio::task::spawn_blocking(move || {
+        let sender = self.account.clone();
+        let clearances = self.clearances.clone();
+        let writing = tokio::task::spawn_blocking(move || {
             match &*place {
-                Place::At(directory) => write(directory, &account).map_err(|error| {
-                    RoomError::Store(format!("{} cannot be written: {error}", directory.join(FILE).display()))
-                })?,
+                Place::At(directory) => {
+                    write(directory, &account).map_err(|error| Unwritable { path: directory.join(FILE), error })?;
+                }
                 Place::InMemory => {}
-                Place::Closed => return Err(RoomError::Closed),
+                Place::Closed => return Err(AccountError::Closed),
             }
             clearances.set_policies(account.teams.policies(account.me));
             sender.send_replace(account.into());
             Ok(())
         });
-        Ok(written.await.unwrap_or(Err(RoomError::Closed)).map(|()| result)?)
+        writing.await.unwrap_or(Err(AccountError::Closed))?;
+        Ok((entry, effects))
     }
 
     /// Like [`Self::apply`], for an input that is never refused, and has no effect on open rooms.
-    pub(in crate::node) async fn note(&self, input: Input) -> Result<(), RoomError> {
-        match Box::pin(self.apply(input)).await {
-            Ok(_) => Ok(()),
-            Err(PrivateError::Room(error)) => Err(error),
-            Err(error) => Err(RoomError::Store(error.to_string())),
-        }
+    pub(super) async fn note(&self, input: Input) -> Result<(), RoomError> {
+        Box::pin(self.apply(input)).await?;
+        Ok(())
     }
 
     /// Waits for a change in progress, and refuses further ones.
-    pub(in crate::node) async fn close(&self) {
+    pub(super) async fn close(&self) {
         *self.place.lock().await = Place::Closed;
     }
 }
@@ -157,16 +216,17 @@ fn origin(directory: &Path) -> Option<SystemTime> {
 }
 
 /// Blocks.
-pub(in crate::node) fn write(directory: &Path, account: &Account) -> io::Result<()> {
+pub(super) fn write(directory: &Path, account: &Account) -> io::Result<()> {
     saved::write(&directory.join(FILE), &Stored { version: VERSION, origin: origin(directory), account })
 }
 
 /// Reads the account of a profile without changing anything. Blocks.
-pub(in crate::node) fn peek(directory: &Path) -> io::Result<Account> {
+pub(super) fn peek(directory: &Path) -> io::Result<Account> {
     if let Some(Stored { account, .. }) = saved::read(&directory.join(FILE))? {
         return Ok(account);
     }
-    let (private, devices) = (saved::read(&directory.join(PRIVATE))?, saved::read(&directory.join(DEVICES))?);
+    let private = saved::read(&directory.join(PRIVATE))?;
+    let devices = saved::read(&directory.join(DEVICES))?;
     // No caller looks at the author.
     Ok(import::account(AuthorId([0; 32]), private, devices, import::HomesFile::default()))
 }
@@ -198,7 +258,8 @@ fn open(directory: &Path, me: AuthorId, warnings: &mut Vec<String>) -> Result<Ac
     let is_unsaved = is_copied || (!path.exists() && account != Account::new(me));
     let saved = if is_unsaved { write(directory, &account) } else { Ok(()) };
     // These go last. After a kill, they are either imported again or ignored.
-    let mut outdated = [PRIVATE, DEVICES, RESTORED].into_iter().map(|it| directory.join(it)).filter(|it| it.exists());
+    let files = [PRIVATE, DEVICES, RESTORED].map(|file| directory.join(file));
+    let mut outdated = files.into_iter().filter(|file| file.exists());
     if let Err(error) = saved.and_then(|()| outdated.try_for_each(|file| durable::remove(&file))) {
         warnings.push(format!("{} cannot be written ({error}): the next start tries again", path.display()));
     }
@@ -218,7 +279,7 @@ fn read<T: DeserializeOwned + Default>(path: &Path, lost: &str, warnings: &mut V
 }
 
 /// Returns what a profile on this machine calls itself. Blocks.
-pub(in crate::node) fn device_name(profile: &str) -> String {
+pub(super) fn device_name(profile: &str) -> String {
     let from_file =
         || ["/proc/sys/kernel/hostname", "/etc/hostname"].iter().find_map(|at| std::fs::read_to_string(at).ok());
     let from_program = || String::from_utf8(std::process::Command::new("hostname").output().ok()?.stdout).ok();

@@ -1,0 +1,178 @@
+//! Carries out the account's intents that erase a room, or an author's messages in it.
+
+use std::sync::Arc;
+
+use distchat_crdt::{AuthorId, RoomName};
+
+use crate::{
+    account::{
+        Input,
+        homes::PublicRooms,
+        intents::{Intent, Task},
+        names::SecretName,
+    },
+    files,
+    model::{
+        error::RoomError,
+        file::FileError,
+        line::Change,
+        state::StateChange,
+        update::{EventHub, Update},
+    },
+    node::{
+        account_file::{AccountError, AccountFile},
+        error::NodeError,
+        opening::{Opener, Periods, Turns},
+        registry::OpenRooms,
+        state::UserState,
+        wiring::Wiring,
+    },
+    store::Store,
+    util::saved::Saved,
+};
+
+pub(in crate::node) struct Eraser {
+    account: Arc<AccountFile>,
+    opener: Arc<Opener>,
+    rooms: OpenRooms,
+    turns: Turns,
+    store: Store,
+    periods: Arc<Periods>,
+    files: Arc<files::Service>,
+    public_rooms: Saved<PublicRooms>,
+    state: Arc<UserState>,
+    events: Arc<EventHub>,
+}
+
+impl Eraser {
+    pub(super) fn new(wiring: &Wiring, opener: &Arc<Opener>, periods: &Arc<Periods>) -> Self {
+        Self {
+            account: wiring.account.clone(),
+            opener: opener.clone(),
+            rooms: wiring.rooms.clone(),
+            turns: wiring.turns.clone(),
+            store: wiring.shared.store.clone(),
+            periods: periods.clone(),
+            files: wiring.files.clone(),
+            public_rooms: wiring.public_rooms.clone(),
+            state: wiring.state.clone(),
+            events: wiring.shared.events.clone(),
+        }
+    }
+
+    /// Deletes a room, or one author's messages in it. Returns how many rooms or messages that were.
+    pub(in crate::node) async fn erase(
+        self: &Arc<Self>,
+        room: &RoomName,
+        author: Option<AuthorId>,
+    ) -> Result<u64, RoomError> {
+        let eraser = self.clone();
+        let room = room.clone();
+        let erasing = Box::pin(async move { eraser.erase_in_turn(&room, author).await });
+        self.turns.run(erasing).await.unwrap_or(Err(RoomError::Closed))
+    }
+
+    /// Finishes the deletions that the last run has begun.
+    pub(super) async fn resume(self: &Arc<Self>) -> Result<(), RoomError> {
+        let eraser = self.clone();
+        let erasing = Box::pin(async move { eraser.carry_out_intents().await });
+        match self.turns.run(erasing).await {
+            Ok(Err(error)) => Err(error),
+            // A panic has been logged, and must not keep the node from starting.
+            Ok(Ok(_)) | Err(_) => Ok(()),
+        }
+    }
+
+    async fn erase_in_turn(&self, room: &RoomName, author: Option<AuthorId>) -> Result<u64, RoomError> {
+        let full_name = self.account.read().rooms.full_name(room);
+        let intent = Input::Erase(full_name.clone(), author);
+        let mut deleted_first = 0;
+        let is_saved = self.account.note(intent.clone()).await.is_ok();
+        if !is_saved {
+            // Forgetting is how users free a full disk. Thinning must be on disk first, or the messages would come back.
+            if author.is_none() {
+                deleted_first = self.delete(&full_name.into(), None).await?;
+            }
+            self.account.note(intent).await?;
+        }
+        let deleted = self.carry_out_intents().await?;
+        Ok(deleted.max(deleted_first))
+    }
+
+    /// An intent that fails is given up: later, the room may be in use again. Must be called in turn.
+    async fn carry_out_intents(&self) -> Result<u64, RoomError> {
+        let account = self.account.read();
+        let mut result = Ok(0);
+        for Intent { token, task } in &account.intents {
+            let Task::Erase { room, author } = task else { continue };
+            result = self.delete(room, *author).await;
+            let end = if result.is_ok() { Input::Finished(vec![*token]) } else { Input::Abandoned(*token) };
+            match Box::pin(self.account.apply(end)).await {
+                Ok(_) => {}
+                Err(AccountError::Unwritable(cause)) => return Err(NodeError::DeletionUnsaved(cause).into()),
+                Err(error) => return Err(error.into()),
+            }
+        }
+        result
+    }
+
+    async fn delete(&self, room: &SecretName, author: Option<AuthorId>) -> Result<u64, RoomError> {
+        let account = self.account.read();
+        let full_name = room.expose();
+        let alias = account.rooms.alias(full_name);
+        let closed = self.opener.close_unreported(&alias).await;
+        let mut holders = account.rooms.later(room.topic);
+        if author.is_some() {
+            holders.push(full_name.clone());
+        }
+        let copies_removed = self.files.remove_shared(full_name, author, &holders).await;
+        let mut changed: Vec<RoomName> =
+            self.rooms.successors(room.topic).iter().map(|slot| slot.name.clone()).collect();
+        let deleted = if let Some(author) = author {
+            let thinned = self.thin(full_name, author, copies_removed).await;
+            if closed.is_some() {
+                self.opener.open(&alias).await?;
+            }
+            changed.push(alias);
+            thinned
+        } else {
+            if let Some(slot) = closed {
+                self.events.emit(slot.event());
+            }
+            drop(self.rooms.registry().recall(&alias));
+            let was_stored = self.forget(room, copies_removed).await?;
+            let shown = account.rooms.shown(full_name);
+            match self.state.change(StateChange::Forgotten(shown)) {
+                Ok(()) => Ok(u64::from(was_stored)),
+                Err(error) => Err(error.into()),
+            }
+        };
+        for room in changed {
+            self.events.emit(Update::Line { room, change: Change::Reload });
+        }
+        deleted
+    }
+
+    /// Deletes an author's messages, if the copies of their files are gone. Returns how many messages that were.
+    async fn thin(
+        &self,
+        full_name: &RoomName,
+        author: AuthorId,
+        copies_removed: Result<(), FileError>,
+    ) -> Result<u64, RoomError> {
+        let number = self.store.find_room(full_name).await?;
+        copies_removed.map_err(NodeError::FilesRemain)?;
+        let Some(number) = number else { return Ok(0) };
+        Ok(self.store.thin(number, author, self.account.me()).await?)
+    }
+
+    /// Deletes a room's own copies of files, and if all copies are gone, its history and homes. Returns whether it was stored.
+    async fn forget(&self, room: &SecretName, copies_removed: Result<(), FileError>) -> Result<bool, RoomError> {
+        let own_copies_removed = self.files.forget(room.topic).await;
+        copies_removed.and(own_copies_removed).map_err(NodeError::FilesRemain)?;
+        self.periods.erase_all(room.expose()).await?;
+        let was_stored = self.store.forget(room.expose().clone()).await?;
+        self.public_rooms.edit(|homes| homes.rooms.remove(&room.topic).is_some());
+        Ok(was_stored)
+    }
+}

@@ -1,0 +1,98 @@
+//! The task that scans rooms as lines arrive, which notifies.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use distchat_crdt::{RoomName, Topic, sync::SyncState};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::{rooms_with_inbox, scan::Scanner};
+use crate::{
+    node::{registry::OpenRooms, wiring::Wiring},
+    room::{ChangedRooms, Room},
+};
+
+/// A room is scanned once nothing has arrived there for this long, so that a burst is not slowed, and notifies once.
+const QUIET: Duration = Duration::from_millis(100);
+/// How long a room waits for that at most, and how long while it catches up.
+const BUSY: Duration = Duration::from_secs(2);
+const CATCHING_UP: Duration = Duration::from_secs(30);
+/// How often a room is looked at while it awaits pending lines, or cannot be read.
+const RETRY: Duration = Duration::from_secs(20);
+
+pub(super) struct Notifier {
+    scanner: Arc<Scanner>,
+    rooms: OpenRooms,
+    arrived: Arc<ChangedRooms<()>>,
+}
+
+/// A room that waits for its scan.
+#[derive(Clone, Copy)]
+struct Wait {
+    /// The first arrival since the last scan.
+    since: Instant,
+    quiet_at: Instant,
+}
+
+impl Wait {
+    fn is_over(self, sync: SyncState, now: Instant) -> bool {
+        let deadline = match sync {
+            SyncState::CatchingUp { .. } => (self.quiet_at + BUSY).min(self.since + CATCHING_UP),
+            _ => self.quiet_at.min(self.since + BUSY),
+        };
+        now >= deadline
+    }
+}
+
+impl Notifier {
+    pub(super) fn new(wiring: &Wiring, scanner: &Arc<Scanner>) -> Self {
+        Self { scanner: scanner.clone(), rooms: wiring.rooms.clone(), arrived: wiring.shared.arrived.clone() }
+    }
+
+    pub(super) async fn run(self: Arc<Self>) {
+        let mut waiting = BTreeMap::<RoomName, Wait>::new();
+        loop {
+            let next_quiet = waiting.values().map(|wait| wait.quiet_at).min();
+            let pause = next_quiet.map_or(Duration::MAX, |at| at.saturating_duration_since(Instant::now()));
+            let arrived = timeout(pause, self.arrived.take()).await.unwrap_or_default();
+            let now = Instant::now();
+            let mut waiting_before = std::mem::take(&mut waiting);
+            for room in rooms_with_inbox(&self.rooms) {
+                let mut wait = waiting_before.remove(room.name());
+                if has_arrival(&room, &arrived) {
+                    let since = wait.map_or(now, |wait| wait.since.min(now));
+                    wait = Some(Wait { since, quiet_at: now + QUIET });
+                }
+                let Some(mut wait) = wait else { continue };
+                if wait.is_over(room.info().sync, now) {
+                    let is_done = self.scan(&room).await;
+                    if is_done {
+                        continue;
+                    }
+                    wait = Wait { since: now + RETRY, quiet_at: now + RETRY };
+                }
+                waiting.insert(room.name().clone(), wait);
+            }
+            if !waiting.is_empty() {
+                sleep(QUIET).await;
+            }
+        }
+    }
+
+    /// Returns false if the room must be scanned again.
+    async fn scan(&self, room: &Room) -> bool {
+        match Box::pin(self.scanner.scan(room)).await {
+            Ok(is_done) => is_done,
+            Err(error) => {
+                tracing::debug!(room = %room.name(), %error, "the room is scanned for the inbox again later");
+                false
+            }
+        }
+    }
+}
+
+/// Whether something has arrived in a room, or in one of its earlier rooms.
+fn has_arrival(room: &Room, arrived: &BTreeMap<Topic, ()>) -> bool {
+    let lineage = &room.slot().access.lineage;
+    let is_in_earlier = lineage.earlier.iter().any(|earlier| arrived.contains_key(&earlier.full_name.topic));
+    is_in_earlier || arrived.contains_key(&lineage.topic)
+}

@@ -1,0 +1,151 @@
+//! Reads what the account needs to know of the history, and of who is online.
+
+use std::sync::Arc;
+
+use distchat_crdt::{AuthorId, RoomId};
+
+use super::{account_file::AccountFile, registry::OpenRooms};
+use crate::{
+    account::{
+        observed::{Observed, People},
+        rooms::Entry,
+    },
+    model::error::RoomError,
+    net::Network,
+    room::{Retirements, Shared},
+    store::Store,
+};
+
+pub(super) struct Observer {
+    account: Arc<AccountFile>,
+    rooms: OpenRooms,
+    store: Store,
+    network: Network,
+    retirements: Arc<Retirements>,
+}
+
+impl Observer {
+    pub(super) fn new(shared: &Shared, account: Arc<AccountFile>, rooms: OpenRooms) -> Self {
+        Self {
+            account,
+            rooms,
+            store: shared.store.clone(),
+            network: shared.network.clone(),
+            retirements: shared.retirements.clone(),
+        }
+    }
+
+    /// Collects all authors, or only one.
+    pub(super) async fn people(&self, only: Option<AuthorId>) -> Result<People, RoomError> {
+        let mut people = People::default();
+        self.add_online(&mut people, only);
+        let rows = self.store.authors(only).await?;
+        for rows_of_room in rows.chunk_by(|(room, ..), (next_room, ..)| room == next_room) {
+            if let Some((room, ..)) = rows_of_room.first() {
+                let authors = rows_of_room.iter().map(|(_, author, nick)| (*author, &nick[..]));
+                people.add(&room.clone().into(), authors);
+            }
+        }
+        self.add_silent_members(&mut people, only);
+        Ok(people)
+    }
+
+    fn add_online(&self, people: &mut People, only: Option<AuthorId>) {
+        for slot in self.rooms.slots() {
+            let present = self.network.present(slot.handle());
+            let mut online: Vec<(AuthorId, &[u8])> =
+                slot.status.borrow().peers.iter().map(|peer| (peer.author, &b""[..])).collect();
+            online.extend(present.iter().map(|member| (member.author, &member.nick[..])));
+            online.retain(|(author, _)| only.is_none_or(|only| only == *author));
+            if !online.is_empty() {
+                let room = slot.access.lineage.full_name.expose().clone();
+                people.add(&room.into(), online);
+            }
+        }
+    }
+
+    /// A member who has not written yet goes by the name under which they have joined.
+    fn add_silent_members(&self, people: &mut People, only: Option<AuthorId>) {
+        let account = self.account.read();
+        for record in account.teams.iter() {
+            let team = record.team();
+            let Some(first_room) = team.rooms.first() else { continue };
+            let mut silent = Vec::new();
+            for (&author, nick) in &team.nicks {
+                let is_wanted = only.is_none_or(|only| only == author);
+                let is_member = team.role(author).is_some();
+                if is_wanted && is_member && people.nick_in_rooms(author).is_none() {
+                    silent.push((author, nick.as_bytes()));
+                }
+            }
+            people.add(&first_room.name.clone().into(), silent);
+        }
+    }
+
+    /// Returns the name that the user has in their rooms.
+    pub(super) async fn own_nick(&self) -> Result<Option<String>, RoomError> {
+        let me = self.account.me();
+        let people = self.people(Some(me)).await?;
+        Ok(people.person(me).nick)
+    }
+
+    /// Collects what it takes to make an author a contact. Only one with a name can have namesakes.
+    pub(super) async fn people_for(&self, author: AuthorId) -> Result<People, RoomError> {
+        let is_contact = self.account.read().rooms.with(author).is_some();
+        if is_contact {
+            return Ok(People::default());
+        }
+        let only_author = self.people(Some(author)).await?;
+        let has_name = only_author.nick_in_rooms(author).is_some();
+        if has_name { self.people(None).await } else { Ok(only_author) }
+    }
+
+    /// Reads the invitations, moves, vias and retirements.
+    pub(super) async fn messages(&self) -> Result<Observed, RoomError> {
+        let mut seen = Observed::default();
+        for message in self.store.account_messages().await? {
+            seen.add(message.room().topic(), message.key(), message.author(), message.kind(), message.body());
+        }
+        seen.retirements = self.retirements.all();
+        Ok(seen)
+    }
+
+    /// Reads the [messages](Self::messages) and the [people](Self::people).
+    pub(super) async fn all(&self) -> Result<Arc<Observed>, RoomError> {
+        let reading = Box::pin(async {
+            let seen = self.messages().await?;
+            self.with_people(seen).await
+        });
+        reading.await
+    }
+
+    /// Like [`Self::all`], but spares reading the authors if no plan and no report depends on them.
+    pub(super) async fn news(&self) -> Result<Arc<Observed>, RoomError> {
+        let account = self.account.read();
+        let has_rooms = account.rooms.iter().next().is_some();
+        let seen = if has_rooms { Box::pin(self.messages()).await? } else { Observed::default() };
+        let has_guards = account.rooms.iter().any(is_guarded);
+        let has_far_peers = self.network.links().is_some_and(|links| !links.far_peers().is_empty());
+        if seen.has_messages() || has_guards || has_far_peers {
+            Box::pin(self.with_people(seen)).await
+        } else {
+            Ok(seen.into())
+        }
+    }
+
+    async fn with_people(&self, mut seen: Observed) -> Result<Arc<Observed>, RoomError> {
+        seen.people = self.people(None).await?;
+        for (room, author, times) in self.store.named(None).await? {
+            let topic = RoomId::of(&room).topic();
+            seen.named.insert((topic, author), *times.end());
+        }
+        Ok(seen.into())
+    }
+}
+
+/// Whether the plan admits peers by their authors because of this room.
+fn is_guarded(room: &Entry) -> bool {
+    let is_earlier = room.departure().is_some();
+    let uses_relay = room.is_current() && room.via.relay.is_some();
+    is_earlier || uses_relay
+}

@@ -1,0 +1,134 @@
+//! What users do with the relays of private rooms.
+
+use distchat_crdt::{Key, RoomName, private::Lifetime, relay::RelayAddress};
+
+use super::trial::{REPLACED, Trial};
+use crate::{
+    account::{
+        Input,
+        relays::{self, RelayInput},
+    },
+    model::{
+        error::RoomError,
+        private::{
+            PrivateError,
+            relay::{FarPeer, RelayProposal, RoomRelay},
+        },
+        secret::Secret,
+    },
+    node::Node,
+    room::Room,
+};
+
+impl Node {
+    /// The relays of the open private rooms.
+    pub async fn relays(&self) -> Vec<RoomRelay> {
+        self.inner.private.relays.statuses().await
+    }
+
+    /// Those of the [peers](Node::peers) that were met through a relay.
+    pub fn far_peers(&self) -> Vec<FarPeer> {
+        self.inner.shared.network.links().map(|links| links.far_peers()).unwrap_or_default()
+    }
+
+    /// Waits until the relays have what was posted here, and this node has what they keep for it, or until they have failed.
+    /// That takes 10 s at most, after up to 20 s for slow name servers. It is for a program that is about to exit: a running
+    /// node does the same by itself. Cancel safe.
+    pub async fn exchange_mail(&self) -> Vec<RoomRelay> {
+        self.inner.private.relays.exchange_all().await
+    }
+
+    /// Like [`Node::exchange_mail`], but waits only for the present relays of these rooms to connect.
+    pub async fn exchange_mail_of(&self, rooms: &[RoomName]) -> Vec<RoomRelay> {
+        self.inner.private.relays.exchange_of(rooms).await
+    }
+
+    /// Like [`Node::create_private`] and [`Node::create_forgetting`], for a room whose invitation names a [relay](crate::relay).
+    ///
+    /// # Errors
+    /// As for those, and if the open rooms use too many relays. It is no error if the relay does not answer: see [`Node::relays`].
+    pub async fn create_via(
+        &self,
+        label: &RoomName,
+        lifetime: Option<Lifetime>,
+        relay: RelayAddress,
+    ) -> Result<Room, PrivateError> {
+        self.inner.private.relays.check(None, Some(&relay))?;
+        self.create(label, lifetime, Some(relay)).await
+    }
+
+    /// Gives a private room a relay, another one, or none. Its members get a [proposal](Node::relay_proposals).
+    /// If only the host changes, the other rooms at that host follow, and their members get one, too.
+    ///
+    /// # Errors
+    /// If the room is not private or cannot be written, the open rooms use too many relays, or the relay refuses. If somebody
+    /// has moved on from the room, it gets the relay, but nothing is proposed.
+    pub async fn set_relay(&self, room: &RoomName, relay: Option<RelayAddress>) -> Result<(), PrivateError> {
+        let relays = &self.inner.private.relays;
+        self.await_devices().await;
+        self.inner.account.read().rooms.private(room)?;
+        relays.check(Some(room), relay.as_ref())?;
+        let open = self.join(room).await?;
+        let trial = match &relay {
+            Some(relay) => Some(Box::pin(Trial::run(relays, &open, relay)).await?),
+            None => None,
+        };
+        let seen = self.inner.observer.news().await?;
+        let account = self.inner.account.read();
+        let entry = account.rooms.private(room)?;
+        let would_leak = relays::would_leak(&account, entry, &relay, &seen);
+        let input = Input::Relay(entry.topic(), RelayInput::Set(relay, seen));
+        self.inner.driver.upkeep.carry_out(input).await?;
+        drop(trial);
+        relays.leave_former_host().await;
+        if would_leak { Err(PrivateError::MovedOn(room.clone())) } else { Ok(()) }
+    }
+
+    /// The newest proposal in each private room, unless it names the relay that the room has here.
+    ///
+    /// # Errors
+    /// If the history cannot be read or the node has shut down.
+    pub async fn relay_proposals(&self) -> Result<Vec<RelayProposal>, RoomError> {
+        let seen = self.inner.observer.news().await?;
+        Ok(relays::proposals(&self.inner.account.read(), &seen))
+    }
+
+    /// Follows or declines a [`RelayProposal`]. Nobody is told.
+    ///
+    /// # Errors
+    /// If it is not the room's newest one, its token was replaced, the open rooms use too many relays, or the answer cannot be
+    /// saved.
+    pub async fn answer_relay(&self, room: &RoomName, proposal: Key, yes: bool) -> Result<(), PrivateError> {
+        let relays = &self.inner.private.relays;
+        let seen = self.inner.observer.news().await?;
+        let account = self.inner.account.read();
+        let entry = account.rooms.private(room)?;
+        let proposed = relays::proposed(entry, proposal, &seen)?;
+        let followed = if yes { proposed } else { None };
+        let offer = relays.try_offer(Some(room), followed).await?;
+        if let Some(offer) = offer
+            && let Some(present) = &entry.via.relay
+            && offer.is_outdated
+            && offer.relay.key() == present.key()
+        {
+            return Err(PrivateError::RelayRefuses(REPLACED.to_owned()));
+        }
+        let input = Input::Relay(entry.topic(), RelayInput::Answer { proposal, yes, seen });
+        self.inner.driver.upkeep.carry_out(input).await?;
+        relays.leave_former_host().await;
+        Ok(())
+    }
+
+    /// Returns what [`Node::accept`] takes: a private room's full name, and behind an `@` the address of its relay, if it has one.
+    ///
+    /// # Errors
+    /// If the room is not private.
+    pub async fn invitation(&self, room: &RoomName) -> Result<Secret<String>, PrivateError> {
+        self.await_devices().await;
+        let room = self.resolve(room, &[]).await?;
+        let account = self.inner.account.read();
+        let entry = account.rooms.private(&room)?;
+        let relay = entry.via.relay.as_ref().map(|relay| format!("@{}", relay.expose())).unwrap_or_default();
+        Ok([entry.name.expose().as_str(), &relay].concat().into())
+    }
+}
