@@ -86,6 +86,10 @@ impl Outbox {
         }
     }
 
+    pub fn policy(&self) -> Policy {
+        self.policy
+    }
+
     /// Runs the opening of the first rooms like a command, before anything else.
     pub fn begin(&mut self, opening: impl Future<Output = Outcome> + Send + 'static) {
         self.commands += 1;

@@ -41,6 +41,7 @@ export interface Operations {
   "phone-code": { takes: {}; returns: PhoneCode };
   "pins": { takes: { room: string }; returns: Line[] };
   "position": { takes: { room: string; up_to?: string | null }; returns: Position };
+  "press": { takes: { room?: string | null; button: Button; answer?: string | null }; returns: Output };
   "quit": { takes: {}; returns: null };
   "refresh": { takes: { room: string; keys: string[] }; returns: Line[] };
   "remove-guest": { takes: { author: string }; returns: null };
@@ -61,20 +62,23 @@ export interface Operations {
 }
 
 export type About = { topic: string | null; members: Member[]; hint: Hint | null };
-export type Alert = { room: string | null; title: string; summary: string; text: string[]; answers: [string, string][]; is_new: boolean };
+export type Alert = { room: string | null; title: string; summary: string; text: string[]; choices: Choice[]; answers: [string, string][]; is_new: boolean };
 export type Block = { kind: BlockKind; quoted: boolean; label: string; depth: number; spans: Span[] };
 export type BlockKind = "text" | "code" | "bullet" | "number";
 export type Bot = { name: string; text: string };
+export type Button = { do: "join"; room: string } | { do: "join_by_name"; name: string } | { do: "leave" } | { do: "set_topic"; text: string } | { do: "rename"; name: string } | { do: "show_typing"; on: boolean } | { do: "message"; author: string } | { do: "verify"; author: string } | { do: "mute"; author: string; muted: boolean } | { do: "block"; author: string; blocked: boolean } | { do: "rebind"; contact: string; author: string } | { do: "create_private"; name: string; keep: string | null; relay: string | null } | { do: "show_invitation" } | { do: "invite"; authors: string[] } | { do: "invite_by_name"; name: string } | { do: "accept"; invitation: string | null } | { do: "decline"; invitation: string } | { do: "remove"; author: string } | { do: "move"; name: string } | { do: "dismiss" } | { do: "answer_relay"; room: string; proposal: string; yes: boolean } | { do: "trust_network" } | { do: "new_room_here" } | { do: "guard_rooms"; on: boolean } | { do: "answer_link"; allow: boolean } | { do: "accept_copy"; device: string } | { do: "create_team"; name: string; from: string | null; relay: string | null } | { do: "create_team_room"; name: string; from: string | null; keep: string | null } | { do: "archive"; room: string; archived: boolean } | { do: "invite_to_team"; team: string; name: string | null } | { do: "cancel_invitation"; team: string; invitation: string } | { do: "make_admin"; team: string; author: string; admin: boolean } | { do: "make_owner"; team: string; author: string } | { do: "remove_from_team"; team: string; author: string } | { do: "leave_team"; team: string } | { do: "set_team_relay"; team: string; relay: string | null };
+export type Choice = { label: string; button: Button };
 export type CommandHelp = { usage: string; help: string };
 export type Concern = "direct" | "mention" | "reply" | "thread" | "all" | "here";
 export type Delivery = "unknown" | "carried" | { stored: { on: number; of: number } };
 export type Desktop = { starts_at_login: boolean | null; problem: string | null; can_quit: boolean };
-export type DeviceRow = { text: string; clone: [string, string] | null };
+export type DeviceRow = { text: string; id: string | null; clone: [string, string] | null };
 export type Devices = { rows: DeviceRow[]; is_open: boolean; asking: string | null };
 export type EmojiGroup = { title: string; emoji: [string, string, string[]][] };
 export type Excerpt = { key: string; author: string; nick: string; ambiguous: boolean; time: number; text: string; bot?: Bot | null };
 export type File = { name: string; size: number; type: string; caption: string; status: FileState };
 export type FileState = { state: "remote" } | { state: "queued" } | { state: "waiting"; done: number } | { state: "fetching"; done: number; rate: number } | { state: "held" } | { state: "failed"; code: string; message: string };
+export type Form = "dialog" | "toasts" | "banners" | "notices_only";
 export type Found = { hits: Hit[]; indexing: boolean; more: boolean };
 export type GuestList = { room: string; url: string; qr: boolean[][]; guests: ListedGuest[] };
 export type Hint = { rooms: NearbyRoom[]; doctor: string | null };
@@ -94,7 +98,7 @@ export type Mention = { text: string; authors: string[] };
 export type NearbyRoom = { name: string; peers: number };
 export type Network = { peers: Peer[]; statistics: Statistics; messages: number; fingerprint: string; state: RoomState; relay: string | null };
 export type NotifyLevel = "all" | "mentions" | "none";
-export type Output = { question: Question | null; gives_back: boolean; posted: string | null; entered: string | null; left: boolean; data: string[]; hits: Hit[]; notices: string[] };
+export type Output = { question: Question | null; gives_back: boolean; posted: string | null; entered: string | null; left: boolean; invitation: string | null; data: string[]; hits: Hit[]; advice: string | null; notices: string[]; form: Form };
 export type Partner = { room: string; author: string; blocked: boolean; verified: boolean };
 export type Peer = { id: string; nick: string | null; address: string; state: PeerState; route: string; far: string | null };
 export type PeerState = "elsewhere" | "equal" | "current" | "unconfirmed";

@@ -31,7 +31,7 @@ impl Session {
             Stop::Failed(message) => Err(Failure::unexpected(message)),
         };
         // Do not wait for messages that are not yet acknowledged.
-        self.outbox = Outbox::new(self.node.clone());
+        self.outbox = Outbox::new(self.node.clone(), self.outbox.policy());
         self.receipts = None;
         // The node cannot say any more which conversations are accepted once it has stopped.
         if self.holds_requests

@@ -15,48 +15,129 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "do", rename_all = "snake_case")]
 pub(crate) enum Button {
-    Join { room: RoomName },
-    JoinByName { name: String },
+    Join {
+        room: RoomName,
+    },
+    JoinByName {
+        name: String,
+    },
     Leave,
-    SetTopic { text: String },
-    Rename { name: String },
-    ShowTyping { on: bool },
+    SetTopic {
+        text: String,
+    },
+    Rename {
+        name: String,
+    },
+    ShowTyping {
+        on: bool,
+    },
 
-    Message { author: AuthorId },
-    Verify { author: AuthorId },
-    Mute { author: AuthorId, muted: bool },
-    Block { author: AuthorId, blocked: bool },
-    Rebind { contact: String, author: AuthorId },
+    Message {
+        author: AuthorId,
+    },
+    Verify {
+        author: AuthorId,
+    },
+    Mute {
+        author: AuthorId,
+        muted: bool,
+    },
+    Block {
+        author: AuthorId,
+        blocked: bool,
+    },
+    Rebind {
+        contact: String,
+        author: AuthorId,
+    },
 
-    CreatePrivate { name: String, keep: Option<String>, relay: Option<Secret<String>> },
+    CreatePrivate {
+        name: String,
+        keep: Option<String>,
+        relay: Option<Secret<String>>,
+    },
     ShowInvitation,
-    Invite { authors: Vec<AuthorId> },
-    InviteByName { name: String },
+    Invite {
+        authors: Vec<AuthorId>,
+    },
+    InviteByName {
+        name: String,
+    },
     /// Takes a pasted invitation or the id of one that was sent. Without either, it accepts the room's request.
-    Accept { invitation: Option<Secret<String>> },
-    Decline { invitation: Secret<String> },
-    Remove { author: AuthorId },
-    Move { name: String },
+    Accept {
+        invitation: Option<Secret<String>>,
+    },
+    Decline {
+        invitation: Secret<String>,
+    },
+    Remove {
+        author: AuthorId,
+    },
+    Move {
+        name: String,
+    },
     Dismiss,
-    AnswerRelay { room: RoomName, proposal: String, yes: bool },
+    AnswerRelay {
+        room: RoomName,
+        proposal: String,
+        yes: bool,
+    },
 
     TrustNetwork,
     NewRoomHere,
-    GuardRooms { on: bool },
-    AnswerLink { allow: bool },
-    AcceptCopy { device: String },
+    GuardRooms {
+        on: bool,
+    },
+    AnswerLink {
+        allow: bool,
+    },
+    AcceptCopy {
+        device: String,
+    },
 
-    CreateTeam { name: String, from: Option<RoomName>, relay: Option<Secret<String>> },
-    CreateTeamRoom { name: String, from: Option<RoomName>, keep: Option<String> },
-    Archive { room: RoomName, archived: bool },
+    CreateTeam {
+        name: String,
+        from: Option<RoomName>,
+        relay: Option<Secret<String>>,
+    },
+    CreateTeamRoom {
+        name: String,
+        from: Option<RoomName>,
+        keep: Option<String>,
+    },
+    Archive {
+        room: RoomName,
+        archived: bool,
+    },
     /// Without `name`, it makes an invitation to pass on.
-    InviteToTeam { team: String, name: Option<String> },
-    CancelInvitation { team: String, invitation: Secret<String> },
-    MakeAdmin { team: String, author: AuthorId, admin: bool },
-    MakeOwner { team: String, author: AuthorId },
-    RemoveFromTeam { team: String, author: AuthorId },
-    LeaveTeam { team: String },
-    SetTeamRelay { team: String, relay: Option<Secret<String>> },
+    InviteToTeam {
+        team: String,
+        name: Option<String>,
+    },
+    CancelInvitation {
+        team: String,
+        invitation: Secret<String>,
+    },
+    MakeAdmin {
+        team: String,
+        author: AuthorId,
+        admin: bool,
+    },
+    MakeOwner {
+        team: String,
+        author: AuthorId,
+    },
+    RemoveFromTeam {
+        team: String,
+        author: AuthorId,
+    },
+    LeaveTeam {
+        team: String,
+    },
+    SetTeamRelay {
+        team: String,
+        relay: Option<Secret<String>>,
+    },
 }
 
 impl Button {

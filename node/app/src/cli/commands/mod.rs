@@ -65,14 +65,14 @@ pub(crate) enum Verb {
     Restore(backup::Restore),
     Forget(forget::Forget),
     Verify(verify::Verify),
-    /// List your rooms, and other rooms on this network
+    /// List your rooms, and other rooms on this network.
     ///
     /// If distchat is not running yet, this looks for others for up to --linger seconds. Room names are not sent over the
     /// network, so a room that you do not know is listed without its name.
     Rooms,
     /// Show how much disk space each room takes, and who uses the most
     Usage,
-    /// Show who is online, and this computer's addresses
+    /// Show who is online, and this computer's addresses.
     ///
     /// Also shows their rooms, and how far their clocks are off. You see a person's name only if you share a room. If
     /// distchat is not running yet, this looks for others for up to --linger seconds, in the rooms of --room or else those

@@ -15,13 +15,13 @@ use distchat_client::files::{blocking, share, some};
 use distchat_client::question::{Consent, Question};
 use distchat_client::rpc::{Problem, Room};
 use distchat_client::session::Keeper;
-use distchat_client::{profile, units};
+use distchat_client::units;
 use distchat_node::{AUTO_FETCH, AuthorId, ByteSize, RoomName, SharedFile};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::{Bars, mention};
-use crate::cli::commands::{Context, private};
+use crate::cli::commands::Context;
 
 /// After how long `--wait` says why it waits for a small file.
 const PATIENCE: Duration = Duration::from_secs(5);
