@@ -47,6 +47,12 @@ fn unmarked(screen: &distchat_tests::Screen) -> Vec<String> {
     transcript(screen).iter().map(|row| row.trim_end_matches([' ', '✓']).to_owned()).collect()
 }
 
+/// The texts of the messages on the screen.
+fn messages(screen: &distchat_tests::Screen) -> Vec<String> {
+    let rows = unmarked(screen).into_iter().filter(|row| !row.contains("bob joined"));
+    rows.map(|row| row.rsplit('│').next().unwrap_or_default().trim().to_owned()).collect()
+}
+
 /// Starts Bob again where he finds Ann.
 fn meet(bob: &mut Chat, here: &Machine) {
     let run = here.directory().join("run").display().to_string();
@@ -84,10 +90,12 @@ fn late_message_keeps_the_viewport_and_is_reachable() {
 fn late_message_above_the_screen_is_announced_and_clickable() {
     let (here, mut bob) = apart();
     let ann = sit(here.chat("ann"), SIZE);
-    let before = unmarked(&ann.screen());
+    let before = messages(&ann.screen());
     meet(&mut bob, &here);
     let screen = ann.wait_text("1 earlier message arrived");
-    assert_eq!(unmarked(&screen), before, "{screen}");
+    // At the end of the transcript, the note of Bob's arrival pushes the top row out.
+    let pushed_out = usize::from(screen.contains("bob joined"));
+    assert_eq!(messages(&screen), before[pushed_out..], "{screen}");
     let (column, row) = screen.find("1 earlier message arrived").expect("it is on the screen");
     ann.click(column, row);
     ann.wait_text(LATE);
