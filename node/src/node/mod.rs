@@ -426,7 +426,8 @@ impl Inner {
     async fn stop_parts(&self) {
         self.files.stop().await;
         self.driver.finish_intents().await;
-        self.private.stop(&self.services).await;
+        self.private.stop_services(&self.services).await;
+        self.private.flush().await;
         Box::pin(self.team_driver.stop()).await;
         self.homes.review_now().await;
         self.devices.stop().await;

@@ -1,4 +1,4 @@
-//! The background tasks of a node's parts. At a shutdown they end first, while the rooms and the network still work.
+//! The long-running tasks of a node's parts. At a shutdown they end while the rooms and the network still work.
 
 use std::sync::Arc;
 

@@ -166,8 +166,8 @@ impl Committer {
     }
 
     async fn leave_relay(&self, room: &SecretName, left: &RelayAddress) -> Result<(), RoomError> {
-        let is_replaced = self.has_other_relay(room, left);
-        if !is_replaced && let Some(room) = self.rooms.get(room.expose()) {
+        let has_other_relay = self.has_other_relay(room, left);
+        if !has_other_relay && let Some(room) = self.rooms.get(room.expose()) {
             let mut slots = room.slot().periods();
             slots.push(room.slot().clone());
             for slot in slots {

@@ -104,7 +104,7 @@ impl LinkOffer {
 }
 
 /// The stored public rooms, open ones first.
-pub(super) struct PublicRooms {
+pub(super) struct GrantedRooms {
     pub(super) joined: Vec<RoomName>,
     left: Vec<RoomName>,
 }
@@ -167,7 +167,7 @@ impl Offers {
     }
 
     /// Returns the rooms for a new device. Those that are not open hold back strangers from then on.
-    pub(super) async fn public_rooms(&self) -> Result<PublicRooms, RoomError> {
+    pub(super) async fn public_rooms(&self) -> Result<GrantedRooms, RoomError> {
         let stored = self.stored.list().await?;
         let mut rooms: Vec<RoomName> = stored.into_iter().map(|room| room.name).filter(RoomName::is_public).collect();
         let account = self.account.read();
@@ -180,7 +180,7 @@ impl Offers {
             }
         }
         let (left, joined) = rooms.into_iter().partition(is_left);
-        Ok(PublicRooms { joined, left })
+        Ok(GrantedRooms { joined, left })
     }
 
     pub(super) async fn answer(&self, peer: PeerId, proof: Proof, name: Option<String>) -> Result<Response, RoomError> {

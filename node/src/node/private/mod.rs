@@ -54,12 +54,16 @@ impl Private {
         self.courier.start(services);
     }
 
-    /// Ends the tasks of all parts, and then seals and deposits what is not delivered.
-    pub(super) async fn stop(&self, services: &Services) {
+    /// Ends the tasks of all parts.
+    pub(super) async fn stop_services(&self, services: &Services) {
         // The courier is not interrupted between posting an envelope and noting that.
         let paused = timeout(LAST_STEP, self.courier.pause()).await;
         services.stop().await;
         drop(paused);
+    }
+
+    /// Seals and deposits what is not delivered.
+    pub(super) async fn flush(&self) {
         match timeout(LAST_STEP, self.courier.send_envelopes(Urgency::Now)).await {
             Ok(Ok(_)) => {}
             failed => tracing::warn!(?failed, "direct messages stay in the outbox until the next start"),
