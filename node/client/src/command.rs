@@ -106,7 +106,7 @@ pub enum Command {
     Quit,
 }
 
-/// The step behind a question. It names exactly what the user was shown, so nothing that happens meanwhile is agreed to unseen.
+/// The step behind a question, with the people and rooms that the question has named. It does not catch up or ask again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Agreed {
     Team(Box<team::Action>),

@@ -41,6 +41,8 @@ pub struct Context {
     pub policy: Policy,
     /// The name that a script has chosen, for the rooms that it opens later. The node keeps a person's.
     pub nick: Option<String>,
+    /// Whether the options or the configuration give the user a name.
+    pub has_name: bool,
     /// Who posts, if it is not the user.
     pub guest: Option<GuestId>,
     /// Lets the caller repeat a post.
@@ -49,7 +51,7 @@ pub struct Context {
 
 impl Context {
     pub fn new(node: Client, current: Option<RoomName>, policy: Policy) -> Self {
-        Self { node, current, policy, nick: None, guest: None, token: None }
+        Self { node, current, policy, nick: None, has_name: false, guest: None, token: None }
     }
 }
 

@@ -50,15 +50,20 @@ pub(super) async fn name_before_writing(run: &Run) -> Result<(), Problem> {
     }
 }
 
-/// Gives a person without a name their login name, before a command brings them to new people.
+/// Like [`name_before_writing`], but also in a shell. For a command that takes the user into a team, or to strangers.
 pub(super) async fn name_before_meeting(run: &mut Run) -> Result<(), Problem> {
-    if run.policy().asking != Asking::InShell(Stdin::Person) {
-        return name_before_writing(run).await;
+    match run.policy().asking {
+        Asking::InShell(Stdin::Person) => name_in_shell(run).await,
+        Asking::InShell(_) => Ok(()),
+        _ => name_before_writing(run).await,
     }
+}
+
+async fn name_in_shell(run: &mut Run) -> Result<(), Problem> {
     let node = run.node();
     // Another profile goes by its own name.
     let is_default_profile = node.profile() == Config::default().profile;
-    if run.context.nick.is_some() || !is_default_profile {
+    if run.context.has_name || !is_default_profile {
         return Ok(());
     }
     let Some(login) = profile::login_name() else { return Ok(()) };

@@ -147,7 +147,7 @@ async fn invite(run: &mut Run, who: Option<Invitees>) -> Result<(), Problem> {
     waiting.fetch_mail(&node).await;
     let is_sent = who.is_some();
     if is_sent {
-        people::name_before_meeting(run).await?;
+        people::name_before_writing(run).await?;
     }
     let reports = private::invite(&node, &room, who).await?;
     conclude(run, reports).await?;
@@ -200,7 +200,7 @@ async fn accept_received(run: &mut Run, which: Option<Secret<String>>) -> Result
     }
     let has_invitations = node.invitations().await.is_ok_and(|invitations| !invitations.is_empty());
     if has_invitations {
-        people::name_before_meeting(run).await?;
+        people::name_before_writing(run).await?;
     }
     invitations::accept_several(&node, run.context.current.as_ref(), which.as_ref()).await
 }

@@ -44,7 +44,7 @@ pub(super) async fn topic(run: &mut Run) -> Result<(), Problem> {
 
 pub(super) async fn read(run: &mut Run, listing: Listing, sync: bool) -> Result<(), Problem> {
     let node = run.node();
-    let room = if sync { catch_up(run).await? } else { rooms::visit_stored(run).await? };
+    let room = if sync { visit_in_sync(run).await? } else { rooms::visit_stored(run).await? };
     if !sync && node.attached_to().is_none() {
         let hint = "distchat was not running, so newer messages may be missing: --sync fetches them first";
         run.notice(hint.to_owned()).await;
@@ -63,7 +63,7 @@ pub(super) async fn read(run: &mut Run, listing: Listing, sync: bool) -> Result<
 }
 
 /// Visits the current room, and waits until it is in sync. If that fails, what is here can still be read.
-async fn catch_up(run: &mut Run) -> Result<Room, Problem> {
+async fn visit_in_sync(run: &mut Run) -> Result<Room, Problem> {
     let node = run.node();
     let name = run.current()?;
     let room = node.visit_room(&name).await?;

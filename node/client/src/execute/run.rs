@@ -91,6 +91,7 @@ impl Run {
     }
 
     /// Ends the command with a question. The page shows nothing beside that, so the warnings so far become a part of it.
+    /// Before a question, a command reports nothing else.
     pub(super) async fn ask(&mut self, mut question: Question) -> Result<(), Problem> {
         if self.policy().has_buttons() {
             let reports = std::mem::take(&mut self.outcome.reports);

@@ -78,7 +78,7 @@ pub(super) async fn move_on(run: &mut Run, moving: Moving) -> Result<(), Problem
 pub(super) async fn move_with(run: &mut Run, label: RoomName, roll: Roll) -> Result<(), Problem> {
     let node = run.node();
     let old = run.current()?;
-    people::name_before_meeting(run).await?;
+    people::name_before_writing(run).await?;
     let new = node.move_room(old.clone(), label, roll.authors()).await?;
     let mut reports = Vec::new();
     // A private room's alias passes to its successor.

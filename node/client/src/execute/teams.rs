@@ -15,15 +15,15 @@ use crate::team::{self, Action, Done, sync};
 use crate::{catch_up, question};
 
 pub(super) async fn prepare(run: &mut Run, mut action: Action) -> Result<(), Problem> {
-    catch_up(run, &action).await?;
+    learn_news(run, &action).await?;
     let Some(question) = question::team::before(&run.node(), &mut action).await? else {
         return perform(run, action).await;
     };
     let asking = run.policy().asking;
-    // A script that answers nothing gets everything but a removal.
+    // Without a terminal, a shell asks only before a removal.
     let is_removal = matches!(action, Action::Remove { .. });
-    let is_assumed = asking == Asking::InShell(Stdin::Redirected) && !is_removal;
-    if action.is_confirmed() || is_assumed {
+    let goes_unasked = asking == Asking::InShell(Stdin::Redirected) && !is_removal;
+    if action.is_confirmed() || goes_unasked {
         if run.policy().is_shell() {
             run.notice(question.text).await;
         }
@@ -37,7 +37,7 @@ pub(super) async fn prepare(run: &mut Run, mut action: Action) -> Result<(), Pro
 }
 
 /// Learns what the action depends on.
-async fn catch_up(run: &mut Run, action: &Action) -> Result<(), Problem> {
+async fn learn_news(run: &mut Run, action: &Action) -> Result<(), Problem> {
     let node = run.node();
     let waiting = run.policy().waiting;
     let patience = waiting.for_members();
@@ -47,15 +47,10 @@ async fn catch_up(run: &mut Run, action: &Action) -> Result<(), Problem> {
         let teams = node.teams().await?;
         try_join_all(teams.iter().map(|team| sync::catch_up(&node, &team.name, patience))).await?;
     }
-    if let Some(team) = action.team()
-        && (is_new_node || action.revokes())
-    {
-        let has_answer = sync::catch_up(&node, team, patience).await?;
-        let ends_membership = matches!(action, Action::Remove { .. } | Action::Leave { .. });
-        if has_answer && ends_membership && node.attached_to().is_none() {
-            // Messages that are not here by then are marked as written afterwards.
-            waiting.fetch_mail(&node).await;
-            sync::rooms(&node, team, ANSWER_OF_MEMBERS).await?;
+    if let Some(team) = action.team() {
+        let is_revocation = action.revokes() && node.team(team.to_owned()).await.is_ok_and(|team| team.role.is_some());
+        if is_new_node || is_revocation {
+            catch_up_team(run, team, action).await?;
         }
     }
     match action {
@@ -64,6 +59,23 @@ async fn catch_up(run: &mut Run, action: &Action) -> Result<(), Problem> {
         }
         Action::Invite { who, .. } if !who.is_empty() => waiting.find_peers(&node).await,
         _ => {}
+    }
+    Ok(())
+}
+
+async fn catch_up_team(run: &Run, team: &str, action: &Action) -> Result<(), Problem> {
+    let node = run.node();
+    let waiting = run.policy().waiting;
+    let has_answer = sync::catch_up(&node, team, waiting.for_members()).await?;
+    let ends_membership = matches!(action, Action::Remove { .. } | Action::Leave { .. });
+    if !has_answer || !ends_membership || node.attached_to().is_some() {
+        return Ok(());
+    }
+    // Messages that are not here by then are marked as written afterwards.
+    waiting.fetch_mail(&node).await;
+    let fetching = sync::rooms(&node, team, ANSWER_OF_MEMBERS);
+    if let Ok(fetched) = tokio::time::timeout(waiting.for_transfer(), fetching).await {
+        fetched?;
     }
     Ok(())
 }

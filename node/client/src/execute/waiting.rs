@@ -45,6 +45,14 @@ impl Waiting {
         }
     }
 
+    /// Returns how long to wait while messages keep arriving.
+    pub(super) fn for_transfer(self) -> Duration {
+        match self {
+            Self::Briefly => ANSWER_IN_CHAT,
+            Self::ToTheEnd { .. } => Duration::MAX,
+        }
+    }
+
     /// Returns how long to wait until a team has heard of a change.
     pub(super) fn for_team(self) -> Duration {
         match self {

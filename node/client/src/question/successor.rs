@@ -17,7 +17,7 @@ pub(crate) fn invite_listed(room: &RoomName, step: Agreed) -> Question {
     question.unchanged(format!("{room} stays as it is")).answer("invite these people", Command::Agreed(step))
 }
 
-/// The answer names the keys, so that nobody who enters meanwhile is invited unseen.
+/// The answer names the keys, so that nobody who enters while the terminal chat asks is invited unseen.
 pub(crate) async fn moving(node: &Client, room: &RoomName, label: RoomName, mut roll: Roll) -> Question {
     counts::of_members(node, room, &mut roll.members).await;
     let names: Vec<String> = roll.members.iter().map(member).collect();

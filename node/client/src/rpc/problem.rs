@@ -23,7 +23,7 @@ impl Problem {
         Self { code: code.into(), message: message.into() }
     }
 
-    /// Returns one that only sets the exit code: a report has told the user.
+    /// Returns one without a text, which only sets a shell's exit code: a report has told the user.
     pub(crate) fn already_told(code: &'static str) -> Self {
         Self::new(code, "")
     }

@@ -2,12 +2,10 @@
 
 use distchat_client::command::Command;
 use distchat_client::private::invitees::Invitees;
-use distchat_client::private::moving::Moving;
 use distchat_client::private::via::{self, Via};
 use distchat_client::private::{self, secret};
-use distchat_client::question::room_name;
 use distchat_client::rpc::Problem;
-use distchat_client::{devices, emoji, homes, team, units};
+use distchat_client::{devices, emoji, homes, question, team, units};
 use distchat_node::{AuthorId, Lifetime, Post, RoomName, Secret};
 use serde::{Deserialize, Serialize};
 
@@ -160,7 +158,11 @@ impl Button {
 
         Ok(match self {
             Self::Join { room } => Command::Join(room),
-            Self::JoinByName { name } => Command::Join(typed_room(&name)?),
+            Self::JoinByName { name } => {
+                // Other chats write `#` before a name.
+                let name = name.strip_prefix('#').filter(|name| !name.is_empty()).unwrap_or(&name);
+                read_field("/join", name)?
+            }
             Self::Leave => Command::Leave(None),
             Self::SetTopic { text } => Command::Post(Post::Topic { text: emoji::expand(&text) }),
             Self::Rename { name } => Command::Nick(emoji::expand(&name)),
@@ -174,10 +176,7 @@ impl Button {
             Self::Block { author, blocked: false } => Private::Unblock(author.to_string()).into(),
             Self::Rebind { contact, author } => Private::Rebind { name: contact, key: author.to_string() }.into(),
 
-            Self::CreatePrivate { name, keep, relay } => {
-                let relay = relay.map(|relay| via::address(relay.expose())).transpose().map_err(usage)?;
-                Private::Create(typed_room(&name)?, lifetime(keep)?, relay).into()
-            }
+            Self::CreatePrivate { name, keep, relay } => create_private(&name, keep, relay)?,
             Self::ShowInvitation => Private::Invite(None).into(),
             Self::Invite { authors } => {
                 let keys = authors.iter().map(AuthorId::to_string).collect();
@@ -187,10 +186,7 @@ impl Button {
             Self::Accept { invitation } => Private::Accept(invitation).into(),
             Self::Decline { invitation } => Private::Decline(Some(invitation)).into(),
             Self::Remove { author } => Private::Remove { who: vec![author.to_string()], confirmed: false }.into(),
-            Self::Move { name } => {
-                let label = typed_room(&name)?;
-                Private::Move(Moving { label, with: None, without: Vec::new(), confirmed: false }).into()
-            }
+            Self::Move { name } => read_field("/move", &name)?,
             Self::Dismiss => Private::Dismiss.into(),
             Self::AnswerRelay { room, proposal, yes } => {
                 Private::Via(Some(room), Via::Answer { yes, id: Some(proposal) }).into()
@@ -204,7 +200,8 @@ impl Button {
 
             Self::CreateTeam { name, from, relay } => Team::Create { team: name, via: relay, from, yes: false }.into(),
             Self::CreateTeamRoom { name, from, keep } => {
-                Team::Room { target: typed_room(&name)?, keep: lifetime(keep)?, from, yes: false }.into()
+                let target = RoomName::parse_local(&name).map_err(usage)?;
+                Team::Room { target, keep: lifetime(keep)?, from, yes: false }.into()
             }
             Self::Archive { room, archived } => Team::Archive { target: room, off: !archived }.into(),
             Self::InviteToTeam { team, name } => Team::Invite { team, who: name.into_iter().collect() }.into(),
@@ -252,10 +249,22 @@ impl Button {
     }
 }
 
-/// Reads a room's name as other chats write it, such as "Design Team".
-fn typed_room(text: &str) -> Result<RoomName, Problem> {
-    let meant = room_name::suggest(text);
-    RoomName::parse_local(meant.as_deref().unwrap_or(text)).map_err(usage)
+/// Reads the field for a room's name as the argument of a slash command. People write "Design Team" there, or "team without bob".
+fn read_field(command: &str, text: &str) -> Result<Command, Problem> {
+    super::read(question::as_meant(&format!("{command} {text}"), &[]))
+}
+
+fn create_private(name: &str, keep: Option<String>, relay: Option<Secret<String>>) -> Result<Command, Problem> {
+    let mut command = read_field("/private", name)?;
+    if let Command::Private(private::Action::Create(_, typed_lifetime, typed_relay)) = &mut command {
+        if let Some(chosen) = lifetime(keep)? {
+            *typed_lifetime = Some(chosen);
+        }
+        if let Some(chosen) = relay {
+            *typed_relay = Some(via::address(chosen.expose()).map_err(usage)?);
+        }
+    }
+    Ok(command)
 }
 
 fn lifetime(text: Option<String>) -> Result<Option<Lifetime>, Problem> {
@@ -264,4 +273,54 @@ fn lifetime(text: Option<String>) -> Result<Option<Lifetime>, Problem> {
 
 fn usage(why: impl ToString) -> Problem {
     Problem::new("usage", secret::hide(&why.to_string()))
+}
+
+#[cfg(test)]
+mod tests {
+    use distchat_client::slash;
+
+    use super::*;
+
+    fn typed(line: &str) -> Result<Command, Problem> {
+        super::super::read(line.to_owned())
+    }
+
+    #[test]
+    fn name_field_means_what_it_means_in_a_typed_command() {
+        let join = |name: &str| Button::JoinByName { name: name.to_owned() }.command();
+        assert_eq!(join("#Design Team"), typed("/join design-team"));
+        assert!(join("#p team").is_err() && join("plans --keep 7d").is_err());
+
+        let create = |name: &str, keep: Option<&str>| {
+            Button::CreatePrivate { name: name.to_owned(), keep: keep.map(str::to_owned), relay: None }.command()
+        };
+        assert_eq!(create("Big Plans", Some("7d")), typed("/private big-plans --keep 7d"));
+        assert_eq!(create("plans --keep 7d", None), typed("/private plans --keep 7d"));
+        assert!(create("plans 7d", None).is_err());
+
+        assert_eq!(Button::Move { name: "team without bob".to_owned() }.command(), typed("/move team without bob"));
+    }
+
+    #[test]
+    fn button_of_an_alert_does_what_its_answer_does() {
+        let key = "ab".repeat(32);
+        let lines = [
+            "/here".to_owned(),
+            "/here new".to_owned(),
+            "/here guard on".to_owned(),
+            "/link yes".to_owned(),
+            "/dismiss".to_owned(),
+            "/devices accept 12345678".to_owned(),
+            format!("/accept {key}"),
+            format!("/via p/team yes {key}"),
+            format!("/rebind bob {key}"),
+            format!("/remove {key}"),
+            format!("/team remove acme {key}"),
+        ];
+        for line in lines {
+            let answer = slash::read(line.clone()).command().unwrap().unwrap();
+            let button = Button::for_answer(answer.clone()).expect(&line);
+            assert_eq!(button.command(), Ok(answer), "{line}");
+        }
+    }
 }

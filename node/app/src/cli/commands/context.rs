@@ -50,6 +50,7 @@ impl Context {
     pub(super) fn start(&self, room: Option<&RoomName>) -> execute::Context {
         let mut start = execute::Context::new(self.client.clone(), room.cloned(), self.policy);
         start.nick = self.args.session(&self.client).nick;
+        start.has_name = self.args.nick.is_some();
         start
     }
 
@@ -58,6 +59,7 @@ impl Context {
         loop {
             let (sender, reports) = mpsc::channel(REPORTS);
             let printing = Box::pin(self.print(reports, command.only_prints()));
+            // Only a failure to print cancels the command. After the command's own, its reports are still printed.
             let running = async { Ok(execute::stream(start.clone(), command, sender).await) };
             let (result, question) = tokio::try_join!(Box::pin(running), printing)?;
             let outcome = result?;
@@ -93,8 +95,7 @@ impl Context {
         Ok(question)
     }
 
-    /// Tells the user something, and waits until the text is on its way. So a command never runs ahead of a slow
-    /// reader.
+    /// Tells the user something, and waits until the text is on its way. So a slow reader slows the command down.
     pub(super) async fn say(&mut self, report: &Report) -> Result<(), Failure> {
         self.tell(report).await.map_err(Failure::from)
     }

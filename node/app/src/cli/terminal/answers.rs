@@ -45,20 +45,25 @@ impl Answers {
             say(&question.text);
         }
         let Some(prompt) = &question.prompt else { return Ok(false) };
-        let is_assumed = matches!(prompt.consent, Consent::Assumed { .. });
-        match prompt.consent {
-            Consent::Assumed { .. } | Consent::Withheld { .. } if !self.is_person() => Ok(is_assumed),
-            Consent::Assumed { fallback } | Consent::Withheld { fallback } | Consent::RequiredInTime { fallback }
-                if self.source != Stdin::Redirected =>
-            {
-                let answer = ask_in_time(&prompt.text, fallback, say).await;
-                Ok(answer.unwrap_or(is_assumed))
+        let is_person = self.is_person();
+        let is_terminal = self.source != Stdin::Redirected;
+        Ok(match prompt.consent {
+            Consent::RequiredInTime { fallback } if is_terminal => {
+                ask_in_time(&prompt.text, fallback, say).await.unwrap_or(false)
             }
-            _ => {
+            Consent::Required | Consent::RequiredInTime { .. } => {
                 say(&format!("{} [y/N]", prompt.text));
-                self.read().await
+                self.read().await?
             }
-        }
+            Consent::Assumed { fallback } if is_person => {
+                ask_in_time(&prompt.text, fallback, say).await.unwrap_or(true)
+            }
+            Consent::Assumed { .. } => true,
+            Consent::Withheld { fallback } if is_person => {
+                ask_in_time(&prompt.text, fallback, say).await.unwrap_or(false)
+            }
+            Consent::Withheld { .. } => false,
+        })
     }
 
     async fn read(&mut self) -> Result<bool, Failure> {
