@@ -15,7 +15,7 @@ pub fn now_millis() -> u64 {
 }
 
 /// Whether this computer's clock was ever set.
-pub fn is_set() -> bool {
+pub(crate) fn is_set() -> bool {
     now_millis() >= distchat_crdt::clock::EARLIEST_MS
 }
 

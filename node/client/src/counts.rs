@@ -10,7 +10,7 @@ use super::rpc::Client;
 
 /// Replaces the numbers of messages in a report by those of lines. They stay if the node cannot count lines, like one of
 /// release 0.4.
-pub async fn count_lines(node: &Client, report: &mut Report) {
+pub(crate) async fn count_lines(node: &Client, report: &mut Report) {
     match report {
         Report::Members { room, members } => of_members(node, room, members).await,
         Report::Rooms { rooms, .. } => {
@@ -25,7 +25,7 @@ pub async fn count_lines(node: &Client, report: &mut Report) {
 }
 
 /// Returns a report with numbers of lines, if it is one whose released text counts messages of all kinds.
-pub async fn recount(node: &Client, report: &Report) -> Option<Report> {
+pub(crate) async fn recount(node: &Client, report: &Report) -> Option<Report> {
     match report {
         Report::Fingerprint { room, info } => {
             let info = FingerprintInfo { messages: in_room(node, room).await?, ..*info };
@@ -56,7 +56,7 @@ pub async fn in_room(node: &Client, room: &RoomName) -> Option<u64> {
     Some(by_author(node, room).await?.values().sum())
 }
 
-pub async fn of_members(node: &Client, room: &RoomName, members: &mut [Member]) {
+pub(crate) async fn of_members(node: &Client, room: &RoomName, members: &mut [Member]) {
     let Some(lines) = by_author(node, room).await else { return };
     members.iter_mut().for_each(|member| member.messages = lines.get(&member.author).copied().unwrap_or(0));
 }

@@ -6,7 +6,7 @@ use distchat_node::relay::RelayError;
 use crate::rpc::{OpenError, Problem};
 
 /// The exit code for errors without a code of their own.
-pub const UNEXPECTED: u8 = 1;
+pub(crate) const UNEXPECTED: u8 = 1;
 /// The exit code for an invalid option, wherever it was given.
 pub const USAGE: u8 = 2;
 /// The exit code if the profile is in use by a process that cannot be attached to.
@@ -40,11 +40,6 @@ impl Failure {
     /// Fewer others than requested have confirmed that they have the message.
     pub fn unconfirmed(message: String) -> Self {
         Self { message, code: UNCONFIRMED }
-    }
-
-    /// Nothing was found. The user has already been told.
-    pub fn nothing() -> Self {
-        Self { message: String::new(), code: NOTHING }
     }
 
     /// Something is damaged. The user has already been told.

@@ -37,3 +37,4 @@ pub mod system;
 pub mod team;
 pub mod text;
 pub mod units;
+pub mod view;

@@ -94,7 +94,7 @@ fn is_nameless(member: &Member) -> bool {
 }
 
 /// Opens a room for a script that posts. A `nick` holds only in this room.
-pub async fn open_as(node: &Client, name: &RoomName, nick: Option<&str>) -> Result<Room, Problem> {
+pub(crate) async fn open_as(node: &Client, name: &RoomName, nick: Option<&str>) -> Result<Room, Problem> {
     let room = node.open_room(name).await?;
     if let Some(nick) = nick {
         // Another program's node tells the user's name in the room only to clients that want its events.

@@ -101,7 +101,7 @@ pub async fn linger(node: Client, time: Duration, keeper: Keeper) {
 
 /// Waits for something that takes at most `time`. If the node ends with this program, direct messages that are not
 /// delivered soon are sealed meanwhile, early enough for others to fetch the envelopes.
-pub async fn handing_over<T>(node: &Client, time: Duration, waiting: impl Future<Output = T>) -> T {
+pub(crate) async fn handing_over<T>(node: &Client, time: Duration, waiting: impl Future<Output = T>) -> T {
     let hand_over = async {
         tokio::time::sleep(DIRECT.min(time / 2)).await;
         if node.attached_to().is_none()

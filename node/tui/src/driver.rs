@@ -10,6 +10,7 @@ use distchat_client::policy::Policy;
 use distchat_client::private::via::mailbox;
 use distchat_client::rpc::{Client, Events, Notification};
 use distchat_client::system::signals::Signals;
+use distchat_client::view::View;
 use distchat_client::{clock, nearby, session};
 use futures::future::{BoxFuture, OptionFuture};
 use futures::stream::FuturesUnordered;
@@ -53,6 +54,7 @@ const NOT_UTF8: &str = "this terminal does not use UTF-8, so your text is read a
 pub(super) struct Chat {
     node: Client,
     events: Events,
+    view: View,
     app: App,
     screen: Screen,
     keys: Keyboard,
@@ -100,6 +102,7 @@ impl Chat {
         outbox.transfers.download_dir.clone_from(&options.session.download_dir);
         Self {
             events: node.events().await,
+            view: View::new(node.clone()),
             kept: Kept::new(app.memory.clone()),
             memory: app.memory.clone(),
             outbox,
@@ -177,6 +180,8 @@ impl Chat {
             }
             Some(()) = OptionFuture::from(frame) => {
                 self.draw()?;
+                // The pause begins only now, so that slow frames leave time for events.
+                self.drawn = Instant::now();
                 next_frame = None;
             }
             Some(finished) = self.outbox.next() => self.take(done(finished)),
@@ -185,6 +190,7 @@ impl Chat {
                 Some(first) => self.take_events(first),
                 None => return Ok(false),
             },
+            change = self.view.changed() => self.app.done(Done::View(change)),
             _ = ticks.tick() => self.tick(),
             Some(Some(line)) = OptionFuture::from(log) => match &mut self.log {
                 Some(log) => log.write(&line),
@@ -193,6 +199,7 @@ impl Chat {
             Some(()) = OptionFuture::from(self.leaving.as_mut()) => return Ok(false),
         }
         self.app.want();
+        self.view.show(self.app.current.as_ref());
         if self.bare.is_none() {
             self.frame_due = self.frame_due.into_iter().chain(next_frame).min();
         }
@@ -202,6 +209,7 @@ impl Chat {
     fn tick(&mut self) {
         self.app.sharing &= !self.outbox.is_empty();
         self.app.tick();
+        self.view.poll();
         if self.remember_due <= Instant::now()
             && let Some(remembering) = self.remember()
         {
@@ -224,6 +232,7 @@ impl Chat {
 
     fn take_events(&mut self, first: Notification) {
         let begun = Instant::now();
+        self.app.capabilities = self.node.capabilities();
         self.on_notification(first);
         // This is exempt from tokio's cooperative budget, which is used up long before. The next call returns the end again.
         while let Some(Some(event)) = tokio::task::unconstrained(self.events.next()).now_or_never() {
@@ -236,6 +245,7 @@ impl Chat {
     }
 
     fn on_notification(&mut self, notification: Notification) {
+        self.view.follow(&notification);
         match notification {
             Notification::Update(update) => self.app.update(update),
             Notification::Gone => {
@@ -255,7 +265,6 @@ impl Chat {
 
     fn draw(&mut self) -> std::io::Result<()> {
         self.frame_due = None;
-        self.drawn = Instant::now();
         if let Some(lines) = &self.bare {
             return self.screen.show_bare(lines);
         }
@@ -281,10 +290,11 @@ impl Chat {
             // The room may have changed, and another chat of the profile may be started soon.
             self.remember_due = Instant::now();
         }
-        if let Done::Ran { outcome, .. } = &done
-            && !self.outbox.has_command()
-        {
-            self.app.last_command_done(outcome);
+        if let Done::Ran { outcome, .. } = &done {
+            self.view.refresh();
+            if !self.outbox.has_command() {
+                self.app.last_command_done(outcome);
+            }
         }
         self.app.done(done);
     }
@@ -337,6 +347,7 @@ impl Chat {
                     self.doing.push(done.map_or(marking, |done| std::future::ready(done).boxed()));
                 }
                 Effect::Request(request) => self.doing.push(self.answer(request)),
+                Effect::Count(room) => self.view.count(room),
                 Effect::Post { room, post } if self.outbox.is_full() => {
                     let why = "earlier messages are still being written to disk; try again soon".to_owned();
                     self.app.done(Done::NotPosted { room, post, why });

@@ -1,13 +1,10 @@
 //! Carries out the requests of the chat, with the library.
 
-use std::time::{Duration, Instant};
-
 use distchat_client::execute::{Outcome, inbox};
 use distchat_client::files::paths;
-use distchat_client::question::alert;
 use distchat_client::rpc::{Client, Problem};
 use distchat_client::{nearby, search, session};
-use distchat_node::{Key, Page, RoomError, RoomName, StateChange, Thread};
+use distchat_node::{Key, Page, RoomError, RoomName, Thread};
 use futures::future::OptionFuture;
 
 use super::app::Request;
@@ -16,8 +13,6 @@ use super::lists;
 use super::room::Fetched;
 use super::transcript::{Load, Loaded};
 
-/// A count of unread lines that takes longer than this is followed by a pause, of at most the second value.
-const SLOW_COUNT: (Duration, Duration) = (Duration::from_millis(5), Duration::from_secs(1));
 /// How many members of a room are fetched.
 const MEMBERS: usize = 1_000;
 /// How many messages dated in the future are fetched.
@@ -30,7 +25,13 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: Req
         Request::Load { room, number, load, horizon } => {
             Done::Loaded { result: lines(&node, &room, load, horizon).await, room, number }
         }
-        Request::Count { room, position } => count(&node, room, position).await,
+        Request::SavePosition { room, position } => {
+            // A position is only a convenience, so a failure is not worth a notice.
+            if let Err(problem) = node.change_state(position).await {
+                tracing::debug!(%problem, "a reading position is not saved");
+            }
+            Done::PositionSaved(room)
+        }
         Request::LoadState => node.profile_state().await.map_or_else(failed, Done::State),
         Request::ChangeState(change) => node.change_state(change).await.err().map(failed)?,
         Request::MarkUnread { position, mark } => {
@@ -74,7 +75,6 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: Req
             Done::Paths { before, from, paths }
         }
         Request::Contacts => Done::Contacts(node.contacts().await.ok()?),
-        Request::Alerts => Done::Alerts(alert::all(&node, current.as_ref()).await),
         Request::Search(words) => {
             let results = search::page(&node, current.as_ref(), &words, None).await;
             results.map_or_else(failed, |results| Done::Found { words, results })
@@ -130,17 +130,6 @@ async fn thread(node: &Client, name: &RoomName, key: Key, load: Load) -> Result<
         Load::Before(edge, count) => room.thread(key, Some(edge), count).await,
         Load::After(place, _) | Load::Around(place, _) => inbox::thread_back_to(&room, key, place).await,
     }
-}
-
-/// Moves a room's reading position, and has the node count what is unread. The count is only a convenience, so a
-/// failure is not reported.
-async fn count(node: &Client, room: RoomName, position: Option<StateChange>) -> Done {
-    let begun = Instant::now();
-    let moved = OptionFuture::from(position.map(|position| node.change_state(position))).await.transpose();
-    let unread = moved.and(node.unread(room.clone()).await).ok();
-    // While many lines arrive, one count follows the other, and must leave the room most of its time.
-    tokio::time::sleep((9 * begun.elapsed().saturating_sub(SLOW_COUNT.0)).min(SLOW_COUNT.1)).await;
-    Done::Counted { room, unread }
 }
 
 /// Keeps a room that cannot be opened in the list: the next time, it may be possible.

@@ -9,7 +9,7 @@ use distchat_node::{
     StateChange, Timestamp, Unread,
 };
 
-use super::app::Request;
+use super::app::{Effect, Request};
 use super::transcript::names::Names;
 use super::transcript::notes::{Note, Notes};
 use super::transcript::{Loaded, Transcript};
@@ -75,7 +75,7 @@ pub(super) struct RoomView {
     pub(super) topic: Option<RoomTopic>,
     /// The text that is being typed, while another room is shown.
     pub(super) draft: String,
-    /// The place up to which everything was read. `None` until it is known. The node learns it with the next count.
+    /// The place up to which everything was read. `None` until it is known.
     pub(super) read: Option<Key>,
     /// The message after which the line above new messages stands.
     pub(super) read_line: Option<Key>,
@@ -85,8 +85,10 @@ pub(super) struct RoomView {
     pub(super) mentions: u64,
     /// Whether the user has seen lines that arrived late. The node learns that from the same position again.
     pub(super) has_seen_late: bool,
-    /// The reading position at the last count. `None` if something else has changed since.
+    /// The reading position for which the last count was asked. `None` if another is needed in any case.
     counted: Option<Key>,
+    /// Whether a reading position is on its way to the node. Counts do not include it yet.
+    pub(super) is_saving: bool,
     /// Messages dated in the future, hidden until their time comes.
     pub(super) future: BTreeMap<Key, Arc<Line>>,
     pub(super) more_future: u64,
@@ -122,6 +124,7 @@ impl RoomView {
             mentions: 0,
             has_seen_late: false,
             counted: None,
+            is_saving: false,
             future: BTreeMap::new(),
             more_future: 0,
             selected: None,
@@ -326,28 +329,35 @@ impl RoomView {
     pub(super) fn count_new(&mut self, is_mention: bool) {
         self.unread += 1;
         self.mentions += u64::from(is_mention);
-        self.count_again();
     }
 
     pub(super) fn count_again(&mut self) {
         self.counted = None;
     }
 
-    /// Returns the request for a count, if one is due.
-    pub(super) fn begin_count(&mut self, state: &ProfileState) -> Option<Request> {
-        let is_due = std::mem::replace(&mut self.counted, self.read) != self.read || self.has_seen_late;
-        let request = self
-            .read
-            .filter(|_| is_due)
-            .map(|_| Request::Count { room: self.name.clone(), position: self.unsaved_position(state) });
+    /// Returns what is to be done if the reading position has moved: it is saved, unless the node has it, and then counted from.
+    pub(super) fn report_position(&mut self, state: &ProfileState) -> Option<Effect> {
+        let has_moved = self.counted != self.read || self.has_seen_late;
+        if self.read.is_none() || self.is_saving || !has_moved {
+            return None;
+        }
+        let unsaved = self.unsaved_position(state);
+        self.counted = self.read;
         self.has_seen_late = false;
-        request
+        self.is_saving = unsaved.is_some();
+        let room = self.name.clone();
+        Some(match unsaved {
+            Some(position) => Effect::Request(Request::SavePosition { room, position }),
+            None => Effect::Count(room),
+        })
     }
 
-    /// Takes the node's count, unless it is outdated.
-    pub(super) fn end_count(&mut self, unread: Unread) {
-        if self.counted == self.read && !self.has_seen_late {
-            (self.unread, self.mentions) = (unread.lines, unread.mentions);
+    /// Takes the node's count, unless the reading position has moved since.
+    pub(super) fn take_count(&mut self, unread: Unread) {
+        let has_moved = self.is_saving || self.counted != self.read || self.has_seen_late;
+        if !has_moved {
+            self.unread = unread.lines;
+            self.mentions = unread.mentions;
         }
     }
 }

@@ -21,14 +21,14 @@ import { showMembers } from "./people/members.js";
 import { renderWaiting } from "./people/waiting.js";
 import { isBy, senderOf, textOf } from "./sender.js";
 import { keepResult, showTeamBanners } from "./teams/banners.js";
-import { followTeams, isTeamHistory, loadTeams, teamNameOf, teams } from "./teams/list.js";
+import { followTeams, isTeamHistory, loadTeams, teamNameOf } from "./teams/list.js";
 import { isFor } from "./transcript/line.js";
 import { toggleReaction } from "./transcript/reactions.js";
 import { Transcript } from "./transcript/transcript.js";
 import { Typing } from "./typing.js";
 import { COPIES_STAY, roomLabel } from "./words.js";
 
-/** @import { Button, Input, Line, Output, Push, State } from "./types.js" */
+/** @import { About, Button, Input, Line, Output, Push, State } from "./types.js" */
 /** @import { Reader } from "./transcript/line.js" */
 
 const TICK_MS = 400;
@@ -96,6 +96,7 @@ export class Chat {
     this.room = last?.name ?? "";
     this.open(this.room);
     followTeams(() => this.#showState());
+    document.addEventListener("visibilitychange", () => this.#follow());
     this.#loadTeams();
     void this.#keepUpToDate();
   }
@@ -170,7 +171,8 @@ export class Chat {
     this.#composer.open(room);
     this.typing.open(room);
     this.#showState();
-    void this.#showAbout().catch(tryLater);
+    if (!room) this.#showAbout({ topic: null, members: [], hint: null });
+    this.#follow();
     void this.#composer.refreshQuote().catch(tryLater);
     if (key) return;
     focusInput();
@@ -204,15 +206,13 @@ export class Chat {
     else if (form === "banners") texts.forEach(keepResult);
     else if (data.length) openDialog(title, h("pre", {}, data.join("\n")), ...texts.map((text) => h("p", {}, text)));
     else texts.forEach((text) => toast(text));
-    if (!posted && !this.state.guest) void this.#showAbout().catch(tryLater);
+    if (!posted && !this.state.guest) this.#follow();
   }
 
   async #showWaiting() {
     await this.#partners.refresh();
     await this.inbox.loadWaiting();
     update(byId("inbox"), this.inbox.waiting, () => this.inbox.waiting.map((each) => renderWaiting(this, each)));
-    // In a room that others hold this node back from, the answer takes seconds.
-    void showAlerts(() => this.room, this.command).catch(tryLater);
   }
 
   /** @param {Push} push */
@@ -225,7 +225,7 @@ export class Chat {
       const [before, { old_node, rooms }] = [this.#info(this.room), this.state];
       this.state = push;
       const [info, isOtherNode] = [this.#info(this.room), old_node !== push.old_node];
-      if (info && !before) void this.#showAbout().catch(tryLater);
+      if (info && !before) this.#follow();
       // What is highlighted depends on the user's name.
       if (isOtherNode || (info && info.nick !== before?.nick)) this.#transcript?.reload();
       if (isOtherNode || rooms.length !== push.rooms.length) void this.inbox.reload();
@@ -234,6 +234,9 @@ export class Chat {
       if (push.news) toast(push.news);
       this.#loadTeams();
     } else if (push.push === "lines") this.#receiveLines(push);
+    else if (push.push === "about" && push.room === this.room) this.#showAbout(push.about);
+    else if (push.push === "alerts") showAlerts(push.alerts, this.room, this.command);
+    else if (push.push === "counted") this.#takeCount(push);
     else if (push.push === "notice") toast(push.text, true);
     else if (push.push === "inbox") void this.#showWaiting().catch(tryLater);
     else if (push.push === "position") this.positions.stale.add(push.room);
@@ -243,6 +246,8 @@ export class Chat {
       if (!push.room) this.#transcript?.resume();
       else if (push.room === this.room) this.#transcript?.reload();
       if (!push.room) this.#loadTeams();
+      // After a lost connection, the program does not know what this page shows.
+      if (!push.room) this.#follow();
       if ((push.room ?? this.room) === this.room) this.#dropCopies();
       if (!push.room && !this.state.guest) this.receive({ push: "inbox" });
     }
@@ -320,7 +325,7 @@ export class Chat {
     if (last && room === this.room && news.length < 4)
       byId("spoken").textContent = `${senderOf(last)}: ${textOf(last)}`;
     const isForMe = (/** @type {Line} */ line) => kind === "direct" || isFor(line, reader);
-    if (news.length) this.positions.arrived(room, news, isForMe);
+    if (news.length && this.positions instanceof GuestPositions) this.positions.arrived(room, news);
     if (!this.hasInbox) notifyOfLines(this, room, news.filter(isForMe));
   }
 
@@ -337,18 +342,26 @@ export class Chat {
     showTeamBanners(this.room, this.openTeam);
   }
 
-  async #showAbout() {
-    const reader = this.reader();
-    const { topic, members, hint } = reader.room
-      ? await call("about", { room: reader.room })
-      : { topic: null, members: [], hint: null };
-    if (reader.room !== this.room) return;
+  /** Has the program push what belongs around the current room, now and whenever it changes. */
+  #follow() {
+    void call("show", { room: this.room || null, visible: !document.hidden }).catch(tryLater);
+  }
+
+  /** @param {About} about */
+  #showAbout({ topic, members, hint }) {
     byId("topic").textContent = byId("topic").title = topic ?? "";
-    showHint(reader.room, hint, this.command);
+    showHint(this.room, hint, this.command);
     this.typing.name(members);
     showMembers(this, members);
     showOnline(members.filter(({ author, online }) => online && author !== this.me).length);
-    if (!reader.isGuest) await this.#showWaiting();
+  }
+
+  /** @param {Push & {push: "counted"}} count */
+  #takeCount({ room, unread, mentions }) {
+    const position = this.positions.known.get(room);
+    if (!position) return;
+    this.positions.known.set(room, { ...position, unread, mentions });
+    this.#showState();
   }
 
   /** No push reports the progress of a fetch, or a receipt. */
@@ -387,9 +400,6 @@ export class Chat {
       await this.#noteSeen();
       await this.#recount();
       if (tick % 2 === 0 && !document.hidden) await this.#refreshVisible().catch(tryLater);
-      // No push reports a new name, or an invitation that expires.
-      if (tick % 12 === 0 && !document.hidden && teams.length) this.#loadTeams();
-      if (tick % 6 === 0 && !document.hidden) await this.#showAbout().catch(tryLater);
     }
   }
 }

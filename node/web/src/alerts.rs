@@ -8,6 +8,8 @@ use distchat_client::{clock, report};
 use distchat_node::{AuthorId, Key, MessageId, Page, RoomName};
 use serde::Serialize;
 
+use super::Web;
+use super::access::User;
 use super::calls::Caller;
 use super::lines::escaped;
 use super::submit::Button;
@@ -15,7 +17,7 @@ use super::submit::Button;
 /// How many lines that are dated in the future are counted.
 const FUTURE: usize = 200;
 
-#[derive(Serialize)]
+#[derive(Clone, PartialEq, Serialize)]
 pub(super) struct Alert {
     room: Option<RoomName>,
     title: &'static str,
@@ -27,7 +29,7 @@ pub(super) struct Alert {
     is_new: bool,
 }
 
-#[derive(Serialize)]
+#[derive(Clone, PartialEq, Serialize)]
 struct Choice {
     label: String,
     button: Button,
@@ -77,39 +79,68 @@ pub(super) struct Waiting {
 operations! {
     impl Caller, without stubs;
 
+    /// A page that has called `show` gets these as pushes.
     #[operation("alerts", Read, page = Owner)]
     fn alerts(&self, room: Option<RoomName>) -> Vec<Alert> {
-        let mut alerts = alert::all(&self.web.node, room.as_ref()).await;
-        if let Some(room) = &room {
-            alerts.extend(relay_trouble(&self.web.node, room).await);
-            alerts.extend(future(&self.web.node, room).await);
-        }
-        let outdated = outdated(self).await;
-        Ok(alerts.into_iter().map(Alert::from).chain(outdated).collect())
+        let shared = alert::all(&self.web.node, room.as_ref()).await;
+        let own = of_page(&self.web, &self.user, room.as_ref()).await;
+        Ok(shared.into_iter().map(Alert::from).chain(own).collect())
     }
 
     #[operation("inbox", Read, page = Owner)]
     fn inbox(&self) -> Vec<Waiting> {
-        let (node, mut waiting) = (&self.web.node, Vec::new());
-        let moves = node.moves().await.unwrap_or_default();
-        for invitation in node.invitations().await? {
-            let moved = moves.iter().find(|moved| moved.invitation == Some(invitation.key));
-            let (label, moved) = (Some(escaped(&invitation.label)), moved.map(|moved| escaped(&moved_on(moved))));
-            let (room, author, id) = (invitation.via, invitation.from.author, Some(invitation.key.id.to_string()));
-            let relay = invitation.relay.as_deref().map(escaped);
-            waiting.push(Waiting { room, author, label, moved, id, namesake: None, relay, team: invitation.is_team });
-        }
-        for contact in private::requests(node).await? {
-            let namesake = (!contact.namesakes.is_empty()).then(|| nick(&contact).to_owned());
-            let (room, author) = (contact.room, contact.author);
-            waiting.push(Waiting { room, author, label: None, moved: None, id: None, namesake, relay: None, team: false });
-        }
-        Ok(waiting)
+        waiting(&self.web.node).await
     }
 }
 
-async fn outdated(caller: &Caller) -> Option<Alert> {
-    let service = caller.service().ok()?;
+pub(super) async fn waiting(node: &Client) -> Result<Vec<Waiting>, Problem> {
+    let mut waiting = Vec::new();
+    let moves = node.moves().await.unwrap_or_default();
+    for invitation in node.invitations().await? {
+        let moved = moves.iter().find(|moved| moved.invitation == Some(invitation.key));
+        waiting.push(Waiting {
+            room: invitation.via,
+            author: invitation.from.author,
+            label: Some(escaped(&invitation.label)),
+            moved: moved.map(|moved| escaped(&moved_on(moved))),
+            id: Some(invitation.key.id.to_string()),
+            namesake: None,
+            relay: invitation.relay.as_deref().map(escaped),
+            team: invitation.is_team,
+        });
+    }
+    for contact in private::requests(node).await? {
+        let namesake = (!contact.namesakes.is_empty()).then(|| nick(&contact).to_owned());
+        waiting.push(Waiting {
+            room: contact.room,
+            author: contact.author,
+            label: None,
+            moved: None,
+            id: None,
+            namesake,
+            relay: None,
+            team: false,
+        });
+    }
+    Ok(waiting)
+}
+
+/// Returns the alerts that only the page has.
+pub(super) async fn of_page(web: &Web, user: &User, room: Option<&RoomName>) -> Vec<Alert> {
+    let mut alerts = Vec::new();
+    if let Some(room) = room {
+        alerts.extend(relay_trouble(&web.node, room).await.map(Alert::from));
+        alerts.extend(future(&web.node, room).await.map(Alert::from));
+    }
+    // A phone cannot start the program again.
+    if matches!(user, User::Owner) {
+        alerts.extend(outdated(web).await);
+    }
+    alerts
+}
+
+async fn outdated(web: &Web) -> Option<Alert> {
+    let service = web.service.clone()?;
     let stop = if service.is_background() { "Choose Quit in Settings" } else { "Press Ctrl-C in its terminal" };
     service.is_outdated().await.then(|| Alert {
         room: None,

@@ -6,10 +6,13 @@ use distchat_client::rpc::{self, Operation, PageAccess, Problem, verb_of};
 use distchat_node::RoomName;
 use serde::Deserialize;
 use serde_json::Value;
+use tokio::sync::mpsc;
 
 use super::access::{User, forbidden};
 use super::lines::HexKey;
-use super::{Web, alerts, compat, completion, guests, lines, network, presence, remote, sidebar, submit, welcome};
+use super::{
+    Web, alerts, compat, completion, guests, lines, network, presence, remote, screen, sidebar, submit, welcome,
+};
 
 pub(super) const TABLES: &[&[Operation<Caller>]] = &[
     lines::OPERATIONS,
@@ -25,6 +28,7 @@ pub(super) const TABLES: &[&[Operation<Caller>]] = &[
     guests::MODERATION,
     guests::SEARCH,
     presence::OPERATIONS,
+    screen::OPERATIONS,
     completion::OPERATIONS,
     super::teams::OPERATIONS,
     super::lists::OPERATIONS,
@@ -39,6 +43,7 @@ const KEY_FIELDS: [&str; 5] = ["key", "to", "before", "after", "up_to"];
 pub(super) struct Caller {
     pub(super) web: Arc<Web>,
     pub(super) user: User,
+    pub(super) screen: mpsc::Sender<screen::Request>,
 }
 
 impl Caller {
@@ -55,6 +60,11 @@ impl Caller {
         self.authorize(operation.page, &request)?;
         operation.call(&request)?;
         self.web.node.forward(operation.effect, &request).await
+    }
+
+    pub(super) async fn tell_screen(&self, request: screen::Request) {
+        // This fails only if the page has gone.
+        let _ = self.screen.send(request).await;
     }
 
     fn authorize(&self, access: PageAccess, request: &Value) -> Result<(), Problem> {

@@ -17,7 +17,9 @@ use serde_json::json;
 use tokio::sync::broadcast;
 
 use super::access::Audience;
+use super::alerts::Alert;
 use super::lines::{HexKey, Line, escaped};
+use super::sidebar::About;
 use super::socket::{RoomKind, State};
 use super::{Web, lock, presence};
 
@@ -49,6 +51,20 @@ pub(super) enum Push {
     /// The reading position of a room has changed.
     Position {
         room: RoomName,
+    },
+    /// The topic and the members of the room that the page shows.
+    About {
+        room: Option<RoomName>,
+        about: About,
+    },
+    Alerts {
+        alerts: Vec<Alert>,
+    },
+    /// What is unread in a room whose position the page has asked for.
+    Counted {
+        room: RoomName,
+        unread: u64,
+        mentions: u64,
     },
     /// Some front end has left the room.
     Left {

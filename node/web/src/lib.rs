@@ -25,6 +25,7 @@ mod public_url;
 mod remote;
 mod routes;
 mod saved;
+mod screen;
 mod sidebar;
 mod socket;
 mod submit;

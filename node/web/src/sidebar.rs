@@ -1,24 +1,26 @@
 //! What the page shows around the transcript: the topic, the members, and how much is unread.
 
-use distchat_client::rpc::{Problem, operations};
+use distchat_client::profile;
+use distchat_client::rpc::{Client, Problem, operations};
 use distchat_node::{AuthorId, Key, NotifyLevel, RoomName, Standing, StateChange, Trust};
 use serde::Serialize;
 
+use super::access::User;
 use super::calls::Caller;
-use super::guests;
 use super::lines::{HexKey, escaped};
 use super::welcome::Hint;
+use super::{Web, guests, screen};
 
 const MEMBERS: usize = 500;
 
-#[derive(Serialize)]
+#[derive(Clone, PartialEq, Serialize)]
 pub(super) struct About {
     topic: Option<String>,
     members: Vec<Member>,
     hint: Option<Hint>,
 }
 
-#[derive(Serialize)]
+#[derive(Clone, PartialEq, Serialize)]
 struct Member {
     author: AuthorId,
     nick: String,
@@ -54,32 +56,15 @@ operations! {
 
     #[operation("about", Read, page = Guests)]
     fn about(&self, room: RoomName) -> About {
-        let hint = match self.user.guest() {
-            None => Hint::of(&self.web.node, &room, &self.web.solitude).await,
-            Some(_) => None,
-        };
-        let (room, present) = (self.web.room(&room), guests::present(&self.web));
-        let shown = |member: distchat_node::Member| {
-            let (author, online) = (member.author, member.online || present.contains(&member.author));
-            let muted = self.user.guest().is_none() && self.web.hub.settings().is_muted(room.name(), author);
-            let (nick, guest) = (escaped(&member.nick), member.is_guest());
-            let unknown = distchat_client::profile::is_unknown(&member);
-            Member { author, nick, ambiguous: member.nick_shared, unknown, online, guest, muted }
-        };
-        let members = room.members(MEMBERS).await?.into_iter().map(shown).collect();
-        Ok(About { topic: room.topic().await?.map(|topic| escaped(&topic.text)), members, hint })
+        about(&self.web, &self.user, &room).await
     }
 
     #[operation("partners", Read, page = Owner)]
     fn partners(&self) -> Vec<Partner> {
-        let contacts = self.web.node.contacts().await?;
-        let partner = |distchat_node::Contact { room, author, standing, trust, .. }| {
-            Partner { room, author, blocked: standing == Standing::Blocked, verified: trust == Trust::Verified }
-        };
-        Ok(contacts.into_iter().map(partner).collect())
+        partners(&self.web.node).await
     }
 
-    /// Moves the reading position forwards to `up_to`, and counts the lines behind it.
+    /// Moves the reading position forwards to `up_to`, and counts the lines behind it. Later counts are pushed.
     #[operation("position", Idempotent, page = Owner)]
     fn position(&self, room: RoomName, up_to: Option<Key>) -> Position {
         let node = &self.web.node;
@@ -88,6 +73,7 @@ operations! {
         }
         let unread = node.unread(room.clone()).await?;
         let state = node.profile_state().await?;
+        self.tell_screen(screen::Request::Count(room.clone())).await;
         let (read, marked) = (state.read(&room).map(HexKey), state.unread_from(&room).map(HexKey));
         Ok(Position { read, unread: unread.lines, mentions: unread.mentions, marked })
     }
@@ -101,4 +87,33 @@ operations! {
     fn set_notify(&self, room: RoomName, level: NotifyLevel) {
         self.web.node.change_state(StateChange::Notify { room, level }).await.map(drop)
     }
+}
+
+pub(super) async fn about(web: &Web, user: &User, name: &RoomName) -> Result<About, Problem> {
+    let is_owner = user.guest().is_none();
+    let hint = if is_owner { Hint::of(&web.node, name, &web.solitude).await } else { None };
+    let room = web.room(name);
+    let present_guests = guests::present(web);
+    let shown = |member: distchat_node::Member| Member {
+        author: member.author,
+        nick: escaped(&member.nick),
+        ambiguous: member.nick_shared,
+        unknown: profile::is_unknown(&member),
+        online: member.online || present_guests.contains(&member.author),
+        guest: member.is_guest(),
+        muted: is_owner && web.hub.settings().is_muted(name, member.author),
+    };
+    let members = room.members(MEMBERS).await?.into_iter().map(shown).collect();
+    let topic = room.topic().await?.map(|topic| escaped(&topic.text));
+    Ok(About { topic, members, hint })
+}
+
+pub(super) async fn partners(node: &Client) -> Result<Vec<Partner>, Problem> {
+    let partner = |contact: distchat_node::Contact| Partner {
+        room: contact.room,
+        author: contact.author,
+        blocked: contact.standing == Standing::Blocked,
+        verified: contact.trust == Trust::Verified,
+    };
+    Ok(node.contacts().await?.into_iter().map(partner).collect())
 }

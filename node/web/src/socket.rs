@@ -12,6 +12,7 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use serde::Serialize;
 use serde_json::{Value, json};
+use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, MissedTickBehavior, timeout_at};
 
@@ -19,6 +20,7 @@ use super::access::{Site, User};
 use super::calls::Caller;
 use super::hub::Push;
 use super::lines::escaped;
+use super::screen::Screen;
 use super::{Web, presence};
 
 /// The longest call in bytes: a text of the greatest length, with every character escaped.
@@ -28,6 +30,8 @@ const OPEN_CALLS: usize = 16;
 /// How often the state is looked at. It is sent if it has changed, and in any case after [`HEARTBEAT`].
 const LOOK: Duration = Duration::from_millis(300);
 const HEARTBEAT: Duration = Duration::from_secs(5);
+/// How often the screen looks for changes that no update announces.
+const POLL: Duration = Duration::from_millis(2400);
 /// After how long a page that does not read is disconnected.
 const PATIENCE: Duration = Duration::from_secs(30);
 /// How often a guest's page is pinged, and after how long without an answer it has gone. The browser answers by itself, also
@@ -96,6 +100,9 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
     let (mut looks, mut known, mut sent) = (tokio::time::interval(LOOK), Utf8Bytes::default(), Instant::now());
     looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let (is_guest, mut heard, mut pinged) = (user.guest().is_some(), Instant::now(), Instant::now());
+    let mut screen = Screen::new(web.clone(), user.clone());
+    let (to_screen, mut screen_requests) = mpsc::channel(OPEN_CALLS);
+    let mut polled = Instant::now();
     loop {
         // The owner is not pinged, and no answer can be heard while calls are not read.
         if !is_guest || open.len() >= OPEN_CALLS {
@@ -111,6 +118,10 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
                         return;
                     }
                 }
+                if polled.elapsed() >= POLL {
+                    polled = Instant::now();
+                    screen.poll();
+                }
                 let state = Push::State(state(web, user)).encode();
                 if state == known && sent.elapsed() < HEARTBEAT {
                     continue;
@@ -122,11 +133,16 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
                 Ok(answer) => answer.into(),
                 Err(error) => return tracing::error!(%error, "a call of the page has crashed"),
             },
+            Some(request) = screen_requests.recv() => {
+                screen.take(request).await;
+                continue;
+            }
             call = socket.recv(), if open.len() < OPEN_CALLS => match call {
                 // A task of its own completes a post even if the page goes away.
                 Some(Ok(Message::Text(call))) => {
                     heard = Instant::now();
-                    open.push(tokio::spawn(answer(Caller { web: web.clone(), user: user.clone() }, call)));
+                    let caller = Caller { web: web.clone(), user: user.clone(), screen: to_screen.clone() };
+                    open.push(tokio::spawn(answer(caller, call)));
                     continue;
                 }
                 Some(Ok(_)) => {
@@ -143,6 +159,7 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
                     Push::Reload { room: None }.encode()
                 }
             },
+            push = screen.changed() => push.encode(),
         };
         if !send(&mut socket, Message::Text(text), heard).await {
             return;

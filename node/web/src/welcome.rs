@@ -16,14 +16,14 @@ use super::lock;
 const LISTED: usize = 12;
 
 /// A room that peers are in, and this node is not.
-#[derive(Serialize)]
+#[derive(Clone, PartialEq, Serialize)]
 pub(super) struct NearbyRoom {
     name: RoomName,
     peers: usize,
 }
 
 /// For an owner who is alone in a room.
-#[derive(Serialize)]
+#[derive(Clone, PartialEq, Serialize)]
 pub(super) struct Hint {
     rooms: Vec<NearbyRoom>,
     doctor: Option<&'static str>,

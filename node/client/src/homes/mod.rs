@@ -72,7 +72,7 @@ async fn list(node: &Client, room: RoomName) -> Result<HomeReport, Problem> {
     Ok(HomeReport::List { homes: node.homes(room).await?, held, guard })
 }
 
-pub async fn held_in(node: &Client, room: &RoomName) -> Result<Vec<HeldPeer>, Problem> {
+pub(crate) async fn held_in(node: &Client, room: &RoomName) -> Result<Vec<HeldPeer>, Problem> {
     Ok(node.held_peers().await?.into_iter().filter(|peer| peer.room == *room).collect())
 }
 

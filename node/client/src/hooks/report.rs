@@ -20,7 +20,7 @@ impl Hook {
         Some(format!("the webhook {} in {}: {}", self.name, self.room, self.problem.as_ref()?))
     }
 
-    pub fn is_on_loopback(&self) -> bool {
+    pub(crate) fn is_on_loopback(&self) -> bool {
         ["http://127.", "http://[::1]"].iter().any(|start| self.url.expose().starts_with(start))
     }
 }

@@ -25,7 +25,7 @@ pub async fn erase(directory: PathBuf, texts: Vec<String>) -> Result<(), String>
 }
 
 /// Removes a room from the memory in `directory`.
-pub async fn forget_room(directory: PathBuf, room: String) -> Result<(), String> {
+pub(crate) async fn forget_room(directory: PathBuf, room: String) -> Result<(), String> {
     edit(directory, move |memory| drop(memory.rooms.remove(&room))).await
 }
 

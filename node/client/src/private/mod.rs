@@ -1,6 +1,6 @@
 //! What users do with private rooms and conversations, in a chat or with a command.
 
-pub(crate) mod invitations;
+pub mod invitations;
 pub mod invitees;
 mod mail;
 pub mod moving;
@@ -62,7 +62,7 @@ pub enum Action {
 }
 
 /// Sends the invitation to these people, or else shows it.
-pub(crate) async fn invite(node: &Client, room: &RoomName, who: Option<Invitees>) -> Result<Vec<Private>, Problem> {
+pub async fn invite(node: &Client, room: &RoomName, who: Option<Invitees>) -> Result<Vec<Private>, Problem> {
     let mut reports = if let Some(who) = who {
         invitees::invite(node, room, who).await?
     } else {
@@ -93,7 +93,7 @@ async fn allow(node: &Client, author: AuthorId) -> Result<Private, Problem> {
     node.allow(author).await.map(Private::Contact)
 }
 
-pub(crate) async fn rebind(node: &Client, name: String, key: String) -> Result<Private, Problem> {
+pub async fn rebind(node: &Client, name: String, key: String) -> Result<Private, Problem> {
     let (contacts, label) = (node.contacts().await?, RoomName::direct(&name.replace(' ', "-")).ok());
     let old = contacts.iter().find(|contact| Some(&contact.room) == label.as_ref());
     if let Some(old) = old.filter(|old| report::nick(old) != old.room.label()) {
@@ -122,7 +122,7 @@ fn is_key(text: &str) -> bool {
 }
 
 /// Returns what a user who has joined a room, or has invited to one, should know. `run` is what stands before a command's name.
-pub async fn after_joining(node: &Client, reports: &[Private], run: &str) -> Vec<String> {
+pub(crate) async fn after_joining(node: &Client, reports: &[Private], run: &str) -> Vec<String> {
     let joined = reports.iter().find_map(|report| if let Private::Joined(room) = report { Some(room) } else { None });
     if let Some(Private::Invitation { room, .. } | Private::InvitationSent { room, .. }) =
         reports.iter().find(|it| matches!(it, Private::Invitation { .. } | Private::InvitationSent { .. }))
@@ -160,7 +160,7 @@ async fn alias_warning(node: &Client, room: &RoomName) -> Option<String> {
 }
 
 /// Lets an open room catch up, so that its newest members are known. Returns a warning if it cannot.
-pub(crate) async fn catch_up(node: &Client, room: &RoomName, alone: Duration) -> Option<String> {
+pub async fn catch_up(node: &Client, room: &RoomName, alone: Duration) -> Option<String> {
     let why = super::catch_up::wait(node, room, alone).await.err()?;
     Some(format!("{why}: whoever has joined lately may be missing here, and then needs an `invite`"))
 }
@@ -174,7 +174,7 @@ pub async fn retired(node: &Client) -> Vec<(Contact, Vec<AuthorId>)> {
 }
 
 /// Returns a retired key that can read an open private room.
-pub async fn retired_reader(node: &Client, room: &RoomName) -> Option<AuthorId> {
+pub(crate) async fn retired_reader(node: &Client, room: &RoomName) -> Option<AuthorId> {
     let retirements = node.retirements().await.ok().filter(|all| room.is_private() && !all.is_empty())?;
     node.room_info(room)?;
     let members = node.visit_room(room).await.ok()?.members(MEMBERS).await.ok()?;
@@ -183,7 +183,7 @@ pub async fn retired_reader(node: &Client, room: &RoomName) -> Option<AuthorId> 
 }
 
 /// Says that the user's own key is retired, if it is.
-pub async fn own_retirement(node: &Client) -> Option<String> {
+pub(crate) async fn own_retirement(node: &Client) -> Option<String> {
     let retirement = node.retirements().await.ok()?.into_iter().find(|it| it.author == node.author())?;
     let offered: Vec<String> = retirement.offered.iter().map(AuthorId::short).collect();
     Some(format!("your key was replaced by {}: you can no longer write from this profile", offered.join(" or ")))

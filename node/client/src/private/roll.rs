@@ -27,7 +27,7 @@ impl FromIterator<(Member, Option<Exclusion>)> for Roll {
 
 impl Roll {
     /// Everybody but those with these names or keys.
-    pub async fn without(node: &Client, room: &RoomName, names: &[String]) -> Result<Self, Problem> {
+    pub(crate) async fn without(node: &Client, room: &RoomName, names: &[String]) -> Result<Self, Problem> {
         let removed = find(node, room, names).await?;
         Ok(node.candidates(room, &removed, &[]).await?.into_iter().collect())
     }
@@ -98,7 +98,7 @@ pub async fn earlier_messages(node: &Client, room: &RoomName) -> Option<String> 
 }
 
 /// Returns a report for each earlier room with members who have not followed.
-pub async fn awaited(node: &Client) -> Vec<Private> {
+pub(crate) async fn awaited(node: &Client) -> Vec<Private> {
     let all = node.successions().await.unwrap_or_default();
     all.into_iter().filter(|it| !it.awaited.is_empty()).map(Private::Awaited).collect()
 }

@@ -91,7 +91,7 @@ fn without_tilde(text: &str) -> impl Iterator<Item = Found> {
 }
 
 /// Whether a text has the part after the `~` alone, which is what a double click selects.
-pub fn has_digits(text: &str) -> bool {
+pub(crate) fn has_digits(text: &str) -> bool {
     let is_random = |word: &str| has_numeral(word) && !word.bytes().all(|byte| byte.is_ascii_hexdigit());
     let words = text.split_whitespace().filter(|word| word.len() >= DIGITS);
     let mut words = words.map(|word| word.trim_matches(|c: char| !c.is_alphanumeric()).replace(is_invisible, ""));

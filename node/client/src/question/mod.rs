@@ -2,11 +2,11 @@
 
 pub mod addressee;
 pub mod alert;
-pub(crate) mod choices;
+pub mod choices;
 pub mod room_name;
 pub(crate) mod successor;
 pub mod switch;
-pub(crate) mod team;
+pub mod team;
 pub mod typed;
 
 use distchat_node::{RoomName, RoomRef};

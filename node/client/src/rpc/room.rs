@@ -48,7 +48,7 @@ impl Room {
     }
 
     /// Like [`Self::post`], with the token of a caller who may try again.
-    pub async fn post_once(&self, post: Post, token: Option<PostToken>) -> Result<Option<Message>, Problem> {
+    pub(crate) async fn post_once(&self, post: Post, token: Option<PostToken>) -> Result<Option<Message>, Problem> {
         if let Post::Edit { to, .. } | Post::Retraction { to } = &post
             && let Err(problem) = Box::pin(self.erase_typed(*to)).await
         {

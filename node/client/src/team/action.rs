@@ -192,7 +192,7 @@ impl Action {
     }
 
     /// Whether the other members have to hear of it.
-    pub fn is_change(&self) -> bool {
+    pub(crate) fn is_change(&self) -> bool {
         !matches!(
             self,
             Self::List

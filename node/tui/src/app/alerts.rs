@@ -23,9 +23,6 @@ pub(crate) struct Alerts {
     present: Vec<Alert>,
     /// The new ones about which the user was asked, by title and room.
     asked: Vec<(&'static str, Option<RoomName>)>,
-    is_loading: bool,
-    /// Whether something has happened that may have changed them since they were last requested.
-    is_stale: bool,
     pub(super) throttle: Throttle,
     /// Whether the user may have other devices.
     pub(super) has_own_room: bool,
@@ -85,26 +82,8 @@ impl App {
         }
     }
 
-    pub(super) fn load_alerts(&mut self) {
-        self.alerts.is_stale = std::mem::replace(&mut self.alerts.is_loading, true);
-        if !self.alerts.is_stale {
-            self.request(Request::Alerts);
-        }
-    }
-
-    /// No event says that a held peer has gone, or that another front end has answered.
-    pub(super) fn poll_alerts(&mut self) {
-        if self.peers > 0 || !self.alerts.present.is_empty() {
-            self.load_alerts();
-        }
-    }
-
     pub(super) fn set_alerts(&mut self, alerts: Vec<Alert>) {
         let before = std::mem::replace(&mut self.alerts.present, alerts.clone());
-        self.alerts.is_loading = false;
-        if self.alerts.is_stale {
-            self.load_alerts();
-        }
         let is_present = |question: &Question| {
             alerts.iter().any(|alert| (alert.title, &alert.room) == (question.title, &question.room))
         };

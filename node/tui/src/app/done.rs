@@ -5,12 +5,12 @@ use distchat_client::escape::visible;
 use distchat_client::execute::Outcome;
 use distchat_client::files::report::FileReport;
 use distchat_client::private::report::Private;
-use distchat_client::question::alert::Alert;
 use distchat_client::report::{Inbox, OutputLine, Report};
 use distchat_client::rpc::Problem;
 use distchat_client::search::Results;
 use distchat_client::slash;
-use distchat_node::{Contact, Key, Post, ProfileState, RoomName, Standing, Thread, Unread};
+use distchat_client::view::ViewChange;
+use distchat_node::{Contact, Key, Post, ProfileState, RoomName, Standing, Thread};
 
 use super::items::indexing;
 use super::popup::Popup;
@@ -24,16 +24,16 @@ use crate::transcript::{Load, Loaded};
 pub(crate) enum Done {
     /// The result of [`Request::Load`].
     Loaded { room: RoomName, number: u64, result: Result<Loaded, Problem> },
-    /// The result of [`Request::Count`]. `None` if it failed.
-    Counted { room: RoomName, unread: Option<Unread> },
+    /// A reading position has reached the node, or has failed to.
+    PositionSaved(RoomName),
+    /// A part of the shared view is new.
+    View(ViewChange),
     /// Something else that was asked about a room.
     Fetched(RoomName, Fetched),
     /// The profile's state.
     State(ProfileState),
     /// The people with whom the user has a conversation.
     Contacts(Vec<Contact>),
-    /// What waits for a decision of the user.
-    Alerts(Vec<Alert>),
     /// A post has failed.
     NotPosted { room: RoomName, post: Post, why: String },
     /// A command, given in the room `from`, was carried out.
@@ -80,10 +80,16 @@ impl App {
                     self.notice(&format!("the history cannot be shown: {problem}"), true);
                 }
             }
-            Done::Counted { room, unread } => {
-                self.counting -= 1;
-                if let Some((room, unread)) = self.room_named(&room).zip(unread) {
-                    room.end_count(unread);
+            Done::PositionSaved(name) => {
+                if let Some(room) = self.room_named(&name) {
+                    room.is_saving = false;
+                    self.effects.push(Effect::Count(name));
+                }
+            }
+            Done::View(ViewChange::Counted(count)) => {
+                // Until the next count, the chat's own is better.
+                if let Some(room) = self.room_named(&count.room).filter(|_| !count.is_outdated) {
+                    room.take_count(count.unread);
                 }
             }
             Done::State(state) => {
@@ -99,10 +105,9 @@ impl App {
                 }
             }
             Done::Contacts(contacts) => self.contacts = contacts,
-            Done::Alerts(alerts) => self.set_alerts(alerts),
+            Done::View(ViewChange::Alerts(alerts)) => self.set_alerts(alerts),
             Done::NotPosted { room, post, why } => self.not_posted(&room, post, &why),
             Done::Ran { from, outcome } => {
-                self.load_alerts();
                 self.effects.extend(self.unopened.pop_front().map(Request::Open).map(Effect::Request));
                 self.ran(from, outcome);
             }

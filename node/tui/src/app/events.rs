@@ -27,8 +27,7 @@ impl App {
             Some(Report::Revised { room, revision }) if revision.author == self.own => {
                 self.own_revision(&room, &revision)
             }
-            Some(report) if self.is_marked(&report) => self.load_alerts(),
-            Some(Report::Home(_)) => self.load_alerts(),
+            Some(report) if self.is_marked(&report) => {}
             Some(Report::Private(private)) => self.private_news(&private),
             _ => {}
         }
@@ -39,27 +38,16 @@ impl App {
         if let Some(thread) = self.room_named(name).and_then(|room| room.thread.as_mut()) {
             thread.follow(&change);
         }
-        let (user, forgets) = (self.own, self.state.lifetime(name).is_some());
+        let user = self.own;
         match (change, self.room_named(name)) {
             (Change::Added(line), _) => self.added(name, line),
             (Change::Changed(line), Some(room)) => match room.future.get_mut(&line.key) {
                 Some(held) => *held = line,
                 None if line.future && !line.own => {}
-                None => {
-                    if line.body.is_deleted() {
-                        room.count_again();
-                    }
-                    room.transcript.changed(line, user);
-                }
+                None => room.transcript.changed(line, user),
             },
             (Change::Removed(key), Some(room)) => room.transcript.removed(key),
-            (_, Some(room)) => {
-                room.transcript.refresh();
-                // Unread lines may have expired.
-                if forgets && room.unread > 0 {
-                    room.count_again();
-                }
-            }
+            (_, Some(room)) => room.transcript.refresh(),
             (_, None) => {}
         }
     }
@@ -70,7 +58,7 @@ impl App {
             // The mark behind the message shows this.
             Private::Carried { .. } => return,
             // It becomes a question.
-            Private::Relay(_) => return self.load_alerts(),
+            Private::Relay(_) => return,
             Private::Invited(invitation) => {
                 self.notify(invitation.from.author, invitation.key, "invitation".to_owned(), visible_start(&text, 200));
             }
@@ -88,7 +76,6 @@ impl App {
             }
             _ => {}
         }
-        self.load_alerts();
         self.notice(&text, false);
     }
 
@@ -135,7 +122,6 @@ impl App {
         for room in &mut self.rooms {
             room.refresh();
             room.names_stale = true;
-            room.count_again();
         }
         self.request(Request::LoadState);
     }
@@ -184,7 +170,7 @@ impl App {
             self.written.add(message.key, message.body.text());
         }
         let looking = self.focused && self.current.as_ref() == Some(name);
-        let notifies = self.inbox.is_node_too_old() && !looking;
+        let notifies = !self.capabilities.inbox && !looking;
         if name.is_conversation() && self.room_named(name).is_none() {
             self.open(name.clone());
         }

@@ -39,11 +39,6 @@ pub(super) struct InboxView {
 }
 
 impl InboxView {
-    /// Whether the node has no inbox, and leaves it to the chat what notifies.
-    pub(super) fn is_node_too_old(&self) -> bool {
-        self.problem.as_ref().is_some_and(|problem| problem.code == "node-too-old")
-    }
-
     /// `None` if the line is not listed.
     pub(super) fn is_unread(&self, key: Key) -> Option<bool> {
         self.listed.items.iter().find(|item| item.line.key == key).map(|item| item.unread)

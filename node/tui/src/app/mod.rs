@@ -26,6 +26,7 @@ use std::collections::{BTreeSet, VecDeque};
 use distchat_client::clock::Clock;
 use distchat_client::command::Command;
 use distchat_client::memory::Memory;
+use distchat_client::rpc::Capabilities;
 use distchat_client::text::TextView;
 use distchat_node::{AuthorId, Contact, Key, Post, ProfileState, RoomInfo, RoomName, StateChange};
 
@@ -48,16 +49,13 @@ use super::transcript::Load;
 /// How many rooms may be loading for the first time at once. There may be thousands, and loading wakes them.
 const LOOKS: usize = 8;
 
-/// How many rooms are counted in one round.
-const COUNTS: usize = 16;
-
 /// Something that the chat wants from the node or the disk. The answer is a [`done::Done`].
 #[derive(Debug, PartialEq)]
 pub(super) enum Request {
     /// Load a part of a room's transcript.
     Load { room: RoomName, number: u64, load: Load, horizon: Key },
-    /// Tell the node how far a room is read, if that is new, and find out how much is unread.
-    Count { room: RoomName, position: Option<StateChange> },
+    /// Tell the node how far a room is read.
+    SavePosition { room: RoomName, position: StateChange },
     /// Fetch the profile's state.
     LoadState,
     /// Change the profile's state.
@@ -83,8 +81,6 @@ pub(super) enum Request {
     CompletePath { before: String, from: usize },
     /// Find out the topic of a room, and which of its messages are dated in the future.
     TopicAndFuture { room: RoomName, horizon: Key },
-    /// Find out what waits for a decision of the user.
-    Alerts,
     /// Note that the user was asked about the peers that are held back from a room.
     KeepHeld(RoomName),
     /// Search all rooms.
@@ -110,6 +106,8 @@ pub(super) enum Request {
 pub(super) enum Effect {
     /// Carry out a request, beside everything else.
     Request(Request),
+    /// Have the view count the unread lines of a room, and keep that up to date.
+    Count(RoomName),
     /// Write into a room.
     Post { room: RoomName, post: Post },
     /// Carry out a command.
@@ -137,6 +135,8 @@ pub(super) struct App {
     pub(super) clock: Clock,
     pub(super) rooms: Vec<RoomView>,
     pub(super) current: Option<RoomName>,
+    /// What the node can do. Without an inbox, it leaves it to the chat what notifies.
+    pub(super) capabilities: Capabilities,
     /// How many peers are connected.
     pub(super) peers: usize,
     pub(super) editor: Editor,
@@ -160,8 +160,6 @@ pub(super) struct App {
     pub(super) focused: bool,
     pub(super) leaving: bool,
     pub(super) mouse_map: MouseMap,
-    /// For how many rooms the node is counting unread lines.
-    counting: usize,
     /// A copy of the node's state, as its updates tell it.
     state: ProfileState,
     /// The rooms that are still to be opened at the start, one after the other.
@@ -204,6 +202,7 @@ impl App {
             clock,
             rooms: Vec::new(),
             current: None,
+            capabilities: Capabilities::ALL,
             peers: 0,
             editor: Editor::default(),
             history: History::default(),
@@ -219,7 +218,6 @@ impl App {
             focused: true,
             leaving: false,
             mouse_map: MouseMap::default(),
-            counting: 0,
             state: ProfileState::default(),
             unopened: VecDeque::new(),
             memory: Memory::default(),
@@ -282,7 +280,11 @@ impl App {
                     self.effects.push(Effect::Request(Request::Members(room.name.clone())));
                 }
                 room.info = Some(info);
-                due.extend(room.due().into_iter().map(|message| (room.name.clone(), message)));
+                for message in room.due() {
+                    // No update tells the view of these.
+                    room.count_again();
+                    due.push((room.name.clone(), message));
+                }
             }
             at += 1;
         }
@@ -316,8 +318,8 @@ impl App {
         self.notices.dismiss();
     }
 
-    /// Requests what is missing near the visible part of the current room, the first load of some other rooms, and what
-    /// is still to be counted.
+    /// Requests what is missing near the visible part of the current room, the first load of some other rooms, and the
+    /// saving of reading positions.
     pub(super) fn want(&mut self) {
         self.end_typing();
         self.want_list();
@@ -325,17 +327,8 @@ impl App {
         self.effects.extend(self.inbox.wanted().map(Effect::Request));
         let looking = |room: &&RoomView| !room.transcript.is_loaded() && room.transcript.is_loading();
         let mut looks = LOOKS.saturating_sub(self.rooms.iter().filter(looking).count());
-        // Counts come in rounds, so that a busy room does not keep the others waiting.
-        let may_count = self.counting == 0;
         for room in self.rooms.iter_mut().filter(|room| room.is_open()) {
-            // The first position cannot wait: another front end would begin at a later line, which then counts as read.
-            if (may_count || self.state.read(&room.name).is_none())
-                && self.counting < COUNTS
-                && let Some(count) = room.begin_count(&self.state)
-            {
-                self.counting += 1;
-                self.effects.push(Effect::Request(count));
-            }
+            self.effects.extend(room.report_position(&self.state));
             let (first, is_current) = (!room.transcript.is_loaded(), Some(&room.name) == self.current.as_ref());
             if !is_current && (!first || looks == 0 || room.transcript.is_loading()) {
                 continue;
@@ -353,7 +346,6 @@ impl App {
 
     /// Requests what is updated once a second.
     pub(super) fn tick(&mut self) {
-        self.poll_alerts();
         self.notify_of_waiting();
         self.drop_expired();
         self.inbox.tick();

@@ -107,12 +107,12 @@ fn quotes_lists_and_code_are_drawn_and_the_selected_line_names_who_reacted() {
 }
 
 #[test]
-fn first_position_does_not_wait_for_a_slow_count() {
+fn first_position_does_not_wait_for_another_room() {
     let mut scene = Scene::new(80, 24).with_history([message(0, 2, "first")]);
     scene.comes(message(1, 2, "second"));
     scene.app.want();
-    let counts = std::mem::take(&mut scene.app.effects);
-    assert!(counts.iter().any(|effect| matches!(effect, Effect::Request(Request::Count { .. }))), "{counts:?}");
+    let saves = std::mem::take(&mut scene.app.effects);
+    assert!(saves.iter().any(|effect| matches!(effect, Effect::Request(Request::SavePosition { .. }))), "{saves:?}");
     scene.open("rust");
     scene.settle();
     assert_eq!(scene.state.read(&room_name("rust")), Some(distchat_node::Key::MIN));
@@ -148,14 +148,14 @@ fn unread_mark_of_another_window_stays_until_the_user_writes() {
 }
 
 #[test]
-fn unread_mark_keeps_a_position_that_waits_for_a_count() {
+fn unread_mark_keeps_a_position_that_waits_to_be_saved() {
     let mut scene = Scene::new(80, 24).with_history([message(0, 2, "one")]);
     scene.comes(message(1, 2, "two"));
     scene.app.want();
-    scene.app.effects.retain(|effect| !matches!(effect, Effect::Request(Request::Count { .. })));
+    scene.app.effects.retain(|effect| !matches!(effect, Effect::Request(Request::SavePosition { .. })));
     scene.arrives(message(2, 2, "three"));
     scene.key(KeyCode::Char('u'), KeyModifiers::ALT);
-    scene.app.done(Done::Counted { room: room_name("general"), unread: None });
+    scene.app.done(Done::PositionSaved(room_name("general")));
     scene.settle();
     scene.shows("general 1");
 }

@@ -1,13 +1,15 @@
 //! A chat on a screen in memory, with a simulated history in place of the library.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
 use distchat_client::clock::Clock;
 use distchat_client::command::Command;
+use distchat_client::rpc::Capabilities;
 use distchat_client::rpc::Problem;
 use distchat_client::session::Options;
+use distchat_client::view::{self, Count, ViewChange};
 use distchat_node::{
     AuthorId, Change, Event, Form, Key, Line, Member, Message, MessageId, Post, ProfileState, RoomInfo, RoomName,
     RoomState, StateChange, SyncState, Timestamp, Unread, Update,
@@ -49,6 +51,8 @@ pub(super) struct Scene {
     pub(super) slow: bool,
     pub(super) waiting: Vec<Effect>,
     late_and_read: BTreeMap<RoomName, Vec<Key>>,
+    /// The rooms that the view counts.
+    counted: BTreeSet<RoomName>,
     pub(super) now: u64,
 }
 
@@ -99,7 +103,10 @@ pub(super) fn message(second: u64, by: u8, text: &str) -> Message {
 }
 
 fn app() -> App {
-    App::new(who(OWN), Theme::new(Ground::Dark), Clock::utc(), NOON)
+    let mut app = App::new(who(OWN), Theme::new(Ground::Dark), Clock::utc(), NOON);
+    // The scene judges no lines, like a released node.
+    app.capabilities = Capabilities { inbox: false, ..Capabilities::ALL };
+    app
 }
 
 impl Scene {
@@ -118,6 +125,7 @@ impl Scene {
             slow: false,
             waiting: Vec::new(),
             late_and_read: BTreeMap::new(),
+            counted: BTreeSet::new(),
             now: NOON + 3_600_000,
         };
         scene.perform(Effect::Request(Request::Inbox(0)));
@@ -173,7 +181,7 @@ impl Scene {
     /// Changes the node's state, as any front end can.
     pub(super) fn change_state(&mut self, change: StateChange) {
         if self.state.apply(&change) {
-            self.app.update(Update::State(change));
+            self.update(Update::State(change));
         }
     }
 
@@ -226,7 +234,7 @@ impl Scene {
         }
         history.insert(line.key, line.clone());
         line.muted = self.state.is_muted(&room, line.author);
-        self.app.update(Update::Line { room, change: Change::Added(line.into()) });
+        self.update(Update::Line { room, change: Change::Added(line.into()) });
     }
 
     /// Has author `by` react to a line, without drawing anything.
@@ -237,7 +245,8 @@ impl Scene {
             line.reactions.push(serde_json::from_value(serde_json::json!({"emoji": emoji, "authors": []})).unwrap());
         }
         line.reactions.iter_mut().find(|known| known.emoji == emoji).unwrap().authors.push(who(by));
-        self.app.update(Update::Line { room, change: Change::Changed(Arc::new(line.clone())) });
+        let changed = Arc::new(line.clone());
+        self.update(Update::Line { room, change: Change::Changed(changed) });
     }
 
     pub(super) fn arrives_in(&mut self, room: &str, message: Message) {
@@ -280,9 +289,7 @@ impl Scene {
             self.app.want();
             let mut effects = std::mem::take(&mut self.app.effects);
             // The chat repeats these as long as there are no receipts, or there are peers.
-            effects.retain(|effect| {
-                !matches!(effect, Effect::Request(Request::Unsettled { .. } | Request::Alerts | Request::Contacts))
-            });
+            effects.retain(|effect| !matches!(effect, Effect::Request(Request::Unsettled { .. } | Request::Contacts)));
             // And it asks for the members as long as it has peers.
             let rests = effects.iter().all(|effect| matches!(effect, Effect::Request(Request::Members(_)))) && polled;
             if effects.is_empty() || rests {
@@ -308,30 +315,15 @@ impl Scene {
         match effect {
             Effect::Request(Request::Load { .. }) if self.slow => self.waiting.push(effect),
             Effect::Request(Request::Load { .. }) => self.load(effect),
-            Effect::Request(Request::Count { room, position }) => {
-                // A node tells these by their time of arrival.
-                let lines = self.history.get(&room).into_iter().flat_map(|lines| lines.values());
-                let late: Vec<Key> = lines.filter(|line| line.delay.is_some()).map(|line| line.key).collect();
-                if position.is_some() || !self.late_and_read.contains_key(&room) {
-                    self.late_and_read.insert(room.clone(), late.clone());
-                }
-                position.into_iter().for_each(|position| self.change_state(position));
-                let info = self.info(&room);
-                let dated = |line: &Line| {
-                    let mut line = line.clone();
-                    line.future = line.key.time > info.horizon;
-                    line
-                };
-                let lines = self.history.get(&room).map(|lines| Vec::from_iter(lines.values().map(dated)));
-                let unread = lines.map(|lines| self.with_mutes(&room, lines));
-                let (read, seen) = (self.state.read(&room), &self.late_and_read[&room]);
-                let is_new =
-                    |line: &Line| Some(line.key) > read || late.contains(&line.key) && !seen.contains(&line.key);
-                let unread = unread.map(|lines| Vec::from_iter(lines.into_iter().filter(is_new)));
-                let unread = unread.map(|lines| Unread::among(&lines, read.and(Some(Key::MIN)), &info));
-                self.app.done(Done::Counted { room, unread });
+            Effect::Request(Request::SavePosition { room, position }) => {
+                self.late_and_read.insert(room.clone(), self.late_lines(&room));
+                self.change_state(position);
+                self.app.done(Done::PositionSaved(room));
             }
-            // The scene judges no lines, like a released node.
+            Effect::Count(room) => {
+                self.counted.insert(room.clone());
+                self.count(room);
+            }
             Effect::Request(Request::Inbox(_)) => {
                 self.app.done(Done::Inbox(Err(Problem::new("node-too-old", "no inbox"))))
             }
@@ -356,6 +348,43 @@ impl Scene {
                 }
                 self.effects.push(effect);
             }
+        }
+    }
+
+    /// Passes an update to the chat, and has its room counted again as the view does.
+    fn update(&mut self, update: Update) {
+        let room = view::counted_room(&update).filter(|room| self.counted.contains(*room)).cloned();
+        self.app.update(update);
+        if let Some(count) = room.map(Effect::Count)
+            && !self.app.effects.contains(&count)
+        {
+            self.app.effects.push(count);
+        }
+    }
+
+    /// A node tells these by their time of arrival.
+    fn late_lines(&self, room: &RoomName) -> Vec<Key> {
+        let lines = self.history.get(room).into_iter().flat_map(|lines| lines.values());
+        lines.filter(|line| line.delay.is_some()).map(|line| line.key).collect()
+    }
+
+    fn count(&mut self, room: RoomName) {
+        let late = self.late_lines(&room);
+        self.late_and_read.entry(room.clone()).or_insert_with(|| late.clone());
+        let info = self.info(&room);
+        let dated = |line: &Line| {
+            let mut line = line.clone();
+            line.future = line.key.time > info.horizon;
+            line
+        };
+        let lines = self.history.get(&room).map(|lines| Vec::from_iter(lines.values().map(dated)));
+        let unread = lines.map(|lines| self.with_mutes(&room, lines));
+        let (read, seen) = (self.state.read(&room), &self.late_and_read[&room]);
+        let is_new = |line: &Line| Some(line.key) > read || late.contains(&line.key) && !seen.contains(&line.key);
+        let unread = unread.map(|lines| Vec::from_iter(lines.into_iter().filter(is_new)));
+        let unread = unread.map(|lines| Unread::among(&lines, read.and(Some(Key::MIN)), &info));
+        if let Some(unread) = unread {
+            self.app.done(Done::View(ViewChange::Counted(Count { room, unread, is_outdated: false })));
         }
     }
 

@@ -5,7 +5,6 @@ import { isBy } from "../sender.js";
 
 /** @import { Remembered } from "../dom.js" */
 /** @import { Line, Position, Room } from "../types.js" */
-/** @typedef {(line: Line) => boolean} IsForMe */
 
 /** Greater counts are not shown in full. */
 const MAX_UNREAD = 99;
@@ -13,11 +12,11 @@ const MAX_UNREAD = 99;
 /** @type {(count: number) => string} */
 export const shownCount = (count) => (count > MAX_UNREAD ? `${MAX_UNREAD}+` : String(count));
 
-/** The owner's, which the node keeps and counts. */
+/** The owner's, which the node keeps and counts. Once a room's position is known, the program pushes its counts. */
 export class Positions {
   /** @type {Map<string, Position>} */
   known = new Map();
-  /** @type {Set<string>} The rooms in which the counts may have changed. */
+  /** @type {Set<string>} The rooms whose position may have changed. */
   stale = new Set();
   /** @type {Set<string>} The rooms that were marked as unread, here or elsewhere, and not entered since. */
   marked = new Set();
@@ -52,16 +51,7 @@ export class Positions {
   }
 
   /**
-   * Notes lines of others that have arrived. A long count is slow, so it is repeated only if the badge may change.
-   * @type {(room: string, lines: Line[], isForMe: IsForMe) => void}
-   */
-  arrived(room, lines, isForMe) {
-    const { unread = 0, mentions = 0 } = this.known.get(room) ?? {};
-    if (unread <= MAX_UNREAD || (!mentions && lines.some(isForMe))) this.stale.add(room);
-  }
-
-  /**
-   * Counts again in a few of the rooms that have changed.
+   * Asks again for a few of the positions that have changed.
    * @param {Room[]} rooms
    */
   async recount(rooms) {
@@ -100,7 +90,7 @@ export class GuestPositions extends Positions {
     return this.#count(room);
   }
 
-  /** @type {Positions["arrived"]} */
+  /** @type {(room: string, lines: Line[]) => void} */
   arrived(room, lines) {
     for (const { key } of lines) this.#unread.add(key);
     this.#count(room);

@@ -14,11 +14,10 @@ async function decide({ room, title, text, choices }, command) {
   if (chosen) await command(chosen.button, room ?? undefined);
 }
 
-/** @type {(currentRoom: () => string, command: Command) => Promise<void>} */
-export async function showAlerts(currentRoom, command) {
-  const present = await call("alerts", { room: currentRoom() || null });
+/** @type {(present: Alert[], currentRoom: string, command: Command) => void} */
+export function showAlerts(present, currentRoom, command) {
   // The page opens no dialog by itself, so a new alert of another room is shown, too.
-  const shown = present.filter(({ room, is_new }) => is_new || room === null || room === currentRoom());
+  const shown = present.filter(({ room, is_new }) => is_new || room === null || room === currentRoom);
   /** @type {(alert: Alert) => HTMLElement} */
   const banner = (alert) => {
     const ask = async () => {

@@ -10,7 +10,7 @@ use distchat_node::{AuthorId, Lifetime, Post, RoomName, Secret};
 use serde::{Deserialize, Serialize};
 
 /// What a button does. A field called `name` holds what the user has typed into a form.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "do", rename_all = "snake_case")]
 pub(crate) enum Button {
     Join {

@@ -1,6 +1,6 @@
 //! What the page shows of teams.
 
-use distchat_client::rpc::{Problem, operations};
+use distchat_client::rpc::{Client, Problem, operations};
 use distchat_client::team::report::{name, role, standing};
 use distchat_node::{AuthorId, RoomName, TeamStanding};
 use serde::Serialize;
@@ -89,9 +89,13 @@ operations! {
 
     #[operation("team-list", Read, page = Owner)]
     fn team_list(&self) -> Vec<Team> {
-        match self.web.node.teams().await {
-            Err(problem) if problem.code == "node-too-old" => Ok(Vec::new()),
-            teams => Ok(teams?.into_iter().map(Team::from).collect()),
-        }
+        list(&self.web.node).await
     }
+}
+
+pub(super) async fn list(node: &Client) -> Result<Vec<Team>, Problem> {
+    if !node.capabilities().teams {
+        return Ok(Vec::new());
+    }
+    Ok(node.teams().await?.into_iter().map(Team::from).collect())
 }

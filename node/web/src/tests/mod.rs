@@ -57,6 +57,7 @@ fn guests_have_only_these_operations_and_each_names_a_room() {
             "search-room",
             "search-room-page",
             "typing",
+            "show",
             "commands",
             "emoji",
             "thread",

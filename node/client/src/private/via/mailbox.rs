@@ -36,7 +36,7 @@ pub async fn exchange(node: &Client, room: &RoomName) -> Vec<RoomRelay> {
 }
 
 /// Deposits and fetches the mail of all rooms. The node gives up by itself after some seconds.
-pub async fn exchange_within(node: &Client, patience: Duration) {
+pub(crate) async fn exchange_within(node: &Client, patience: Duration) {
     // The relays' states tell what has failed, and the node warns of it.
     let _ = tokio::time::timeout(patience, node.exchange_mail(Vec::new())).await;
 }

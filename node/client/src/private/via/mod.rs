@@ -38,7 +38,7 @@ impl Via {
         }
     }
 
-    pub(crate) async fn run(self, node: &Client, room: RoomName) -> Result<Vec<Private>, Problem> {
+    pub async fn run(self, node: &Client, room: RoomName) -> Result<Vec<Private>, Problem> {
         node.visit_room(&room).await?;
         let proposal = node.relay_proposals().await?.into_iter().find(|proposal| proposal.room == room);
         let reports = match self {
@@ -95,7 +95,7 @@ pub async fn try_new(node: &Client, reports: &[Private], patience: Duration) -> 
 }
 
 /// Returns the proposals that wait for an answer. A node of an older release has none.
-pub async fn open_proposals(node: &Client) -> Vec<RelayProposal> {
+pub(crate) async fn open_proposals(node: &Client) -> Vec<RelayProposal> {
     node.relay_proposals().await.unwrap_or_default().into_iter().filter(|proposal| !proposal.is_declined).collect()
 }
 

@@ -115,7 +115,7 @@ pub fn proposed(proposal: &RelayProposal) -> String {
 }
 
 /// Says what it means to follow.
-pub fn consequence(proposal: &RelayProposal) -> &'static str {
+pub(crate) fn consequence(proposal: &RelayProposal) -> &'static str {
     match proposal.relay {
         None => "Without one, you reach only the members on your own network",
         Some(_) if proposal.is_new_token => "The relay is the same, but only its newest address works",

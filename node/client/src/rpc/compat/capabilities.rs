@@ -11,6 +11,7 @@ pub struct Capabilities {
     pub mutes: bool,
     /// It has the inbox and threads, and says what notifies the user.
     pub inbox: bool,
+    pub teams: bool,
 }
 
 impl Capabilities {
@@ -21,6 +22,6 @@ impl Capabilities {
     pub(in crate::rpc) const fn of_level(level: u32) -> Self {
         let since_0_5 = level >= 1;
         let since_0_6 = level >= 2;
-        Self { tokens: since_0_5, typing: since_0_5, mutes: since_0_5, inbox: since_0_6 }
+        Self { tokens: since_0_5, typing: since_0_5, mutes: since_0_5, inbox: since_0_6, teams: since_0_6 }
     }
 }

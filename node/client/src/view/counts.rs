@@ -1,0 +1,121 @@
+//! Has the node count unread lines, in rounds, so that a busy room does not keep the others waiting.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use distchat_node::{RoomName, Unread};
+use futures::future::BoxFuture;
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt};
+use tokio::time::Instant;
+
+use crate::rpc::Client;
+
+/// How many rooms are counted in one round.
+const ROUND: usize = 16;
+/// How long changes gather once all rooms are counted.
+const GATHER: Duration = Duration::from_millis(200);
+/// A round that takes longer than this is followed by a pause, so that the rooms keep most of their time.
+const SLOW_ROUND: Duration = Duration::from_millis(5);
+const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+
+/// What is unread in a room.
+#[derive(Debug)]
+pub struct Count {
+    pub room: RoomName,
+    pub unread: Unread,
+    /// Whether the room has changed while it was counted. Another count follows then.
+    pub is_outdated: bool,
+}
+
+pub(super) struct Counts {
+    node: Client,
+    /// The rooms that are counted, and whether each is in the queue.
+    rooms: BTreeMap<RoomName, bool>,
+    queue: VecDeque<RoomName>,
+    round: FuturesUnordered<BoxFuture<'static, Option<(RoomName, Unread)>>>,
+    round_began: Instant,
+    /// Whether the round has left rooms in the queue.
+    has_backlog: bool,
+    next_round: Instant,
+}
+
+impl Counts {
+    pub(super) fn new(node: Client) -> Self {
+        let now = Instant::now();
+        Self {
+            node,
+            rooms: BTreeMap::new(),
+            queue: VecDeque::new(),
+            round: FuturesUnordered::new(),
+            round_began: now,
+            has_backlog: false,
+            next_round: now,
+        }
+    }
+
+    pub(super) fn add(&mut self, room: RoomName) {
+        self.rooms.entry(room.clone()).or_default();
+        self.invalidate(&room);
+    }
+
+    pub(super) fn invalidate(&mut self, room: &RoomName) {
+        if let Some(is_queued) = self.rooms.get_mut(room)
+            && !*is_queued
+        {
+            *is_queued = true;
+            self.queue.push_back(room.clone());
+        }
+    }
+
+    pub(super) fn invalidate_all(&mut self) {
+        let rooms: Vec<RoomName> = self.rooms.keys().cloned().collect();
+        for room in &rooms {
+            self.invalidate(room);
+        }
+    }
+
+    /// Waits for the next count. Cancel safe.
+    pub(super) async fn next(&mut self) -> Count {
+        loop {
+            if self.round.is_empty() {
+                self.begin_round().await;
+            }
+            let counted = self.round.next().await.flatten();
+            if self.round.is_empty() {
+                self.end_round();
+            }
+            if let Some((room, unread)) = counted {
+                let is_outdated = self.rooms.get(&room) == Some(&true);
+                return Count { room, unread, is_outdated };
+            }
+        }
+    }
+
+    async fn begin_round(&mut self) {
+        if self.queue.is_empty() {
+            std::future::pending::<()>().await;
+        }
+        if self.next_round > Instant::now() {
+            tokio::time::sleep_until(self.next_round).await;
+        }
+        for room in self.queue.drain(..ROUND.min(self.queue.len())) {
+            self.rooms.insert(room.clone(), false);
+            self.round.push(count(self.node.clone(), room).boxed());
+        }
+        self.has_backlog = !self.queue.is_empty();
+        self.round_began = Instant::now();
+    }
+
+    fn end_round(&mut self) {
+        let excess = self.round_began.elapsed().saturating_sub(SLOW_ROUND);
+        let shortest = if self.has_backlog { Duration::ZERO } else { GATHER };
+        self.next_round = Instant::now() + (9 * excess).clamp(shortest, LONGEST_PAUSE);
+    }
+}
+
+/// A count is only a convenience, so a failure is not reported. A room that is closed is counted when it opens again.
+async fn count(node: Client, room: RoomName) -> Option<(RoomName, Unread)> {
+    let unread = node.unread(room.clone()).await.ok()?;
+    Some((room, unread))
+}
