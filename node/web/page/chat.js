@@ -381,9 +381,11 @@ export class Chat {
     if (this.positions.marked.has(this.room)) return this.#transcript?.rewind(read ?? "");
     void this.inbox.noteSeen(this.room, this.seen).catch(tryLater);
     const seen = this.#transcript?.look(read ?? "");
+    if (!seen) return;
     // Lines that have arrived late are unread, though they stand before the position.
-    const clearsLate = seen === read && unread && this.#transcript?.isAtEnd;
-    if (seen && (seen > (read ?? "") || clearsLate)) await this.positions.update(this.room, seen);
+    const hasLateLines = seen === read && unread && this.#transcript?.isAtEnd;
+    if (seen > (read ?? "")) await this.positions.update(this.room, seen);
+    else if (hasLateLines) await this.positions.clearLate(this.room, seen);
   }
 
   async #recount() {

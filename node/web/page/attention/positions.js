@@ -43,6 +43,15 @@ export class Positions {
     return this.known.get(room);
   }
 
+  /**
+   * Counts what is unread before the position as read. A pushed count may also come from another window's mark, which stays.
+   * @type {(room: string, position: string) => Promise<void>}
+   */
+  async clearLate(room, position) {
+    await this.update(room);
+    if (!this.marked.has(room)) await this.update(room, position);
+  }
+
   /** @type {(room: string, key: string) => Promise<void>} */
   async markUnread(room, key) {
     await call("mark-unread", { room, key });
