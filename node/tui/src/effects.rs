@@ -27,10 +27,11 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: Req
         }
         Request::SavePosition { room, position } => {
             // A position is only a convenience, so a failure is not worth a notice.
-            if let Err(problem) = node.change_state(position).await {
+            let result = node.change_state(position).await;
+            if let Err(problem) = &result {
                 tracing::debug!(%problem, "a reading position is not saved");
             }
-            Done::PositionSaved(room)
+            Done::PositionReported { room, is_saved: result.is_ok() }
         }
         Request::LoadState => node.profile_state().await.map_or_else(failed, Done::State),
         Request::ChangeState(change) => node.change_state(change).await.err().map(failed)?,

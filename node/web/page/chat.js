@@ -28,7 +28,7 @@ import { Transcript } from "./transcript/transcript.js";
 import { Typing } from "./typing.js";
 import { COPIES_STAY, roomLabel } from "./words.js";
 
-/** @import { About, Button, Input, Line, Output, Push, State } from "./types.js" */
+/** @import { About, Button, Input, Line, Member, Output, Push, State } from "./types.js" */
 /** @import { Reader } from "./transcript/line.js" */
 
 const TICK_MS = 400;
@@ -50,6 +50,8 @@ export class Chat {
   typing;
   /** @type {Transcript | null} */
   #transcript = null;
+  /** @type {Member[] | null} Those of the current room, once they are known. */
+  #members = null;
 
   /** @param {State} state */
   constructor(state) {
@@ -95,7 +97,7 @@ export class Chat {
     // Loading the page is no return to the room, so its unread mark holds.
     this.room = last?.name ?? "";
     this.open(this.room);
-    followTeams(() => this.#showState());
+    followTeams(() => this.#showTeams());
     document.addEventListener("visibilitychange", () => this.#follow());
     this.#loadTeams();
     void this.#keepUpToDate();
@@ -161,6 +163,7 @@ export class Chat {
     makeWayFor(room);
     const position = room ? this.positions.update(room) : null;
     if (room !== this.room) void position?.then(() => this.positions.marked.delete(room));
+    if (room !== this.room) this.#members = null;
     this.room = room;
     for (const memory of [this.#tab, this.#remembered]) memory.set("room", room);
     this.#transcript?.close();
@@ -342,6 +345,12 @@ export class Chat {
     showTeamBanners(this.room, this.openTeam);
   }
 
+  /** The user's role in a team decides which tools stand beside the members. */
+  #showTeams() {
+    this.#showState();
+    if (this.#members) showMembers(this, this.#members);
+  }
+
   /** Has the program push what belongs around the current room, now and whenever it changes. */
   #follow() {
     void call("show", { room: this.room || null, visible: !document.hidden }).catch(tryLater);
@@ -352,6 +361,7 @@ export class Chat {
     byId("topic").textContent = byId("topic").title = topic ?? "";
     showHint(this.room, hint, this.command);
     this.typing.name(members);
+    this.#members = members;
     showMembers(this, members);
     showOnline(members.filter(({ author, online }) => online && author !== this.me).length);
   }
@@ -359,7 +369,7 @@ export class Chat {
   /** @param {Push & {push: "counted"}} count */
   #takeCount({ room, unread, mentions }) {
     const position = this.positions.known.get(room);
-    if (!position) return;
+    if (!position || (position.unread === unread && position.mentions === mentions)) return;
     this.positions.known.set(room, { ...position, unread, mentions });
     this.#showState();
   }

@@ -43,6 +43,8 @@ const KEY_FIELDS: [&str; 5] = ["key", "to", "before", "after", "up_to"];
 pub(super) struct Caller {
     pub(super) web: Arc<Web>,
     pub(super) user: User,
+    /// Counts the calls of the page, in the order in which it has made them.
+    pub(super) call_number: u64,
     pub(super) screen: mpsc::Sender<screen::Request>,
 }
 

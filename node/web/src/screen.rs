@@ -1,11 +1,12 @@
 //! What one page shows around the transcript. It is pushed when it changes.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use distchat_client::rpc::{Events, Notification, Problem, operations};
+use distchat_client::rpc::{Client, Events, Notification, Problem, operations};
 use distchat_client::view::{self, View, ViewChange, Watched};
-use distchat_node::{RoomName, Update};
+use distchat_node::{Change, Line, RoomName, Unread, Update};
 use futures::FutureExt;
 use futures::future::OptionFuture;
 use serde_json::{Value, json};
@@ -23,10 +24,12 @@ use super::teams;
 const UPDATES: usize = 1024;
 /// How long updates gather after a batch.
 const GATHER: Duration = Duration::from_millis(15);
+/// The page shows a greater count as "99+".
+const MAX_UNREAD: u64 = 99;
 
 /// What a page's call asks of its screen.
 pub(super) enum Request {
-    Show { room: Option<RoomName>, is_visible: bool },
+    Show { call_number: u64, room: Option<RoomName>, is_visible: bool },
     Count(RoomName),
 }
 
@@ -36,7 +39,7 @@ operations! {
     /// Says which room the page shows, and whether anybody can see it. Everything about that room is then pushed again.
     #[operation("show", Idempotent, page = Guests)]
     fn show(&self, room: Option<RoomName>, visible: bool) {
-        self.tell_screen(Request::Show { room, is_visible: visible }).await;
+        self.tell_screen(Request::Show { call_number: self.call_number, room, is_visible: visible }).await;
         Ok(())
     }
 }
@@ -46,37 +49,74 @@ pub(super) struct Screen {
     user: User,
     room: Option<RoomName>,
     is_visible: bool,
+    /// The number of the newest call of `show`.
+    shown_by: u64,
     about: Option<Watched<About>>,
+    /// The rooms that the page has asked about before its first `show`.
+    early_rooms: BTreeSet<RoomName>,
     /// A guest has none of these. Nor has a page of release 0.6, which asks for everything and never calls `show`.
     owner: Option<OwnerParts>,
 }
 
 struct OwnerParts {
+    node: Client,
     events: Events,
     events_due: Instant,
     view: View,
-    /// The view's alerts.
-    alerts: Vec<Alert>,
+    /// The counts that were pushed since the page last asked for each room's position.
+    counts: BTreeMap<RoomName, Unread>,
     /// The alerts that only the page has.
-    own_alerts: Watched<Vec<Alert>>,
+    page_alerts: Watched<Vec<Alert>>,
+    banners: Banners,
     /// The requests, invitations and contacts. The page fetches these and the teams when it is told of a change.
     waiting: Watched<Value>,
     teams: Watched<Value>,
 }
 
+/// The newest alerts from both sources. Each is `None` until it has been read.
+#[derive(Default)]
+struct Banners {
+    of_view: Option<Vec<Alert>>,
+    of_page: Option<Vec<Alert>>,
+}
+
+impl Banners {
+    /// A push replaces all banners, so it waits for both sources.
+    fn push(&self) -> Option<Push> {
+        let of_view = self.of_view.as_deref()?;
+        let of_page = self.of_page.as_deref()?;
+        Some(Push::Alerts { alerts: [of_view, of_page].concat() })
+    }
+}
+
 impl Screen {
     pub(super) fn new(web: Arc<Web>, user: User) -> Self {
-        Self { web, user, room: None, is_visible: false, about: None, owner: None }
+        Self {
+            web,
+            user,
+            room: None,
+            is_visible: false,
+            shown_by: 0,
+            about: None,
+            early_rooms: BTreeSet::new(),
+            owner: None,
+        }
     }
 
     pub(super) async fn take(&mut self, request: Request) {
         match request {
-            Request::Show { room, is_visible } => self.show(room, is_visible).await,
-            Request::Count(room) => {
-                if let Some(owner) = &mut self.owner {
-                    owner.view.count(room);
-                }
+            // Calls run in tasks of their own, so an older one may arrive later.
+            Request::Show { call_number, .. } if call_number < self.shown_by => {}
+            Request::Show { call_number, room, is_visible } => {
+                self.shown_by = call_number;
+                self.show(room, is_visible).await;
             }
+            Request::Count(room) => match &mut self.owner {
+                Some(owner) => owner.count(room),
+                None => {
+                    self.early_rooms.insert(room);
+                }
+            },
         }
     }
 
@@ -90,6 +130,9 @@ impl Screen {
         }
         if let Some(owner) = &mut self.owner {
             owner.show(&self.web, &self.user, room.as_ref());
+            for early_room in std::mem::take(&mut self.early_rooms) {
+                owner.count(early_room);
+            }
         }
         self.room = room;
         self.is_visible = is_visible;
@@ -123,11 +166,13 @@ impl Screen {
 impl OwnerParts {
     async fn new(web: &Arc<Web>, user: &User) -> Self {
         Self {
+            node: web.node.clone(),
             events: web.node.events().await,
             events_due: Instant::now(),
             view: View::new(web.node.clone()),
-            alerts: Vec::new(),
-            own_alerts: own_alerts(web, user, None),
+            counts: BTreeMap::new(),
+            page_alerts: page_alerts(web, user, None),
+            banners: Banners::default(),
             waiting: Watched::new(web.clone(), |web| async move {
                 let waiting = alerts::waiting(&web.node).await.ok()?;
                 let partners = sidebar::partners(&web.node).await.ok()?;
@@ -140,13 +185,13 @@ impl OwnerParts {
     fn show(&mut self, web: &Arc<Web>, user: &User, room: Option<&RoomName>) {
         self.view.show(room);
         self.view.refresh();
-        self.own_alerts = own_alerts(web, user, room);
+        self.page_alerts = page_alerts(web, user, room);
         self.waiting.invalidate();
     }
 
     fn poll(&mut self) {
         self.view.poll();
-        self.own_alerts.poll();
+        self.page_alerts.poll();
         self.waiting.poll();
         self.teams.poll();
     }
@@ -159,25 +204,34 @@ impl OwnerParts {
             };
             tokio::select! {
                 change = self.view.changed() => match change {
-                    ViewChange::Counted(count) => {
-                        return Push::Counted { room: count.room, unread: count.unread.lines, mentions: count.unread.mentions };
-                    }
+                    // An outdated count is shown, too: the page has no count of its own, and a busy room has no other.
+                    ViewChange::Counted(count) => return self.counted(count.room, count.unread),
                     ViewChange::Alerts(alerts) => {
-                        self.alerts = alerts.into_iter().map(Alert::from).collect();
-                        return self.all_alerts();
+                        self.banners.of_view = Some(alerts.into_iter().map(Alert::from).collect());
                     }
                 },
-                _ = self.own_alerts.changed() => return self.all_alerts(),
+                alerts = self.page_alerts.changed() => self.banners.of_page = Some(alerts),
                 _ = self.waiting.changed() => return Push::Inbox,
                 _ = self.teams.changed() => return Push::Teams { news: None },
-                Some(first) = event => self.follow_all(&first),
+                Some(first) = event => {
+                    self.follow_all(&first);
+                    continue;
+                }
+            }
+            if let Some(push) = self.banners.push() {
+                return push;
             }
         }
     }
 
-    fn all_alerts(&self) -> Push {
-        let own_alerts = self.own_alerts.last().into_iter().flatten();
-        Push::Alerts { alerts: self.alerts.iter().chain(own_alerts).cloned().collect() }
+    fn count(&mut self, room: RoomName) {
+        self.counts.remove(&room);
+        self.view.count(room);
+    }
+
+    fn counted(&mut self, room: RoomName, unread: Unread) -> Push {
+        self.counts.insert(room.clone(), unread);
+        Push::Counted { room, unread: unread.lines, mentions: unread.mentions }
     }
 
     fn follow_all(&mut self, first: &Notification) {
@@ -189,18 +243,33 @@ impl OwnerParts {
         self.events_due = Instant::now() + GATHER;
     }
 
-    /// The page fetches a list after such an update. It must be told again if the list then returns to what it was.
     fn follow(&mut self, notification: &Notification) {
+        if let Notification::Update(Update::Line { room, change: Change::Added(line) }) = notification
+            && !self.changes_badge(room, line)
+        {
+            return;
+        }
         self.view.follow(notification);
+        // The page fetches these lists on the update itself. If a list then returns to what it was, a poll would see no change.
         match notification {
             Notification::Update(Update::Team { .. }) => self.teams.invalidate(),
             Notification::Update(update) if view::needs_decision(update) => self.waiting.invalidate(),
             _ => {}
         }
     }
+
+    /// Whether a new line can change the room's badge. A long count is slow, so it is not repeated for nothing.
+    fn changes_badge(&self, room: &RoomName, line: &Line) -> bool {
+        let Some(count) = self.counts.get(room) else { return true };
+        if count.lines <= MAX_UNREAD {
+            return true;
+        }
+        let own_nick = self.node.room_info(room).and_then(|info| info.nick).unwrap_or_default();
+        count.mentions == 0 && line.is_for(room, &own_nick)
+    }
 }
 
-fn own_alerts(web: &Arc<Web>, user: &User, room: Option<&RoomName>) -> Watched<Vec<Alert>> {
+fn page_alerts(web: &Arc<Web>, user: &User, room: Option<&RoomName>) -> Watched<Vec<Alert>> {
     let source = (web.clone(), user.clone(), room.cloned());
     Watched::new(source, |(web, user, room)| async move { Some(alerts::of_page(&web, &user, room.as_ref()).await) })
 }

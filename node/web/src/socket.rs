@@ -103,6 +103,7 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
     let mut screen = Screen::new(web.clone(), user.clone());
     let (to_screen, mut screen_requests) = mpsc::channel(OPEN_CALLS);
     let mut polled = Instant::now();
+    let mut call_number = 0;
     loop {
         // The owner is not pinged, and no answer can be heard while calls are not read.
         if !is_guest || open.len() >= OPEN_CALLS {
@@ -141,7 +142,8 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
                 // A task of its own completes a post even if the page goes away.
                 Some(Ok(Message::Text(call))) => {
                     heard = Instant::now();
-                    let caller = Caller { web: web.clone(), user: user.clone(), screen: to_screen.clone() };
+                    call_number += 1;
+                    let caller = Caller { web: web.clone(), user: user.clone(), call_number, screen: to_screen.clone() };
                     open.push(tokio::spawn(answer(caller, call)));
                     continue;
                 }

@@ -164,3 +164,29 @@ fn calls_of_the_preview_keep_their_answers() {
     let again = json!({"do": "submit", "room": "general", "input": input, "token": "0".repeat(32), "again": true});
     assert_eq!(call(&mut ann, again)["problem"]["code"], "unconfirmed");
 }
+
+#[test]
+#[ignore = "slow"]
+fn last_room_that_the_page_shows_is_the_one_that_is_pushed() {
+    if !skip::browser_or_skip() {
+        return;
+    }
+    let machine = Machine::loopback();
+    let launch = machine.chat("ann");
+    let server = Server::on_loopback(launch.clone());
+    let mut ann = Browser::open(&machine, &server.url, DESKTOP);
+    connect(&mut ann);
+    call(&mut ann, json!({"do": "press", "room": null, "button": {"do": "join", "room": "other"}}));
+    for (first, last) in [("general", "other"), ("other", "general")] {
+        let calls = [first, last].map(|room| json!({"id": 2, "do": "show", "room": room, "visible": true}));
+        ann.run(&format!(
+            "await page.evaluate((calls) => {{
+                heard.length = 0;
+                for (const call of calls) own.send(JSON.stringify(call));
+            }}, {})",
+            json!(calls)
+        ));
+        let shown = "return page.evaluate(() => heard.map((text) => JSON.parse(text)).findLast(({push}) => push === 'about')?.room)";
+        ann.expect(shown, last);
+    }
+}

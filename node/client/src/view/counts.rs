@@ -1,6 +1,6 @@
 //! Has the node count unread lines, in rounds, so that a busy room does not keep the others waiting.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 use distchat_node::{RoomName, Unread};
@@ -30,9 +30,11 @@ pub struct Count {
 
 pub(super) struct Counts {
     node: Client,
-    /// The rooms that are counted, and whether each is in the queue.
-    rooms: BTreeMap<RoomName, bool>,
+    /// The rooms that are counted.
+    rooms: BTreeSet<RoomName>,
     queue: VecDeque<RoomName>,
+    /// The rooms in `queue`, to look them up.
+    queued: BTreeSet<RoomName>,
     round: FuturesUnordered<BoxFuture<'static, Option<(RoomName, Unread)>>>,
     round_began: Instant,
     /// Whether the round has left rooms in the queue.
@@ -45,8 +47,9 @@ impl Counts {
         let now = Instant::now();
         Self {
             node,
-            rooms: BTreeMap::new(),
+            rooms: BTreeSet::new(),
             queue: VecDeque::new(),
+            queued: BTreeSet::new(),
             round: FuturesUnordered::new(),
             round_began: now,
             has_backlog: false,
@@ -55,23 +58,20 @@ impl Counts {
     }
 
     pub(super) fn add(&mut self, room: RoomName) {
-        self.rooms.entry(room.clone()).or_default();
+        self.rooms.insert(room.clone());
         self.invalidate(&room);
     }
 
     pub(super) fn invalidate(&mut self, room: &RoomName) {
-        if let Some(is_queued) = self.rooms.get_mut(room)
-            && !*is_queued
-        {
-            *is_queued = true;
+        if self.rooms.contains(room) && !self.queued.contains(room) {
+            self.queued.insert(room.clone());
             self.queue.push_back(room.clone());
         }
     }
 
     pub(super) fn invalidate_all(&mut self) {
-        let rooms: Vec<RoomName> = self.rooms.keys().cloned().collect();
-        for room in &rooms {
-            self.invalidate(room);
+        for room in self.rooms.clone() {
+            self.invalidate(&room);
         }
     }
 
@@ -86,7 +86,7 @@ impl Counts {
                 self.end_round();
             }
             if let Some((room, unread)) = counted {
-                let is_outdated = self.rooms.get(&room) == Some(&true);
+                let is_outdated = self.queued.contains(&room);
                 return Count { room, unread, is_outdated };
             }
         }
@@ -100,7 +100,7 @@ impl Counts {
             tokio::time::sleep_until(self.next_round).await;
         }
         for room in self.queue.drain(..ROUND.min(self.queue.len())) {
-            self.rooms.insert(room.clone(), false);
+            self.queued.remove(&room);
             self.round.push(count(self.node.clone(), room).boxed());
         }
         self.has_backlog = !self.queue.is_empty();

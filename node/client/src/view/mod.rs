@@ -55,13 +55,10 @@ impl View {
         self.alerts.invalidate();
     }
 
-    /// Call it every second or two while somebody looks. No update says that a held peer has gone, or that another window has
-    /// answered an alert.
+    /// Call it every second or two while somebody looks. No update says that a held peer has gone, that a contact has replaced
+    /// their key, or that another window has answered an alert.
     pub fn poll(&mut self) {
-        let has_alerts = self.alerts.last().is_some_and(|alerts| !alerts.is_empty());
-        if has_alerts || !self.node.peers().is_empty() {
-            self.alerts.poll();
-        }
+        self.alerts.poll();
     }
 
     /// Notes what an update may have changed.

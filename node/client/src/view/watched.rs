@@ -34,11 +34,6 @@ impl<T: Clone + PartialEq> Watched<T> {
         Self { read, reading: None, due: Some(Reason::Invalidated), last: None }
     }
 
-    /// Returns the value that was reported last.
-    pub fn last(&self) -> Option<&T> {
-        self.last.as_ref()
-    }
-
     /// Has the value read, and reported if it has changed.
     pub fn poll(&mut self) {
         self.due.get_or_insert(Reason::Poll);

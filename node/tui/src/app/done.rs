@@ -25,7 +25,7 @@ pub(crate) enum Done {
     /// The result of [`Request::Load`].
     Loaded { room: RoomName, number: u64, result: Result<Loaded, Problem> },
     /// A reading position has reached the node, or has failed to.
-    PositionSaved(RoomName),
+    PositionReported { room: RoomName, is_saved: bool },
     /// A part of the shared view is new.
     View(ViewChange),
     /// Something else that was asked about a room.
@@ -80,9 +80,11 @@ impl App {
                     self.notice(&format!("the history cannot be shown: {problem}"), true);
                 }
             }
-            Done::PositionSaved(name) => {
-                if let Some(room) = self.room_named(&name) {
-                    room.is_saving = false;
+            Done::PositionReported { room: name, is_saved } => {
+                let Some(room) = self.room_named(&name) else { return };
+                room.is_saving = false;
+                // A count from the old position would make the chat read the same lines, and save, again and again.
+                if is_saved {
                     self.effects.push(Effect::Count(name));
                 }
             }

@@ -148,6 +148,18 @@ fn unread_mark_of_another_window_stays_until_the_user_writes() {
 }
 
 #[test]
+fn position_that_cannot_be_saved_is_not_tried_again_and_again() {
+    let mut scene = Scene::new(80, 24).with_history([message(0, 2, "one")]);
+    scene.comes(message(1, 2, "two"));
+    scene.app.want();
+    scene.app.effects.clear();
+    scene.app.done(Done::PositionReported { room: room_name("general"), is_saved: false });
+    scene.app.want();
+    let repeats = |effect: &Effect| matches!(effect, Effect::Count(_) | Effect::Request(Request::SavePosition { .. }));
+    assert!(!scene.app.effects.iter().any(repeats), "{:?}", scene.app.effects);
+}
+
+#[test]
 fn unread_mark_keeps_a_position_that_waits_to_be_saved() {
     let mut scene = Scene::new(80, 24).with_history([message(0, 2, "one")]);
     scene.comes(message(1, 2, "two"));
@@ -155,7 +167,7 @@ fn unread_mark_keeps_a_position_that_waits_to_be_saved() {
     scene.app.effects.retain(|effect| !matches!(effect, Effect::Request(Request::SavePosition { .. })));
     scene.arrives(message(2, 2, "three"));
     scene.key(KeyCode::Char('u'), KeyModifiers::ALT);
-    scene.app.done(Done::PositionSaved(room_name("general")));
+    scene.app.done(Done::PositionReported { room: room_name("general"), is_saved: true });
     scene.settle();
     scene.shows("general 1");
 }

@@ -318,7 +318,7 @@ impl Scene {
             Effect::Request(Request::SavePosition { room, position }) => {
                 self.late_and_read.insert(room.clone(), self.late_lines(&room));
                 self.change_state(position);
-                self.app.done(Done::PositionSaved(room));
+                self.app.done(Done::PositionReported { room, is_saved: true });
             }
             Effect::Count(room) => {
                 self.counted.insert(room.clone());
