@@ -321,7 +321,7 @@ fn encode(object: &impl Serialize) -> OutputLine {
 }
 
 /// Formats a report as JSON for stdout. What is only for people goes to stderr.
-pub fn render(report: &Report) -> Vec<OutputLine> {
+pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
     let object = match report {
         Report::Ready { author, peer_id, name, listen } => Object::Ready { author: *author, peer_id, name, listen },
         Report::Event(event) => return of_event(event).into_iter().collect(),

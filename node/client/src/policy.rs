@@ -66,7 +66,7 @@ impl Policy {
     }
 
     /// Whether a person chats. Only they join rooms for later runs, and have mutes.
-    pub fn is_person(self) -> bool {
+    pub(crate) fn is_person(self) -> bool {
         self.asks_in_doubt() && self.is_for_people()
     }
 
@@ -84,7 +84,7 @@ impl Policy {
     }
 
     /// Returns what stands before a command's name in a hint.
-    pub fn prefix(self) -> &'static str {
+    pub(crate) fn prefix(self) -> &'static str {
         if self.is_shell() { "distchat " } else { "/" }
     }
 }

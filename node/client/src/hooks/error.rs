@@ -36,7 +36,7 @@ pub(crate) enum HookError {
 }
 
 impl HookError {
-    pub fn code(&self) -> &'static str {
+    pub(crate) fn code(&self) -> &'static str {
         match self {
             Self::InMemory | Self::TooMany(_) | Self::Ambiguous => "bad-hook",
             Self::Unknown => "no-such-hook",

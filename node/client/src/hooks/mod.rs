@@ -61,12 +61,12 @@ impl State {
 }
 
 impl Hooks {
-    pub fn new(rooms: Arc<dyn KeepOpen>) -> Self {
+    pub(crate) fn new(rooms: Arc<dyn KeepOpen>) -> Self {
         Self { endpoint: Arc::new(Endpoint::new(rooms)), state: Mutex::default() }
     }
 
     /// Serves the hooks until `stop`, and then answers the posts that are under way.
-    pub async fn serve(&self, node: &Node, stop: &CancellationToken) {
+    pub(crate) async fn serve(&self, node: &Node, stop: &CancellationToken) {
         let start = async || self.resume(node, &mut *self.state(node).await?);
         if let Err(error) = start().await {
             tracing::warn!("{error}");
@@ -79,7 +79,7 @@ impl Hooks {
     }
 
     /// Also opens the hooks' rooms.
-    pub async fn list(&self, node: &Node) -> Result<Vec<Hook>, HookError> {
+    pub(crate) async fn list(&self, node: &Node) -> Result<Vec<Hook>, HookError> {
         let mut state = self.state(node).await?;
         let unserved = self.resume(node, &mut state).err().map(|error| error.to_string());
         let Saved { address, hooks } = state.saved.clone();
@@ -96,7 +96,7 @@ impl Hooks {
     }
 
     /// Adds a hook to a joined room, unless it is there already.
-    pub async fn add(&self, node: &Node, room: &RoomName, name: BotName) -> Result<Hook, HookError> {
+    pub(crate) async fn add(&self, node: &Node, room: &RoomName, name: BotName) -> Result<Hook, HookError> {
         let target = Target::of(node, &node.open_to_post(room).await?);
         let mut state = self.state(node).await?;
         let mut saved = state.saved.clone();
@@ -120,7 +120,7 @@ impl Hooks {
     }
 
     /// Returns the room in which the hook was.
-    pub async fn remove(&self, node: &Node, room: Option<&RoomName>, name: &str) -> Result<RoomName, HookError> {
+    pub(crate) async fn remove(&self, node: &Node, room: Option<&RoomName>, name: &str) -> Result<RoomName, HookError> {
         let mut state = self.state(node).await?;
         let mut saved = state.saved.clone();
         let is_meant = |it: &mut SavedHook| {
@@ -136,7 +136,7 @@ impl Hooks {
     }
 
     /// Serves all hooks on another address from now on.
-    pub async fn listen(&self, node: &Node, address: SocketAddr) -> Result<(), HookError> {
+    pub(crate) async fn listen(&self, node: &Node, address: SocketAddr) -> Result<(), HookError> {
         let mut state = self.state(node).await?;
         // The new address may have the same port.
         state.close().await;
@@ -146,7 +146,7 @@ impl Hooks {
     }
 
     /// Saves which successors the hooks post to. Once an earlier room is forgotten, the node cannot tell any more.
-    pub async fn follow(&self, node: &Node) -> Result<(), HookError> {
+    pub(crate) async fn follow(&self, node: &Node) -> Result<(), HookError> {
         let mut state = self.state(node).await?;
         let (mut saved, mut has_changed) = (state.saved.clone(), false);
         for hook in &mut saved.hooks {

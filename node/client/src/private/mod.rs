@@ -1,6 +1,6 @@
 //! What users do with private rooms and conversations, in a chat or with a command.
 
-pub mod invitations;
+pub(crate) mod invitations;
 pub mod invitees;
 mod mail;
 pub mod moving;
@@ -62,7 +62,7 @@ pub enum Action {
 }
 
 /// Sends the invitation to these people, or else shows it.
-pub async fn invite(node: &Client, room: &RoomName, who: Option<Invitees>) -> Result<Vec<Private>, Problem> {
+pub(crate) async fn invite(node: &Client, room: &RoomName, who: Option<Invitees>) -> Result<Vec<Private>, Problem> {
     let mut reports = if let Some(who) = who {
         invitees::invite(node, room, who).await?
     } else {
@@ -93,7 +93,7 @@ async fn allow(node: &Client, author: AuthorId) -> Result<Private, Problem> {
     node.allow(author).await.map(Private::Contact)
 }
 
-pub async fn rebind(node: &Client, name: String, key: String) -> Result<Private, Problem> {
+pub(crate) async fn rebind(node: &Client, name: String, key: String) -> Result<Private, Problem> {
     let (contacts, label) = (node.contacts().await?, RoomName::direct(&name.replace(' ', "-")).ok());
     let old = contacts.iter().find(|contact| Some(&contact.room) == label.as_ref());
     if let Some(old) = old.filter(|old| report::nick(old) != old.room.label()) {
@@ -160,7 +160,7 @@ async fn alias_warning(node: &Client, room: &RoomName) -> Option<String> {
 }
 
 /// Lets an open room catch up, so that its newest members are known. Returns a warning if it cannot.
-pub async fn catch_up(node: &Client, room: &RoomName, alone: Duration) -> Option<String> {
+pub(crate) async fn catch_up(node: &Client, room: &RoomName, alone: Duration) -> Option<String> {
     let why = super::catch_up::wait(node, room, alone).await.err()?;
     Some(format!("{why}: whoever has joined lately may be missing here, and then needs an `invite`"))
 }

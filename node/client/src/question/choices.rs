@@ -9,7 +9,7 @@ use crate::private::Action;
 use crate::private::via::{Via, report};
 
 /// Asks whether a contact has the same safety code.
-pub fn codes(contact: &Contact, code: &str) -> Question {
+pub(crate) fn codes(contact: &Contact, code: &str) -> Question {
     let name = contact.room.label();
     let key = contact.author;
     let text = format!("Meet or call {name} ({}), and compare this code with their screen:\n{code}", key.short());
@@ -20,7 +20,7 @@ pub fn codes(contact: &Contact, code: &str) -> Question {
 }
 
 /// Asks whether a device gets the user's key.
-pub fn link(name: &str, host: &str) -> Question {
+pub(crate) fn link(name: &str, host: &str) -> Question {
     let answer = |allow| Command::Device(devices::Action::Answer(allow));
     Question::new("new device", devices::report::asking(name, host))
         .answer("Refuse", answer(false))
@@ -28,7 +28,7 @@ pub fn link(name: &str, host: &str) -> Question {
 }
 
 /// Asks whether to follow a member to another relay.
-pub fn relay(proposal: &RelayProposal) -> Question {
+pub(crate) fn relay(proposal: &RelayProposal) -> Question {
     let text = format!("{}.\n{}.", report::proposed(proposal), report::consequence(proposal));
     let answer = |yes| Command::Private(Action::Via(Some(proposal.room.clone()), Via::Answer { yes, id: None }));
     // The page chooses an answer by its label, so it does not fit a relay that is proposed in the meantime.

@@ -2,11 +2,11 @@
 
 pub mod addressee;
 pub mod alert;
-pub mod choices;
+pub(crate) mod choices;
 pub mod room_name;
 pub(crate) mod successor;
 pub mod switch;
-pub mod team;
+pub(crate) mod team;
 pub mod typed;
 
 use distchat_node::{RoomName, RoomRef};

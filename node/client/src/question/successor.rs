@@ -18,7 +18,7 @@ pub(crate) fn invite_listed(room: &RoomName, step: Agreed) -> Question {
 }
 
 /// The answer names the keys, so that nobody who enters while the terminal chat asks is invited unseen.
-pub async fn moving(node: &Client, room: &RoomName, label: RoomName, mut roll: Roll) -> Question {
+pub(crate) async fn moving(node: &Client, room: &RoomName, label: RoomName, mut roll: Roll) -> Question {
     counts::of_members(node, room, &mut roll.members).await;
     let names: Vec<String> = roll.members.iter().map(member).collect();
     let mut company = if names.is_empty() { "nobody".to_owned() } else { names.join(", ") };

@@ -18,7 +18,7 @@ struct Warning {
 /// Returns the question about an action, if it needs one. Fails if the user may not do it anyway.
 ///
 /// The action then names people by their keys, so that nobody who takes a name meanwhile is meant.
-pub async fn before(node: &Client, action: &mut Action) -> Result<Option<Question>, Problem> {
+pub(crate) async fn before(node: &Client, action: &mut Action) -> Result<Option<Question>, Problem> {
     let warning = match action {
         Action::Create { from: Some(source), .. } => Some(bringing(node, source, None).await?),
         Action::Room { target, from: Some(source), .. } => {

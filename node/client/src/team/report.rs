@@ -145,7 +145,7 @@ pub fn name(person: &Person) -> String {
     person.nick.clone().unwrap_or_else(|| person.author.short())
 }
 
-pub fn names<'a>(people: impl IntoIterator<Item = &'a Person>) -> String {
+pub(crate) fn names<'a>(people: impl IntoIterator<Item = &'a Person>) -> String {
     Vec::from_iter(people.into_iter().map(name)).join(", ")
 }
 

@@ -15,7 +15,7 @@ const REMEMBERED: usize = 1024;
 
 /// Future-dated messages: anybody can write them, so they are hidden until their time comes, and only counted.
 #[derive(Debug, Default)]
-pub struct Future {
+pub(crate) struct Future {
     rooms: BTreeMap<RoomName, Held>,
 }
 
@@ -30,7 +30,7 @@ struct Held {
 
 impl Future {
     /// Hides a message.
-    pub fn hold(&mut self, room: &RoomName, message: &Line) {
+    pub(crate) fn hold(&mut self, room: &RoomName, message: &Line) {
         let held = self.rooms.entry(room.clone()).or_default();
         held.news |= held.messages.insert(message.key, message.clone()).is_none();
         if held.messages.len() > HELD && held.messages.pop_last().is_some() {
@@ -39,23 +39,23 @@ impl Future {
     }
 
     /// Forgets a message that is shown after all.
-    pub fn release(&mut self, room: &RoomName, key: Key) {
+    pub(crate) fn release(&mut self, room: &RoomName, key: Key) {
         if let Some(held) = self.rooms.get_mut(room) {
             held.messages.remove(&key);
         }
     }
 
     /// Forgets a room.
-    pub fn forget(&mut self, room: &RoomName) {
+    pub(crate) fn forget(&mut self, room: &RoomName) {
         self.rooms.remove(room);
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.rooms.is_empty()
     }
 
     /// Removes and returns the messages whose time has come.
-    pub fn due(&mut self, now_millis: u64) -> Vec<(RoomName, Line)> {
+    pub(crate) fn due(&mut self, now_millis: u64) -> Vec<(RoomName, Line)> {
         let mut due = Vec::new();
         for (room, held) in &mut self.rooms {
             while let Some(first) = held.messages.first_entry() {
@@ -106,21 +106,21 @@ impl Future {
 }
 
 /// Returns a nick as it is shown. It is cut, because a body of 16 KiB may claim to be a nick.
-pub fn name(nick: &str) -> String {
+pub(crate) fn name(nick: &str) -> String {
     escape::visible_start(nick, 32)
 }
 
 /// The messages shown last. A message may be shown before its event arrives: in a history that the user asked for, or
 /// because its time has come.
 #[derive(Debug, Default)]
-pub struct Shown {
+pub(crate) struct Shown {
     order: VecDeque<MessageId>,
     set: HashSet<MessageId>,
 }
 
 impl Shown {
     /// Remembers a message. Returns whether it is new.
-    pub fn insert(&mut self, id: MessageId) -> bool {
+    pub(crate) fn insert(&mut self, id: MessageId) -> bool {
         if !self.set.insert(id) {
             return false;
         }

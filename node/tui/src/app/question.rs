@@ -14,7 +14,7 @@ const WAITING: usize = 64;
 
 /// A question on the screen.
 #[derive(Clone, Debug)]
-pub struct Asked {
+pub(crate) struct Asked {
     pub(super) question: Question,
     /// The room that it is about.
     room: Option<RoomName>,

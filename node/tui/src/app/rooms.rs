@@ -103,7 +103,7 @@ impl App {
     }
 
     /// Returns what the next run should remember.
-    pub fn memory(&mut self) -> &Memory {
+    pub(crate) fn memory(&mut self) -> &Memory {
         self.rooms.iter().for_each(|room| room.remember(&mut self.memory));
         if let Some(current) = self.current.as_ref().and_then(|name| self.memory.rooms.get_mut(name.as_str())) {
             current.draft = self.editor.text();

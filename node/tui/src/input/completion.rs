@@ -21,7 +21,7 @@ pub(crate) struct Known<'a> {
 
 impl Completion {
     /// Completes the word at the end of the text. Returns `None` if nothing fits.
-    pub fn start(before: &str, known: &Known<'_>) -> Option<Self> {
+    pub(crate) fn start(before: &str, known: &Known<'_>) -> Option<Self> {
         let word = before.rsplit(char::is_whitespace).next()?;
         let head = before.strip_suffix(word)?;
         let command = head.split_whitespace().next().filter(|word| word.starts_with('/'));

@@ -36,11 +36,11 @@ impl Default for Editor {
 }
 
 impl Editor {
-    pub fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         self.area.lines().join("\n")
     }
 
-    pub fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.area.is_empty()
     }
 
@@ -54,13 +54,13 @@ impl Editor {
     }
 
     /// Replaces the text. This can be undone.
-    pub fn replace(&mut self, text: &str) {
+    pub(crate) fn replace(&mut self, text: &str) {
         self.area.clear();
         self.insert(text);
     }
 
     /// Inserts text at the cursor.
-    pub fn insert(&mut self, text: &str) {
+    pub(crate) fn insert(&mut self, text: &str) {
         if !text.is_empty() {
             self.area.insert_str(text);
         }

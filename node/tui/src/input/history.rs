@@ -6,7 +6,7 @@ use distchat_node::{Lifetime, RoomName};
 
 /// The lines that were typed before, and the one that the user has gone back to.
 #[derive(Debug, Default)]
-pub struct History {
+pub(crate) struct History {
     /// Oldest first.
     lines: Vec<Typed>,
     /// The index of the line that is shown, and the text that was being typed before.
@@ -24,12 +24,12 @@ struct Typed {
 
 impl History {
     /// Starts with the lines of previous runs.
-    pub fn new(lines: Vec<String>) -> Self {
+    pub(crate) fn new(lines: Vec<String>) -> Self {
         Self { lines: lines.into_iter().map(|text| Typed { text, ..Typed::default() }).collect(), at: None }
     }
 
     /// Returns the lines of previous runs, and of the rooms that `is_kept` selects.
-    pub fn lines(&self, is_kept: impl Fn(&RoomName) -> bool) -> Vec<String> {
+    pub(crate) fn lines(&self, is_kept: impl Fn(&RoomName) -> bool) -> Vec<String> {
         let kept = self.lines.iter().filter(|line| line.room.as_ref().is_none_or(&is_kept));
         kept.map(|line| line.text.clone()).collect()
     }

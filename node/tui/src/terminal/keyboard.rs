@@ -37,7 +37,7 @@ pub(crate) struct Keyboard {
 impl Keyboard {
     /// Starts the thread. It ends when the terminal is gone, or with the first input that nobody receives. If none
     /// comes, the thread does not keep the program from ending.
-    pub fn open() -> io::Result<Self> {
+    pub(crate) fn open() -> io::Result<Self> {
         let (inputs, queue) = mpsc::channel(QUEUE);
         std::thread::Builder::new().name("keyboard".to_owned()).spawn(move || {
             if let Err(error) = forward(&inputs) {
@@ -53,7 +53,7 @@ impl Keyboard {
     }
 
     /// Returns the next input, or `None` when the terminal is gone. Cancel safe.
-    pub async fn next(&mut self) -> Option<io::Result<Input>> {
+    pub(crate) async fn next(&mut self) -> Option<io::Result<Input>> {
         #[cfg(unix)]
         let resized = self.resizes.recv();
         #[cfg(not(unix))]

@@ -82,7 +82,7 @@ pub(crate) struct Screen {
 
 impl Screen {
     /// Takes over the terminal.
-    pub fn open(mouse: bool) -> std::io::Result<Self> {
+    pub(crate) fn open(mouse: bool) -> std::io::Result<Self> {
         enable_raw_mode()?;
         TAKEN.store(true, Ordering::SeqCst);
         let opened = Self::set_up(mouse);
@@ -172,7 +172,7 @@ impl Screen {
     }
 
     /// Restores the terminal, once it shows the last frame.
-    pub async fn close(mut self) {
+    pub(crate) async fn close(mut self) {
         let (frames, _) = mpsc::channel(1);
         // This drops the old channel. The writer ends when it has written what it was given.
         self.frames = frames;

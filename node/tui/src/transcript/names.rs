@@ -18,7 +18,7 @@ pub(crate) struct Names {
 
 impl Names {
     /// Collects the names of `members`.
-    pub fn new(mut members: Vec<Member>) -> Self {
+    pub(crate) fn new(mut members: Vec<Member>) -> Self {
         members.sort_by_cached_key(|member| (!member.online, !member.own, member.nick.to_lowercase(), member.author));
         let mut by_look: BTreeMap<String, BTreeSet<AuthorId>> = BTreeMap::new();
         for member in &members {
@@ -33,12 +33,12 @@ impl Names {
         &self.members
     }
 
-    pub fn get(&self, author: &AuthorId) -> Option<&Member> {
+    pub(crate) fn get(&self, author: &AuthorId) -> Option<&Member> {
         self.members.get(*self.by_author.get(author)?)
     }
 
     /// Returns the name of an author, or the digits of the key if that is not a member yet.
-    pub fn of(&self, author: AuthorId) -> String {
+    pub(crate) fn of(&self, author: AuthorId) -> String {
         self.get(&author).map_or_else(|| author.short(), |member| self.shown(author, &member.nick))
     }
 

@@ -89,7 +89,7 @@ impl Notes {
     }
 
     /// Returns the lines for these places. If there are many notes, all but the last are only counted.
-    pub fn lines(&self, places: impl RangeBounds<Key>, names: &Names) -> Vec<String> {
+    pub(crate) fn lines(&self, places: impl RangeBounds<Key>, names: &Names) -> Vec<String> {
         let notes: Vec<&Note> =
             self.0.iter().filter(|(place, _)| places.contains(place)).map(|(_, note)| note).collect();
         let Some((last, folded)) = notes.split_last().filter(|_| notes.len() > UNFOLDED) else {

@@ -35,7 +35,7 @@ impl Tickets {
 }
 
 /// Answers `distchat open`.
-pub async fn serve(State(site): State<Site>, user: User) -> Result<String, Problem> {
+pub(crate) async fn serve(State(site): State<Site>, user: User) -> Result<String, Problem> {
     match user {
         User::Owner => Ok(site.web.tickets.issue().expose().to_owned()),
         User::Phone(_) | User::Guest(_) => Err(Problem::new("forbidden", "tickets are only for this computer")),

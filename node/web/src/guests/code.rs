@@ -5,7 +5,7 @@ use distchat_node::RoomName;
 use crate::saved::{Content, Credential};
 
 /// Makes the room's code the current one. Returns whether that may have been shown for another room.
-pub fn select(saved: &mut Content, room: &RoomName) -> bool {
+pub(crate) fn select(saved: &mut Content, room: &RoomName) -> bool {
     // The 0.5 preview had one code for all rooms. The guests who joined with it tell which it was shown for.
     let joined = saved.guests.first().map(|guest| &guest.room);
     let only = joined.filter(|first| saved.guests.iter().all(|guest| guest.room == **first));

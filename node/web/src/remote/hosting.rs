@@ -35,7 +35,7 @@ pub(crate) struct Hosting {
 }
 
 impl Hosting {
-    pub fn new(options: &Options) -> Self {
+    pub(crate) fn new(options: &Options) -> Self {
         Self {
             url: options.guest_public_url.clone(),
             address: options.guest_listen,
@@ -46,11 +46,11 @@ impl Hosting {
         }
     }
 
-    pub fn guests(&self) -> Option<Arc<Guests>> {
+    pub(crate) fn guests(&self) -> Option<Arc<Guests>> {
         lock(&self.current).as_ref().map(|(guests, _)| guests.clone())
     }
 
-    pub fn notices(&self) -> Vec<String> {
+    pub(crate) fn notices(&self) -> Vec<String> {
         lock(&self.current).as_ref().map(|(_, notices)| notices.clone()).unwrap_or_default()
     }
 

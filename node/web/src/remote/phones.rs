@@ -43,7 +43,7 @@ pub(crate) struct PhoneStatus {
 }
 
 impl Phones {
-    pub fn new(url: Option<PublicUrl>) -> Self {
+    pub(crate) fn new(url: Option<PublicUrl>) -> Self {
         Self { url, code: Mutex::default(), signed_out: Mutex::default() }
     }
 

@@ -15,7 +15,7 @@ const EPHEMERAL: u16 = 32768;
 ///
 /// A given address is used or fails. Otherwise the port is the one that was given last, or the default. If that is taken, another
 /// will do for this run, unless a proxy points at it.
-pub async fn bind(
+pub(crate) async fn bind(
     saved: &Saved,
     audience: Audience,
     given: Option<SocketAddr>,

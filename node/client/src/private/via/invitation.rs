@@ -16,7 +16,7 @@ const REACH: usize = 2_000;
 const TEAM: &str = "~team~";
 
 /// Joins the room whose invitation is in this text.
-pub async fn accept(node: &Client, text: Secret<String>) -> Result<RoomName, Problem> {
+pub(crate) async fn accept(node: &Client, text: Secret<String>) -> Result<RoomName, Problem> {
     if let Some(invitation) = to_team(text.expose())? {
         // A node of an older release would blame the invitation.
         node.teams().await?;

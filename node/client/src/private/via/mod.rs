@@ -38,7 +38,7 @@ impl Via {
         }
     }
 
-    pub async fn run(self, node: &Client, room: RoomName) -> Result<Vec<Private>, Problem> {
+    pub(crate) async fn run(self, node: &Client, room: RoomName) -> Result<Vec<Private>, Problem> {
         node.visit_room(&room).await?;
         let proposal = node.relay_proposals().await?.into_iter().find(|proposal| proposal.room == room);
         let reports = match self {
