@@ -3,6 +3,8 @@
 use std::borrow::Cow;
 use std::fmt;
 
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
 use distchat_node::{
     ConnectError, DeviceError, FileError, HomeError, PrivateError, RoomError, SearchError, VerifyError,
 };
@@ -39,6 +41,21 @@ impl Problem {
 
     pub fn unknown_verb(verb: &str) -> Self {
         Self::invalid_request(format_args!("there is no operation `{verb}`"))
+    }
+}
+
+impl IntoResponse for Problem {
+    fn into_response(self) -> Response {
+        let status = match &*self.code {
+            "unauthorized" => StatusCode::UNAUTHORIZED,
+            "forbidden" => StatusCode::FORBIDDEN,
+            "no-such-file" | "file-not-here" | "room-not-open" => StatusCode::NOT_FOUND,
+            "position-unchecked" => StatusCode::CONFLICT,
+            "file-too-large" => StatusCode::PAYLOAD_TOO_LARGE,
+            "rate-limit" | "too-many-guests" | "too-many-pages" | "too-many-uploads" => StatusCode::TOO_MANY_REQUESTS,
+            _ => StatusCode::BAD_REQUEST,
+        };
+        (status, self.message).into_response()
     }
 }
 
