@@ -203,6 +203,17 @@ impl Command {
         )
     }
 
+    /// Returns the keys of the people whom this invites to a successor, once the user has agreed to them.
+    pub(crate) fn invitees(&self) -> Vec<String> {
+        match self {
+            Self::Agreed(Agreed::Removal(roll) | Agreed::Move { roll, .. }) => {
+                roll.members.iter().map(|member| member.author.to_string()).collect()
+            }
+            Self::Private(private::Action::Move(Moving { with: Some(keys), confirmed: true, .. })) => keys.clone(),
+            _ => Vec::new(),
+        }
+    }
+
     /// Whether this is pointless once nobody reads its output.
     pub fn only_prints(&self) -> bool {
         matches!(self, Self::Read { .. } | Self::Find { .. })

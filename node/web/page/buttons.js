@@ -17,7 +17,7 @@ export async function press(button, room, ask) {
   while (output.question) {
     const answer = await ask(output.question);
     if (answer === null) return null;
-    output = await call("press", { room, button, answer });
+    output = await call("press", { room, button, answer, invitees: output.question.invitees });
   }
   return output;
 }

@@ -85,7 +85,7 @@ export function confirm(title, explanation, label, action) {
 /**
  * Asks the program's question, and returns the answer, or null if the user cancels. A user who types on must not answer, so
  * no button has the focus.
- * @type {(question: Question) => Promise<string | null>}
+ * @type {(question: Omit<Question, "invitees">) => Promise<string | null>}
  */
 export function choose({ title, text, answers }) {
   return new Promise((resolve) => {

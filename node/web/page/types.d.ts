@@ -41,7 +41,7 @@ export interface Operations {
   "phone-code": { takes: {}; returns: PhoneCode };
   "pins": { takes: { room: string }; returns: Line[] };
   "position": { takes: { room: string; up_to?: string | null }; returns: Position };
-  "press": { takes: { room?: string | null; button: Button; answer?: string | null }; returns: Output };
+  "press": { takes: { room?: string | null; button: Button; answer?: string | null; invitees?: string[] | null }; returns: Output };
   "quit": { takes: {}; returns: null };
   "refresh": { takes: { room: string; keys: string[] }; returns: Line[] };
   "remove-guest": { takes: { author: string }; returns: null };
@@ -55,7 +55,7 @@ export interface Operations {
   "show": { takes: { room?: string | null; visible: boolean }; returns: null };
   "sign-out-phones": { takes: {}; returns: null };
   "start-at-login": { takes: { on: boolean }; returns: null };
-  "submit": { takes: { room?: string | null; input: Input; token?: string | null; again?: boolean; answer?: string | null; partner?: string | null }; returns: Output };
+  "submit": { takes: { room?: string | null; input: Input; token?: string | null; again?: boolean; answer?: string | null; invitees?: string[] | null; partner?: string | null }; returns: Output };
   "team-list": { takes: {}; returns: Team[] };
   "thread": { takes: { room: string; key: string; before?: string | null }; returns: Thread };
   "typing": { takes: { room: string; typing: boolean }; returns: null };
@@ -108,7 +108,7 @@ export type PhoneStatus = { url: string | null; is_valid: boolean };
 export type Position = { read: string | null; unread: number; mentions: number; marked?: string | null };
 export type Post = { do: "say"; text: string } | { do: "act"; text: string } | { do: "reply"; to: string; text: string } | { do: "react"; to: string; emoji: string } | { do: "set-topic"; text: string } | { do: "set-nick"; nick: string } | { do: "edit"; to: string; text: string } | { do: "delete"; to: string } | { do: "pin"; to: string; pinned: boolean } | { do: "post-record"; kind: number; body: number[] };
 export type Push = State & { push: "state" } | { push: "lines"; room: string; kind: RoomKind; added: Line[]; changed: Line[] } | { push: "reload"; room: string | null } | { push: "position"; room: string } | { push: "about"; room: string | null; about: About } | { push: "alerts"; alerts: Alert[] } | { push: "counted"; room: string; unread: number; mentions: number } | { push: "left"; room: string } | { push: "notice"; text: string } | { push: "inbox" } | { push: "inbox_items" } | { push: "notification"; room: string; line: Line } | { push: "invited"; key: string; author: string; text: string } | { push: "teams"; news: string | null } | { push: "typing"; room: string; authors: string[] } | { push: "named"; room: string; author: string; from: string };
-export type Question = { title: string; text: string[]; answers: string[] };
+export type Question = { title: string; text: string[]; answers: string[]; invitees: string[] };
 export type Quote = { key: string; author: string | null; nick: string | null; text: string | null; bot?: Bot | null };
 export type Reactions = { emoji: string; authors: string[] };
 export type Room = { name: string; kind: RoomKind; peers: number; sync: SyncState; state: RoomState; nick: string | null; lifetime: string | null; notify: NotifyLevel };

@@ -83,6 +83,11 @@ impl Question {
         self
     }
 
+    /// Returns the keys of the people whom an answer invites to a new room.
+    pub fn invitees(&self) -> Vec<String> {
+        self.answers.iter().flat_map(|answer| answer.command.invitees()).collect()
+    }
+
     pub fn answer(mut self, label: impl Into<String>, command: Command) -> Self {
         self.answers.push(Answer { label: label.into(), command, keeps_line: false });
         self

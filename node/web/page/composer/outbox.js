@@ -45,6 +45,7 @@ async function submit(item, again = false) {
   const output = await call("submit", { ...request, again });
   if (!output.question) return output;
   item.answer = await choose(output.question);
+  item.invitees = output.question.invitees;
   return item.answer === null ? null : submit(item, again);
 }
 

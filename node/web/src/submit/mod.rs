@@ -31,11 +31,31 @@ pub(super) enum Input {
     Post(Post),
 }
 
+/// What the user has answered. The server keeps no question, so the command runs again and asks again.
+pub(super) struct Reply {
+    label: String,
+    /// The keys of the people whom the question said would be invited. A page of release 0.6 does not send them.
+    invitees: Option<Vec<String>>,
+}
+
+impl Reply {
+    /// Returns `None` if the question would now invite somebody whom the user has not seen listed.
+    fn answer_to(&self, question: &Question) -> Option<Answer> {
+        if let Some(listed) = &self.invitees {
+            let has_newcomer = question.invitees().iter().any(|key| !listed.contains(key));
+            if has_newcomer {
+                return None;
+            }
+        }
+        chosen(question, Some(&self.label))
+    }
+}
+
 operations! {
     impl Caller, without stubs;
 
     /// `again` says that an earlier attempt with this token may have arrived. `partner` is whom the user has meant by a
-    /// conversation's alias.
+    /// conversation's alias. `invitees` are those of the question that `answer` is for.
     #[operation("submit", Once, page = Guests)]
     fn submit(
         &self,
@@ -44,6 +64,7 @@ operations! {
         token: Option<PostToken>,
         #[serde(default)] again: bool,
         answer: Option<String>,
+        invitees: Option<Vec<String>>,
         partner: Option<AuthorId>,
     ) -> Output {
         let (line, read) = match input {
@@ -73,12 +94,13 @@ operations! {
             return Err(Problem::new("unconfirmed", why));
         }
         let context = Context { token, ..self.context(room) };
-        let output = self.run(context, command?, answer.as_deref()).await?;
+        let reply = answer.map(|label| Reply { label, invitees });
+        let output = self.run(context, command?, reply).await?;
         Ok(Output { gives_back, ..output.for_typist() })
     }
 
     #[operation("press", Once, page = Guests)]
-    fn press(&self, room: Option<RoomName>, button: Button, answer: Option<String>) -> Output {
+    fn press(&self, room: Option<RoomName>, button: Button, answer: Option<String>, invitees: Option<Vec<String>>) -> Output {
         let typed = button.typed_text().to_owned();
         let read = button.command();
         self.check_rights(&read)?;
@@ -89,7 +111,8 @@ operations! {
                 None => return Ok(Output::asking(&question)),
             },
         };
-        self.run(self.context(room), command, answer.as_deref()).await
+        let reply = answer.map(|label| Reply { label, invitees });
+        self.run(self.context(room), command, reply).await
     }
 }
 
@@ -134,12 +157,12 @@ impl Caller {
         Context { guest: self.user.guest_id(), ..Context::new(self.web.node.clone(), current, Policy::PAGE) }
     }
 
-    /// Carries out a command, or the answer with this label to its question.
+    /// Carries out a command, or the user's reply to its question.
     pub(super) async fn run(
         &self,
         context: Context,
         command: Command,
-        answer: Option<&str>,
+        reply: Option<Reply>,
     ) -> Result<Output, Problem> {
         if let Some(guest) = self.user.guest() {
             check_for_guest(&command).and_then(|()| guest.admit_post())?;
@@ -167,7 +190,8 @@ impl Caller {
             match report {
                 Report::Error { code, message } => return Err(Problem { code, message }),
                 Report::Question(question) => {
-                    let Some(chosen) = chosen(&question, answer) else { return Ok(Output::asking(&question)) };
+                    let chosen = reply.and_then(|reply| reply.answer_to(&question));
+                    let Some(chosen) = chosen else { return Ok(Output::asking(&question)) };
                     return Box::pin(self.run(context, chosen.command, None)).await;
                 }
                 Report::Switched(_) => {}

@@ -56,6 +56,8 @@ pub(super) struct Question {
     title: &'static str,
     text: Vec<String>,
     answers: Vec<String>,
+    /// The keys of those whom an answer invites to a new room. The page sends them back with the answer.
+    invitees: Vec<String>,
 }
 
 impl Form {
@@ -77,7 +79,8 @@ impl Output {
     pub(super) fn asking(question: &question::Question) -> Self {
         let text = question.text.lines().map(escaped).collect();
         let answers = question.answers.iter().map(|answer| escaped(&answer.label)).collect();
-        Self { question: Some(Question { title: question.title, text, answers }), ..Self::default() }
+        let question = Question { title: question.title, text, answers, invitees: question.invitees() };
+        Self { question: Some(question), ..Self::default() }
     }
 
     /// Adds reports as text.

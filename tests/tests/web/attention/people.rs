@@ -98,6 +98,15 @@ fn people_are_managed_from_their_menu_and_no_command_is_a_dead_end() {
     }
     assert!(["/remove", "/move", "/verify"].iter().all(|it| asking.contains(it)), "{asking:?}");
 
+    // As if Cem had joined while the question was open.
+    let unseen = json!({
+        "do": "submit", "room": "p/plans", "input": {"line": "/move next"},
+        "answer": "move, and invite these people", "invitees": [],
+    });
+    let asked_again = calls::call(&mut ann, unseen);
+    let invitees = asked_again["answer"]["question"]["invitees"].as_array().expect("the question is asked again");
+    assert!(invitees.contains(&json!(cem.author())), "{asked_again}");
+
     act(&mut ann, "await say('/remove cem'); await see('dialog button', 'Remove cem'); await see('dialog', 'onerror'); await check();
         await click('Cancel'); await at('#people button', 'cem').click(); await click('Remove from the room…');
         await click('Remove cem'); await see('#toasts', 'invited to the new'); await gone('#people button', 'cem')");
