@@ -18,6 +18,10 @@ const TIPS_PER_MESSAGE: usize = 128;
 pub(crate) const MAX_MESSAGES: usize = 24;
 /// How the text begins that tells those outside of a team where a room continues.
 pub(crate) const FAREWELL: &str = "This room continues as ";
+/// The farewell in a private room that has got a successor, if nobody was removed.
+pub(super) const MOVED_ON: &str = "I have moved on to a new room, and no longer write here.";
+/// How that farewell begins if somebody was removed.
+pub(super) const MOVED_ON_WITHOUT: &str = "I have moved on to a new room without ";
 
 /// Returns the bodies of the cut of one room or period. There is at least one.
 pub(crate) fn bodies(part: &Mark, tips: &[Tip]) -> Vec<Vec<u8>> {
@@ -34,6 +38,10 @@ fn read(body: &[u8], part: &Mark) -> Option<Vec<Tip>> {
         Some(Tip { author: AuthorId(*author), key, seq })
     };
     tips.iter().map(tip).collect()
+}
+
+fn is_farewell(body: &[u8]) -> bool {
+    [FAREWELL, MOVED_ON, MOVED_ON_WITHOUT].iter().any(|start| body.starts_with(start.as_bytes()))
 }
 
 /// The cut of one room or period.
@@ -73,7 +81,7 @@ impl Cut {
 
     /// Like [`Self::counts`], for a line. A slow clock of a peer in the old room may date the farewell before the move.
     pub(crate) fn shows(&self, author: AuthorId, key: Key, seq: u64, body: &[u8]) -> bool {
-        self.has(author, key, seq) || (self.counts(author, key, seq) && !body.starts_with(FAREWELL.as_bytes()))
+        self.has(author, key, seq) || (self.counts(author, key, seq) && !is_farewell(body))
     }
 
     /// Whether a message was written after the move, where those who were removed can read it.
@@ -106,7 +114,10 @@ mod tests {
         let counts = |author| [(10, 4), (9, 5), (30, 4), (50, 6)].map(|(ms, seq)| cut.counts(author, at(ms), seq));
         assert_eq!([counts(eve), counts(bob)], [[true, false, false, false], [true, true, true, false]]);
         assert_eq!([15, 30].map(|ms| cut.exposes(bob, at(ms), 5)), [false, true]);
-        assert_eq!(["hi", FAREWELL].map(|text| cut.shows(bob, at(15), 5, text.as_bytes())), [true, false]);
+        assert!(cut.shows(bob, at(15), 5, b"hi"));
+        for farewell in [FAREWELL, MOVED_ON, MOVED_ON_WITHOUT] {
+            assert!(!cut.shows(bob, at(15), 5, farewell.as_bytes()), "{farewell}");
+        }
         cut.ancestors.insert(eve, Arc::new([at(10)].into()));
         assert!(!cut.counts(eve, at(9), 3), "a fork with an old date");
     }

@@ -10,7 +10,7 @@ use distchat_crdt::{
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Account, invitations, members, moves,
+    Account, cut, invitations, members, moves,
     names::{Mark, SecretName},
     observed::{Observed, People},
     planted::Bug,
@@ -175,8 +175,8 @@ fn farewell(room: &SecretName, left_out: &[AuthorId], people: &People) -> String
         _ if room.expose().is_public() => {
             "I have moved on to a private room, with those whom I have invited.".to_owned()
         }
-        "" => "I have moved on to a new room, and no longer write here.".to_owned(),
-        names => format!("I have moved on to a new room without {names}, who can still read this one."),
+        "" => cut::MOVED_ON.to_owned(),
+        names => format!("{}{names}, who can still read this one.", cut::MOVED_ON_WITHOUT),
     }
 }
 
