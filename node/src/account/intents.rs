@@ -35,7 +35,7 @@ pub(crate) struct Intent {
 pub(crate) enum Task {
     /// Post the user's name.
     Introduce(SecretName),
-    /// Post the [cut](super::cut) of a room in its successor.
+    /// Post the [cut] of a room in its successor.
     Cut {
         room: SecretName,
         successor: SecretName,

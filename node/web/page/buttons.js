@@ -15,9 +15,10 @@ import { call } from "./connection.js";
 export async function press(button, room, ask) {
   let output = await call("press", { room, button });
   while (output.question) {
-    const answer = await ask(output.question);
-    if (answer === null) return null;
-    output = await call("press", { room, button, answer, invitees: output.question.invitees });
+    const label = await ask(output.question);
+    if (label === null) return null;
+    const answer = { label, invitees: output.question.invitees };
+    output = await call("press", { room, button, answer });
   }
   return output;
 }

@@ -41,7 +41,7 @@ export interface Operations {
   "phone-code": { takes: {}; returns: PhoneCode };
   "pins": { takes: { room: string }; returns: Line[] };
   "position": { takes: { room: string; up_to?: string | null }; returns: Position };
-  "press": { takes: { room?: string | null; button: Button; answer?: string | null; invitees?: string[] | null }; returns: Output };
+  "press": { takes: { room?: string | null; button: Button; answer?: Reply | null }; returns: Output };
   "quit": { takes: {}; returns: null };
   "refresh": { takes: { room: string; keys: string[] }; returns: Line[] };
   "remove-guest": { takes: { author: string }; returns: null };
@@ -55,7 +55,7 @@ export interface Operations {
   "show": { takes: { room?: string | null; visible: boolean }; returns: null };
   "sign-out-phones": { takes: {}; returns: null };
   "start-at-login": { takes: { on: boolean }; returns: null };
-  "submit": { takes: { room?: string | null; input: Input; token?: string | null; again?: boolean; answer?: string | null; invitees?: string[] | null; partner?: string | null }; returns: Output };
+  "submit": { takes: { room?: string | null; input: Input; token?: string | null; again?: boolean; answer?: Reply | null; partner?: string | null }; returns: Output };
   "team-list": { takes: {}; returns: Team[] };
   "thread": { takes: { room: string; key: string; before?: string | null }; returns: Thread };
   "typing": { takes: { room: string; typing: boolean }; returns: null };
@@ -111,6 +111,7 @@ export type Push = State & { push: "state" } | { push: "lines"; room: string; ki
 export type Question = { title: string; text: string[]; answers: string[]; invitees: string[] };
 export type Quote = { key: string; author: string | null; nick: string | null; text: string | null; bot?: Bot | null };
 export type Reactions = { emoji: string; authors: string[] };
+export type Reply = { label: string; invitees: string[] } | string;
 export type Room = { name: string; kind: RoomKind; peers: number; sync: SyncState; state: RoomState; nick: string | null; lifetime: string | null; notify: NotifyLevel };
 export type RoomKind = "public" | "private" | "direct";
 export type RoomState = "open" | "restarted" | "paused" | "failed" | "left";

@@ -44,9 +44,10 @@ async function submit(item, again = false) {
   delete request.thread;
   const output = await call("submit", { ...request, again });
   if (!output.question) return output;
-  item.answer = await choose(output.question);
-  item.invitees = output.question.invitees;
-  return item.answer === null ? null : submit(item, again);
+  const label = await choose(output.question);
+  if (label === null) return null;
+  item.answer = { label, invitees: output.question.invitees };
+  return submit(item, again);
 }
 
 /** Whom each conversation's alias means. A rebind changes that, also while the page is closed or has no connection. */

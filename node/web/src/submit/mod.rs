@@ -32,22 +32,29 @@ pub(super) enum Input {
 }
 
 /// What the user has answered. The server keeps no question, so the command runs again and asks again.
-pub(super) struct Reply {
-    label: String,
-    /// The keys of the people whom the question said would be invited. A page of release 0.6 does not send them.
-    invitees: Option<Vec<String>>,
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(untagged)]
+pub(super) enum Reply {
+    /// `invitees` are the keys of the people whom the question said would be invited.
+    Full { label: String, invitees: Vec<String> },
+    /// From a page of release 0.6.
+    Label(String),
 }
 
 impl Reply {
-    /// Returns `None` if the question would now invite somebody whom the user has not seen listed.
+    /// Returns the chosen answer, unless it would now invite somebody whom the user has not seen listed.
     fn answer_to(&self, question: &Question) -> Option<Answer> {
-        if let Some(listed) = &self.invitees {
-            let has_newcomer = question.invitees().iter().any(|key| !listed.contains(key));
-            if has_newcomer {
-                return None;
+        let label = match self {
+            Self::Label(label) => label,
+            Self::Full { label, invitees } => {
+                let has_newcomer = question.invitees().iter().any(|key| !invitees.contains(key));
+                if has_newcomer {
+                    return None;
+                }
+                label
             }
-        }
-        chosen(question, Some(&self.label))
+        };
+        question.answers.iter().find(|answer| escaped(&answer.label) == *label).cloned()
     }
 }
 
@@ -55,7 +62,7 @@ operations! {
     impl Caller, without stubs;
 
     /// `again` says that an earlier attempt with this token may have arrived. `partner` is whom the user has meant by a
-    /// conversation's alias. `invitees` are those of the question that `answer` is for.
+    /// conversation's alias.
     #[operation("submit", Once, page = Guests)]
     fn submit(
         &self,
@@ -63,8 +70,7 @@ operations! {
         input: Input,
         token: Option<PostToken>,
         #[serde(default)] again: bool,
-        answer: Option<String>,
-        invitees: Option<Vec<String>>,
+        answer: Option<Reply>,
         partner: Option<AuthorId>,
     ) -> Output {
         let (line, read) = match input {
@@ -82,7 +88,8 @@ operations! {
         let command = match self.question_about(&line, &read, room.as_ref()).await {
             None => read,
             Some(question) => {
-                let Some(chosen) = chosen(&question, answer.as_deref()) else { return Ok(Output::asking(&question)) };
+                let chosen = answer.as_ref().and_then(|reply| reply.answer_to(&question));
+                let Some(chosen) = chosen else { return Ok(Output::asking(&question)) };
                 gives_back = chosen.keeps_line;
                 Ok(chosen.command)
             }
@@ -94,25 +101,23 @@ operations! {
             return Err(Problem::new("unconfirmed", why));
         }
         let context = Context { token, ..self.context(room) };
-        let reply = answer.map(|label| Reply { label, invitees });
-        let output = self.run(context, command?, reply).await?;
+        let output = self.run(context, command?, answer).await?;
         Ok(Output { gives_back, ..output.for_typist() })
     }
 
     #[operation("press", Once, page = Guests)]
-    fn press(&self, room: Option<RoomName>, button: Button, answer: Option<String>, invitees: Option<Vec<String>>) -> Output {
+    fn press(&self, room: Option<RoomName>, button: Button, answer: Option<Reply>) -> Output {
         let typed = button.typed_text().to_owned();
         let read = button.command();
         self.check_rights(&read)?;
         let command = match self.question_about(&typed, &read, room.as_ref()).await {
             None => read?,
-            Some(question) => match chosen(&question, answer.as_deref()) {
+            Some(question) => match answer.as_ref().and_then(|reply| reply.answer_to(&question)) {
                 Some(chosen) => chosen.command,
                 None => return Ok(Output::asking(&question)),
             },
         };
-        let reply = answer.map(|label| Reply { label, invitees });
-        self.run(self.context(room), command, reply).await
+        self.run(self.context(room), command, answer).await
     }
 }
 
@@ -243,9 +248,4 @@ pub(super) fn check_for_guest(command: &Command) -> Result<(), Problem> {
         return Err(Problem::new("forbidden", "guests do that with the buttons of a message"));
     }
     if post.is_line() || post.target_mut().is_some() { Ok(()) } else { Err(forbidden()) }
-}
-
-/// Returns the answer with this label.
-fn chosen(question: &Question, label: Option<&str>) -> Option<Answer> {
-    question.answers.iter().find(|answer| Some(&*escaped(&answer.label)) == label).cloned()
 }

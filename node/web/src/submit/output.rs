@@ -16,7 +16,7 @@ use crate::lines::{HexKey, Hit, escaped};
 /// What came of an input.
 #[derive(Default, Serialize)]
 pub(crate) struct Output {
-    /// Nothing was done yet. The page repeats the call with the label of the user's answer.
+    /// Nothing was done yet. The page repeats the call with the user's reply.
     pub(super) question: Option<Question>,
     /// Whether something else was done first, and the user gets the input back.
     pub(super) gives_back: bool,

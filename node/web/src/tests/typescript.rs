@@ -150,6 +150,7 @@ impl Generator {
             };
             match (options.get("tag"), &variant.fields) {
                 (Some(tag), fields) => self.fields(fields, Some(format!("{tag}: \"{name}\""))),
+                (None, fields) if options.contains_key("untagged") => self.fields(fields, None),
                 (None, Fields::Unit) => format!("\"{name}\""),
                 (None, fields) => format!("{{ {name}: {} }}", self.fields(fields, None)),
             }

@@ -101,7 +101,7 @@ fn people_are_managed_from_their_menu_and_no_command_is_a_dead_end() {
     // As if Cem had joined while the question was open.
     let unseen = json!({
         "do": "submit", "room": "p/plans", "input": {"line": "/move next"},
-        "answer": "move, and invite these people", "invitees": [],
+        "answer": {"label": "move, and invite these people", "invitees": []},
     });
     let asked_again = calls::call(&mut ann, unseen);
     let invitees = asked_again["answer"]["question"]["invitees"].as_array().expect("the question is asked again");
