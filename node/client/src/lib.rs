@@ -1,5 +1,6 @@
 //! What all front ends share: access to the node, commands, the outbox, and reports as text and JSON.
 #![allow(missing_docs, reason = "only the program uses this crate, and a comment must say more than a name")]
+#![allow(rustdoc::private_intra_doc_links, reason = "only maintainers read this documentation, with its private items")]
 
 pub mod address;
 pub mod catch_up;

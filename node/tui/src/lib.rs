@@ -4,6 +4,7 @@
 //! the results go in again. [`transcript`] is the window over the history, [`input`] the line that is typed. [`driver`] is
 //! the loop that connects them with the [`terminal`] and the node.
 #![allow(missing_docs, reason = "only the program uses this crate, and a comment must say more than a name")]
+#![allow(rustdoc::private_intra_doc_links, reason = "only maintainers read this documentation, with its private items")]
 
 mod app;
 mod driver;

@@ -4,6 +4,7 @@
 //! Both have the same [`routes`], behind [`access`]. A page makes [`calls`] over its [`socket`], and gets from the [`hub`] what
 //! has changed. The page's own source is in `page/`.
 #![allow(missing_docs, reason = "only the program uses this crate, and a comment must say more than a name")]
+#![allow(rustdoc::private_intra_doc_links, reason = "only maintainers read this documentation, with its private items")]
 
 mod access;
 mod alerts;

@@ -8,7 +8,7 @@ use super::{Event, Packet, World, drive::REQUEST_TIME};
 
 /// Something that has happened.
 pub enum Note {
-    /// A packet is under way. [`World::lose`] takes its number.
+    /// A packet is under way. `World::lose` takes its number.
     Sent { number: u64, from: usize, to: usize, arrives: Duration, packet: Packet },
     /// An author's messages are on their way to the disk.
     Signed(Vec<Message>),
