@@ -84,6 +84,9 @@ fn click_on_a_member_opens_a_conversation() {
     let bob = machine.chat("bob").options(["--memory"]).start();
     bob.say("hello");
     ann.wait_text("│ hello");
+    // A conversation is named by the key of somebody whose name has not arrived yet.
+    enter(&ann, "here is Ann");
+    bob.wait_text("here is Ann");
     let (column, row) = ann.wait_text("● bob").find("● bob").expect("it was there");
     ann.click(column + 2, row);
     super::click(&ann, "send a direct message");
