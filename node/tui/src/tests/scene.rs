@@ -379,7 +379,8 @@ impl Scene {
         };
         let lines = self.history.get(&room).map(|lines| Vec::from_iter(lines.values().map(dated)));
         let unread = lines.map(|lines| self.with_mutes(&room, lines));
-        let (read, seen) = (self.state.read(&room), &self.late_and_read[&room]);
+        let read = self.state.read(&room);
+        let seen = &self.late_and_read[&room];
         let is_new = |line: &Line| Some(line.key) > read || late.contains(&line.key) && !seen.contains(&line.key);
         let unread = unread.map(|lines| Vec::from_iter(lines.into_iter().filter(is_new)));
         let unread = unread.map(|lines| Unread::among(&lines, read.and(Some(Key::MIN)), &info));
