@@ -89,6 +89,11 @@ impl Web {
         self.hosting.guests()
     }
 
+    /// Whether the [`Server`] has been dropped. The sockets of pages have tasks of their own, which outlive it.
+    fn has_ended(&self) -> bool {
+        self.hosting.ended.is_cancelled()
+    }
+
     fn room(&self, name: &RoomName) -> Room {
         Room::new(self.node.clone(), name.clone())
     }

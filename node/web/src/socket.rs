@@ -124,6 +124,14 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
                     screen.poll();
                 }
                 let state = Push::State(state(web, user)).encode();
+                // The node closes its rooms after the server has ended. The page must keep them, for what is typed meanwhile.
+                if web.has_ended() {
+                    let is_all_answered = open.is_empty();
+                    if is_all_answered {
+                        return;
+                    }
+                    continue;
+                }
                 if state == known && sent.elapsed() < HEARTBEAT {
                     continue;
                 }

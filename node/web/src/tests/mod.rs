@@ -1,5 +1,6 @@
 //! The declarations of the page's operations.
 
+mod shutdown;
 mod typescript;
 
 use std::collections::BTreeMap;
