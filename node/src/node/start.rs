@@ -8,6 +8,7 @@ use std::{
 };
 
 use distchat_crdt::{Signer, Zip215};
+use futures::future::BoxFuture;
 use tokio::{sync::mpsc, task::JoinHandle, time::Instant};
 use tokio_util::sync::CancellationToken;
 
@@ -98,7 +99,13 @@ impl Node {
     }
 }
 
-pub(super) async fn start(builder: Builder) -> Result<Node, StartError> {
+/// An `async fn` is compiled in the crate that awaits it. Without the box, each program would compile all of the node's tasks.
+#[inline(never)]
+pub(super) fn start(builder: Builder) -> BoxFuture<'static, Result<Node, StartError>> {
+    Box::pin(assemble(builder))
+}
+
+async fn assemble(builder: Builder) -> Result<Node, StartError> {
     let Builder { config, defer_rooms, conversations, backlog, no_envelopes, home_guard, files } = builder;
     if let Some(nick) = &config.nick {
         check_nick(nick)?;

@@ -134,6 +134,11 @@ impl Relay {
             Ok::<_, RelayError>((shared, server))
         });
         let (shared, first) = opening.await.map_err(|error| RelayError::storage(&directory, error))??;
+        Ok(Self::spawn(shared, first))
+    }
+
+    /// Runs the server in a task, and a new one after each crash.
+    fn spawn(shared: Arc<Shared>, first: Box<Server>) -> Self {
         let (address, metrics) = (shared.address.subscribe(), shared.metrics.subscribe());
         let (stop, ended) = Default::default();
         let relay = Self { address, metrics, bandwidth: shared.bandwidth.clone(), stop, ended };
@@ -148,7 +153,7 @@ impl Relay {
             shared.mailbox.settle().await;
             drop((shared, ended));
         });
-        Ok(relay)
+        relay
     }
 
     /// The address for [`crate::Node::create_via`]. It stays the same after a restart.

@@ -34,15 +34,19 @@ impl Patience {
             Err(error @ StoreError::Damaged { .. }) => error,
             done => return done,
         };
-        if !self.is_damaged.load(Ordering::Relaxed) {
-            tracing::warn!(%error, "part of the history cannot be read: trying again in a moment");
-            thread::sleep(DISTURBANCE);
-        }
+        self.wait_after(&error);
         let done = work();
         if matches!(done, Err(StoreError::Damaged { .. })) {
             self.is_damaged.store(true, Ordering::Relaxed);
         }
         done
+    }
+
+    fn wait_after(&self, error: &StoreError) {
+        if !self.is_damaged.load(Ordering::Relaxed) {
+            tracing::warn!(%error, "part of the history cannot be read: trying again in a moment");
+            thread::sleep(DISTURBANCE);
+        }
     }
 }
 
@@ -53,14 +57,18 @@ pub(super) fn guarded<T>(
 ) -> Result<T, StoreError> {
     let done = catch_unwind(AssertUnwindSafe(|| work(conn)));
     done.unwrap_or_else(|_| {
-        // Transactions roll back when they are dropped. This is for one that was begun with `BEGIN`.
-        if !conn.is_autocommit()
-            && let Err(error) = conn.execute_batch("ROLLBACK")
-        {
-            tracing::error!(%error, "the transaction of a crashed job could not be rolled back");
-        }
+        roll_back(conn);
         Err(StoreError::Crashed)
     })
+}
+
+/// Transactions roll back when they are dropped. This is for one that was begun with `BEGIN`.
+fn roll_back(conn: &Connection) {
+    if !conn.is_autocommit()
+        && let Err(error) = conn.execute_batch("ROLLBACK")
+    {
+        tracing::error!(%error, "the transaction of a crashed job could not be rolled back");
+    }
 }
 
 /// Like [`guarded`], for a job without a result.

@@ -74,6 +74,9 @@ const LONG: usize = if cfg!(test) { 100 } else { 20_000 };
 /// Work for one of the store's threads. It sends its result itself.
 type Job = Box<dyn FnOnce(&Connection) + Send>;
 
+/// A job with a result. It is boxed so that the code which runs it is not compiled again for each query.
+type Work<T> = Box<dyn FnOnce(&Connection) -> Result<T, StoreError> + Send>;
+
 /// A room's number in this store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct RoomNo(i64);
@@ -473,8 +476,7 @@ impl Store {
         &self,
         work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
-        let patience = self.0.patience.clone();
-        self.on_writer_once(move |conn| patience.again(|| work(conn))).await
+        self.in_order(writer::Task::Change, self.with_retry(work)).await
     }
 
     /// Like [`Self::on_writer`], for work that cannot be repeated.
@@ -482,7 +484,7 @@ impl Store {
         &self,
         work: impl FnOnce(&Connection) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
-        self.in_order(writer::Task::Change, work).await
+        self.in_order(writer::Task::Change, Box::new(work)).await
     }
 
     /// Runs a query that sees all commits which were submitted before.
@@ -490,35 +492,51 @@ impl Store {
         &self,
         work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
-        let patience = self.0.patience.clone();
-        self.in_order(writer::Task::Run, move |conn| patience.again(|| work(conn))).await
+        self.in_order(writer::Task::Run, self.with_retry(work)).await
     }
 
-    async fn in_order<T: Send + 'static>(
-        &self,
-        task: fn(Job) -> writer::Task,
-        work: impl FnOnce(&Connection) -> Result<T, StoreError> + Send + 'static,
-    ) -> Result<T, StoreError> {
+    /// Has work done a second time if the history looks damaged.
+    fn with_retry<T>(&self, work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static) -> Work<T> {
+        let patience = self.0.patience.clone();
+        Box::new(move |conn| patience.again(|| work(conn)))
+    }
+
+    async fn in_order<T: Send + 'static>(&self, task: fn(Job) -> writer::Task, work: Work<T>) -> Result<T, StoreError> {
         let (job, answer) = self.job(work);
         self.0.writer.send(task(job)).await.map_err(|_| Closed)?;
-        let unopened =
-            |_| self.0.period.as_ref().and_then(|it| it.lock().failure.clone()).unwrap_or(StoreError::Closed);
-        answer.await.map_err(unopened)?.map_err(|error| match &*self.0.disk.borrow() {
+        match answer.await {
+            Ok(Ok(result)) => Ok(result),
+            Ok(Err(error)) => Err(self.cause_of(error)),
+            Err(_) => Err(self.why_unanswered()),
+        }
+    }
+
+    fn cause_of(&self, error: StoreError) -> StoreError {
+        match &*self.0.disk.borrow() {
             // SQLite only says that the history is read-only.
             Some(cause) if cause.is_displaced() && error.is_of_disk() => cause.clone(),
             _ => error,
-        })
+        }
+    }
+
+    /// The writer drops a job if it has ended, or cannot open the history of a period.
+    fn why_unanswered(&self) -> StoreError {
+        let failure_to_open = self.0.period.as_ref().and_then(|period| period.lock().failure.clone());
+        failure_to_open.unwrap_or(StoreError::Closed)
     }
 
     async fn on_reader<T: Send + 'static>(
         &self,
         work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
+        self.give_to_reader(self.with_retry(work)).await
+    }
+
+    async fn give_to_reader<T: Send + 'static>(&self, work: Work<T>) -> Result<T, StoreError> {
         let Some(readers) = &self.0.readers else {
-            return self.after_commits(work).await;
+            return self.in_order(writer::Task::Run, work).await;
         };
-        let patience = self.0.patience.clone();
-        let (job, answer) = self.job(move |conn| patience.again(|| work(conn)));
+        let (job, answer) = self.job(work);
         readers.send(reader::Task::Run(job)).await.map_err(|_| Closed)?;
         answer.await.map_err(|_| Closed)?
     }
@@ -533,10 +551,7 @@ impl Store {
         self.on_reader(move |conn| work(&RoomReader { conn, room, suspects: &suspects, filter: filter.clone() })).await
     }
 
-    fn job<T: Send + 'static>(
-        &self,
-        work: impl FnOnce(&Connection) -> Result<T, StoreError> + Send + 'static,
-    ) -> (Job, oneshot::Receiver<Result<T, StoreError>>) {
+    fn job<T: Send + 'static>(&self, work: Work<T>) -> (Job, oneshot::Receiver<Result<T, StoreError>>) {
         let (sender, answer) = oneshot::channel();
         let path = self.0.path.clone();
         let job = Box::new(move |conn: &Connection| {

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use distchat_node::{AuthorId, Builder, Multiaddr, Node, PeerInfo, RoomInfo, RoomName};
+use futures::future::BoxFuture;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -254,12 +255,13 @@ impl Client {
             arguments: T,
         }
         let json = serde_json::to_string(&Fields { r#do: verb, arguments }).map_err(Problem::invalid_request)?.into();
-        decoded(&Box::pin(self.ask(Request { effect, verb: verb.into(), json, may_be_done: false })).await?)
+        let answer = self.ask(Request { effect, verb: verb.into(), json, may_be_done: false }).await?;
+        decoded(&answer)
     }
 
     /// Passes on a valid request, and returns its result as JSON.
     pub async fn forward(&self, effect: Effect, request: &Value) -> Result<String, Problem> {
-        Box::pin(self.ask(Request::new(effect, request))).await
+        self.ask(Request::new(effect, request)).await
     }
 
     /// Returns what the node can do that runs now.
@@ -273,22 +275,24 @@ impl Client {
     }
 
     /// Sends a request to the node. Requests take effect in the order in which these futures are first polled.
-    async fn ask(&self, request: Request) -> Result<String, Problem> {
-        let behind = self.0.behind.borrow().clone();
-        match behind {
-            Behind::Here(session) => perform(&session, &request).await,
-            Behind::There(remote) => {
-                let (reply, answer) = oneshot::channel();
-                remote.order(Order { request: request.clone(), reply }).await;
-                let answer =
-                    answer.await.unwrap_or_else(|_| Err(closed("disconnected from the running distchat".into())));
-                if remote.level() > 0 {
-                    return answer;
+    fn ask(&self, request: Request) -> BoxFuture<'_, Result<String, Problem>> {
+        Box::pin(async move {
+            let behind = self.0.behind.borrow().clone();
+            match behind {
+                Behind::Here(session) => perform(&session, &request).await,
+                Behind::There(remote) => {
+                    let (reply, answer) = oneshot::channel();
+                    remote.order(Order { request: request.clone(), reply }).await;
+                    let answer =
+                        answer.await.unwrap_or_else(|_| Err(closed("disconnected from the running distchat".into())));
+                    if remote.level() > 0 {
+                        return answer;
+                    }
+                    super::compat::state::complete(self, &request.fields(), answer).await
                 }
-                super::compat::state::complete(self, &request.fields(), answer).await
+                Behind::Nowhere(why) => Err(closed(why)),
             }
-            Behind::Nowhere(why) => Err(closed(why)),
-        }
+        })
     }
 
     /// Keeps the [events from the start](Client::events_from_start) for the next call of [`Client::events`].

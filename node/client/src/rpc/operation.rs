@@ -86,6 +86,9 @@ pub fn encode(result: &impl Serialize) -> Result<String, Problem> {
 ///
 /// Each function becomes an async method of the host, whose result is a `Result` with a [`Problem`]. `with stubs` adds
 /// the same method to [`super::Client`], and to [`super::Room`] if the first argument is `room`.
+///
+/// The futures are boxed. Otherwise, to prove that a caller is `Send`, the compiler would walk through all of the node's code
+/// behind each call.
 #[macro_export]
 macro_rules! operations {
     (
@@ -119,7 +122,9 @@ macro_rules! operations {
 
             impl $host {
                 $(#[doc = $doc])*
-                pub async fn $name(&$this $(, $argument: $type)*) -> operations!(@result $($result)?) $body
+                pub fn $name(&$this $(, $argument: $type)*) -> operations!(@future $($result)?) {
+                    Box::pin(async move $body)
+                }
             }
 
             operations!(@stubs $stubs $verb $effect [$($doc)*] $name($($argument: $type),*) [$($argument)*] $($result)?);
@@ -128,8 +133,8 @@ macro_rules! operations {
     (@answer [$($names:literal)+]) => { None };
     (@answer [$name:literal $($default:literal)?] $result:ty) => { Some($name) };
     (@page $page:ident $($default:ident)?) => { $crate::rpc::PageAccess::$page };
-    (@result) => { Result<(), Problem> };
-    (@result $result:ty) => { Result<$result, Problem> };
+    (@future) => { operations!(@future ()) };
+    (@future $result:ty) => { futures::future::BoxFuture<'_, Result<$result, Problem>> };
     (@stubs without $($declaration:tt)*) => {};
     (
         @stubs with $verb:literal $effect:ident [$($doc:literal)*]
@@ -137,11 +142,13 @@ macro_rules! operations {
     ) => {
         impl $crate::rpc::Client {
             $(#[doc = $doc])*
-            pub async fn $name(&self $(, $argument: $type)*) -> operations!(@result $($result)?) {
-                match self.local_session() {
-                    Some(session) => Box::pin(session.$name($($argument),*)).await,
-                    None => self.call($verb, $crate::rpc::Effect::$effect, $name { $($argument),* }).await,
-                }
+            pub fn $name(&self $(, $argument: $type)*) -> operations!(@future $($result)?) {
+                Box::pin(async move {
+                    match self.local_session() {
+                        Some(session) => session.$name($($argument),*).await,
+                        None => self.call($verb, $crate::rpc::Effect::$effect, $name { $($argument),* }).await,
+                    }
+                })
             }
         }
         operations!(@room_stub $names [$($doc)*] $name($($argument: $type),*) $($result)?);
@@ -152,8 +159,8 @@ macro_rules! operations {
     ) => {
         impl $crate::rpc::Room {
             $(#[doc = $doc])*
-            pub async fn $name(&self $(, $argument: $type)*) -> operations!(@result $($result)?) {
-                self.client().$name(self.name().clone().into() $(, $argument)*).await
+            pub fn $name(&self $(, $argument: $type)*) -> operations!(@future $($result)?) {
+                self.client().$name(self.name().clone().into() $(, $argument)*)
             }
         }
     };
