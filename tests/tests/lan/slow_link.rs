@@ -25,9 +25,8 @@ fn slow_link_catches_up_without_waste_while_people_chat() {
     bob.wait_for("the live message", PATIENCE, |event| is_message(event, "live"));
     assert!(bob.reported().len() < MESSAGES / 2, "it overtakes the history");
     bob.wait_text(&lines[0]);
-    crate::common::ask_until(&bob, "/rooms", "rooms", |rooms| {
-        rooms["rooms"][0]["messages"].as_u64() > Some(MESSAGES as u64)
-    });
+    // Her name is older than her first line, so it may come later.
+    crate::common::ask_until(&bob, "/fingerprint", "fingerprint", |answer| answer["missing"] == 0);
     assert_eq!(bob.fingerprint(), ann.fingerprint());
 
     let received = lan.received(1);

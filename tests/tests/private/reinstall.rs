@@ -74,8 +74,8 @@ fn chat_stays_in_the_conversation_that_gets_the_name() {
     bob.send("/msg ann it is me");
     wait_event(&ann, "request");
     ann.stop();
-    // `sit` would wait for the shortened names to go.
-    let ann = Terminal::start(machine.chat("ann").room("general"), (250, 30));
+    // `sit` would wait for the shortened names to go. The notice must fit in one row, also beside the longest name of a room.
+    let ann = Terminal::start(machine.chat("ann").room("general"), (320, 30));
     ann.wait_text(&format!("`/rebind bob {new}`"));
     enter(&ann, &format!("/join dm/bob-{new}"));
     wait_room(&ann, &format!("dm/bob-{new}"));
