@@ -17,8 +17,10 @@ pub struct Policy {
 pub enum Asking {
     /// Not at all: a script feeds a chat. It is told of a doubt, and confirms by repeating a command with `yes`.
     Never,
-    /// A person types in a chat. A doubt is a question, and `/remove` or `/verify` are repeated with `yes`.
-    InChat,
+    /// A person types in line mode. A question refuses the line, and a confirmation is the command again, with `yes`.
+    InLines,
+    /// The full-screen chat shows a question in a popup.
+    InPopup,
     /// On the page, every confirmation is a question.
     WithButtons,
     /// A command in a shell reads yes or no from stdin.
@@ -56,13 +58,18 @@ pub enum Reader {
 impl Policy {
     /// For the full-screen chat.
     pub const CHAT: Self =
-        Self { asking: Asking::InChat, waiting: Waiting::Briefly, reader: Reader::People(Wording::Plain) };
+        Self { asking: Asking::InPopup, waiting: Waiting::Briefly, reader: Reader::People(Wording::Plain) };
     /// For the web page.
     pub const PAGE: Self = Self { asking: Asking::WithButtons, ..Self::CHAT };
 
     /// Whether a doubtful command ends with a question instead of a warning.
     pub fn asks_in_doubt(self) -> bool {
-        matches!(self.asking, Asking::InChat | Asking::WithButtons)
+        matches!(self.asking, Asking::InLines | Asking::InPopup | Asking::WithButtons)
+    }
+
+    /// Whether the user can choose among the answers to a question.
+    pub(crate) fn has_dialogs(self) -> bool {
+        matches!(self.asking, Asking::InPopup | Asking::WithButtons)
     }
 
     /// Whether a person chats. Only they join rooms for later runs, and have mutes.

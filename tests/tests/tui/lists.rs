@@ -41,9 +41,22 @@ fn people_are_invited_muted_removed_and_blocked_from_menus() {
         wait_room(&bob, room);
         enter(&bob, "I am in");
         ann.wait_text("I am in");
+        if name == "acme-inc" {
+            menu("remove from");
+            click(&ann, "  remove bob");
+            ann.wait_text("removed bob");
+            continue;
+        }
+        // A typed answer neither removes him nor reaches him.
+        enter(&ann, "/remove bob");
+        ann.wait_text("Remove bob from p/our-plans?");
+        enter(&ann, "yes");
+        ann.wait_text("cancelled: nothing was done");
+        super::wait_typed(&ann, "yes");
+        ann.key(Key::Ctrl('u'));
         menu("remove from");
-        click(&ann, "  remove bob");
-        ann.wait_text(if name == "acme-inc" { "removed bob" } else { "moved here from" });
+        click(&ann, "  Remove bob  ");
+        ann.wait_text("moved here from");
     }
 
     enter(&ann, "/join #lobby");

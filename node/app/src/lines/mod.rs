@@ -161,7 +161,7 @@ impl Session {
         let mut ticks = tokio::time::interval(Duration::from_secs(1));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let is_typed = std::io::stdin().is_terminal();
-        let asking = if is_typed { Asking::InChat } else { Asking::Never };
+        let asking = if is_typed { Asking::InLines } else { Asking::Never };
         let policy = Policy { asking, waiting: Waiting::Briefly, reader: printer.reader() };
         let mut outbox = Outbox::new(node.clone(), policy);
         outbox.transfers.is_typed = is_typed;

@@ -33,7 +33,7 @@ pub(super) async fn remove(run: &mut Run, who: Vec<String>, confirmed: bool) -> 
     if confirmed {
         return replace(run, roll).await;
     }
-    if run.policy().has_buttons() {
+    if run.policy().has_dialogs() {
         run.tell_private(roll.exclusions().into_iter().collect()).await;
         let question = question::successor::removal(&node, &room, &who, roll).await;
         return run.ask(question).await;

@@ -188,13 +188,6 @@ impl App {
                 return false;
             }
             Private::Code { .. } => self.popup = Some(Popup::text("verify", lines)),
-            Private::Remaining { room, .. } => match self.removing.take() {
-                Some(author) => self.confirm_removal(room, author, lines.join("\n")),
-                None => {
-                    lines.push("To go ahead, repeat the command with `yes` at the end.".to_owned());
-                    self.popup = Some(Popup::text("remove", lines));
-                }
-            },
             _ => return false,
         }
         true

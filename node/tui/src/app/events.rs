@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use distchat_client::escape::visible_start;
 use distchat_client::private::report::Private;
-use distchat_client::question::Question;
+use distchat_client::question::{Question, audience};
 use distchat_client::report::{self, Report};
 use distchat_node::{AuthorId, Change, Event, Line, RoomName, RoomState, Update};
 
@@ -160,7 +160,17 @@ impl App {
             RoomState::Failed => {
                 self.notice(&format!("{name} has failed: it keeps crashing; /restart starts it again"), true);
             }
-            RoomState::Left => self.close(&name),
+            RoomState::Left => self.room_left(&name),
+        }
+    }
+
+    /// Another window may have left the room on the screen. The next message then has other readers.
+    fn room_left(&mut self, name: &RoomName) {
+        let is_unexpected = !self.entering && self.room().is_some_and(|room| room.name == *name && !room.is_leaving);
+        self.close(name);
+        if is_unexpected && let Some(current) = &self.current {
+            let warning = format!("{name} was closed; you are now in {}", audience(current));
+            self.notice(&warning, true);
         }
     }
 

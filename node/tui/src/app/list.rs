@@ -157,10 +157,7 @@ impl App {
             }
             Some(Choice::Switch(room)) => self.switch(&room),
             Some(Choice::Open(source)) => self.open_list(source, Content::Known),
-            Some(Choice::Run(command)) => {
-                self.removing = if let Source::Person(author) = list.source { Some(author) } else { None };
-                self.command(command);
-            }
+            Some(Choice::Run(command)) => self.command(command),
             Some(Choice::Ask(question)) => self.ask(self.current.clone(), question),
             Some(Choice::More) => {
                 match &mut list.source {

@@ -182,8 +182,6 @@ pub(super) struct App {
     alerts: Alerts,
     inbox: InboxView,
     list_reload: Reload,
-    /// Whom the last command was about, if it came from the menu on a person.
-    removing: Option<AuthorId>,
     typing: Typing,
     /// Whether the user was told what an edit leaves behind.
     pub(super) knows_of_copies: bool,
@@ -231,7 +229,6 @@ impl App {
             alerts: Alerts::default(),
             inbox: InboxView::default(),
             list_reload: Reload::default(),
-            removing: None,
             typing: Typing::default(),
             knows_of_copies: false,
             now,

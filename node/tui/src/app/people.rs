@@ -87,11 +87,4 @@ impl App {
         }
         items
     }
-
-    /// Asks whether to go ahead with a removal that was chosen in the menu. `text` says who stays.
-    pub(super) fn confirm_removal(&mut self, room: &RoomName, author: AuthorId, text: String) {
-        let remove = Command::Private(Action::Remove { who: vec![author.to_string()], confirmed: true });
-        let question = Question::new("remove", text).answer(format!("remove {}", self.person(author)), remove);
-        self.ask(Some(room.clone()), question);
-    }
 }

@@ -56,7 +56,12 @@ impl App {
     /// Closes the open question with the choice in this row.
     pub(super) fn answer(&mut self, at: usize) {
         let Some(Asked { question, room, .. }) = self.questions.pop_front() else { return };
+        let is_confirmation = question.line.is_empty() && !question.answers.is_empty();
         let Some(answer) = at.checked_sub(1).and_then(|at| question.answers.into_iter().nth(at)) else {
+            // Whoever has typed "yes" must not believe that it is done.
+            if is_confirmation && !self.editor.is_empty() {
+                self.notice("cancelled: nothing was done; the arrow keys choose an answer", false);
+            }
             return self.give_back(room.as_ref(), &question.line);
         };
         match &room {
@@ -84,7 +89,7 @@ impl App {
             _ if line.is_empty() => {}
             _ => {
                 self.history.add(line, room.or(self.current.as_ref()));
-                self.notice("cancelled: nothing was sent", false);
+                self.notice("cancelled: nothing was sent; Up brings your message back", false);
             }
         }
     }

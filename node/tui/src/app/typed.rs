@@ -45,7 +45,6 @@ impl App {
             .or_else(|| self.alerts.check(&text, command?, room.as_ref()?));
         // Until it has succeeded.
         self.astray |= is_attempt;
-        self.removing = None;
         match (question, read) {
             (Some(question), _) => self.ask(room, question),
             (None, Ok(Some(command @ Command::Private(Action::Invite(None))))) => {

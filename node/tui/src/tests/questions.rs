@@ -59,3 +59,12 @@ fn answer_goes_to_the_room_of_the_question() {
     scene.press(KeyCode::Enter);
     assert_eq!(scene.effects, [Effect::Post { room: room_name("general"), post: Post::text("x") }]);
 }
+
+#[test]
+fn room_that_another_window_leaves_names_the_new_readers() {
+    let mut scene = Scene::new(120, 24);
+    scene.joins("rust");
+    scene.left("rust");
+    scene.settle();
+    scene.shows("rust was closed; you are now in general, which is open to this network");
+}
