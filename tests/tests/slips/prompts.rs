@@ -40,7 +40,7 @@ fn unanswered_question_gives_up_and_does_what_a_script_gets() {
     let hesitant = with_private_room();
     let slow = start(&hesitant, SCRIPTS[0].1, &["send", "team", "hi"]);
     slow.wait_text("[y/N] (after 10 seconds without a key, it is posted there)");
-    slow.type_text("n");
+    slow.type_text("y");
 
     let sending = SCRIPTS.map(|(name, script)| {
         let ann = with_private_room();
@@ -67,6 +67,8 @@ fn unanswered_question_gives_up_and_does_what_a_script_gets() {
     assert_eq!(texts(&reading, "team"), ["typed"]);
 
     // This one was asked first, and its key has stopped the clock.
+    slow.wait_text("type the answer again");
+    slow.key(Key::Backspace);
     slow.key(Key::Enter);
     assert!(slow.wait_text("code 2").contains("nothing was sent"));
 }

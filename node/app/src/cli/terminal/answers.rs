@@ -79,6 +79,16 @@ impl Answers {
     }
 }
 
+/// What was typed while a question waited.
+enum Typed {
+    Nothing,
+    /// Keys without Enter. They are discarded.
+    #[cfg_attr(not(unix), expect(dead_code, reason = "only Unix sees single keys"))]
+    Unfinished,
+    /// A line, which can be read.
+    Line,
+}
+
 /// Returns whether the user agrees, or `None` if nobody answers.
 async fn ask_in_time(prompt: &str, fallback: &str, mut say: impl FnMut(&str)) -> Option<bool> {
     if terminal::is_in_background() {
@@ -90,10 +100,14 @@ async fn ask_in_time(prompt: &str, fallback: &str, mut say: impl FnMut(&str)) ->
     } else {
         say(&format!("{prompt} [y/N]"));
     }
-    let has_key = tokio::task::spawn_blocking(|| terminal::has_key_within(PATIENCE)).await.unwrap_or(false);
-    if !has_key {
-        say(&format!("no key was pressed for {seconds} seconds, so {fallback}"));
-        return None;
+    let typed = tokio::task::spawn_blocking(|| terminal::typed_within(PATIENCE)).await.unwrap_or(Typed::Nothing);
+    match typed {
+        Typed::Nothing => {
+            say(&format!("no key was pressed for {seconds} seconds, so {fallback}"));
+            return None;
+        }
+        Typed::Unfinished => say(&format!("take your time, and type the answer again: {prompt} [y/N]")),
+        Typed::Line => {}
     }
     Some(read_from_terminal().await)
 }
@@ -126,6 +140,8 @@ mod terminal {
 
     use distchat_client::stdio::input::wait_for_stdin;
 
+    use super::Typed;
+
     pub(super) const SEES_KEYS: bool = true;
 
     /// The system would stop a background job that reads the terminal.
@@ -134,18 +150,23 @@ mod terminal {
     }
 
     /// Blocks.
-    pub(super) fn has_key_within(time: Duration) -> bool {
-        wait_for_stdin(Some(time)) || has_unfinished_line().unwrap_or(false)
+    pub(super) fn typed_within(time: Duration) -> Typed {
+        if wait_for_stdin(Some(time)) {
+            return Typed::Line;
+        }
+        let had_keys = discard_unfinished_line().unwrap_or(false);
+        if had_keys { Typed::Unfinished } else { Typed::Nothing }
     }
 
-    /// The terminal keeps a line to itself until Enter, unless its line editing is off.
-    fn has_unfinished_line() -> rustix::io::Result<bool> {
+    /// Returns whether there was one. The terminal shows it only with line editing off, and after that, Backspace could not
+    /// erase a `y` any more.
+    fn discard_unfinished_line() -> rustix::io::Result<bool> {
         let editing = tcgetattr(stdin())?;
         let mut unedited = editing.clone();
         unedited.local_modes.remove(LocalModes::ICANON);
         tcsetattr(stdin(), OptionalActions::Now, &unedited)?;
         let waiting = rustix::io::ioctl_fionread(stdin());
-        tcsetattr(stdin(), OptionalActions::Now, &editing)?;
+        tcsetattr(stdin(), OptionalActions::Flush, &editing)?;
         Ok(waiting? > 0)
     }
 }
@@ -159,7 +180,7 @@ mod terminal {
         false
     }
 
-    pub(super) fn has_key_within(_time: std::time::Duration) -> bool {
-        true
+    pub(super) fn typed_within(_time: std::time::Duration) -> super::Typed {
+        super::Typed::Line
     }
 }
