@@ -18,13 +18,26 @@ pub async fn names(node: &Client, room: &RoomName) -> Result<Vec<RoomName>, Prob
 
 /// Returns the new room for this network, which becomes its home.
 pub async fn choose(node: &Client, room: &RoomName) -> Result<RoomName, Problem> {
-    let name = names(node, room).await?.into_iter().next().ok_or(HomeError::NoNetwork)?;
+    let networks = node.homes(room.clone()).await?.here;
+    let name = networks.iter().find_map(|network| name(room, network)).ok_or(HomeError::NoNetwork)?;
     // Two networks may have one number. A room with messages has its home, and goes on holding strangers elsewhere.
     let is_empty = !node.stored_rooms().await?.iter().any(|stored| stored.name == name && stored.messages > 0);
     if is_empty {
-        node.add_home(name.clone()).await?;
+        set_homes(node, &name, &networks).await?;
     }
     Ok(name)
+}
+
+/// The node adds all of this computer's networks to a room in which nobody is held back, so the others are dropped again.
+async fn set_homes(node: &Client, room: &RoomName, wanted: &[NetworkId]) -> Result<(), Problem> {
+    let homes = node.add_home(room.clone()).await?.homes;
+    for home in homes {
+        let is_wanted = wanted.iter().any(|network| network.matches(&home));
+        if !is_wanted {
+            node.remove_home(room.clone(), home).await?;
+        }
+    }
+    Ok(())
 }
 
 fn name(room: &RoomName, network: &NetworkId) -> Option<RoomName> {
