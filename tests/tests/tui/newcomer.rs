@@ -52,6 +52,8 @@ fn newcomer_joins_the_others_with_a_key_and_stays_nameless_until_writing() {
         ("/msg me a note", "│ a note"),
         ("/join general", "general  "),
         ("/share /no/such/file", "/no/such/file"),
+        ("/team invite nowhere bob", "nowhere"),
+        ("/accept club~abcdefghijklmnopqrstuvwxyz234567", "invitation"),
         ("/msg typo hi", "nobody is known as typo"),
         ("/accept", "you have no invitation"),
         ("/join general", "general  "),

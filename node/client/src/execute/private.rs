@@ -10,7 +10,7 @@ use futures::future::{BoxFuture, join_all};
 
 use super::run::Run;
 use super::{people, posts, successors};
-use crate::private::invitees::Invitees;
+use crate::private::invitees::{self, Invitees};
 use crate::private::report::Private;
 use crate::private::via::report::RelayReport;
 use crate::private::via::{self, Via};
@@ -145,6 +145,10 @@ async fn invite(run: &mut Run, who: Option<Invitees>) -> Result<(), Problem> {
         }
     }
     waiting.fetch_mail(&node).await;
+    let who = match who {
+        Some(who) => Some(invitees::resolve(&node, who).await?),
+        None => None,
+    };
     let is_sent = who.is_some();
     if is_sent {
         people::name_before_writing(run).await?;
@@ -169,7 +173,9 @@ async fn accept(run: &mut Run, which: Option<Secret<String>>) -> Result<(), Prob
     }
     let reports = match which {
         Some(text) if secret::is_meant(text.expose()) => {
-            people::name_before_meeting(run).await?;
+            if via::invitation::is_whole(text.expose()) {
+                people::name_before_meeting(run).await?;
+            }
             vec![Private::Joined(via::invitation::accept(&node, text).await?)]
         }
         Some(text) if secret::has_token(text.expose()) => {
@@ -198,11 +204,11 @@ async fn accept_received(run: &mut Run, which: Option<Secret<String>>) -> Result
             waiting.fetch_mail(&node).await;
         }
     }
-    let has_invitations = node.invitations().await.is_ok_and(|invitations| !invitations.is_empty());
-    if has_invitations {
+    let current = run.context.current.as_ref();
+    if invitations::is_any_meant(&node, current, which.as_ref()).await {
         people::name_before_writing(run).await?;
     }
-    invitations::accept_several(&node, run.context.current.as_ref(), which.as_ref()).await
+    invitations::accept_several(&node, current, which.as_ref()).await
 }
 
 /// Another device of the user may hold invitations that this one lacks. It is no error if none answers.

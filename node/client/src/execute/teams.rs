@@ -94,7 +94,7 @@ async fn catch_up_source(run: &mut Run, source: &RoomName) -> Result<(), Problem
 pub(super) async fn perform(run: &mut Run, action: Action) -> Result<(), Problem> {
     let node = run.node();
     let waiting = run.policy().waiting;
-    if matches!(action, Action::Create { .. } | Action::Invite { .. }) {
+    if team::introduces_user(&node, &action).await {
         people::name_before_meeting(run).await?;
     }
     match Box::pin(team::run(&node, action.clone())).await? {

@@ -57,6 +57,13 @@ pub(crate) async fn accept_several(
     }
 }
 
+/// Whether `which` selects an invitation, and not only a request or nothing.
+pub(crate) async fn is_any_meant(node: &Client, current: Option<&RoomName>, which: Option<&Secret<String>>) -> bool {
+    let means_all = which.is_some_and(|which| which.expose().trim() == super::ALL);
+    let selected = if means_all { select(node, None, None).await } else { select(node, current, which).await };
+    selected.is_ok_and(|(invitations, _requests)| !invitations.is_empty())
+}
+
 /// Accepts the oldest first. It leaves the invitations of strangers and of unconfirmed new keys, and those between which the user has
 /// to choose.
 async fn accept_undisputed(node: &Client, is_meant: impl Fn(&Invitation) -> bool) -> Result<Vec<RoomName>, Problem> {

@@ -21,8 +21,14 @@ enum Reading {
     Words(Vec<Person>),
 }
 
-/// Invites people. If one of the names is wrong, nobody is invited, and nobody becomes a contact.
-pub(super) async fn invite(node: &Client, room: &RoomName, invitees: Invitees) -> Result<Vec<Private>, Problem> {
+/// A person who was found, with the name that the user has given.
+pub(crate) struct Invitee {
+    name: String,
+    author: AuthorId,
+}
+
+/// Finds each person once, or fails if one of the names is wrong. Nobody becomes a contact by that.
+pub(crate) async fn resolve(node: &Client, invitees: Invitees) -> Result<Vec<Invitee>, Problem> {
     let names = match invitees {
         Invitees::Listed(names) => names,
         Invitees::Typed(text) => match read(node, &text).await? {
@@ -40,14 +46,23 @@ pub(super) async fn invite(node: &Client, room: &RoomName, invitees: Invitees) -
     {
         people = Ok(vec![node.contact(name.clone()).await?.author]);
     }
-    let (mut reports, mut invited) = (Vec::new(), Vec::new());
-    for (name, author) in names.iter().zip(people.map_err(refusal)?) {
-        if !invited.contains(&author) {
-            node.invite(room.clone(), author).await?;
-            invited.push(author);
-            let to = addressee(node, name, &mut reports).await?;
-            reports.push(Private::InvitationSent { room: room.clone(), to });
+    let authors = people.map_err(refusal)?;
+    let mut found: Vec<Invitee> = Vec::new();
+    for (name, author) in names.into_iter().zip(authors) {
+        let is_repeated = found.iter().any(|invitee| invitee.author == author);
+        if !is_repeated {
+            found.push(Invitee { name, author });
         }
+    }
+    Ok(found)
+}
+
+pub(super) async fn invite(node: &Client, room: &RoomName, invitees: Vec<Invitee>) -> Result<Vec<Private>, Problem> {
+    let mut reports = Vec::new();
+    for Invitee { name, author } in invitees {
+        node.invite(room.clone(), author).await?;
+        let to = addressee(node, &name, &mut reports).await?;
+        reports.push(Private::InvitationSent { room: room.clone(), to });
     }
     Ok(reports)
 }

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use distchat_node::{AuthorId, Contact, Invitation, Lifetime, RelayAddress, RoomName, Secret, Standing, Trust};
 
-use self::invitees::Invitees;
+use self::invitees::{Invitee, Invitees};
 use self::moving::Moving;
 use self::report::Private;
 use self::via::{Via, report::RelayReport};
@@ -62,7 +62,7 @@ pub enum Action {
 }
 
 /// Sends the invitation to these people, or else shows it.
-pub(crate) async fn invite(node: &Client, room: &RoomName, who: Option<Invitees>) -> Result<Vec<Private>, Problem> {
+pub(crate) async fn invite(node: &Client, room: &RoomName, who: Option<Vec<Invitee>>) -> Result<Vec<Private>, Problem> {
     let mut reports = if let Some(who) = who {
         invitees::invite(node, room, who).await?
     } else {

@@ -6,7 +6,7 @@ pub mod report;
 pub mod sync;
 
 use distchat_crdt::team::Invitation;
-use distchat_node::{OpenInvitation, RelayAddress, Role, RoomName, Secret, TeamChange, TeamError};
+use distchat_node::{OpenInvitation, Person, RelayAddress, Role, RoomName, Secret, TeamChange, TeamError};
 
 pub use self::{action::Action, report::TeamReport};
 use super::{
@@ -92,20 +92,37 @@ pub async fn run(node: &Client, action: Action) -> Result<Done, Problem> {
 
 /// If one of the names is wrong, nobody is invited.
 async fn invite(node: &Client, team: String, who: &[String]) -> Result<Vec<TeamReport>, Problem> {
-    let (members, mut people, mut reports) = (node.team(team.clone()).await?.members, Vec::new(), Vec::new());
+    let mut reports = Vec::new();
+    for to in find_invitees(node, &team, who).await? {
+        node.invite_to_team(team.clone(), Some(to.author)).await?;
+        reports.push(TeamReport::InvitationSent { team: team.clone(), to });
+    }
+    Ok(reports)
+}
+
+/// Whether an action shows the user to new people. One with a wrong name in it does not, because it fails.
+pub(crate) async fn introduces_user(node: &Client, action: &Action) -> bool {
+    match action {
+        Action::Create { team, .. } => name::check(team).is_ok(),
+        Action::Invite { team, who } => find_invitees(node, team, who).await.is_ok(),
+        _ => false,
+    }
+}
+
+async fn find_invitees(node: &Client, team: &str, who: &[String]) -> Result<Vec<Person>, Problem> {
+    let members = node.team(team.to_owned()).await?.members;
+    let mut people = Vec::new();
     let refusal = |problem: Problem| Problem { message: format!("nobody was invited: {problem}"), ..problem };
     for name in who.iter().map(|name| name.trim_end_matches(',')) {
         let person = node.find_person(name.to_owned()).await.map_err(refusal)?;
         if members.iter().any(|member| member.person.author == person.author) {
             return Err(refusal(TeamError::IsMember(report::name(&person)).into()));
         }
-        people.extend((!people.contains(&person)).then_some(person));
+        if !people.contains(&person) {
+            people.push(person);
+        }
     }
-    for to in people {
-        node.invite_to_team(team.clone(), Some(to.author)).await?;
-        reports.push(TeamReport::InvitationSent { team: team.clone(), to });
-    }
-    Ok(reports)
+    Ok(people)
 }
 
 async fn cancel(node: &Client, team: String, which: &str) -> Result<Vec<TeamReport>, Problem> {

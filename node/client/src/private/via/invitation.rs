@@ -29,6 +29,14 @@ pub(crate) async fn accept(node: &Client, text: Secret<String>) -> Result<RoomNa
     node.accept(format!("{}@{}", room.as_str(), relay.expose()).into()).await
 }
 
+/// Whether a text has an invitation that is neither cut off nor mistyped.
+pub(crate) fn is_whole(text: &str) -> bool {
+    let is_to_team = matches!(to_team(text), Ok(Some(_)));
+    let room = secret::find(text).and_then(|found| found.room);
+    let is_to_room = room.is_some_and(|room| relay(text, &room).is_ok());
+    is_to_team || is_to_room
+}
+
 /// Returns the invitation to a team in a text, if one is meant.
 pub fn to_team(text: &str) -> Result<Option<Invitation>, Problem> {
     let read = |text: &String| {
