@@ -11,10 +11,13 @@ use tokio::time::{Instant, sleep};
 const POLL: Duration = Duration::from_millis(50);
 /// How long a file may be without a holder.
 const UNHELD: Duration = Duration::from_secs(3);
+/// How long the old device may take to enter a room, whatever `--linger` says: it is connected already.
+const ENTERING: Duration = Duration::from_secs(3);
 const PAGE: usize = 200;
 
 /// Catches up with these rooms, and fetches the user's own files in them. Returns what is missing.
-pub(super) async fn copy(node: &Client, rooms: &[RoomName], alone: Duration) -> Result<Vec<String>, Problem> {
+pub(super) async fn copy(node: &Client, rooms: &[RoomName], linger: Duration) -> Result<Vec<String>, Problem> {
+    let alone = linger.max(ENTERING);
     for room in rooms {
         node.visit_room(room).await?;
     }
