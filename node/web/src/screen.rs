@@ -50,7 +50,7 @@ pub(super) struct Screen {
     room: Option<RoomName>,
     is_visible: bool,
     /// The number of the newest call of `show`.
-    shown_by: u64,
+    newest_show_call: u64,
     about: Option<Watched<About>>,
     /// The rooms that the page has asked about before its first `show`.
     early_rooms: BTreeSet<RoomName>,
@@ -96,7 +96,7 @@ impl Screen {
             user,
             room: None,
             is_visible: false,
-            shown_by: 0,
+            newest_show_call: 0,
             about: None,
             early_rooms: BTreeSet::new(),
             owner: None,
@@ -106,9 +106,9 @@ impl Screen {
     pub(super) async fn take(&mut self, request: Request) {
         match request {
             // Calls run in tasks of their own, so an older one may arrive later.
-            Request::Show { call_number, .. } if call_number < self.shown_by => {}
+            Request::Show { call_number, .. } if call_number < self.newest_show_call => {}
             Request::Show { call_number, room, is_visible } => {
-                self.shown_by = call_number;
+                self.newest_show_call = call_number;
                 self.show(room, is_visible).await;
             }
             Request::Count(room) => match &mut self.owner {
@@ -265,7 +265,8 @@ impl OwnerParts {
             return true;
         }
         let own_nick = self.node.room_info(room).and_then(|info| info.nick).unwrap_or_default();
-        count.mentions == 0 && line.is_for(room, &own_nick)
+        // A silenced room's badge shows the number of mentions.
+        count.mentions <= MAX_UNREAD && line.is_for(room, &own_nick)
     }
 }
 

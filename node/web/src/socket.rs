@@ -125,6 +125,7 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
                 }
                 let state = Push::State(state(web, user)).encode();
                 // The node closes its rooms after the server has ended. The page must keep them, for what is typed meanwhile.
+                // Asking only after the state was read leaves no gap.
                 if web.has_ended() {
                     let is_all_answered = open.is_empty();
                     if is_all_answered {
@@ -206,6 +207,11 @@ async fn answer(caller: Caller, text: Utf8Bytes) -> String {
     let id = request.as_object_mut().and_then(|fields| fields.remove("id")).unwrap_or_default();
     match caller.perform(request).await {
         Ok(answer) => format!(r#"{{"id":{id},"answer":{answer}}}"#),
+        // The page keeps a message for the next start only after this code.
+        Err(_) if caller.web.has_ended() => {
+            let problem = Problem::new("closed", "DistributedChat has quit");
+            json!({"id": id, "problem": problem}).to_string()
+        }
         Err(problem) => json!({"id": id, "problem": problem}).to_string(),
     }
 }

@@ -1,6 +1,7 @@
 // How far each room is read, and how much is unread.
 
 import { call, tryLater } from "../connection.js";
+import { toast } from "../dom.js";
 import { isBy } from "../sender.js";
 
 /** @import { Remembered } from "../dom.js" */
@@ -56,7 +57,8 @@ export class Positions {
   async markUnread(room, key) {
     await call("mark-unread", { room, key });
     this.marked.add(room);
-    await this.update(room);
+    const position = await this.update(room);
+    if (position?.unread === 0) toast("Nothing is unread: your own messages do not count.");
   }
 
   /**
