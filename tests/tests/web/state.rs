@@ -81,6 +81,8 @@ fn mute_from_the_terminal_folds_lines_and_is_not_counted() {
     let cem = machine.chat("cem").room("kitchen").start();
     cem.wait_text("spam for ann");
     cem.say("tea, ann?");
+    // The count may come first, and a line on the screen causes no notification.
+    ann.run("await page.waitForFunction(() => told.length > 0)");
     ann.run(&format!(
         "await {KITCHEN}.getByText('1 unread').waitFor(); await {KITCHEN}.click(); await line('tea').waitFor()"
     ));

@@ -74,6 +74,8 @@ fn burst_and_invitation_notify_once_and_levels_are_obeyed() {
     );
     let cem = machine.chat("cem").data_dir(cem.profile_dir().parent().unwrap()).room("general").start();
     act(&mut ann, "await told(1); await see('#inbox-count', '1')");
+    // The invitation needs Ann's name, which comes before her text.
+    cem.wait_text("later");
     cem.ask("/private plans", "joined");
     cem.send("/invite Ann Lee");
     act(&mut ann, "await told(2); await page.evaluate(() => told[1].onclick()); await see('#panel .card', 'invites you to plans');
