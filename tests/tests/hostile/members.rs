@@ -18,6 +18,7 @@ use tokio::time::{interval, sleep};
 
 use crate::{
     common::{heavy, pair},
+    files::eventually,
     hostile::{GOAL, GROWTH, Memory, Scene, Waits, agree, meanwhile, run, talk, tcp, wait_counted, wait_counter},
 };
 
@@ -87,8 +88,9 @@ fn flooding_member_is_throttled_then_banned() {
                     .is_some_and(|message| message.contains("floods this computer with messages"))
         });
         talk(&ann, &bob, "afterwards", 100);
+        // The flooder's thread must notice that before it is stopped.
+        eventually("it is sent away", || over.load(Ordering::Relaxed));
     });
-    assert!(over.load(Ordering::Relaxed), "it is sent away");
     // Messages on their way to others, and those that gossipsub keeps for peers that have missed them, add up to some
     // seconds of what the node accepts.
     memory.peak_is_within(10 * GROWTH);

@@ -16,6 +16,7 @@ use tokio::time::sleep;
 
 use crate::{
     common::pair,
+    files::eventually,
     hostile::{meanwhile_on, run, talk, tcp},
 };
 
@@ -187,9 +188,10 @@ fn names_from_strangers_never_reach_a_terminal_raw() {
     ann.wait_for("its name", PATIENCE, |event| {
         is(event, "error") && event["message"].as_str().is_some_and(|message| message.contains("owned"))
     });
-    let log = ann.stderr();
-    assert!(log.iter().any(|line| line.contains("owned")), "it is in the log, so that this test tests something");
-    for line in log {
+    // The log comes through another pipe than the events.
+    let is_logged = || ann.stderr().iter().any(|line| line.contains("owned"));
+    eventually("it is in the log, so that this test tests something", is_logged);
+    for line in ann.stderr() {
         let raw = line.chars().find(|c| c.is_control() && *c != '\t' || matches!(c, '\u{202a}'..='\u{202e}'));
         assert_eq!(raw, None, "{line:?}");
     }

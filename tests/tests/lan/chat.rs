@@ -35,7 +35,10 @@ fn hosts_on_a_direct_cable_meet_at_link_local_addresses() {
         lan.ip(host, &format!("addr flush dev eth0\naddr add 169.254.{}.7/16 dev eth0 scope link", host + 1));
     }
     let [ann, bob] = [0, 1].map(|host| lan.host(host).chat("user").room("general").start());
-    assert_eq!(ann.say_and_wait("no router here"), bob.wait_text("no router here"));
+    let said = ann.say_and_wait("no router here");
+    assert_eq!(bob.wait_text("no router here").id, said.id);
+    // Her nick may arrive after the message.
+    assert_eq!(converged(&[&bob, &ann], &reported([&ann]), PATIENCE), [said]);
 }
 
 #[test]

@@ -124,7 +124,10 @@ fn unset_clock_is_named_and_dates_nothing() {
     let [ann, bob] = ["ann", "bob"].map(|name| machine.chat(name).start());
     [&ann, &bob, &pi].into_iter().for_each(|chat| wait_clocks(chat, 2));
     pi.wait_told("this computer's clock", PATIENCE);
-    converse(&[&ann, &bob, &pi], "together");
+    // Bob's answers may overtake Ann's lines, and the two leave soon.
+    for line in converse(&[&ann, &bob, &pi], "together") {
+        pi.wait_text(&line);
+    }
     let this_year = Machine::loopback().chat("apart").start().say_and_wait("now");
     for chat in [&ann, &bob] {
         let told = chat.wait_told("is behind, and is ignored", PATIENCE);

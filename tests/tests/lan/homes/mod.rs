@@ -260,6 +260,8 @@ fn admitted_newcomer_does_not_take_the_cafe_for_a_home() {
 fn replaced_router_needs_one_answer_of_one_member() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
     let (ann, bob) = sites.office();
+    // Bob must know the old router, too, or the new one becomes his first home.
+    ask_until(&bob, "/here list", "homes", |list| list["homes"].as_array().unwrap().len() == 1);
     sites.lan.ip(OFFICE, "link set eth0 address 02:00:00:00:00:99");
     [LAPTOP, COLLEAGUE].into_iter().for_each(|host| sites.go(host, OFFICE));
     talk(&ann, &bob, "a new router");
