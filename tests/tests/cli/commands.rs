@@ -121,6 +121,9 @@ fn peers_and_rooms_are_listed() {
     let bob = machine.chat("bob").room("general").start();
     let ann = machine.chat("ann").room("general").start();
     ann.wait_peers(1);
+    // A peer's author and rooms are known only some time after the connection.
+    ann.say("hello");
+    ann.wait_for("Bob's receipt", PATIENCE, |event| is(event, "receipt"));
     let id = &events(machine.chat("ann"), &["id"])[0];
     assert_eq!(id["author"], ann.author().as_str());
     assert!(id["process"].is_u64() && id["directory"].as_str().unwrap().ends_with("ann"), "{id}");
@@ -419,7 +422,7 @@ fn commands_work_between_the_hosts_of_a_lan() {
     }
     // Without a service, each command runs a node of its own, and waits until a peer has taken what it says.
     services[1].stop();
-    lines(service(1), &["send", "general", "from a node of a moment"]);
+    lines(service(1), &["send", "general", "from a node of a moment", "--linger", "60"]);
     assert_eq!(texts(&lines(service(2), &["tail", "general", "-n", "1"])), ["from a node of a moment"]);
 }
 

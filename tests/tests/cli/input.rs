@@ -116,6 +116,8 @@ fn control_characters_are_escaped_in_text_output() {
     ann.say(evil);
     ann.say("the end");
     bob.wait_for("the last line", PATIENCE, |line| contains(line, "the end"));
+    // The last line may come by gossip, ahead of the sync that brings the first.
+    bob.wait_for("the first line", PATIENCE, |line| contains(line, "desrever"));
     let shown: Vec<_> = lines(&bob).into_iter().filter(|line| line.contains("start")).collect();
     assert_eq!(shown.len(), 1, "it is one line: {shown:?}");
     for part in ["red", "desrever", "end", "over"] {

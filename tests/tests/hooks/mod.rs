@@ -163,6 +163,8 @@ fn hook_does_not_post_to_the_removed() {
     let machine = Machine::loopback();
     let [ann, bob, eve] = ["ann", "bob", "eve"].map(|name| machine.chat(name).start());
     crate::private::team(&[&ann, &bob, &eve]);
+    // Ann must know Eve by name to remove her, and Bob to invite him.
+    crate::private::greet(&[&ann, &bob, &eve]);
     assert!(told(bob.launch(), &["hook", "add", "ci", "p/team"], "", 2).contains("comes first"));
     let url = add(bob.launch(), "p/team", "ci");
     run(ann.launch(), &["remove", "p/team", "eve", "--yes"]);
