@@ -51,7 +51,9 @@ fn direct_message_rings_and_a_click_on_a_name_answers() {
     bob.say("hello all");
     ann.wait_text("hello all");
     bob.send("/msg ann just for you");
-    let screen = ann.wait_text("dm/bob 1@1");
+    // The notice of the request pushes the rows up, so it must be there before the click is aimed.
+    let screen = ann
+        .wait("the count and the notice", |screen| screen.contains("dm/bob 1@1") && screen.contains("writes to you"));
     ann.wait_bell();
     let (column, row) = screen.find("bob │").unwrap();
     ann.click(column, row);

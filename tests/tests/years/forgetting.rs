@@ -127,6 +127,8 @@ fn successor_inherits_the_lifetime_and_a_silent_member() {
     let [ann, mut bob, mut eve] = ["ann", "bob", "eve"].map(|name| time.chat(&machine, name).start());
     forgetting_team(&[&ann, &bob, &eve]);
     [&mut bob, &mut eve].into_iter().for_each(distchat_tests::Chat::stop);
+    // After the jump, a post is refused while a peer with the old time still counts as connected.
+    ask_until(&ann, "/peers", "peers", |it| it["peers"].as_array().unwrap().is_empty());
     time.set(200);
     ann.say_and_wait("zqbefore");
     assert_eq!(ann.ask("/remove eve yes", "moved")["members"][0]["nick"], "bob");

@@ -28,7 +28,8 @@ fn chat_asks_before_a_move_and_quotes_across_the_divider() {
     ann.wait_text("found: old question");
     ann.key(Key::Enter);
     enter(&ann, "/reply a private answer");
-    ann.wait_text("a private answer");
+    // The text alone is also in the input, before it is posted.
+    ann.wait_text("│ a private answer");
     assert_eq!(texts(&machine.chat("ann"), "p/team"), ["a new answer", "a private answer"]);
     wait_event(&bob, "invited");
     run(&machine.chat("ann"), &["forget", "general", "--yes"]);
