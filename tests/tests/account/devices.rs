@@ -9,6 +9,7 @@ use crate::{
     common::{ask_until, talk},
     devices::{clones::wait_clone, link, offer, wait_standing},
     files::eventually,
+    hostile::tcp,
     private::{author, greet, removal::members, room_of, run, texts, wait_event},
     via::{assert_has, told},
     years::{attempt, get, share},
@@ -23,12 +24,14 @@ fn device_that_was_off_writes_to_the_new_room_or_not_at_all() {
     [&desk, &spare].into_iter().for_each(|device| link(ann.launch(), device));
     remove_eve(&ann, &bob);
     wait_event(&eve, "moved_on");
-    run(&desk, &["send", "p/team", "about eve"]);
+    // A post waits only 2.5 seconds for news of a move, so none of that time is spent on discovery.
+    let address = |chat: &Chat| format!("/ip4/{}/tcp/{}", lan.address(0), tcp(chat).port());
+    run(&desk, &["--connect", &address(&ann), "send", "p/team", "about eve"]);
     assert_eq!(room_of(&bob, "about eve"), "p/team");
 
     // Only the removed member is there to tell of the move.
     [&mut ann, &mut bob].into_iter().for_each(Chat::stop);
-    let refused = attempt(&spare, &["send", "p/team", "about eve"]);
+    let refused = attempt(&spare, &["--connect", &address(&eve), "send", "p/team", "about eve"]);
     assert_ne!(refused.code, Some(0), "{refused:?}");
     assert!(!has(&texts(eve.launch(), "p/team"), "about eve"));
 }

@@ -131,6 +131,7 @@ fn chat_in_memory_shares_at_its_end_and_keeps_nothing() {
     fs::write(&path, content(300_000)).unwrap();
     let finished = ann.clone().run(format!("/share {}\n", path.display()).as_bytes());
     assert!(finished.code == Some(0) && !ann.profile_dir().exists(), "{finished:?}");
+    wait_file(&bob, "last.png");
     get(bob.launch(), "general", "last.png", 300_000);
     assert_eq!(bob.events().iter().filter(|event| is(event, "file")).count(), 1);
 }

@@ -262,6 +262,8 @@ fn chat_keeps_the_state_beside_a_released_node() {
     wait_company(&ann);
     bob.say("buy this");
     ann.wait_text("buy this");
+    // His name is a message of its own, which may arrive later.
+    ann.wait_text("bob │");
     enter(&ann, "/mute bob");
     wait_gone(&ann, "buy this");
     bob.say("buy that");
