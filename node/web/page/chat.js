@@ -163,7 +163,7 @@ export class Chat {
     makeWayFor(room);
     const position = room ? this.positions.update(room) : null;
     if (room !== this.room) void position?.then(() => this.positions.marked.delete(room));
-    if (room !== this.room) this.#members = null;
+    if (room !== this.room) this.#clearMembers();
     this.room = room;
     for (const memory of [this.#tab, this.#remembered]) memory.set("room", room);
     this.#transcript?.close();
@@ -343,6 +343,12 @@ export class Chat {
       ? ""
       : `${shownCount(unread)} new ${unread === 1 ? "message" : "messages"}`;
     showTeamBanners(this.room, this.openTeam);
+  }
+
+  /** Until the next room's members arrive, the tools beside them would act on the previous room. */
+  #clearMembers() {
+    this.#members = null;
+    update(byId("members"), null, () => []);
   }
 
   /** The user's role in a team decides which tools stand beside the members. */

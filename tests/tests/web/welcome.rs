@@ -42,12 +42,8 @@ fn leaving_a_room_and_a_name_with_spaces_need_no_question() {
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
     ann.run(
         "await say('/private Our Plans'); await page.locator('#room-name').getByText('p/our-plans').waitFor();
-        await say('kept'); await line('kept').waitFor()",
-    );
-    // Until the private room's tools are there, the button would leave `general`.
-    ann.run("await page.locator('#members').getByText('Invite somebody').waitFor()");
-    ann.run(
-        "await click('Leave'); await page.getByText('and enter p/our-plans').waitFor();
+        await say('kept'); await line('kept').waitFor();
+        await click('Leave'); await page.getByText('and enter p/our-plans').waitFor();
         await click('Join or create a room'); await page.fill('dialog input', 'p/our-plans'); await page.keyboard.press('Enter');
         await line('kept').waitFor()",
     );

@@ -29,8 +29,6 @@ fn newcomer_runs_a_team_by_mouse_alone_and_by_keyboard_alone() {
             let choose = "const choose = (name) => use(page.getByRole('button', {name}).last());";
             act(&mut ann, &format!("const team = '{team}'; {means} {choose} {script}"))
         };
-        // A room's tools stay until the next room's members are pushed, and would invite to the previous team.
-        step("await choose(/^general$/); await gone('#members button', 'Invite somebody')");
         let invitation = step("await choose('create a team'); await write(page.getByLabel('team’s name'), team); await choose('Create the team');
             await see('#room-name', team); await choose('Invite somebody'); await choose('Create an invitation');
             const invitation = await page.textContent('.invitation');
