@@ -19,6 +19,7 @@ use crate::{
 
 const ADDRESSES: u8 = 20;
 const OF_EACH: usize = 50;
+const MOST_OF_EACH: usize = 4 * OF_EACH;
 const ALL: usize = ADDRESSES as usize * OF_EACH;
 
 /// Connects with a thousand identities from twenty addresses. Each enters the room, takes part in its gossip, and
@@ -30,7 +31,12 @@ async fn besiege(node: SocketAddr, own: impl Fn(u8) -> Ipv4Addr, tried: &AtomicU
         async move {
             let mut names = Vec::new();
             // One after the other, because the node does not begin more handshakes at once.
-            for n in 0..OF_EACH {
+            for n in 0..MOST_OF_EACH {
+                // How many the node turns away depends on their order, so further ones make up for those.
+                let are_enough = n >= OF_EACH && entered.load(Ordering::Relaxed) >= ALL / 2;
+                if are_enough {
+                    break;
+                }
                 let lie = a_tree_without_end();
                 let answers = Answers::of(room, &Keypair::from_seed(rand::random()), move |request| {
                     if n % 2 == 0 && matches!(request, Request::Nodes(_)) { None } else { lie(request) }
@@ -49,13 +55,19 @@ async fn besiege(node: SocketAddr, own: impl Fn(u8) -> Ipv4Addr, tried: &AtomicU
     sleep(2 * PATIENCE).await;
 }
 
+/// Waits in two steps, because so many handshakes take long on a busy computer.
+fn wait_for_siege(entered: &AtomicUsize) {
+    wait_counted("have entered", entered, ALL / 4);
+    wait_counted("have entered", entered, ALL / 2);
+}
+
 #[test]
 #[ignore = "slow"]
 fn honest_peer_syncs_among_a_thousand_sybils() {
     let Scene { _alone, _machine, ann, mut bob, node, memory: _ } = Scene::begin();
     let (tried, entered) = (AtomicUsize::new(0), AtomicUsize::new(0));
     meanwhile(besiege(node, |n| Ipv4Addr::new(127, 0, 1, n + 1), &tried, &entered), || {
-        wait_counted("have entered", &entered, ALL / 2);
+        wait_for_siege(&entered);
         talk(&bob, &ann, "during the siege", 200);
         // Bob was away, and says something before he is connected to anybody.
         bob.stop();
@@ -89,7 +101,7 @@ fn newcomer_syncs_on_a_lan_of_a_thousand_sybils() {
     let ann = lan.host(0).chat("ann").room("general").start();
     let (tried, entered) = (AtomicUsize::new(0), AtomicUsize::new(0));
     meanwhile_on(&lan, 2, besiege(tcp(&ann), own, &tried, &entered), || {
-        wait_counted("have entered", &entered, ALL / 2);
+        wait_for_siege(&entered);
         bob.restart();
         ann.wait_text("said alone 299");
         agree(&ann, &bob);
