@@ -283,7 +283,11 @@ async fn file_of_a_request_can_be_fetched_right_after_the_answer() {
     tokio::join!(talk(&bob, &ann, "from bob"), talk(&ann, &bob, "from ann"));
     // `dm/bob` needs his name, which may arrive after his line.
     let room = ann.room(&team()).unwrap();
-    eventually("Bob's name", async || room.members(9).await.unwrap().into_iter().find(|it| it.nick == "bob")).await;
+    eventually("Bob's name", async || {
+        let members = room.members(9).await.unwrap();
+        members.into_iter().find(|member| member.nick == "bob")
+    })
+    .await;
     let mut upload = ann.files(&ann.join(&name("dm/bob")).await.unwrap()).upload("plan", "", 1).await.unwrap();
     upload.write(vec![7]).await.unwrap();
     let key = upload.share().await.unwrap().key;

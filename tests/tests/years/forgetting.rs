@@ -53,7 +53,7 @@ fn no_byte_is_left_after_a_lifetime_and_a_quarter() {
     fs::remove_file(profile.join("account.cbor")).unwrap();
 
     // A line is dated by the slowest clock, and those of peers do not jump with this one.
-    ask_until(&ann, "/peers", "peers", |it| it["peers"].as_array().unwrap().is_empty());
+    ask_until(&ann, "/peers", "peers", |answer| answer["peers"].as_array().unwrap().is_empty());
     time.set(10);
     ann.say_and_wait("zqlater");
     time.set(40);
@@ -128,7 +128,7 @@ fn successor_inherits_the_lifetime_and_a_silent_member() {
     forgetting_team(&[&ann, &bob, &eve]);
     [&mut bob, &mut eve].into_iter().for_each(distchat_tests::Chat::stop);
     // After the jump, a post is refused while a peer with the old time still counts as connected.
-    ask_until(&ann, "/peers", "peers", |it| it["peers"].as_array().unwrap().is_empty());
+    ask_until(&ann, "/peers", "peers", |answer| answer["peers"].as_array().unwrap().is_empty());
     time.set(200);
     ann.say_and_wait("zqbefore");
     assert_eq!(ann.ask("/remove eve yes", "moved")["members"][0]["nick"], "bob");
