@@ -422,7 +422,7 @@ fn commands_work_between_the_hosts_of_a_lan() {
     }
     // Without a service, each command runs a node of its own, and waits until a peer has taken what it says.
     services[1].stop();
-    lines(service(1), &["send", "general", "from a node of a moment", "--linger", "60"]);
+    lines(service(1), &["send", "general", "from a node of a moment"]);
     assert_eq!(texts(&lines(service(2), &["tail", "general", "-n", "1"])), ["from a node of a moment"]);
 }
 

@@ -304,7 +304,7 @@ fn restored_profile_that_catches_up_continues_its_chain() {
 
     let again = machine.chat("again");
     said(&again, &["restore", file.to_str().unwrap()]);
-    said(&again, &["tail", "lobby", "--sync", "--linger", "60"]);
+    said(&again, &["tail", "lobby", "--sync"]);
     said(&again, &["send", "lobby", "restored", "--wait", "1"]);
     let next = bob.wait_text("restored");
     assert!(next.author == last.author && next.seq > last.seq, "{last:?} {next:?}");

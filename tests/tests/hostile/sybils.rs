@@ -55,19 +55,13 @@ async fn besiege(node: SocketAddr, own: impl Fn(u8) -> Ipv4Addr, tried: &AtomicU
     sleep(2 * PATIENCE).await;
 }
 
-/// Waits in two steps, because so many handshakes take long on a busy computer.
-fn wait_for_siege(entered: &AtomicUsize) {
-    wait_counted("have entered", entered, ALL / 4);
-    wait_counted("have entered", entered, ALL / 2);
-}
-
 #[test]
 #[ignore = "slow"]
 fn honest_peer_syncs_among_a_thousand_sybils() {
     let Scene { _alone, _machine, ann, mut bob, node, memory: _ } = Scene::begin();
     let (tried, entered) = (AtomicUsize::new(0), AtomicUsize::new(0));
     meanwhile(besiege(node, |n| Ipv4Addr::new(127, 0, 1, n + 1), &tried, &entered), || {
-        wait_for_siege(&entered);
+        wait_counted("have entered", &entered, ALL / 2);
         talk(&bob, &ann, "during the siege", 200);
         // Bob was away, and says something before he is connected to anybody.
         bob.stop();
@@ -101,7 +95,7 @@ fn newcomer_syncs_on_a_lan_of_a_thousand_sybils() {
     let ann = lan.host(0).chat("ann").room("general").start();
     let (tried, entered) = (AtomicUsize::new(0), AtomicUsize::new(0));
     meanwhile_on(&lan, 2, besiege(tcp(&ann), own, &tried, &entered), || {
-        wait_for_siege(&entered);
+        wait_counted("have entered", &entered, ALL / 2);
         bob.restart();
         ann.wait_text("said alone 299");
         agree(&ann, &bob);
