@@ -52,6 +52,7 @@ mod process;
 mod relay;
 mod screen;
 pub mod skip;
+mod slow_motion;
 pub mod tame;
 #[cfg(unix)]
 mod terminal;

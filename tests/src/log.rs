@@ -11,6 +11,8 @@ use std::{
 
 use serde_json::Value;
 
+use crate::slow_motion::SlowMotion;
+
 /// More than any test makes a program write. A program that writes more is broken.
 const MOST_EVENTS: usize = 2_000_000;
 const MOST_LINES: usize = 100_000;
@@ -97,8 +99,10 @@ impl Log {
         thread::spawn(move || {
             let mut stream = BufReader::with_capacity(1 << 16, stream);
             let mut line = Vec::new();
+            let mut slow_motion = SlowMotion::from_env();
             // The last line of a killed program may be incomplete. It is dropped, because it proves nothing.
             while matches!(stream.read_until(b'\n', &mut line), Ok(1..)) && line.pop() == Some(b'\n') {
+                slow_motion.pause();
                 keep(&mut log.captured(), String::from_utf8_lossy(&line).into_owned());
                 log.changed.notify_all();
                 line.clear();

@@ -3,6 +3,7 @@
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { createInterface } from "node:readline";
+import { fileURLToPath } from "node:url";
 
 import { chromium } from "playwright-core";
 
@@ -18,6 +19,9 @@ const context = await browser.newContext({
   ...contextOptions,
 });
 context.setDefaultTimeout(60_000);
+if (process.env.DISTCHAT_SLOW_MOTION) {
+  await context.addInitScript({ path: fileURLToPath(new URL("slow-motion.js", import.meta.url)) });
+}
 const page = await context.newPage();
 
 /** Uncaught errors and dialogs of all pages. Either fails the step. */

@@ -11,7 +11,9 @@ use std::{
 use rustix::process::{Pid, kill_process};
 
 use self::pty::Line;
-use crate::{Key, Launch, Mouse, PATIENCE, Screen, clock, keys, log::Unmet, screen::before_cursor};
+use crate::{
+    Key, Launch, Mouse, PATIENCE, Screen, clock, keys, log::Unmet, screen::before_cursor, slow_motion::SlowMotion,
+};
 
 pub use rustix::process::Signal;
 
@@ -106,6 +108,8 @@ impl Terminal {
     pub fn type_text(&self, text: &str) {
         assert!(!text.contains(char::is_control), "not a text to type: {text:?}");
         self.send_bytes(text.as_bytes());
+        // The program then draws the text in its input before it gets the next key.
+        SlowMotion::from_env().pause();
     }
 
     /// Presses a key. After an Escape, wait for its effect: the program would take it and what follows at once for one

@@ -19,12 +19,14 @@ use rustix::{
     termios::{LocalModes, tcgetattr},
 };
 
-use crate::{log::Unmet, screen::emulator::Emulator};
+use crate::{log::Unmet, screen::emulator::Emulator, slow_motion::SlowMotion};
 
 /// More than any test makes a program draw. A program that draws more is broken.
 const MOST_BYTES: usize = 256 << 20;
 /// How many of the last bytes a failure shows.
 const SHOWN_BYTES: usize = 1_500;
+/// The escape sequence that ends a synchronized update.
+const END_OF_FRAME: &[u8] = b"\x1b[?2026l";
 
 /// The terminal's end of the connection, with the thread that reads it.
 pub(crate) struct Line {
@@ -120,6 +122,7 @@ fn read(pty: &Pty, stopped: &PipeReader, output: &Output) {
     let _end = End(output);
     let mut buffer = vec![0; 1 << 16];
     let mut line = pty;
+    let mut slow_motion = SlowMotion::from_env();
     loop {
         let mut ends = [PollFd::new(pty, PollFlags::IN), PollFd::new(stopped, PollFlags::IN)];
         wait_for(&mut ends, None);
@@ -129,7 +132,8 @@ fn read(pty: &Pty, stopped: &PipeReader, output: &Output) {
         match line.read(&mut buffer) {
             Ok(0) => return,
             Ok(count) => {
-                let answers = output.feed(&buffer[..count], Instant::now());
+                let came = Instant::now();
+                let answers = show(&buffer[..count], came, output, &mut slow_motion);
                 if let Err(why) = write(pty, &answers, crate::PATIENCE) {
                     output.state().broken = Some(why);
                 }
@@ -139,6 +143,28 @@ fn read(pty: &Pty, stopped: &PipeReader, output: &Output) {
             Err(_) => return,
         }
     }
+}
+
+/// Puts a program's output on the screen, and returns the terminal's answers.
+fn show(mut bytes: &[u8], came: Instant, output: &Output, slow_motion: &mut SlowMotion) -> Vec<u8> {
+    let mut answers = Vec::new();
+    while slow_motion.is_on()
+        && let Some(end) = end_of_frame_or_line(bytes)
+    {
+        let (first, rest) = bytes.split_at(end);
+        answers.extend(output.feed(first, came));
+        slow_motion.pause();
+        bytes = rest;
+    }
+    answers.extend(output.feed(bytes, came));
+    answers
+}
+
+fn end_of_frame_or_line(bytes: &[u8]) -> Option<usize> {
+    (1..=bytes.len()).find(|&end| {
+        let start = &bytes[..end];
+        start.ends_with(END_OF_FRAME) || start.ends_with(b"\n")
+    })
 }
 
 /// Everything that has come from the program.
