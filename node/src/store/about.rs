@@ -33,7 +33,8 @@ impl Store {
         horizon: Timestamp,
     ) -> Result<BTreeMap<Key, Vec<Annotation>>, StoreError> {
         self.read_room(room, move |reader| {
-            let (mut found, mut next) = (BTreeMap::new(), keys.last());
+            let mut found = BTreeMap::new();
+            let mut next = keys.last();
             // Few lines are targets, so this goes from one target to the next.
             while let Some(at_most) = next
                 && let Some(to) = last_target(reader.conn, room, kind, *at_most)?
@@ -51,8 +52,14 @@ impl Store {
     /// Returns the greatest key that any message is about.
     pub(crate) async fn last_target(&self, room: RoomNo) -> Result<Option<Key>, StoreError> {
         self.on_reader(move |conn| {
-            let mut kinds = KINDS.iter().filter(|(_, role)| role.has_target());
-            kinds.try_fold(None, |last, (kind, _)| Ok(last.max(last_target(conn, room, *kind, MAX_KEY)?)))
+            let mut greatest = None;
+            for (kind, role) in KINDS.iter() {
+                if role.has_target() {
+                    let target = last_target(conn, room, *kind, MAX_KEY)?;
+                    greatest = greatest.max(target);
+                }
+            }
+            Ok(greatest)
         })
         .await
     }
@@ -112,7 +119,8 @@ impl Scan {
         mut visit: impl FnMut(Annotation<&[u8]>) -> Result<(), StoreError>,
     ) -> Result<(), StoreError> {
         let mut statement = reader.conn.prepare_cached(&query(self.kind))?;
-        let (first, last) = (self.keys.start().to_bytes(), self.keys.end().to_bytes());
+        let first = self.keys.start().to_bytes();
+        let last = self.keys.end().to_bytes();
         let until = self.horizon.min(Timestamp::MAX).0.cast_signed();
         let limit = self.max_rows.map_or(-1, i64::from);
         let mut rows = statement.query(params![self.max_bytes as i64, reader.room.0, first, last, until, limit])?;
@@ -120,7 +128,9 @@ impl Scan {
             if reader.is_sound(row, 4)?
                 && let Some((to, text)) = row.get_ref(3)?.as_blob().unwrap_or_default().split_first_chunk()
             {
-                let (key, author, seq) = (read_key(row)?, AuthorId(row.get(2)?), row.get::<_, i64>(5)?.cast_unsigned());
+                let key = read_key(row)?;
+                let author = AuthorId(row.get(2)?);
+                let seq = row.get::<_, i64>(5)?.cast_unsigned();
                 if reader.has_effect(author, key, seq) {
                     visit(Annotation { key, author, seq, to: Key::from_bytes(to), text })?;
                 }
@@ -135,13 +145,9 @@ fn read(reader: &RoomReader<'_>, kind: u32, to: Key, horizon: Timestamp) -> Resu
     let mut found = Vec::new();
     let scan = Scan { kind, keys: to..=to, horizon, max_bytes: EMOJI_BYTES, max_rows: Some(MAX_ROWS) };
     scan.run(reader, |Annotation { key, author, seq, to, text }| {
-        found.extend(text_start(text, EMOJI_BYTES).map(|text| Annotation {
-            key,
-            author,
-            seq,
-            to,
-            text: text.to_owned(),
-        }));
+        if let Some(text) = text_start(text, EMOJI_BYTES) {
+            found.push(Annotation { key, author, seq, to, text: text.to_owned() });
+        }
         Ok(())
     })?;
     found.reverse();

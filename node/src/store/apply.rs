@@ -5,7 +5,7 @@ use std::{
     sync::LazyLock,
 };
 
-use distchat_crdt::{AuthorId, AuthorLog, Claim, Key, Message, kind};
+use distchat_crdt::{AuthorId, AuthorLog, Claim, Key, Message, Timestamp, kind};
 use rusqlite::{Connection, ErrorCode, Statement, params};
 
 use super::{
@@ -16,6 +16,39 @@ use super::{
     rows::at,
     size, tokens,
 };
+
+/// What a transaction adds to the checksums of each room.
+type ChecksumChanges = BTreeMap<RoomNo, Checksums>;
+
+/// Writes the jobs in the order given. The caller provides the transaction.
+pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a CommitJob>) -> Result<(), StoreError> {
+    let mut merged = MergedCommits::default();
+    for job in jobs {
+        merged.take(job);
+        tokens::add(conn, job.room, &job.tokens)?;
+    }
+    // A stable sort: if a message came twice, the first arrival counts.
+    merged.rows.sort_by_key(|row| (row.room, row.message.key()));
+    let recent = mail::relay::recent();
+    let inserted = insert(conn, &merged.rows)?;
+    arrivals::append(conn, &inserted)?;
+    enqueue_mail(conn, &inserted, recent)?;
+
+    let mut changes = ChecksumChanges::new();
+    let mut grown: BTreeMap<(RoomNo, AuthorId), usize> = BTreeMap::new();
+    for &Row { room, message, .. } in inserted {
+        changes.entry(room).or_default().message(&message.key());
+        *grown.entry((room, message.author())).or_default() += message.bytes().len();
+    }
+
+    write_key_pages(conn, &merged)?;
+    write_frontiers(conn, &merged)?;
+    write_heads(conn, &merged, &mut changes)?;
+    write_claims(conn, &merged, &mut changes)?;
+    write_authors(conn, &merged, &mut changes)?;
+    size::grow(conn, &grown)?;
+    checksums::add(conn, changes)
+}
 
 /// A message, with its room and how it has arrived.
 pub(super) struct Row<'a> {
@@ -40,9 +73,15 @@ impl Row<'_> {
     fn bind(&self, statement: &mut Statement<'_>, nth: usize) -> rusqlite::Result<()> {
         let Self { room, message, own, arrived_ms, late, .. } = *self;
         let (room, time, id) = at(room, &message.key());
-        let (seq, body_at, arrived) = (message.seq().cast_signed(), message.body_at() as i64, arrived_ms.cast_signed());
+        let seq = message.seq().cast_signed();
+        let body_at = message.body_at() as i64;
+        let arrived = arrived_ms.cast_signed();
         let values = params![room, time, id, message.kind(), seq, body_at, own, arrived, message.bytes(), late];
-        (nth * values.len() + 1..).zip(values).try_for_each(|(at, value)| statement.raw_bind_parameter(at, value))
+        let first_parameter = nth * values.len() + 1;
+        for (offset, value) in values.iter().enumerate() {
+            statement.raw_bind_parameter(first_parameter + offset, value)?;
+        }
+        Ok(())
     }
 }
 
@@ -58,7 +97,9 @@ fn insert<'r, 'a>(conn: &Connection, rows: &'r [Row<'a>]) -> Result<Vec<&'r Row<
     for rows in rows.chunks(ROWS) {
         if rows.len() == ROWS {
             let mut statement = conn.prepare_cached(&INSERT_ALL)?;
-            rows.iter().enumerate().try_for_each(|(nth, row)| row.bind(&mut statement, nth))?;
+            for (nth, row) in rows.iter().enumerate() {
+                row.bind(&mut statement, nth)?;
+            }
             match statement.raw_execute() {
                 // One of them is there already, so the statement has inserted none.
                 Err(error) if error.sqlite_error_code() == Some(ErrorCode::ConstraintViolation) => {}
@@ -71,7 +112,10 @@ fn insert<'r, 'a>(conn: &Connection, rows: &'r [Row<'a>]) -> Result<Vec<&'r Row<
         }
         let mut statement = conn.prepare_cached(Row::INSERT)?;
         for row in rows {
-            new.extend(row.insert(&mut statement)?.then_some(row));
+            let is_new = row.insert(&mut statement)?;
+            if is_new {
+                new.push(row);
+            }
         }
     }
     Ok(new)
@@ -80,7 +124,7 @@ fn insert<'r, 'a>(conn: &Connection, rows: &'r [Row<'a>]) -> Result<Vec<&'r Row<
 /// Several commits merged into one. Rows that come and go between them are never written, and rows are inserted in the
 /// tables' order, because inserting in descending order takes twice the space.
 #[derive(Default)]
-struct Merged<'a> {
+struct MergedCommits<'a> {
     rows: Vec<Row<'a>>,
     /// Whether the key is a head after all commits.
     heads: BTreeMap<(RoomNo, Key), bool>,
@@ -90,7 +134,7 @@ struct Merged<'a> {
     frontiers: BTreeMap<RoomNo, Frontier>,
 }
 
-impl<'a> Merged<'a> {
+impl<'a> MergedCommits<'a> {
     fn take(&mut self, job: &'a CommitJob) {
         let CommitJob { room, own, commit, arrived_ms, frontier, .. } = job;
         let room = *room;
@@ -132,34 +176,25 @@ impl<'a> Merged<'a> {
     }
 }
 
-/// Writes the jobs in the order given. The caller provides the transaction.
-pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a CommitJob>) -> Result<(), StoreError> {
-    let mut merged = Merged::default();
-    for job in jobs {
-        merged.take(job);
-        tokens::add(conn, job.room, &job.tokens)?;
-    }
-    // A stable sort: if a message came twice, the first arrival counts.
-    merged.rows.sort_by_key(|row| (row.room, row.message.key()));
-    let mut changes: BTreeMap<RoomNo, Checksums> = BTreeMap::new();
-
-    let mut grown: BTreeMap<(RoomNo, AuthorId), usize> = BTreeMap::new();
-    let (recent, mut has_mailbox) = (mail::relay::recent(), BTreeMap::new());
-    let inserted = insert(conn, &merged.rows)?;
-    arrivals::append(conn, &inserted)?;
-    for &Row { room, message, own, is_outgoing, .. } in inserted {
-        changes.entry(room).or_default().message(&message.key());
-        *grown.entry((room, message.author())).or_default() += message.bytes().len();
+/// Queues the new messages that have yet to be delivered, and the envelopes that have yet to be opened.
+fn enqueue_mail(conn: &Connection, inserted: &[&Row<'_>], recent: Timestamp) -> Result<(), StoreError> {
+    let mut has_mailbox = BTreeMap::new();
+    for &Row { room, message, own, is_outgoing, .. } in inserted.iter().copied() {
         if own && let Entry::Vacant(vacant) = has_mailbox.entry(room) {
             vacant.insert(mail::relay::has_mailbox(conn, room)?);
         }
-        if is_outgoing || (own && has_mailbox.get(&room) == Some(&true) && message.key().time >= recent) {
+        let is_for_mailbox = own && has_mailbox.get(&room) == Some(&true) && message.key().time >= recent;
+        if is_outgoing || is_for_mailbox {
             mail::enqueue(conn, "outbox", (room, message.key()))?;
         } else if message.kind() == kind::ENVELOPE && !own {
             mail::enqueue(conn, "unopened", (room, message.key()))?;
         }
     }
 
+    Ok(())
+}
+
+fn write_key_pages(conn: &Connection, merged: &MergedCommits<'_>) -> Result<(), StoreError> {
     for rows in merged.rows.chunk_by(|a, b| a.room == b.room) {
         if let Some(Row { room, .. }) = rows.first() {
             let new: Vec<Key> = rows.iter().map(|row| row.message.key()).collect();
@@ -167,20 +202,37 @@ pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a Commit
         }
     }
 
+    Ok(())
+}
+
+fn write_frontiers(conn: &Connection, merged: &MergedCommits<'_>) -> Result<(), StoreError> {
     let mut update = conn.prepare_cached("UPDATE room SET frontier = ?1 WHERE no = ?2 AND frontier IS NOT ?1")?;
     for (room, Frontier { key, unfinished }) in &merged.frontiers {
         update.execute(params![unfinished.then(|| key.to_bytes()), room.0])?;
     }
 
+    Ok(())
+}
+
+fn write_heads(conn: &Connection, merged: &MergedCommits<'_>, changes: &mut ChecksumChanges) -> Result<(), StoreError> {
     let mut insert = conn.prepare_cached("INSERT OR IGNORE INTO head VALUES (?, ?, ?)")?;
     let mut delete = conn.prepare_cached("DELETE FROM head WHERE room = ? AND time = ? AND id = ?")?;
     for ((room, key), is_head) in &merged.heads {
-        let (statement, change) = if *is_head { (&mut insert, Change::Added) } else { (&mut delete, Change::Removed) };
+        let statement = if *is_head { &mut insert } else { &mut delete };
+        let change = if *is_head { Change::Added } else { Change::Removed };
         if statement.execute(at(*room, key))? > 0 {
             changes.entry(*room).or_default().head(change, key);
         }
     }
 
+    Ok(())
+}
+
+fn write_claims(
+    conn: &Connection,
+    merged: &MergedCommits<'_>,
+    changes: &mut ChecksumChanges,
+) -> Result<(), StoreError> {
     let mut delete =
         conn.prepare_cached("DELETE FROM claim WHERE room = ? AND time = ? AND id = ? RETURNING author, vouched_seq")?;
     for (room, key) in &merged.filled {
@@ -201,11 +253,19 @@ pub(super) fn apply<'a>(conn: &Connection, jobs: impl Iterator<Item = &'a Commit
         }
     }
 
+    Ok(())
+}
+
+fn write_authors(
+    conn: &Connection,
+    merged: &MergedCommits<'_>,
+    changes: &mut ChecksumChanges,
+) -> Result<(), StoreError> {
     let mut new = merged.new_numbers();
     for ((room, author), log) in &merged.authors {
-        let (sums, new) = (changes.entry(*room).or_default(), new.remove(&(*room, *author)).unwrap_or_default());
+        let sums = changes.entry(*room).or_default();
+        let new = new.remove(&(*room, *author)).unwrap_or_default();
         authors::write(conn, *room, author, log, &new, sums)?;
     }
-    size::grow(conn, &grown)?;
-    checksums::add(conn, changes)
+    Ok(())
 }

@@ -107,7 +107,10 @@ fn add(
         let (begin, held) = page.optional()?.ok_or_else(|| StoreError::row("an author's ranges are missing"))?;
         sums.page(Change::Removed, author, begin, &held);
         let end: Option<i64> = behind.query_row(params![room.0, author.0, begin], |row| row.get(0)).optional()?;
-        let here = end.map_or(new.len(), |end| new.partition_point(|number| *number < end.cast_unsigned()));
+        let here = match end {
+            Some(end) => new.partition_point(|number| *number < end.cast_unsigned()),
+            None => new.len(),
+        };
         let (numbers, rest) = new.split_at(here);
         new = rest;
         let mut held = ranges::decode(&held).ok_or_else(|| StoreError::row("an author's ranges cannot be read"))?;
@@ -115,8 +118,9 @@ fn add(
         held.extend(numbers.iter().map(|number| (*number, *number)));
         held.sort_unstable();
         join(&mut held);
+        let page_count = held.len().div_ceil(MAX_PAGE);
         // Pages that will not grow any more are left full.
-        let size = if grows_up { MAX_PAGE } else { held.len().div_ceil(held.len().div_ceil(MAX_PAGE)) };
+        let size = if grows_up { MAX_PAGE } else { held.len().div_ceil(page_count) };
         write_pages(conn, room, author, begin, held.chunks(size), sums)?;
         if here == 0 {
             break;
@@ -136,7 +140,10 @@ fn write_pages<'a>(
 ) -> Result<(), StoreError> {
     let mut replace = conn.prepare_cached("INSERT OR REPLACE INTO author_page VALUES (?, ?, ?, ?)")?;
     for (n, page) in pages.enumerate() {
-        let begin = page.first().filter(|_| n > 0).map_or(begin, |(low, _)| low.cast_signed());
+        let begin = match page.first() {
+            Some((low, _)) if n > 0 => low.cast_signed(),
+            _ => begin,
+        };
         let page = ranges::encode(page.iter().copied());
         sums.page(Change::Added, author, begin, &page);
         replace.execute(params![room.0, author.0, begin, page])?;
@@ -167,7 +174,9 @@ pub(super) fn load(
     let mut authors = Vec::new();
     while let Some(row) = rows.next()? {
         let author = AuthorId(row.get(0)?);
-        let (list, forked, count) = (row.get_ref(3)?.as_blob().ok(), row.get(1).ok(), row.get::<_, i64>(2).ok());
+        let list = row.get_ref(3)?.as_blob().ok();
+        let forked = row.get(1).ok();
+        let count = row.get::<_, i64>(2).ok();
         if let (Some(list), Some(forked), Some(count)) = (list, forked, count) {
             sums.author(Change::Added, &author, forked, count.cast_unsigned(), list);
         }
@@ -178,9 +187,10 @@ pub(super) fn load(
             }
             list => list.and_then(ranges::decode),
         };
-        let parts = ranges.zip(forked).zip(count);
-        let log =
-            parts.and_then(|((ranges, forked), count)| AuthorLog::from_parts(ranges, forked, count.cast_unsigned()));
+        let log = match (ranges, forked, count) {
+            (Some(ranges), Some(forked), Some(count)) => AuthorLog::from_parts(ranges, forked, count.cast_unsigned()),
+            _ => None,
+        };
         authors.push((author, log));
     }
     Ok(authors)
@@ -233,7 +243,8 @@ mod tests {
             batches in prop::collection::vec((0..600_u64, 1..4_u64, prop::collection::vec(0..600_u64, 1..200)), 1..20)
         ) {
             let conn = schema::open_writer(None).unwrap();
-            let (mut held, mut sums) = (BTreeSet::new(), Checksums::default());
+            let mut held = BTreeSet::new();
+            let mut sums = Checksums::default();
             for (at, step, offsets) in batches {
                 let new: Vec<u64> = offsets.into_iter().map(|offset| at + step * offset).collect();
                 held.extend(&new);

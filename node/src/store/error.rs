@@ -23,22 +23,22 @@ pub(crate) enum StoreError {
         "the history {place} is damaged ({detail}): the next start of the program checks it and, if that is \
          confirmed, moves it aside, recovers what can be read, and fetches the rest from computers that have it"
     )]
-    Damaged { place: Place, detail: String },
+    Damaged { place: HistoryLocation, detail: String },
     /// The database can be read, but something in it is not as this program writes it.
     #[error("part of the history {place} is damaged ({detail}): run `distchat verify` for details")]
-    Row { place: Place, detail: String },
+    Row { place: HistoryLocation, detail: String },
     /// The file cannot be opened, read or written.
     #[error(
         "the history {place} cannot be used ({detail}): check that its file and directory belong to you \
          and are writable, that there is space on the disk, and that the disk works"
     )]
-    Unusable { place: Place, detail: String },
+    Unusable { place: HistoryLocation, detail: String },
     /// The disk is full.
     #[error("no space is left for the history {place}: free some on that disk")]
-    Full { place: Place },
+    Full { place: HistoryLocation },
     /// Another program is writing to the history, or has locked it.
     #[error("the history {place} is locked by another program: close that program")]
-    Busy { place: Place },
+    Busy { place: HistoryLocation },
     /// The name of a file of the history no longer leads to the file that is open.
     #[error("{} was {what} while distchat had it open, perhaps by a sync tool: {}", file.display(), rescued(*what, copy))]
     Displaced {
@@ -52,7 +52,7 @@ pub(crate) enum StoreError {
     Stale,
     /// Anything else that SQLite reports.
     #[error("the history {place} could not be used: {detail}")]
-    Failed { place: Place, detail: String },
+    Failed { place: HistoryLocation, detail: String },
     /// The job panicked on the store's thread.
     #[error("the history's thread crashed on this request: it was not carried out")]
     Crashed,
@@ -91,9 +91,9 @@ fn rescued(what: Displacement, copy: &Result<PathBuf, String>) -> String {
 
 /// Where the store is. Unknown until the error reaches code that knows it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Place(Option<PathBuf>);
+pub(crate) struct HistoryLocation(Option<PathBuf>);
 
-impl fmt::Display for Place {
+impl fmt::Display for HistoryLocation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.0 {
             Some(path) => path.display().fmt(f),
@@ -116,7 +116,7 @@ impl From<Closed> for StoreError {
 impl StoreError {
     /// A database that this program cannot use.
     pub(super) fn damaged(detail: impl Into<String>) -> Self {
-        Self::Damaged { place: Place::default(), detail: detail.into() }
+        Self::Damaged { place: HistoryLocation::default(), detail: detail.into() }
     }
 
     /// Whether the disk or the system is to blame, not the data. The same operation may succeed later.
@@ -131,7 +131,7 @@ impl StoreError {
 
     /// Something in the database that is not as this program writes it.
     pub(super) fn row(detail: impl Into<String>) -> Self {
-        Self::Row { place: Place::default(), detail: detail.into() }
+        Self::Row { place: HistoryLocation::default(), detail: detail.into() }
     }
 
     /// Whether the contents of the history are to blame, not the disk or the system.
@@ -147,9 +147,9 @@ impl StoreError {
     /// A file system error.
     pub(super) fn io(path: &Path, error: &std::io::Error) -> Self {
         if matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded) {
-            return Self::Full { place: Place(Some(path.to_owned())) };
+            return Self::Full { place: HistoryLocation(Some(path.to_owned())) };
         }
-        Self::Unusable { place: Place(Some(path.to_owned())), detail: error.to_string() }
+        Self::Unusable { place: HistoryLocation(Some(path.to_owned())), detail: error.to_string() }
     }
 
     /// Adds the path of the history to the error.
@@ -169,7 +169,7 @@ impl StoreError {
 
 impl From<rusqlite::Error> for StoreError {
     fn from(error: rusqlite::Error) -> Self {
-        let place = Place::default();
+        let place = HistoryLocation::default();
         let detail = error.to_string();
         // The file is shorter than it should be. The disk is not to blame.
         if error.sqlite_error().is_some_and(|error| error.extended_code == ffi::SQLITE_IOERR_SHORT_READ) {

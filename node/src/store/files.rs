@@ -46,28 +46,40 @@ impl Store {
 }
 
 fn read(reader: &RoomReader<'_>, selection: &Selection, horizon: Timestamp) -> Result<Vec<StoredFile>, StoreError> {
-    let collect = |keys: &mut dyn Iterator<Item = rusqlite::Result<Key>>, mut left: usize| {
-        let mut found = Vec::new();
-        while left > 0
-            && let Some(key) = keys.next()
-        {
-            let stored = one(reader, key?, horizon)?;
-            left -= usize::from(stored.as_ref().is_some_and(|stored| !stored.is_deleted));
-            found.extend(stored);
-        }
-        Ok(found)
-    };
     match selection {
-        Selection::Keys(keys) => collect(&mut keys.iter().copied().map(Ok), usize::MAX),
+        Selection::Keys(keys) => read_each(reader, keys.iter().copied().map(Ok), usize::MAX, horizon),
         Selection::Before(key, count) => {
             let before = at(reader.room, &key.map_or(MAX_KEY, |key| key.min(MAX_KEY)));
-            collect(&mut reader.conn.prepare_cached(BEFORE)?.query_map(before, read_key)?, *count)
+            let mut statement = reader.conn.prepare_cached(BEFORE)?;
+            let keys = statement.query_map(before, read_key)?;
+            read_each(reader, keys, *count, horizon)
         }
         Selection::Content(content) => {
             let mut statement = reader.conn.prepare_cached(WITH_CONTENT)?;
-            collect(&mut statement.query_map(params![reader.room.0, content.to_bytes()], read_key)?, usize::MAX)
+            let keys = statement.query_map(params![reader.room.0, content.to_bytes()], read_key)?;
+            read_each(reader, keys, usize::MAX, horizon)
         }
     }
+}
+
+/// Reads the files with these keys, until `left` of them are found that are not deleted.
+fn read_each(
+    reader: &RoomReader<'_>,
+    mut keys: impl Iterator<Item = rusqlite::Result<Key>>,
+    mut left: usize,
+    horizon: Timestamp,
+) -> Result<Vec<StoredFile>, StoreError> {
+    let mut found = Vec::new();
+    while left > 0
+        && let Some(key) = keys.next()
+    {
+        let Some(stored) = one(reader, key?, horizon)? else { continue };
+        if !stored.is_deleted {
+            left -= 1;
+        }
+        found.push(stored);
+    }
+    Ok(found)
 }
 
 /// Returns the file with this key, without regard to its revisions.
@@ -80,6 +92,8 @@ fn one(reader: &RoomReader<'_>, key: Key, horizon: Timestamp) -> Result<Option<S
     let Some(mut file) = as_shared(reader, key)? else { return Ok(None) };
     let revision = revisions::read(reader, &[key].into(), horizon)?.remove(&key);
     let is_deleted = revision.as_ref().is_some_and(|revision| revision.deleted);
-    file.caption = revision.map_or(file.caption, |revision| revision.text);
+    if let Some(revision) = revision {
+        file.caption = revision.text;
+    }
     Ok(Some(StoredFile { file, is_deleted }))
 }

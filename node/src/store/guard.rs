@@ -21,11 +21,11 @@ const DISTURBANCE: Duration = if cfg!(any(test, fuzzing)) { Duration::from_milli
 /// Whether to wait when the history looks damaged: only as long as that has not turned out to be true, because the thread
 /// that waits serves everybody.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Patience {
+pub(super) struct DamageRetry {
     is_damaged: Arc<AtomicBool>,
 }
 
-impl Patience {
+impl DamageRetry {
     /// Does something, and does it again a little later if the history looks damaged. SQLite reports a failed read as a
     /// corrupt file (sqlite.org/rescode.html, `SQLITE_IOERR_CORRUPTFS`), and a disk that fails for a moment is no reason
     /// to give up a room.
@@ -89,7 +89,8 @@ mod tests {
 
     #[test]
     fn a_disk_that_cannot_be_read_for_a_moment_is_no_damage() {
-        let (begun, tries) = (OnceCell::new(), Cell::new(0));
+        let begun = OnceCell::new();
+        let tries = Cell::new(0);
         let read = || {
             tries.set(tries.get() + 1);
             let now = Instant::now();
@@ -99,15 +100,15 @@ mod tests {
                 Ok(())
             }
         };
-        assert_eq!((Patience::default().again(read), tries.get()), (Ok(()), 2));
+        assert_eq!((DamageRetry::default().again(read), tries.get()), (Ok(()), 2));
     }
 
     #[test]
     fn damage_is_waited_for_once() {
-        let patience = Patience::default();
+        let retry = DamageRetry::default();
         let begun = Instant::now();
         for _ in 0..1000 {
-            assert!(patience.again(|| Err::<(), _>(StoreError::damaged("for good"))).is_err());
+            assert!(retry.again(|| Err::<(), _>(StoreError::damaged("for good"))).is_err());
         }
         assert!(begun.elapsed() < 500 * DISTURBANCE);
     }

@@ -19,7 +19,7 @@ use super::{
 const MAX_KEYS: usize = 23;
 
 /// A page, as stored.
-struct Page {
+struct KeyPage {
     begin: Key,
     keys: Vec<Key>,
 }
@@ -32,16 +32,21 @@ pub(super) const BEHIND: &str = "SELECT time, id FROM key_page
 
 /// Adds the keys of messages that have just been written. They must ascend.
 pub(super) fn insert(conn: &Connection, room: RoomNo, mut new: &[Key]) -> Result<(), StoreError> {
-    let (mut page_at, mut behind) = (conn.prepare_cached(AT)?, conn.prepare_cached(BEHIND)?);
+    let mut page_at = conn.prepare_cached(AT)?;
+    let mut behind = conn.prepare_cached(BEHIND)?;
     while let Some(first) = new.first() {
         let found = page_at.query_row(at(room, first), |row| Ok((read_key(row)?, row.get::<_, Vec<u8>>(2)?)));
         let Some((begin, bytes)) = found.optional()? else {
             // These are the room's first messages, or a user has deleted some.
             return rebuild(conn, room).map(drop);
         };
-        let page = Page { begin, keys: decode(&bytes)?.collect() };
+        let page = KeyPage { begin, keys: decode(&bytes)?.collect() };
         let end = behind.query_row(at(room, &begin), read_key).optional()?;
-        let (here, beyond) = new.split_at(end.map_or(new.len(), |end| new.partition_point(|key| *key < end)));
+        let in_page = match end {
+            Some(end) => new.partition_point(|key| *key < end),
+            None => new.len(),
+        };
+        let (here, beyond) = new.split_at(in_page);
         add(conn, room, page, here)?;
         new = beyond;
     }
@@ -53,7 +58,7 @@ pub(super) fn rebuild(conn: &Connection, room: RoomNo) -> Result<Checksums, Stor
     conn.execute("DELETE FROM key_page WHERE room = ?", [room.0])?;
     let mut statement = conn.prepare_cached("SELECT time, id FROM message WHERE room = ? ORDER BY time, id")?;
     let mut rows = statement.query([room.0])?;
-    let mut page = Page { begin: Key::MIN, keys: Vec::with_capacity(MAX_KEYS) };
+    let mut page = KeyPage { begin: Key::MIN, keys: Vec::with_capacity(MAX_KEYS) };
     let mut sums = Checksums::default();
     while let Some(row) = rows.next()? {
         let key = read_key(row)?;
@@ -79,7 +84,10 @@ pub(super) fn load(conn: &Connection, room: RoomNo) -> Result<Option<(Index, Che
     let mut sums = Checksums::default();
     while let Some(row) = rows.next()? {
         let page = decode(row.get_ref(0)?.as_blob().map_err(rusqlite::Error::from)?)?;
-        run.extend(page.inspect(|key| sums.message(key)));
+        for key in page {
+            sums.message(&key);
+            run.push(key);
+        }
         if run.len() >= RUN {
             add_run(&mut index, &mut run);
         }
@@ -100,7 +108,9 @@ fn add_run(index: &mut Index, run: &mut Vec<Key>) {
         index.insert_ascending(run);
     } else {
         // Not in order: another program has written these pages.
-        run.iter().for_each(|key| _ = index.insert(*key));
+        for key in run.iter() {
+            index.insert(*key);
+        }
     }
     run.clear();
 }
@@ -112,7 +122,10 @@ pub(super) fn each(conn: &Connection, room: RoomNo, mut take: impl FnMut(Key)) -
     let mut paged = false;
     while let Some(row) = rows.next()? {
         paged = true;
-        decode(row.get_ref(0)?.as_blob().map_err(rusqlite::Error::from)?)?.for_each(&mut take);
+        let page = decode(row.get_ref(0)?.as_blob().map_err(rusqlite::Error::from)?)?;
+        for key in page {
+            take(key);
+        }
     }
     if !paged {
         let mut statement = conn.prepare_cached("SELECT time, id FROM message WHERE room = ?")?;
@@ -137,8 +150,10 @@ pub(super) const BELOW_UNPAGED: &str = "SELECT time, id FROM message
 /// no keys.
 pub(super) fn below(conn: &Connection, room: RoomNo, from: Key) -> Result<(Vec<Key>, Key), StoreError> {
     let from = from.min(Key::last_of(Timestamp::MAX));
-    let (time, id) = (from.time.0.cast_signed(), from.id.0);
-    let (mut keys, mut next) = (Vec::new(), from);
+    let time = from.time.0.cast_signed();
+    let id = from.id.0;
+    let mut keys = Vec::new();
+    let mut next = from;
     let mut statement = conn.prepare_cached(BELOW)?;
     let mut rows = statement.query(params![room.0, time, id, DOWN_PAGES as i64])?;
     while let Some(row) = rows.next()? {
@@ -163,7 +178,8 @@ pub(super) fn from(conn: &Connection, room: RoomNo, from: Key) -> Result<(Vec<Ke
     let mut statement = conn.prepare_cached(FROM)?;
     let limit = DOWN_PAGES as i64 + 1;
     let mut rows = statement.query(params![room.0, from.time.0.cast_signed(), from.id.0, limit])?;
-    let (mut keys, mut pages) = (Vec::new(), 0);
+    let mut keys = Vec::new();
+    let mut pages = 0;
     while let Some(row) = rows.next()? {
         if pages == DOWN_PAGES {
             return Ok((keys, Some(read_key(row)?)));
@@ -185,9 +201,11 @@ pub(super) fn are_at_least(conn: &Connection, room: RoomNo, count: usize) -> Res
 }
 
 /// Adds keys to a page, and splits it if there are too many.
-fn add(conn: &Connection, room: RoomNo, page: Page, new: &[Key]) -> Result<(), StoreError> {
-    let Page { begin, keys: mut all } = page;
-    let (held, ends) = (all.len(), (all.first().copied(), all.last().copied()));
+fn add(conn: &Connection, room: RoomNo, page: KeyPage, new: &[Key]) -> Result<(), StoreError> {
+    let KeyPage { begin, keys: mut all } = page;
+    let held = all.len();
+    let first_held = all.first().copied();
+    let last_held = all.last().copied();
     all.extend_from_slice(new);
     all.sort_unstable();
     all.dedup();
@@ -195,23 +213,25 @@ fn add(conn: &Connection, room: RoomNo, page: Page, new: &[Key]) -> Result<(), S
         return Ok(());
     }
     // If the room grows at one end, leave the pages behind that end full: they will not grow any more.
-    let grows_up = new.first() > ends.1.as_ref();
-    let grows_down = ends.0.is_some_and(|first| new.last().is_some_and(|last| *last < first));
+    let grows_up = new.first() > last_held.as_ref();
+    let grows_down = first_held.is_some_and(|first| new.last().is_some_and(|last| *last < first));
     let pieces: Vec<&[Key]> = if grows_up {
         all.chunks(MAX_KEYS).collect()
     } else if grows_down {
         all.rchunks(MAX_KEYS).rev().collect()
     } else {
-        all.chunks(all.len().div_ceil(all.len().div_ceil(MAX_KEYS)).max(1)).collect()
+        let page_count = all.len().div_ceil(MAX_KEYS);
+        let keys_per_page = all.len().div_ceil(page_count).max(1);
+        all.chunks(keys_per_page).collect()
     };
     for (n, piece) in pieces.into_iter().enumerate() {
         let begin = if n == 0 { begin } else { piece.first().copied().unwrap_or(begin) };
-        write(conn, room, &Page { begin, keys: piece.to_vec() })?;
+        write(conn, room, &KeyPage { begin, keys: piece.to_vec() })?;
     }
     Ok(())
 }
 
-fn write(conn: &Connection, room: RoomNo, page: &Page) -> Result<(), StoreError> {
+fn write(conn: &Connection, room: RoomNo, page: &KeyPage) -> Result<(), StoreError> {
     let mut statement = conn.prepare_cached("INSERT OR REPLACE INTO key_page VALUES (?, ?, ?, ?)")?;
     let keys: Vec<u8> = page.keys.iter().flat_map(Key::to_bytes).collect();
     statement.execute(params![room.0, page.begin.time.0.cast_signed(), page.begin.id.0, keys])?;
@@ -244,7 +264,9 @@ mod tests {
 
     fn rebuilt(held: &BTreeSet<Key>) -> Checksums {
         let mut sums = Checksums::default();
-        held.iter().for_each(|key| sums.message(key));
+        for key in held {
+            sums.message(key);
+        }
         sums
     }
 

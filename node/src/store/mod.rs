@@ -143,19 +143,19 @@ pub(crate) struct StoredMessage {
 
 /// A handle on the open store. The threads end when [`Store::close`] is called or the last handle is dropped.
 #[derive(Clone)]
-pub(crate) struct Store(Arc<Inner>);
+pub(crate) struct Store(Arc<SharedStore>);
 
-struct Inner {
-    writer: mpsc::Sender<writer::Task>,
+struct SharedStore {
+    writer: mpsc::Sender<writer::WriterTask>,
     /// `None` for a period, and for a store in memory. These are read through the writer's connection.
-    readers: Option<mpsc::Sender<reader::Task>>,
+    readers: Option<mpsc::Sender<reader::ReaderTask>>,
     period: Option<Arc<periods::Cache>>,
     places: Arc<Semaphore>,
     loading: tokio::sync::Mutex<()>,
     search: search::Search,
     disk: Arc<disk::Disk>,
     anchor: Arc<Anchor>,
-    patience: guard::Patience,
+    retry: guard::DamageRetry,
     suspects: SuspectRooms,
     filters: teams::Filters,
     /// Rooms that have been scrubbed to the end, or found damaged, since the store was opened. A scrub holds the lock,
@@ -181,13 +181,14 @@ impl Store {
         let conn = schema::open_writer(path)?;
         let reading = path.map(|path| [(); READERS].map(|()| schema::open_reader(path)));
         let (writer, queue) = mpsc::channel(QUEUE);
-        let (suspects, patience) = (SuspectRooms::default(), guard::Patience::default());
+        let suspects = SuspectRooms::default();
+        let retry = guard::DamageRetry::default();
         let filters = teams::Filters::default();
         let (search, search_thread) =
-            start_search(path, &writer, pace, suspects.clone(), filters.clone(), patience.clone())?;
+            start_search(path, &writer, pace, suspects.clone(), filters.clone(), retry.clone())?;
         let disk = Arc::new(disk::Disk::new(None));
         let anchor = Arc::new(Anchor::new(&conn, path, disk.clone()));
-        let work = writer::Writer::new(conn, path, disk.clone(), anchor.clone(), patience.clone(), search.clone());
+        let work = writer::Writer::new(conn, path, disk.clone(), anchor.clone(), retry.clone(), search.clone());
         threads.push(thread::Builder::new().name("store-writer".into()).spawn(|| work.run(queue)).map_err(failed)?);
 
         let mut readers = None;
@@ -195,7 +196,8 @@ impl Store {
             let (sender, queue) = mpsc::channel(QUEUE);
             let queue = Arc::new(Mutex::new(queue));
             for conn in conns {
-                let (conn, queue) = (conn?, Arc::clone(&queue));
+                let conn = conn?;
+                let queue = Arc::clone(&queue);
                 let builder = thread::Builder::new().name("store-reader".into());
                 threads.push(builder.spawn(move || reader::run(&conn, &queue)).map_err(failed)?);
             }
@@ -205,7 +207,7 @@ impl Store {
             Ok(thread) => threads.push(thread),
             Err(error) => tracing::error!(%error, "the search indexer cannot start"),
         }
-        Ok(Self(Arc::new(Inner {
+        Ok(Self(Arc::new(SharedStore {
             writer,
             readers,
             period: None,
@@ -214,7 +216,7 @@ impl Store {
             search,
             disk,
             anchor,
-            patience,
+            retry,
             suspects,
             filters,
             scrubbed: tokio::sync::Mutex::default(),
@@ -231,7 +233,7 @@ impl Store {
         if self.0.has_reports.swap(false, Ordering::Relaxed) {
             let forget = Box::new(move |_: &Connection| repair::salvage::clear_reports(&path));
             // If the writer's queue is full, the next delivery removes them, or the next start repeats them.
-            let forgotten = self.0.writer.try_send(writer::Task::Run(forget));
+            let forgotten = self.0.writer.try_send(writer::WriterTask::Run(forget));
             self.0.has_reports.store(forgotten.is_err(), Ordering::Relaxed);
         }
     }
@@ -245,7 +247,7 @@ impl Store {
     /// Waits until every commit submitted before is done, and its `done` has been called.
     pub(crate) async fn settle(&self) -> Result<(), StoreError> {
         let (sender, done) = oneshot::channel();
-        self.0.writer.send(writer::Task::Settle(sender)).await.map_err(|_| Closed)?;
+        self.0.writer.send(writer::WriterTask::Settle(sender)).await.map_err(|_| Closed)?;
         Ok(done.await.map_err(|_| Closed)?)
     }
 
@@ -253,7 +255,7 @@ impl Store {
     /// room again, so that its next commits build on what is on disk.
     pub(crate) async fn reload(&self, room: RoomNo) -> Result<(), StoreError> {
         let (sender, done) = oneshot::channel();
-        self.0.writer.send(writer::Task::Reload(room, sender)).await.map_err(|_| Closed)?;
+        self.0.writer.send(writer::WriterTask::Reload(room, sender)).await.map_err(|_| Closed)?;
         Ok(done.await.map_err(|_| Closed)?)
     }
 
@@ -270,6 +272,11 @@ impl Store {
         if let Some(loaded) = loaded {
             return Ok(loaded);
         }
+        self.repair_and_load(room, own).await
+    }
+
+    /// Validates all of the room's messages again, rewrites the data derived from them, and loads the result.
+    async fn repair_and_load(&self, room: RoomNo, own: AuthorId) -> Result<Loaded, StoreError> {
         let judged = self.on_reader(move |conn| repair::mend::judge(conn, room, own)).await?;
         let lacking = self.on_reader(move |conn| repair::indexes::lacking(conn, room, None)).await?;
         for index in lacking {
@@ -288,7 +295,11 @@ impl Store {
 
     /// Returns `None` if the room must be judged again.
     async fn try_load(&self, room: RoomNo, own: AuthorId) -> Result<Option<Loaded>, StoreError> {
-        self.on_reader(move |conn| query::load(conn, room, own).or_else(|error| Ok(error.if_row()?.flatten()))).await
+        self.on_reader(move |conn| match query::load(conn, room, own) {
+            Err(StoreError::Row { .. }) => Ok(None),
+            other => other,
+        })
+        .await
     }
 
     /// Scrubs the room, and waits until damage is found in it. Returns the error with which the room's task should end,
@@ -311,12 +322,14 @@ impl Store {
         if self.0.path.is_none() {
             return Ok(());
         }
-        let (mut from, mut has_warned) = (Key::MIN, false);
+        let mut from = Key::MIN;
+        let mut has_warned = false;
         loop {
             match self.scrub_from(&mut from, room, own).await {
                 // A failed read does not mean that the data is damaged, so the room stays in use.
                 Err(error) if error.is_of_disk() => {
-                    if !std::mem::replace(&mut has_warned, true) {
+                    if !has_warned {
+                        has_warned = true;
                         tracing::warn!(room = room.0, %error, "part of the history cannot be read: trying again");
                     }
                     tokio::time::sleep(repair::scrub::UNREADABLE).await;
@@ -333,9 +346,15 @@ impl Store {
             let begun = Instant::now();
             let at = *from;
             let step = self.on_reader(move |conn| repair::scrub::step(conn, room, own, at)).await;
-            match step.map(Some).or_else(StoreError::if_row)?.unwrap_or(Step::Wrong(None)) {
+            let step = match step {
+                Err(StoreError::Row { .. }) => Step::Wrong(None),
+                other => other?,
+            };
+            match step {
                 Step::To(next) => *from = next,
-                Step::End => _ = scrubbed.insert(room),
+                Step::End => {
+                    scrubbed.insert(room);
+                }
                 Step::Wrong(key) => {
                     // The whole room will be judged, so there is no need to go on.
                     scrubbed.insert(room);
@@ -372,7 +391,9 @@ impl Store {
 
     /// Tests whether the disk takes writes, and clears the failure if it does.
     pub(crate) async fn try_disk(&self) -> Result<(), StoreError> {
-        let (disk, anchor, path) = (self.0.disk.clone(), self.0.anchor.clone(), self.0.path.clone());
+        let disk = self.0.disk.clone();
+        let anchor = self.0.anchor.clone();
+        let path = self.0.path.clone();
         self.on_writer(move |conn| {
             anchor.check(conn)?;
             disk::try_writing(conn, path.as_deref())?;
@@ -394,7 +415,7 @@ impl Store {
         let places = u32::try_from(weight.div_ceil(1024).clamp(1, QUEUE_KIB)).unwrap_or(1);
         let place = Arc::clone(&self.0.places).acquire_many_owned(places).await.map_err(|_| Closed)?;
         let queued = writer::Queued { job, weight, _place: place };
-        self.0.writer.send(writer::Task::Commit(queued)).await.map_err(|_| Closed)
+        self.0.writer.send(writer::WriterTask::Commit(queued)).await.map_err(|_| Closed)
     }
 
     /// Finds the newest lines with these words in all rooms, newest first.
@@ -464,11 +485,11 @@ impl Store {
         let others = threads.split_off(writing);
         if let Some(readers) = &self.0.readers {
             // Here and below: sending fails only if the thread has ended already.
-            let _ = readers.send(reader::Task::Close).await;
+            let _ = readers.send(reader::ReaderTask::Close).await;
         }
         self.0.search.close().await;
         join(others).await;
-        let _ = self.0.writer.send(writer::Task::Close).await;
+        let _ = self.0.writer.send(writer::WriterTask::Close).await;
         join(std::mem::take(&mut *threads)).await;
     }
 
@@ -476,7 +497,7 @@ impl Store {
         &self,
         work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
-        self.in_order(writer::Task::Change, self.with_retry(work)).await
+        self.in_order(writer::WriterTask::Change, self.with_retry(work)).await
     }
 
     /// Like [`Self::on_writer`], for work that cannot be repeated.
@@ -484,7 +505,7 @@ impl Store {
         &self,
         work: impl FnOnce(&Connection) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
-        self.in_order(writer::Task::Change, Box::new(work)).await
+        self.in_order(writer::WriterTask::Change, Box::new(work)).await
     }
 
     /// Runs a query that sees all commits which were submitted before.
@@ -492,16 +513,20 @@ impl Store {
         &self,
         work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
-        self.in_order(writer::Task::Run, self.with_retry(work)).await
+        self.in_order(writer::WriterTask::Run, self.with_retry(work)).await
     }
 
     /// Has work done a second time if the history looks damaged.
     fn with_retry<T>(&self, work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static) -> Work<T> {
-        let patience = self.0.patience.clone();
-        Box::new(move |conn| patience.again(|| work(conn)))
+        let retry = self.0.retry.clone();
+        Box::new(move |conn| retry.again(|| work(conn)))
     }
 
-    async fn in_order<T: Send + 'static>(&self, task: fn(Job) -> writer::Task, work: Work<T>) -> Result<T, StoreError> {
+    async fn in_order<T: Send + 'static>(
+        &self,
+        task: fn(Job) -> writer::WriterTask,
+        work: Work<T>,
+    ) -> Result<T, StoreError> {
         let (job, answer) = self.job(work);
         self.0.writer.send(task(job)).await.map_err(|_| Closed)?;
         match answer.await {
@@ -534,10 +559,10 @@ impl Store {
 
     async fn give_to_reader<T: Send + 'static>(&self, work: Work<T>) -> Result<T, StoreError> {
         let Some(readers) = &self.0.readers else {
-            return self.in_order(writer::Task::Run, work).await;
+            return self.in_order(writer::WriterTask::Run, work).await;
         };
         let (job, answer) = self.job(work);
-        readers.send(reader::Task::Run(job)).await.map_err(|_| Closed)?;
+        readers.send(reader::ReaderTask::Run(job)).await.map_err(|_| Closed)?;
         answer.await.map_err(|_| Closed)?
     }
 
@@ -547,7 +572,8 @@ impl Store {
         room: RoomNo,
         work: impl Fn(&RoomReader<'_>) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
-        let (suspects, filter) = (self.0.suspects.clone(), self.0.filters.of(room));
+        let suspects = self.0.suspects.clone();
+        let filter = self.0.filters.of(room);
         self.on_reader(move |conn| work(&RoomReader { conn, room, suspects: &suspects, filter: filter.clone() })).await
     }
 
@@ -571,22 +597,22 @@ impl Store {
 /// Starts the indexer, which maintains the search index beside the history.
 fn start_search(
     path: Option<&Path>,
-    writer: &mpsc::Sender<writer::Task>,
+    writer: &mpsc::Sender<writer::WriterTask>,
     pace: search::Pace,
     suspects: SuspectRooms,
     filters: teams::Filters,
-    patience: guard::Patience,
+    retry: guard::DamageRetry,
 ) -> Result<(search::Search, io::Result<JoinHandle<()>>), StoreError> {
     let source = match path {
         Some(path) => {
             let conn = schema::open_reader(path)?;
             // The indexer reads almost everything only once, so a small cache will do.
             conn.pragma_update(None, "cache_size", -1024)?;
-            search::Source::Own(conn)
+            search::HistoryConnection::Own(conn)
         }
-        None => search::Source::Writer(writer.downgrade()),
+        None => search::HistoryConnection::Writer(writer.downgrade()),
     };
-    let history = search::History { source, suspects, filters, patience, path: path.map(Path::to_owned) };
+    let history = search::History { source, suspects, filters, retry, path: path.map(Path::to_owned) };
     Ok(search::Search::start(path.map(|path| path.with_file_name("search.sqlite3")), history, pace))
 }
 
@@ -594,7 +620,15 @@ async fn join(threads: Vec<JoinHandle<()>>) {
     if threads.is_empty() {
         return;
     }
-    let ended = tokio::task::spawn_blocking(|| threads.into_iter().filter_map(|thread| thread.join().err()).count());
+    let ended = tokio::task::spawn_blocking(move || {
+        let mut panicked = 0_usize;
+        for thread in threads {
+            if thread.join().is_err() {
+                panicked += 1;
+            }
+        }
+        panicked
+    });
     if !ended.await.is_ok_and(|panicked| panicked == 0) {
         tracing::error!("a thread of the store has panicked");
     }
@@ -602,8 +636,12 @@ async fn join(threads: Vec<JoinHandle<()>>) {
 
 /// The approximate size of a commit in memory, in bytes.
 fn weight(commit: &Commit) -> usize {
+    const RANGE_BYTES: usize = 16;
+    const KEY_BYTES: usize = 40;
+    const CLAIM_BYTES: usize = 88;
+
     let messages: usize = commit.messages.iter().map(|message| message.bytes().len()).sum();
     let ranges: usize = commit.authors.iter().map(|(_, log)| log.range_count().min(authors::FEW)).sum();
     let keys = commit.heads_added.len() + commit.heads_removed.len() + commit.holes_filled.len();
-    messages + 16 * ranges + 40 * keys + 88 * commit.claims_added.len()
+    messages + RANGE_BYTES * ranges + KEY_BYTES * keys + CLAIM_BYTES * commit.claims_added.len()
 }

@@ -109,7 +109,9 @@ impl Store {
         self.read_room(room, move |reader| {
             let mut statement = reader.conn.prepare_cached(BELOW)?;
             let mut rows = statement.query(at(room, &before))?;
-            let (mut messages, mut left, mut last) = (Vec::new(), max_bytes, None);
+            let mut messages = Vec::new();
+            let mut left = max_bytes;
+            let mut last = None;
             while let Some(row) = rows.next()? {
                 let bytes = row.get_ref(2)?.as_blob().map_err(rusqlite::Error::from)?;
                 if bytes.len() > left && !messages.is_empty() {
@@ -178,12 +180,17 @@ pub(super) fn room(conn: &Connection, name: &RoomName) -> Result<RoomNo, StoreEr
         let statement = format!("SELECT no FROM room WHERE {what} = ?");
         conn.prepare_cached(&statement)?.query_row([by], |row| row.get::<_, i64>(0)).optional()
     };
-    let (by_name, by_id) = (find("name", &name.as_str())?, find("id", &id)?);
+    let by_name = find("name", &name.as_str())?;
+    let by_id = find("id", &id)?;
     let no = match (by_name, by_id) {
         (Some(no), Some(same)) if no == same => return Ok(RoomNo(no)),
-        (Some(no), _) => conn.execute("UPDATE room SET id = ? WHERE no = ?", params![id, no]).map(|_| no)?,
+        (Some(no), _) => {
+            conn.execute("UPDATE room SET id = ? WHERE no = ?", params![id, no])?;
+            no
+        }
         (None, Some(no)) => {
-            conn.execute("UPDATE room SET name = ? WHERE no = ?", params![name.as_str(), no]).map(|_| no)?
+            conn.execute("UPDATE room SET name = ? WHERE no = ?", params![name.as_str(), no])?;
+            no
         }
         (None, None) => {
             let tx = conn.unchecked_transaction()?;
@@ -212,8 +219,12 @@ pub(super) fn load(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Opt
     let Some(kept) = checksums::read(&tx, room)? else { return Ok(None) };
     let Some((index, mut sums)) = keys::load(&tx, room)? else { return Ok(None) };
     let mut snapshot = Snapshot { heads: heads(&tx, room)?, claims: claims(&tx, room)?, ..Snapshot::default() };
-    snapshot.heads.iter().for_each(|key| sums.head(Change::Added, key));
-    snapshot.claims.iter().for_each(|claim| sums.claim(Change::Added, claim));
+    for key in &snapshot.heads {
+        sums.head(Change::Added, key);
+    }
+    for claim in &snapshot.claims {
+        sums.claim(Change::Added, claim);
+    }
 
     for (author, log) in authors::load(&tx, room, &mut sums)? {
         let log = log.ok_or_else(|| StoreError::row("an author's ranges cannot be read"))?;
@@ -226,8 +237,10 @@ pub(super) fn load(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Opt
     snapshot.own = collect(&tx, OWN, params![room.0, own.0, MAX_OWN_TIPS as i64], read_tip)?;
     // The node's next own message builds on these, so they must be intact.
     for (key, seq) in &snapshot.own {
-        let is_it = |message: Message| message.key() == *key && message.seq() == *seq && message.author() == own;
-        if !bytes(&tx, room, key)?.is_some_and(|bytes| Message::decode(&bytes).is_ok_and(is_it)) {
+        let Some(stored) = bytes(&tx, room, key)? else { return Ok(None) };
+        let Ok(message) = Message::decode(&stored) else { return Ok(None) };
+        let is_intact = message.key() == *key && message.seq() == *seq && message.author() == own;
+        if !is_intact {
             return Ok(None);
         }
     }
@@ -315,7 +328,9 @@ pub(super) fn read_as<T>(
                         break 'lookup;
                     }
                     bytes_left = bytes_left.saturating_sub(bytes.len());
-                    found.extend(of(&held, bytes).map(|made| (held, made)));
+                    if let Some(value) = of(&held, bytes) {
+                        found.push((held, value));
+                    }
                     wanted.next();
                     steps = 0;
                 }
@@ -357,8 +372,17 @@ fn page(
         Page::Newest(count) => read(BEFORE, &MAX_KEY, *count)?,
         Page::Before(key, count) => read(BEFORE, key, *count)?,
         Page::After(key, count) => read(AFTER, key, *count)?,
-        Page::These(keys) => BTreeSet::from_iter(keys).into_iter().try_for_each(|key| read(AT, key, usize::MAX))?,
-        Page::Pinned => pinned(reader, horizon, &|_| true)?.iter().try_for_each(|key| read(AT, key, usize::MAX))?,
+        Page::These(keys) => {
+            let distinct: BTreeSet<&Key> = keys.iter().collect();
+            for key in distinct {
+                read(AT, key, usize::MAX)?;
+            }
+        }
+        Page::Pinned => {
+            for key in pinned(reader, horizon, &|_| true)? {
+                read(AT, &key, usize::MAX)?;
+            }
+        }
     }
     messages.sort_by_key(|message| message.key);
     Ok(messages)
@@ -370,14 +394,18 @@ fn pinned(
     horizon: Timestamp,
     counts: &dyn Fn(&kinds::Annotation<&[u8]>) -> bool,
 ) -> Result<Vec<Key>, StoreError> {
-    let (mut keys, mut decided) = (Vec::new(), None);
+    let mut keys = Vec::new();
+    let mut decided = None;
     let all =
         about::Scan { kind: kinds::PIN, keys: Key::MIN..=MAX_KEY, horizon, max_bytes: EMOJI_BYTES, max_rows: None };
     all.run(reader, |pin| {
-        // Of each key's pins, the last in the order comes first.
-        let holds =
-            text_start(pin.text, EMOJI_BYTES).filter(|_| counts(&pin) && decided.replace(pin.to) != Some(pin.to));
-        if holds == Some(kinds::PINNED) && keys.len() < MAX_PINNED {
+        let Some(text) = text_start(pin.text, EMOJI_BYTES) else { return Ok(()) };
+        // The pins of a key come newest first, so the first one that counts decides.
+        if !counts(&pin) || decided == Some(pin.to) {
+            return Ok(());
+        }
+        decided = Some(pin.to);
+        if text == kinds::PINNED && keys.len() < MAX_PINNED {
             keys.push(pin.to);
         }
         Ok(())
@@ -403,10 +431,10 @@ fn topic(reader: &RoomReader<'_>, horizon: Timestamp) -> Result<Option<RoomTopic
     let mut statement = reader.conn.prepare_cached(TOPICS)?;
     let mut rows = statement.query(params![reader.room.0, horizon.min(Timestamp::MAX).0.cast_signed()])?;
     while let Some(row) = rows.next()? {
-        let Some(message) = reader.message(row, 2).filter(|it| reader.has_effect(it.author(), it.key(), it.seq()))
-        else {
+        let Some(message) = reader.message(row, 2) else { continue };
+        if !reader.has_effect(message.author(), message.key(), message.seq()) {
             continue;
-        };
+        }
         // Skip a topic that is not valid UTF-8.
         if let Ok(text) = String::from_utf8(message.body().to_vec()) {
             return Ok(Some(RoomTopic { key: message.key(), author: message.author(), text }));
@@ -418,7 +446,8 @@ fn topic(reader: &RoomReader<'_>, horizon: Timestamp) -> Result<Option<RoomTopic
 /// Returns the newest names of each author, by author and then in the transcript's order, see [`nicks_of`].
 fn nicks(reader: &RoomReader<'_>) -> Result<Vec<(AuthorId, Key, Vec<u8>)>, StoreError> {
     let mut named = reader.conn.prepare_cached(NAMED)?;
-    let (mut nicks, mut last) = (Vec::new(), Vec::new());
+    let mut nicks = Vec::new();
+    let mut last = Vec::new();
     let read = |row: &Row<'_>| Ok(row.get_ref(0)?.as_blob().unwrap_or_default().to_vec());
     while let Some(next) = named.query_row(params![reader.room.0, last], read).optional()? {
         if next <= last {

@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 use super::{Job, guard::unwound};
 
 /// A task for a reader.
-pub(super) enum Task {
+pub(super) enum ReaderTask {
     /// Runs a job.
     Run(Job),
     /// Closes the queue. Both readers end when everything queued is done.
@@ -16,7 +16,7 @@ pub(super) enum Task {
 }
 
 /// The queue that both threads take tasks from.
-pub(super) type Queue = Arc<Mutex<mpsc::Receiver<Task>>>;
+pub(super) type Queue = Arc<Mutex<mpsc::Receiver<ReaderTask>>>;
 
 /// Works until the queue is closed and empty.
 pub(super) fn run(conn: &Connection, queue: &Queue) {
@@ -25,14 +25,14 @@ pub(super) fn run(conn: &Connection, queue: &Queue) {
         let task = {
             let mut queue = queue.lock().unwrap_or_else(PoisonError::into_inner);
             let task = queue.blocking_recv();
-            if matches!(task, Some(Task::Close)) {
+            if matches!(task, Some(ReaderTask::Close)) {
                 queue.close();
             }
             task
         };
         match task {
-            Some(Task::Run(job)) => unwound(|| job(conn)),
-            Some(Task::Close) => {}
+            Some(ReaderTask::Run(job)) => unwound(|| job(conn)),
+            Some(ReaderTask::Close) => {}
             None => return,
         }
     }

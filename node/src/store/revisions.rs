@@ -55,7 +55,8 @@ fn read_within(
     counts: &dyn Fn(&Annotation<&[u8]>) -> bool,
 ) -> Result<BTreeMap<Key, Revision>, StoreError> {
     let mut found = BTreeMap::<Key, Revision>::new();
-    let Some((&first, &last)) = of.first().zip(of.last()) else { return Ok(found) };
+    let Some(&first) = of.first() else { return Ok(found) };
+    let Some(&last) = of.last() else { return Ok(found) };
     let of_line =
         format!("SELECT substr(bytes, 39, 32) FROM message WHERE room = ? AND time = ? AND id = ? AND {}", *IS_LINE);
     let mut author_of = reader.conn.prepare_cached(&of_line)?;
@@ -69,10 +70,14 @@ fn read_within(
                 _ if !counts(&revision) => None,
                 _ => std::str::from_utf8(text).ok().filter(|text| !text.is_empty() && !found.contains_key(&to)),
             };
-            let Some(text) = text.filter(|_| of.contains(&to)) else { return Ok(()) };
+            let Some(text) = text else { return Ok(()) };
+            if !of.contains(&to) {
+                return Ok(());
+            }
             let written_by = author_of.query_row(at(reader.room, &to), |row| Ok(row.get(0).ok())).optional()?;
             if written_by.flatten() == Some(author.0) {
-                let (text, deleted) = (text.to_owned(), kind == kind::RETRACTION);
+                let text = text.to_owned();
+                let deleted = kind == kind::RETRACTION;
                 found.insert(to, Revision { key, to, author, text, deleted });
             }
             Ok(())

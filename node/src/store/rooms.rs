@@ -59,7 +59,8 @@ impl Store {
     pub(crate) async fn rooms(&self) -> Result<Vec<(RoomName, u64)>, StoreError> {
         self.cached(|conn| {
             let mut statement = conn.prepare_cached(SIZES)?;
-            let (mut rows, mut rooms) = (statement.query([KEY_LEN as i64])?, Vec::new());
+            let mut rows = statement.query([KEY_LEN as i64])?;
+            let mut rooms = Vec::new();
             while let Some(row) = rows.next()? {
                 if let Some(name) = name_in(row, 0) {
                     rooms.push((name, row.get::<_, i64>(1)?.cast_unsigned()));
@@ -99,7 +100,8 @@ impl Store {
         self.on_reader(move |conn| {
             let filter = if only.is_some() { "a.author = ?" } else { "? IS NULL" };
             let mut statement = conn.prepare_cached(&format!("{AUTHORS} WHERE {filter}"))?;
-            let (mut rows, mut authors) = (statement.query([only.map(|author| author.0)])?, Vec::new());
+            let mut rows = statement.query([only.map(|author| author.0)])?;
+            let mut authors = Vec::new();
             while let Some(row) = rows.next()? {
                 if let (Some(name), Ok(author)) = (name_in(row, 0), row.get(1)) {
                     authors.push((name, AuthorId(author), row.get_ref(2)?.as_blob().unwrap_or_default().to_vec()));
@@ -176,7 +178,8 @@ impl Store {
     ) -> Result<Vec<(RoomName, AuthorId, u64)>, StoreError> {
         self.on_reader(move |conn| {
             let mut statement = conn.prepare_cached(&LINES.replace("{is_line}", &IS_LINE))?;
-            let (mut rows, mut counts) = (statement.query([room.as_ref().map(RoomName::as_str)])?, Vec::new());
+            let mut rows = statement.query([room.as_ref().map(RoomName::as_str)])?;
+            let mut counts = Vec::new();
             while let Some(row) = rows.next()? {
                 if let Some(name) = name_in(row, 0) {
                     counts.push((name, AuthorId(row.get(1)?), row.get::<_, i64>(2)?.try_into().unwrap_or(0)));

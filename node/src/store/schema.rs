@@ -308,10 +308,14 @@ pub(super) fn open_writer(path: Option<&Path>) -> Result<Connection, StoreError>
     let version = version_of(&conn, path)?;
     configure(&conn, path)?;
     // A new history gets all its tables in one transaction.
-    let (missing, mut reached) = (VERSIONS.get(version..).unwrap_or_default(), version);
-    for scripts in missing.chunks(if version == 0 { VERSIONS.len() } else { 1 }) {
+    let missing = VERSIONS.get(version..).unwrap_or_default();
+    let mut reached = version;
+    let scripts_per_transaction = if version == 0 { VERSIONS.len() } else { 1 };
+    for scripts in missing.chunks(scripts_per_transaction) {
         let tx = conn.transaction_with_behavior(TransactionBehavior::Immediate)?;
-        scripts.iter().try_for_each(|script| tx.execute_batch(script))?;
+        for script in scripts {
+            tx.execute_batch(script)?;
+        }
         reached += scripts.len();
         tx.pragma_update(None, "application_id", APPLICATION)?;
         tx.pragma_update(None, "user_version", reached as i64)?;
@@ -401,7 +405,8 @@ fn settle_plans(conn: &Connection) -> Result<(), StoreError> {
 /// that of a version with exactly these tables, the history has that version.
 pub(super) fn version_of(conn: &Connection, path: Option<&Path>) -> Result<usize, StoreError> {
     let application: i64 = conn.pragma_query_value(None, "application_id", |row| row.get(0))?;
-    let (number, here) = (number_of(conn)?, objects(conn)?);
+    let number = number_of(conn)?;
+    let here = objects(conn)?;
     if application == 0 && number == 0 && here.is_empty() {
         return Ok(0);
     }
@@ -445,7 +450,9 @@ fn made(version: i32) -> Result<Objects, StoreError> {
     for script in VERSIONS.iter().take(version as usize) {
         made.execute_batch(script)?;
     }
-    objects(&made).inspect(|objects| drop(known.insert(version, objects.clone())))
+    let objects = objects(&made)?;
+    known.insert(version, objects.clone());
+    Ok(objects)
 }
 
 fn objects(conn: &Connection) -> Result<Objects, StoreError> {

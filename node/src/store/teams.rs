@@ -20,6 +20,16 @@ pub(crate) type Filter = Arc<dyn Fn(AuthorId, Timestamp, u64) -> bool + Send + S
 pub(super) struct Filters(watch::Sender<BTreeMap<RoomNo, Filter>>);
 
 impl Filters {
+    fn set(&self, room: RoomNo, filter: Option<Filter>) {
+        self.0.send_modify(|filters| {
+            if let Some(filter) = filter {
+                filters.insert(room, filter);
+            } else {
+                filters.remove(&room);
+            }
+        });
+    }
+
     pub(super) fn of(&self, room: RoomNo) -> Option<Filter> {
         self.0.borrow().get(&room).cloned()
     }
@@ -34,10 +44,7 @@ impl std::fmt::Debug for Filters {
 impl Store {
     /// Says which edits, retractions, reactions, pins and topics count in a room. Without a filter, all do.
     pub(crate) fn set_filter(&self, room: RoomNo, filter: Option<Filter>) {
-        self.0.filters.0.send_modify(|all| match filter {
-            Some(filter) => drop(all.insert(room, filter)),
-            None => drop(all.remove(&room)),
-        });
+        self.0.filters.set(room, filter);
     }
 
     /// Returns the latest time and the greatest sequence number of an author's messages up to a time.
@@ -55,7 +62,10 @@ impl Store {
         self.on_reader(move |conn| {
             let given = params![room.0, until.0.cast_signed(), author.0];
             let (time, seq): (Option<i64>, Option<i64>) = conn.query_row(query, given, |row| row.try_into())?;
-            Ok(time.zip(seq).map(|(time, seq)| (Timestamp(time.cast_unsigned()), seq.cast_unsigned())))
+            match (time, seq) {
+                (Some(time), Some(seq)) => Ok(Some((Timestamp(time.cast_unsigned()), seq.cast_unsigned()))),
+                _ => Ok(None),
+            }
         })
         .await
     }
@@ -64,10 +74,14 @@ impl Store {
     pub(crate) async fn rosters(&self) -> Result<BTreeMap<TeamId, Vec<Entry>>, StoreError> {
         self.on_reader(|conn| {
             let rows: Vec<_> = collect(conn, "SELECT team, bytes FROM roster ORDER BY no", [], |row| {
-                Ok(row.get(0).ok().map(TeamId).zip(Entry::decode(row.get_ref(1)?.as_blob().unwrap_or_default())))
+                let team = row.get(0).ok().map(TeamId);
+                let bytes = row.get_ref(1)?.as_blob().unwrap_or_default();
+                Ok(team.zip(Entry::decode(bytes)))
             })?;
             let mut rosters = BTreeMap::<_, Vec<_>>::new();
-            rows.into_iter().flatten().for_each(|(team, entry)| rosters.entry(team).or_default().push(entry));
+            for (team, entry) in rows.into_iter().flatten() {
+                rosters.entry(team).or_default().push(entry);
+            }
             Ok(rosters)
         })
         .await

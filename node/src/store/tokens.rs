@@ -52,10 +52,11 @@ impl Store {
             let mut read =
                 conn.prepare_cached("SELECT time, id, bytes FROM message WHERE room = ? AND time = ? AND id = ?")?;
             let mut messages = Vec::new();
-            while let Some(key) = next.filter(|_| messages.len() < count)
-                && let Some(Some(message)) =
-                    read.query_row(at(room, &key), |row| Ok(reader.message(row, 2))).optional()?
+            while messages.len() < count
+                && let Some(key) = next
             {
+                let found = read.query_row(at(room, &key), |row| Ok(reader.message(row, 2))).optional()?;
+                let Some(message) = found.flatten() else { break };
                 next = message.prev();
                 messages.push(message);
             }

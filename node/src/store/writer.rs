@@ -15,7 +15,7 @@ use super::{
     CommitJob, Job, RoomNo, apply,
     disk::{self, Disk},
     error::StoreError,
-    guard::{Patience, guarded, unwound},
+    guard::{DamageRetry, guarded, unwound},
     repair::{anchor::Anchor, salvage},
     search::Search,
 };
@@ -29,7 +29,7 @@ const BURST: std::ops::Range<usize> = 48..512;
 const GATHER: std::time::Duration = std::time::Duration::from_millis(12);
 
 /// A task for the writer. Tasks are done in order.
-pub(super) enum Task {
+pub(super) enum WriterTask {
     /// Writes a commit, in one transaction with its neighbours in the queue.
     Commit(Queued),
     /// Reports when everything before it is done, and lets a room commit again after a failure.
@@ -68,7 +68,7 @@ pub(super) struct Writer {
     stale: HashMap<RoomNo, StoreError>,
     disk: Arc<Disk>,
     anchor: Arc<Anchor>,
-    patience: Patience,
+    retry: DamageRetry,
     /// Told of every commit that is on disk.
     search: Search,
 }
@@ -79,16 +79,16 @@ impl Writer {
         path: Option<&Path>,
         disk: Arc<Disk>,
         anchor: Arc<Anchor>,
-        patience: Patience,
+        retry: DamageRetry,
         search: Search,
     ) -> Self {
-        Self { conn, path: path.map(Path::to_owned), stale: HashMap::new(), disk, anchor, patience, search }
+        Self { conn, path: path.map(Path::to_owned), stale: HashMap::new(), disk, anchor, retry, search }
     }
 
     /// Works until the queue is closed and empty.
-    pub(super) fn run(mut self, mut queue: mpsc::Receiver<Task>) {
+    pub(super) fn run(mut self, mut queue: mpsc::Receiver<WriterTask>) {
         while let Some(first) = queue.blocking_recv() {
-            if let Task::Commit(Queued { job, .. }) = &first
+            if let WriterTask::Commit(Queued { job, .. }) = &first
                 && BURST.contains(&job.commit.messages.len())
                 && !job.frontier.unfinished
             {
@@ -99,7 +99,7 @@ impl Writer {
             let mut next = Some(first);
             while let Some(task) = next {
                 match task {
-                    Task::Commit(queued) => {
+                    WriterTask::Commit(queued) => {
                         weight += queued.weight;
                         group.push(queued);
                         if weight >= MAX_GROUP_BYTES {
@@ -109,17 +109,7 @@ impl Writer {
                     other => {
                         self.commit(mem::take(&mut group));
                         weight = 0;
-                        match other {
-                            Task::Reload(room, done) => {
-                                self.stale.remove(&room);
-                                // The caller may have stopped waiting.
-                                let _ = done.send(());
-                            }
-                            Task::Settle(done) => _ = done.send(()),
-                            Task::Run(job) | Task::Change(job) => self.run_job(job),
-                            Task::Close => queue.close(),
-                            Task::Commit(_) => {}
-                        }
+                        self.run_task(other, &mut queue);
                     }
                 }
                 next = queue.try_recv().ok();
@@ -127,6 +117,23 @@ impl Writer {
             self.commit(group);
         }
         self.finish();
+    }
+
+    /// Does a task other than a commit.
+    fn run_task(&mut self, task: WriterTask, queue: &mut mpsc::Receiver<WriterTask>) {
+        match task {
+            WriterTask::Reload(room, done) => {
+                self.stale.remove(&room);
+                // The caller may have stopped waiting.
+                let _ = done.send(());
+            }
+            WriterTask::Settle(done) => {
+                let _ = done.send(());
+            }
+            WriterTask::Run(job) | WriterTask::Change(job) => self.run_job(job),
+            WriterTask::Close => queue.close(),
+            WriterTask::Commit(_) => {}
+        }
     }
 
     pub(super) fn run_job(&self, job: Job) {
@@ -148,8 +155,12 @@ impl Writer {
         if group.is_empty() {
             return;
         }
-        match self.patience.again(|| self.write(&group)) {
-            Ok(()) => group.into_iter().for_each(|queued| queued.finish(Ok(()))),
+        match self.retry.again(|| self.write(&group)) {
+            Ok(()) => {
+                for queued in group {
+                    queued.finish(Ok(()));
+                }
+            }
             // Retrying each commit alone would fail as well, and take time.
             Err(error) if error.is_of_disk() => self.fail(group, &error),
             Err(error) => self.commit_each(group, error),

@@ -13,19 +13,19 @@ use crate::store::{
 
 /// How many entries a room keeps: the newest.
 pub(crate) const MAX_ENTRIES: usize = 1000;
-/// How many it keeps beside those while they are pending.
+/// How many pending entries a room keeps in addition.
 pub(crate) const MAX_PENDING: usize = 128;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mark {
     /// The room's reading position decides.
     None = 0,
-    /// The position had passed its place when it arrived. It is unread until it has been on a screen.
+    /// The line arrived when the user had already read past its place. It is unread until it has been on a screen.
     Missed = 1,
     Read = 2,
-    /// The user has marked it.
+    /// The user has marked the line as unread.
     Unread = 3,
-    /// It cannot be judged yet, and is not listed.
+    /// It is not known yet whether the line concerns the user, so the line is not listed.
     Pending = 4,
 }
 
@@ -50,7 +50,8 @@ impl Store {
     pub(crate) async fn inbox(&self, room: RoomNo) -> Result<Vec<Entry>, StoreError> {
         self.cached(move |conn| {
             let rows: Vec<_> = collect(conn, "SELECT time, id, at, mark FROM inbox WHERE room = ?", [room.0], |row| {
-                let (at_ms, number) = (row.get::<_, i64>(2).unwrap_or(0).cast_unsigned(), row.get(3).unwrap_or(0));
+                let at_ms = row.get::<_, i64>(2).unwrap_or(0).cast_unsigned();
+                let number = row.get(3).unwrap_or(0);
                 let mark = [Mark::Missed, Mark::Read, Mark::Unread, Mark::Pending]
                     .into_iter()
                     .find(|mark| *mark as u8 == number);
@@ -78,14 +79,13 @@ impl Store {
         end: Position,
     ) -> Result<BTreeSet<Key>, StoreError> {
         self.on_writer(move |conn| {
-            let (tx, mut new) = (Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?, BTreeSet::new());
+            let tx = Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?;
+            let mut new = BTreeSet::new();
             tx.execute("DELETE FROM inbox WHERE room = ? AND mark = 4", [room.0])?;
             for Entry { key, at_ms, mark } in &entries {
                 let (room, time, id) = at(room, key);
                 let mut insert = tx.prepare_cached("INSERT OR IGNORE INTO inbox VALUES (?, ?, ?, ?, ?)")?;
-                new.extend(
-                    (insert.execute(params![room, time, id, at_ms.cast_signed(), *mark as u8])? > 0 && *mark != Mark::Pending).then_some(*key),
-                );
+                let inserted = insert.execute(params![room, time, id, at_ms.cast_signed(), *mark as u8])?; if inserted > 0 && *mark != Mark::Pending { new.insert(*key); }
             }
             let prune = "DELETE FROM inbox WHERE room = ?1 AND (time, id) IN
                 (SELECT time, id FROM inbox WHERE room = ?1 AND mark <> 4 ORDER BY at DESC, time DESC LIMIT -1 OFFSET ?2)";

@@ -22,7 +22,7 @@ pub(crate) use crate::model::cursor::Position;
 use crate::util::time::now_ms;
 
 /// An entry is the start of a key: its time, and 8 bytes of its id.
-type Entry = [u8; 16];
+type KeyPrefix = [u8; 16];
 /// A row with more entries would need an overflow page.
 const PER_ROW: usize = 60;
 /// How many other messages are stepped over before the next entry is looked up.
@@ -30,9 +30,15 @@ const MAX_STEPS: usize = 8;
 /// The columns of a [`Logged`].
 const COLUMNS: &str = "time, id, kind, own, arrived, body_at, bytes";
 
+/// Where the author's key begins in an encoded message.
+const AUTHOR_OFFSET: usize = 38;
+/// How many bytes follow the body of an encoded message: the signature and its CBOR header.
+const TRAILER_LEN: usize = 66;
+
 impl Position {
-    fn after(number: i64, arrived_ms: i64, entry: &Entry) -> Self {
-        Self { number, stamp: arrived_ms ^ entry.last_chunk().copied().map_or(0, i64::from_be_bytes) }
+    fn after(number: i64, arrived_ms: i64, entry: &KeyPrefix) -> Self {
+        let id_prefix = entry.last_chunk().copied().map_or(0, i64::from_be_bytes);
+        Self { number, stamp: arrived_ms ^ id_prefix }
     }
 }
 
@@ -49,13 +55,15 @@ pub(crate) struct Logged<'a> {
 impl<'a> Logged<'a> {
     fn of(row: &'a Row<'_>) -> Option<Self> {
         let bytes = row.get_ref(6).ok()?.as_blob().ok()?;
+        let body_start = row.get::<_, u32>(5).ok()? as usize;
+        let body_end = bytes.len().checked_sub(TRAILER_LEN)?;
         Some(Self {
             key: read_key(row).ok()?,
-            author: AuthorId(*bytes.get(38..)?.first_chunk()?),
+            author: AuthorId(*bytes.get(AUTHOR_OFFSET..)?.first_chunk()?),
             kind: row.get(2).ok()?,
             own: row.get(3).ok()?,
             arrived_ms: row.get::<_, i64>(4).ok()?.cast_unsigned(),
-            body: bytes.get(row.get::<_, u32>(5).ok()? as usize..bytes.len().checked_sub(66)?)?,
+            body: bytes.get(body_start..body_end)?,
         })
     }
 }
@@ -80,7 +88,7 @@ pub(super) fn append(conn: &Connection, new: &[&apply::Row<'_>]) -> Result<(), S
         let Some(apply::Row { room, arrived_ms, .. }) = rows.first() else { continue };
         let mut number = last_number(conn, *room)?;
         for rows in rows.chunks(PER_ROW) {
-            let entries: Vec<Entry> = rows.iter().map(|row| entry_of(row.message.key())).collect();
+            let entries: Vec<KeyPrefix> = rows.iter().map(|row| entry_of(row.message.key())).collect();
             number += entries.len() as i64;
             insert.execute(params![room.0, number, arrived_ms.cast_signed(), entries.as_flattened()])?;
         }
@@ -88,7 +96,7 @@ pub(super) fn append(conn: &Connection, new: &[&apply::Row<'_>]) -> Result<(), S
     Ok(())
 }
 
-fn entry_of(key: Key) -> Entry {
+fn entry_of(key: Key) -> KeyPrefix {
     key.to_bytes().first_chunk().copied().unwrap_or_default()
 }
 
@@ -97,7 +105,8 @@ impl Store {
     pub(crate) async fn added_ms(&self, rooms: Vec<RoomName>) -> Result<u64, StoreError> {
         self.on_reader(move |conn| {
             let query = "SELECT arrived FROM room JOIN arrival ON room = room.no WHERE name = ? AND arrival.no = 0";
-            let (mut statement, mut times) = (conn.prepare_cached(query)?, Vec::<i64>::new());
+            let mut statement = conn.prepare_cached(query)?;
+            let mut times = Vec::<i64>::new();
             for room in &rooms {
                 times.extend(statement.query_row([room.as_str()], |row| Ok(row.get(0).unwrap_or(0))).optional()?);
             }
@@ -119,8 +128,12 @@ impl Store {
         }
         self.on_reader(move |conn| {
             let tx = conn.unchecked_transaction()?;
-            let (entries, true) = entries(&tx, room, after, count)? else { return Ok(None) };
-            let (end, has_more) = (entries.last().map_or(after, |(_, end)| *end), entries.len() == count);
+            let (entries, is_known) = entries(&tx, room, after, count)?;
+            if !is_known {
+                return Ok(None);
+            }
+            let end = entries.last().map_or(after, |(_, end)| *end);
+            let has_more = entries.len() == count;
             let chosen = look_up(&tx, room, entries, &choose)?;
             Ok(Some(Stretch { chosen, end, has_more }))
         })
@@ -147,7 +160,9 @@ impl Store {
     /// Returns the position after all entries.
     pub(crate) async fn last_arrival(&self, room: RoomNo) -> Result<Position, StoreError> {
         self.cached(move |conn| {
-            Ok(entry_at(conn, room, last_number(conn, room)?)?.map(|(_, end)| end).unwrap_or_default())
+            let number = last_number(conn, room)?;
+            let last = entry_at(conn, room, number)?;
+            Ok(last.map(|(_, end)| end).unwrap_or_default())
         })
         .await
     }
@@ -176,7 +191,7 @@ fn last_number(conn: &Connection, room: RoomNo) -> Result<i64, StoreError> {
     Ok(last.query_row([room.0], |row| Ok(row.get(0).unwrap_or(0))).optional()?.unwrap_or(0))
 }
 
-fn entry_at(conn: &Connection, room: RoomNo, number: i64) -> Result<Option<(Entry, Position)>, StoreError> {
+fn entry_at(conn: &Connection, room: RoomNo, number: i64) -> Result<Option<(KeyPrefix, Position)>, StoreError> {
     let (mut next, _) = entries(conn, room, Position { number: number.saturating_sub(1), stamp: 0 }, 1)?;
     Ok(next.pop().filter(|(_, position)| position.number == number))
 }
@@ -187,20 +202,24 @@ fn entries(
     room: RoomNo,
     after: Position,
     count: usize,
-) -> Result<(Vec<(Entry, Position)>, bool), StoreError> {
+) -> Result<(Vec<(KeyPrefix, Position)>, bool), StoreError> {
     let mut statement =
         conn.prepare_cached("SELECT no, arrived, keys FROM arrival WHERE room = ? AND no >= ? ORDER BY no")?;
     let mut rows = statement.query([room.0, after.number])?;
-    let (mut found, mut is_known) = (Vec::new(), after == Position::default());
+    let mut found = Vec::new();
+    let mut is_known = after == Position::default();
     while found.len() < count
         && let Some(row) = rows.next()?
     {
-        let (last, arrived_ms): (i64, i64) = (row.get(0).unwrap_or(0), row.get(1).unwrap_or(0));
+        let last: i64 = row.get(0).unwrap_or(0);
+        let arrived_ms: i64 = row.get(1).unwrap_or(0);
         let (entries, _) = row.get_ref(2)?.as_blob().unwrap_or_default().as_chunks();
         for (entry, back) in entries.iter().zip((0..entries.len() as i64).rev()) {
             let position = Position::after(last.saturating_sub(back), arrived_ms, entry);
             is_known |= position == after;
-            found.extend((position.number > after.number).then_some((*entry, position)));
+            if position.number > after.number {
+                found.push((*entry, position));
+            }
         }
     }
     found.truncate(count);
@@ -211,15 +230,18 @@ fn entries(
 fn look_up<T>(
     conn: &Connection,
     room: RoomNo,
-    mut entries: Vec<(Entry, Position)>,
+    mut entries: Vec<(KeyPrefix, Position)>,
     choose: impl Fn(&Logged<'_>) -> Option<T>,
 ) -> Result<Vec<(Position, T)>, StoreError> {
     entries.sort_unstable_by_key(|(entry, _)| *entry);
     let query = format!("SELECT {COLUMNS} FROM message WHERE room = ? AND (time, id) >= (?, ?) ORDER BY time, id");
-    let (mut statement, mut wanted, mut chosen) = (conn.prepare_cached(&query)?, entries.iter().peekable(), Vec::new());
+    let mut statement = conn.prepare_cached(&query)?;
+    let mut wanted = entries.iter().peekable();
+    let mut chosen = Vec::new();
     while let Some((start, _)) = wanted.peek().copied() {
         let from: [u8; KEY_LEN] = std::array::from_fn(|at| start.get(at).copied().unwrap_or(0));
-        let (mut rows, mut steps) = (statement.query(at(room, &Key::from_bytes(&from)))?, 0);
+        let mut rows = statement.query(at(room, &Key::from_bytes(&from)))?;
+        let mut steps = 0;
         while steps < MAX_STEPS
             && wanted.peek().is_some()
             && let Some(row) = rows.next()?
@@ -229,7 +251,9 @@ fn look_up<T>(
             let held = entry_of(logged.key);
             while let Some((entry, position)) = wanted.next_if(|(entry, _)| *entry <= held) {
                 if *entry == held {
-                    chosen.extend(choose(&logged).map(|made| (*position, made)));
+                    if let Some(choice) = choose(&logged) {
+                        chosen.push((*position, choice));
+                    }
                     steps = 0;
                 }
             }

@@ -42,12 +42,13 @@ impl Store {
                 WHERE no BETWEEN ? AND ? AND m.room = no AND kind > 5 AND kind = {} LIMIT ?",
                 kind::RETIRED
             ))?;
-            let (first, last) = room.map_or((i64::MIN, i64::MAX), |room| (room.0, room.0));
-            let (mut rows, mut found) = (statement.query(params![first, last, MAX_RETIREMENTS])?, Vec::new());
+            let first = room.map_or(i64::MIN, |room| room.0);
+            let last = room.map_or(i64::MAX, |room| room.0);
+            let mut rows = statement.query(params![first, last, MAX_RETIREMENTS])?;
+            let mut found = Vec::new();
             while let Some(row) = rows.next()? {
-                found.extend(
-                    RoomReader { conn, room: RoomNo(row.get(3)?), suspects: &suspects, filter: None }.message(row, 2),
-                );
+                let reader = RoomReader { conn, room: RoomNo(row.get(3)?), suspects: &suspects, filter: None };
+                found.extend(reader.message(row, 2));
             }
             Ok(found)
         })
@@ -66,12 +67,18 @@ impl Store {
         self.read_room(room, move |reader| {
             let query = "SELECT time, id, bytes FROM message WHERE room = ? AND time = ? AND id = ?";
             let mut statement = reader.conn.prepare_cached(query)?;
-            let (mut next, mut found) = (from.clone(), BTreeSet::from_iter(from.iter().copied()));
+            let mut next = from.clone();
+            let mut found: BTreeSet<Key> = from.iter().copied().collect();
             while let Some(key) = next.pop() {
                 let mut rows = statement.query(at(room, &key))?;
                 let message = rows.next()?.and_then(|row| reader.message(row, 2));
                 if let Some(message) = message.filter(|message| message.author() == author) {
-                    next.extend(message.refs().filter(|key| !known.contains(key) && found.insert(*key)));
+                    for parent in message.refs().filter(|parent| !known.contains(parent)) {
+                        let is_new = found.insert(parent);
+                        if is_new {
+                            next.push(parent);
+                        }
+                    }
                 }
             }
             Ok(found)
@@ -87,10 +94,13 @@ impl Store {
                 ORDER BY time DESC, id DESC",
             )?;
             let mut rows = statement.query(at(room, &up_to))?;
-            let (mut tips, mut referred) = (Vec::new(), BTreeSet::new());
+            let mut tips = Vec::new();
+            let mut referred = BTreeSet::new();
             while let Some(row) = rows.next()? {
                 let Some(message) = reader.message(row, 2) else { continue };
-                tips.extend(Some(message.key()).filter(|key| !referred.contains(key)));
+                if !referred.contains(&message.key()) {
+                    tips.push(message.key());
+                }
                 referred.split_off(&message.key());
                 referred.extend(message.refs());
             }

@@ -51,7 +51,7 @@ pub(super) fn enqueue(conn: &Connection, table: &str, (room, key): Place) -> Res
 }
 
 /// Runs a statement for each place, in one transaction. `values` are its parameters before those of the place.
-fn for_each(conn: &Connection, change: &str, values: &[&dyn ToSql], places: &[Place]) -> Result<(), StoreError> {
+fn execute_at_each(conn: &Connection, change: &str, values: &[&dyn ToSql], places: &[Place]) -> Result<(), StoreError> {
     let tx = rusqlite::Transaction::new_unchecked(conn, rusqlite::TransactionBehavior::Immediate)?;
     let mut statement = tx.prepare_cached(&format!("{change} WHERE room = ? AND time = ? AND id = ?"))?;
     for (room, key) in places {
@@ -80,12 +80,17 @@ impl Store {
         if self.0.period.is_some() && !self.mail_state(room).await?.has_outbox {
             return Ok(Vec::new());
         }
-        let (from, to, limit) = (*stages.start() as u8, *stages.end() as u8, i64::try_from(at_most).unwrap_or(-1));
+        let from = *stages.start() as u8;
+        let to = *stages.end() as u8;
+        let limit = i64::try_from(at_most).unwrap_or(-1);
         self.on_reader(move |conn| {
             let query = "SELECT time, outbox.id, name, envelope FROM outbox LEFT JOIN room ON no = carrier
                 WHERE outbox.room = ? AND stage BETWEEN ? AND ? ORDER BY time, outbox.id LIMIT ?";
             collect(conn, query, params![room.0, from, to, limit], |row| {
-                let envelope = name_in(row, 2).zip(row.get(3).ok().map(|bytes| Key::from_bytes(&bytes)));
+                let envelope = match (name_in(row, 2), row.get(3)) {
+                    (Some(carrier), Ok(bytes)) => Some((carrier, Key::from_bytes(&bytes))),
+                    _ => None,
+                };
                 Ok(Letter { key: read_key(row)?, envelope })
             })
         })
@@ -94,31 +99,36 @@ impl Store {
 
     pub(crate) async fn mark_sealed(&self, letters: Vec<Place>, (carrier, envelope): Place) -> Result<(), StoreError> {
         let change = "UPDATE outbox SET stage = 1, carrier = ?, envelope = ?";
-        self.on_writer(move |conn| for_each(conn, change, params![carrier.0, envelope.to_bytes()], &letters)).await
+        self.on_writer(move |conn| execute_at_each(conn, change, params![carrier.0, envelope.to_bytes()], &letters))
+            .await
     }
 
     pub(crate) async fn mark_carried(&self, letters: Vec<Place>) -> Result<(), StoreError> {
-        self.on_writer(move |conn| for_each(conn, "UPDATE outbox SET stage = 2", &[], &letters)).await
+        self.on_writer(move |conn| execute_at_each(conn, "UPDATE outbox SET stage = 2", &[], &letters)).await
     }
 
     pub(crate) async fn mark_delivered(&self, letters: Vec<Place>) -> Result<(), StoreError> {
-        self.on_writer(move |conn| for_each(conn, "DELETE FROM outbox", &[], &letters)).await
+        self.on_writer(move |conn| execute_at_each(conn, "DELETE FROM outbox", &[], &letters)).await
     }
 
     /// Returns the unopened envelopes after a place, at most [`MAX_PAGE`] bytes of them. A damaged one is `None`, and is
     /// queued again when an intact copy arrives.
     pub(crate) async fn unopened(&self, after: Option<Place>) -> Result<Vec<(Place, Option<Message>)>, StoreError> {
-        let (suspects, (room, key)) = (self.0.suspects.clone(), after.unwrap_or((RoomNo(i64::MIN), Key::MIN)));
+        let suspects = self.0.suspects.clone();
+        let (room, key) = after.unwrap_or((RoomNo(i64::MIN), Key::MIN));
         self.on_reader(move |conn| {
             let mut statement = conn.prepare_cached(
                 "SELECT u.time, u.id, bytes, u.room FROM unopened AS u CROSS JOIN message USING (room, time, id)
                 WHERE (u.room, u.time, u.id) > (?, ?, ?) ORDER BY u.room, u.time, u.id",
             )?;
             let mut rows = statement.query(at(room, &key))?;
-            let (mut page, mut bytes) = (Vec::new(), 0);
+            let mut page = Vec::new();
+            let mut bytes = 0;
             while let Some(row) = rows.next()? {
-                let place = (RoomNo(row.get(3)?), read_key(row)?);
-                let envelope = RoomReader { conn, room: place.0, suspects: &suspects, filter: None }.message(row, 2);
+                let room = RoomNo(row.get(3)?);
+                let place = (room, read_key(row)?);
+                let reader = RoomReader { conn, room, suspects: &suspects, filter: None };
+                let envelope = reader.message(row, 2);
                 bytes += envelope.as_ref().map_or(0, |envelope| envelope.bytes().len());
                 if bytes > MAX_PAGE || page.len() == ENVELOPES {
                     break;
@@ -131,13 +141,20 @@ impl Store {
     }
 
     pub(crate) async fn mark_opened(&self, envelopes: Vec<Place>) -> Result<(), StoreError> {
-        self.on_writer(move |conn| for_each(conn, "DELETE FROM unopened", &[], &envelopes)).await
+        self.on_writer(move |conn| execute_at_each(conn, "DELETE FROM unopened", &[], &envelopes)).await
     }
 }
 
 /// Returns the rooms that meet a condition.
 fn rooms(conn: &Connection, condition: &str) -> Result<Vec<(RoomNo, RoomName)>, StoreError> {
     let mut statement = conn.prepare_cached(&format!("SELECT no, name FROM room WHERE {condition}"))?;
-    let rooms = statement.query_map([], |row| Ok(Some(RoomNo(row.get(0)?)).zip(name_in(row, 1))))?;
-    Ok(rooms.filter_map(Result::transpose).collect::<Result<_, _>>()?)
+    let mut rows = statement.query([])?;
+    let mut rooms = Vec::new();
+    while let Some(row) = rows.next()? {
+        let room = RoomNo(row.get(0)?);
+        if let Some(name) = name_in(row, 1) {
+            rooms.push((room, name));
+        }
+    }
+    Ok(rooms)
 }

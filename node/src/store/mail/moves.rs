@@ -43,13 +43,9 @@ impl Store {
                     "SELECT 1 FROM message INDEXED BY message_kind WHERE room = no AND kind > 5 AND kind = {kind}"
                 );
                 for (room, _) in rooms(conn, &format!("{condition} AND EXISTS ({has_any})"))? {
+                    let reader = RoomReader { conn, room, suspects: &suspects, filter: None };
                     for side in ["AND own ORDER BY time DESC", "AND NOT own ORDER BY time DESC"] {
-                        found.extend(of_kind(
-                            &RoomReader { conn, room, suspects: &suspects, filter: None },
-                            kind,
-                            side,
-                            NEWEST,
-                        )?);
+                        found.extend(of_kind(&reader, kind, side, NEWEST)?);
                     }
                 }
             }
@@ -101,14 +97,25 @@ impl Store {
                 "SELECT time, id, bytes, substr(bytes, 39, 32) FROM message WHERE room = ? AND time <= ? ORDER BY time DESC, id DESC",
             )?;
             let mut rows = statement.query(params![room.0, until.0.cast_signed()])?;
-            let (mut tips, mut done, mut referred) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+            let mut tips = Vec::new();
+            let mut done = BTreeSet::new();
+            let mut referred = BTreeSet::new();
             while let Some(row) = rows.next()? {
-                let Some(author) = row.get(3).ok().map(AuthorId).filter(|author| !done.contains(author)) else { continue };
-                let (Some(message), key) = (reader.message(row, 2), read_key(row)?) else { continue };
-                tips.extend((!referred.contains(&(key, author))).then_some(Tip { author, key, seq: message.seq() }));
+                let Ok(author) = row.get(3).map(AuthorId) else { continue };
+                if done.contains(&author) {
+                    continue;
+                }
+                let message = reader.message(row, 2);
+                let key = read_key(row)?;
+                let Some(message) = message else { continue };
+                if !referred.contains(&(key, author)) {
+                    tips.push(Tip { author, key, seq: message.seq() });
+                }
                 referred.split_off(&(key, author));
                 referred.extend(message.refs().map(|key| (key, author)));
-                done.extend((!forked.contains(&author)).then_some(author));
+                if !forked.contains(&author) {
+                    done.insert(author);
+                }
             }
             Ok(tips)
         })
@@ -127,12 +134,14 @@ impl Store {
             let mut messages = of_kind(reader, kind::ENVELOPE, &own, RENEWED)?;
             messages.retain(|envelope| is_wanted(envelope.body()));
             messages.extend(of_kind(reader, kind::MOVED, "ORDER BY time DESC", NEWEST)?);
-            Ok(Vec::from_iter(messages.iter().map(Message::key)))
+            Ok(messages.iter().map(Message::key).collect::<Vec<_>>())
         });
         let keys = reading.await?;
         self.on_writer(move |conn| {
             let tx = rusqlite::Transaction::new_unchecked(conn, rusqlite::TransactionBehavior::Immediate)?;
-            keys.iter().try_for_each(|key| enqueue(&tx, "outbox", (room, *key)))?;
+            for key in &keys {
+                enqueue(&tx, "outbox", (room, *key))?;
+            }
             Ok(tx.commit()?)
         })
         .await

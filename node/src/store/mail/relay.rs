@@ -27,16 +27,31 @@ pub(in crate::store) fn has_mailbox(conn: &Connection, room: RoomNo) -> Result<b
 /// What each round with a relay asks of each room.
 #[derive(Clone, Copy)]
 pub(super) struct MailState {
-    /// Its id, the position in it, and when the own nick was last deposited.
-    mailbox: Option<(i64, i64, i64)>,
+    mailbox: Option<MailboxRow>,
     pub(super) has_outbox: bool,
+}
+
+/// A room's row in the table `mailbox`.
+#[derive(Clone, Copy)]
+struct MailboxRow {
+    id: i64,
+    /// The position after which to fetch next.
+    position: i64,
+    /// When the own nick was last deposited.
+    nick_ms: i64,
+}
+
+impl MailboxRow {
+    fn read(row: &rusqlite::Row<'_>) -> rusqlite::Result<Self> {
+        Ok(Self { id: row.get(0)?, position: row.get(1)?, nick_ms: row.get(2)? })
+    }
 }
 
 impl Store {
     pub(super) async fn mail_state(&self, room: RoomNo) -> Result<MailState, StoreError> {
         self.cached(move |conn| {
             let mut mailbox = conn.prepare_cached("SELECT id, position, nick_ms FROM mailbox WHERE room = ?")?;
-            let mailbox = mailbox.query_row([room.0], |row| row.try_into()).optional()?;
+            let mailbox = mailbox.query_row([room.0], MailboxRow::read).optional()?;
             Ok(MailState {
                 mailbox,
                 has_outbox: conn.prepare_cached("SELECT 1 FROM outbox WHERE room = ?")?.exists([room.0])?,
@@ -47,8 +62,10 @@ impl Store {
 
     /// Returns the position after which to fetch from this mailbox, if it is the room's.
     pub(crate) async fn cursor(&self, room: RoomNo, mailbox: u64) -> Result<Option<u64>, StoreError> {
-        let own = self.mail_state(room).await?.mailbox.filter(|(id, ..)| id.cast_unsigned() == mailbox);
-        Ok(own.map(|(_, position, _)| position.cast_unsigned()))
+        match self.mail_state(room).await?.mailbox {
+            Some(row) if row.id.cast_unsigned() == mailbox => Ok(Some(row.position.cast_unsigned())),
+            _ => Ok(None),
+        }
     }
 
     /// Makes this mailbox the room's, and puts the recent own messages and all own names into the outbox.
@@ -83,7 +100,9 @@ impl Store {
     /// whether that was due.
     pub(crate) async fn renew_nick(&self, room: RoomNo) -> Result<bool, StoreError> {
         let now = now_ms().cast_signed();
-        if self.mail_state(room).await?.mailbox.is_none_or(|(.., nick_ms)| nick_ms.abs_diff(now) <= DAY_MS) {
+        let mailbox = self.mail_state(room).await?.mailbox;
+        let is_due = mailbox.is_some_and(|row| row.nick_ms.abs_diff(now) > DAY_MS);
+        if !is_due {
             return Ok(false);
         }
         self.on_writer(move |conn| {
@@ -102,13 +121,15 @@ impl Store {
 
     /// Whether a mailbox has taken all recent own messages of a room.
     pub(crate) async fn is_all_deposited(&self, room: RoomNo) -> Result<bool, StoreError> {
-        self.mail_state(room).await.map(|it| it.mailbox.is_some() && !it.has_outbox)
+        let state = self.mail_state(room).await?;
+        Ok(state.mailbox.is_some() && !state.has_outbox)
     }
 
     /// Whether a mailbox has taken each of these own messages.
     pub(crate) async fn are_deposited(&self, room: RoomNo, keys: Vec<Key>) -> Result<Vec<bool>, StoreError> {
         self.on_reader(move |conn| {
-            let (has_mailbox, recent) = (has_mailbox(conn, room)?, recent());
+            let has_mailbox = has_mailbox(conn, room)?;
+            let recent = recent();
             let mut waits = conn.prepare_cached("SELECT 1 FROM outbox WHERE room = ? AND time = ? AND id = ?")?;
             keys.iter().map(|key| Ok(has_mailbox && key.time >= recent && !waits.exists(at(room, key))?)).collect()
         })

@@ -17,10 +17,10 @@ use crate::store::{
 
 /// Only the period's driver writes here, so no answer is older than a change.
 #[derive(Default)]
-pub(in crate::store) struct Cache(Mutex<Known>);
+pub(in crate::store) struct Cache(Mutex<CachedAnswers>);
 
 #[derive(Default)]
-pub(in crate::store) struct Known {
+pub(in crate::store) struct CachedAnswers {
     /// By the type of the query's closure.
     pub(super) answers: BTreeMap<TypeId, Box<dyn Any + Send>>,
     /// Why the last job was dropped.
@@ -28,7 +28,7 @@ pub(in crate::store) struct Known {
 }
 
 impl Cache {
-    pub(in crate::store) fn lock(&self) -> MutexGuard<'_, Known> {
+    pub(in crate::store) fn lock(&self) -> MutexGuard<'_, CachedAnswers> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -47,13 +47,19 @@ impl Store {
         holds: impl Fn(&T) -> bool,
         work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
-        let (Some(cache), query) = (self.0.period.clone(), work.type_id()) else { return self.on_reader(work).await };
-        let known = cache.lock().answers.get(&query).and_then(|it| it.downcast_ref().cloned()).filter(holds);
-        let Some(known) = known else {
-            let keep = move |answer: &T| drop(cache.lock().answers.insert(query, Box::new(answer.clone())));
-            return self.on_reader(move |conn| work(conn).inspect(&keep)).await;
-        };
-        Ok(known)
+        let Some(cache) = self.0.period.clone() else { return self.on_reader(work).await };
+        let query = work.type_id();
+        let cached: Option<T> = cache.lock().answers.get(&query).and_then(|answer| answer.downcast_ref().cloned());
+        if let Some(answer) = cached.filter(holds) {
+            return Ok(answer);
+        }
+
+        self.on_reader(move |conn| {
+            let answer = work(conn)?;
+            cache.lock().answers.insert(query, Box::new(answer.clone()));
+            Ok(answer)
+        })
+        .await
     }
 
     /// Returns the key of the first line after a place, or the last place if there is none.
@@ -63,11 +69,9 @@ impl Store {
                 "SELECT time, id FROM message WHERE room = ? AND (time, id) > (?, ?) AND {} ORDER BY time, id",
                 *IS_LINE
             );
-            Ok(after
-                ..conn
-                    .query_row(&query, at(room, &after), read_key)
-                    .optional()?
-                    .unwrap_or(Key::last_of(Timestamp::MAX)))
+            let next = conn.query_row(&query, at(room, &after), read_key).optional()?;
+            let end = next.unwrap_or(Key::last_of(Timestamp::MAX));
+            Ok(after..end)
         };
         Ok(self.cached_if(|gap: &std::ops::Range<Key>| gap.contains(&after), find).await?.end)
     }

@@ -17,12 +17,12 @@ use crate::{
     store::{
         Closed, StoreError,
         disk::{self, Disk},
-        guard::Patience,
+        guard::DamageRetry,
         query,
         repair::{anchor::Anchor, salvage, suspects::SuspectRooms},
         schema,
         search::Search,
-        writer::{MAX_GROUP_BYTES, Queued, Task, Writer},
+        writer::{MAX_GROUP_BYTES, Queued, Writer, WriterTask},
     },
     util::{durable, private},
 };
@@ -37,7 +37,7 @@ const SLICE: Duration = Duration::from_secs(1);
 /// The length of a closed history, and the time of its last change.
 type Stamp = Option<(u64, SystemTime)>;
 
-pub(super) enum State {
+pub(super) enum HistoryState {
     /// Nothing was ever written, so there is no file.
     Blank,
     Unexamined,
@@ -50,20 +50,24 @@ pub(super) struct Driver {
     pub(super) path: Option<PathBuf>,
     pub(super) name: RoomName,
     pub(super) own: AuthorId,
-    pub(super) state: State,
+    pub(super) state: HistoryState,
     /// The error of a failed commit, until the room is loaded again.
     pub(super) stale: Option<StoreError>,
     pub(super) pool: Arc<Pool>,
     pub(super) cache: Arc<Cache>,
     pub(super) disk: Arc<Disk>,
     pub(super) suspects: SuspectRooms,
-    pub(super) patience: Patience,
+    pub(super) retry: DamageRetry,
     pub(super) search: Search,
 }
 
 impl Driver {
-    pub(super) async fn run(mut self: Box<Self>, mut queue: mpsc::Receiver<Task>) -> Result<(), Closed> {
-        let (pool, mut place, mut keep, mut next) = (self.pool.clone(), None::<(_, Instant)>, AFTER_LOAD, None);
+    pub(super) async fn run(mut self: Box<Self>, mut queue: mpsc::Receiver<WriterTask>) -> Result<(), Closed> {
+        let pool = self.pool.clone();
+        // The permit to keep the history open, and when it was granted.
+        let mut place: Option<(_, Instant)> = None;
+        let mut idle_timeout = AFTER_LOAD;
+        let mut next = None;
         loop {
             let must_yield = place.as_ref().is_some_and(|(_, since)| since.elapsed() > SLICE && pool.is_crowded());
             if next.is_none() && !must_yield {
@@ -73,42 +77,45 @@ impl Driver {
                         Some(task) => next = Some(task),
                         None => return self.blocking(Self::close).await.map(drop),
                     },
-                    () = pool.idle(keep), if place.is_some() => {}
+                    () = pool.idle(idle_timeout), if place.is_some() => {}
                 }
             }
-            let task = match next.take_if(|_| !must_yield) {
-                Some(Task::Close) => {
+            let task = if must_yield { None } else { next.take() };
+            let task = match task {
+                Some(WriterTask::Close) => {
                     queue.close();
                     continue;
                 }
-                Some(Task::Reload(_, done)) => {
+                Some(WriterTask::Reload(_, done)) => {
                     self.stale = None;
                     done.send(()).ok();
                     continue;
                 }
-                Some(Task::Settle(done)) => {
+                Some(WriterTask::Settle(done)) => {
                     done.send(()).ok();
                     continue;
                 }
                 Some(task) => task,
                 None => {
                     self = self.blocking(Self::close).await?;
-                    (place, keep) = (None, AFTER_QUERY);
+                    place = None;
+                    idle_timeout = AFTER_QUERY;
                     continue;
                 }
             };
-            let reads_blank = matches!((&self.state, &task), (State::Blank, Task::Run(_)));
+            let reads_blank = matches!((&self.state, &task), (HistoryState::Blank, WriterTask::Run(_)));
             if place.is_none() && self.path.is_some() && !reads_blank {
                 place = Some((pool.place().await?, Instant::now()));
             }
             match task {
-                Task::Commit(first) => {
-                    let group;
-                    ((group, next), keep) = (gather(first, &mut queue), AFTER_COMMIT);
-                    self = self.blocking(|it| it.commit(group)).await?;
+                WriterTask::Commit(first) => {
+                    let (group, following) = gather(first, &mut queue);
+                    next = following;
+                    idle_timeout = AFTER_COMMIT;
+                    self = self.blocking(|driver| driver.commit(group)).await?;
                 }
                 task if reads_blank && pool.has_blank() => self.work(task),
-                task => self = self.blocking(|it| it.work(task)).await?,
+                task => self = self.blocking(|driver| driver.work(task)).await?,
             }
         }
     }
@@ -123,14 +130,15 @@ impl Driver {
     }
 
     /// A job that cannot run is dropped. Its caller then finds the cause in the cache.
-    fn work(&mut self, task: Task) {
+    fn work(&mut self, task: WriterTask) {
         let job = match task {
-            Task::Run(job) if matches!(self.state, State::Blank) => {
+            WriterTask::Run(job) if matches!(self.state, HistoryState::Blank) => {
                 let failure = self.pool.read_blank(&self.name, job).err();
-                return self.cache.lock().failure = failure;
+                self.cache.lock().failure = failure;
+                return;
             }
-            Task::Run(job) => job,
-            Task::Change(job) => {
+            WriterTask::Run(job) => job,
+            WriterTask::Change(job) => {
                 self.cache.lock().answers.clear();
                 if self.is_displaced() {
                     // Opening it again puts the rescued copy in its place.
@@ -142,7 +150,7 @@ impl Driver {
         };
         let failure = self.open().err();
         self.cache.lock().failure = failure;
-        if let State::Open(writer) = &self.state {
+        if let HistoryState::Open(writer) = &self.state {
             writer.run_job(job);
         }
     }
@@ -150,45 +158,64 @@ impl Driver {
     fn commit(&mut self, group: Vec<Queued>) {
         self.cache.lock().answers.clear();
         if let Err(error) = self.open() {
-            error.is_of_disk().then(|| disk::refused(&self.disk, &error));
+            if error.is_of_disk() {
+                disk::refused(&self.disk, &error);
+            }
             self.stale = Some(error);
         }
         match (&mut self.state, self.stale.clone()) {
-            (State::Open(writer), None) => {
+            (HistoryState::Open(writer), None) => {
                 writer.commit(group);
                 self.stale = writer.take_failure(ROOM);
             }
-            (_, why) => group.into_iter().for_each(|it| it.finish(Err(why.clone().unwrap_or(StoreError::Stale)))),
+            (_, why) => {
+                let error = why.unwrap_or(StoreError::Stale);
+                for queued in group {
+                    queued.finish(Err(error.clone()));
+                }
+            }
         }
     }
 
     fn open(&mut self) -> Result<(), StoreError> {
         let path = self.path.as_deref();
         let conn = match (&self.state, path) {
-            (State::Open(_), _) => return Ok(()),
-            (State::Closed(closed @ Some(_)), Some(path)) if stamp(path) == *closed => schema::reopen(path),
+            (HistoryState::Open(_), _) => return Ok(()),
+            (HistoryState::Closed(closed @ Some(_)), Some(path)) if stamp(path) == *closed => schema::reopen(path),
             // It may come back. Otherwise the next start fetches its messages again.
-            (State::Closed(_), Some(path)) if !path.exists() => {
+            (HistoryState::Closed(_), Some(path)) if !path.exists() => {
                 Err(StoreError::io(path, &std::io::Error::other("it was moved or deleted; put it back, or restart")))
             }
             (state, _) => {
-                path.map_or(Ok(()), |path| examine(path, self.own))?;
-                if matches!(state, State::Closed(_)) {
+                if let Some(path) = path {
+                    examine(path, self.own)?;
+                }
+                if matches!(state, HistoryState::Closed(_)) {
                     self.cache.lock().answers.clear();
                     self.suspects.add(ROOM, None);
                     self.stale = Some(StoreError::Stale);
                 }
-                path.map_or_else(|| schema::open_writer(None), schema::reopen).and_then(|conn| {
-                    let is_only_room = query::room(&conn, &self.name)? == ROOM;
-                    is_only_room.then_some(conn).ok_or_else(|| StoreError::damaged("it has another room"))
-                })
+                self.connect()
             }
         };
         let conn = conn.map_err(|error| error.at(path))?;
         let anchor = Anchor::new(&conn, path, self.disk.clone()).into();
-        let writer = Writer::new(conn, path, self.disk.clone(), anchor, self.patience.clone(), self.search.clone());
-        self.state = State::Open(writer.into());
+        let writer = Writer::new(conn, path, self.disk.clone(), anchor, self.retry.clone(), self.search.clone());
+        self.state = HistoryState::Open(writer.into());
         Ok(())
+    }
+
+    /// Opens a history that was examined, and checks that it belongs to this period's room.
+    fn connect(&self) -> Result<rusqlite::Connection, StoreError> {
+        let conn = match &self.path {
+            Some(path) => schema::reopen(path)?,
+            None => schema::open_writer(None)?,
+        };
+        let room = query::room(&conn, &self.name)?;
+        if room != ROOM {
+            return Err(StoreError::damaged("it has another room"));
+        }
+        Ok(conn)
     }
 
     fn is_displaced(&self) -> bool {
@@ -196,10 +223,13 @@ impl Driver {
     }
 
     fn close(&mut self) {
-        self.state = match std::mem::replace(&mut self.state, State::Blank) {
-            State::Open(writer) => {
+        self.state = match std::mem::replace(&mut self.state, HistoryState::Blank) {
+            HistoryState::Open(writer) => {
                 writer.finish();
-                State::Closed(self.path.as_deref().filter(|_| !self.is_displaced()).and_then(stamp))
+                match &self.path {
+                    Some(path) if !self.is_displaced() => HistoryState::Closed(stamp(path)),
+                    _ => HistoryState::Closed(None),
+                }
             }
             other => other,
         };
@@ -207,11 +237,12 @@ impl Driver {
 }
 
 /// Returns the commits at the front of the queue, and the task behind them.
-fn gather(first: Queued, queue: &mut mpsc::Receiver<Task>) -> (Vec<Queued>, Option<Task>) {
-    let (mut weight, mut group) = (first.weight, vec![first]);
+fn gather(first: Queued, queue: &mut mpsc::Receiver<WriterTask>) -> (Vec<Queued>, Option<WriterTask>) {
+    let mut weight = first.weight;
+    let mut group = vec![first];
     loop {
         match queue.try_recv().ok() {
-            Some(Task::Commit(queued)) if weight < MAX_GROUP_BYTES => {
+            Some(WriterTask::Commit(queued)) if weight < MAX_GROUP_BYTES => {
                 weight += queued.weight;
                 group.push(queued);
             }
@@ -221,22 +252,35 @@ fn gather(first: Queued, queue: &mut mpsc::Receiver<Task>) -> (Vec<Queued>, Opti
 }
 
 fn stamp(path: &Path) -> Stamp {
-    fs::metadata(path).and_then(|it| Ok((it.len(), it.modified()?))).ok()
+    let metadata = fs::metadata(path).ok()?;
+    let modified = metadata.modified().ok()?;
+    Some((metadata.len(), modified))
+}
+
+/// Creates a period's folder durably.
+fn create_folder(folder: &Path) -> std::io::Result<()> {
+    // Fail if the profile was moved away. Otherwise its directory would be created again, without its key.
+    let profile = folder.ancestors().nth(2).unwrap_or(folder);
+    fs::metadata(profile)?;
+
+    private::create_dir(folder)?;
+    for parent in folder.ancestors().skip(1).take(2) {
+        durable::sync_dir(parent)?;
+    }
+    Ok(())
 }
 
 /// Creates, migrates or repairs a history.
 fn examine(path: &Path, own: AuthorId) -> Result<(), StoreError> {
     if let Some(folder) = path.parent().filter(|folder| !folder.exists()) {
-        // A profile that was moved away must not come back without its key.
-        let profile = folder.ancestors().nth(2).unwrap_or(folder);
-        let created = fs::metadata(profile).and_then(|_| private::create_dir(folder));
-        let synced = created.and_then(|()| folder.ancestors().skip(1).take(2).try_for_each(durable::sync_dir));
-        synced.map_err(|error| StoreError::io(folder, &error))?;
+        create_folder(folder).map_err(|error| StoreError::io(folder, &error))?;
     }
     salvage::prepare(path, own)?;
     let reports = salvage::reports::read(path);
     if !reports.is_empty() {
-        reports.iter().for_each(|report| tracing::warn!("{report}"));
+        for report in &reports {
+            tracing::warn!("{report}");
+        }
         salvage::clear_reports(path);
     }
     Ok(())

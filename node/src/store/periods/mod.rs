@@ -25,7 +25,9 @@ use tokio::{
 
 pub(super) use self::cache::Cache;
 use self::{driver::Driver, pool::Pool};
-use super::{Closed, Inner, QUEUE, QUEUE_KIB, RoomNo, Store, StoreError, disk::Disk, repair::anchor::Anchor, search};
+use super::{
+    Closed, QUEUE, QUEUE_KIB, RoomNo, SharedStore, Store, StoreError, disk::Disk, repair::anchor::Anchor, search,
+};
 use crate::util::durable;
 
 pub(crate) const PERIODS: &str = "periods";
@@ -68,7 +70,7 @@ impl PeriodId {
 }
 
 #[derive(Default)]
-enum State {
+enum PeriodSlot {
     /// It has a folder, and was not asked for yet.
     #[default]
     Stored,
@@ -78,7 +80,7 @@ enum State {
     Ended,
 }
 
-type Known = BTreeMap<PeriodId, Arc<tokio::sync::Mutex<State>>>;
+type PeriodSlots = BTreeMap<PeriodId, Arc<tokio::sync::Mutex<PeriodSlot>>>;
 
 /// The histories of a profile's periods. Each has a [`driver`], and no thread of its own.
 pub(crate) struct PeriodStores {
@@ -87,7 +89,7 @@ pub(crate) struct PeriodStores {
     own: AuthorId,
     pool: Arc<Pool>,
     /// `None` once the node has shut down.
-    known: Mutex<Option<Known>>,
+    known: Mutex<Option<PeriodSlots>>,
     /// Wakes the task that opens and erases periods.
     pub(crate) due: Notify,
 }
@@ -95,8 +97,11 @@ pub(crate) struct PeriodStores {
 impl PeriodStores {
     /// Blocks.
     pub(crate) fn load(profile: Option<&Path>, own: AuthorId) -> Result<Self, StoreError> {
-        let all = profile.map(|at| PeriodId::all(at).map_err(|error| StoreError::io(&at.join(PERIODS), &error)));
-        let known = all.transpose()?.into_iter().flatten().map(|id| (id, Arc::default())).collect();
+        let ids = match profile {
+            Some(profile) => PeriodId::all(profile).map_err(|error| StoreError::io(&profile.join(PERIODS), &error))?,
+            None => Vec::new(),
+        };
+        let known: PeriodSlots = ids.into_iter().map(|id| (id, Arc::default())).collect();
         Ok(Self {
             folder: profile.map(|at| at.join(PERIODS)),
             own,
@@ -117,25 +122,26 @@ impl PeriodStores {
         let Some(state) = self.known().as_ref().ok_or(Closed)?.get(&id).cloned() else { return Ok(None) };
         let mut state = state.lock().await;
         match *state {
-            State::Stored => *state = self.start(id, period.name(room), driver::State::Unexamined),
-            State::New => *state = self.start(id, period.name(room), driver::State::Blank),
-            State::Running(..) | State::Ended => {}
+            PeriodSlot::Stored => *state = self.start(id, period.name(room), driver::HistoryState::Unexamined),
+            PeriodSlot::New => *state = self.start(id, period.name(room), driver::HistoryState::Blank),
+            PeriodSlot::Running(..) | PeriodSlot::Ended => {}
         }
-        Ok(if let State::Running(store, _) = &*state { Some((store.clone(), ROOM)) } else { None })
+        Ok(if let PeriodSlot::Running(store, _) = &*state { Some((store.clone(), ROOM)) } else { None })
     }
 
-    fn start(&self, id: PeriodId, name: RoomName, state: driver::State) -> State {
-        let (path, (writer, queue)) = (self.path(id).map(|folder| folder.join(HISTORY)), mpsc::channel(QUEUE));
-        let (suspects, filters, patience) = Default::default();
+    fn start(&self, id: PeriodId, name: RoomName, state: driver::HistoryState) -> PeriodSlot {
+        let path = self.path(id).map(|folder| folder.join(HISTORY));
+        let (writer, queue) = mpsc::channel(QUEUE);
         let history = search::History {
-            source: search::Source::Writer(writer.downgrade()),
-            suspects,
-            filters,
-            patience,
+            source: search::HistoryConnection::Writer(writer.downgrade()),
+            suspects: Default::default(),
+            filters: Default::default(),
+            retry: Default::default(),
             path: path.clone(),
         };
-        let (disk, cache) = (Arc::new(Disk::new(None)), Arc::<Cache>::default());
-        let inner = Inner {
+        let disk = Arc::new(Disk::new(None));
+        let cache = Arc::<Cache>::default();
+        let inner = SharedStore {
             writer,
             readers: None,
             period: Some(cache.clone()),
@@ -143,7 +149,7 @@ impl PeriodStores {
             loading: Default::default(),
             disk: disk.clone(),
             anchor: Anchor::without_files(disk.clone()).into(),
-            patience: history.patience.clone(),
+            retry: history.retry.clone(),
             suspects: history.suspects.clone(),
             filters: history.filters.clone(),
             search: search::Search::on_demand(history),
@@ -152,10 +158,20 @@ impl PeriodStores {
             has_reports: false.into(),
             path: path.clone(),
         };
-        let (suspects, patience, search) = (inner.suspects.clone(), inner.patience.clone(), inner.search.clone());
-        let (own, pool) = (self.own, self.pool.clone());
-        let driver = Driver { path, name, own, state, stale: None, pool, cache, disk, suspects, patience, search };
-        State::Running(Store(inner.into()), tokio::spawn(Box::new(driver).run(queue)))
+        let driver = Box::new(Driver {
+            path,
+            name,
+            own: self.own,
+            state,
+            stale: None,
+            pool: self.pool.clone(),
+            cache,
+            disk,
+            suspects: inner.suspects.clone(),
+            retry: inner.retry.clone(),
+            search: inner.search.clone(),
+        });
+        PeriodSlot::Running(Store(inner.into()), tokio::spawn(driver.run(queue)))
     }
 
     /// Like [`Self::get`], but adds the period if it is new. Its first change creates its folder.
@@ -164,7 +180,7 @@ impl PeriodStores {
             .as_mut()
             .ok_or(Closed)?
             .entry(PeriodId::of(room, period))
-            .or_insert_with(|| Arc::new(State::New.into()));
+            .or_insert_with(|| Arc::new(PeriodSlot::New.into()));
         Ok(self.get(room, period).await?.ok_or(Closed)?)
     }
 
@@ -182,7 +198,9 @@ impl PeriodStores {
         if let Some(known) = self.known().as_mut() {
             // A corrected clock may open it again. If it could not be removed, that is tried again.
             known.remove(&id);
-            known.extend(erased.is_err().then(|| (id, Arc::default())));
+            if erased.is_err() {
+                known.insert(id, Arc::default());
+            }
         }
         erased
     }
@@ -197,14 +215,14 @@ impl PeriodStores {
     }
 
     /// The map is consistent at any time, so a poisoned lock can be used.
-    fn known(&self) -> MutexGuard<'_, Option<Known>> {
+    fn known(&self) -> MutexGuard<'_, Option<PeriodSlots>> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-async fn end(state: &tokio::sync::Mutex<State>) {
+async fn end(state: &tokio::sync::Mutex<PeriodSlot>) {
     let mut state = state.lock().await;
-    if let State::Running(store, driver) = std::mem::replace(&mut *state, State::Ended) {
+    if let PeriodSlot::Running(store, driver) = std::mem::replace(&mut *state, PeriodSlot::Ended) {
         store.close().await;
         if !matches!(driver.await, Ok(Ok(()))) {
             tracing::error!("the history of a period was not closed cleanly; nothing is lost");
@@ -216,6 +234,10 @@ async fn end(state: &tokio::sync::Mutex<State>) {
 fn remove(folder: &Path) -> io::Result<()> {
     match fs::remove_dir_all(folder) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        removed => removed.and_then(|()| folder.parent().map_or(Ok(()), durable::sync_dir)),
+        Err(error) => Err(error),
+        Ok(()) => match folder.parent() {
+            Some(parent) => durable::sync_dir(parent),
+            None => Ok(()),
+        },
     }
 }

@@ -34,8 +34,13 @@ pub(super) struct Pool {
 
 impl Pool {
     pub(super) fn new() -> Self {
-        let (turn, evict, blank) = Default::default();
-        Self { threads: Semaphore::new(THREADS), places: Semaphore::new(MAX_OPEN).into(), turn, evict, blank }
+        Self {
+            threads: Semaphore::new(THREADS),
+            places: Semaphore::new(MAX_OPEN).into(),
+            turn: tokio::sync::Mutex::default(),
+            evict: Notify::new(),
+            blank: Mutex::default(),
+        }
     }
 
     pub(super) async fn blocking<T: Send + 'static>(

@@ -8,7 +8,8 @@ use crate::{Node, Page, Post};
 async fn more_periods_than_places_keep_their_lines_and_wait_for_a_moved_folder() {
     let dir = tempfile::tempdir().unwrap();
     let start = async || Node::builder().data_dir(dir.path()).offline(true).start().await.unwrap();
-    let (node, mut rooms) = (start().await, Vec::new());
+    let node = start().await;
+    let mut rooms = Vec::new();
     for number in 0..MAX_OPEN + 2 {
         rooms.push(
             node.create_forgetting(&format!("r{number}").parse().unwrap(), "30d".parse().unwrap()).await.unwrap(),
@@ -42,7 +43,8 @@ async fn more_periods_than_places_keep_their_lines_and_wait_for_a_moved_folder()
     }
     node.shutdown().await;
 
-    let (node, mut counts) = (start().await, Vec::new());
+    let node = start().await;
+    let mut counts = Vec::new();
     for room in &rooms {
         let room = node.room(room.name()).unwrap();
         assert_eq!(room.fingerprint().await.unwrap().missing, 0);

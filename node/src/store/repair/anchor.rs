@@ -10,7 +10,7 @@
 //! that no longer leads to them, so this is treated in the same way.
 
 use std::{
-    fs, io,
+    fs,
     path::{Path, PathBuf},
     sync::{
         Arc, Mutex, PoisonError,
@@ -125,7 +125,8 @@ impl Anchor {
 
     /// Whether the history's own file is out of place, and not only its log.
     pub(in crate::store) fn is_history_displaced(&self) -> bool {
-        self.displaced().zip(self.files.first()).is_some_and(|((file, _), (history, _))| file == history)
+        let Some((file, _)) = self.displaced() else { return false };
+        self.files.first().is_some_and(|(history, _)| file == history)
     }
 
     /// Checks that the files are in place. If not, saves a copy, ends all writing, and marks the disk as failing. `conn`
@@ -135,7 +136,8 @@ impl Anchor {
     /// [`StoreError::Displaced`].
     pub(in crate::store) fn check(&self, conn: &Connection) -> Result<(), StoreError> {
         let mut attempt = self.attempt.lock().unwrap_or_else(PoisonError::into_inner);
-        let Some(((file, what), (history, _))) = self.displaced().zip(self.files.first()) else {
+        let Some((history, _)) = self.files.first() else { return Ok(()) };
+        let Some((file, what)) = self.displaced() else {
             self.raise_floor(conn);
             let Some(last) = attempt.take() else { return Ok(()) };
             // Somebody has moved the files back.
@@ -155,8 +157,10 @@ impl Anchor {
             Some(Attempt::Failed { at, why }) if at.elapsed() < RETRY => Attempt::Failed { at, why },
             _ => {
                 conn.pragma_update(None, "query_only", false)?;
-                let failed = |error: io::Error| Attempt::Failed { at: Instant::now(), why: error.to_string() };
-                rescue::save(conn, history, self.is_in_own_directory(history), what).map_or_else(failed, Attempt::Saved)
+                match rescue::save(conn, history, self.is_in_own_directory(history), what) {
+                    Ok(copy) => Attempt::Saved(copy),
+                    Err(error) => Attempt::Failed { at: Instant::now(), why: error.to_string() },
+                }
             }
         };
         let copy = match attempt.insert(last) {
@@ -165,14 +169,19 @@ impl Anchor {
         };
         conn.pragma_update(None, "query_only", true)?;
         let error = StoreError::Displaced { file: file.to_owned(), what, copy };
-        self.disk.send_if_modified(|failing| failing.replace(error.clone()).as_ref() != Some(&error));
+        self.disk.send_if_modified(|failing| {
+            let previous = failing.replace(error.clone());
+            previous.as_ref() != Some(&error)
+        });
         Err(error)
     }
 
     /// Like [`Self::check`], but tries a failed copy again at once, because the files are about to be closed.
     pub(in crate::store) fn check_at_close(&self, conn: &Connection) -> Result<(), StoreError> {
         let mut attempt = self.attempt.lock().unwrap_or_else(PoisonError::into_inner);
-        attempt.take_if(|attempt| matches!(attempt, Attempt::Failed { .. }));
+        if matches!(*attempt, Some(Attempt::Failed { .. })) {
+            *attempt = None;
+        }
         drop(attempt);
         self.check(conn)
     }

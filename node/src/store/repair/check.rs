@@ -21,31 +21,32 @@ use crate::store::{
 /// # Errors
 /// If the history cannot be read, is damaged, or belongs to another program or version.
 pub(crate) fn check(path: &Path, patience: Duration) -> Result<bool, StoreError> {
-    let looked = || {
-        match creation::state(path).map_err(|error| StoreError::io(path, &error))? {
-            creation::State::Empty => return Ok(true),
-            creation::State::Held => {}
-            creation::State::Lost(detail) => return Err(StoreError::damaged(detail)),
-        }
-        let conn = open_reader(path)?;
-        version_of(&conn, Some(path))?;
-        let interrupt = conn.get_interrupt_handle();
-        let (done, waiting) = sync_channel::<()>(0);
-        thread::scope(|scope| {
-            scope.spawn(move || {
-                if waiting.recv_timeout(patience) == Err(RecvTimeoutError::Timeout) {
-                    interrupt.interrupt();
-                }
-            });
-            let said = conn.query_row("PRAGMA quick_check(1)", [], |row| row.get::<_, String>(0));
-            drop(done);
-            match said {
-                Ok(said) if said == "ok" => Ok(true),
-                Ok(said) => Err(StoreError::damaged(said)),
-                Err(error) if error.sqlite_error_code() == Some(ErrorCode::OperationInterrupted) => Ok(false),
-                Err(error) => Err(error.into()),
+    quick_check(path, patience).map_err(|error| error.at(Some(path)))
+}
+
+fn quick_check(path: &Path, patience: Duration) -> Result<bool, StoreError> {
+    match creation::state(path).map_err(|error| StoreError::io(path, &error))? {
+        creation::FileState::Empty => return Ok(true),
+        creation::FileState::Held => {}
+        creation::FileState::Lost(detail) => return Err(StoreError::damaged(detail)),
+    }
+    let conn = open_reader(path)?;
+    version_of(&conn, Some(path))?;
+    let interrupt = conn.get_interrupt_handle();
+    let (done, waiting) = sync_channel::<()>(0);
+    thread::scope(|scope| {
+        scope.spawn(move || {
+            if waiting.recv_timeout(patience) == Err(RecvTimeoutError::Timeout) {
+                interrupt.interrupt();
             }
-        })
-    };
-    looked().map_err(|error| error.at(Some(path)))
+        });
+        let said = conn.query_row("PRAGMA quick_check(1)", [], |row| row.get::<_, String>(0));
+        drop(done);
+        match said {
+            Ok(said) if said == "ok" => Ok(true),
+            Ok(said) => Err(StoreError::damaged(said)),
+            Err(error) if error.sqlite_error_code() == Some(ErrorCode::OperationInterrupted) => Ok(false),
+            Err(error) => Err(error.into()),
+        }
+    })
 }

@@ -55,7 +55,7 @@ impl Checksums {
     }
 
     pub(crate) fn claim(&mut self, change: Change, claim: &Claim) {
-        let vouched = claim.vouched_seq.map_or(u64::MAX, |seq| seq);
+        let vouched = claim.vouched_seq.unwrap_or(u64::MAX);
         change.to(&mut self.claims, mix(number_of(&claim.key) ^ mix(number(&claim.author.0) ^ vouched)));
     }
 
@@ -166,7 +166,8 @@ mod tests {
         #[test]
         fn adding_and_removing_cancels_out(time: u64, id: [u8; 32], count: u64, ranges: Vec<u8>) {
             let key = Key { time: Timestamp(time), id: MessageId(id) };
-            let (author, mut sums) = (AuthorId(id), Checksums::default());
+            let author = AuthorId(id);
+            let mut sums = Checksums::default();
             let claim = Claim { key, author, vouched_seq: Some(count) };
             for change in [Change::Added, Change::Removed] {
                 sums.head(change, &key);

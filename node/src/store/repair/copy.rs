@@ -39,9 +39,9 @@ pub(crate) fn copy(path: &Path, to: &Path, mut goes_on: impl FnMut(u64, u64) -> 
         return Err(io::Error::new(ErrorKind::InvalidData, "it was replaced or damaged, and is not repaired yet"));
     }
     match creation::state(path)? {
-        creation::State::Empty => return Ok(false),
-        creation::State::Held => {}
-        creation::State::Lost(detail) => return Err(io::Error::new(ErrorKind::InvalidData, detail)),
+        creation::FileState::Empty => return Ok(false),
+        creation::FileState::Held => {}
+        creation::FileState::Lost(detail) => return Err(io::Error::new(ErrorKind::InvalidData, detail)),
     }
     let (conn, size) = open(path).map_err(|error| match error.at(Some(path)) {
         StoreError::Damaged { detail, .. } => io::Error::new(ErrorKind::InvalidData, detail),

@@ -17,19 +17,27 @@ use crate::store::{RoomNo, error::StoreError};
 const SAME_AUTHOR: &str = "substr(i.bytes, 39, 32) = substr(m.bytes, 39, 32)";
 const SAME_TARGET: &str = "substr(i.bytes, i.body_at + 1, 40) = substr(m.bytes, m.body_at + 1, 40)";
 
-/// Each index: its name, the rows that it covers, and what an entry `i` shares with its row `m` besides the room and the key.
-const INDEXES: [(&str, &str, &[&str]); 6] = [
-    ("message_own", "own = 1", &[SAME_AUTHOR, "i.seq = m.seq"]),
-    ("message_nick", "kind = 1", &[SAME_AUTHOR]),
-    ("message_reaction", "kind = 4", &[SAME_TARGET]),
-    ("message_topic", "kind = 5", &[]),
-    ("message_kind", "kind > 5", &["i.kind = m.kind", SAME_TARGET]),
-    ("message_reply", "kind = 3", &[SAME_TARGET]),
+/// A partial index of the message table.
+struct MessageIndex {
+    name: &'static str,
+    /// The condition for the rows that the index covers.
+    covers: &'static str,
+    /// What an entry `i` shares with its row `m`, besides the room and the key.
+    shared: &'static [&'static str],
+}
+
+const INDEXES: [MessageIndex; 6] = [
+    MessageIndex { name: "message_own", covers: "own = 1", shared: &[SAME_AUTHOR, "i.seq = m.seq"] },
+    MessageIndex { name: "message_nick", covers: "kind = 1", shared: &[SAME_AUTHOR] },
+    MessageIndex { name: "message_reaction", covers: "kind = 4", shared: &[SAME_TARGET] },
+    MessageIndex { name: "message_topic", covers: "kind = 5", shared: &[] },
+    MessageIndex { name: "message_kind", covers: "kind > 5", shared: &["i.kind = m.kind", SAME_TARGET] },
+    MessageIndex { name: "message_reply", covers: "kind = 3", shared: &[SAME_TARGET] },
 ];
 
 /// Whether each of the indexes lacks one of a room's rows from one key up to another, which is excluded.
 pub(in crate::store) static LACKING: LazyLock<String> = LazyLock::new(|| {
-    let columns = INDEXES.map(|(index, covers, shared)| {
+    let columns = INDEXES.map(|MessageIndex { name: index, covers, shared }| {
         let same = [&["i.room = m.room"], shared, &["i.time = m.time", "i.id = m.id"]].concat().join(" AND ");
         let entry = format!("SELECT 1 FROM message AS i INDEXED BY {index} WHERE i.{covers} AND {same}");
         format!("max(CASE WHEN {covers} THEN NOT EXISTS ({entry}) END)")
@@ -46,14 +54,21 @@ pub(crate) fn lacking(
 ) -> Result<Vec<&'static str>, StoreError> {
     let bounds = |key: Key| (Value::Integer(key.time.0.cast_signed()), Value::Blob(key.id.0.to_vec()));
     // In a damaged row, the time may have any type. SQLite sorts blobs last.
-    let all =
-        || ((Value::Integer(i64::MIN), Value::Blob(Vec::new())), (Value::Blob(Vec::new()), Value::Blob(Vec::new())));
-    let (from, to) = between.map_or_else(all, |(from, to)| (bounds(from), bounds(to)));
+    let (from_time, from_id) = match between {
+        Some((from, _)) => bounds(from),
+        None => (Value::Integer(i64::MIN), Value::Blob(Vec::new())),
+    };
+    let (to_time, to_id) = match between {
+        Some((_, to)) => bounds(to),
+        None => (Value::Blob(Vec::new()), Value::Blob(Vec::new())),
+    };
+
     let mut statement = conn.prepare_cached(&LACKING)?;
-    let lacks: Vec<Option<bool>> = statement.query_row(params![room.0, from.0, from.1, to.0, to.1], |row| {
+    let lacks: Vec<Option<bool>> = statement.query_row(params![room.0, from_time, from_id, to_time, to_id], |row| {
         (0..INDEXES.len()).map(|column| row.get(column)).collect()
     })?;
-    Ok(INDEXES.into_iter().zip(lacks).filter(|(_, lacks)| *lacks == Some(true)).map(|((name, ..), _)| name).collect())
+    let damaged = INDEXES.into_iter().zip(lacks).filter(|(_, lacks)| *lacks == Some(true));
+    Ok(damaged.map(|(index, _)| index.name).collect())
 }
 
 /// Rebuilds an index. This takes 0.3 s for a million messages, of all rooms together.

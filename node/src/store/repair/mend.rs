@@ -89,7 +89,8 @@ pub(crate) fn rewrite(conn: &Connection, room: RoomNo, own: AuthorId, judged: &J
         WHERE room = ? AND time IS ? AND id IS ?";
     let delete = "DELETE FROM message WHERE room = ? AND time IS ? AND id IS ?";
     for (key, why) in &walk.bad {
-        let (time, id) = (key.time.0.cast_signed(), key.id.0);
+        let time = key.time.0.cast_signed();
+        let id = key.id.0;
         if *why == BAD_COLUMN {
             correct(&tx, room, key)?;
             mended.differed = true;
@@ -123,10 +124,13 @@ pub(crate) fn rewrite(conn: &Connection, room: RoomNo, own: AuthorId, judged: &J
 /// Corrects the columns of the row with this key from the message in it. If there is another row with the same
 /// message, one of them remains.
 fn correct(conn: &Connection, room: RoomNo, row: &Key) -> Result<(), StoreError> {
-    let (time, id) = (row.time.0.cast_signed(), row.id.0);
+    let time = row.time.0.cast_signed();
+    let id = row.id.0;
     let message = query::bytes(conn, room, row)?.and_then(|bytes| Message::decode(&bytes).ok());
     let message = message.ok_or_else(|| StoreError::damaged("a message that was read cannot be found again"))?;
-    let (key, seq, body_at) = (message.key(), message.seq().cast_signed(), message.body_at() as i64);
+    let key = message.key();
+    let seq = message.seq().cast_signed();
+    let body_at = message.body_at() as i64;
     conn.execute(
         "UPDATE OR REPLACE message SET time = ?, id = ?, kind = ?, seq = ?, body_at = ?,
             arrived = iif(typeof(arrived) = 'integer', arrived, 0), late = late IS 1
@@ -150,7 +154,8 @@ fn derive(conn: &Connection, room: RoomNo, walk: &Walk) -> Result<Checksums, Sto
     let mut insert = conn.prepare_cached("INSERT INTO claim VALUES (?, ?, ?, ?, ?)")?;
     for claim in walk.room.holes() {
         let vouched_seq = claim.vouched_seq.map_or(-1, u64::cast_signed);
-        let (time, id) = (claim.key.time.0.cast_signed(), claim.key.id.0);
+        let time = claim.key.time.0.cast_signed();
+        let id = claim.key.id.0;
         insert.execute(params![room.0, time, id, claim.author.0, vouched_seq])?;
         sums.claim(Change::Added, &claim);
     }

@@ -38,7 +38,8 @@ pub(crate) fn step(conn: &Connection, room: RoomNo, own: AuthorId, from: Key) ->
     let end = next.unwrap_or(MAX_KEY);
     let mut statement = tx.prepare_cached(BETWEEN)?;
     let at = |key: Key| (key.time.0.cast_signed(), key.id.0);
-    let ((time, id), (end_time, end_id)) = (at(from), at(end));
+    let (time, id) = at(from);
+    let (end_time, end_id) = at(end);
     let mut rows = statement.query(params![room.0, time, id, end_time, end_id])?;
     let mut held = Vec::with_capacity(listed.len());
     while let Some(row) = rows.next()? {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use super::{
     history::{History, StoredHit},
-    index::{Entry, Index},
+    index::{Index, IndexEntry},
     tokens,
     words::Question,
     work::IndexError,
@@ -30,9 +30,12 @@ pub(super) fn find(
     limit: usize,
 ) -> Result<Vec<StoredHit>, IndexError> {
     let Some(filters) = filters(history, question)? else { return Ok(Vec::new()) };
-    let (mut hits, mut unread) = (Vec::new(), BTreeMap::<RoomNo, usize>::new());
-    let (mut scans, mut scanned) = (question.has_prefix(), 0);
-    let (first, mut from) = (question.places.0, Some(question.places.1));
+    let mut hits = Vec::new();
+    let mut unread = BTreeMap::<RoomNo, usize>::new();
+    let mut scans = question.has_prefix();
+    let mut scanned = 0;
+    let (first, last) = question.places;
+    let mut from = Some(last);
     while let Some(place) = from
         && hits.len() < limit
     {
@@ -50,7 +53,9 @@ pub(super) fn find(
             }
             // Entries whose messages are no longer in the history are left out.
             let hit = history.hit(entry.room, entry.key)?;
-            *missed += usize::from(hit.is_none() && history.is_suspect(entry.room));
+            if hit.is_none() && history.is_suspect(entry.room) {
+                *missed += 1;
+            }
             hits.extend(hit);
         }
     }
@@ -59,9 +64,11 @@ pub(super) fn find(
 }
 
 /// Whether the message can be read, and does not match.
-fn differs(history: &History, question: &Question, entry: Entry) -> Result<bool, IndexError> {
+fn differs(history: &History, question: &Question, entry: IndexEntry) -> Result<bool, IndexError> {
     let read = history.texts(entry.room, vec![entry.key], 0)?.unwrap_or_default();
-    Ok(read.first().is_some_and(|text| !text.document.as_ref().is_some_and(|document| question.matches(document))))
+    let Some(text) = read.first() else { return Ok(false) };
+    let is_match = text.document.as_ref().is_some_and(|document| question.matches(document));
+    Ok(!is_match)
 }
 
 /// Returns the filters by room and author in the syntax of FTS5, or `None` if no message can pass them.

@@ -24,7 +24,7 @@ use crate::store::{
     RoomNo, StoreError, StoredMessage,
     error::Closed,
     files,
-    guard::Patience,
+    guard::DamageRetry,
     keys, query,
     repair::{salvage, suspects::SuspectRooms},
     revisions,
@@ -66,20 +66,20 @@ pub(super) struct Text {
 
 /// The source of the messages, and where to report damage.
 pub(in crate::store) struct History {
-    pub(in crate::store) source: Source,
+    pub(in crate::store) source: HistoryConnection,
     pub(in crate::store) suspects: SuspectRooms,
     pub(in crate::store) filters: crate::store::teams::Filters,
-    pub(in crate::store) patience: Patience,
+    pub(in crate::store) retry: DamageRetry,
     /// The history's file, if it is on disk.
     pub(in crate::store) path: Option<PathBuf>,
 }
 
-pub(in crate::store) enum Source {
+pub(in crate::store) enum HistoryConnection {
     /// A read-only connection.
     Own(Connection),
     /// The writer's connection, which is the only one if the history is in memory. The handle is weak, because the
     /// writer runs as long as there is a strong one.
-    Writer(mpsc::WeakSender<writer::Task>),
+    Writer(mpsc::WeakSender<writer::WriterTask>),
 }
 
 impl History {
@@ -90,15 +90,15 @@ impl History {
         work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
         match &self.source {
-            Source::Own(conn) => self.patience.again(|| work(conn)),
-            Source::Writer(writer) => {
+            HistoryConnection::Own(conn) => self.retry.again(|| work(conn)),
+            HistoryConnection::Writer(writer) => {
                 let (sender, answer) = oneshot::channel();
                 let job = Box::new(move |conn: &Connection| {
                     // The caller may have stopped waiting.
                     let _ = sender.send(work(conn));
                 });
                 let writer = writer.upgrade().ok_or(Closed)?;
-                writer.blocking_send(writer::Task::Run(job)).map_err(|_| Closed)?;
+                writer.blocking_send(writer::WriterTask::Run(job)).map_err(|_| Closed)?;
                 drop(writer);
                 answer.blocking_recv().map_err(|_| Closed)?
             }
@@ -111,7 +111,8 @@ impl History {
         room: RoomNo,
         work: impl Fn(&RoomReader<'_>) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<Option<T>, StoreError> {
-        let (suspects, filter) = (self.suspects.clone(), self.filters.of(room));
+        let suspects = self.suspects.clone();
+        let filter = self.filters.of(room);
         match self.read(move |conn| work(&RoomReader { conn, room, suspects: &suspects, filter: filter.clone() })) {
             Err(error) if error.is_damage() => {
                 if !self.suspects.contains(room) {
@@ -151,7 +152,8 @@ impl History {
                 FROM message INDEXED BY message_nick WHERE kind = 1
                 UNION SELECT author, NULL FROM author WHERE length(?1) >= 4 AND instr(lower(hex(author)), ?1) = 1",
             )?;
-            let (mut rows, mut authors) = (statement.query([&who])?, BTreeSet::new());
+            let mut rows = statement.query([&who])?;
+            let mut authors = BTreeSet::new();
             while let Some(row) = rows.next()? {
                 let nick: Option<Vec<u8>> = row.get(1)?;
                 if nick.is_none_or(|nick| fold(&String::from_utf8_lossy(&nick)) == who) {
@@ -187,9 +189,10 @@ impl History {
         self.read_room(room, move |reader| {
             let texts = query::read_as(reader, &keys, max_bytes, |key, bytes| {
                 let message = reader.decode(key, bytes)?;
-                let (kind, body) = (message.kind(), message.body());
+                let kind = message.kind();
+                let body = message.body();
                 let document = searchable_text(kind, body).map(|text| tokens::document(room, &message.author(), &text));
-                let revises = kinds::target(&message).filter(|_| Role::of(kind).is_revision());
+                let revises = if Role::of(kind).is_revision() { kinds::target(&message) } else { None };
                 Some(Text { key: *key, document, revises, is_file: kind == kind::FILE })
             })?;
             let named = |(_, mut text): (Key, Text)| {
@@ -264,7 +267,9 @@ fn hit(reader: &RoomReader<'_>, found: Key) -> Result<Option<StoredHit>, StoreEr
             kind::FILE => Manifest::read(&message.body).map_or(0, |file| message.body.len() - file.caption.len()),
             _ => 0,
         };
-        message.kind = if message.kind == kind::FILE && kept == 0 { kind::TEXT } else { message.kind };
+        if message.kind == kind::FILE && kept == 0 {
+            message.kind = kind::TEXT;
+        }
         message.body.truncate(kept);
         message.body.extend(revision.text.bytes());
     }

@@ -78,7 +78,7 @@ impl Tally {
 
 /// A message that was found in the index.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Entry {
+pub(super) struct IndexEntry {
     pub(super) place: i64,
     pub(super) room: RoomNo,
     pub(super) key: Key,
@@ -164,7 +164,9 @@ impl Index {
                 elsewhere.execute(params![place, room.0, time.0.cast_signed(), id.0])?;
             }
             tally.add(id);
-            lines.extend(document.as_ref().map(|text| (place, text)));
+            if let Some(text) = document {
+                lines.push((place, text));
+            }
         }
         drop((here, elsewhere));
 
@@ -209,7 +211,8 @@ impl Index {
     /// Returns the document without the name of its file, if the index has it so.
     fn without_name<'a>(&self, place: i64, document: &'a str) -> rusqlite::Result<Option<&'a str>> {
         let Some(caption) = tokens::without_name(document) else { return Ok(None) };
-        Ok(self.find(&format!("\"{}\"", tokens::NAME), (place, place), 1)?.is_empty().then_some(caption))
+        let with_name = self.find(&format!("\"{}\"", tokens::NAME), (place, place), 1)?;
+        Ok(with_name.is_empty().then_some(caption))
     }
 
     /// Empties the write-ahead log, if it may have words that were erased.
@@ -222,12 +225,17 @@ impl Index {
     }
 
     /// Returns the newest entries between two places that match a query of FTS5. All match an empty one.
-    pub(super) fn find(&self, terms: &str, (first, last): (i64, i64), limit: usize) -> rusqlite::Result<Vec<Entry>> {
+    pub(super) fn find(
+        &self,
+        terms: &str,
+        (first, last): (i64, i64),
+        limit: usize,
+    ) -> rusqlite::Result<Vec<IndexEntry>> {
         let mut statement = self.conn.prepare_cached(if terms.is_empty() { ALL } else { FIND })?;
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         let rows = statement.query_map(params![terms, first, last, limit], |row| {
             let key = Key { time: Timestamp(row.get::<_, i64>(2)?.cast_unsigned()), id: MessageId(row.get(3)?) };
-            Ok(Entry { place: row.get(0)?, room: RoomNo(row.get(1)?), key })
+            Ok(IndexEntry { place: row.get(0)?, room: RoomNo(row.get(1)?), key })
         })?;
         rows.collect()
     }
@@ -263,7 +271,8 @@ fn prepare(conn: &Connection) -> rusqlite::Result<()> {
     conn.execute_batch("PRAGMA cache_size = -4096; PRAGMA temp_store = MEMORY; PRAGMA trusted_schema = OFF;")?;
     conn.set_prepared_statement_cache_capacity(32);
     let number = |name| conn.pragma_query_value(None, name, |row| row.get::<_, i64>(0));
-    let marks = (number("application_id")?, number("user_version")?);
+    let application = number("application_id")?;
+    let version = number("user_version")?;
     let tables: i64 = conn.query_row("SELECT count(*) FROM sqlite_schema", [], |row| row.get(0))?;
     if tables == 0 {
         let tx = conn.unchecked_transaction()?;
@@ -271,11 +280,11 @@ fn prepare(conn: &Connection) -> rusqlite::Result<()> {
         tx.pragma_update(None, "application_id", APPLICATION)?;
         tx.pragma_update(None, "user_version", VERSION)?;
         tx.commit()
-    } else if marks == (APPLICATION, VERSION) {
+    } else if application == APPLICATION && version == VERSION {
         // Fails if a table is missing.
         conn.prepare("SELECT 1 FROM room, entry INDEXED BY moved, line WHERE entry.time = 1 AND entry.room = 1")
             .map(drop)
-    } else if marks.0 == APPLICATION && marks.1 < VERSION {
+    } else if application == APPLICATION && version < VERSION {
         Err(failure(rusqlite::ffi::SQLITE_SCHEMA, "it is of an earlier version"))
     } else {
         Err(failure(rusqlite::ffi::SQLITE_NOTADB, "it belongs to another version or program"))

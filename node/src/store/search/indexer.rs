@@ -11,11 +11,11 @@ use distchat_crdt::Key;
 use tokio::sync::mpsc;
 
 use super::{
-    Found, Marks, Pace, Task,
+    Found, IndexerTask, Marks, Pace,
     history::History,
     index::{self, Index},
     words::Question,
-    work::{IndexError, Work},
+    work::{IndexBuilder, IndexError},
 };
 use crate::{
     model::error::SearchError,
@@ -39,7 +39,7 @@ pub(super) struct Indexer {
     marks: Arc<Marks>,
     pace: Pace,
     /// `None` before the start and after a failure. Comparing tallies finds whatever was lost with it.
-    work: Option<Work>,
+    work: Option<IndexBuilder>,
     /// Messages that the indexer was told of and has not taken in.
     waiting: BTreeMap<RoomNo, BTreeSet<Key>>,
     /// Since when they are a full batch, or have a revision, which must erase words.
@@ -73,7 +73,7 @@ impl Indexer {
     }
 
     /// Runs until it is told to close.
-    pub(super) fn run(mut self, mut queue: mpsc::Receiver<Task>) {
+    pub(super) fn run(mut self, mut queue: mpsc::Receiver<IndexerTask>) {
         let runtime = match tokio::runtime::Builder::new_current_thread().enable_time().build() {
             Ok(runtime) => runtime,
             Err(error) => return tracing::error!(%error, "the search indexer cannot start"),
@@ -93,35 +93,37 @@ impl Indexer {
             }
             match received {
                 Err(_) => self.work(),
-                Ok(Some(Task::Committed(room, keys, revises))) => self.committed(room, keys, revises),
+                Ok(Some(IndexerTask::Committed { room, keys, revises })) => self.committed(room, keys, revises),
                 // The marks are checked when the next step is due.
-                Ok(Some(Task::Marked)) => {}
-                Ok(Some(Task::Find { question, limit, reply })) => {
+                Ok(Some(IndexerTask::Marked)) => {}
+                Ok(Some(IndexerTask::Find { question, limit, reply })) => {
                     if !reply.is_closed() {
                         // The caller may have stopped waiting.
                         let _ = reply.send(self.find(&question, limit));
                     }
                 }
-                Ok(Some(Task::Reset(done))) => {
+                Ok(Some(IndexerTask::Reset(done))) => {
                     self.drop_work();
-                    self.path.iter().for_each(|path| index::remove(path));
+                    if let Some(path) = &self.path {
+                        index::remove(path);
+                    }
                     done.send(()).ok();
                 }
-                Ok(None | Some(Task::Close)) => break,
+                Ok(None | Some(IndexerTask::Close)) => break,
                 #[cfg(test)]
-                Ok(Some(Task::Steps(steps, done))) => {
+                Ok(Some(IndexerTask::Steps(steps, done))) => {
                     for _ in 0..steps {
                         self.attempt(Self::step);
                     }
                     done.send(()).unwrap();
                 }
                 #[cfg(test)]
-                Ok(Some(Task::Sql(script, done))) => {
+                Ok(Some(IndexerTask::Sql(script, done))) => {
                     self.open().unwrap().sql(script);
                     done.send(()).unwrap();
                 }
                 #[cfg(test)]
-                Ok(Some(Task::Panic)) => panic!("as the test wants"),
+                Ok(Some(IndexerTask::Panic)) => panic!("as the test wants"),
             }
         }
         if !self.waiting.is_empty() {
@@ -148,8 +150,11 @@ impl Indexer {
 
     /// Returns when the next step is due, if there is anything to catch up with.
     fn step_due(&self) -> Option<Instant> {
-        let behind = self.work.as_ref().is_none_or(Work::is_walking) || !self.marks.rooms().is_empty();
-        let last_commit = behind.then(|| self.marks.last_commit())?;
+        let behind = self.work.as_ref().is_none_or(IndexBuilder::is_walking) || !self.marks.rooms().is_empty();
+        if !behind {
+            return None;
+        }
+        let last_commit = self.marks.last_commit();
         let earliest = self.pace.after_burst(last_commit, self.behind_since);
         let due = self.pace.step(last_commit, self.stepped, self.cost).max(earliest);
         Some(self.pause_until.map_or(due, |until| due.max(until)))
@@ -182,36 +187,44 @@ impl Indexer {
     }
 
     fn find(&mut self, question: &Question, limit: usize) -> Result<Found, SearchError> {
-        let find = |indexer: &mut Self| {
-            match indexer.take_in() {
-                // Search what is there. The answer says that the index is incomplete.
-                Err(trouble) if trouble.is_lack_of_space() => _ = indexer.recover(&trouble),
-                taken_in => taken_in?,
-            }
-            indexer.take_up_marks()?;
-            for () in std::iter::repeat_n((), QUICK_STEPS) {
-                if indexer.pause_until.is_none() && indexer.work.as_ref().is_some_and(Work::is_nearly_complete) {
-                    indexer.attempt(Self::step);
-                }
-            }
-            indexer.open()?;
-            let work = indexer.work.as_mut().ok_or(StoreError::Closed)?;
-            work.find(&indexer.history, question, limit)
-        };
-        let damaged = match find(self) {
+        let trouble = match self.try_find(question, limit) {
             Ok(found) => return Ok(found),
-            Err(trouble) => self.recover(&trouble).then_some(()).ok_or(trouble),
+            Err(trouble) => trouble,
         };
+        let was_damaged = self.recover(&trouble);
+        if !was_damaged {
+            return Err(SearchError::Failed(trouble.to_string()));
+        }
         // The damaged index was replaced by an empty one: search again.
-        damaged.and_then(|()| find(self)).map_err(|trouble| SearchError::Failed(trouble.to_string()))
+        self.try_find(question, limit).map_err(|trouble| SearchError::Failed(trouble.to_string()))
+    }
+
+    fn try_find(&mut self, question: &Question, limit: usize) -> Result<Found, IndexError> {
+        match self.take_in() {
+            // Search what is there. The answer says that the index is incomplete.
+            Err(trouble) if trouble.is_lack_of_space() => {
+                self.recover(&trouble);
+            }
+            taken_in => taken_in?,
+        }
+        self.take_up_marks()?;
+        for () in std::iter::repeat_n((), QUICK_STEPS) {
+            if self.pause_until.is_none() && self.work.as_ref().is_some_and(IndexBuilder::is_nearly_complete) {
+                self.attempt(Self::step);
+            }
+        }
+
+        self.open()?;
+        let work = self.work.as_mut().ok_or(StoreError::Closed)?;
+        work.find(&self.history, question, limit)
     }
 
     /// Opens the index, if it is not open.
-    fn open(&mut self) -> Result<&mut Work, IndexError> {
+    fn open(&mut self) -> Result<&mut IndexBuilder, IndexError> {
         if self.work.is_none() {
             // Opening the index compares the tallies of all rooms, so the marks are not needed any more.
             self.marks.take_rooms();
-            self.work = Some(Work::begin(Index::open(self.path.as_deref())?, &self.history)?);
+            self.work = Some(IndexBuilder::begin(Index::open(self.path.as_deref())?, &self.history)?);
         }
         self.work.as_mut().ok_or(IndexError::Misfit)
     }
@@ -222,18 +235,23 @@ impl Indexer {
         self.ready_since = None;
         let waiting = std::mem::take(&mut self.waiting);
         let Some(work) = &mut self.work else { return Ok(()) };
-        let taken_in = waiting.iter().try_for_each(|(room, keys)| work.take_in(&self.history, *room, keys));
-        if taken_in.is_err() {
-            self.marks.rooms().extend(waiting.into_keys());
+        for (room, keys) in &waiting {
+            if let Err(error) = work.take_in(&self.history, *room, keys) {
+                self.marks.rooms().extend(waiting.keys().copied());
+                return Err(error);
+            }
         }
-        taken_in
+        Ok(())
     }
 
     fn take_up_marks(&mut self) -> Result<(), IndexError> {
         self.open()?;
         let marked = self.marks.take_rooms();
         let Some(work) = &mut self.work else { return Ok(()) };
-        marked.into_iter().try_for_each(|room| work.mark(&self.history, room))
+        for room in marked {
+            work.mark(&self.history, room)?;
+        }
+        Ok(())
     }
 
     fn step(&mut self) -> Result<(), IndexError> {
@@ -290,16 +308,18 @@ mod tests {
     use distchat_crdt::Timestamp;
 
     use super::*;
-    use crate::store::{guard::Patience, repair::suspects::SuspectRooms, schema, search::Source, teams::Filters};
+    use crate::store::{
+        guard::DamageRetry, repair::suspects::SuspectRooms, schema, search::HistoryConnection, teams::Filters,
+    };
 
     #[test]
     fn messages_wait_for_a_full_batch_or_a_revision() {
         for (count, revises, is_due) in [(BATCH - 1, false, false), (BATCH, false, true), (1, true, true)] {
             let history = History {
-                source: Source::Own(schema::open_writer(None).unwrap()),
+                source: HistoryConnection::Own(schema::open_writer(None).unwrap()),
                 suspects: SuspectRooms::default(),
                 filters: Filters::default(),
-                patience: Patience::default(),
+                retry: DamageRetry::default(),
                 path: None,
             };
             let mut indexer = Indexer::new(None, history, Arc::new(Marks::new()), Pace::default());

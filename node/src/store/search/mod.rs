@@ -37,7 +37,7 @@ use crate::model::{error::SearchError, kinds::Role, search::Indexing};
 pub(crate) use history::StoredHit;
 #[cfg(test)]
 pub(super) use history::hit_query;
-pub(super) use history::{History, Source};
+pub(super) use history::{History, HistoryConnection};
 use indexer::Indexer;
 pub(super) use pace::Pace;
 pub(crate) use words::Question;
@@ -60,9 +60,9 @@ pub(crate) struct Found {
 type Reply = oneshot::Sender<Result<Found, SearchError>>;
 
 /// A task for the indexer.
-enum Task {
-    /// Messages of a room are on disk. The flag says whether an edit or a retraction is among them.
-    Committed(RoomNo, Vec<Key>, bool),
+enum IndexerTask {
+    /// Messages of a room are on disk. `revises` says whether an edit or a retraction is among them.
+    Committed { room: RoomNo, keys: Vec<Key>, revises: bool },
     /// A room was marked. Wakes the indexer.
     Marked,
     /// Search for lines with these words.
@@ -84,7 +84,7 @@ enum Task {
 /// A handle on the indexer. Its thread ends when it is closed or the last handle is dropped.
 #[derive(Clone)]
 pub(super) struct Search {
-    queue: mpsc::Sender<Task>,
+    queue: mpsc::Sender<IndexerTask>,
     marks: Arc<Marks>,
     /// The indexer of a period, which has no thread.
     on_demand: Option<Arc<Mutex<Indexer>>>,
@@ -150,14 +150,20 @@ impl Search {
         if messages.is_empty() {
             return;
         }
-        let told = messages.len() <= MAX_LIVE && {
+        if messages.len() <= MAX_LIVE {
             let revises = messages.iter().any(|message| Role::of(message.kind()).is_revision());
-            self.queue.try_send(Task::Committed(room, messages.iter().map(Message::key).collect(), revises)).is_ok()
-        };
-        // The indexer was woken when the room was first marked.
-        if !told && self.marks.rooms().insert(room) {
+            let keys = messages.iter().map(Message::key).collect();
+            let sent = self.queue.try_send(IndexerTask::Committed { room, keys, revises });
+            if sent.is_ok() {
+                return;
+            }
+        }
+
+        // The indexer needs to be woken only when the room is first marked.
+        let is_newly_marked = self.marks.rooms().insert(room);
+        if is_newly_marked {
             // If the queue is full, the indexer is awake anyway, and checks the marks when it has emptied the queue.
-            let _ = self.queue.try_send(Task::Marked);
+            let _ = self.queue.try_send(IndexerTask::Marked);
         }
     }
 
@@ -168,7 +174,7 @@ impl Search {
             return tokio::task::spawn_blocking(find).await.map_err(|_| SearchError::Stopped)?;
         }
         let (reply, answer) = oneshot::channel();
-        self.queue.send(Task::Find { question, limit, reply }).await.map_err(|_| SearchError::Stopped)?;
+        self.queue.send(IndexerTask::Find { question, limit, reply }).await.map_err(|_| SearchError::Stopped)?;
         answer.await.map_err(|_| SearchError::Stopped)?
     }
 
@@ -176,7 +182,7 @@ impl Search {
     pub(super) async fn reset(&self) {
         let (sender, done) = oneshot::channel();
         // If the thread has ended, the next start finds that the index does not match the history.
-        if self.queue.send(Task::Reset(sender)).await.is_ok() {
+        if self.queue.send(IndexerTask::Reset(sender)).await.is_ok() {
             done.await.ok();
         }
     }
@@ -184,7 +190,7 @@ impl Search {
     /// Makes the indexer take in the waiting messages, and end.
     pub(super) async fn close(&self) {
         // Fails only if the thread has ended already.
-        let _ = self.queue.send(Task::Close).await;
+        let _ = self.queue.send(IndexerTask::Close).await;
     }
 }
 
@@ -196,18 +202,18 @@ mod tests {
         /// Makes the indexer do a number of steps now.
         pub(in crate::store) async fn steps(&self, steps: usize) {
             let (sender, done) = oneshot::channel();
-            self.queue.send(Task::Steps(steps, sender)).await.ok();
+            self.queue.send(IndexerTask::Steps(steps, sender)).await.ok();
             done.await.unwrap();
         }
 
         pub(in crate::store) async fn sql(&self, script: &'static str) {
             let (sender, done) = oneshot::channel();
-            self.queue.send(Task::Sql(script, sender)).await.ok();
+            self.queue.send(IndexerTask::Sql(script, sender)).await.ok();
             done.await.unwrap();
         }
 
         pub(in crate::store) async fn panic(&self) {
-            self.queue.send(Task::Panic).await.ok();
+            self.queue.send(IndexerTask::Panic).await.ok();
             self.queue.closed().await;
         }
     }

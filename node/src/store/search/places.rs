@@ -22,22 +22,22 @@ impl Runs {
     /// Returns a free place for a message whose own place, `time`, is taken. The free place then counts as taken.
     pub(super) fn take(&mut self, conn: &Connection, time: i64) -> rusqlite::Result<i64> {
         let (low, high) = self.around(time);
-        let (begin, end, free) = match free(conn, UP, high, 1)? {
-            Some(free) => (low, free, free),
-            None => {
-                // There is always a free place: the numbers never run out.
-                let free = free(conn, DOWN, low, -1)?.unwrap_or(i64::MIN);
-                (free, i64::MAX, free)
-            }
-        };
-        self.remember(begin, end);
-        Ok(free)
+        if let Some(above) = free(conn, UP, high, 1)? {
+            self.remember(low, above);
+            return Ok(above);
+        }
+        // There is always a free place: the numbers never run out.
+        let below = free(conn, DOWN, low, -1)?.unwrap_or(i64::MIN);
+        self.remember(below, i64::MAX);
+        Ok(below)
     }
 
     /// Returns the known run of taken places around a place that is taken.
     fn around(&self, place: i64) -> (i64, i64) {
-        let run = self.0.range(..=place).next_back().filter(|(_, end)| **end >= place);
-        run.map_or((place, place), |(begin, end)| (*begin, *end))
+        match self.0.range(..=place).next_back() {
+            Some((&begin, &end)) if end >= place => (begin, end),
+            _ => (place, place),
+        }
     }
 
     fn remember(&mut self, begin: i64, mut end: i64) {
@@ -86,7 +86,8 @@ mod tests {
         ) {
             let conn = Connection::open_in_memory().unwrap();
             conn.execute("CREATE TABLE entry (place INTEGER PRIMARY KEY)", []).unwrap();
-            let (mut runs, mut taken) = (Runs::default(), BTreeSet::new());
+            let mut runs = Runs::default();
+            let mut taken = BTreeSet::new();
             for (n, time) in times.into_iter().enumerate() {
                 let up = (time..=i64::MAX).find(|place| !taken.contains(place));
                 let expect = up.unwrap_or_else(|| (0..time).rev().find(|place| !taken.contains(place)).unwrap());

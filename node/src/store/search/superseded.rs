@@ -20,7 +20,9 @@ pub(super) fn read(
         let horizon = if holds.deleted { Timestamp::MAX } else { horizon };
         let edits = Scan { kind: kind::EDIT, keys: line..=line, horizon, max_bytes: 0, max_rows: None };
         edits.run(reader, |edit| {
-            superseded.extend((edit.key != holds.key).then_some(edit.key));
+            if edit.key != holds.key {
+                superseded.insert(edit.key);
+            }
             Ok(())
         })?;
     }

@@ -30,15 +30,16 @@ pub(super) fn tokens(text: &str) -> Vec<(Kind, String)> {
     let mut before = None;
     for c in fold(text).chars() {
         let kind = kind_of(c);
-        match (tokens.last_mut().filter(|_| before == kind), kind) {
+        let open_token = if before == kind { tokens.last_mut() } else { None };
+        match (open_token, kind) {
             (_, None) => {}
             (Some((_, word)), Some(Kind::Word)) => word.push(c),
             (Some((_, flag)), Some(Kind::Symbol)) if is_half_flag(c) && flag.parse().is_ok_and(is_half_flag) => {
                 flag.push(c);
             }
-            (Some(last), Some(Kind::LastLetter)) => {
-                last.0 = Kind::Pair;
-                last.1.push(c);
+            (Some((last_kind, letters)), Some(Kind::LastLetter)) => {
+                *last_kind = Kind::Pair;
+                letters.push(c);
                 tokens.push((Kind::LastLetter, c.into()));
             }
             (_, Some(kind)) => tokens.push((kind, c.into())),

@@ -40,9 +40,11 @@ impl Question {
         if words.len() > MAX_WORDS {
             return Err(SearchError::TooMany { max: MAX_WORDS });
         }
-        let (mut phrases, mut rest) = (Vec::new(), words.as_slice());
+        let mut phrases = Vec::new();
+        let mut rest = words.as_slice();
         while let Some(first) = rest.first() {
-            let closing = rest.iter().position(|word| word.ends_with(QUOTES)).filter(|_| first.starts_with(QUOTES));
+            let closing =
+                if first.starts_with(QUOTES) { rest.iter().position(|word| word.ends_with(QUOTES)) } else { None };
             let (phrase, after) = rest.split_at(closing.unwrap_or(0) + 1);
             phrases.push(Phrase::new(&phrase.join(" "), closing.is_none() && after.is_empty()));
             rest = after;
@@ -50,7 +52,9 @@ impl Question {
         let place = |millis| Timestamp::from_millis(millis).min(Timestamp::MAX).0.cast_signed();
         // A message whose place was taken has a later one.
         let until_ms = query.before.map(|key| key.time.millis() + 1).into_iter().chain(query.until_ms).min();
-        let places = (query.since_ms.map_or(i64::MIN, place), until_ms.map_or(i64::MAX, |until| place(until) - 1));
+        let first_place = query.since_ms.map_or(i64::MIN, place);
+        let last_place = until_ms.map_or(i64::MAX, |until| place(until) - 1);
+        let places = (first_place, last_place);
         Ok(Self { phrases, rooms: query.rooms.clone(), author: query.author.clone(), places, before: query.before })
     }
 
@@ -61,9 +65,14 @@ impl Question {
     /// Returns the phrases in the syntax of FTS5.
     pub(super) fn terms(&self, with_prefixes: bool) -> impl Iterator<Item = String> {
         self.phrases.iter().filter_map(move |Phrase { tokens, is_prefix }| {
-            let open = *is_prefix && with_prefixes;
-            let tokens = tokens.get(..tokens.len() - usize::from(*is_prefix && !open))?;
-            (!tokens.is_empty()).then(|| format!("\"{}\"{}", tokens.join(" "), if open { "*" } else { "" }))
+            let omits_prefix = *is_prefix && !with_prefixes;
+            let count = if omits_prefix { tokens.len() - 1 } else { tokens.len() };
+            let tokens = tokens.get(..count)?;
+            if tokens.is_empty() {
+                return None;
+            }
+            let wildcard = if *is_prefix && with_prefixes { "*" } else { "" };
+            Some(format!("\"{}\"{wildcard}", tokens.join(" ")))
         })
     }
 

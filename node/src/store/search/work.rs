@@ -56,13 +56,13 @@ impl IndexError {
 }
 
 /// The index, and how far it is with each room.
-pub(super) struct Work {
+pub(super) struct IndexBuilder {
     index: Index,
-    rooms: BTreeMap<RoomNo, Room>,
+    rooms: BTreeMap<RoomNo, RoomProgress>,
 }
 
 /// How far the index is with a room.
-struct Room {
+struct RoomProgress {
     name: String,
     taken_in: Tally,
     /// How many messages the history has of the room, as far as is known. This is more than were taken in only during a
@@ -88,7 +88,7 @@ struct Walk {
     marked: bool,
 }
 
-impl Room {
+impl RoomProgress {
     fn new(name: String, taken_in: Tally) -> Self {
         Self { name, taken_in, held: taken_in.count, unreadable: false, walk: None }
     }
@@ -106,7 +106,7 @@ impl Walk {
     }
 }
 
-impl Work {
+impl IndexBuilder {
     /// Starts with an index: compares the tallies of all rooms.
     pub(super) fn begin(index: Index, history: &History) -> Result<Self, IndexError> {
         let mut indexed: BTreeMap<_, _> =
@@ -118,7 +118,7 @@ impl Work {
                 Some(_) => return Err(IndexError::Misfit),
                 None => Tally::default(),
             };
-            work.rooms.insert(number, Room::new(name, taken_in));
+            work.rooms.insert(number, RoomProgress::new(name, taken_in));
             work.measure(history, number)?;
         }
         if indexed.is_empty() { Ok(work) } else { Err(IndexError::Misfit) }
@@ -169,7 +169,7 @@ impl Work {
 
     /// Does one step of catching up, in the room with the newest messages that have yet to be checked.
     pub(super) fn step(&mut self, history: &History) -> Result<(), IndexError> {
-        let at = |room: &Room| room.walk.as_ref().map(Walk::at);
+        let at = |room: &RoomProgress| room.walk.as_ref().map(Walk::at);
         let newest = self.rooms.iter().filter_map(|(number, room)| Some((at(room)?, *number))).max();
         let Some((_, number)) = newest else { return Ok(()) };
         let Some(room) = self.rooms.get(&number) else { return Ok(()) };
@@ -206,21 +206,27 @@ impl Work {
     pub(super) fn find(&mut self, history: &History, question: &Question, limit: usize) -> Result<Found, IndexError> {
         let hits = find(&self.index, history, question, limit)?;
         self.measure_again(history)?;
-        let (done, of) = self.rooms.values().fold((0, 0), |(done, of), room| {
+
+        let mut done = 0;
+        let mut of = 0;
+        for room in self.rooms.values() {
             let taken_in = room.taken_in.count;
             // Nobody knows how many messages of an unreadable room are missing, but it is not complete.
-            (done + taken_in, of + room.held.max(taken_in + u64::from(room.unreadable)))
-        });
-        Ok(Found { hits, indexing: (done < of || self.is_walking()).then_some(Indexing { done, of }) })
+            let at_least = if room.unreadable { taken_in + 1 } else { taken_in };
+            done += taken_in;
+            of += room.held.max(at_least);
+        }
+        let is_incomplete = done < of || self.is_walking();
+        Ok(Found { hits, indexing: is_incomplete.then_some(Indexing { done, of }) })
     }
 
     /// Returns the state of a room. A new room counts as complete, because the indexer is told of all its messages.
-    fn room(&mut self, history: &History, number: RoomNo) -> Result<&mut Room, IndexError> {
+    fn room(&mut self, history: &History, number: RoomNo) -> Result<&mut RoomProgress, IndexError> {
         Ok(match self.rooms.entry(number) {
             Entry::Occupied(entry) => entry.into_mut(),
             Entry::Vacant(entry) => {
                 let name = history.rooms()?.remove(&number).ok_or(IndexError::Misfit)?;
-                entry.insert(Room::new(name, Tally::default()))
+                entry.insert(RoomProgress::new(name, Tally::default()))
             }
         })
     }
@@ -264,12 +270,15 @@ impl Work {
     /// Compares the tallies again of rooms that may have more messages than is known, may be complete, or have been
     /// repaired.
     fn measure_again(&mut self, history: &History) -> Result<(), IndexError> {
-        let is_doubtful = |(number, room): &(&RoomNo, &Room)| match &room.walk {
+        let is_doubtful = |(number, room): &(&RoomNo, &RoomProgress)| match &room.walk {
             Some(walk) => walk.marked || room.taken_in.count >= walk.enough,
             None => room.unreadable && !history.is_suspect(**number),
         };
         let doubtful: Vec<RoomNo> = self.rooms.iter().filter(is_doubtful).map(|(number, _)| *number).collect();
-        doubtful.into_iter().try_for_each(|number| self.measure(history, number))
+        for number in doubtful {
+            self.measure(history, number)?;
+        }
+        Ok(())
     }
 
     /// Ends a walk. If messages are still missing, because they came during the walk, another one follows.
@@ -309,21 +318,29 @@ impl Work {
         let Some(last) = texts.last().map(|text| text.key) else { return Ok((Vec::new(), 0)) };
         texts.reverse();
         let superseded = history.superseded(number, &texts)?;
-        texts.iter_mut().filter(|text| superseded.contains(&text.key)).for_each(|text| text.document = None);
+        for text in &mut texts {
+            if superseded.contains(&text.key) {
+                text.document = None;
+            }
+        }
+
         let document = |key| {
             history.texts(number, vec![key], 0).map(|texts| texts.into_iter().flatten().find_map(|text| text.document))
         };
-        // This comes first: after a crash in between, the revision is still missing, and it is done again.
+        // Erase before taking in the revision. After a crash in between, the revision is still missing, so both are repeated.
         for &key in &superseded {
-            if let Some(place) = self.index.place_of_words(number, key)? {
-                document(key)?.map_or(Ok(()), |old| self.index.erase(place, &old))?;
+            if let Some(place) = self.index.place_of_words(number, key)?
+                && let Some(old) = document(key)?
+            {
+                self.index.erase(place, &old)?;
             }
         }
         for file in texts.iter().filter(|text| text.is_file && superseded.contains(&text.key)) {
             if let Some(edit) = history.revision(number, file.key)?
                 && let Some(place) = self.index.place_of_words(number, edit)?
+                && let Some(named) = document(edit)?
             {
-                document(edit)?.map_or(Ok(()), |named| self.index.add_name(place, &named))?;
+                self.index.add_name(place, &named)?;
             }
         }
         room.taken_in = self.index.take_in(number, &room.name, &texts)?;
@@ -337,7 +354,7 @@ impl Work {
 mod tests {
     use super::*;
 
-    impl Work {
+    impl IndexBuilder {
         pub(in crate::store::search) fn sql(&self, script: &str) {
             self.index.sql(script);
         }

@@ -108,7 +108,9 @@ async fn a_file_that_held_something_is_damaged_and_no_journal_undoes_the_new_one
         let temp = tempfile::tempdir().unwrap();
         let path = temp.path().join("history.sqlite3");
         let mut left = file[..length].to_vec();
-        left.iter_mut().take(1).for_each(|byte| *byte ^= 1);
+        if let Some(byte) = left.first_mut() {
+            *byte ^= 1;
+        }
         fs::write(&path, left).unwrap();
         fs::write(beside(&path, "-journal"), &journal).unwrap();
         let (store, told) = open(&path, keypair(ME).author()).unwrap();

@@ -11,9 +11,11 @@ use distchat_crdt::{Room, Snapshot, Zip215, clock::Clock, kind};
 use rusqlite::params;
 
 use super::*;
-use crate::store::repair::salvage::{self, log::State};
+use crate::store::repair::salvage::{self, log::LogState};
 
 pub(super) const ME: u8 = 0;
+/// The size of a log's header.
+pub(super) const LOG_HEADER: usize = 32;
 /// The size of a page in a log, with its header.
 pub(super) const FRAME: usize = 24 + schema::PAGE;
 
@@ -27,15 +29,17 @@ fn clock(second: u64) -> Clock {
 pub(super) fn talk(count: u64) -> (Room, Vec<Commit>) {
     let id = RoomId::of(&name("general"));
     let room = |author: u8| Room::new(id, keypair(author).author(), Arc::new(Zip215::new([3; 32])));
-    let (mut me, mut other) = (room(ME), room(1));
+    let mut me = room(ME);
+    let mut other = room(1);
     let mut commits = Vec::new();
     for n in 0..count {
         let long = "long ".repeat(if n % 7 == 0 { 1900 } else { 1 });
         let mine = vec![(if n == 3 { kind::NICK } else { kind::TEXT }, format!("{n} {long}").into_bytes())];
-        commits.push(me.say(&keypair(ME), &clock(2 * n), mine).0);
+        let (commit, ..) = me.say(&keypair(ME), &clock(2 * n), mine);
+        commits.push(commit);
         let theirs =
             if n == 5 { (kind::TOPIC, b"topic".to_vec()) } else { (kind::TEXT, format!("you {n}").into_bytes()) };
-        let said = other.say(&keypair(1), &clock(2 * n + 1), vec![theirs]).0;
+        let (said, ..) = other.say(&keypair(1), &clock(2 * n + 1), vec![theirs]);
         other.merge(commits.last().unwrap().messages.clone());
         // One of the other's messages never arrives.
         if n != count / 2 {
@@ -55,9 +59,9 @@ async fn write(store: &Store, commits: &[Commit]) -> RoomNo {
 
 /// Opens the history like a node that delivers the reports to its user.
 pub(super) fn open(path: &Path, own: AuthorId) -> Result<(Store, Vec<String>), StoreError> {
-    let opened = salvage::open(path, own)?;
-    opened.0.clear_reports();
-    Ok(opened)
+    let (store, reports) = salvage::open(path, own)?;
+    store.clear_reports();
+    Ok((store, reports))
 }
 
 /// Creates a history with these commits in a directory of its own, and closes it.
@@ -267,7 +271,9 @@ async fn both_page_sizes_are_salvaged_with_or_without_headers() {
         assert_eq!(files[1][8..12], (size as u32).to_be_bytes());
         // The first 8 bytes do not have the size.
         for destroyed in [0, 8, 32] {
-            files.iter_mut().for_each(|file| file[..destroyed].fill(0x5a));
+            for file in &mut files {
+                file[..destroyed].fill(0x5a);
+            }
             fs::write(&path, &files[0]).unwrap();
             let (held, told) = with_log(&path, &files[1]).await;
             assert_eq!((held.root(), told.is_empty()), (whole.fingerprint(), destroyed == 0), "{size}: {told:?}");
@@ -302,13 +308,13 @@ pub(super) async fn with_log(path: &Path, log: &[u8]) -> (Index, Vec<String>) {
 
 /// Returns the number of the first page of a log's last transaction.
 pub(super) fn last_transaction(log: &[u8]) -> usize {
-    let frames = (log.len() - 32) / FRAME;
-    let commits = |n: &usize| log[32 + n * FRAME + 4..][..4] != [0; 4];
+    let frames = (log.len() - LOG_HEADER) / FRAME;
+    let commits = |n: &usize| log[LOG_HEADER + n * FRAME + 4..][..4] != [0; 4];
     (0..frames - 1).rev().find(commits).unwrap() + 1
 }
 
 /// Returns how a log with these bytes is judged.
-pub(super) fn state(log: &[u8]) -> State {
+pub(super) fn state(log: &[u8]) -> LogState {
     let temp = tempfile::NamedTempFile::new().unwrap();
     fs::write(temp.path(), log).unwrap();
     salvage::log::state(temp.path()).unwrap()
@@ -318,7 +324,8 @@ pub(super) fn state(log: &[u8]) -> State {
 async fn a_log_that_was_changed_anywhere_is_noticed_and_loses_at_most_what_stood_there() {
     let (whole, commits) = talk(20);
     let (_temp, path, log) = killed(&commits).await;
-    let (frames, last) = ((log.len() - 32) / FRAME, 32 + last_transaction(&log) * FRAME);
+    let frames = (log.len() - LOG_HEADER) / FRAME;
+    let last = LOG_HEADER + last_transaction(&log) * FRAME;
     assert!(frames > 40, "{frames}");
     let changed = |at: usize| {
         let mut changed = log.clone();
@@ -326,14 +333,14 @@ async fn a_log_that_was_changed_anywhere_is_noticed_and_loses_at_most_what_stood
         changed
     };
     // A fifth of the bytes in the pages' headers, and some bytes of every page.
-    let heads = (0..frames).flat_map(|n| (n % 5..24).step_by(5).map(move |at| 32 + n * FRAME + at));
+    let heads = (0..frames).flat_map(|n| (n % 5..24).step_by(5).map(move |at| LOG_HEADER + n * FRAME + at));
     for at in (0..32).chain(heads).chain((32..log.len()).step_by(4093)) {
         let state = state(&changed(at));
-        let noticed = matches!(state, State::Changed(_))
-            || at >= last && matches!(state, State::Doubtful { in_one_place: true, .. });
+        let noticed = matches!(state, LogState::Changed(_))
+            || at >= last && matches!(state, LogState::Doubtful { in_one_place: true, .. });
         assert!(noticed, "a bit of byte {at} of {frames} pages: {state:?}");
     }
-    for at in [20, 32 + 9, 32 + 5 * FRAME + 20, 32 + frames / 2 * FRAME + 4000] {
+    for at in [20, LOG_HEADER + 9, LOG_HEADER + 5 * FRAME + 20, LOG_HEADER + frames / 2 * FRAME + 4000] {
         let (held, told) = with_log(&path, &changed(at)).await;
         let lost = whole.index().len() - held.len();
         assert!(lost <= 1, "{lost} are lost by a bit of byte {at}");
@@ -353,9 +360,9 @@ fn log_whose_last_commit_mark_lost_its_only_bit_is_noticed() {
     conn.execute_batch(script).unwrap();
     let mut log = fs::read(temp.path().join("two-wal")).unwrap();
     let mark = log.len() - FRAME + 7;
-    assert_eq!((state(&log), log[mark]), (State::Sound, 2));
+    assert_eq!((state(&log), log[mark]), (LogState::Sound, 2));
     log[mark] = 0;
-    assert!(matches!(state(&log), State::Changed(_)), "{:?}", state(&log));
+    assert!(matches!(state(&log), LogState::Changed(_)), "{:?}", state(&log));
 }
 
 #[tokio::test]
@@ -363,27 +370,31 @@ async fn unfinished_log_is_not_taken_for_damaged() {
     let (_, commits) = talk(20);
     let (_temp, path, log) = killed(&commits).await;
     // Cut off anywhere, as by a kill.
-    for length in (0..log.len()).step_by(9973).chain([1, 31, 32, 33, 32 + FRAME - 1, 32 + FRAME, log.len() - 1]) {
-        assert_eq!(state(&log[..length]), State::Sound, "{length} bytes of it");
+    for length in
+        (0..log.len()).step_by(9973).chain([1, 31, 32, 33, LOG_HEADER + FRAME - 1, LOG_HEADER + FRAME, log.len() - 1])
+    {
+        assert_eq!(state(&log[..length]), LogState::Sound, "{length} bytes of it");
     }
     // The power fails while the last transaction overwrites an older log: a page, or a part of one, never reached the
     // disk.
-    let (frames, last) = ((log.len() - 32) / FRAME, last_transaction(&log));
+    let frames = (log.len() - LOG_HEADER) / FRAME;
+    let last = last_transaction(&log);
     assert!(frames - last > 2, "the last one has several pages");
     for missing in last..frames {
         let mut torn = log.clone();
-        let page = &mut torn[32 + missing * FRAME..][..FRAME];
+        let page = &mut torn[LOG_HEADER + missing * FRAME..][..FRAME];
         page[24 + 512..].fill(0x5a);
         let state_now = state(&torn);
-        assert!(matches!(state_now, State::Doubtful { .. }), "without a part of page {missing} of {frames}");
+        assert!(matches!(state_now, LogState::Doubtful { .. }), "without a part of page {missing} of {frames}");
         // The page of the log before this one is still there.
         let log_before = u32::from_be_bytes(*log[16..].first_chunk().unwrap()).wrapping_sub(1);
-        let page = &mut torn[32 + missing * FRAME..][..FRAME];
+        let page = &mut torn[LOG_HEADER + missing * FRAME..][..FRAME];
         page.fill(0x5a);
         page[8..12].copy_from_slice(&log_before.to_be_bytes());
-        assert_eq!(state(&torn), State::Sound, "without page {missing} of {frames}");
+        assert_eq!(state(&torn), LogState::Sound, "without page {missing} of {frames}");
         if missing + 1 == frames {
-            assert_eq!(with_log(&path, &torn).await.1, [""; 0]);
+            let (_, told) = with_log(&path, &torn).await;
+            assert_eq!(told, [""; 0]);
         }
     }
 }

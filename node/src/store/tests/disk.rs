@@ -43,8 +43,10 @@ async fn short_message_writes_few_pages() {
     let temp = tempfile::tempdir().unwrap();
     let store = Store::open(Some(&temp.path().join("h"))).unwrap();
     let room = store.room(&name("general")).await.unwrap();
-    let (own, logged) = (keypair(damage::ME).author(), || fs::metadata(temp.path().join("h-wal")).unwrap().len());
-    let (commits, before) = (damage::talk(30).1, logged());
+    let own = keypair(damage::ME).author();
+    let logged = || fs::metadata(temp.path().join("h-wal")).unwrap().len();
+    let (_, commits) = damage::talk(30);
+    let before = logged();
     let count = commits.len() as u64;
     for commit in commits {
         submit(&store, room, own, commit).await.await.unwrap().unwrap();
@@ -54,7 +56,7 @@ async fn short_message_writes_few_pages() {
     store.close().await;
 }
 
-/// It could be taken for something else at the next start.
+/// The next start could take its pages in the log for an unfinished change.
 #[tokio::test]
 async fn failed_transaction_is_cleaned_up_before_the_next_write() {
     let temp = tempfile::tempdir().unwrap();

@@ -73,7 +73,8 @@ fn writer_to_be_killed() {
         });
         for time in 2.. {
             let message = message(0, time, time, 0, &[b'x'; 16_000]);
-            let (key, sender) = (message.key(), sender.clone());
+            let key = message.key();
+            let sender = sender.clone();
             let done = Box::new(move |result: Result<(), StoreError>| {
                 result.unwrap();
                 let _ = sender.try_send(key);
@@ -142,19 +143,22 @@ async fn a_bad_commit_fails_alone_and_with_what_builds_on_it() {
     for path in [None, Some(tempfile::tempdir().unwrap())] {
         let file = path.as_ref().map(|dir| dir.path().join("h"));
         let store = Store::open(file.as_deref()).unwrap();
-        let (first, second) = (store.room(&name("one")).await.unwrap(), store.room(&name("two")).await.unwrap());
+        let first = store.room(&name("one")).await.unwrap();
+        let second = store.room(&name("two")).await.unwrap();
         // Simulates a disk without space for this message, but with space for others.
         let full =
             "CREATE TEMP TRIGGER full BEFORE INSERT ON message WHEN NEW.seq = 13 BEGIN SELECT RAISE(ABORT, 'no'); END";
         store.sql(full).await;
 
         // The writer waits here, so the commits form one group.
-        let (entered, release) = (Arc::new(tokio::sync::Notify::new()), std::sync::mpsc::sync_channel::<()>(0));
-        let (held, told) = (store.clone(), Arc::clone(&entered));
+        let entered = Arc::new(tokio::sync::Notify::new());
+        let (release, released) = std::sync::mpsc::sync_channel::<()>(0);
+        let held = store.clone();
+        let told = Arc::clone(&entered);
         let pause = tokio::spawn(async move {
             held.on_writer(move |_| {
                 told.notify_one();
-                release.1.recv().unwrap();
+                released.recv().unwrap();
                 Ok(())
             })
             .await
@@ -165,7 +169,7 @@ async fn a_bad_commit_fails_alone_and_with_what_builds_on_it() {
         for (room, seq) in [(first, 1), (second, 1), (first, 13), (second, 2), (first, 14), (second, 3)] {
             answers.push(submit(&store, room, own, commit_of(vec![message(0, seq, 100 + seq, 0, b"x")])).await);
         }
-        release.0.send(()).unwrap();
+        release.send(()).unwrap();
         pause.await.unwrap().unwrap();
         let mut results = Vec::new();
         for answer in answers {
@@ -247,7 +251,8 @@ async fn an_older_history_is_taken_over() {
         conn.pragma_update(None, "user_version", 1).unwrap();
         conn.execute("INSERT INTO room VALUES (1, 'general', ?)", [[1; 32]]).unwrap();
         for message in &messages {
-            let (key, at) = (message.key(), message.body_at() as i64);
+            let key = message.key();
+            let at = message.body_at() as i64;
             let time = key.time.0.cast_signed();
             let row = params![1, time, key.id.0, 0, message.seq() as i64, at, true, 0, message.bytes()];
             conn.execute("INSERT INTO message VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)", row).unwrap();

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use distchat_crdt::{Room, Zip215, clock::Clocks, kind};
 
 use super::{
-    damage::{FRAME, ME, history, killed, last_transaction, state, talk, with_log},
+    damage::{FRAME, LOG_HEADER, ME, history, killed, last_transaction, state, talk, with_log},
     rolled_back::{go_on, over},
     *,
 };
-use crate::store::repair::salvage::log::State;
+use crate::store::repair::salvage::log::LogState;
 
 /// How many messages the last transaction has.
 const MANY: u64 = 25;
@@ -35,12 +35,13 @@ async fn a_changed_byte_of_the_last_transaction_costs_one_message_at_most() {
     for author in [ME, 2] {
         let (whole, commits) = commits(author);
         let (_temp, path, log) = killed(&commits).await;
-        let (frames, last) = ((log.len() - 32) / FRAME, last_transaction(&log));
+        let frames = (log.len() - LOG_HEADER) / FRAME;
+        let last = last_transaction(&log);
         assert!(frames - last > 4, "it has several pages");
         for frame in last..frames {
             for byte in [20, 24 + 3, 24 + 3500] {
                 let mut changed = log.clone();
-                changed[32 + frame * FRAME + byte] ^= 4;
+                changed[LOG_HEADER + frame * FRAME + byte] ^= 4;
                 let (held, told) = with_log(&path, &changed).await;
                 let lost = whole.index().len() - held.len();
                 assert!(lost <= 1, "{lost} are lost by byte {byte} of page {frame}, of {last}..{frames}");
@@ -57,9 +58,10 @@ async fn damage_between_two_pages_costs_one_message_at_most() {
     let (_temp, path, log) = killed(&commits).await;
     let last = last_transaction(&log);
     for page in [last, last + 2] {
-        let (mut log, begin) = (log.clone(), 32 + page * FRAME);
+        let mut log = log.clone();
+        let begin = LOG_HEADER + page * FRAME;
         log[begin - 100..begin + 24].fill(0x5a);
-        assert!(matches!(state(&log), State::Doubtful { in_one_place: true, .. }), "{:?}", state(&log));
+        assert!(matches!(state(&log), LogState::Doubtful { in_one_place: true, .. }), "{:?}", state(&log));
         let (held, _) = with_log(&path, &log).await;
         let lost = whole.index().len() - held.len();
         assert!(lost <= 1, "{lost} are lost before page {page}, of {last}..");
@@ -72,9 +74,10 @@ async fn damage_between_two_pages_costs_one_message_at_most() {
 async fn a_transaction_that_was_never_complete_is_dropped() {
     let (whole, commits) = commits(ME);
     let (_temp, path, mut log) = killed(&commits).await;
-    let (frames, last) = ((log.len() - 32) / FRAME, last_transaction(&log));
+    let frames = (log.len() - LOG_HEADER) / FRAME;
+    let last = last_transaction(&log);
     for frame in [last, frames - 1] {
-        log[32 + frame * FRAME + 1024..][..512].fill(0x5a);
+        log[LOG_HEADER + frame * FRAME + 1024..][..512].fill(0x5a);
     }
     let (held, told) = with_log(&path, &log).await;
     assert_eq!(held.len(), whole.index().len() - MANY);
@@ -85,16 +88,19 @@ async fn a_transaction_that_was_never_complete_is_dropped() {
 /// ones would be the other branch of a fork.
 #[tokio::test]
 async fn refused_messages_stay_away_if_others_were_written_in_their_place() {
-    let (_temp, path) = history(&talk(1).1).await;
+    let (_, commits) = talk(1);
+    let (_temp, path) = history(&commits).await;
     let lines = |author: u8, time: u64, length: usize| -> Vec<Message> {
         (1..61).map(|n| message(author, n, time + n, 0, &vec![b'x'; length])).collect()
     };
-    let (own, other, instead) = (lines(ME, 2000, 1500), lines(2, 3000, 1500), lines(ME, 4000, 10));
+    let own = lines(ME, 2000, 1500);
+    let other = lines(2, 3000, 1500);
+    let instead = lines(ME, 4000, 10);
     let begun = go_on(&path, &[], &[], "CREATE TABLE first (x)").await;
     let refused = go_on(&path, &begun, &[&[&own[..], &other].concat()], "").await;
     for instead in [&instead[..], &instead[..1]] {
         let log = over(&go_on(&path, &begun, &[instead], "").await, &refused);
-        assert!(matches!(state(&log), State::Doubtful { in_one_place: true, .. }), "{:?}", state(&log));
+        assert!(matches!(state(&log), LogState::Doubtful { in_one_place: true, .. }), "{:?}", state(&log));
         let (held, _) = with_log(&path, &log).await;
         let held = |messages: &[Message]| messages.iter().filter(|message| held.contains(&message.key())).count();
         assert_eq!((held(&own), held(instead)), (0, instead.len()));

@@ -97,10 +97,11 @@ fn commit(pool: &[Message], indices: &Indices) -> Commit {
         author: keypair(*author).author(),
         vouched_seq: *vouched_seq,
     };
+    let (heads_added, heads_removed) = &indices.heads;
     Commit {
         messages: indices.messages.iter().map(|i| pool[*i].clone()).collect(),
-        heads_added: keys(&indices.heads.0),
-        heads_removed: keys(&indices.heads.1),
+        heads_added: keys(heads_added),
+        heads_removed: keys(heads_removed),
         claims_added: indices.claims.iter().map(claim).collect(),
         holes_filled: keys(&indices.filled),
         authors: indices.authors.iter().map(|(i, ends, fork)| (keypair(*i).author(), log(ends, *fork))).collect(),
@@ -131,12 +132,14 @@ async fn check(store: &Store, room: RoomNo, model: &Model, pool: &[Message]) -> 
         wanted.reverse();
         let mut size = 0;
         let held = wanted.iter().filter_map(|key| model.messages.get(key));
-        let expect = held.take_while(|message| {
-            let first = size == 0;
+        let mut expect = Vec::new();
+        for message in held {
             size += message.bytes().len();
-            first || size <= max_bytes
-        });
-        let expect: Vec<_> = expect.map(|message| (message.key(), message.bytes().to_vec())).collect();
+            if size > max_bytes && !expect.is_empty() {
+                break;
+            }
+            expect.push((message.key(), message.bytes().to_vec()));
+        }
         prop_assert_eq!(store.read(room, wanted.clone(), max_bytes).await.unwrap(), expect);
         let held: Vec<bool> = wanted.iter().map(|key| model.messages.contains_key(key)).collect();
         prop_assert_eq!(store.holds(room, wanted).await.unwrap(), held);

@@ -24,13 +24,16 @@ fn flip(path: &Path, message: &Message, byte: usize, bit: u8) {
     let mut file = fs::read(path).unwrap();
     let keys = keys_in(&file, message);
     assert!(!keys.is_empty(), "the row is found");
-    keys.iter().for_each(|at| file[at + byte] ^= 1 << bit);
+    for at in keys {
+        file[at + byte] ^= 1 << bit;
+    }
     fs::write(path, file).unwrap();
 }
 
 /// Loads the room `general` once its damage was noticed, which takes a scrub if it does not concern own messages.
 async fn repaired(store: &Store) -> Result<Loaded, StoreError> {
-    let (room, own) = (store.room(&name("general")).await?, keypair(ME).author());
+    let room = store.room(&name("general")).await?;
+    let own = keypair(ME).author();
     let loaded = store.load(room, own).await?;
     if loaded.mended.is_some() {
         return Ok(loaded);
@@ -56,7 +59,8 @@ const ID: usize = 8 + 17;
 #[tokio::test]
 async fn a_message_whose_key_was_changed_is_found_under_its_own() {
     let (whole, commits) = talk(30);
-    let (all, own) = (messages(&commits), keypair(ME).author());
+    let all = messages(&commits);
+    let own = keypair(ME).author();
     // An own message is also in an index.
     let of = |own_one: bool| all.iter().skip(20).find(|message| (message.author() == own) == own_one).unwrap();
     for (message, byte) in [(of(false), ID), (of(true), ID), (of(false), TIME), (of(true), TIME)] {
@@ -83,7 +87,9 @@ async fn message_with_a_changed_key_survives_replacing_the_file() {
     for byte in [ID, 0] {
         let (_temp, path) = history(&commits).await;
         // All of the messages that are short enough to be in one piece.
-        all.iter().filter(|message| message.bytes().len() < 1000).for_each(|message| flip(&path, message, byte, 2));
+        for message in all.iter().filter(|message| message.bytes().len() < 1000) {
+            flip(&path, message, byte, 2);
+        }
         let mut file = fs::read(&path).unwrap();
         file[..100].fill(0x5a);
         fs::write(&path, file).unwrap();
@@ -95,7 +101,8 @@ async fn message_with_a_changed_key_survives_replacing_the_file() {
 #[tokio::test]
 async fn a_message_out_of_order_is_taken_over_by_the_next_start() {
     let (whole, commits) = talk(30);
-    let (all, own) = (messages(&commits), keypair(ME).author());
+    let all = messages(&commits);
+    let own = keypair(ME).author();
     let (_temp, path) = history(&commits).await;
     flip(&path, all.iter().skip(20).find(|message| message.author() != own).unwrap(), 1, 2);
     let store = Store::open(Some(&path)).unwrap();
@@ -108,7 +115,8 @@ async fn a_message_out_of_order_is_taken_over_by_the_next_start() {
 #[tokio::test]
 async fn an_index_that_was_changed_is_rebuilt() {
     let (whole, commits) = talk(30);
-    let (all, own) = (messages(&commits), keypair(ME).author());
+    let all = messages(&commits);
+    let own = keypair(ME).author();
     let (_temp, path) = history(&commits).await;
     let mut file = fs::read(&path).unwrap();
     // It is in the index of own messages, and in that of names.
@@ -117,7 +125,9 @@ async fn an_index_that_was_changed_is_rebuilt() {
     let entries = file.windows(entry.len()).enumerate().filter(|(_, window)| *window == entry);
     let entries: Vec<usize> = entries.map(|(at, _)| at).collect();
     assert!(entries.len() >= 2, "{entries:?}");
-    entries.iter().for_each(|at| file[at + 60] ^= 1);
+    for at in entries {
+        file[at + 60] ^= 1;
+    }
     fs::write(&path, file).unwrap();
     let store = Store::open(Some(&path)).unwrap();
     // Own messages are looked up when the room is loaded, so this is noticed at once.

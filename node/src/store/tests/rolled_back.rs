@@ -4,10 +4,10 @@
 use std::fs;
 
 use super::{
-    damage::{FRAME, history, last_transaction, state, talk, with_log},
+    damage::{FRAME, LOG_HEADER, history, last_transaction, state, talk, with_log},
     *,
 };
-use crate::store::repair::salvage::log::State;
+use crate::store::repair::salvage::log::LogState;
 
 /// Continues a history from its file and its log, and returns the log as a kill would leave it.
 pub(super) async fn go_on(path: &Path, log: &[u8], commits: &[&[Message]], script: &'static str) -> Vec<u8> {
@@ -35,7 +35,7 @@ pub(super) fn over(above: &[u8], below: &[u8]) -> Vec<u8> {
 }
 
 /// A history, and its log after a long transaction was rolled back and others were committed.
-struct Left {
+struct RolledBackHistory {
     _temp: tempfile::TempDir,
     path: PathBuf,
     /// What was committed last, and is only in the log.
@@ -46,9 +46,10 @@ struct Left {
     rolled_back: Vec<u8>,
 }
 
-impl Left {
+impl RolledBackHistory {
     async fn new() -> Self {
-        let (temp, path) = history(&talk(1).1).await;
+        let (_, commits) = talk(1);
+        let (temp, path) = history(&commits).await;
         let store = Store::open(Some(&path)).unwrap();
         let room = store.room(&name("general")).await.unwrap();
         save(&store, room, (0..1500).map(|n| message(2, n, 1000 * (n + 1), 0, &[b'x'; 200])).collect()).await.unwrap();
@@ -72,25 +73,28 @@ impl Left {
 
 #[tokio::test]
 async fn rolled_back_transaction_is_no_damage() {
-    let left = Left::new().await;
+    let left = RolledBackHistory::new().await;
     let full_disk = &left.rolled_back[..left.rolled_back.len() - FRAME];
-    assert_eq!(state(&over(&left.log, full_disk)), State::Sound);
+    assert_eq!(state(&over(&left.log, full_disk)), LogState::Sound);
     // If only the sync failed, the end of the transaction is there. It could be one that was damaged.
     let failed_sync = over(&left.log, &left.rolled_back);
-    assert!(matches!(state(&failed_sync), State::Doubtful { .. }));
-    assert_eq!(left.held(&failed_sync).await.0, [true; 3]);
+    assert!(matches!(state(&failed_sync), LogState::Doubtful { .. }));
+    let (held, _) = left.held(&failed_sync).await;
+    assert_eq!(held, [true; 3]);
 
     // The power fails during the last commit, and one of its pages does not reach the disk.
-    let (first, frames) = (last_transaction(&left.log), (left.log.len() - 32) / FRAME);
+    let first = last_transaction(&left.log);
+    let frames = (left.log.len() - LOG_HEADER) / FRAME;
     for below in [full_disk, &left.rolled_back] {
         for page in first..frames {
-            let (mut torn, page) = (over(&left.log, below), 32 + page * FRAME..32 + (page + 1) * FRAME);
+            let mut torn = over(&left.log, below);
+            let page = LOG_HEADER + page * FRAME..LOG_HEADER + (page + 1) * FRAME;
             torn[page.clone()].copy_from_slice(&below[page]);
-            assert!(!matches!(state(&torn), State::Changed(_)), "{:?}", state(&torn));
+            assert!(!matches!(state(&torn), LogState::Changed(_)), "{:?}", state(&torn));
         }
     }
     let mut torn = over(&left.log, full_disk);
-    let last = 32 + (frames - 1) * FRAME..32 + frames * FRAME;
+    let last = LOG_HEADER + (frames - 1) * FRAME..LOG_HEADER + frames * FRAME;
     torn[last.clone()].copy_from_slice(&full_disk[last]);
     assert_eq!(left.held(&torn).await, (vec![true, true, false], Vec::new()));
 }
@@ -98,19 +102,20 @@ async fn rolled_back_transaction_is_no_damage() {
 /// The sync of a short transaction fails as well, and the test of the disk overwrites its first page.
 #[tokio::test]
 async fn two_rolled_back_transactions_are_no_damage() {
-    let left = Left::new().await;
+    let left = RolledBackHistory::new().await;
     let short = go_on(&left.path, &left.log, &[&[message(5, 0, 3_000_000, 0, b"refused")]], "").await;
     let tested = go_on(&left.path, &left.log, &[], "CREATE TABLE tested (x)").await;
     let log = over(&over(&tested, &short), &left.rolled_back);
-    assert!(matches!(state(&log), State::Doubtful { .. }));
-    assert_eq!(left.held(&log).await.0, [true; 3]);
+    assert!(matches!(state(&log), LogState::Doubtful { .. }));
+    let (held, _) = left.held(&log).await;
+    assert_eq!(held, [true; 3]);
 }
 
 #[tokio::test]
 async fn rollback_does_not_hide_later_messages() {
-    let left = Left::new().await;
+    let left = RolledBackHistory::new().await;
     let mut log = over(&left.log, &left.rolled_back);
-    log[32 + 24 + 2500] ^= 1;
+    log[LOG_HEADER + 24 + 2500] ^= 1;
     let (held, told) = left.held(&log).await;
     assert!(matches!(&told[..], [told] if told.contains("page 1 of its log was changed")), "{told:?}");
     assert_eq!(held, [true; 3]);

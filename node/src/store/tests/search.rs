@@ -37,7 +37,8 @@ async fn the_newest_are_found_first_over_all_rooms() {
     let temp = tempfile::tempdir().unwrap();
     for path in [None, Some(temp.path().join("h"))] {
         let store = Store::open_waiting(path.as_deref());
-        let (one, two) = (store.room(&name("one")).await.unwrap(), store.room(&name("two")).await.unwrap());
+        let one = store.room(&name("one")).await.unwrap();
+        let two = store.room(&name("two")).await.unwrap();
         save(&store, one, vec![text(0, 10, "whale a"), text(1, 30, "whale c"), text(1, 50, "a bee")]).await.unwrap();
         save(&store, two, vec![text(0, 40, "a whale d"), text(1, 20, "whale b")]).await.unwrap();
         assert_eq!(lines(&store, "whale").await, ["two a whale d", "one whale c", "two whale b", "one whale a"]);
@@ -121,7 +122,8 @@ async fn only_text_of_messages_is_found() {
 #[tokio::test]
 async fn a_line_bears_the_name_chosen_last_before_it() {
     let store = Store::open_waiting(None);
-    let (one, two) = (store.room(&name("one")).await.unwrap(), store.room(&name("two")).await.unwrap());
+    let one = store.room(&name("one")).await.unwrap();
+    let two = store.room(&name("two")).await.unwrap();
     let named = |author, time, nick| said(author, time, Content::Nick(nick));
     let line = |author, time| text(author, time, "hello");
     let in_one =

@@ -109,7 +109,8 @@ async fn an_index_that_cannot_be_used_is_made_anew() {
 
 #[tokio::test]
 async fn an_index_of_another_history_is_made_anew() {
-    let (temp, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let temp = tempfile::tempdir().unwrap();
+    let other = tempfile::tempdir().unwrap();
     history(temp.path()).await;
     history(other.path()).await;
     // As many messages in the same rooms, but other ones.

@@ -50,7 +50,8 @@ async fn queries_find_what_people_mean() {
 #[tokio::test]
 async fn filters_select_rooms_authors_and_times() {
     let store = Store::open_waiting(None);
-    let (one, two) = (store.room(&name("one")).await.unwrap(), store.room(&name("two")).await.unwrap());
+    let one = store.room(&name("one")).await.unwrap();
+    let two = store.room(&name("two")).await.unwrap();
     let at = |millis| Timestamp::from_millis(millis).0;
     save(&store, one, vec![said(0, 1, Content::Nick("Zoë")), text(0, at(10), "word"), text(1, at(20), "word")])
         .await

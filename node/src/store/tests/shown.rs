@@ -40,7 +40,8 @@ async fn an_authors_last_reaction_holds() {
     let (store, room) = store().await;
     let target = said(0, 0, 10, Content::Text("hello"));
     let other = said(0, 1, 11, Content::Text("bye"));
-    let (to, about) = (target.key(), other.key());
+    let to = target.key();
+    let about = other.key();
     let react = |author, seq, time, emoji| said(author, seq, time, Content::Reaction { to, emoji });
     let first = react(1, 0, 20, "a");
     let withdrawn = react(2, 1, 30, "");
@@ -48,7 +49,7 @@ async fn an_authors_last_reaction_holds() {
     let mut messages = vec![target, other, first, react(2, 0, 21, "b"), by_three.clone(), withdrawn];
     let elsewhere = said(1, 2, 41, Content::Reaction { to: about, emoji: "e" });
     messages.extend([elsewhere.clone(), message(4, 0, 42, kind::REACTION, &[&to.to_bytes()[..], b"\xff"].concat())]);
-    // What is no text does not take the place of what is.
+    // A reaction that is not valid UTF-8 does not replace a valid one.
     messages.push(message(1, 2, 50, kind::REACTION, &[&to.to_bytes()[..], b"\xff"].concat()));
     // Not in order.
     messages.push(react(1, 1, 25, "c"));

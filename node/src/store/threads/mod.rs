@@ -35,7 +35,7 @@ pub(crate) struct Forest {
     roots: BTreeMap<Key, Key>,
     /// The replies in each thread that has any.
     replies: BTreeMap<Key, BTreeSet<Key>>,
-    /// Of the lines that were written in person.
+    /// The author of each line, unless a bot wrote it.
     authors: BTreeMap<Key, AuthorId>,
 }
 
@@ -69,17 +69,22 @@ impl Store {
     /// Moves each root of a forest up as far as this room leads.
     pub(crate) async fn find_roots(&self, room: RoomNo, shown: Shown, known: Forest) -> Result<Forest, StoreError> {
         self.on_reader(move |conn| {
-            let (mut forest, mut passed, tx) = (known.clone(), BTreeMap::new(), conn.unchecked_transaction()?);
+            let mut forest = known.clone();
+            let mut passed = BTreeMap::new();
+            let tx = conn.unchecked_transaction()?;
             let mut statement = tx.prepare_cached(LINE)?;
             let read = |row: &Row<'_>| Ok(line(row, &shown).map(|(_, author)| (author, row.get(6).ok())));
             for (_, root) in forest.roots.iter_mut().filter(|(line, root)| line != root) {
+                // The lines on the way up. They all have the same root, so later walks can stop at them.
                 let mut path = Vec::new();
                 while path.len() < known.limit && !passed.contains_key(root) && *root <= MAX_KEY {
                     path.push(*root);
                     let Some((author, parent)) = statement.query_row(at(room, root), read).optional()?.flatten() else {
                         break;
                     };
-                    forest.authors.extend(author.map(|author| (*root, author)));
+                    if let Some(author) = author {
+                        forest.authors.insert(*root, author);
+                    }
                     let Some(parent) = parent else { break };
                     *root = Key::from_bytes(&parent);
                 }
@@ -94,16 +99,21 @@ impl Store {
     /// Adds this room's replies to the threads of a forest.
     pub(crate) async fn find_replies(&self, room: RoomNo, shown: Shown, known: Forest) -> Result<Forest, StoreError> {
         self.on_reader(move |conn| {
-            let (mut forest, tx) = (known.clone(), conn.unchecked_transaction()?);
-            let (mut statement, mut last_target) = (tx.prepare_cached(REPLIES)?, Some(MAX_KEY));
-            for root in BTreeSet::from_iter(known.roots.values().copied()).into_iter().rev() {
+            let mut forest = known.clone();
+            let tx = conn.unchecked_transaction()?;
+            let mut statement = tx.prepare_cached(REPLIES)?;
+            let mut last_target = Some(MAX_KEY);
+            let roots: BTreeSet<Key> = known.roots.values().copied().collect();
+            for root in roots.into_iter().rev() {
                 // Few lines have replies, so this goes from one target to the next.
                 if last_target > Some(root) {
                     last_target = about::last_target(&tx, room, kind::REPLY, root)?;
                 }
                 let mut replies = forest.replies.remove(&root).unwrap_or_default();
                 let mut open = replies.clone();
-                open.extend(last_target.filter(|target| *target == root));
+                if last_target == Some(root) {
+                    open.insert(root);
+                }
                 while replies.len() < known.limit
                     && let Some(parent) = open.pop_first()
                 {
@@ -111,13 +121,19 @@ impl Store {
                     while replies.len() < known.limit
                         && let Some(row) = rows.next()?
                     {
-                        if let Some((key, author)) = line(row, &shown).filter(|(key, _)| replies.insert(*key)) {
-                            forest.authors.extend(author.map(|author| (key, author)));
+                        let Some((key, author)) = line(row, &shown) else { continue };
+                        let is_new = replies.insert(key);
+                        if is_new {
+                            if let Some(author) = author {
+                                forest.authors.insert(key, author);
+                            }
                             open.insert(key);
                         }
                     }
                 }
-                forest.replies.extend((!replies.is_empty()).then_some((root, replies)));
+                if !replies.is_empty() {
+                    forest.replies.insert(root, replies);
+                }
             }
             Ok(forest)
         })
@@ -128,7 +144,13 @@ impl Store {
 /// Reads a row that begins with time, id, author, sequence number, kind and the body's start, unless it is hidden or damaged.
 /// A bot's line has no author here: its owner takes no part in the thread by it.
 fn line(row: &Row<'_>, shown: &Shown) -> Option<(Key, Option<AuthorId>)> {
-    let (key, author) = (read_key(row).ok()?, AuthorId(row.get(2).ok()?));
+    let key = read_key(row).ok()?;
+    let author = AuthorId(row.get(2).ok()?);
     let is_by_bot = BotName::is_in(row.get(4).ok()?, row.get_ref(5).ok()?.as_blob().unwrap_or_default());
-    shown(author, key, row.get::<_, i64>(3).ok()?.cast_unsigned()).then_some((key, (!is_by_bot).then_some(author)))
+    let seq = row.get::<_, i64>(3).ok()?.cast_unsigned();
+    if !shown(author, key, seq) {
+        return None;
+    }
+    let participant = if is_by_bot { None } else { Some(author) };
+    Some((key, participant))
 }

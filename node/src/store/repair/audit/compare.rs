@@ -22,7 +22,9 @@ impl Walk {
         // Without a list there is nothing to compare: it is built when the room is next opened.
         let listed = keys::load(conn, no)?.map(|(index, _)| index).filter(|index| !index.is_empty());
         let differs = listed.as_ref().is_some_and(|index| index.root() != self.room.fingerprint());
-        if let Some(index) = listed.as_ref().filter(|_| differs) {
+        if let Some(index) = &listed
+            && differs
+        {
             self.report(None, Fault::Fingerprint { listed: index.root(), messages: self.room.fingerprint() });
         }
 
@@ -41,7 +43,9 @@ impl Walk {
         for key in &missing {
             self.report(Some(*key), Fault::Missing);
         }
-        if let Some(index) = listed.filter(|_| differs) {
+        if let Some(index) = listed
+            && differs
+        {
             self.compare_keys(&index, &missing);
         }
         if self.bad.is_empty() && missing.is_empty() {

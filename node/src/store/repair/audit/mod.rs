@@ -20,12 +20,12 @@ pub(super) use walk::{StoredRow, Walk};
 
 /// A verification in progress.
 pub(crate) struct Audit {
-    state: Option<Box<State>>,
-    source: Source,
+    state: Option<Box<Auditor>>,
+    source: AuditConnection,
 }
 
 /// The connection that reads the history.
-enum Source {
+enum AuditConnection {
     /// A connection of its own, in one transaction, so that all steps see the same state. It is taken out while a step
     /// runs.
     Own(Option<Connection>),
@@ -34,7 +34,7 @@ enum Source {
     Shared(Store),
 }
 
-struct State {
+struct Auditor {
     own: AuthorId,
     verifier: Arc<dyn Verifier>,
     /// Whether the database as a whole has been checked.
@@ -56,11 +56,11 @@ impl Store {
     pub(crate) async fn audit(&self, own: AuthorId, verifier: Arc<dyn Verifier>) -> Result<Audit, StoreError> {
         let displaced = match self.check_place().await {
             Err(error) if error.is_displaced() => Some(error.to_string()),
-            checked => checked.map(|()| None)?,
+            Err(error) => return Err(error),
+            Ok(()) => None,
         };
-        let source = match self.0.path.clone().filter(|_| displaced.is_none()) {
-            None => Source::Shared(self.clone()),
-            Some(path) => {
+        let source = match self.0.path.clone() {
+            Some(path) if displaced.is_none() => {
                 // So that everything that was acknowledged is on disk.
                 self.settle().await?;
                 let opened = tokio::task::spawn_blocking(move || {
@@ -71,10 +71,11 @@ impl Store {
                     };
                     open().map_err(|error: StoreError| error.at(Some(&path)))
                 });
-                Source::Own(Some(opened.await.map_err(|_| StoreError::Closed)??))
+                AuditConnection::Own(Some(opened.await.map_err(|_| StoreError::Closed)??))
             }
+            _ => AuditConnection::Shared(self.clone()),
         };
-        let state = State { own, verifier, begun: false, displaced, rooms: VecDeque::new(), walk: None };
+        let state = Auditor { own, verifier, begun: false, displaced, rooms: VecDeque::new(), walk: None };
         Ok(Audit { state: Some(Box::new(state)), source })
     }
 }
@@ -83,7 +84,7 @@ impl Audit {
     pub(crate) async fn step(&mut self) -> Result<Option<Verified>, VerifyError> {
         let mut state = self.state.take().ok_or(VerifyError::Interrupted)?;
         let (state, verified) = match &mut self.source {
-            Source::Own(conn) => {
+            AuditConnection::Own(conn) => {
                 let own = conn.take().ok_or(VerifyError::Interrupted)?;
                 let step = tokio::task::spawn_blocking(move || {
                     let verified = state.step(&own);
@@ -93,7 +94,7 @@ impl Audit {
                 *conn = Some(own);
                 (state, verified)
             }
-            Source::Shared(store) => {
+            AuditConnection::Shared(store) => {
                 let steps = store.on_writer_once(move |conn| {
                     loop {
                         match state.step(conn) {
@@ -110,9 +111,10 @@ impl Audit {
     }
 }
 
-impl State {
+impl Auditor {
     fn step(&mut self, conn: &Connection) -> Result<Option<Verified>, StoreError> {
-        if !std::mem::replace(&mut self.begun, true) {
+        if !self.begun {
+            self.begun = true;
             return self.begin(conn).map(Some);
         }
         if self.walk.is_none() {
@@ -123,8 +125,9 @@ impl State {
         if walk.judge_page(conn)? {
             return Ok(Some(walk.progress()));
         }
-        let report = self.walk.take().map(|walk| walk.finish(conn)).transpose()?;
-        Ok(report.map(Verified::Room))
+        let Some(walk) = self.walk.take() else { return Ok(None) };
+        let report = walk.finish(conn)?;
+        Ok(Some(Verified::Room(report)))
     }
 
     /// Checks the database as a whole, and lists its rooms.
@@ -134,24 +137,18 @@ impl State {
         if let Some(what) = self.displaced.take() {
             report(Fault::Replaced(what));
         }
-        let mut statement = conn.prepare(&format!("PRAGMA integrity_check({MAX_PROBLEMS})"))?;
-        let mut rows = statement.query([])?;
-        loop {
-            match rows.next() {
-                Ok(Some(row)) => {
-                    let found: String = row.get(0)?;
-                    if found != "ok" {
-                        report(Fault::Database(found));
-                    }
-                }
-                Ok(None) => break,
-                Err(error) => {
-                    report(Fault::Database(error.to_string()));
-                    break;
-                }
-            }
+        check_integrity(conn, &mut report)?;
+        let numbers = self.list_rooms(conn, &mut report)?;
+        report_orphans(conn, &numbers, &mut report)?;
+        if let Err(error) = report_hidden(conn, &mut problems) {
+            problems.push(Problem { at: None, fault: Fault::Row(error.to_string()) });
         }
+        problems.truncate(MAX_PROBLEMS);
+        Ok(Verified::Store { problems })
+    }
 
+    /// Queues the rooms that have a valid name. Returns the numbers of all rooms.
+    fn list_rooms(&mut self, conn: &Connection, report: &mut impl FnMut(Fault)) -> Result<Vec<i64>, StoreError> {
         let mut statement = conn.prepare("SELECT no, name, id FROM room ORDER BY name")?;
         let mut rows = statement.query([])?;
         let mut numbers = Vec::new();
@@ -170,29 +167,53 @@ impl State {
             self.rooms.push_back((RoomNo(no), name));
         }
 
-        // Step from one room number to the next: there are few of them, and many messages.
-        let mut statement = conn.prepare("SELECT min(room) FROM message WHERE room > ?")?;
-        let mut last = i64::MIN;
-        loop {
-            match statement.query_row([last], |row| row.get::<_, Option<i64>>(0)) {
-                Ok(Some(no)) if !numbers.contains(&no) => {
-                    report(Fault::NoRoom(no));
-                    last = no;
-                }
-                Ok(Some(no)) => last = no,
-                Ok(None) => break,
-                Err(error) => {
-                    report(Fault::Row(error.to_string()));
-                    break;
+        Ok(numbers)
+    }
+}
+
+/// Reports what SQLite's own check finds.
+fn check_integrity(conn: &Connection, report: &mut impl FnMut(Fault)) -> Result<(), StoreError> {
+    let mut statement = conn.prepare(&format!("PRAGMA integrity_check({MAX_PROBLEMS})"))?;
+    let mut rows = statement.query([])?;
+    loop {
+        match rows.next() {
+            Ok(Some(row)) => {
+                let found: String = row.get(0)?;
+                if found != "ok" {
+                    report(Fault::Database(found));
                 }
             }
+            Ok(None) => break,
+            Err(error) => {
+                report(Fault::Database(error.to_string()));
+                break;
+            }
         }
-        if let Err(error) = report_hidden(conn, &mut problems) {
-            problems.push(Problem { at: None, fault: Fault::Row(error.to_string()) });
-        }
-        problems.truncate(MAX_PROBLEMS);
-        Ok(Verified::Store { problems })
     }
+
+    Ok(())
+}
+
+/// Reports messages whose room has none of these numbers.
+fn report_orphans(conn: &Connection, numbers: &[i64], report: &mut impl FnMut(Fault)) -> Result<(), StoreError> {
+    // Step from one room number to the next: there are few of them, and many messages.
+    let mut statement = conn.prepare("SELECT min(room) FROM message WHERE room > ?")?;
+    let mut last = i64::MIN;
+    loop {
+        match statement.query_row([last], |row| row.get::<_, Option<i64>>(0)) {
+            Ok(Some(no)) if !numbers.contains(&no) => {
+                report(Fault::NoRoom(no));
+                last = no;
+            }
+            Ok(Some(no)) => last = no,
+            Ok(None) => break,
+            Err(error) => {
+                report(Fault::Row(error.to_string()));
+                break;
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Reports messages that were set aside and have not come back, and messages that are not shown.

@@ -100,8 +100,11 @@ impl Walk {
 
     fn read(&mut self, conn: &Connection) -> Result<Vec<StoredRow>, StoreError> {
         let mut statement = conn.prepare_cached(DOWN)?;
-        let mut rows = statement.query(params![self.no.0, self.below.0, self.below.1])?;
-        let (mut page, mut bytes, mut read) = (Vec::new(), 0, 0);
+        let (time, id) = &self.below;
+        let mut rows = statement.query(params![self.no.0, time, id])?;
+        let mut page = Vec::new();
+        let mut bytes = 0;
+        let mut read = 0;
         while read < ROWS && bytes < MAX_PAGE {
             let row = match rows.next() {
                 Ok(Some(row)) => row,
@@ -199,7 +202,9 @@ impl Walk {
             true
         });
         let refused = self.bad.iter().filter(|(key, why)| **why != BAD_COLUMN && !self.room.index().contains(key));
-        refused.for_each(|(key, _)| take(key));
+        for (key, _) in refused {
+            take(key);
+        }
     }
 
     /// Compares the stored derived data, and returns the report. All messages must have been judged.
@@ -251,7 +256,12 @@ impl StoredRow {
             "late" => matches!(value, 0 | 1),
             _ => true,
         };
-        let wrong = |(name, value): &&(&'static str, Option<i64>)| !value.is_some_and(|value| right(*name, value));
-        self.columns.iter().find(wrong).map(|(name, _)| *name)
+        for (name, value) in self.columns {
+            let is_right = value.is_some_and(|value| right(name, value));
+            if !is_right {
+                return Some(name);
+            }
+        }
+        None
     }
 }

@@ -31,6 +31,11 @@ use crate::store::schema::{OLD_PAGE, PAGE};
 /// The sizes of a log's header, and of the header of each page in it.
 pub(super) const LOG_HEADER: u64 = 32;
 pub(super) const FRAME_HEADER: usize = 24;
+/// The size of the database's header, at the start of its first page.
+const FILE_HEADER: usize = 100;
+/// Where the page size is in the header of a database, and its low two bytes in that of a log.
+const FILE_PAGE_SIZE_AT: u64 = 16;
+const LOG_PAGE_SIZE_AT: u64 = 10;
 /// The first bytes of a message in CBOR: an array of ten, version 1, and a string of 32 bytes, the room's id. The
 /// author follows, another 32 bytes.
 const BEGIN: [u8; 4] = [0x8a, 0x01, 0x58, 0x20];
@@ -44,7 +49,7 @@ const BYTES: usize = 8;
 const LATE: usize = 9;
 
 /// Something that was found in the files.
-pub(super) enum Found {
+pub(super) enum Carved {
     Message {
         message: Box<Message>,
         /// When the message arrived, and whether it was late. `None` if its row cannot be read.
@@ -56,7 +61,7 @@ pub(super) enum Found {
 }
 
 /// Takes what is found. An error ends the search.
-type Take<'a, E> = dyn FnMut(Found) -> Result<(), E> + 'a;
+type Take<'a, E> = dyn FnMut(Carved) -> Result<(), E> + 'a;
 
 /// Searches all pages of a database's file and of its log, except for those that the disk does not return.
 ///
@@ -78,7 +83,10 @@ pub(super) fn carve<E: From<io::Error>>(path: &Path, log: &Path, take: &mut Take
         // The disk is to blame, not the file.
         return Err(error.into());
     }
-    lost.iter().try_for_each(|_| take(Found::Damaged))
+    for _ in 0..lost.len() {
+        take(Carved::Damaged)?;
+    }
+    Ok(())
 }
 
 /// Searches only those pages of the log that come after the first `skipped` ones.
@@ -95,7 +103,7 @@ pub(super) fn carve_log<E: From<io::Error>>(
 }
 
 /// A file on a disk that may not return all of it.
-struct Disk {
+struct UnreliableFile {
     file: File,
     length: u64,
     /// The size of its pages. A log may belong to a file with another size.
@@ -104,7 +112,7 @@ struct Disk {
     lost: BTreeMap<u64, io::Error>,
 }
 
-impl Disk {
+impl UnreliableFile {
     /// The page size is in the two bytes at `size_at`. The first page is at `first`, and `gap` bytes are between two pages.
     fn of(file: File, size_at: u64, first: u64, gap: usize) -> io::Result<Self> {
         let mut disk = Self { length: file.metadata()?.len(), file, page: PAGE, lost: BTreeMap::new() };
@@ -138,7 +146,7 @@ impl Disk {
 
 /// The pages of a database's file and of its log.
 struct Pages {
-    file: Disk,
+    file: UnreliableFile,
     /// How many pages the file has.
     count: u64,
     log: Option<Log>,
@@ -146,7 +154,7 @@ struct Pages {
 }
 
 struct Log {
-    file: Disk,
+    file: UnreliableFile,
     frames: u64,
     /// The frames with the copies of each page.
     copies: HashMap<u32, Vec<u64>>,
@@ -154,11 +162,11 @@ struct Log {
 
 impl Log {
     fn read(file: File) -> io::Result<Self> {
-        let file = Disk::of(file, 10, LOG_HEADER + FRAME_HEADER as u64, FRAME_HEADER)?;
+        let file = UnreliableFile::of(file, LOG_PAGE_SIZE_AT, LOG_HEADER + FRAME_HEADER as u64, FRAME_HEADER)?;
         let frames = file.length.saturating_sub(LOG_HEADER) / (FRAME_HEADER + file.page) as u64;
         let mut log = Self { file, frames, copies: HashMap::new() };
         for n in 0..frames {
-            let no = log.frame(n).0;
+            let (no, _) = log.frame(n);
             log.copies.entry(no).or_default().push(n);
         }
         Ok(log)
@@ -175,7 +183,7 @@ impl Log {
 impl Pages {
     /// The log may not exist.
     fn open(path: &Path, log: &Path) -> io::Result<Self> {
-        let file = Disk::of(File::open(path)?, 16, 0, 0)?;
+        let file = UnreliableFile::of(File::open(path)?, FILE_PAGE_SIZE_AT, 0, 0)?;
         let count = file.length.div_ceil(file.page as u64);
         let log = File::open(log).ok().map(Log::read).transpose()?;
         Ok(Self { file, count, log, verifier: Zip215::new(rand::random()) })
@@ -197,11 +205,13 @@ impl Pages {
         if let Some(log) = &mut self.log {
             let frames = log.copies.get(&no).map_or(&[][..], Vec::as_slice);
             if let Some(frame) = frames.iter().rev().nth(nth).copied() {
-                return Some(log.frame(frame).1);
+                let (_, page) = log.frame(frame);
+                return Some(page);
             }
             further -= frames.len();
         }
-        (further == 0 && before < self.count).then(|| self.at(before))
+        let is_in_file = further == 0 && before < self.count;
+        if is_in_file { Some(self.at(before)) } else { None }
     }
 }
 
@@ -209,16 +219,22 @@ impl Pages {
 fn scan_log<E>(pages: &mut Pages, skipped: u64, take: &mut Take<'_, E>) -> Result<u64, E> {
     let frames = pages.log.as_ref().map_or(0, |log| log.frames);
     for frame in skipped..frames {
-        let Some((no, page)) = pages.log.as_mut().map(|log| log.frame(frame)) else { break };
+        let Some(log) = &mut pages.log else { break };
+        let (no, page) = log.frame(frame);
         scan(pages, &page, no == 1, take)?;
     }
     Ok(frames)
 }
 
 fn scan<E>(pages: &mut Pages, page: &[u8], first: bool, take: &mut Take<'_, E>) -> Result<(), E> {
-    let head = if first { 100 } else { 0 };
+    let head = if first { FILE_HEADER } else { 0 };
     if page.get(head) == Some(&TABLE_LEAF) {
-        return cells(page, head).filter_map(|at| room(page.get(at..)?)).try_for_each(|name| take(Found::Room(name)));
+        for cell in cells(page, head) {
+            if let Some(name) = page.get(cell..).and_then(room) {
+                take(Carved::Room(name))?;
+            }
+        }
+        return Ok(());
     }
     let mut from = 0;
     while let Some(at) = next_message(page, from) {
@@ -227,7 +243,7 @@ fn scan<E>(pages: &mut Pages, page: &[u8], first: bool, take: &mut Take<'_, E>) 
         } else if let Ok((message, _)) = Message::decode_first(page.get(at..).unwrap_or_default())
             && pages.is_signed(&message)
         {
-            take(Found::Message { message: Box::new(message), row: None })?;
+            take(Carved::Message { message: Box::new(message), row: None })?;
         }
         from = at + BEGIN.len();
     }
@@ -253,7 +269,8 @@ const TABLE_LEAF: u8 = 0x0d;
 
 /// Whether these bytes could be the header of a page with rows: its cells begin after their offsets, and within the page.
 fn begins_page(bytes: &[u8], size: usize) -> bool {
-    let [count, content] = [3, 5].map(|at| be16(bytes, at).unwrap_or(0));
+    let count = be16(bytes, 3).unwrap_or(0);
+    let content = be16(bytes, 5).unwrap_or(0);
     matches!(bytes, [INDEX_INTERIOR | INDEX_LEAF | TABLE_LEAF, ..]) && (8 + 2 * count..=size).contains(&content)
 }
 
@@ -265,7 +282,7 @@ fn cells(page: &[u8], head: usize) -> impl Iterator<Item = usize> + '_ {
 }
 
 /// Reads the message that begins at `at` through the row that it is in. Returns `None` if that is not possible.
-fn in_cell(pages: &mut Pages, page: &[u8], head: usize, at: usize) -> Option<Found> {
+fn in_cell(pages: &mut Pages, page: &[u8], head: usize, at: usize) -> Option<Carved> {
     let before = match *page.get(head)? {
         INDEX_LEAF => 0,
         INDEX_INTERIOR => 4,
@@ -282,12 +299,13 @@ fn in_cell(pages: &mut Pages, page: &[u8], head: usize, at: usize) -> Option<Fou
 }
 
 /// Reads the message in a row of this length. `row` is its first part, and the rest begins on the page `next`.
-fn in_row(pages: &mut Pages, row: &[u8], length: usize, next: u32) -> Option<Found> {
+fn in_row(pages: &mut Pages, row: &[u8], length: usize, next: u32) -> Option<Carved> {
     if let Some(row) = row.get(..length) {
         return message(pages, row);
     }
-    let (mut found, mut nth) = (None, 0);
-    while !matches!(found, Some(Found::Message { .. }))
+    let mut found = None;
+    let mut nth = 0;
+    while !matches!(found, Some(Carved::Message { .. }))
         && let Some(page) = pages.copy(next, nth)
     {
         let (next, rest) = page.split_first_chunk()?;
@@ -298,18 +316,18 @@ fn in_row(pages: &mut Pages, row: &[u8], length: usize, next: u32) -> Option<Fou
 }
 
 /// Reads the message in a whole row.
-fn message(pages: &Pages, row: &[u8]) -> Option<Found> {
+fn message(pages: &Pages, row: &[u8]) -> Option<Carved> {
     let columns = columns(row)?;
-    let bytes = row.get(columns.get(BYTES)?.1.clone())?;
+    let bytes = columns.get(BYTES)?.bytes(row)?;
     if !bytes.starts_with(&BEGIN) {
         return None;
     }
-    let id = row.get(columns.get(ID)?.1.clone());
+    let id = columns.get(ID)?.bytes(row);
     let is_whole = |message: &Message| id == Some(&message.id().0) || pages.is_signed(message);
-    let Some(message) = Message::decode(bytes).ok().filter(is_whole) else { return Some(Found::Damaged) };
-    let arrived = columns.get(ARRIVED).and_then(|(kind, at)| integer(*kind, row.get(at.clone())?));
-    let late = columns.get(LATE).and_then(|(kind, at)| integer(*kind, row.get(at.clone())?)) == Some(1);
-    Some(Found::Message { message: Box::new(message), row: arrived.map(|arrived| (arrived, late)) })
+    let Some(message) = Message::decode(bytes).ok().filter(is_whole) else { return Some(Carved::Damaged) };
+    let arrived = columns.get(ARRIVED).and_then(|column| column.integer(row));
+    let late = columns.get(LATE).and_then(|column| column.integer(row)) == Some(1);
+    Some(Carved::Message { message: Box::new(message), row: arrived.map(|arrived| (arrived, late)) })
 }
 
 /// Reads the name in a room's row. Returns `None` if the row's id is not that of the name.
@@ -318,14 +336,17 @@ fn room(cell: &[u8]) -> Option<RoomName> {
     let (_, at) = varint(cell, at)?;
     let row = cell.get(at..at.checked_add(usize::try_from(length).ok()?)?)?;
     let columns = columns(row)?;
-    let text = std::str::from_utf8(row.get(columns.get(1)?.1.clone())?).ok()?;
+    let text = std::str::from_utf8(columns.get(1)?.bytes(row)?).ok()?;
     let name = RoomName::parse(text).ok().filter(|name| name.as_str() == text)?;
-    (row.get(columns.get(2)?.1.clone())? == RoomId::of(&name).0).then_some(name)
+    let id = columns.get(2)?.bytes(row)?;
+    (id == RoomId::of(&name).0).then_some(name)
 }
 
 /// Returns how many bytes of a row of this length are in its cell. The rest is in overflow pages.
 fn local(length: usize, page: usize) -> usize {
-    let [most, least] = [64, 32].map(|share| (page - 12) * share / 255 - 23);
+    // The formulas are those of SQLite's file format for the pages of an index.
+    let most = (page - 12) * 64 / 255 - 23;
+    let least = (page - 12) * 32 / 255 - 23;
     if length <= most {
         return length;
     }
@@ -333,11 +354,29 @@ fn local(length: usize, page: usize) -> usize {
     if rest <= most { rest } else { least }
 }
 
+/// A column of a row in SQLite's record format.
+struct Column {
+    serial_type: u64,
+    /// Where the value is in the row.
+    range: Range<usize>,
+}
+
+impl Column {
+    fn bytes<'a>(&self, row: &'a [u8]) -> Option<&'a [u8]> {
+        row.get(self.range.clone())
+    }
+
+    fn integer(&self, row: &[u8]) -> Option<i64> {
+        integer(self.serial_type, self.bytes(row)?)
+    }
+}
+
 /// Returns the types of a row's columns, and where their values are.
-fn columns(row: &[u8]) -> Option<Vec<(u64, Range<usize>)>> {
+fn columns(row: &[u8]) -> Option<Vec<Column>> {
     let (header, mut at) = varint(row, 0)?;
     let header = usize::try_from(header).ok().filter(|header| *header <= row.len())?;
-    let (mut columns, mut value) = (Vec::new(), header);
+    let mut columns = Vec::new();
+    let mut value = header;
     while at < header {
         let (kind, next) = varint(row, at)?;
         at = next;
@@ -350,7 +389,7 @@ fn columns(row: &[u8]) -> Option<Vec<(u64, Range<usize>)>> {
             _ => (kind - 12) / 2,
         };
         let end = value.checked_add(usize::try_from(length).ok()?)?;
-        columns.push((kind, value..end));
+        columns.push(Column { serial_type: kind, range: value..end });
         value = end;
     }
     Some(columns)

@@ -33,7 +33,7 @@ const HEADER: usize = 512;
 
 /// The state of a history's files.
 #[derive(Debug, PartialEq, Eq)]
-pub(in crate::store) enum State {
+pub(in crate::store) enum FileState {
     /// The history does not exist, or has nothing but the remains of its interrupted first transaction.
     Empty,
     /// The history has contents.
@@ -46,20 +46,21 @@ pub(in crate::store) enum State {
 ///
 /// # Errors
 /// If the files exist and cannot be examined. A journal that the disk cannot read is damage, not an error.
-pub(in crate::store) fn state(path: &Path) -> io::Result<State> {
-    let (file, log) = (length(path)?, length(&beside(path, "-wal"))?);
-    let lost = |what: &str| Ok(State::Lost(what.to_owned()));
+pub(in crate::store) fn state(path: &Path) -> io::Result<FileState> {
+    let file = length(path)?;
+    let log = length(&beside(path, "-wal"))?;
+    let lost = |what: &str| Ok(FileState::Lost(what.to_owned()));
     let pages_before = match pages_before(path) {
         Ok(pages_before) => pages_before,
-        Err(error) => return unreadable(error).map(|what| State::Lost(format!("its journal: {what}"))),
+        Err(error) => return unreadable(error).map(|what| FileState::Lost(format!("its journal: {what}"))),
     };
     match (file, pages_before) {
         (0 | 1, _) if log > 0 => lost("it is missing or empty, but its log exists"),
         (0 | 1, Some(1..)) => lost("it is missing or empty, but its journal exists"),
-        (0, _) => Ok(State::Empty),
+        (0, _) => Ok(FileState::Empty),
         (_, Some(0)) if file > OLD_PAGE as u64 || log > 0 => lost("the journal beside it belongs to another file"),
-        (_, Some(0)) => Ok(State::Empty),
-        _ => Ok(State::Held),
+        (_, Some(0)) => Ok(FileState::Empty),
+        _ => Ok(FileState::Held),
     }
 }
 
@@ -74,5 +75,8 @@ fn pages_before(path: &Path) -> io::Result<Option<u32>> {
         Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(None),
         read => read?,
     }
-    Ok(be32(&header, PAGES_BEFORE).filter(|_| header.starts_with(&MAGIC)))
+    if !header.starts_with(&MAGIC) {
+        return Ok(None);
+    }
+    Ok(be32(&header, PAGES_BEFORE))
 }

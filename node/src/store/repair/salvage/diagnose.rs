@@ -15,7 +15,7 @@ use rusqlite::{Connection, OptionalExtension};
 
 use super::{Reason, beside, carve::be32, creation, last_change, length, log, noted, reports, rooms};
 use crate::{
-    store::{error::StoreError, guard::Patience, repair::mend, schema},
+    store::{error::StoreError, guard::DamageRetry, repair::mend, schema},
     util::durable::remove,
 };
 
@@ -26,7 +26,7 @@ const SHORT: u64 = 8 << 20;
 /// Returns why the history must be replaced, if it must. Records any other reports for the user.
 pub(super) fn reason(path: &Path, own: AuthorId) -> Result<Option<Reason>, StoreError> {
     let noted_detail = fs::read_to_string(noted(path)).ok();
-    match Patience::default().again(|| examine(path, own, noted_detail.is_some())) {
+    match DamageRetry::default().again(|| examine(path, own, noted_detail.is_some())) {
         Ok(owner) => {
             if let Some(detail) = noted_detail {
                 tracing::warn!(detail, "the history looked damaged while it was in use, but it is not");
@@ -50,20 +50,20 @@ fn examine(path: &Path, own: AuthorId, all: bool) -> Result<Option<AuthorId>, St
     // Checked first, because SQLite truncates a broken log, whatever the reason.
     let log = beside(path, "-wal");
     let state = log::state(&log).map_err(|error| unread(&log, error))?;
-    if let log::State::Changed(detail) = state {
+    if let log::LogState::Changed(detail) = state {
         return Err(StoreError::row(detail));
     }
     match creation::state(path).map_err(|error| StoreError::io(path, &error))? {
-        creation::State::Empty if path.with_file_name("search.sqlite3").exists() => tell(format!(
+        creation::FileState::Empty if path.with_file_name("search.sqlite3").exists() => tell(format!(
             "the history {} was missing or empty, although there had been one: its messages are fetched from \
              computers that have them",
             path.display()
         ))?,
-        creation::State::Empty => {}
-        creation::State::Held => check_header(path)?,
-        creation::State::Lost(detail) => return Err(StoreError::damaged(detail)),
+        creation::FileState::Empty => {}
+        creation::FileState::Held => check_header(path)?,
+        creation::FileState::Lost(detail) => return Err(StoreError::damaged(detail)),
     }
-    if let log::State::Doubtful { sound, in_one_place } = state {
+    if let log::LogState::Doubtful { sound, in_one_place } = state {
         tell(format!(
             "the last change to the history {} was not written completely, as in a power failure, or was damaged \
              since: missing messages are recovered from it, or fetched from computers that have them",
@@ -121,18 +121,22 @@ fn check_header(path: &Path) -> Result<(), StoreError> {
     if length("")? < page {
         return Err(StoreError::row("it ends within its first page"));
     }
-    let is_sound = header.starts_with(b"SQLite format 3\0")
-        && matches!(header[18..20], [1, 1] | [2, 2])
-        && header[20..24] == [0, 64, 32, 32]
-        && (header[40..60] == [0; 20] || header[44..48] == [0, 0, 0, 4] && header[52..60] == [0, 0, 0, 0, 0, 0, 0, 1])
-        && header[64..68] == [0; 4]
-        && header[72..92] == [0; 20];
+    let has_magic = header.starts_with(b"SQLite format 3\0");
+    let has_known_versions = matches!(header[18..20], [1, 1] | [2, 2]);
+    let has_usual_page_layout = header[20..24] == [0, 64, 32, 32];
+    let has_usual_schema_format =
+        header[40..60] == [0; 20] || header[44..48] == [0, 0, 0, 4] && header[52..60] == [0, 0, 0, 0, 0, 0, 0, 1];
+    let are_unused_fields_zero = header[64..68] == [0; 4] && header[72..92] == [0; 20];
+    let is_sound =
+        has_magic && has_known_versions && has_usual_page_layout && has_usual_schema_format && are_unused_fields_zero;
     if !is_sound {
         return Err(StoreError::row("its header is not that of a history"));
     }
     // SQLite fills a last page that was cut off with zeros. A log or a journal may have the rest.
     let pages = u64::from(be32(&header, 28).unwrap_or(0));
-    if (1..page).contains(&(pages * page).saturating_sub(length("")?)) && length("-wal")? + length("-journal")? == 0 {
+    let missing_bytes = (pages * page).saturating_sub(length("")?);
+    let is_last_page_cut = (1..page).contains(&missing_bytes);
+    if is_last_page_cut && length("-wal")? + length("-journal")? == 0 {
         return Err(StoreError::row("it ends within its last page"));
     }
     Ok(())

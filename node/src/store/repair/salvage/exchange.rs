@@ -60,7 +60,8 @@ impl Moving {
     /// Chooses an unused name with this word in it, and records that with the report, which is given the name.
     fn record(path: &Path, word: &str, report: impl FnOnce(&Path) -> String) -> io::Result<Self> {
         let aside = free(path, word)?;
-        let (name, report) = (aside.file_name().unwrap_or_default().to_string_lossy(), report(&aside));
+        let name = aside.file_name().unwrap_or_default().to_string_lossy();
+        let report = report(&aside);
         durable::write(&Self::note(path), format!("{name}\n{report}").as_bytes())?;
         Ok(Self { aside, report })
     }
@@ -88,7 +89,10 @@ pub(super) fn begin(path: &Path) -> io::Result<PathBuf> {
 /// Removes a new history that was not finished.
 pub(super) fn clear(path: &Path) -> io::Result<()> {
     let part = part(path);
-    FILES.iter().map(|(name, _)| *name).chain([SHARED]).try_for_each(|name| remove(&beside(&part, name)))
+    for (suffix, _) in FILES {
+        remove(&beside(&part, suffix))?;
+    }
+    remove(&beside(&part, SHARED))
 }
 
 /// Commits to the new history, which is complete. `word` is the reason, and becomes part of the old one's new name.
@@ -106,7 +110,10 @@ pub(super) fn finish(path: &Path) -> io::Result<()> {
     }
     // Otherwise a power failure could undo the rename, but not the steps that follow from it.
     durable::sync_dir(dir(path))?;
-    let mut moving = Moving::read(path)?.map_or_else(|| undecided(path), Ok)?;
+    let mut moving = match Moving::read(path)? {
+        Some(moving) => moving,
+        None => undecided(path)?,
+    };
     reports::add(path, &moving.report)?;
     if came_since(path, &moving.aside)? {
         moving = another(path, &moving.aside)?;
@@ -192,16 +199,22 @@ fn is_there(path: &Path) -> io::Result<bool> {
 /// Formats a time for use in a file name, in UTC.
 fn timestamp(moment: SystemTime) -> String {
     let seconds = moment.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
-    let (days, second) = (seconds / 86400, seconds % 86400);
+    let days = seconds / 86400;
+    let second = seconds % 86400;
     // Count years from March, in the Gregorian calendar's cycle of 400 years.
     let day = days + 719_468;
-    let (cycle, of_cycle) = (day / 146_097, day % 146_097);
+    let cycle = day / 146_097;
+    let of_cycle = day % 146_097;
     let year = (of_cycle - of_cycle / 1460 + of_cycle / 36_524 - of_cycle / 146_096) / 365;
     let of_year = of_cycle - (365 * year + year / 4 - year / 100);
     let march = (5 * of_year + 2) / 153;
-    let (day, month) = (of_year - (153 * march + 2) / 5 + 1, if march < 10 { march + 3 } else { march - 9 });
-    let year = cycle * 400 + year + u64::from(month <= 2);
-    let (hour, minute, second) = (second / 3600, second / 60 % 60, second % 60);
+    let day = of_year - (153 * march + 2) / 5 + 1;
+    let month = if march < 10 { march + 3 } else { march - 9 };
+    let year = cycle * 400 + year;
+    let year = if month <= 2 { year + 1 } else { year };
+    let hour = second / 3600;
+    let minute = second / 60 % 60;
+    let second = second % 60;
     format!("{year:04}{month:02}{day:02}T{hour:02}{minute:02}{second:02}Z")
 }
 
@@ -255,7 +268,9 @@ mod tests {
     fn a_history_that_is_half_moved_waits_until_it_is_known_where_the_rest_goes() {
         let temp = tempfile::tempdir().unwrap();
         let path = temp.path().join("history.sqlite3");
-        let (log, note, saved) = (beside(&path, "-wal"), Moving::note(&path), temp.path().join("saved"));
+        let log = beside(&path, "-wal");
+        let note = Moving::note(&path);
+        let saved = temp.path().join("saved");
         for (path, bytes) in [(&path, "old"), (&log, "its log")] {
             fs::write(path, bytes).unwrap();
         }

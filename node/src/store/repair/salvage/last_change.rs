@@ -23,7 +23,7 @@ use rusqlite::{Connection, OptionalExtension, params};
 
 use super::{
     Importer, RoomNo,
-    carve::{Found, carve_log},
+    carve::{Carved, carve_log},
     read_note,
 };
 use crate::{
@@ -41,7 +41,7 @@ pub(super) fn keep(path: &Path, log: &Path, sound: u64) -> io::Result<()> {
     // An earlier start may have been interrupted after it saved some.
     let mut kept: BTreeMap<Key, Message> = read(path).into_iter().map(|message| (message.key(), message)).collect();
     carve_log(path, log, sound, &mut |found| {
-        if let Found::Message { message, .. } = found {
+        if let Carved::Message { message, .. } = found {
             kept.insert(message.key(), *message);
         }
         Ok::<(), io::Error>(())
@@ -90,7 +90,8 @@ fn read(path: &Path) -> Vec<Message> {
     let warn =
         |error: &io::Error| tracing::warn!(?file, %error, "messages of the history's last change cannot be read");
     let Ok(Some(bytes)) = read_note(&file).inspect_err(warn) else { return Vec::new() };
-    let (mut rest, mut messages) = (&bytes[..], Vec::new());
+    let mut rest = &bytes[..];
+    let mut messages = Vec::new();
     while let Ok((message, after)) = Message::decode_first(rest) {
         messages.push(message);
         rest = after;

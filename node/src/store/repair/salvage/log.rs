@@ -29,7 +29,7 @@ const FORMAT: [u32; 2] = [0x377f_0682, 3_007_000];
 
 /// The state of a log.
 #[derive(Debug, PartialEq, Eq)]
-pub(in crate::store) enum State {
+pub(in crate::store) enum LogState {
     /// All checksums are right, or the log ends in a transaction that never completely reached the disk.
     Sound,
     /// All pages of the last transaction are there, but a checksum is wrong. Either the power failed while they were
@@ -55,37 +55,52 @@ const LOGS: u32 = 1 << 20;
 ///
 /// # Errors
 /// If the log exists and cannot be read.
-pub(in crate::store) fn state(log: &Path) -> io::Result<State> {
+pub(in crate::store) fn state(log: &Path) -> io::Result<LogState> {
     let file = match File::open(log) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(State::Sound),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(LogState::Sound),
         file => file?,
     };
     let length = file.metadata()?.len().saturating_sub(LOG_HEADER);
     if length < (FRAME_HEADER + PAGE) as u64 {
-        return Ok(State::Sound);
+        return Ok(LogState::Sound);
     }
     let mut file = BufReader::with_capacity(FRAME_HEADER + OLD_PAGE, file);
     let mut header = [0; LOG_HEADER as usize];
     file.read_exact(&mut header)?;
     let page = [PAGE, OLD_PAGE].into_iter().find(|page| be32(&header, 8) == Some(*page as u32));
-    let Some(((sums, begin), page)) = Checksums::of(&header).zip(page) else {
-        return Ok(State::Changed("the header of its log was changed".to_owned()));
-    };
-    let changed = |number: u64| Ok(State::Changed(format!("page {number} of its log was changed")));
+    let header_changed = || Ok(LogState::Changed("the header of its log was changed".to_owned()));
+    let Some(page) = page else { return header_changed() };
+    let Some((sums, begin)) = Checksums::of(&header) else { return header_changed() };
+
+    let changed = |number: u64| Ok(LogState::Changed(format!("page {number} of its log was changed")));
     // The checksum up to the previous page: as stored there, and as computed. They differ if that page was changed.
-    let mut before = [begin; 2];
-    // The first page with a wrong checksum; whether all pages of its transaction are there; whether that transaction
-    // has ended; whether the previous page was the end of a transaction.
-    let (mut broken, mut whole, mut ended, mut at_end) = (None, true, false, false);
-    // The last page before that transaction, and the last one in it that does not continue the page before.
-    let (mut sound, mut last_wrong) = (0, 0);
+    let mut previous_stored = begin;
+    let mut previous_computed = begin;
+    // The first page with a wrong checksum.
+    let mut broken = None;
+    // Whether all pages of the broken transaction are there.
+    let mut whole = true;
+    // Whether the broken transaction has ended.
+    let mut ended = false;
+    // Whether the previous page was the end of a transaction.
+    let mut at_end = false;
+    // The last page before the broken transaction.
+    let mut sound = 0;
+    // The last page in the broken transaction that does not continue the page before.
+    let mut last_wrong = 0;
+
     let mut frame = vec![0; FRAME_HEADER + page];
     for number in 1..=length / frame.len() as u64 {
         file.read_exact(&mut frame)?;
-        let (stored, computed) = (sum_at(&frame, 16), sums.after(before[0], &frame));
-        let continues = stored == computed || before[0] != before[1] && stored == sums.after(before[1], &frame);
-        let earlier = std::mem::replace(&mut before, [stored, computed])[0];
-        // If not, the page is left over from an earlier log, which this one is overwriting.
+        let stored = sum_at(&frame, 16);
+        let computed = sums.after(previous_stored, &frame);
+        let was_previous_changed = previous_stored != previous_computed;
+        let continues = stored == computed || (was_previous_changed && stored == sums.after(previous_computed, &frame));
+        let earlier = previous_stored;
+        previous_stored = stored;
+        previous_computed = computed;
+
+        // A page with other salts than the log's header is left over from an earlier log, which this one is overwriting.
         let is_of_this = frame[8..16] == header[16..24];
         let is_end = is_of_this && frame[4..8] != [0; 4];
         let first = match broken {
@@ -113,8 +128,8 @@ pub(in crate::store) fn state(log: &Path) -> io::Result<State> {
         ended |= at_end;
     }
     Ok(match broken {
-        Some(first) if whole && ended => State::Doubtful { sound, in_one_place: last_wrong - first < ONE_PLACE },
-        _ => State::Sound,
+        Some(first) if whole && ended => LogState::Doubtful { sound, in_one_place: last_wrong - first < ONE_PLACE },
+        _ => LogState::Sound,
     })
 }
 

@@ -35,7 +35,7 @@ use crate::{
     store::{RoomNo, Store, apply::Row, error::StoreError, keys, mail, query, rows::collect, schema},
     util::{durable, private, time::now_ms},
 };
-use carve::{Found, carve};
+use carve::{Carved, carve};
 
 /// How many bytes of messages are inserted into the new history at once.
 const BATCH: usize = 16 << 20;
@@ -169,7 +169,8 @@ fn salvage(path: &Path, own: AuthorId, why: &Reason) -> Result<(), StoreError> {
 
 /// Returns the report for the user.
 fn report(path: &Path, aside: &Path, why: &Reason, recovered: &Recovered) -> String {
-    let (path, aside) = (path.display(), aside.display());
+    let path = path.display();
+    let aside = aside.display();
     let what = match why {
         Reason::Damaged(detail) => format!("the history {path} was damaged ({detail})"),
         Reason::Of(author) => format!("the history {path} was written with another key, {}", author.short()),
@@ -212,9 +213,11 @@ fn recover(sources: &[&Path], new: &Path, own: AuthorId) -> Result<Recovered, St
     for path in sources {
         carve(path, &beside(path, "-wal"), &mut |found| {
             match found {
-                Found::Message { message, row } => importer.take(*message, row)?,
-                Found::Room(name) => drop(query::room(&conn, &name)?),
-                Found::Damaged => recovered.damaged += 1,
+                Carved::Message { message, row } => importer.take(*message, row)?,
+                Carved::Room(name) => {
+                    query::room(&conn, &name)?;
+                }
+                Carved::Damaged => recovered.damaged += 1,
             }
             Ok::<(), StoreError>(())
         })?;
@@ -300,7 +303,8 @@ impl<'a> Importer<'a> {
         let mut insert = tx.prepare_cached(Row::INSERT)?;
         let mut new: BTreeMap<RoomNo, BTreeSet<Key>> = BTreeMap::new();
         for &(room, ref message, arrival) in &batch {
-            let (own, (arrived, late)) = (message.author() == self.own, arrival.unwrap_or((now, false)));
+            let own = message.author() == self.own;
+            let (arrived, late) = arrival.unwrap_or((now, false));
             let row = Row { room, message, own, arrived_ms: arrived.cast_unsigned(), late, is_outgoing: false };
             if row.insert(&mut insert)? {
                 new.entry(room).or_default().insert(message.key());
@@ -311,8 +315,9 @@ impl<'a> Importer<'a> {
         }
         drop(insert);
         for (room, new) in new {
+            let new: Vec<Key> = new.into_iter().collect();
             // Searches rely on the lists of keys, and may come first.
-            keys::insert(&tx, room, &Vec::from_iter(new))?;
+            keys::insert(&tx, room, &new)?;
             // A room without checksums is judged when it is next opened.
             tx.execute("DELETE FROM sums WHERE room = ?", [room.0])?;
         }

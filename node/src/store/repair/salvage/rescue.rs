@@ -23,12 +23,12 @@ const PREFIX: &str = "history-rescued-";
 const SUFFIX: &str = ".sqlite3";
 
 /// A directory for copies, and how their names begin there.
-struct Place {
+struct RescueFolder {
     dir: PathBuf,
     prefix: String,
 }
 
-impl Place {
+impl RescueFolder {
     fn inside(history: &Path) -> Self {
         Self { dir: history.with_file_name("."), prefix: PREFIX.to_owned() }
     }
@@ -68,7 +68,10 @@ pub(in crate::store) fn save(
     is_in_profile: bool,
     what: Displacement,
 ) -> io::Result<PathBuf> {
-    let place = Place::outside(history).filter(|_| !is_in_profile).unwrap_or_else(|| Place::inside(history));
+    let place = match RescueFolder::outside(history) {
+        Some(outside) if !is_in_profile => outside,
+        _ => RescueFolder::inside(history),
+    };
     let file = place.file(&format!("{}{}{SUFFIX}", place.prefix, now_ms()));
     let part = place.file(&format!("{}part.tmp", place.prefix));
     let clear = || durable::remove(&beside(&part, "-journal")).and(durable::remove(&part));
@@ -89,13 +92,16 @@ pub(in crate::store) fn save(
 
 /// Returns the copies in the profile's directory.
 pub(super) fn in_profile(history: &Path) -> io::Result<Vec<PathBuf>> {
-    Place::inside(history).copies()
+    RescueFolder::inside(history).copies()
 }
 
 /// Returns the copies that belong into this history. One outside of the profile must be this author's, because a new
 /// profile may have got the name of the old one.
 pub(super) fn all(history: &Path, own: AuthorId) -> io::Result<Vec<PathBuf>> {
-    let mut copies = Place::outside(history).map_or(Ok(Vec::new()), |place| place.copies())?;
+    let mut copies = match RescueFolder::outside(history) {
+        Some(place) => place.copies()?,
+        None => Vec::new(),
+    };
     copies.retain(|copy| owner(copy) == Some(own));
     copies.extend(in_profile(history)?);
     Ok(copies)
