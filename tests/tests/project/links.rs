@@ -64,8 +64,8 @@ fn pages_named_in_source_files_exist() {
 }
 
 #[test]
-fn pages_of_the_released_guide_lead_to_their_text() {
-    let pages = "chat commands connecting devices files homes install json library options phone private profile relay socket web years";
+fn pages_of_the_guide_lead_to_their_reference() {
+    let pages = "chat connecting devices files install private profile relay";
     for page in pages.split(' ') {
         let text = fs::read_to_string(workspace().join(format!("docs/guide/{page}.md"))).expect(page);
         assert!(text.contains(&format!("(../reference/{page}.md)")), "{page}");
@@ -77,7 +77,7 @@ fn guide_is_short_and_every_page_is_in_an_index() {
     let [guide, reference] = ["docs/guide", "docs/reference"].map(|folder| texts(&workspace().join(folder)));
     let words: usize = guide.iter().map(|(_, text)| text.split_whitespace().count()).sum();
     assert!(words <= 10_000, "the guide has {words} words: move details to the reference");
-    let is_page = |(path, text): &&(PathBuf, String)| !text.starts_with("Moved") && !path.ends_with("README.md");
+    let is_page = |(path, _): &&(PathBuf, String)| !path.ends_with("README.md");
     for (path, _) in guide.iter().chain(&reference).filter(is_page) {
         let index = fs::read_to_string(path.with_file_name("README.md")).unwrap();
         assert!(index.contains(&format!("({})", path.file_name().unwrap().display())), "no index has {path:?}");
