@@ -18,6 +18,7 @@ mod homes;
 #[cfg(target_os = "linux")]
 mod isolation;
 mod itself;
+mod minimal;
 #[cfg(target_os = "linux")]
 mod reflector;
 mod slow_link;
