@@ -29,15 +29,17 @@ const BLOCK_SIZE: BlockSize = BlockSize::from_chunk_log(4);
 const _: () = assert!(BLOCK_SIZE.bytes() as u64 == BLOCK);
 /// How much is read at once when a whole blob is read.
 const STEP: u64 = 64 * BLOCK;
+/// How many bytes are reserved for the hashes of an encoded range.
+const PROOF_CAPACITY: usize = 8192;
 
 /// Reads a medium from an offset on, until it is told to stop.
-struct Reader<'a> {
+struct CancellableReader<'a> {
     medium: &'a Medium,
     at: u64,
     stop: &'a CancellationToken,
 }
 
-impl Read for Reader<'_> {
+impl Read for CancellableReader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if self.stop.is_cancelled() {
             return Err(io::Error::other("distchat has shut down"));
@@ -49,11 +51,15 @@ impl Read for Reader<'_> {
 }
 
 /// Bytes that stand at an offset of the content.
-struct Excerpt<'a>(u64, &'a [u8]);
+struct Excerpt<'a> {
+    start: u64,
+    bytes: &'a [u8],
+}
 
 impl ReadAt for Excerpt<'_> {
     fn read_at(&self, at: u64, buffer: &mut [u8]) -> io::Result<usize> {
-        self.1.read_at(at.checked_sub(self.0).ok_or(io::ErrorKind::InvalidInput)?, buffer)
+        let offset = at.checked_sub(self.start).ok_or(io::ErrorKind::InvalidInput)?;
+        self.bytes.read_at(offset, buffer)
     }
 }
 
@@ -67,13 +73,15 @@ impl Blob {
     /// Hashes the first `size` bytes of a medium, and appends their tree.
     pub(super) fn hash(medium: Medium, size: u64, stop: &CancellationToken) -> io::Result<Self> {
         let mut blob = Self { medium, content: ContentId { root: FileRoot([0; 32]), size } };
-        let (reader, mut hashes) = (Reader { medium: &blob.medium, at: 0, stop }, blob.outboard());
+        let reader = CancellableReader { medium: &blob.medium, at: 0, stop };
+        let mut hashes = blob.outboard();
         let root = outboard(reader, tree(blob.content), &mut hashes)?;
         hashes.sync()?;
         blob.content.root = FileRoot(root.into());
         Ok(blob)
     }
 
+    /// Returns the hash tree, which `bao_tree` calls an outboard.
     fn outboard(&self) -> PreOrderOutboard<Buffered<'_>> {
         let data = Buffered::new(&self.medium, self.content.size);
         PreOrderOutboard { root: self.content.root.0.into(), tree: tree(self.content), data }
@@ -81,15 +89,18 @@ impl Blob {
 
     /// Returns a range with its proof, or else the bytes that are damaged.
     pub(super) fn encode(&self, range: &Range<u64>) -> Result<Vec<u8>, Range<u64>> {
-        let mut encoded = Vec::with_capacity((range.end - range.start) as usize + 8192);
-        self.encode_to(&self.medium, range, &mut encoded).map(|()| encoded)
+        let mut encoded = Vec::with_capacity((range.end - range.start) as usize + PROOF_CAPACITY);
+        self.encode_to(&self.medium, range, &mut encoded)?;
+        Ok(encoded)
     }
 
     /// Returns the verified content of a range, or else the bytes that are damaged.
     pub(super) fn read(&self, range: &Range<u64>) -> Result<Vec<u8>, Range<u64>> {
         let mut bytes = vec![0; (range.end - range.start) as usize];
         self.medium.read_exact_at(range.start, &mut bytes).map_err(|_| range.clone())?;
-        self.encode_to(Excerpt(range.start, &bytes), range, io::sink()).map(|()| bytes)
+        // Encoding verifies the bytes. Its output is not needed.
+        self.encode_to(Excerpt { start: range.start, bytes: &bytes }, range, io::sink())?;
+        Ok(bytes)
     }
 
     fn encode_to(&self, data: impl ReadAt, range: &Range<u64>, to: impl Write) -> Result<(), Range<u64>> {
@@ -107,9 +118,11 @@ impl Blob {
 
     /// Verifies an encoded range, and stores it.
     pub(super) fn store(&self, range: &Range<u64>, encoded: &[u8]) -> Result<(), FileError> {
-        let (chunks, mut hashes) = (chunks(self.content, range), self.outboard());
-        // The blocks are written from where they stand between the hashes.
-        let (mut blocks, mut rest) = (Vec::new(), encoded);
+        let chunks = chunks(self.content, range);
+        let mut hashes = self.outboard();
+        // Blocks and hashes are interleaved in `encoded`. Slices of it avoid copying the blocks.
+        let mut blocks = Vec::new();
+        let mut rest = encoded;
         let mut take = |length| rest.split_off(..length).ok_or(FileError::WrongBytes);
         for item in DecodeResponseIter::new(hashes.root, hashes.tree, encoded, &chunks) {
             match item.map_err(|_| FileError::WrongBytes)? {
@@ -127,10 +140,14 @@ impl Blob {
 
     /// Finds out which ranges are intact. Returns `None` if it is told to stop.
     pub(super) fn scan(&self, stop: &CancellationToken) -> Option<ByteRanges> {
-        let (mut held, mut at) = (ByteRanges::empty(), 0);
+        let mut held = ByteRanges::empty();
+        let mut at = 0;
         while at < self.content.size {
             let range = at..self.content.size.min(at + STEP);
-            let damaged = self.encode_to(&self.medium, &range, io::sink()).err().unwrap_or(range.end..range.end);
+            let damaged = match self.encode_to(&self.medium, &range, io::sink()) {
+                Ok(()) => range.end..range.end,
+                Err(damaged) => damaged,
+            };
             held |= ByteRanges::from(at..damaged.start.max(at));
             at = damaged.end.max(at + BLOCK);
             if stop.is_cancelled() {

@@ -22,7 +22,8 @@ fn scan(blob: &Blob) -> Vec<(u64, u64)> {
 #[test]
 fn blocks_arrive_in_any_order_and_can_be_passed_on() {
     for size in [1, 1024, 1025, BLOCK, BLOCK + 1, 5 * BLOCK - 1024, 7 * BLOCK + 3000] {
-        let (bytes, whole) = (content(size), blob_of(&content(size)));
+        let bytes = content(size);
+        let whole = blob_of(&bytes);
         assert_eq!(whole.content.root.0, *bao_tree::blake3::hash(&bytes).as_bytes());
         let copy = empty(whole.content);
         for start in (0..size.div_ceil(BLOCK)).rev().map(|block| block * BLOCK) {
@@ -38,7 +39,8 @@ fn blocks_arrive_in_any_order_and_can_be_passed_on() {
 #[test]
 fn changed_or_cut_response_stores_nothing() {
     let whole = blob_of(&content(5 * BLOCK));
-    let (range, copy) = (BLOCK..3 * BLOCK, empty(whole.content));
+    let copy = empty(whole.content);
+    let range = BLOCK..3 * BLOCK;
     let encoded = whole.encode(&range).unwrap();
     for at in (0..encoded.len()).step_by(61) {
         let mut changed = encoded.clone();
@@ -65,6 +67,7 @@ fn encoding_is_as_documented() {
     let encoded = blob.encode(&(2 * BLOCK..2 * BLOCK + 3)).unwrap();
     let hex: String = encoded.iter().map(|byte| format!("{byte:02x}")).collect();
     let document = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../PROTOCOL.md")).unwrap();
-    let (document, root) = (document.replace("\n  ", ""), blob.content.root);
+    let document = document.replace("\n  ", "");
+    let root = blob.content.root;
     assert!(document.contains(&format!("root = {root}")) && document.contains(&format!("={hex}\n")), "{root} {hex}");
 }

@@ -15,7 +15,7 @@ use distchat_crdt::{
 };
 
 use super::{
-    copy::{CopyId, FileCopy, Location, Role, State},
+    copy::{CopyId, CopyRole, CopyState, FileCopy, Location},
     lock,
     medium::Medium,
     ranges::ByteRanges,
@@ -45,24 +45,34 @@ impl Catalog {
     pub(crate) fn load(profile: Option<&Path>, quota: u64) -> (Self, Option<String>) {
         let folder = profile.map(|profile| profile.join("files"));
         let mut copies = BTreeMap::new();
-        let error = folder.as_deref().and_then(|folder| list(folder, &mut copies).err());
-        let warning = error.filter(|error| error.kind() != io::ErrorKind::NotFound).map(FileError::from);
+        let mut warning = None;
+        if let Some(folder) = &folder {
+            match load_copies(folder, &mut copies) {
+                Ok(()) => {}
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                Err(error) => warning = Some(FileError::from(error).to_string()),
+            }
+        }
+
         let quota = if folder.is_some() { quota } else { quota.min(IN_MEMORY) };
-        (
-            Self { folder, quota, copies: copies.into(), changing: Mutex::default() },
-            warning.map(|error| error.to_string()),
-        )
+        let catalog = Self { folder, quota, copies: copies.into(), changing: Mutex::default() };
+        (catalog, warning)
     }
 
     pub(super) fn get(&self, id: &CopyId) -> Option<Arc<FileCopy>> {
         lock(&self.copies).get(id).cloned()
     }
 
+    pub(super) fn has_whole(&self, id: &CopyId) -> bool {
+        self.get(id).is_some_and(|copy| copy.is_whole())
+    }
+
     /// Returns the copies in a room, or only those with this root.
     pub(super) fn in_room(&self, topic: Topic, root: Option<FileRoot>) -> Vec<Arc<FileCopy>> {
-        let edge =
-            |byte, size| CopyId { topic, content: ContentId { root: root.unwrap_or(FileRoot([byte; 32])), size } };
-        lock(&self.copies).range(edge(0, 0)..=edge(0xff, u64::MAX)).map(|(_, copy)| copy.clone()).collect()
+        let first = ContentId { root: root.unwrap_or(FileRoot([0; 32])), size: 0 };
+        let last = ContentId { root: root.unwrap_or(FileRoot([0xff; 32])), size: u64::MAX };
+        let ids = CopyId { topic, content: first }..=CopyId { topic, content: last };
+        lock(&self.copies).range(ids).map(|(_, copy)| copy.clone()).collect()
     }
 
     pub(super) fn max_upload(&self) -> u64 {
@@ -79,8 +89,8 @@ impl Catalog {
         if let Some(copy) = self.get(&id) {
             return Ok(copy);
         }
-        let location = self.locate(|folder| id.path(folder, Role::Part))?;
-        let state = State { role: Role::Part, held: Some(ByteRanges::empty()), is_allocated: false, rank_ms };
+        let location = self.locate(|folder| id.path(folder, CopyRole::Part))?;
+        let state = CopyState { role: CopyRole::Part, held: Some(ByteRanges::empty()), is_allocated: false, rank_ms };
         let copy = FileCopy::new(id, location, state);
         lock(&self.copies).insert(id, copy.clone());
         Ok(copy)
@@ -88,9 +98,10 @@ impl Catalog {
 
     /// Makes space for a copy within the quota, by evicting fetched copies of a lower rank. Blocks.
     pub(super) fn allocate(&self, copy: &FileCopy) -> Result<(), FileError> {
-        let (_changing, own) = (lock(&self.changing), copy.state());
-        if !own.is_allocated {
-            self.evict(copy.id.content.size, own.rank_ms)?;
+        let _changing = lock(&self.changing);
+        let state = copy.state();
+        if !state.is_allocated {
+            self.evict(copy.id.content.size, state.rank_ms)?;
         }
         copy.allocate()
     }
@@ -98,19 +109,25 @@ impl Catalog {
     /// Evicts nothing unless that makes enough space.
     fn evict(&self, size: u64, rank_ms: u64) -> Result<(), FileError> {
         let all: Vec<Arc<FileCopy>> = lock(&self.copies).values().cloned().collect();
-        let mut fetched: Vec<(State, CopyId)> = all.iter().map(|copy| (copy.state(), copy.id)).collect();
-        fetched.retain(|(state, _)| state.is_allocated && state.role != Role::Own);
+        let mut fetched: Vec<(CopyState, CopyId)> = all.iter().map(|copy| (copy.state(), copy.id)).collect();
+        fetched.retain(|(state, _)| state.is_allocated && state.role != CopyRole::Own);
         let used: u64 = fetched.iter().map(|(_, id)| id.content.size).sum();
-        fetched.retain(|(state, _)| state.role != Role::Wanted && state.rank_ms < rank_ms);
+
+        fetched.retain(|(state, _)| state.role != CopyRole::Wanted && state.rank_ms < rank_ms);
         fetched.sort_by_key(|(state, _)| state.rank_ms);
         let mut evicted = Vec::new();
-        let (mut excess, mut candidates) = ((used + size).saturating_sub(self.quota), fetched.into_iter());
+        let mut candidates = fetched.into_iter();
+        let mut excess = (used + size).saturating_sub(self.quota);
         while excess > 0 {
             let (_, id) = candidates.next().ok_or(FileError::Quota { size, quota: self.quota })?;
             excess = excess.saturating_sub(id.content.size);
             evicted.push(id);
         }
-        evicted.iter().try_for_each(|id| self.remove_now(id))
+
+        for id in &evicted {
+            self.remove_now(id)?;
+        }
+        Ok(())
     }
 
     /// Blocks.
@@ -122,17 +139,24 @@ impl Catalog {
     /// Removes the copies of a room, and their folder. Blocks.
     pub(super) fn remove_room(&self, topic: Topic) -> Result<(), FileError> {
         let _changing = lock(&self.changing);
-        self.in_room(topic, None).iter().try_for_each(|copy| self.remove_now(&copy.id))?;
+        for copy in &self.in_room(topic, None) {
+            self.remove_now(&copy.id)?;
+        }
         let Some(folder) = &self.folder else { return Ok(()) };
         match fs::remove_dir_all(folder.join(topic.to_string())) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            removed => Ok(removed.and_then(|()| durable::sync_dir(folder))?),
+            Err(error) => Err(error.into()),
+            Ok(()) => Ok(durable::sync_dir(folder)?),
         }
     }
 
+    /// The caller holds the lock `changing`.
     fn remove_now(&self, id: &CopyId) -> Result<(), FileError> {
         let copy = lock(&self.copies).remove(id);
-        Ok(copy.map_or(Ok(()), |copy| copy.remove())?)
+        if let Some(copy) = copy {
+            copy.remove()?;
+        }
+        Ok(())
     }
 
     /// Creates a place for content whose hash is not known yet. Blocks.
@@ -143,57 +167,87 @@ impl Catalog {
     }
 
     /// Makes an upload the copy in a room. Returns whether there was none in that role before. Blocks.
-    pub(super) fn add_upload(&self, id: CopyId, mut location: Location, role: Role) -> Result<bool, FileError> {
+    pub(super) fn add_upload(&self, id: CopyId, mut location: Location, role: CopyRole) -> Result<bool, FileError> {
         let _changing = lock(&self.changing);
         let before = self.get(&id).map(|copy| copy.state().role);
-        let role = if before == Some(Role::Own) { Role::Own } else { role };
+        let role = if before == Some(CopyRole::Own) { CopyRole::Own } else { role };
         let is_new = before != Some(role);
         if is_new {
             self.remove_now(&id)?;
         }
-        if is_new && role != Role::Own {
+        if is_new && role != CopyRole::Own {
             self.evict(id.content.size, now_ms())?;
         }
-        if let (Location::Disk(from), Location::Disk(to)) = (&mut location, self.locate(|at| id.path(at, role))?) {
+
+        let destination = self.locate(|folder| id.path(folder, role))?;
+        if let Location::Disk(from) = &mut location
+            && let Location::Disk(to) = destination
+        {
             fs::rename(&from, &to)?;
             // The room's folder and `files` may be new, too.
-            to.ancestors().skip(1).take(3).try_for_each(durable::sync_dir)?;
+            for folder in to.ancestors().skip(1).take(3) {
+                durable::sync_dir(folder)?;
+            }
             *from = to;
         }
+
         let held = Some(ByteRanges::from(0..id.content.size));
-        let state = State { role, held, is_allocated: true, rank_ms: now_ms() };
+        let state = CopyState { role, held, is_allocated: true, rank_ms: now_ms() };
         lock(&self.copies).insert(id, FileCopy::new(id, location, state));
         Ok(is_new)
     }
 
     /// Returns the location of a new blob, and creates its folder.
     fn locate(&self, path: impl FnOnce(&Path) -> PathBuf) -> io::Result<Location> {
-        let Some(path) = self.folder.as_deref().map(path) else {
+        let Some(folder) = &self.folder else {
             return Ok(Location::Memory(Medium::Memory(Arc::default())));
         };
-        path.parent().map_or(Ok(()), private::create_dir)?;
+        let path = path(folder);
+        if let Some(parent) = path.parent() {
+            private::create_dir(parent)?;
+        }
         Ok(Location::Disk(path))
     }
 }
 
-/// Also removes the uploads of a process that was killed.
-fn list(folder: &Path, copies: &mut BTreeMap<CopyId, Arc<FileCopy>>) -> io::Result<()> {
+/// Adds the copies that are on disk to `copies`, and removes the uploads of a process that was killed.
+fn load_copies(folder: &Path, copies: &mut BTreeMap<CopyId, Arc<FileCopy>>) -> io::Result<()> {
     for room in fs::read_dir(folder)? {
         let room = room?.path();
         if room.ends_with(UPLOADS) {
             fs::remove_dir_all(&room)?;
         }
-        for file in room.is_dir().then(|| fs::read_dir(&room)).transpose()?.into_iter().flatten() {
-            let (path, metadata) = file.and_then(|file| Ok((file.path(), file.metadata()?)))?;
-            let Some((id, role)) = CopyId::parse(&path).filter(|(id, _)| id.content.size <= MAX_FILE) else { continue };
-            let is_allocated = metadata.len() > 0;
-            let held = match role.is_finished() {
-                true => Some(ByteRanges::from(0..id.content.size)),
-                false => (!is_allocated).then(ByteRanges::empty),
-            };
-            let rank_ms = metadata.modified()?.duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64);
-            copies.insert(id, FileCopy::new(id, Location::Disk(path), State { role, held, is_allocated, rank_ms }));
+        if !room.is_dir() {
+            continue;
+        }
+        for file in fs::read_dir(&room)? {
+            if let Some(copy) = load_copy(&file?)? {
+                copies.insert(copy.id, copy);
+            }
         }
     }
     Ok(())
+}
+
+/// Returns `None` if the file's name is not that of a copy.
+fn load_copy(file: &fs::DirEntry) -> io::Result<Option<Arc<FileCopy>>> {
+    let metadata = file.metadata()?;
+    let path = file.path();
+    let Some((id, role)) = CopyId::parse(&path) else { return Ok(None) };
+    if id.content.size > MAX_FILE {
+        return Ok(None);
+    }
+
+    let is_allocated = metadata.len() > 0;
+    let held = if role.is_finished() {
+        Some(ByteRanges::from(0..id.content.size))
+    } else if is_allocated {
+        // Only a scan can tell which ranges have arrived.
+        None
+    } else {
+        Some(ByteRanges::empty())
+    };
+    let modified = metadata.modified()?.duration_since(UNIX_EPOCH).unwrap_or_default();
+    let state = CopyState { role, held, is_allocated, rank_ms: modified.as_millis() as u64 };
+    Ok(Some(FileCopy::new(id, Location::Disk(path), state)))
 }

@@ -1,6 +1,7 @@
 //! This node's copy of a file in one room, whole or in part.
 //!
-//! On disk it is one blob, `TOPIC/ROOT-SIZE.ROLE`. The time of that file is the copy's rank.
+//! On disk it is one blob, `TOPIC/ROOT-SIZE.ROLE`. That file's modification time is the copy's *rank*, which decides the
+//! order of eviction.
 
 use std::{
     fs::{self, OpenOptions},
@@ -26,7 +27,7 @@ use crate::{
 };
 
 /// [`Blob::read`] or [`Blob::encode`].
-pub(super) type Form = fn(&Blob, &Range<u64>) -> Result<Vec<u8>, Range<u64>>;
+pub(super) type ReadFn = fn(&Blob, &Range<u64>) -> Result<Vec<u8>, Range<u64>>;
 
 /// A copy belongs to one room, so that no other room can get at it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,7 +37,7 @@ pub(super) struct CopyId {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Role {
+pub(super) enum CopyRole {
     /// Unfinished.
     Part,
     /// Unfinished, and the user has asked for it.
@@ -46,26 +47,33 @@ pub(super) enum Role {
     Own,
 }
 
-const EXTENSIONS: [(Role, &str); 4] =
-    [(Role::Part, "part"), (Role::Wanted, "wanted"), (Role::Fetched, "fetched"), (Role::Own, "own")];
-
 impl CopyId {
-    pub(super) fn path(&self, folder: &Path, role: Role) -> PathBuf {
+    pub(super) fn path(&self, folder: &Path, role: CopyRole) -> PathBuf {
         let name = format!("{}-{}", self.content.root, self.content.size);
         folder.join(self.topic.to_string()).join(name).with_extension(role.extension())
     }
 
-    pub(super) fn parse(path: &Path) -> Option<(Self, Role)> {
+    pub(super) fn parse(path: &Path) -> Option<(Self, CopyRole)> {
         let topic = Topic::from_hex(path.parent()?.file_name()?.to_str()?)?;
         let (root, size) = path.file_stem()?.to_str()?.split_once('-')?;
-        let (role, _) = EXTENSIONS.into_iter().find(|(_, name)| path.extension().is_some_and(|is| is == *name))?;
-        Some((Self { topic, content: ContentId { root: FileRoot::from_hex(root)?, size: size.parse().ok()? } }, role))
+        let content = ContentId { root: FileRoot::from_hex(root)?, size: size.parse().ok()? };
+        let role = CopyRole::from_extension(path.extension()?.to_str()?)?;
+        Some((Self { topic, content }, role))
     }
 }
 
-impl Role {
+impl CopyRole {
     fn extension(self) -> &'static str {
-        EXTENSIONS.into_iter().find(|(role, _)| *role == self).map_or("part", |(_, name)| name)
+        match self {
+            Self::Part => "part",
+            Self::Wanted => "wanted",
+            Self::Fetched => "fetched",
+            Self::Own => "own",
+        }
+    }
+
+    fn from_extension(extension: &str) -> Option<Self> {
+        [Self::Part, Self::Wanted, Self::Fetched, Self::Own].into_iter().find(|role| role.extension() == extension)
     }
 
     pub(super) fn is_finished(self) -> bool {
@@ -83,7 +91,10 @@ pub(super) enum Location {
 impl Location {
     pub(super) fn open(&self, options: &mut OpenOptions) -> io::Result<Medium> {
         match self {
-            Self::Disk(path) => Ok(Medium::Disk(Arc::new(private::open(options.read(true).write(true), path)?))),
+            Self::Disk(path) => {
+                let file = private::open(options.read(true).write(true), path)?;
+                Ok(Medium::Disk(Arc::new(file)))
+            }
             Self::Memory(medium) => Ok(medium.clone()),
             Self::Removed => Err(io::Error::other("the copy was removed")),
         }
@@ -91,8 +102,8 @@ impl Location {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct State {
-    pub(super) role: Role,
+pub(super) struct CopyState {
+    pub(super) role: CopyRole,
     /// `None` until an unfinished copy from an earlier run has been scanned.
     pub(super) held: Option<ByteRanges>,
     /// Whether it counts towards the quota.
@@ -106,15 +117,15 @@ pub(super) struct FileCopy {
     pub(super) id: CopyId,
     /// Held during file operations, so only on blocking threads.
     location: Mutex<Location>,
-    state: Mutex<State>,
+    state: Mutex<CopyState>,
 }
 
 impl FileCopy {
-    pub(super) fn new(id: CopyId, location: Location, state: State) -> Arc<Self> {
+    pub(super) fn new(id: CopyId, location: Location, state: CopyState) -> Arc<Self> {
         Arc::new(Self { id, location: location.into(), state: state.into() })
     }
 
-    pub(super) fn state(&self) -> State {
+    pub(super) fn state(&self) -> CopyState {
         lock(&self.state).clone()
     }
 
@@ -135,7 +146,8 @@ impl FileCopy {
     }
 
     fn open(&self, create: bool) -> io::Result<Blob> {
-        Ok(Blob { medium: lock(&self.location).open(OpenOptions::new().create(create))?, content: self.id.content })
+        let medium = lock(&self.location).open(OpenOptions::new().create(create))?;
+        Ok(Blob { medium, content: self.id.content })
     }
 
     /// Returns what is held, and first finds that out if necessary. Blocks.
@@ -149,7 +161,10 @@ impl FileCopy {
 
     /// Creates the file, and fails if what is missing does not fit on the disk. Blocks.
     pub(super) fn check_space(&self) -> Result<(), FileError> {
-        let held = self.state().held.map_or(self.id.content.size, |held| ranges::bytes(&held));
+        let held = match self.state().held {
+            Some(held) => ranges::bytes(&held),
+            None => self.id.content.size,
+        };
         self.open(true)?.medium.check_space(blob::stored_size(self.id.content) - held)
     }
 
@@ -174,14 +189,16 @@ impl FileCopy {
         Ok(())
     }
 
-    /// Returns a range in this form. What turns out to be damaged is no longer held. Blocks.
-    pub(super) fn read(&self, range: &Range<u64>, form: Form) -> Result<Vec<u8>, FileError> {
+    /// Reads a range with `read_fn`. Bytes that turn out to be damaged no longer count as held. Blocks.
+    pub(super) fn read(&self, range: &Range<u64>, read_fn: ReadFn) -> Result<Vec<u8>, FileError> {
         if !ranges::covers(&self.held(), range) {
             return Err(FileError::NotHeld);
         }
-        let damaged = match self.open(false).map(|blob| form(&blob, range)) {
-            Ok(Ok(bytes)) => return Ok(bytes),
-            Ok(Err(damaged)) => damaged,
+        let damaged = match self.open(false) {
+            Ok(blob) => match read_fn(&blob, range) {
+                Ok(bytes) => return Ok(bytes),
+                Err(damaged) => damaged,
+            },
             Err(error) if error.kind() == io::ErrorKind::NotFound => 0..self.id.content.size,
             Err(error) => return Err(error.into()),
         };
@@ -194,11 +211,14 @@ impl FileCopy {
         Ok(self.open(false)?.medium.sync()?)
     }
 
-    /// Changes the role unless the copy is finished, and raises the rank. Blocks.
-    pub(super) fn update(&self, role: Role, rank_ms: u64) -> Result<(), FileError> {
-        let (mut location, old) = (lock(&self.location), self.state());
-        let (role, rank_ms) =
-            (if old.role.is_finished() && role != Role::Own { old.role } else { role }, rank_ms.max(old.rank_ms));
+    /// Changes the role, and raises the rank. A finished copy can only change to [`CopyRole::Own`]. Blocks.
+    pub(super) fn update(&self, role: CopyRole, rank_ms: u64) -> Result<(), FileError> {
+        let mut location = lock(&self.location);
+        let old = self.state();
+        let keeps_role = old.role.is_finished() && role != CopyRole::Own;
+        let role = if keeps_role { old.role } else { role };
+        let rank_ms = rank_ms.max(old.rank_ms);
+
         if let Medium::Disk(file) = location.open(OpenOptions::new().create(true))? {
             file.set_modified(UNIX_EPOCH + Duration::from_millis(rank_ms))?;
         }
@@ -208,10 +228,14 @@ impl FileCopy {
             let renamed = path.with_extension(role.extension());
             fs::rename(&path, &renamed)?;
             *path = renamed;
-            path.parent().map_or(Ok(()), durable::sync_dir)?;
+            if let Some(folder) = path.parent() {
+                durable::sync_dir(folder)?;
+            }
         }
+
         let mut state = lock(&self.state);
-        (state.role, state.rank_ms) = (role, rank_ms);
+        state.role = role;
+        state.rank_ms = rank_ms;
         Ok(())
     }
 
@@ -234,7 +258,10 @@ fn make_sparse(path: &Path, size: u64) {
     const LARGE: u64 = 32 << 20;
     const CREATE_NO_WINDOW: u32 = 0x0800_0000;
 
-    let Some(system) = std::env::var_os("SystemRoot").filter(|_| size >= LARGE) else { return };
+    if size < LARGE {
+        return;
+    }
+    let Some(system) = std::env::var_os("SystemRoot") else { return };
     let mut tool = std::process::Command::new(Path::new(&system).join(r"System32\fsutil.exe"));
     let ended = tool.args(["sparse", "setflag"]).arg(path).creation_flags(CREATE_NO_WINDOW).output();
     if !ended.as_ref().is_ok_and(|ended| ended.status.success()) {

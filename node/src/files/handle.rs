@@ -7,13 +7,14 @@ use distchat_crdt::{
     file::wire::{MAX_RANGE, Request, Response},
 };
 use futures::future::join_all;
+use libp2p::PeerId;
 
 use super::{
     FileInPart, Service, Upload, blob,
-    copy::{CopyId, Role},
+    copy::{CopyId, CopyRole},
     lock, ranges,
     reader::{CopyOnDisk, blocks_at},
-    wants::Job,
+    wants::FetchJob,
 };
 use crate::{
     model::{
@@ -30,7 +31,7 @@ pub const MAX_READ: usize = 2 * MAX_RANGE as usize;
 /// How often [`Files::fetched`] looks at the fetch.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long a peer may take to say what it holds.
-const ANSWER: Duration = Duration::from_secs(5);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The shared files of an open room. A file is addressed by the key of its line. Cloning is cheap.
 ///
@@ -43,9 +44,11 @@ const ANSWER: Duration = Duration::from_secs(5);
 /// #     let listen = ["/ip4/127.0.0.1/tcp/0".parse().unwrap()];
 /// #     Node::builder().profile(name).memory(true).mdns(false).same_machine(false).listen(listen).start()
 /// # };
-/// let [alice, bob] = [start("alice").await?, start("bob").await?];
+/// let alice = start("alice").await?;
+/// let bob = start("bob").await?;
 /// let general = "general".parse()?;
-/// let (hers, his) = (alice.open_room(&general).await?, bob.open_room(&general).await?);
+/// let hers = alice.open_room(&general).await?;
+/// let his = bob.open_room(&general).await?;
 /// alice.connect(bob.listeners().remove(0)).await?;
 ///
 /// let mut upload = alice.files(&hers).upload("notes.txt", "for Friday", 0).await?;
@@ -83,7 +86,7 @@ impl Files {
     /// # Errors
     /// If the caption is too long, the file is too large, or the disk is full or fails.
     pub async fn upload(&self, name: &str, caption: &str, expected_size: u64) -> Result<Upload, FileError> {
-        Upload::begin(self.service.clone(), self.room.clone(), (name, caption), expected_size).await
+        Upload::begin(self.service.clone(), self.room.clone(), name, caption, expected_size).await
     }
 
     /// Returns the newest files before a place, or of all, the newest first. Deleted ones are left out.
@@ -111,25 +114,22 @@ impl Files {
         if !self.room.is_accepted().await? {
             return Err(FileError::NotAccepted);
         }
-        let held = self.id(&file);
-        let is_elsewhere = slot.as_ref().is_none_or(|slot| slot.id.topic() != held.topic);
-        if file.size == 0 || (is_elsewhere && self.service.outcome(&held) == Some(Ok(()))) {
+        let existing = self.id(&file);
+        let is_in_other_part = slot.as_ref().is_none_or(|slot| slot.id.topic() != existing.topic);
+        if file.size == 0 {
             return Ok(());
         }
-        let job = Job::new(&slot.filter(|slot| !slot.access.is_thinned).ok_or(FileError::NotHeld)?, file, now_ms());
-        let (id, rank_ms) = (job.id, job.rank_ms);
-        let ask = move |service: &Service| {
-            let is_new = service.catalog.get(&id).is_none();
-            if is_new {
-                service.catalog.check_quota(id.content.size)?;
-            }
-            let copy = service.catalog.get_or_add(id, rank_ms)?;
-            if is_new && let Err(error) = copy.check_space() {
-                return service.catalog.remove(&id).and(Err(error));
-            }
-            copy.update(Role::Wanted, rank_ms).map(|()| copy.is_whole())
+        if is_in_other_part && self.service.outcome(&existing) == Some(Ok(())) {
+            return Ok(());
+        }
+
+        let job = match slot {
+            Some(slot) if !slot.access.is_thinned => FetchJob::new(&slot, file, now_ms()),
+            _ => return Err(FileError::NotHeld),
         };
-        if self.service.blocking(ask).await? { Ok(()) } else { self.service.want(job, true) }
+        let FetchJob { id, rank_ms, .. } = job;
+        let is_whole = self.service.blocking(move |service| service.mark_wanted(id, rank_ms)).await?;
+        if is_whole { Ok(()) } else { self.service.want(job, true) }
     }
 
     /// [Fetches](Files::fetch) a file, and waits until it is here, however long that takes.
@@ -179,7 +179,8 @@ impl Files {
     /// # Errors
     /// If there is no such file.
     pub async fn on_disk(&self, key: Key) -> Result<Option<CopyOnDisk>, FileError> {
-        let Some(copy) = self.service.catalog.get(&self.id(&self.file(key).await?)) else { return Ok(None) };
+        let id = self.id(&self.file(key).await?);
+        let Some(copy) = self.service.catalog.get(&id) else { return Ok(None) };
         let held = ranges::list(&copy.held()).collect();
         self.service.blocking(move |_| Ok(copy.path().map(|path| CopyOnDisk { path, held }))).await
     }
@@ -194,14 +195,19 @@ impl Files {
             return Ok(self.room.receipt(key).await?.on);
         }
         let Some(slot) = slot else { return Ok(Vec::new()) };
-        let (topic, content, peers) = (slot.id.topic(), file.content(), slot.status.borrow().peers.clone());
-        let Service { limits, shared, .. } = &*self.service;
-        let asked = peers.iter().filter(|peer| peer.author != shared.signer.author()).map(|peer| async move {
-            let asking = limits.request(&shared.network, peer.peer, Request { topic, content, range: 0..0 });
-            let Ok(Some((Response::Held(held), _))) = tokio::time::timeout(ANSWER, asking).await else { return None };
-            ranges::covers(&ranges::union(held), &(0..content.size)).then_some(peer.author)
-        });
-        Ok(join_all(asked).await.into_iter().flatten().collect::<BTreeSet<_>>().into_iter().collect())
+        let id = CopyId { topic: slot.id.topic(), content: file.content() };
+        let peers = slot.status.borrow().peers.clone();
+        let mut questions = Vec::new();
+        for peer in peers.iter() {
+            if peer.author != self.service.shared.signer.author() {
+                questions.push(async move {
+                    let holds_all = self.service.ask_whether_whole(peer.peer, id).await;
+                    if holds_all { Some(peer.author) } else { None }
+                });
+            }
+        }
+        let holders: BTreeSet<AuthorId> = join_all(questions).await.into_iter().flatten().collect();
+        Ok(holders.into_iter().collect())
     }
 
     fn id(&self, file: &SharedFile) -> CopyId {
@@ -209,14 +215,17 @@ impl Files {
     }
 
     async fn file(&self, key: Key) -> Result<SharedFile, FileError> {
-        Ok(self.source(key).await?.1)
+        let (_, file) = self.source(key).await?;
+        Ok(file)
     }
 
     /// Returns a file, and the room in which it is fetched, if that is open.
     async fn source(&self, key: Key) -> Result<(Option<Arc<Slot>>, SharedFile), FileError> {
         let found = self.stored(Selection::Keys(vec![key])).await?.pop().ok_or(FileError::Unknown)?;
-        let own = Some(self.room.slot()).filter(|slot| slot.id.topic() == found.source);
-        Ok((own.cloned().or_else(|| self.service.slot(&found.source)), found.stored.file))
+        let own = self.room.slot();
+        let slot =
+            if own.id.topic() == found.source { Some(Arc::clone(own)) } else { self.service.slot(&found.source) };
+        Ok((slot, found.stored.file))
     }
 
     async fn select(&self, selection: Selection) -> Result<Vec<FileStatus>, FileError> {
@@ -242,19 +251,52 @@ impl Service {
     pub(crate) fn state(&self, room: &Slot, file: &SharedFile) -> FileState {
         let id = &self.copy_id(room, file.content());
         let fetching = lock(&self.wants).state(id);
-        fetching.unwrap_or_else(|| match self.outcome(id) {
+        if let Some(state) = fetching {
+            return state;
+        }
+        match self.outcome(id) {
             Some(Ok(())) => FileState::Held,
             Some(Err(error)) => error.into(),
             None => FileState::Remote,
-        })
+        }
+    }
+
+    /// Records on disk that the user wants a file. Returns whether its copy is whole already. Blocks.
+    fn mark_wanted(&self, id: CopyId, rank_ms: u64) -> Result<bool, FileError> {
+        let is_new = self.catalog.get(&id).is_none();
+        if is_new {
+            self.catalog.check_quota(id.content.size)?;
+        }
+        let copy = self.catalog.get_or_add(id, rank_ms)?;
+        if is_new {
+            let space = copy.check_space();
+            if let Err(error) = space {
+                self.catalog.remove(&id)?;
+                return Err(error);
+            }
+        }
+        copy.update(CopyRole::Wanted, rank_ms)?;
+        Ok(copy.is_whole())
+    }
+
+    /// Asks a peer whether it holds all of a file. Silence counts as no.
+    async fn ask_whether_whole(&self, peer: PeerId, CopyId { topic, content }: CopyId) -> bool {
+        let asking = self.limits.request(&self.shared.network, peer, Request { topic, content, range: 0..0 });
+        match tokio::time::timeout(ANSWER_TIMEOUT, asking).await {
+            Ok(Some((Response::Held(held), _))) => ranges::covers(&ranges::union(held), &(0..content.size)),
+            _ => false,
+        }
     }
 
     /// Returns how the last fetch has ended, or success if none is needed.
     fn outcome(&self, id: &CopyId) -> Option<Result<(), FileError>> {
-        match id.content.size {
-            0 => Some(if id.content.root == blob::empty_root() { Ok(()) } else { Err(FileError::WrongBytes) }),
-            _ if self.catalog.get(id).is_some_and(|copy| copy.is_whole()) => Some(Ok(())),
-            _ => lock(&self.wants).failure(id).map(Err),
+        if id.content.size == 0 {
+            let is_valid = id.content.root == blob::empty_root();
+            return Some(if is_valid { Ok(()) } else { Err(FileError::WrongBytes) });
         }
+        if self.catalog.has_whole(id) {
+            return Some(Ok(()));
+        }
+        lock(&self.wants).failure(id).map(Err)
     }
 }

@@ -4,6 +4,7 @@ use std::{
     cell::RefCell,
     fs::File,
     io::{self, IoSlice},
+    ops::Range,
     sync::{Arc, PoisonError, RwLock},
 };
 
@@ -56,7 +57,7 @@ impl Medium {
         }
     }
 
-    /// Fails if so many more bytes would leave too little of the disk. Elsewhere than on Unix, only the write tells.
+    /// Fails if `bytes` more would leave too little free space. Only Unix checks; elsewhere the write itself fails.
     pub(super) fn check_space(&self, bytes: u64) -> Result<(), FileError> {
         let free = match self {
             #[cfg(unix)]
@@ -83,42 +84,55 @@ impl ReadAt for Medium {
 pub(super) struct Buffered<'a> {
     medium: &'a Medium,
     start: u64,
-    /// The buffer's offset, and its bytes.
-    page: RefCell<(u64, Vec<u8>)>,
+    buffer: RefCell<Buffer>,
+}
+
+#[derive(Default)]
+struct Buffer {
+    /// Where the bytes belong, counted from [`Buffered::start`].
+    offset: u64,
+    bytes: Vec<u8>,
+}
+
+impl Buffer {
+    fn range(&self) -> Range<u64> {
+        self.offset..self.offset + self.bytes.len() as u64
+    }
 }
 
 impl<'a> Buffered<'a> {
     pub(super) fn new(medium: &'a Medium, start: u64) -> Self {
-        Self { medium, start, page: RefCell::default() }
+        Self { medium, start, buffer: RefCell::default() }
     }
 }
 
 impl ReadAt for Buffered<'_> {
     fn read_at(&self, at: u64, buffer: &mut [u8]) -> io::Result<usize> {
-        let (offset, page) = &mut *self.page.borrow_mut();
-        if !(*offset..*offset + page.len() as u64).contains(&at) {
-            let mut read = vec![0; PAGE];
-            let length = self.medium.read_at(self.start + at, &mut read)?;
-            read.truncate(length);
-            (*offset, *page) = (at, read);
+        let mut cached = self.buffer.borrow_mut();
+        if !cached.range().contains(&at) {
+            let mut bytes = vec![0; PAGE];
+            let length = self.medium.read_at(self.start + at, &mut bytes)?;
+            bytes.truncate(length);
+            *cached = Buffer { offset: at, bytes };
         }
-        page.read_at(at - *offset, buffer)
+        cached.bytes.read_at(at - cached.offset, buffer)
     }
 }
 
 impl WriteAt for Buffered<'_> {
     fn write_at(&mut self, at: u64, bytes: &[u8]) -> io::Result<usize> {
-        let (offset, page) = self.page.get_mut();
-        if at != *offset + page.len() as u64 || page.len() >= PAGE {
+        let buffer = self.buffer.get_mut();
+        let can_append = at == buffer.range().end && buffer.bytes.len() < PAGE;
+        if !can_append {
             self.flush()?;
-            self.page.get_mut().0 = at;
+            self.buffer.get_mut().offset = at;
         }
-        self.page.get_mut().1.extend_from_slice(bytes);
+        self.buffer.get_mut().bytes.extend_from_slice(bytes);
         Ok(bytes.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        let (offset, page) = self.page.take();
-        if page.is_empty() { Ok(()) } else { self.medium.write(self.start + offset, &page) }
+        let Buffer { offset, bytes } = self.buffer.take();
+        if bytes.is_empty() { Ok(()) } else { self.medium.write(self.start + offset, &bytes) }
     }
 }

@@ -33,8 +33,8 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 pub(crate) use self::catalog::Catalog;
 use self::{
-    copy::{CopyId, FileCopy, Form},
-    fetch::Limits,
+    copy::{CopyId, FileCopy, ReadFn},
+    fetch::FetchLimits,
     wants::Wants,
 };
 pub use self::{
@@ -76,7 +76,7 @@ pub(crate) struct Service {
     wants: Mutex<Wants>,
     /// Wakes the scheduler.
     wanted: Notify,
-    limits: Limits,
+    limits: FetchLimits,
     requests: tokio::sync::Mutex<mpsc::Receiver<FileRequest>>,
     /// Held while an own copy has no message yet, so that it is not taken for that of a deleted file.
     posting: tokio::sync::Mutex<()>,
@@ -84,7 +84,7 @@ pub(crate) struct Service {
     stop: CancellationToken,
 }
 
-/// A file in one of a room's parts.
+/// A file in one of a room's *parts*: the room itself, an earlier room that it continues, or a period.
 struct FileInPart {
     stored: StoredFile,
     /// The room in which it is fetched: its period, so that the copy is erased with that, or else the newest room. So an
@@ -100,10 +100,19 @@ impl Service {
         catalog: Catalog,
         requests: mpsc::Receiver<FileRequest>,
     ) -> Arc<Self> {
-        let (rooms, wants, wanted, limits, posting, tasks, stop) = Default::default();
-        let requests = requests.into();
-        let service =
-            Arc::new(Self { shared, settings, catalog, rooms, wants, wanted, limits, requests, posting, tasks, stop });
+        let service = Arc::new(Self {
+            shared,
+            settings,
+            catalog,
+            rooms: Mutex::default(),
+            wants: Mutex::default(),
+            wanted: Notify::new(),
+            limits: FetchLimits::default(),
+            requests: requests.into(),
+            posting: tokio::sync::Mutex::default(),
+            tasks: TaskTracker::new(),
+            stop: CancellationToken::new(),
+        });
         service.supervise(serve::run);
         service.supervise(reconcile::run);
         service.supervise(scheduler::run);
@@ -113,7 +122,8 @@ impl Service {
     fn supervise<F: Future<Output = ()> + Send + 'static>(self: &Arc<Self>, task: fn(Arc<Self>) -> F) {
         let service = self.clone();
         self.tasks.spawn(self.stop.clone().run_until_cancelled_owned(async move {
-            if !restart::keep("a task for files", || task(service.clone())).await {
+            let has_finished = restart::keep("a task for files", || task(service.clone())).await;
+            if !has_finished {
                 service.warn("files-stopped", "file transfers keep crashing: restart distchat; nothing is lost".into());
             }
         }));
@@ -128,8 +138,10 @@ impl Service {
 
     /// Looks after the files of a room that was opened, or of a conversation that was accepted.
     pub(crate) fn watch(&self, slot: &Arc<Slot>) {
-        let (topic, mut rooms) = (slot.id.topic(), lock(&self.rooms));
+        let topic = slot.id.topic();
+        let mut rooms = lock(&self.rooms);
         rooms.insert(topic, Arc::downgrade(slot));
+        // Closed rooms are swept out only now and then, so that opening many rooms stays cheap.
         if rooms.len().is_power_of_two() {
             rooms.retain(|_, slot| slot.strong_count() > 0);
         }
@@ -152,9 +164,12 @@ impl Service {
         for holder in holders {
             for id in self.catalog.in_room(RoomId::of(holder).topic(), None).iter().map(|copy| copy.id) {
                 let sharers = self.sharers(room, id.content).await?;
-                let is_meant =
-                    !sharers.is_empty() && sharers.iter().all(|it| author.is_none_or(|author| *it == author));
-                if is_meant && (holder == room || self.sharers(holder, id.content).await?.is_empty()) {
+                let has_other_sharer = author.is_some_and(|author| sharers.iter().any(|sharer| *sharer != author));
+                if sharers.is_empty() || has_other_sharer {
+                    continue;
+                }
+                let is_shared_in_holder_too = holder != room && !self.sharers(holder, id.content).await?.is_empty();
+                if !is_shared_in_holder_too {
                     self.end(&id, Err(FileError::Unknown));
                     self.blocking(move |service| service.catalog.remove(&id)).await?;
                 }
@@ -183,10 +198,14 @@ impl Service {
         }
         let ids: Vec<CopyId> =
             room.access.lineage.topics(now_ms()).into_iter().map(|topic| CopyId { topic, content }).collect();
-        let whole = ids.iter().find(|id| self.catalog.get(id).is_some_and(|copy| copy.is_whole()));
-        let wanted = || ids.iter().find(|id| lock(&self.wants).state(id).is_some());
-        let begun = || ids.iter().find(|id| lock(&self.wants).failure(id).is_some() || self.catalog.get(id).is_some());
-        whole.or_else(wanted).or_else(begun).copied().unwrap_or(own)
+        if let Some(whole) = ids.iter().find(|id| self.catalog.has_whole(id)) {
+            return *whole;
+        }
+        if let Some(wanted) = ids.iter().find(|id| lock(&self.wants).state(id).is_some()) {
+            return *wanted;
+        }
+        let begun = ids.iter().find(|id| lock(&self.wants).failure(id).is_some() || self.catalog.get(id).is_some());
+        begun.copied().unwrap_or(own)
     }
 
     fn slot(&self, topic: &Topic) -> Option<Arc<Slot>> {
@@ -195,10 +214,14 @@ impl Service {
 
     async fn stored(&self, slot: &Slot, selection: Selection) -> Result<Vec<StoredFile>, RoomError> {
         let horizon = Clocks::default().read(self.shared.now()).horizon;
-        let mut stored = slot.store.files(slot.number, selection, horizon).await?;
-        // Only an import can bring those of a third author into a conversation.
-        stored.iter_mut().for_each(|stored| stored.is_deleted |= !slot.access.admits(&stored.file.author));
-        Ok(stored)
+        let mut files = slot.store.files(slot.number, selection, horizon).await?;
+        // An import can bring a third author's files into a conversation. They count as deleted.
+        for stored in &mut files {
+            if !slot.access.admits(&stored.file.author) {
+                stored.is_deleted = true;
+            }
+        }
+        Ok(files)
     }
 
     /// Like [`Self::stored`], for all parts of a room.
@@ -208,7 +231,8 @@ impl Service {
             let files = self.stored(slot, selection).await?.into_iter();
             return Ok(files.map(|stored| FileInPart { stored, source: own, earlier: None }).collect());
         }
-        let span = Span::of(slot, &self.shared, Clocks::default().read(self.shared.now()).horizon).await?;
+        let horizon = Clocks::default().read(self.shared.now()).horizon;
+        let span = Span::of(slot, &self.shared, horizon).await?;
         let files = span.files(&selection).await?.into_iter().map(|(part, stored)| FileInPart {
             stored,
             source: if part.period.is_some() { part.topic } else { own },
@@ -218,13 +242,20 @@ impl Service {
     }
 
     /// Returns a verified range. If the copy is damaged there, has it repaired.
-    async fn read(self: &Arc<Self>, copy: Arc<FileCopy>, range: Range<u64>, form: Form) -> Result<Vec<u8>, FileError> {
-        let (CopyId { topic, content }, was_whole) = (copy.id, copy.is_whole());
-        let read = self.blocking(move |_| copy.read(&range, form)).await;
+    async fn read(
+        self: &Arc<Self>,
+        copy: Arc<FileCopy>,
+        range: Range<u64>,
+        read_fn: ReadFn,
+    ) -> Result<Vec<u8>, FileError> {
+        let CopyId { topic, content } = copy.id;
+        let was_whole = copy.is_whole();
+        let read = self.blocking(move |_| copy.read(&range, read_fn)).await;
         if read == Err(FileError::Damaged) {
             self.shared.changed_files.mark(topic, FileChange::Any);
             if was_whole {
-                let (root, why) = (content.root.short(), FileError::Damaged);
+                let root = content.root.short();
+                let why = FileError::Damaged;
                 self.warn(why.code(), format!("the file with the hash {root}: {why}"));
             }
         }

@@ -1,7 +1,7 @@
 //! Decides which range is requested from which peer. It does no I/O, and reads no clock.
 //!
-//! A fetch goes forward from random places, so a class that fetches together soon holds different parts. Whoever holds all
-//! is asked first for what nobody else has.
+//! A fetch reads forward from random offsets, so peers that fetch at the same time soon hold different parts. A peer with
+//! the whole file is first asked for the *rare* ranges, which no partial holder has.
 
 use std::{
     collections::BTreeMap,
@@ -29,9 +29,9 @@ const SEARCHING: usize = 6;
 const PAUSE: Duration = Duration::from_millis(250);
 const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 
-/// What a peer has answered. An empty range has asked what it holds.
+/// A peer's answer to a request. A request for an empty range is a *question*: it asks what the peer holds.
 #[derive(Debug)]
-pub(super) enum Answer {
+pub(super) enum PeerAnswer {
     Holds(ByteRanges),
     /// The range is verified and stored. Its response took this long.
     Stored(Duration),
@@ -40,13 +40,13 @@ pub(super) enum Answer {
     Wrong(FileError),
 }
 
+/// What a fetch knows about one peer.
 #[derive(Debug)]
-struct Source {
+struct Supplier {
     /// `None` if it has nothing and is not fetching, as far as is known.
     held: Option<ByteRanges>,
     window: Window,
-    /// The requests for content that are under way, and when each was sent.
-    open: Vec<(Range<u64>, Instant)>,
+    open: Vec<OpenRequest>,
     /// Where the last request ended.
     cursor: Option<u64>,
     /// When it was asked what it holds, if it has not answered yet.
@@ -58,20 +58,27 @@ struct Source {
     fault: Option<FileError>,
 }
 
+/// A request for content that is under way.
 #[derive(Debug)]
-pub(super) struct Plan {
+struct OpenRequest {
+    range: Range<u64>,
+    sent: Instant,
+}
+
+#[derive(Debug)]
+pub(super) struct FetchPlan {
     content: ContentId,
     missing: ByteRanges,
-    sources: BTreeMap<PeerId, Source>,
+    suppliers: BTreeMap<PeerId, Supplier>,
     /// The peers in the order in which they are asked.
     order: Vec<PeerId>,
     random: SmallRng,
 }
 
-impl Plan {
+impl FetchPlan {
     pub(super) fn new(content: ContentId, held: &ByteRanges, seed: u64) -> Self {
         let missing = &ByteRanges::from(0..content.size) - held;
-        Self { content, missing, sources: BTreeMap::new(), order: Vec::new(), random: SmallRng::seed_from_u64(seed) }
+        Self { content, missing, suppliers: BTreeMap::new(), order: Vec::new(), random: SmallRng::seed_from_u64(seed) }
     }
 
     /// Sets who is in the room, and whether each is the sender, who is asked first.
@@ -79,8 +86,11 @@ impl Plan {
         peers.shuffle(&mut self.random);
         peers.sort_by_key(|(_, is_sender)| !is_sender);
         self.order = peers.into_iter().map(|(peer, _)| peer).collect();
-        let mut known = std::mem::take(&mut self.sources);
-        self.sources = self.order.iter().map(|peer| (*peer, known.remove(peer).unwrap_or(Source::new(now)))).collect();
+        let mut known = std::mem::take(&mut self.suppliers);
+        for peer in &self.order {
+            let supplier = known.remove(peer).unwrap_or(Supplier::new(now));
+            self.suppliers.insert(*peer, supplier);
+        }
     }
 
     pub(super) fn done(&self) -> u64 {
@@ -93,103 +103,141 @@ impl Plan {
 
     /// Whether some peer holds something that is missing.
     pub(super) fn has_supply(&self) -> bool {
-        self.sources.values().any(|source| source.supplies(&self.missing))
+        self.suppliers.values().any(|supplier| supplier.supplies(&self.missing))
     }
 
     pub(super) fn has_asked_all(&self) -> bool {
-        self.sources.values().all(|source| source.has_answered && source.open.is_empty())
+        self.suppliers.values().all(|supplier| supplier.has_answered && supplier.open.is_empty())
     }
 
     /// Whether peers are fetching, too, and may soon hold more.
-    pub(super) fn has_fellows(&self) -> bool {
-        self.sources.values().any(|source| source.held.is_some())
+    pub(super) fn has_fetching_peers(&self) -> bool {
+        self.suppliers.values().any(|supplier| supplier.held.is_some())
     }
 
     pub(super) fn fault(&self) -> Option<FileError> {
-        self.sources.values().find_map(|source| source.fault.clone())
+        self.suppliers.values().find_map(|supplier| supplier.fault.clone())
     }
 
     /// Returns the peers to ask now what they hold.
     pub(super) fn questions(&mut self, now: Instant) -> Vec<PeerId> {
-        let holders = self.sources.values().filter(|source| source.supplies(&self.missing)).count();
-        let is_searched = |source: &&Source| {
-            source.held.is_none() && source.asked.is_some_and(|asked| now < asked + source.window.patience())
-        };
-        let searched = self.sources.values().filter(is_searched).count();
-        let mut places = if holders < ENOUGH_HOLDERS { SEARCHING.saturating_sub(searched) } else { 0 };
-        let (whole, mut asked) = (0..self.content.size, Vec::new());
+        let holders = self.suppliers.values().filter(|supplier| supplier.supplies(&self.missing)).count();
+        let searching = self.suppliers.values().filter(|supplier| supplier.is_being_searched(now)).count();
+        let mut searches_left = if holders < ENOUGH_HOLDERS { SEARCHING.saturating_sub(searching) } else { 0 };
+
+        let whole = 0..self.content.size;
+        let mut asked = Vec::new();
         // Those who were never asked come first.
-        self.order.sort_by_key(|peer| self.sources.get(peer).is_some_and(|source| source.has_answered));
+        self.order.sort_by_key(|peer| self.suppliers.get(peer).is_some_and(|supplier| supplier.has_answered));
         for peer in &self.order {
-            let Some(source) = self.sources.get_mut(peer) else { continue };
-            let is_due = source.asked.is_none() && source.fault.is_none() && source.ask_at <= now;
-            if is_due && source.held.as_ref().map_or(places > 0, |held| !ranges::covers(held, &whole)) {
-                places -= usize::from(source.held.is_none());
-                source.asked = Some(now);
-                asked.push(*peer);
+            let Some(supplier) = self.suppliers.get_mut(peer) else { continue };
+            let is_due = supplier.asked.is_none() && supplier.fault.is_none() && supplier.ask_at <= now;
+            if !is_due {
+                continue;
             }
+            match &supplier.held {
+                Some(held) if ranges::covers(held, &whole) => continue,
+                Some(_) => {}
+                None if searches_left == 0 => continue,
+                None => searches_left -= 1,
+            }
+            supplier.asked = Some(now);
+            asked.push(*peer);
         }
         asked
     }
 
     /// Returns the requests for content to send now. `rate` is that of the fetch so far.
     pub(super) fn requests(&mut self, now: Instant, rate: u64) -> Vec<(PeerId, Range<u64>)> {
-        let whole = 0..self.content.size;
-        let in_time = self.sources.values().flat_map(|source| {
-            source
-                .open
-                .iter()
-                .filter(|(_, sent)| now < *sent + source.window.patience())
-                .map(|(range, _)| range.clone())
-        });
-        let mut free = &self.missing - &ranges::union(in_time);
-        let mut common = ByteRanges::empty();
-        for held in self.sources.values().filter_map(|source| source.held.as_ref()) {
-            if !ranges::covers(held, &whole) {
-                common |= held.clone();
-            }
-        }
+        let mut free = &self.missing - &self.expected_ranges(now);
+        let common = self.common_ranges();
+        let mut fast_in_use = self.suppliers.values().filter(|supplier| supplier.is_fast_and_in_use(now)).count();
+
         let mut requests = Vec::new();
-        let mut in_use = self.sources.values().filter(|source| source.is_fast_and_in_use(now)).count();
         for peer in &self.order {
-            let Some(source) = self.sources.get_mut(peer) else { continue };
-            in_use -= usize::from(source.is_fast_and_in_use(now));
-            while (in_use < FAST_HOLDERS || !source.window.is_fast())
-                && let Some(range) = source.choose(&free, &common, rate, &mut self.random)
-            {
-                free -= ByteRanges::from(range.clone());
-                source.cursor = Some(range.end);
-                source.open.push((range.clone(), now));
-                requests.push((*peer, range));
+            let Some(supplier) = self.suppliers.get_mut(peer) else { continue };
+            // Only the other holders count against this one.
+            if supplier.is_fast_and_in_use(now) {
+                fast_in_use -= 1;
             }
-            in_use += usize::from(source.is_fast_and_in_use(now));
+            let may_use = fast_in_use < FAST_HOLDERS || !supplier.window.is_fast();
+            if may_use {
+                while let Some(range) = supplier.choose(&free, &common, rate, &mut self.random) {
+                    free -= ByteRanges::from(range.clone());
+                    supplier.cursor = Some(range.end);
+                    supplier.open.push(OpenRequest { range: range.clone(), sent: now });
+                    requests.push((*peer, range));
+                }
+            }
+            if supplier.is_fast_and_in_use(now) {
+                fast_in_use += 1;
+            }
         }
         requests
     }
 
-    pub(super) fn answered(&mut self, now: Instant, peer: &PeerId, range: &Range<u64>, answer: Answer) {
-        if matches!(answer, Answer::Stored(_)) {
+    /// Returns the ranges that are requested, and not late yet.
+    fn expected_ranges(&self, now: Instant) -> ByteRanges {
+        let mut expected = ByteRanges::empty();
+        for supplier in self.suppliers.values() {
+            for request in &supplier.open {
+                if supplier.is_in_time(request.sent, now) {
+                    expected |= ByteRanges::from(request.range.clone());
+                }
+            }
+        }
+        expected
+    }
+
+    /// Returns the ranges that some partial holder has.
+    fn common_ranges(&self) -> ByteRanges {
+        let whole = 0..self.content.size;
+        let mut common = ByteRanges::empty();
+        for held in self.suppliers.values().filter_map(|supplier| supplier.held.as_ref()) {
+            if !ranges::covers(held, &whole) {
+                common |= held.clone();
+            }
+        }
+        common
+    }
+
+    pub(super) fn answered(&mut self, now: Instant, peer: &PeerId, range: &Range<u64>, answer: PeerAnswer) {
+        if matches!(answer, PeerAnswer::Stored(_)) {
             self.missing -= ByteRanges::from(range.clone());
         }
-        let Some(source) = self.sources.get_mut(peer) else { return };
-        source.open.retain(|(open, _)| open != range);
-        source.asked.take_if(|_| range.is_empty());
-        source.has_answered = true;
+        let Some(supplier) = self.suppliers.get_mut(peer) else { return };
+        supplier.open.retain(|request| request.range != *range);
+        if range.is_empty() {
+            supplier.asked = None;
+        }
+        supplier.has_answered = true;
         match answer {
-            Answer::Stored(latency) => source.window.answered(range.end - range.start, latency),
-            Answer::Holds(held) if source.fault.is_none() => source.learn(now, Some(held)),
+            PeerAnswer::Stored(latency) => supplier.window.answered(range.end - range.start, latency),
+            PeerAnswer::Holds(held) if supplier.fault.is_none() => supplier.learn(now, Some(held)),
             // All requests on a connection fail together, as when a punched one replaces a circuit. That counts once.
-            Answer::Nothing if !range.is_empty() && source.held.is_none() => {}
-            Answer::Holds(_) | Answer::Nothing => source.learn(now, None),
-            Answer::Wrong(fault) => (source.held, source.fault) = (None, Some(fault)),
+            PeerAnswer::Nothing if !range.is_empty() && supplier.held.is_none() => {}
+            PeerAnswer::Holds(_) | PeerAnswer::Nothing => supplier.learn(now, None),
+            PeerAnswer::Wrong(fault) => {
+                supplier.held = None;
+                supplier.fault = Some(fault);
+            }
         }
     }
 }
 
-impl Source {
+impl Supplier {
     fn new(now: Instant) -> Self {
-        let (held, window, open, cursor, asked, has_answered, fault) = Default::default();
-        Self { held, window, open, cursor, asked, ask_at: now, pause: PAUSE, has_answered, fault }
+        Self {
+            held: None,
+            window: Window::default(),
+            open: Vec::new(),
+            cursor: None,
+            asked: None,
+            ask_at: now,
+            pause: PAUSE,
+            has_answered: false,
+            fault: None,
+        }
     }
 
     fn supplies(&self, missing: &ByteRanges) -> bool {
@@ -197,29 +245,45 @@ impl Source {
     }
 
     fn is_fast_and_in_use(&self, now: Instant) -> bool {
-        self.window.is_fast() && self.open.iter().any(|(_, sent)| now < *sent + self.window.patience())
+        self.window.is_fast() && self.open.iter().any(|request| self.is_in_time(request.sent, now))
+    }
+
+    /// Whether the peer is not known to hold anything, and its answer to a question is still expected.
+    fn is_being_searched(&self, now: Instant) -> bool {
+        self.held.is_none() && self.asked.is_some_and(|asked| self.is_in_time(asked, now))
+    }
+
+    fn is_in_time(&self, sent: Instant, now: Instant) -> bool {
+        now < sent + self.window.late_after()
     }
 
     fn learn(&mut self, now: Instant, held: Option<ByteRanges>) {
         self.pause = if held == self.held { LONGEST_PAUSE.min(2 * self.pause) } else { PAUSE };
-        (self.held, self.ask_at) = (held, now + self.pause);
+        self.held = held;
+        self.ask_at = now + self.pause;
     }
 
     /// Chooses among the `free` bytes, and avoids the `common` ones if it can.
     fn choose(&self, free: &ByteRanges, common: &ByteRanges, rate: u64, random: &mut SmallRng) -> Option<Range<u64>> {
-        let open = ranges::union(self.open.iter().map(|(range, _)| range.clone()));
-        let length = self.window.allows(self.open.len(), ranges::bytes(&open), rate)?;
+        let open = ranges::union(self.open.iter().map(|request| request.range.clone()));
+        let length = self.window.next_length(self.open.len(), ranges::bytes(&open), rate)?;
         let offered = &(self.held.as_ref()? & free) - &open;
         let rare = &offered - common;
         let candidates: Vec<Range<u64>> = ranges::list(if rare.is_empty() { &offered } else { &rare }).collect();
-        let next = self.cursor.and_then(|at| candidates.iter().find(|run| run.contains(&at)).map(|run| at..run.end));
-        let run = next.or_else(|| {
-            let run = candidates.get(random.random_range(0..candidates.len().max(1)))?;
-            // Other fetchers choose among the same rare bytes.
-            let blocks = if rare.is_empty() { 1 } else { (run.end - run.start).div_ceil(BLOCK) };
-            Some(run.start + BLOCK * random.random_range(0..blocks)..run.end)
-        })?;
-        Some(run.start..run.end.min(run.start + length))
+
+        // Continue where the last request ended, if that is possible.
+        if let Some(cursor) = self.cursor
+            && let Some(run) = candidates.iter().find(|run| run.contains(&cursor))
+        {
+            return Some(cursor..run.end.min(cursor + length));
+        }
+
+        let index: usize = random.random_range(0..candidates.len().max(1));
+        let run = candidates.get(index)?;
+        // Other fetchers choose among the same rare bytes, so each begins at a random block of them.
+        let blocks = if rare.is_empty() { 1 } else { (run.end - run.start).div_ceil(BLOCK) };
+        let start: u64 = run.start + BLOCK * random.random_range(0..blocks);
+        Some(start..run.end.min(start + length))
     }
 }
 

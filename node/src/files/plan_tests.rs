@@ -5,25 +5,29 @@ use super::*;
 const SIZE: u64 = 100 * BLOCK + 7;
 
 /// Returns a plan whose peers have said that they hold these ranges.
-fn plan<const N: usize>(now: Instant, held: [Range<u64>; N]) -> (Plan, [PeerId; N]) {
+fn plan<const N: usize>(now: Instant, held: [Range<u64>; N]) -> (FetchPlan, [PeerId; N]) {
     let seed = rand::random();
     eprintln!("seed {seed}");
-    let mut plan = Plan::new(ContentId { root: FileRoot([1; 32]), size: SIZE }, &ByteRanges::empty(), seed);
+    let mut plan = FetchPlan::new(ContentId { root: FileRoot([1; 32]), size: SIZE }, &ByteRanges::empty(), seed);
     let peers = held.each_ref().map(|_| PeerId::random());
     plan.set_peers(now, peers.iter().map(|peer| (*peer, false)).collect());
     assert_eq!(plan.questions(now).len(), N);
     for (peer, held) in peers.iter().zip(held) {
-        plan.answered(now, peer, &(0..0), Answer::Holds(held.into()));
+        plan.answered(now, peer, &(0..0), PeerAnswer::Holds(held.into()));
     }
     (plan, peers)
 }
 
 /// Answers all requests, except those to `silent`. Returns them.
-fn serve(plan: &mut Plan, now: Instant, silent: Option<PeerId>) -> Vec<(PeerId, Range<u64>)> {
+fn serve(plan: &mut FetchPlan, now: Instant, silent: Option<PeerId>) -> Vec<(PeerId, Range<u64>)> {
     let mut served = Vec::new();
-    while let requests @ [_, ..] = &plan.requests(now, 0)[..] {
+    loop {
+        let requests = plan.requests(now, 0);
+        if requests.is_empty() {
+            break;
+        }
         for (peer, range) in requests.iter().filter(|(peer, _)| Some(*peer) != silent) {
-            plan.answered(now, peer, range, Answer::Stored(Duration::from_millis(1)));
+            plan.answered(now, peer, range, PeerAnswer::Stored(Duration::from_millis(1)));
             served.push((*peer, range.clone()));
         }
     }
@@ -64,11 +68,13 @@ fn faulty_holder_is_not_asked_again() {
     let now = Instant::now();
     let (mut plan, [honest, faulty]) = plan(now, [0..SIZE, 0..SIZE]);
     for (peer, range) in plan.requests(now, 0) {
-        let answer = if peer == faulty { Answer::Wrong(FileError::WrongBytes) } else { Answer::Stored(PAUSE) };
+        let answer = if peer == faulty { PeerAnswer::Wrong(FileError::WrongBytes) } else { PeerAnswer::Stored(PAUSE) };
         plan.answered(now, &peer, &range, answer);
     }
     assert!(!plan.questions(now + LONGEST_PAUSE).contains(&faulty));
-    assert!(serve(&mut plan, now, None).iter().all(|(peer, _)| *peer == honest) && plan.is_complete());
+    let served = serve(&mut plan, now, None);
+    assert!(served.iter().all(|(peer, _)| *peer == honest));
+    assert!(plan.is_complete());
 }
 
 #[test]
@@ -77,6 +83,8 @@ fn requests_that_fail_together_cost_one_pause() {
     let (mut plan, [holder]) = plan(now, [0..SIZE; 1]);
     let requests = plan.requests(now, 0);
     assert!(requests.len() > 1);
-    requests.iter().for_each(|(peer, range)| plan.answered(now, peer, range, Answer::Nothing));
+    for (peer, range) in &requests {
+        plan.answered(now, peer, range, PeerAnswer::Nothing);
+    }
     assert_eq!(plan.questions(now + PAUSE), [holder]);
 }

@@ -6,7 +6,8 @@ pub(super) use bao_tree::ByteRanges;
 
 /// Returns the ranges of a bounded set, in ascending order.
 pub(super) fn list(set: &ByteRanges) -> impl Iterator<Item = Range<u64>> + '_ {
-    set.boundaries().as_chunks().0.iter().map(|[start, end]| *start..*end)
+    let (pairs, _) = set.boundaries().as_chunks::<2>();
+    pairs.iter().map(|[start, end]| *start..*end)
 }
 
 pub(super) fn bytes(set: &ByteRanges) -> u64 {
@@ -14,10 +15,11 @@ pub(super) fn bytes(set: &ByteRanges) -> u64 {
 }
 
 pub(super) fn union(ranges: impl IntoIterator<Item = Range<u64>>) -> ByteRanges {
-    ranges.into_iter().fold(ByteRanges::empty(), |mut set, range| {
+    let mut set = ByteRanges::empty();
+    for range in ranges {
         set |= ByteRanges::from(range);
-        set
-    })
+    }
+    set
 }
 
 pub(super) fn covers(set: &ByteRanges, range: &Range<u64>) -> bool {

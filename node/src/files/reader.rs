@@ -34,7 +34,8 @@ impl CopyReader {
     /// # Errors
     /// If it has been renamed or removed, or this process may not read it.
     pub fn open(path: &Path, file: &SharedFile) -> io::Result<Self> {
-        Ok(Self(Blob { medium: Medium::Disk(Arc::new(File::open(path)?)), content: file.content() }))
+        let medium = Medium::Disk(Arc::new(File::open(path)?));
+        Ok(Self(Blob { medium, content: file.content() }))
     }
 
     /// Returns what [`Files::read`](super::Files::read) would. Blocks.
@@ -51,6 +52,10 @@ impl CopyReader {
 
 /// Returns the blocks that are verified for a read at an offset, or `None` at the end.
 pub(super) fn blocks_at(offset: u64, size: u64) -> Option<Range<u64>> {
+    if offset >= size {
+        return None;
+    }
     let start = offset / BLOCK * BLOCK;
-    (offset < size).then(|| start..size.min(start.saturating_add(MAX_READ as u64)))
+    let end = size.min(start.saturating_add(MAX_READ as u64));
+    Some(start..end)
 }

@@ -6,9 +6,9 @@ use distchat_crdt::Topic;
 
 use super::{
     Service,
-    copy::{CopyId, Role},
+    copy::{CopyId, CopyRole},
     lock,
-    wants::Job,
+    wants::FetchJob,
 };
 use crate::{
     model::{file::FileError, private::Standing},
@@ -25,7 +25,8 @@ const PAUSE: Duration = Duration::from_millis(50);
 const RETRY: Duration = Duration::from_secs(30);
 
 pub(super) async fn run(service: Arc<Service>) {
-    let (changed, mut failed) = (&service.shared.changed_files, BTreeSet::<Topic>::new());
+    let changed = &service.shared.changed_files;
+    let mut failed = BTreeSet::<Topic>::new();
     loop {
         let rooms = tokio::select! {
             rooms = changed.take() => rooms,
@@ -35,14 +36,26 @@ pub(super) async fn run(service: Arc<Service>) {
         };
         for (topic, change) in rooms {
             match reconcile(&service, topic, change).await {
-                Ok(()) => drop(failed.remove(&topic)),
-                // The room itself reports a history that cannot be read.
-                Err(FileError::Room(error)) if failed.insert(topic) => tracing::debug!(%error, "files wait"),
-                Err(error) if failed.insert(topic) => service.warn(error.code(), format!("files wait: {error}")),
-                Err(_) => {}
+                Ok(()) => {
+                    failed.remove(&topic);
+                }
+                Err(error) => {
+                    let is_first_failure = failed.insert(topic);
+                    if is_first_failure {
+                        report_failure(&service, error);
+                    }
+                }
             }
         }
         tokio::time::sleep(PAUSE).await;
+    }
+}
+
+fn report_failure(service: &Service, error: FileError) {
+    match error {
+        // The room itself reports a history that cannot be read.
+        FileError::Room(error) => tracing::debug!(%error, "files wait"),
+        error => service.warn(error.code(), format!("files wait: {error}")),
     }
 }
 
@@ -55,10 +68,12 @@ async fn reconcile(service: &Arc<Service>, topic: Topic, change: FileChange) -> 
             review(service, &slot, id).await?;
         }
     }
-    match service.settings.fetch_up_to > 0 && slot.access.standing() == Standing::Accepted && !slot.access.is_thinned {
-        true => fetch_unasked(service, &slot).await,
-        false => Ok(()),
+    let fetches_unasked =
+        service.settings.fetch_up_to > 0 && slot.access.standing() == Standing::Accepted && !slot.access.is_thinned;
+    if fetches_unasked {
+        fetch_unasked(service, &slot).await?;
     }
+    Ok(())
 }
 
 /// Removes a copy whose file was deleted, resumes one that the user has asked for, and repairs a damaged one.
@@ -68,24 +83,29 @@ async fn review(service: &Arc<Service>, slot: &Arc<Slot>, id: CopyId) -> Result<
     let role = copy.as_ref().map(|copy| copy.state().role);
     let files = service.stored_in_parts(slot, Selection::Content(id.content)).await?;
     let mut files: Vec<StoredFile> = files.into_iter().map(|found| found.stored).collect();
-    files.retain(|stored| role != Some(Role::Own) || stored.file.author == service.shared.signer.author());
-    let has_any = !files.is_empty();
-    match (files.into_iter().find(|stored| !stored.is_deleted), copy) {
-        // A copy without any manifest is kept: a damaged history gets its messages back from peers.
-        (None, _) if has_any => {
-            service.end(&id, Err(FileError::Unknown));
-            service.blocking(move |service| service.catalog.remove(&id)).await
-        }
-        (Some(StoredFile { file, .. }), Some(copy)) if role != Some(Role::Part) && !copy.is_whole() => {
-            service.want(Job::new(slot, file, copy.state().rank_ms), role == Some(Role::Wanted))
-        }
-        // Release 0.5 counts what it has fetched from another device towards the quota.
-        (Some(stored), Some(copy))
-            if role == Some(Role::Fetched) && stored.file.author == service.shared.signer.author() =>
-        {
-            service.blocking(move |_| copy.update(Role::Own, 0)).await
-        }
-        _ => Ok(()),
+    if role == Some(CopyRole::Own) {
+        files.retain(|stored| stored.file.author == service.shared.signer.author());
+    }
+
+    // A copy without any manifest is kept: a damaged history gets its messages back from peers.
+    if files.is_empty() {
+        return Ok(());
+    }
+    let Some(StoredFile { file, .. }) = files.into_iter().find(|stored| !stored.is_deleted) else {
+        service.end(&id, Err(FileError::Unknown));
+        return service.blocking(move |service| service.catalog.remove(&id)).await;
+    };
+
+    let Some(copy) = copy else { return Ok(()) };
+    let should_be_whole = role != Some(CopyRole::Part);
+    if should_be_whole && !copy.is_whole() {
+        let is_requested = role == Some(CopyRole::Wanted);
+        service.want(FetchJob::new(slot, file, copy.state().rank_ms), is_requested)
+    } else if role == Some(CopyRole::Fetched) && file.author == service.shared.signer.author() {
+        // Release 0.5 stores the user's own file from another device as fetched, so the quota could evict it.
+        service.blocking(move |_| copy.update(CopyRole::Own, 0)).await
+    } else {
+        Ok(())
     }
 }
 
@@ -98,13 +118,14 @@ async fn fetch_unasked(service: &Arc<Service>, slot: &Arc<Slot>) -> Result<(), F
         for StoredFile { file, .. } in page.into_iter().filter(|stored| !stored.is_deleted) {
             // A date in the future must not protect a copy from eviction.
             let rank_ms = file.key.time.millis().min(now_ms());
-            let job = Job::new(slot, file, rank_ms);
-            let is_here = service.catalog.get(&job.id).is_some_and(|copy| copy.is_whole());
+            let job = FetchJob::new(slot, file, rank_ms);
+            let is_here = service.catalog.has_whole(&job.id);
             if !is_here && (1..=service.settings.fetch_up_to).contains(&job.id.content.size) {
                 service.want(job, false)?;
             }
         }
-        if service.settings.fetch_up_to < u64::MAX {
+        let includes_old_files = service.settings.fetch_up_to == u64::MAX;
+        if !includes_old_files {
             return Ok(());
         }
     }

@@ -9,10 +9,10 @@ use futures::{StreamExt, stream::FuturesUnordered};
 
 use super::{
     Service,
-    copy::Role,
-    fetch::{self, End},
+    copy::CopyRole,
+    fetch::{self, AttemptEnd},
     lock,
-    wants::Job,
+    wants::FetchJob,
 };
 use crate::model::file::{FileError, FileState};
 
@@ -24,7 +24,10 @@ pub(super) async fn run(service: Arc<Service>) {
     let mut running = FuturesUnordered::new();
     loop {
         let due = lock(&service.wants).due(Instant::now());
-        running.extend(due.into_iter().map(|job| job.stop.clone().run_until_cancelled_owned(attempt(&service, job))));
+        for job in due {
+            let stop = job.stop.clone();
+            running.push(stop.run_until_cancelled_owned(attempt(&service, job)));
+        }
         let is_idle = lock(&service.wants).is_empty();
         tokio::select! {
             Some(_) = running.next() => {}
@@ -34,9 +37,9 @@ pub(super) async fn run(service: Arc<Service>) {
     }
 }
 
-async fn attempt(service: &Arc<Service>, job: Job) {
+async fn attempt(service: &Arc<Service>, job: FetchJob) {
     let end = Box::pin(fetch::attempt(service, &job)).await;
-    if let Ok(End::NoHolder { done, .. }) = end {
+    if let Ok(AttemptEnd::NoHolder { done, .. }) = end {
         service.report(&job, FileState::Waiting { done });
     }
     let Some(result) = lock(&service.wants).attempted(Instant::now(), &job, end) else { return };
@@ -44,7 +47,7 @@ async fn attempt(service: &Arc<Service>, job: Job) {
         // What has arrived is kept, but the next start does not try again.
         let id = job.id;
         let kept = service.blocking(move |service| match service.catalog.get(&id) {
-            Some(copy) if copy.state().is_allocated => copy.update(Role::Part, 0),
+            Some(copy) if copy.state().is_allocated => copy.update(CopyRole::Part, 0),
             _ => service.catalog.remove(&id),
         });
         if let Err(error) = kept.await {
@@ -55,26 +58,35 @@ async fn attempt(service: &Arc<Service>, job: Job) {
 }
 
 impl Service {
-    pub(super) fn want(&self, job: Job, is_requested: bool) -> Result<(), FileError> {
+    pub(super) fn want(&self, job: FetchJob, is_requested: bool) -> Result<(), FileError> {
         lock(&self.wants).add(Instant::now(), job, is_requested)?;
         self.wanted.notify_one();
         Ok(())
     }
 
-    pub(super) fn report(&self, job: &Job, state: FileState) {
+    pub(super) fn report(&self, job: &FetchJob, state: FileState) {
         let update = lock(&self.wants).report(job, state);
-        update.into_iter().for_each(|update| self.emit(job, update));
+        if let Some(update) = update {
+            self.emit(job, update);
+        }
     }
 
     /// Ends a fetch, and tells the users.
     pub(super) fn end(&self, id: &super::CopyId, result: Result<(), FileError>) {
-        // A deleted file may be shared again.
-        let reason = result.clone().err().filter(|error| *error != FileError::Unknown);
+        let reason = match &result {
+            // A deleted file may be shared again, so its fetch is not remembered as failed.
+            Ok(()) | Err(FileError::Unknown) => None,
+            Err(error) => Some(error.clone()),
+        };
         let Some(job) = lock(&self.wants).remove(id, reason) else { return };
-        self.emit(&job, job.update(result.map_or_else(FileState::from, |()| FileState::Held)));
+        let state = match result {
+            Ok(()) => FileState::Held,
+            Err(error) => FileState::from(error),
+        };
+        self.emit(&job, job.update(state));
     }
 
-    fn emit(&self, job: &Job, update: crate::model::update::Update) {
+    fn emit(&self, job: &FetchJob, update: crate::model::update::Update) {
         self.shared.events.emit(update);
         if self.shared.events.has_subscribers() {
             job.slot.line_changed(job.file.key);

@@ -15,16 +15,21 @@ const MEMORY: usize = 24 << 20;
 const READS: usize = 4;
 
 pub(super) async fn run(service: Arc<Service>) {
-    let (memory, reads) = (Arc::new(Semaphore::new(MEMORY)), Semaphore::new(READS));
+    let memory = Arc::new(Semaphore::new(MEMORY));
+    let reads = Semaphore::new(READS);
+    let mut requests = service.requests.lock().await;
     // The network limits how many requests are open.
-    let (mut requests, mut open) = (service.requests.lock().await, FuturesUnordered::new());
+    let mut open = FuturesUnordered::new();
     loop {
         tokio::select! {
             Some(()) = open.next() => {}
             Some(FileRequest { request, reply }) = requests.recv() => {
                 let answering = answer(&service, request, &memory, &reads);
-                // Sending fails if the network has restarted.
-                open.push(async move { drop(reply.send(answering.await)) });
+                open.push(async move {
+                    let answer = answering.await;
+                    // Sending fails if the network has restarted.
+                    drop(reply.send(answer));
+                });
             }
             else => return,
         }
@@ -33,21 +38,29 @@ pub(super) async fn run(service: Arc<Service>) {
 
 async fn answer(service: &Arc<Service>, request: Request, memory: &Arc<Semaphore>, reads: &Semaphore) -> FileReply {
     let Request { topic, content, range } = request;
-    // Only who holds an earlier room knows the hashes of its files.
-    let successor = service.slot(&topic).filter(|slot| slot.access.lineage.lifetime.is_none());
-    let id = successor.map_or(CopyId { topic, content }, |slot| service.copy_id(&slot, content));
+    let id = match service.slot(&topic) {
+        // A successor also serves the copies of its earlier rooms. Only their members know the hashes to ask for.
+        Some(slot) if slot.access.lineage.lifetime.is_none() => service.copy_id(&slot, content),
+        _ => CopyId { topic, content },
+    };
     let Some(copy) = service.catalog.get(&id) else {
         let other = service.catalog.in_room(topic, Some(content.root)).into_iter().find(|copy| copy.is_whole());
-        return other.map_or(Response::Absent, |copy| Response::OtherSize(copy.id.content.size)).into();
+        return match other {
+            Some(copy) => Response::OtherSize(copy.id.content.size).into(),
+            None => Response::Absent.into(),
+        };
     };
     if range.is_empty() {
         return Response::Held(ranges::list(&copy.held()).take(MAX_HELD).collect()).into();
     }
     let memory = memory.clone().acquire_many_owned((range.end - range.start) as u32).await.ok();
     let _read = reads.acquire().await;
-    let encoded = service
-        .read(copy, range, Blob::encode)
-        .await
-        .inspect_err(|error| tracing::debug!(%error, "a range is not served"));
-    FileReply { response: encoded.map_or(Response::Absent, Response::Data), memory }
+    let response = match service.read(copy, range, Blob::encode).await {
+        Ok(encoded) => Response::Data(encoded),
+        Err(error) => {
+            tracing::debug!(%error, "a range is not served");
+            Response::Absent
+        }
+    };
+    FileReply { response, memory }
 }

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use distchat_crdt::{
-    file::{Manifest, safe_name},
+    file::{ContentId, Manifest, safe_name},
     kind,
 };
 
 use super::{
     Service,
-    blob::Blob,
-    copy::{CopyId, Location, Role},
+    blob::{Blob, empty_root},
+    copy::{CopyId, CopyRole, Location},
     medium::Medium,
 };
 use crate::{
@@ -23,7 +23,7 @@ use crate::{
     util::durable,
 };
 
-/// After how many bytes the content is synced. Otherwise one long sync at the end would hold up the history's.
+/// After how many bytes the content is synced. One long sync at the end would hold up the writing of messages.
 const SYNC_EVERY: u64 = 64 << 20;
 
 /// The content of a file that is about to be shared. Dropping it discards that.
@@ -46,18 +46,20 @@ impl Upload {
     pub(super) async fn begin(
         service: Arc<Service>,
         room: Room,
-        (name, caption): (&str, &str),
+        name: &str,
+        caption: &str,
         expected: u64,
     ) -> Result<Self, FileError> {
         room.await_writable().await?;
-        let (name, content) =
-            (safe_name(name), distchat_crdt::file::ContentId { root: super::blob::empty_root(), size: 0 });
+        let name = safe_name(name);
+        let content = ContentId { root: empty_root(), size: 0 };
         let manifest =
             Manifest { content, media_type: media_type(&name).to_owned(), name, caption: caption.to_owned() };
         room.check_length(&manifest.body().unwrap_or_default())?;
         let (location, medium) = service.blocking(|service| service.catalog.begin_upload()).await?;
         let upload = Self { service, room, manifest, location, medium, guest: None };
-        upload.reserve(expected, |_| Ok(())).await.map(|()| upload)
+        upload.reserve(expected, |_| Ok(())).await?;
+        Ok(upload)
     }
 
     /// Checks that so many more bytes fit, and then does something with the medium.
@@ -66,11 +68,16 @@ impl Upload {
         bytes: u64,
         then: impl FnOnce(Medium) -> std::io::Result<()> + Send + 'static,
     ) -> Result<(), FileError> {
-        let (max, medium) = (self.service.catalog.max_upload(), self.medium.clone());
+        let max = self.service.catalog.max_upload();
         if self.manifest.content.size.saturating_add(bytes) > max {
             return Err(FileError::TooLarge(max));
         }
-        self.service.blocking(move |_| medium.check_space(bytes).and_then(|()| Ok(then(medium)?))).await
+        let medium = self.medium.clone();
+        let work = move |_: &Service| {
+            medium.check_space(bytes)?;
+            then(medium).map_err(FileError::from)
+        };
+        self.service.blocking(work).await
     }
 
     /// Appends to the content.
@@ -78,10 +85,12 @@ impl Upload {
     /// # Errors
     /// If the file gets too large, or the disk is full or fails.
     pub async fn write(&mut self, bytes: Vec<u8>) -> Result<(), FileError> {
-        let (at, length) = (self.manifest.content.size, bytes.len() as u64);
+        let at = self.manifest.content.size;
+        let length = bytes.len() as u64;
         let write = move |medium: Medium| {
             medium.write(at, &bytes)?;
-            if at / SYNC_EVERY < (at + length) / SYNC_EVERY { medium.sync() } else { Ok(()) }
+            let is_sync_due = at / SYNC_EVERY < (at + length) / SYNC_EVERY;
+            if is_sync_due { medium.sync() } else { Ok(()) }
         };
         self.reserve(length, write).await?;
         self.manifest.content.size += length;
@@ -93,7 +102,8 @@ impl Upload {
     /// # Errors
     /// If the disk is full or fails, or as for [`Room::post`]. Nothing was shared then.
     pub async fn share(self) -> Result<SharedFile, FileError> {
-        let (medium, size) = (self.medium.clone(), self.manifest.content.size);
+        let medium = self.medium.clone();
+        let size = self.manifest.content.size;
         let hash = move |service: &Service| {
             let blob = Blob::hash(medium, size, &service.stop)?;
             blob.medium.sync()?;
@@ -116,16 +126,23 @@ impl Upload {
     async fn post(self, blob: Blob) -> Result<SharedFile, FileError> {
         let Self { service, room, manifest, location, guest, .. } = &self;
         let room = room.current_part().await?;
-        let (id, location) = (CopyId { topic: room.slot().id.topic(), content: blob.content }, location.clone());
+        let id = CopyId { topic: room.slot().id.topic(), content: blob.content };
         let manifest = Manifest { content: id.content, ..manifest.clone() };
         let _posting = service.posting.lock().await;
         room.check_writable()?;
-        // After a kill, only the period's folder leads the eraser to this copy.
+
+        // A period's folder must exist before the copy. After a kill, expired copies are found only through that folder.
         room.slot().store.create().await.map_err(|error| room.slot().refused(error))?;
         service.end(&id, Ok(()));
-        let role = if guest.is_some() { Role::Fetched } else { Role::Own };
+        let role = if guest.is_some() { CopyRole::Fetched } else { CopyRole::Own };
+        let location = location.clone();
         let add = move |service: &Service| service.catalog.add_upload(id, location, role);
-        let is_new = id.content.size > 0 && service.blocking(add).await?;
+        let is_new = match id.content.size {
+            // An empty file needs no copy.
+            0 => false,
+            _ => service.blocking(add).await?,
+        };
+
         let body = manifest.body().unwrap_or_default();
         let posted = match guest {
             Some(guest) => room.post_body_as(*guest, kind::FILE, body, None).await,
@@ -142,7 +159,9 @@ impl Upload {
 impl Drop for Upload {
     fn drop(&mut self) {
         // If this fails, the next start removes the file.
-        if let (Location::Disk(path), Ok(runtime)) = (self.location.clone(), tokio::runtime::Handle::try_current()) {
+        if let Location::Disk(path) = self.location.clone()
+            && let Ok(runtime) = tokio::runtime::Handle::try_current()
+        {
             self.service.tasks.spawn_blocking_on(move || durable::remove(&path), &runtime);
         }
     }

@@ -2,7 +2,7 @@
 
 use std::{
     cmp::Reverse,
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, btree_map::Entry},
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -11,7 +11,7 @@ use distchat_crdt::Topic;
 use libp2p::PeerId;
 use tokio_util::sync::CancellationToken;
 
-use super::{AUTO_FETCH, copy::CopyId, fetch::End};
+use super::{AUTO_FETCH, copy::CopyId, fetch::AttemptEnd};
 use crate::{
     model::{
         file::{FileError, FileState, FileStatus, SharedFile},
@@ -22,7 +22,7 @@ use crate::{
 
 /// How many fetches may be unfinished. Automatic ones leave a tenth to the user.
 const MAX_WANTS: usize = 10_000;
-/// How many attempts run at a time in each [lane](Want::lane).
+/// How many attempts run at a time in each [`Lane`].
 const RUNNING: usize = 4;
 /// The pause after an attempt without a holder. It doubles each time, and a new peer ends it.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -32,7 +32,7 @@ const MAX_FAULTY: u32 = 4;
 
 /// What an attempt works on.
 #[derive(Clone)]
-pub(super) struct Job {
+pub(super) struct FetchJob {
     pub(super) id: CopyId,
     pub(super) slot: Arc<Slot>,
     pub(super) file: SharedFile,
@@ -41,7 +41,7 @@ pub(super) struct Job {
     pub(super) stop: CancellationToken,
 }
 
-impl Job {
+impl FetchJob {
     pub(super) fn new(slot: &Arc<Slot>, file: SharedFile, rank_ms: u64) -> Self {
         let id = CopyId { topic: slot.id.topic(), content: file.content() };
         Self { id, slot: slot.clone(), file, rank_ms, stop: slot.stop.child_token() }
@@ -59,25 +59,33 @@ impl Job {
 }
 
 struct Want {
-    job: Job,
+    job: FetchJob,
     is_requested: bool,
     state: FileState,
     is_running: bool,
     due: Instant,
     pause: Duration,
+    /// How many attempts in a row have found only faulty holders.
     faulty: u32,
 }
 
+/// A class of fetches with its own limit, so that large files do not hold up small ones, nor automatic fetches the user's.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Lane {
+    is_requested: bool,
+    is_large: bool,
+}
+
 impl Want {
-    /// Large files must not hold up small ones, nor automatic fetches those of the user.
-    fn lane(&self) -> (bool, bool) {
-        (self.is_requested, self.job.id.content.size > AUTO_FETCH)
+    fn lane(&self) -> Lane {
+        Lane { is_requested: self.is_requested, is_large: self.job.id.content.size > AUTO_FETCH }
     }
 
     /// Sets the state. Returns an update if it is of another kind than before.
     fn set(&mut self, state: FileState) -> Option<Update> {
         let before = std::mem::replace(&mut self.state, state.clone());
-        (std::mem::discriminant(&before) != std::mem::discriminant(&state)).then(|| self.job.update(state))
+        let is_same_kind = std::mem::discriminant(&before) == std::mem::discriminant(&state);
+        if is_same_kind { None } else { Some(self.job.update(state)) }
     }
 }
 
@@ -108,13 +116,15 @@ impl Wants {
     }
 
     /// Adds a file, unless it is there already. `is_requested`: by the user.
-    pub(super) fn add(&mut self, now: Instant, job: Job, is_requested: bool) -> Result<(), FileError> {
+    pub(super) fn add(&mut self, now: Instant, job: FetchJob, is_requested: bool) -> Result<(), FileError> {
         if self.ended.contains_key(&job.id) && !is_requested {
             return Ok(());
         }
         if let Some(want) = self.wants.get_mut(&job.id).filter(|want| !want.job.stop.is_cancelled()) {
             if is_requested {
-                (want.is_requested, want.job.rank_ms, want.due) = (true, job.rank_ms, now);
+                want.is_requested = true;
+                want.job.rank_ms = job.rank_ms;
+                want.due = now;
             }
             return Ok(());
         }
@@ -130,68 +140,94 @@ impl Wants {
     }
 
     /// Ends a fetch. With a reason, it does not begin again by itself.
-    pub(super) fn remove(&mut self, id: &CopyId, reason: Option<FileError>) -> Option<Job> {
+    pub(super) fn remove(&mut self, id: &CopyId, reason: Option<FileError>) -> Option<FetchJob> {
         let Want { job, .. } = self.wants.remove(id)?;
         job.stop.cancel();
         if self.ended.len() >= MAX_WANTS {
             self.ended.pop_first();
         }
-        self.ended.extend(reason.map(|reason| (*id, reason)));
+        if let Some(reason) = reason {
+            self.ended.insert(*id, reason);
+        }
         Some(job)
     }
 
     /// Forgets the attempts of a task that has crashed.
     pub(super) fn reset(&mut self) {
-        self.wants.values_mut().for_each(|want| want.is_running = false);
+        for want in self.wants.values_mut() {
+            want.is_running = false;
+        }
     }
 
     /// Returns the attempts to begin now, the newest files first.
-    pub(super) fn due(&mut self, now: Instant) -> Vec<Job> {
+    pub(super) fn due(&mut self, now: Instant) -> Vec<FetchJob> {
         self.wants.retain(|_, want| !want.job.stop.is_cancelled());
-        let before = std::mem::take(&mut self.peers);
-        let (mut grown, mut running) = (BTreeMap::new(), BTreeMap::<_, usize>::new());
-        for (id, want) in &mut self.wants {
-            let has_new_peer = *grown.entry(id.topic).or_insert_with(|| {
-                let peers =
-                    self.peers.entry(id.topic).or_insert(want.job.peers().iter().map(|(peer, _)| *peer).collect());
-                before.get(&id.topic).is_some_and(|before| !peers.is_subset(before))
-            });
-            if has_new_peer {
-                (want.due, want.pause) = (now, PAUSE);
-            }
-            *running.entry(want.lane()).or_default() += usize::from(want.is_running);
+        self.retry_in_rooms_with_new_peers(now);
+
+        let mut running = BTreeMap::<Lane, usize>::new();
+        for want in self.wants.values().filter(|want| want.is_running) {
+            *running.entry(want.lane()).or_default() += 1;
         }
         let mut due: Vec<&mut Want> =
             self.wants.values_mut().filter(|want| !want.is_running && want.due <= now).collect();
         due.sort_by_key(|want| Reverse(want.job.rank_ms));
-        let begin = |want: &mut Want| {
-            let running = running.entry(want.lane()).or_default();
-            *running += 1;
-            want.is_running = *running <= RUNNING;
-            want.is_running.then(|| want.job.clone())
-        };
-        due.into_iter().filter_map(begin).collect()
+
+        let mut jobs = Vec::new();
+        for want in due {
+            let in_lane = running.entry(want.lane()).or_default();
+            if *in_lane < RUNNING {
+                *in_lane += 1;
+                want.is_running = true;
+                jobs.push(want.job.clone());
+            }
+        }
+        jobs
     }
 
-    pub(super) fn report(&mut self, job: &Job, state: FileState) -> Option<Update> {
-        self.wants.get_mut(&job.id).filter(|_| !job.stop.is_cancelled())?.set(state)
+    /// Ends the pauses in each room that has gained a peer since the last call, because that peer may be a holder.
+    fn retry_in_rooms_with_new_peers(&mut self, now: Instant) {
+        let before = std::mem::take(&mut self.peers);
+        let mut rooms_with_new_peers = BTreeSet::new();
+        for (id, want) in &mut self.wants {
+            if let Entry::Vacant(entry) = self.peers.entry(id.topic) {
+                let peers: BTreeSet<PeerId> = want.job.peers().iter().map(|(peer, _)| *peer).collect();
+                if before.get(&id.topic).is_some_and(|before| !peers.is_subset(before)) {
+                    rooms_with_new_peers.insert(id.topic);
+                }
+                entry.insert(peers);
+            }
+            if rooms_with_new_peers.contains(&id.topic) {
+                want.due = now;
+                want.pause = PAUSE;
+            }
+        }
+    }
+
+    /// Returns `None` for a cancelled job, because a newer fetch may have its id by now.
+    fn want_of(&mut self, job: &FetchJob) -> Option<&mut Want> {
+        if job.stop.is_cancelled() { None } else { self.wants.get_mut(&job.id) }
+    }
+
+    pub(super) fn report(&mut self, job: &FetchJob, state: FileState) -> Option<Update> {
+        self.want_of(job)?.set(state)
     }
 
     /// Notes the end of an attempt. Returns the result of the fetch, if that has ended, too.
     pub(super) fn attempted(
         &mut self,
         now: Instant,
-        job: &Job,
-        end: Result<End, FileError>,
+        job: &FetchJob,
+        end: Result<AttemptEnd, FileError>,
     ) -> Option<Result<(), FileError>> {
-        let want = self.wants.get_mut(&job.id).filter(|_| !job.stop.is_cancelled())?;
+        let want = self.want_of(job)?;
         match end {
-            Ok(End::Whole) => Some(Ok(())),
-            Ok(End::NoHolder { fault, .. }) => {
+            Ok(AttemptEnd::Whole) => Some(Ok(())),
+            Ok(AttemptEnd::NoHolder { fault, .. }) => {
                 want.faulty = if fault.is_some() { want.faulty + 1 } else { 0 };
-                (want.is_running, want.due) = (false, now + want.pause);
+                want.is_running = false;
+                want.due = now + want.pause;
                 want.pause = LONGEST_PAUSE.min(2 * want.pause);
-                fault.filter(|_| want.faulty >= MAX_FAULTY).map(Err)
+                if want.faulty >= MAX_FAULTY { fault.map(Err) } else { None }
             }
             Err(error) => Some(Err(error)),
         }

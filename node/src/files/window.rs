@@ -9,12 +9,17 @@ use distchat_crdt::file::{BLOCK, wire::MAX_RANGE};
 
 use crate::net::REQUESTS_PER_PEER;
 
-const LEAST: u64 = 2 * BLOCK;
+const MIN_WINDOW: u64 = 2 * BLOCK;
 /// How long a response may wait in queues, besides an eighth of the least latency.
 const QUEUEING: Duration = Duration::from_millis(40);
 /// A response that exceeds its stream's window takes a second round trip, which matters unless the holder is this near.
 const NEAR: Duration = Duration::from_millis(10);
+/// The longest request to a holder that is not [`NEAR`].
 const FAR_RANGE: u64 = 15 * BLOCK;
+/// No request counts as late before this time has passed.
+const MIN_WAIT: Duration = Duration::from_secs(3);
+/// The latency of a holder that has not sent any content yet.
+const ASSUMED_LATENCY: Duration = Duration::from_millis(500);
 /// Fast holders get at most so many requests of a fetch together. Each costs as much processor time as two blocks, so on a
 /// busy machine short ones would only add to the delay.
 const REQUESTS_PER_SECOND: u64 = 50;
@@ -27,16 +32,18 @@ pub(super) struct Window {
 
 impl Default for Window {
     fn default() -> Self {
-        Self { bytes: LEAST, least_latency: None }
+        Self { bytes: MIN_WINDOW, least_latency: None }
     }
 }
 
 impl Window {
     /// Returns the length of the next request, if one may be sent beside those under way. `rate` is that of the whole fetch.
-    pub(super) fn allows(&self, requests: usize, bytes: u64, rate: u64) -> Option<u64> {
+    pub(super) fn next_length(&self, requests: usize, bytes: u64, rate: u64) -> Option<u64> {
         let least = if self.is_fast() { rate / REQUESTS_PER_SECOND } else { 0 };
-        let length = (least.max(self.bytes / 3) / BLOCK * BLOCK).clamp(BLOCK, self.longest());
-        (requests == 0 || (requests < REQUESTS_PER_PEER && bytes + length <= self.bytes)).then_some(length)
+        let blocks = least.max(self.bytes / 3) / BLOCK;
+        let length = (blocks * BLOCK).clamp(BLOCK, self.longest());
+        let fits = requests < REQUESTS_PER_PEER && bytes + length <= self.bytes;
+        if requests == 0 || fits { Some(length) } else { None }
     }
 
     pub(super) fn is_fast(&self) -> bool {
@@ -44,18 +51,21 @@ impl Window {
     }
 
     pub(super) fn answered(&mut self, bytes: u64, latency: Duration) {
-        let least = self.least_latency.map_or(latency, |least| least.min(latency));
+        let least = self.least_latency.unwrap_or(latency).min(latency);
         self.least_latency = Some(least);
         let queueing = least / 8 + QUEUEING;
         // Without a queue, the window doubles in each round trip.
-        let gain = if latency < least + queueing / 2 { 1. } else { (least + queueing).div_duration_f64(latency) - 1. };
-        let most = self.longest() * REQUESTS_PER_PEER as u64;
-        self.bytes = self.bytes.saturating_add_signed((bytes as f64 * gain) as i64).clamp(LEAST, most);
+        let has_queue = latency >= least + queueing / 2;
+        let target_latency = least + queueing;
+        let gain = if has_queue { target_latency.div_duration_f64(latency) - 1. } else { 1. };
+        let change = (bytes as f64 * gain) as i64;
+        let max_window = self.longest() * REQUESTS_PER_PEER as u64;
+        self.bytes = self.bytes.saturating_add_signed(change).clamp(MIN_WINDOW, max_window);
     }
 
     /// After how long a request is so late that another holder is asked, too.
-    pub(super) fn patience(&self) -> Duration {
-        Duration::from_secs(3) + 4 * self.least_latency.unwrap_or(Duration::from_millis(500))
+    pub(super) fn late_after(&self) -> Duration {
+        MIN_WAIT + 4 * self.least_latency.unwrap_or(ASSUMED_LATENCY)
     }
 
     fn longest(&self) -> u64 {
@@ -69,18 +79,32 @@ mod tests {
 
     use super::*;
 
+    /// The times are in seconds.
+    struct Transfer {
+        sent: f64,
+        arrived: f64,
+        length: u64,
+    }
+
     /// Fetches over a link with one queue for a minute. Returns the use of the link, and the last delay in the queue.
     fn simulate(kilobits: f64, round_trip: f64) -> (f64, f64) {
-        let (rate, mut window) = (kilobits * 125., Window::default());
-        let (mut open, mut now, mut link_free, mut got) = (VecDeque::<(f64, f64, u64)>::new(), 0_f64, 0_f64, 0);
+        let rate = kilobits * 1000. / 8.;
+        let mut window = Window::default();
+        let mut open = VecDeque::<Transfer>::new();
+        let mut now = 0_f64;
+        let mut link_free = 0_f64;
+        let mut got = 0_u64;
         while now < 60. {
-            while let Some(length) = window.allows(open.len(), open.iter().map(|(.., length)| length).sum(), 0) {
+            while let Some(length) =
+                window.next_length(open.len(), open.iter().map(|transfer| transfer.length).sum(), 0)
+            {
                 link_free = link_free.max(now + round_trip) + length as f64 / rate;
-                open.push_back((now, link_free, length));
+                open.push_back(Transfer { sent: now, arrived: link_free, length });
             }
-            let (sent, arrived, length) = open.pop_front().unwrap();
+            let Transfer { sent, arrived, length } = open.pop_front().unwrap();
             window.answered(length, Duration::from_secs_f64(arrived - sent));
-            (now, got) = (arrived, got + length);
+            now = arrived;
+            got += length;
         }
         (got as f64 / rate / now, link_free - now - round_trip)
     }
