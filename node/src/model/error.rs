@@ -92,7 +92,7 @@ impl RoomError {
             Self::NoReceipt => "no-receipt",
             Self::Closed => "closed",
             Self::Clock => "clock",
-            // The released value keeps only the text of a typed error.
+            // This enum cannot get new variants, so a `PostError` can only be recognized by its text.
             Self::Store(_) if *self == Self::from(PostError::TokenReused) => "token-reused",
             Self::Store(_) => "store",
         }

@@ -39,7 +39,10 @@ impl SharedFile {
 
     /// Reads the file that a message shares, if it does.
     pub(crate) fn of(message: &distchat_crdt::Message) -> Option<Self> {
-        let body = (message.kind() == distchat_crdt::kind::FILE).then(|| message.body())?;
+        if message.kind() != distchat_crdt::kind::FILE {
+            return None;
+        }
+        let body = message.body();
         Some(Self::new(message.key(), message.author(), Manifest::read(body)?))
     }
 
@@ -192,20 +195,25 @@ pub struct ByteSize(pub u64);
 
 impl fmt::Display for ByteSize {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (mut number, mut unit) = (self.0 as f64, "B");
+        let mut number = self.0 as f64;
+        let mut unit = "B";
         for larger in ["kB", "MB", "GB", "TB"] {
-            if number >= 999.5 {
-                (number, unit) = (number / 1000., larger);
+            let rounds_to_four_digits = number >= 999.5;
+            if rounds_to_four_digits {
+                number /= 1000.;
+                unit = larger;
             }
         }
-        let decimals = usize::from(unit != "B" && number < 9.95);
+        let has_one_digit = number < 9.95;
+        let decimals: usize = if unit != "B" && has_one_digit { 1 } else { 0 };
         f.pad(&format!("{number:.decimals$} {unit}"))
     }
 }
 
 /// Guesses a media type from the extension of a name.
 pub(crate) fn media_type(name: &str) -> &'static str {
-    match &*name.rsplit_once('.').unwrap_or_default().1.to_ascii_lowercase() {
+    let (_, extension) = name.rsplit_once('.').unwrap_or_default();
+    match extension.to_ascii_lowercase().as_str() {
         "png" => "image/png",
         "jpg" | "jpeg" => "image/jpeg",
         "gif" => "image/gif",

@@ -43,8 +43,12 @@ impl NetworkId {
 
 impl fmt::Display for NetworkId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.subnets.iter().map(String::as_str).collect::<Vec<_>>().join(", "))?;
-        self.gateway.as_ref().map_or(Ok(()), |gateway| write!(f, " (router {gateway})"))
+        let subnets: Vec<&str> = self.subnets.iter().map(String::as_str).collect();
+        f.write_str(&subnets.join(", "))?;
+        if let Some(gateway) = &self.gateway {
+            write!(f, " (router {gateway})")?;
+        }
+        Ok(())
     }
 }
 

@@ -19,6 +19,7 @@ const FIRST_RECORD: u32 = 1 << 16;
 /// The body is the key of a line, followed by [`PINNED`] if it is pinned from here on.
 pub(crate) const PIN: u32 = 12;
 pub(crate) const PINNED: &str = "1";
+const UNPINNED: &str = "0";
 
 /// The body names an earlier room, and [`Tip`]s in it.
 pub(crate) const CUT: u32 = 16;
@@ -83,8 +84,14 @@ pub(crate) enum Role {
 
 impl Role {
     pub(crate) fn of(kind: u32) -> Self {
-        let record = || kind.checked_sub(FIRST_RECORD)?.try_into().ok().map(Self::Record);
-        KINDS.iter().find(|(known, _)| *known == kind).map(|(_, role)| *role).or_else(record).unwrap_or(Self::Unknown)
+        if let Some((_, role)) = KINDS.iter().find(|(known, _)| *known == kind) {
+            return *role;
+        }
+        let Some(number) = kind.checked_sub(FIRST_RECORD) else { return Self::Unknown };
+        match u16::try_from(number) {
+            Ok(number) => Self::Record(number),
+            Err(_) => Self::Unknown,
+        }
     }
 
     pub(crate) fn is_line(self) -> bool {
@@ -117,7 +124,8 @@ pub(crate) fn record(kind: u16) -> u32 {
 }
 
 pub(crate) fn target(message: &Message) -> Option<Key> {
-    message.body().first_chunk().filter(|_| Role::of(message.kind()).has_target()).map(Key::from_bytes)
+    let key = message.body().first_chunk::<KEY_LEN>()?;
+    if Role::of(message.kind()).has_target() { Some(Key::from_bytes(key)) } else { None }
 }
 
 /// Checks a post, and returns the kind and body of its message.
@@ -132,7 +140,8 @@ pub(crate) fn encode(post: &Post) -> Result<(u32, Vec<u8>), RoomError> {
         Post::Topic { text } => (kind::TOPIC, text.as_bytes().into()),
         Post::Edit { to, text } => (kind::EDIT, about(to, &filled(text)?)),
         Post::Retraction { to } => (kind::RETRACTION, about(to, b"")),
-        Post::Pin { to, pinned } => (PIN, about(to, if *pinned { PINNED } else { "0" }.as_bytes())),
+        Post::Pin { to, pinned: true } => (PIN, about(to, PINNED.as_bytes())),
+        Post::Pin { to, pinned: false } => (PIN, about(to, UNPINNED.as_bytes())),
         Post::Record { kind, body } => (record(*kind), body.clone()),
     })
 }
@@ -146,12 +155,16 @@ pub(crate) fn filled(text: &str) -> Result<Vec<u8>, RoomError> {
 pub(crate) fn decode(kind: u32, key: Key, author: AuthorId, body: &[u8]) -> (Body, Option<Quote>) {
     let decoded = match Role::of(kind) {
         Role::Line(read) => read(key, author, body).map(|body| (body, None)),
-        Role::Reply => body.split_first_chunk::<KEY_LEN>().and_then(|(to, rest)| {
-            Some((Body::Text(text(rest)?), Some(Quote { key: Key::from_bytes(to), line: None })))
-        }),
+        Role::Reply => reply(body),
         _ => None,
     };
     decoded.unwrap_or((Body::Unknown { bytes: body.len() }, None))
+}
+
+fn reply(body: &[u8]) -> Option<(Body, Option<Quote>)> {
+    let (target, rest) = body.split_first_chunk::<KEY_LEN>()?;
+    let quote = Quote { key: Key::from_bytes(target), line: None };
+    Some((Body::Text(text(rest)?), Some(quote)))
 }
 
 fn text(body: &[u8]) -> Option<String> {
@@ -165,15 +178,16 @@ fn file(key: Key, author: AuthorId, body: &[u8]) -> Option<Body> {
 
 pub(crate) fn fold_revision(line: &mut Line, Revision { text, deleted, .. }: &Revision) {
     line.edited = !deleted;
+    if *deleted {
+        line.body = Body::Deleted { action: line.body.is_action() };
+        return;
+    }
     match &mut line.body {
-        body if *deleted => *body = Body::Deleted { action: body.is_action() },
         Body::Action(old) => old.clone_from(text),
         Body::File(status) => status.file.caption.clone_from(text),
         body => *body = Body::Text(text.clone()),
     }
-    if !deleted {
-        line.bot = line.body.bot();
-    }
+    line.bot = line.body.bot();
 }
 
 /// Returns each author's last reaction, unless it is one without an emoji, which withdraws those before.

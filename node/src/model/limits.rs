@@ -1,5 +1,4 @@
-//! Limits on how much is read of texts that are usually short, but may be as long as any others, wherever they come
-//! from.
+//! Limits on how much is read of names and reactions. They are usually short, but a peer may send ones as long as any message.
 
 /// The longest display name, in characters. Longer ones, which other programs may send, are cut.
 pub(crate) const MAX_NICK: usize = 32;

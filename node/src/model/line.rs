@@ -102,51 +102,51 @@ pub struct Line {
 
 impl PartialEq for Line {
     fn eq(&self, other: &Self) -> bool {
-        fn fields(it: &Line) -> impl PartialEq {
-            (
-                (
-                    it.key,
-                    it.author,
-                    &it.nick,
-                    it.seq,
-                    &it.body,
-                    &it.quote,
-                    &it.reactions,
-                    it.delivery,
-                    it.delay,
-                    &it.earlier,
-                ),
-                [it.nick_shared, it.edited, it.pinned, it.own, it.muted, it.late, it.future],
-                [it.retired, it.exposed, it.non_member, it.after_removal],
-            )
-        }
-        fields(self) == fields(other)
+        self.key == other.key
+            && self.author == other.author
+            && self.nick == other.nick
+            && self.seq == other.seq
+            && self.body == other.body
+            && self.quote == other.quote
+            && self.reactions == other.reactions
+            && self.delivery == other.delivery
+            && self.delay == other.delay
+            && self.earlier == other.earlier
+            && self.nick_shared == other.nick_shared
+            && self.edited == other.edited
+            && self.pinned == other.pinned
+            && self.own == other.own
+            && self.muted == other.muted
+            && self.late == other.late
+            && self.future == other.future
+            && self.retired == other.retired
+            && self.exposed == other.exposed
+            && self.non_member == other.non_member
+            && self.after_removal == other.after_removal
     }
 }
 
 impl Line {
     /// A line to which nothing has been added.
     pub(crate) fn new(key: Key, author: AuthorId, nick: String, seq: u64, body: Body) -> Self {
-        let (nick_shared, edited, pinned, quote, reactions, delivery, own, muted, late, delay, future) =
-            Default::default();
         Self {
             key,
             author,
             nick,
-            nick_shared,
+            nick_shared: false,
             seq,
             bot: body.bot(),
             body,
-            edited,
-            pinned,
-            quote,
-            reactions,
-            delivery,
-            own,
-            muted,
-            late,
-            delay,
-            future,
+            edited: false,
+            pinned: false,
+            quote: None,
+            reactions: Vec::new(),
+            delivery: None,
+            own: false,
+            muted: false,
+            late: false,
+            delay: None,
+            future: false,
             retired: false,
             earlier: None,
             exposed: false,
@@ -168,7 +168,12 @@ impl Line {
     /// [`Body::text`] without a bot's prefix.
     pub fn text(&self) -> &str {
         let text = self.body.text();
-        self.bot.as_ref().and_then(|_| BotName::split(text)).map_or(text, |(_, said)| said)
+        if self.bot.is_some()
+            && let Some((_, said)) = BotName::split(text)
+        {
+            return said;
+        }
+        text
     }
 
     /// The body as its `Display` gives it, without a bot's prefix.
@@ -178,8 +183,15 @@ impl Line {
 
     /// Whether another author or a bot mentions the user, who has this nick, or answers one of their lines.
     pub fn concerns(&self, nick: &str) -> bool {
-        let answers = self.quote.as_ref().and_then(|quote| quote.line.as_deref()).is_some_and(Self::is_by_user);
-        !self.is_by_user() && !self.non_member && (answers || !mentioned(self.text(), nick).is_empty())
+        if self.is_by_user() || self.non_member {
+            return false;
+        }
+        self.answers_user() || !mentioned(self.text(), nick).is_empty()
+    }
+
+    pub(super) fn answers_user(&self) -> bool {
+        let Some(Quote { line: Some(quoted), .. }) = &self.quote else { return false };
+        quoted.is_by_user()
     }
 
     /// Whether it asks for the user's attention: it has a [concern](Self::concern), or would have one from a current node.
@@ -191,7 +203,9 @@ impl Line {
     /// a line is on the screen, read it with [`Page::These`] about once a second.
     pub fn is_settled(&self) -> bool {
         let is_delivered = matches!(self.delivery, Some(Delivery::Stored { on, of }) if on > 0 && on == of);
-        (is_delivered || !self.own) && self.body.file().is_none_or(|status| status.state == FileState::Held)
+        let awaits_receipts = self.own && !is_delivered;
+        let awaits_content = self.body.file().is_some_and(|status| status.state != FileState::Held);
+        !awaits_receipts && !awaits_content
     }
 }
 
@@ -229,7 +243,9 @@ impl Body {
     }
 
     pub(super) fn bot(&self) -> Option<BotName> {
-        if let Self::Text(text) = self { Some(BotName::split(text)?.0) } else { None }
+        let Self::Text(text) = self else { return None };
+        let (name, _) = BotName::split(text)?;
+        Some(name)
     }
 
     /// The file, if this is one.

@@ -7,7 +7,7 @@ use super::text::is_ignorable;
 /// How many digits of a key a program may show beside a name.
 const DIGITS: std::ops::RangeInclusive<usize> = 4..=64;
 /// How many digits of their key are shown for authors without a nick.
-const SHORT: usize = 8;
+const SHORT_KEY_DIGITS: usize = 8;
 
 /// Returns what all names that look alike have in common: the skeleton of Unicode Technical Standard 39, section 4,
 /// with case folded. It also leaves out what programs put around names. So nobody can imitate another author by
@@ -26,9 +26,9 @@ pub fn look(name: &str) -> String {
     // Capitals resemble other letters than small letters do, so take the skeleton before and after folding the case.
     let fold = |text: String| skeleton(&text.to_lowercase()).collect::<String>();
     let whole = fold(fold(skeleton(name).collect())).replace('i', "l");
-    let trim = |text: &str| text.trim_matches(stands_around).to_owned();
+    let trim = |text: &str| text.trim_matches(is_decoration).to_owned();
     let mut look = trim(&whole);
-    while let Some((name, word)) = look.rsplit_once(stands_around)
+    while let Some((name, word)) = look.rsplit_once(is_decoration)
         && DIGITS.contains(&word.len())
         && word.chars().all(is_digit)
         && !trim(name).is_empty()
@@ -50,13 +50,13 @@ pub(crate) fn look_of_key(digits: &str) -> String {
 }
 
 /// Whether a character can stand beside a name without seeming to be part of it.
-fn stands_around(c: char) -> bool {
+fn is_decoration(c: char) -> bool {
     c.is_whitespace() || c.is_ascii_punctuation() || "·•≈│┃↪…".contains(c)
 }
 
 /// Whether a name with this look could be taken for the key digits that are shown for an author without a nick.
 pub(crate) fn is_like_a_key(look: &str) -> bool {
-    look.len() == SHORT && look.chars().all(is_digit)
+    look.len() == SHORT_KEY_DIGITS && look.chars().all(is_digit)
 }
 
 /// Whether this is a hexadecimal digit after [`look`], which turns 0 and 1 into letters.

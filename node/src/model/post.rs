@@ -149,8 +149,10 @@ impl TryFrom<String> for PostToken {
     type Error = &'static str;
 
     fn try_from(hex: String) -> Result<Self, Self::Error> {
-        let number = u128::from_str_radix(&hex, 16).ok().filter(|_| hex.len() == 32);
-        number.map(|number| Self(number.to_be_bytes())).ok_or("a token has 32 hex digits")
+        match u128::from_str_radix(&hex, 16) {
+            Ok(number) if hex.len() == 32 => Ok(Self(number.to_be_bytes())),
+            _ => Err("a token has 32 hex digits"),
+        }
     }
 }
 

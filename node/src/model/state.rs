@@ -49,17 +49,29 @@ pub(crate) struct RoomMarks {
 
 impl RoomMarks {
     fn position(&self) -> Option<Key> {
-        self.read.into_iter().chain(self.unread_from.map(preceding)).min()
+        let Some(first_unread) = self.unread_from else { return self.read };
+        let before_mark = preceding(first_unread);
+        match self.read {
+            Some(read) => Some(read.min(before_mark)),
+            None => Some(before_mark),
+        }
     }
 
     fn read_up_to(&mut self, up_to: Key) {
-        self.unread_from = self.unread_from.filter(|_| Some(up_to) < self.read).map(|from| from.max(up_to.next()));
+        // The unread mark moves along, and ends once the user is back where they had been.
+        let has_caught_up = Some(up_to) >= self.read;
+        if has_caught_up {
+            self.unread_from = None;
+        } else if let Some(from) = self.unread_from {
+            self.unread_from = Some(from.max(up_to.next()));
+        }
         self.read = self.read.max(Some(up_to));
     }
 }
 
 /// Returns the next smaller key, if there is one.
 pub(crate) fn preceding(key: Key) -> Key {
+    // Inverting all bits reverses the order of keys.
     let invert = |key: Key| Key::from_bytes(&key.to_bytes().map(|byte| !byte));
     invert(invert(key).next())
 }
@@ -158,10 +170,17 @@ impl Unread {
     /// Counts those of a room's lines that come after a reading position. Without one, nothing is unread.
     pub fn among(lines: &[Line], read: Option<Key>, room: &RoomInfo) -> Self {
         let mut unread = Self::default();
-        for line in lines.iter().filter(|line| read.is_some_and(|read| line.key > read)) {
-            if !line.is_by_user() && !line.after_removal && !line.future && !line.muted && !line.body.is_deleted() {
-                unread.lines += 1;
-                unread.mentions += u64::from(line.is_for(&room.name, room.nick.as_deref().unwrap_or_default()));
+        let Some(read) = read else { return unread };
+        let nick = room.nick.as_deref().unwrap_or_default();
+        for line in lines.iter().filter(|line| line.key > read) {
+            let is_ignored =
+                line.is_by_user() || line.after_removal || line.future || line.muted || line.body.is_deleted();
+            if is_ignored {
+                continue;
+            }
+            unread.lines += 1;
+            if line.is_for(&room.name, nick) {
+                unread.mentions += 1;
             }
         }
         unread
@@ -172,7 +191,8 @@ impl ProfileState {
     /// The key up to which the user has read a room. `None` if they have never seen it; in a conversation, everything is
     /// unread then.
     pub fn read(&self, room: &RoomName) -> Option<Key> {
-        self.rooms.get(room).and_then(RoomMarks::position).or(room.is_conversation().then_some(Key::MIN))
+        let position = self.rooms.get(room).and_then(RoomMarks::position);
+        if position.is_none() && room.is_conversation() { Some(Key::MIN) } else { position }
     }
 
     /// The key up to which a room's items in the inbox are read.
@@ -212,7 +232,10 @@ impl ProfileState {
 
     /// Whether a room is the one that only the user's devices have.
     pub fn is_notes(&self, room: &RoomName) -> bool {
-        self.notes.as_ref().map_or(room.is_notes(), |notes| notes == room)
+        match &self.notes {
+            Some(notes) => notes == room,
+            None => room.is_notes(),
+        }
     }
 
     /// Whether an open room stays out of the user's list. The node opens conversations by itself, also empty ones, and
@@ -226,15 +249,23 @@ impl ProfileState {
     /// Applies a change to this copy, and returns whether that made a difference.
     pub fn apply(&mut self, change: &StateChange) -> bool {
         match change {
-            StateChange::Nick(nick) => self.nick.replace(nick.clone()).as_ref() != Some(nick),
+            StateChange::Nick(nick) => {
+                let is_new = self.nick.as_ref() != Some(nick);
+                self.nick = Some(nick.clone());
+                is_new
+            }
             StateChange::Joined(room) => {
                 let is_new = !self.joined.contains(room);
-                self.joined.extend(is_new.then(|| room.clone()));
+                if is_new {
+                    self.joined.push(room.clone());
+                }
                 is_new
             }
             StateChange::Left { room, messages } => {
                 let left_at = if room.is_conversation() { *messages } else { 0 };
-                self.unjoin(room) | self.mark(room, |marks| marks.left_at = marks.left_at.max(left_at))
+                let was_joined = self.unjoin(room);
+                let has_new_mark = self.mark(room, |marks| marks.left_at = marks.left_at.max(left_at));
+                was_joined || has_new_mark
             }
             StateChange::Read { room, up_to } => self.mark(room, |marks| marks.read_up_to(*up_to)),
             StateChange::InboxRead { room, up_to } => {
@@ -242,22 +273,32 @@ impl ProfileState {
             }
             StateChange::Unread { room, from } => self.mark(room, |marks| marks.unread_from = *from),
             StateChange::Notify { room, level } => self.mark(room, |marks| marks.notify = *level),
-            StateChange::Muted { room, author, muted: true } => {
-                self.mark(room, |marks| _ = marks.muted.insert(*author))
-            }
-            StateChange::Muted { room, author, muted: false } => {
-                self.mark(room, |marks| _ = marks.muted.remove(author))
-            }
+            StateChange::Muted { room, author, muted } => self.mark(room, |marks| {
+                if *muted {
+                    marks.muted.insert(*author);
+                } else {
+                    marks.muted.remove(author);
+                }
+            }),
             StateChange::Lifetime { room, lifetime } => self.mark(room, |marks| marks.lifetime = *lifetime),
             StateChange::Forgotten(room) => {
-                self.unjoin(room) | self.past.remove(room) | self.rooms.remove(room).is_some()
+                let was_joined = self.unjoin(room);
+                let was_past = self.past.remove(room);
+                let had_marks = self.rooms.remove(room).is_some();
+                was_joined || was_past || had_marks
             }
-            StateChange::Typing(on) => std::mem::replace(&mut self.typing_off, !on) == *on,
+            StateChange::Typing(on) => {
+                let was_on = !self.typing_off;
+                self.typing_off = !on;
+                was_on != *on
+            }
         }
     }
 
     fn unjoin(&mut self, room: &RoomName) -> bool {
-        self.joined.extract_if(.., |joined| joined == room).count() > 0
+        let was_joined = self.joined.contains(room);
+        self.joined.retain(|joined| joined != room);
+        was_joined
     }
 
     /// Returns whether the marks have changed. A room without any has no entry.
@@ -266,7 +307,9 @@ impl ProfileState {
         let mut after = before.clone();
         edit(&mut after);
         let has_changed = after != before;
-        self.rooms.extend((after != RoomMarks::default()).then(|| (room.clone(), after)));
+        if after != RoomMarks::default() {
+            self.rooms.insert(room.clone(), after);
+        }
         has_changed
     }
 }

@@ -57,31 +57,42 @@ pub(crate) fn fold(text: &str) -> String {
 
 /// Returns where words of a text begin with one of these words, when both are [folded](fold).
 pub(crate) fn word_starts(text: &str, words: &str) -> Vec<std::ops::Range<usize>> {
-    let letters =
-        |text: &str| Vec::from_iter(text.char_indices().map(|(at, c)| (at, fold(c.encode_utf8(&mut [0; 4])))));
-    let is_gap = |c: char| {
-        c.is_whitespace() || c.general_category_group() == unicode_properties::GeneralCategoryGroup::Punctuation
-    };
+    let mut folded = String::new();
     // For each byte of the folded text, where its character is in the text.
-    let (mut folded, mut origins) = (String::new(), Vec::new());
-    for (at, letter) in letters(text) {
-        folded.push_str(&letter);
+    let mut origins: Vec<usize> = Vec::new();
+    for (at, letter) in text.char_indices() {
+        folded.push_str(&fold_char(letter));
         origins.resize(folded.len(), at);
     }
-    let words: String = letters(words).into_iter().map(|(_, letter)| letter).collect();
+
+    let words: String = words.chars().map(fold_char).collect();
     let mut found = Vec::new();
-    for (at, word) in words.split(is_gap).filter(|word| !word.is_empty()).flat_map(|word| folded.match_indices(word)) {
-        let continues = |c| !is_gap(c) && mention::continues(c, word.chars().next(), false);
-        if let (Some(before), Some(start)) = (folded.get(..at), origins.get(at))
-            && !before.ends_with(continues)
-        {
-            let end = origins.iter().skip(at + word.len()).find(|end| *end > start);
-            found.push(*start..end.copied().unwrap_or(text.len()));
+    for word in words.split(is_gap).filter(|word| !word.is_empty()) {
+        let continues_word = |c: char| !is_gap(c) && mention::continues(c, word.chars().next(), false);
+        for (at, _) in folded.match_indices(word) {
+            if let Some(before) = folded.get(..at)
+                && let Some(&start) = origins.get(at)
+                && !before.ends_with(continues_word)
+            {
+                let end = origins.iter().skip(at + word.len()).copied().find(|end| *end > start);
+                found.push(start..end.unwrap_or(text.len()));
+            }
         }
     }
+
+    // Of overlapping matches, keep the first and longest.
     found.sort_by_key(|range| (range.start, std::cmp::Reverse(range.end)));
     found.dedup_by(|next, last| next.start < last.end);
     found
+}
+
+fn fold_char(c: char) -> String {
+    fold(c.encode_utf8(&mut [0; 4]))
+}
+
+/// Whether a character separates words.
+fn is_gap(c: char) -> bool {
+    c.is_whitespace() || c.general_category_group() == unicode_properties::GeneralCategoryGroup::Punctuation
 }
 
 /// Whether people leave this mark out when they type. The vowels of Indic scripts and the voicing of kana are spelling.
@@ -98,5 +109,6 @@ fn without_stroke(letter: char) -> Option<String> {
         return None;
     }
     let base: String = skeleton(letter.encode_utf8(&mut [0; 4])).filter(|c| !is_accent(*c)).collect();
-    base.bytes().all(|byte| byte.is_ascii_lowercase()).then_some(base)
+    let is_plain = base.bytes().all(|byte| byte.is_ascii_lowercase());
+    if is_plain { Some(base) } else { None }
 }

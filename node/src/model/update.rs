@@ -254,13 +254,12 @@ impl EventHub {
 
     /// Whether anybody would get a line.
     pub(crate) fn has_readers(&self) -> bool {
-        let is_kept = self.backlog().is_complete;
-        is_kept
-            || self
-                .channels()
-                .as_ref()
-                .and_then(|channels| channels.all.get())
-                .is_some_and(|all| all.receiver_count() > 0)
+        if self.backlog().is_complete {
+            return true;
+        }
+        let guard = self.channels();
+        let Some(channels) = &*guard else { return false };
+        channels.all.get().is_some_and(|all| all.receiver_count() > 0)
     }
 
     /// Returns a reader of all updates. The first one also gets the warnings so far.
@@ -271,7 +270,8 @@ impl EventHub {
     /// Like [`Self::subscribe`], beginning with the backlog.
     pub(crate) fn subscribe_from_start(&self) -> Subscription<Update> {
         let backlog = self.backlog();
-        Subscription::new(stream::iter(Vec::from_iter(backlog.all())).chain(self.subscribe()))
+        let earlier: Vec<Update> = backlog.all().collect();
+        Subscription::new(stream::iter(earlier).chain(self.subscribe()))
     }
 
     /// Like [`Self::subscribe`], but leaves the warnings to another reader.
@@ -288,7 +288,8 @@ impl EventHub {
     pub(crate) fn subscribe_to_notices(&self) -> Subscription<Update> {
         let backlog = self.backlog();
         let later = self.reader(|channels| &channels.notices, None, true);
-        Subscription::new(stream::iter(Vec::from_iter(backlog.notices())).chain(later))
+        let earlier: Vec<Update> = backlog.notices().collect();
+        Subscription::new(stream::iter(earlier).chain(later))
     }
 
     fn reader(
@@ -301,8 +302,12 @@ impl EventHub {
         // After the end, the reader gets a channel that is closed already.
         let receiver = match &*self.channels() {
             Some(channels) => channel(channels).get_or_init(|| broadcast::Sender::new(EVENT_BUFFER)).subscribe(),
-            None => broadcast::channel(1).1,
+            None => {
+                let (_, closed) = broadcast::channel(1);
+                closed
+            }
         };
+        // The stream owns `subscriber`, so that the reader is counted until the stream is dropped.
         let updates = stream::unfold((receiver, subscriber), async |(mut receiver, subscriber)| {
             let update = match receiver.recv().await {
                 Ok(update) => update,
@@ -311,11 +316,13 @@ impl EventHub {
             };
             Some((update, (receiver, subscriber)))
         });
-        Subscription::new(stream::iter(early.take_if(|_| takes_warnings).unwrap_or_default()).chain(updates))
+        let warnings = if takes_warnings { early.take().unwrap_or_default() } else { VecDeque::new() };
+        Subscription::new(stream::iter(warnings).chain(updates))
     }
 
     pub(crate) fn emit(&self, update: impl Into<Update>) {
-        let (update, mut backlog) = (update.into(), self.backlog());
+        let update: Update = update.into();
+        let mut backlog = self.backlog();
         if let Update::Event(Event::Warning { code, message }) = &update
             && let Some(early) = &mut *self.early.lock().unwrap_or_else(PoisonError::into_inner)
         {
@@ -325,10 +332,17 @@ impl EventHub {
                 tracing::warn!(%code, "{message}");
             }
         } else if let Some(Channels { all, notices }) = &*self.channels() {
-            backlog.record(&update, all.get().or(notices.get()).is_some());
-            // It is no error if there are no readers.
-            notices.get().filter(|_| update.is_notice()).and_then(|notices| notices.send(update.clone()).ok());
-            all.get().and_then(|all| all.send(update).ok());
+            let has_reader = all.get().is_some() || notices.get().is_some();
+            backlog.record(&update, has_reader);
+            // Sending fails if all readers are gone, which is no error.
+            if let Some(notices) = notices.get()
+                && update.is_notice()
+            {
+                notices.send(update.clone()).ok();
+            }
+            if let Some(all) = all.get() {
+                all.send(update).ok();
+            }
         }
     }
 

@@ -47,30 +47,50 @@ pub struct Cursor {
     pub(crate) parts: BTreeMap<u64, Progress>,
 }
 
+/// Returns the first 8 bytes of a topic as a number.
 pub(crate) fn short(topic: Topic) -> u64 {
     topic.0.first_chunk().copied().map_or(0, u64::from_be_bytes)
 }
 
 fn checksum(numbers: &[u64]) -> u64 {
-    numbers.iter().fold(0_u64, |sum, number| (sum.rotate_left(5) ^ number).wrapping_mul(0x9e37_79b9_7f4a_7c15)) >> 32
+    /// 2^64 divided by the golden ratio, which mixes bits well.
+    const MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
+
+    let mut sum = 0_u64;
+    for number in numbers {
+        sum = (sum.rotate_left(5) ^ number).wrapping_mul(MULTIPLIER);
+    }
+    sum >> 32
 }
 
 impl Cursor {
     fn parse(text: &str) -> Option<Self> {
         let mut numbers: Vec<u64> =
-            text.split('-').map(|it| u64::from_str_radix(it, 16).ok()).collect::<Option<_>>()?;
-        numbers.pop().filter(|sum| *sum == checksum(&numbers))?;
+            text.split('-').map(|hex| u64::from_str_radix(hex, 16).ok()).collect::<Option<_>>()?;
+        let sum = numbers.pop()?;
+        if sum != checksum(&numbers) {
+            return None;
+        }
         let (&[FORMAT, room, joined_ms, read_ms, stale_ms], mut rest) = numbers.split_first_chunk()? else {
             return None;
         };
+
         let mut parts = BTreeMap::new();
-        while let Some((&[part, number, stamp, count], after)) = rest.split_first_chunk() {
-            let pending;
-            (pending, rest) = after.split_at_checked(count.try_into().ok().filter(|count| *count <= MAX_PENDING)?)?;
+        while let Some((&[part, number, stamp, count], after_header)) = rest.split_first_chunk() {
+            let count = usize::try_from(count).ok()?;
+            if count > MAX_PENDING {
+                return None;
+            }
+            let (pending, after_part) = after_header.split_at_checked(count)?;
+            let pending = pending.iter().map(|number| number.cast_signed()).collect();
             let position = Position { number: number.cast_signed(), stamp: stamp.cast_signed() };
-            parts.insert(part, Progress { position, pending: pending.iter().map(|it| it.cast_signed()).collect() });
+            parts.insert(part, Progress { position, pending });
+            rest = after_part;
         }
-        rest.is_empty().then_some(Self { room, joined_ms, read_ms, stale_ms, parts })
+        if !rest.is_empty() {
+            return None;
+        }
+        Some(Self { room, joined_ms, read_ms, stale_ms, parts })
     }
 }
 
@@ -79,9 +99,11 @@ impl fmt::Display for Cursor {
         let mut numbers = vec![FORMAT, self.room, self.joined_ms, self.read_ms, self.stale_ms];
         for (part, Progress { position: Position { number, stamp }, pending }) in &self.parts {
             numbers.extend([*part, number.cast_unsigned(), stamp.cast_unsigned(), pending.len() as u64]);
-            numbers.extend(pending.iter().map(|it| it.cast_unsigned()));
+            numbers.extend(pending.iter().map(|number| number.cast_unsigned()));
         }
-        numbers.iter().try_for_each(|number| write!(f, "{number:x}-"))?;
+        for number in &numbers {
+            write!(f, "{number:x}-")?;
+        }
         write!(f, "{:x}", checksum(&numbers))
     }
 }

@@ -33,7 +33,7 @@ pub(crate) enum Field {
     Room(Topic),
     /// The full name of its successor.
     Replaced(Topic),
-    /// When it got that, in milliseconds since 1970.
+    /// When the room got its successor, in milliseconds since 1970.
     MovedAt(Topic),
     /// When the user moved from this public room to a private one, in milliseconds since 1970.
     Continues(Topic, RoomName),
@@ -102,19 +102,23 @@ impl Field {
 
     /// Whether its value never goes back, so that the greater one is the newer one.
     pub(super) fn only_grows(&self) -> bool {
-        matches!(self, Self::Device(_) | Self::Room(_) | Self::Contact(_) | Self::Declined(..) | Self::Dismissed(..))
-            || matches!(
-                self,
-                Self::Read(_)
-                    | Self::InboxRead(_)
-                    | Self::LeftAt(_)
-                    | Self::MovedAt(_)
-                    | Self::Continues(..)
-                    | Self::Unlisted(_)
-            )
+        matches!(
+            self,
+            Self::Device(_)
+                | Self::Room(_)
+                | Self::Contact(_)
+                | Self::Declined(..)
+                | Self::Dismissed(..)
+                | Self::Read(_)
+                | Self::InboxRead(_)
+                | Self::LeftAt(_)
+                | Self::MovedAt(_)
+                | Self::Continues(..)
+                | Self::Unlisted(_)
+        )
     }
 
-    /// Whether the greatest of concurrent values holds, and not the last. So a block yields only to what names it.
+    /// Whether the greatest of concurrent values wins, and not the last. So only a device that has seen a block can lift it.
     pub(super) fn is_ranked(&self) -> bool {
         self.only_grows() || matches!(self, Self::Replaced(_) | Self::Blocked(_) | Self::Trust(_))
     }

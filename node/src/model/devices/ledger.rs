@@ -30,18 +30,26 @@ impl Ledger {
         let live = self.live.entry(field).or_default();
         live.retain(|key, _| !replaces.contains(key));
         self.replaced.extend(replaces.into_iter().filter(|replaced| *replaced > key));
-        if !self.replaced.remove(&key) {
+        let is_replaced_already = self.replaced.remove(&key);
+        if !is_replaced_already {
             live.insert(key, value);
         }
     }
 
+    /// Chooses among the concurrent decisions about a field.
     fn winner(&self, field: &Field) -> Option<(&Key, &Option<Value>)> {
-        self.live.get(field)?.iter().max_by_key(|(key, value)| (value.as_ref().filter(|_| field.is_ranked()), *key))
+        let decisions = self.live.get(field)?;
+        if field.is_ranked() {
+            decisions.iter().max_by_key(|&(key, value)| (value, key))
+        } else {
+            decisions.last_key_value()
+        }
     }
 
     /// Returns the value that holds.
     pub(crate) fn get(&self, field: &Field) -> Option<&Value> {
-        self.winner(field)?.1.as_ref()
+        let (_, value) = self.winner(field)?;
+        value.as_ref()
     }
 
     /// Returns the place of the decision that holds.
@@ -59,6 +67,10 @@ impl Ledger {
         self.live.get(field).into_iter().flat_map(|live| live.values().flatten())
     }
 
+    fn fields_of(&self, part: Part) -> impl Iterator<Item = &Field> {
+        self.live.keys().filter(move |field| field.part() == part)
+    }
+
     fn keys(&self, field: &Field) -> Vec<Key> {
         self.live.get(field).into_iter().flat_map(|live| live.keys().copied()).collect()
     }
@@ -67,11 +79,12 @@ impl Ledger {
 /// What a part was when it last agreed with the ledger. It is stored in the part's own file, so that the loss of that file
 /// is not taken for the user's doing.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Agreed(BTreeMap<Field, Base>);
+pub(crate) struct Agreed(BTreeMap<Field, AgreedField>);
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-struct Base {
+struct AgreedField {
     value: Option<Value>,
+    /// The decisions about the field that had been applied.
     seen: Vec<Key>,
 }
 
@@ -92,27 +105,44 @@ impl Agreed {
     /// Takes these values as agreed before all decisions, so that they are no news.
     pub(crate) fn assume(&mut self, values: Values) {
         let changeable = values.into_iter().filter(|(field, _)| !field.only_grows());
-        self.0.extend(changeable.map(|(field, value)| (field, Base { value: Some(value), seen: Vec::new() })));
+        self.0.extend(changeable.map(|(field, value)| (field, AgreedField { value: Some(value), seen: Vec::new() })));
     }
 
+    /// Returns a decision for each field that the user has removed or changed since the part last agreed.
     pub(crate) fn news(&self, values: &Values, ledger: &Ledger) -> Vec<Decision> {
         let present = by_field(values);
         // Forgetting a room does not take back that it was replaced.
         let is_forgotten =
             |field: &Field| matches!(field, Field::Replaced(room) if !present.contains_key(&Field::Room(*room)));
         let gone = self.0.keys().filter(|field| !present.contains_key(field) && !is_forgotten(field));
-        let gone = gone.map(|field| (field, None));
-        let decide = |(field, value): (&Field, Option<&Value>)| {
-            let (base, held) = (self.0.get(field), ledger.get(field));
-            let (is_new, replaces) = if field.only_grows() {
-                (value > held, ledger.keys(field))
-            } else {
-                let is_new = value != held && value != base.and_then(|base| base.value.as_ref());
-                (is_new, base.map(|base| base.seen.clone()).unwrap_or_default())
-            };
-            is_new.then(|| Decision { field: field.clone(), value: value.cloned(), replaces })
+
+        let mut news = Vec::new();
+        for field in gone {
+            news.extend(self.decision(field, None, ledger));
+        }
+        for (field, value) in values {
+            news.extend(self.decision(field, Some(value), ledger));
+        }
+        news
+    }
+
+    /// Returns the decision that announces a field's value, unless the other devices need not be told.
+    fn decision(&self, field: &Field, value: Option<&Value>, ledger: &Ledger) -> Option<Decision> {
+        let decided = ledger.get(field);
+        let replaces = if field.only_grows() {
+            if value <= decided {
+                return None;
+            }
+            ledger.keys(field)
+        } else {
+            let base = self.0.get(field);
+            let agreed = base.and_then(|base| base.value.as_ref());
+            if value == decided || value == agreed {
+                return None;
+            }
+            base.map(|base| base.seen.clone()).unwrap_or_default()
         };
-        gone.chain(values.iter().map(|(field, value)| (field, Some(value)))).filter_map(decide).collect()
+        Some(Decision { field: field.clone(), value: value.cloned(), replaces })
     }
 }
 
@@ -144,31 +174,48 @@ pub(crate) trait Follower {
     /// Follows the ledger, which has the [news](Self::news) of the values `posted`. Returns whether anything has changed.
     fn agree(&mut self, posted: &Values, ledger: &Ledger) -> bool {
         let before = self.values();
-        let (posted, present) = (by_field(posted), by_field(&before));
-        // What the user has changed meanwhile is news in the next round.
-        let is_settled = |field: &&Field| {
-            let (posted, present) = (posted.get(field), present.get(field));
+        let posted = by_field(posted);
+        let present = by_field(&before);
+        // A field is settled unless the user has changed it since it was posted. Such a change is news in the next round.
+        let is_settled = |field: &Field| {
+            let posted = posted.get(field);
+            let present = present.get(field);
             if field.only_grows() { posted <= present } else { posted == present }
         };
-        let fields = || ledger.live.keys().filter(|field| field.part() == Self::PART);
-        let differs = |(field, value): &(&Field, Option<&Value>)| {
-            let present = present.get(field).copied();
-            if field.only_grows() { *value > present } else { *value != present }
-        };
-        let mut wanted: Wanted<'_> =
-            fields().filter(is_settled).map(|field| (field, ledger.get(field))).filter(differs).collect();
-        wanted.sort_by_key(|(field, _)| ledger.winner(field).map(|(key, _)| *key));
-        self.follow(&wanted, ledger);
 
-        let after = self.values();
-        let (now, mut agreed) = (by_field(&after), self.agreed().clone());
-        for field in fields().chain(now.keys().copied()).filter(|field| !field.only_grows()) {
-            let base = agreed.0.entry(field.clone()).or_default();
-            let value = if is_settled(&field) { &now } else { &posted }.get(field).copied().cloned();
-            if is_settled(&field) || value != base.value {
-                *base = Base { value, seen: ledger.keys(field) };
+        let mut wanted: Wanted<'_> = Vec::new();
+        for field in ledger.fields_of(Self::PART) {
+            if !is_settled(field) {
+                continue;
+            }
+            let decided = ledger.get(field);
+            let current = present.get(field).copied();
+            let is_outdated = if field.only_grows() { decided > current } else { decided != current };
+            if is_outdated {
+                wanted.push((field, decided));
             }
         }
-        std::mem::replace(self.agreed(), agreed) != *self.agreed() || after != before
+        wanted.sort_by_key(|(field, _)| ledger.place(field));
+        self.follow(&wanted, ledger);
+
+        // Remember the result, so that the next round does not take it for the user's doing.
+        let after = self.values();
+        let followed = by_field(&after);
+        let mut agreed = self.agreed().clone();
+        for field in ledger.fields_of(Self::PART).chain(followed.keys().copied()) {
+            if field.only_grows() {
+                continue;
+            }
+            let values = if is_settled(field) { &followed } else { &posted };
+            let value = values.get(field).copied().cloned();
+            let base = agreed.0.entry(field.clone()).or_default();
+            if is_settled(field) || value != base.value {
+                *base = AgreedField { value, seen: ledger.keys(field) };
+            }
+        }
+
+        let has_changed = agreed != *self.agreed() || after != before;
+        *self.agreed() = agreed;
+        has_changed
     }
 }

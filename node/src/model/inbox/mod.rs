@@ -86,13 +86,13 @@ pub(crate) struct Recipient<'a> {
     pub(crate) level: NotifyLevel,
 }
 
-fn counts(line: &Line) -> bool {
+fn can_concern(line: &Line) -> bool {
     !(line.is_by_user() || line.muted || line.after_removal || line.body.is_deleted())
 }
 
 /// A line that has once concerned the user still does after a namesake has come, a name has changed, or its thread has expired.
 pub(crate) fn uphold(line: &mut Line) {
-    if counts(line) && !line.edited {
+    if can_concern(line) && !line.edited {
         line.concern.get_or_insert(if line.quote.is_some() { Concern::Thread } else { Concern::Mention });
     }
 }
@@ -100,24 +100,33 @@ pub(crate) fn uphold(line: &mut Line) {
 impl Recipient<'_> {
     /// Decides whether a finished line concerns the user, and whether it notifies them.
     pub(crate) fn judge(&self, line: &mut Line, has_written_in_thread: bool) {
-        let counts = counts(line);
-        let is_named = || {
-            line.mentions.iter().any(|mention| mention.authors.contains(&self.author))
-                || !mentioned(line.text(), self.nick).is_empty()
-        };
-        line.concern = match line.quote.as_ref().and_then(|quote| quote.line.as_ref()) {
-            _ if !counts => None,
-            _ if self.in_conversation => Some(Concern::Direct),
-            _ if is_named() => Some(Concern::Mention),
-            Some(quoted) if quoted.is_by_user() => Some(Concern::Reply),
-            _ if has_written_in_thread => Some(Concern::Thread),
-            _ => line.mentions.iter().filter_map(|mention| names::group(&mention.text)).min(),
-        };
-        line.notifies = match self.level {
-            _ if line.non_member => false,
-            NotifyLevel::All => counts,
+        line.concern = self.concern(line, has_written_in_thread);
+        let is_wanted = match self.level {
+            NotifyLevel::All => can_concern(line),
             NotifyLevel::Mentions => line.concern.is_some(),
             NotifyLevel::None => false,
         };
+        line.notifies = is_wanted && !line.non_member;
+    }
+
+    fn concern(&self, line: &Line, has_written_in_thread: bool) -> Option<Concern> {
+        if !can_concern(line) {
+            None
+        } else if self.in_conversation {
+            Some(Concern::Direct)
+        } else if self.is_named_in(line) {
+            Some(Concern::Mention)
+        } else if line.answers_user() {
+            Some(Concern::Reply)
+        } else if has_written_in_thread {
+            Some(Concern::Thread)
+        } else {
+            line.mentions.iter().filter_map(|mention| names::room_mention(&mention.text)).min()
+        }
+    }
+
+    fn is_named_in(&self, line: &Line) -> bool {
+        line.mentions.iter().any(|mention| mention.authors.contains(&self.author))
+            || !mentioned(line.text(), self.nick).is_empty()
     }
 }

@@ -14,8 +14,8 @@ use crate::model::{
 /// How many `@`s of a text are looked up, and how many namesakes one lists.
 const MAX_MENTIONS: usize = 64;
 
-/// Returns the meaning of a mention of the whole room. People also bring the words of other chats.
-pub(super) fn group(typed: &str) -> Option<Concern> {
+/// Returns the meaning of a mention of the whole room. `@channel` and `@everyone` are what other chats call `@all`.
+pub(super) fn room_mention(typed: &str) -> Option<Concern> {
     match &*typed.to_ascii_lowercase() {
         "@all" | "@channel" | "@everyone" => Some(Concern::All),
         "@here" => Some(Concern::Here),
@@ -42,7 +42,7 @@ impl Names {
             }
             names.whole.entry(nick).or_default().insert(author);
         }
-        // A guest's name stays in the room for good, so it must not cost a member theirs.
+        // If a guest and a member share a word, the member wins, because a guest's name stays in the room for good.
         of_guests.append(&mut names.words);
         Self { words: of_guests, ..names }
     }
@@ -55,14 +55,27 @@ impl Names {
         }
         let links = links(text);
         let places = text.match_indices('@').filter_map(|(at, _)| text.split_at_checked(at));
-        let free = places.filter(|(before, _)| !before.ends_with(|c| continues(c, Some('a'), false)));
-        for (before, rest) in free.take(MAX_MENTIONS) {
+        let word_starts = places.filter(|(before, _)| !before.ends_with(|c| continues(c, Some('a'), false)));
+        for (before, rest) in word_starts.take(MAX_MENTIONS) {
             let is_code = before.matches('`').count() % 2 == 1 && rest.contains('`');
-            if !is_code && !links.iter().any(|link| link.contains(&before.len())) {
-                found.extend(self.longest(rest).filter(|mention| !found.contains(mention)));
+            if is_code || links.iter().any(|link| link.contains(&before.len())) {
+                continue;
+            }
+            if let Some(mention) = self.longest(rest)
+                && !found.contains(&mention)
+            {
+                found.push(mention);
             }
         }
         found
+    }
+
+    /// Returns everybody who has this whole name, or else the only author whose name contains it as a word.
+    fn authors_called(&self, name: &str) -> Option<&BTreeSet<AuthorId>> {
+        if let Some(authors) = self.whole.get(name) {
+            return Some(authors);
+        }
+        self.words.get(name).filter(|authors| authors.len() == 1)
     }
 
     /// Returns the longest mention with which a text begins.
@@ -70,16 +83,18 @@ impl Names {
         let mut longest = None;
         for (at, last) in text.char_indices().skip(1).take(MAX_NICK) {
             let (typed, rest) = text.split_at_checked(at + last.len_utf8())?;
+            let is_for_room = room_mention(typed).is_some();
             // `@all-hands` is one word.
-            let next = rest.strip_prefix('-').filter(|_| group(typed).is_some()).unwrap_or(rest);
+            let next = if is_for_room { rest.strip_prefix('-').unwrap_or(rest) } else { rest };
             if next.starts_with(|c| continues(c, Some(last), false)) {
                 continue;
             }
             let name = fold(typed.get(1..)?);
-            let authors = match self.whole.get(&name).or(self.words.get(&name).filter(|all| all.len() == 1)) {
-                _ if group(typed).is_some() => Vec::new(),
-                Some(authors) => authors.iter().copied().take(MAX_MENTIONS).collect(),
-                None => continue,
+            let authors = if is_for_room {
+                Vec::new()
+            } else {
+                let Some(authors) = self.authors_called(&name) else { continue };
+                authors.iter().copied().take(MAX_MENTIONS).collect()
             };
             longest = Some(Mention { text: typed.to_owned(), authors });
         }
@@ -116,7 +131,8 @@ mod tests {
                 text: (*text).to_owned(),
                 authors: authors.iter().map(|number| AuthorId([*number; 32])).collect(),
             };
-            assert_eq!(names.mentions(text), Vec::from_iter(expected.iter().map(mention)), "{text}");
+            let expected: Vec<Mention> = expected.iter().map(mention).collect();
+            assert_eq!(names.mentions(text), expected, "{text}");
         }
     }
 }

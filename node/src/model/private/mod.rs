@@ -257,7 +257,9 @@ fn quoted(typed: &impl ToString) -> String {
 }
 
 fn keys(authors: &[AuthorId]) -> String {
-    authors.iter().take(8).map(AuthorId::short).collect::<Vec<_>>().join(", ")
+    const MAX_LISTED: usize = 8;
+    let keys: Vec<_> = authors.iter().take(MAX_LISTED).map(AuthorId::short).collect();
+    keys.join(", ")
 }
 
 impl PrivateError {

@@ -48,7 +48,8 @@ impl RoomRelay {
 }
 
 pub(crate) fn clock_warning(place: &str, offset_ms: i64) -> String {
-    let (minutes, direction) = (CLOCK_TOLERANCE_MS / 60_000, if offset_ms < 0 { "ahead of" } else { "behind" });
+    let minutes = CLOCK_TOLERANCE_MS / 60_000;
+    let direction = if offset_ms < 0 { "ahead of" } else { "behind" };
     format!(
         "this computer's clock is more than {minutes} minutes {direction} that of the relay {place}; if it is wrong, \
          set it, or others may see your messages late, and your disappearing messages not at all"
@@ -92,7 +93,11 @@ pub enum Nat {
 
 impl Nat {
     pub(crate) fn of(keeps_port: Option<bool>) -> Self {
-        keeps_port.map_or(Self::NoUdp, |keeps| if keeps { Self::KeepsPort } else { Self::ChangesPort })
+        match keeps_port {
+            Some(true) => Self::KeepsPort,
+            Some(false) => Self::ChangesPort,
+            None => Self::NoUdp,
+        }
     }
 }
 

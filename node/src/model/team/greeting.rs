@@ -29,7 +29,7 @@ pub(crate) struct Greeting {
     pub(crate) claim: Option<Claim>,
     /// Only for a member.
     pub(crate) unaware: Option<Unaware>,
-    /// For anybody else: why they are none.
+    /// For a receiver who is not a member: the entry that says why.
     pub(crate) removal: Option<Entry>,
     pub(crate) refusal: Option<JoinRefusal>,
     /// In a mailbox: when it was deposited.

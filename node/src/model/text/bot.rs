@@ -67,11 +67,14 @@ impl FromStr for BotName {
         if let Some(forbidden) = name.chars().find(|c| c.is_control() || *c == ':') {
             return Err(BotNameError::Forbidden(forbidden));
         }
-        match name.chars().count() {
-            _ if name.trim().is_empty() => Err(BotNameError::Empty),
-            count if count > MAX_CHARS => Err(BotNameError::TooLong(count)),
-            _ => Ok(Self(name.to_owned())),
+        if name.trim().is_empty() {
+            return Err(BotNameError::Empty);
         }
+        let count = name.chars().count();
+        if count > MAX_CHARS {
+            return Err(BotNameError::TooLong(count));
+        }
+        Ok(Self(name.to_owned()))
     }
 }
 

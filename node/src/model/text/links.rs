@@ -13,24 +13,33 @@ const WITHIN_WORDS: &str = "‐–’·・־׳״་";
 /// Returns where the `http` and `https` links in a text are, in bytes and in order.
 pub fn links(text: &str) -> Vec<Range<usize>> {
     let mut links = Vec::new();
-    let (mut next, mut before) = (0, ' ');
-    // The markers of italic and struck text that are open. Otherwise a link may end with these signs.
+    let mut next = 0;
+    let mut before = ' ';
+    // The markers of italic and struck text that are open. At the end of a link, such a marker closes the formatting.
     let mut open = Vec::new();
     for (start, c) in text.char_indices() {
         let rest = text.get(start..).unwrap_or_default();
-        let is_word_start = !std::mem::replace(&mut before, c).is_alphanumeric();
+        let is_word_start = !before.is_alphanumeric();
+        before = c;
+        if start < next {
+            continue;
+        }
         match c {
-            _ if start < next => {}
             '\n' => open.clear(),
             '_' | '~' => {
                 open.retain(|marker| *marker != c);
-                open.extend((is_word_start && rest.chars().nth(1).is_some_and(char::is_alphanumeric)).then_some(c));
+                let is_opening = is_word_start && rest.chars().nth(1).is_some_and(char::is_alphanumeric);
+                if is_opening {
+                    open.push(c);
+                }
             }
             'h' | 'H' => {
                 let Some(address) = address(rest) else { continue };
                 let (length, read) = length(address, &open);
                 let scheme_end = text.len() - address.len();
-                links.extend((length > 0).then_some(start..scheme_end + length));
+                if length > 0 {
+                    links.push(start..scheme_end + length);
+                }
                 next = scheme_end + read;
             }
             _ => {}
@@ -44,40 +53,62 @@ fn address(text: &str) -> Option<&str> {
     let behind =
         |scheme: &str| text.split_at_checked(scheme.len()).filter(|(start, _)| start.eq_ignore_ascii_case(scheme));
     let (_, address) = behind("https://").or_else(|| behind("http://"))?;
-    address.starts_with(|c: char| c.is_alphanumeric() || c == '[').then_some(address)
+    let has_host = address.starts_with(|c: char| c.is_alphanumeric() || c == '[');
+    if has_host { Some(address) } else { None }
 }
 
 /// Returns the length of the address with which the text begins, and from where to look for the next link.
 fn length(text: &str, markers: &[char]) -> (usize, usize) {
     // A bracket is part of the link if its partner is.
     let mut brackets = Vec::new();
-    let (mut in_host, mut before) = (true, '/');
-    let mut ends = |at: usize, c: char| {
-        in_host &= !"/?#".contains(c);
-        let follows_ascii = std::mem::replace(&mut before, c).is_ascii_alphanumeric();
-        match c {
+    let mut in_host = true;
+    let mut before = '/';
+    let mut end = text.len();
+    for (at, c) in text.char_indices() {
+        if "/?#".contains(c) {
+            in_host = false;
+        }
+        let is_end = match c {
             '(' | '[' | '{' => {
                 brackets.push(at);
                 false
             }
-            ')' | ']' | '}' => brackets.pop().is_none(),
-            '<' | '>' | '"' | '`' | '\\' => true,
-            _ if c.is_whitespace() || c.is_control() => true,
-            _ if c.is_ascii() => in_host && ",;!'|*".contains(c),
-            // In these scripts, the sentence goes on without a space.
-            _ if in_host && follows_ascii && is_unspaced(c) => true,
-            _ => {
-                matches!(c.general_category_group(), GeneralCategoryGroup::Punctuation | GeneralCategoryGroup::Symbol)
-                    && (in_host || !WITHIN_WORDS.contains(c))
+            ')' | ']' | '}' => {
+                let partner = brackets.pop();
+                partner.is_none()
             }
+            _ => ends_address(c, before, in_host),
+        };
+        if is_end {
+            end = at;
+            break;
         }
-    };
-    let end = text.char_indices().find(|(at, c)| ends(*at, *c)).map_or(text.len(), |(at, _)| at);
-    let address = text.get(..brackets.first().copied().unwrap_or(end)).unwrap_or_default();
+        before = c;
+    }
+
+    let first_unclosed = brackets.first().copied();
+    let address = text.get(..first_unclosed.unwrap_or(end)).unwrap_or_default();
     // Punctuation at the end belongs to the sentence.
     let length =
         address.trim_end_matches(|c| ".,;:!?'*".contains(c) || WITHIN_WORDS.contains(c) || markers.contains(&c)).len();
     (length, if brackets.is_empty() { length } else { end })
+}
+
+/// Whether an address ends at `c`, which is not a bracket.
+fn ends_address(c: char, before: char, in_host: bool) -> bool {
+    if matches!(c, '<' | '>' | '"' | '`' | '\\') || c.is_whitespace() || c.is_control() {
+        return true;
+    }
+    if c.is_ascii() {
+        return in_host && ",;!'|*".contains(c);
+    }
+    // In these scripts, the sentence goes on without a space.
+    if in_host && before.is_ascii_alphanumeric() && is_unspaced(c) {
+        return true;
+    }
+    let is_sign =
+        matches!(c.general_category_group(), GeneralCategoryGroup::Punctuation | GeneralCategoryGroup::Symbol);
+    is_sign && (in_host || !WITHIN_WORDS.contains(c))
 }
 
 #[cfg(test)]

@@ -11,11 +11,15 @@ use super::{is_unspaced, links::links};
 pub(crate) fn continues(c: char, edge: Option<char>, is_single: bool) -> bool {
     let is_letter =
         |c: char| c.is_alphanumeric() || c == '_' || c.general_category_group() == GeneralCategoryGroup::Mark;
-    edge.is_some_and(|edge| match (is_unspaced(c), is_unspaced(edge)) {
-        _ if !is_letter(c) || !is_letter(edge) => false,
+    let Some(edge) = edge else { return false };
+    if !is_letter(c) || !is_letter(edge) {
+        return false;
+    }
+    match (is_unspaced(c), is_unspaced(edge)) {
+        (false, false) => true,
         (true, true) => is_single,
-        (one, other) => !one && !other,
-    })
+        _ => false,
+    }
 }
 
 /// Returns where a text mentions a name, in bytes: as a separate word outside of links, in upper or lower case.
@@ -32,23 +36,16 @@ pub fn mentioned(text: &str, nick: &str) -> Vec<Range<usize>> {
     let is_single = wanted.len() == 1;
     let mut before = None;
     for (start, c) in text.char_indices() {
-        let free = !before.is_some_and(|before| continues(before, nick.chars().next(), is_single));
+        let is_within_word = before.is_some_and(|before| continues(before, nick.chars().next(), is_single));
         before = Some(c);
-        if !free || found.last().is_some_and(|last| start < last.end) {
+        if is_within_word || found.last().is_some_and(|last| start < last.end) {
             continue;
         }
-        let mut left = wanted.as_slice();
-        let mut end = start;
-        let mut rest = text.get(start..).unwrap_or_default().chars();
-        while !left.is_empty() {
-            let Some(c) = rest.next() else { break };
-
-            let Some(remaining) = c.to_lowercase().try_fold(left, |left, c| left.strip_prefix(&[c])) else { break };
-            left = remaining;
-            end += c.len_utf8();
-        }
-        if left.is_empty() && !rest.next().is_some_and(|after| continues(after, nick.chars().last(), is_single)) {
-            found.push(start..end);
+        let rest = text.get(start..).unwrap_or_default();
+        let Some(after_name) = strip_name(rest, &wanted) else { continue };
+        let word_goes_on = after_name.starts_with(|after: char| continues(after, nick.chars().last(), is_single));
+        if !word_goes_on {
+            found.push(start..text.len() - after_name.len());
         }
     }
     if !found.is_empty() {
@@ -56,6 +53,17 @@ pub fn mentioned(text: &str, nick: &str) -> Vec<Range<usize>> {
         found.retain(|name| !links.iter().any(|link| link.contains(&name.start)));
     }
     found
+}
+
+/// Returns what follows a name, if the text begins with it in any case. `name` is in lower case.
+fn strip_name<'a>(text: &'a str, mut name: &[char]) -> Option<&'a str> {
+    let mut chars = text.chars();
+    while !name.is_empty() {
+        for lower in chars.next()?.to_lowercase() {
+            name = name.strip_prefix(&[lower])?;
+        }
+    }
+    Some(chars.as_str())
 }
 
 #[cfg(test)]

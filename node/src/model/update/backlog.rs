@@ -17,14 +17,19 @@ impl Backlog {
     pub(super) fn record(&mut self, update: &Update, has_reader: bool) {
         if self.is_complete && is_news(update) {
             self.updates.push(update.clone());
-            self.is_complete = self.updates.len() < if has_reader { FOR_LATER_READERS } else { EVENT_BUFFER };
+            let limit = if has_reader { FOR_LATER_READERS } else { EVENT_BUFFER };
+            self.is_complete = self.updates.len() < limit;
         }
     }
 
     /// Returns the updates, and a warning if later ones are missing.
     pub(super) fn all(&self) -> impl Iterator<Item = Update> {
         let message = "some messages may have arrived before this program could show them; the history has them";
-        let gap = (!self.is_complete).then(|| Event::Warning { code: "lagged".into(), message: message.into() }.into());
+        let gap = if self.is_complete {
+            None
+        } else {
+            Some(Update::Event(Event::Warning { code: "lagged".into(), message: message.into() }))
+        };
         self.updates.iter().cloned().chain(gap)
     }
 
