@@ -28,9 +28,87 @@
 //! }
 //! ```
 //!
-//! A line is finished: edits, its quote, reactions and the state of a file are folded into it, and [`Change::Changed`] brings
-//! it again when they change. [`Room::lines`] reads the history. A program that is no chat posts [`Record`]s of its own
-//! kinds. The calls of earlier releases are in [`compat`].
+//! # Start here
+//!
+//! | Type | What it is |
+//! | --- | --- |
+//! | [`Node`] | Your end of the chat. It holds a profile, talks to the network, and opens rooms. |
+//! | [`Room`] | An open room, in which you post and read. |
+//! | [`Post`] | What you write: a text, a reply, a reaction, an edit and so on. |
+//! | [`Line`] | What you read: a message with its edits, quote, reactions and the state of its file. |
+//! | [`Change`] | What a subscriber gets when a line is added, changed or removed. |
+//!
+//! [`Room::subscribe`] reports the changes from now on, and [`Room::lines`] reads the history.
+//!
+//! # Everything else, by task
+//!
+//! ## Running a node
+//!
+//! * **Configure and start:** [`Builder`], [`Config`], [`DEFAULT_PORT`], [`StartError`]
+//! * **Follow what happens:** [`Subscription`], [`Update`], [`Event`]
+//! * **Connect to peers:** [`Multiaddr`], [`PeerId`], [`PeerInfo`], [`Remembered`], [`ConnectError`]
+//! * **Keep public rooms to home networks:** [`HomeGuard`], [`Homes`], [`NetworkId`], [`HeldPeer`], [`HomeError`]
+//!
+//! ## Chatting
+//!
+//! * **Name a room:** [`RoomName`], [`RoomNameError`], [`RoomId`], [`RoomRef`], [`Topic`]
+//! * **List rooms and see their state:** [`RoomInfo`], [`RoomState`], [`RoomTopic`], [`SeenRoom`], [`StoredRoom`],
+//!   [`RoomError`]
+//! * **Post:** [`Posted`], [`PostToken`], [`MAX_BODY`], [`MAX_BATCH`]
+//! * **Read lines:** [`Page`], [`Body`], [`Quote`], [`Reactions`], [`Revision`], [`Thread`]
+//! * **Identify and order messages:** [`Key`], [`KEY_LEN`], [`MessageId`], [`Timestamp`]
+//! * **Learn who has a message:** [`Delivery`], [`Receipt`], [`MAX_LOOKED_UP`]
+//! * **See who is there:** [`AuthorId`], [`Person`], [`Member`], [`Typist`], [`GuestId`]
+//! * **Check names and display texts:** [`check_nick()`], [`NickError`], [`look()`], [`links()`], [`mentioned()`],
+//!   [`is_unspaced()`]
+//! * **Keep reading positions and mutes:** [`ProfileState`], [`StateChange`], [`Unread`]
+//! * **Notify the user:** [`Inbox`], [`InboxItem`], [`Concern`], [`Mention`], [`NotifyLevel`]
+//! * **Search:** [`Query`], [`Found`], [`Hit`], [`Indexing`], [`SearchError`]
+//!
+//! ## Files
+//!
+//! * **Share and fetch:** [`Files`], [`Upload`], [`SharedFile`], [`FileRoot`], [`FileStatus`], [`FileState`],
+//!   [`FileError`]
+//! * **Read a copy from another process:** [`CopyOnDisk`], [`CopyReader`]
+//! * **Check and show sizes:** [`MAX_FILE`], [`MAX_READ`], [`AUTO_FETCH`], [`ByteSize`]
+//!
+//! ## Bots and other programs
+//!
+//! * **Resume after a restart:** [`Arrivals`], [`ArrivalPage`], [`Arrival`], [`Cursor`], [`CursorError`]
+//! * **Post as a bot:** [`BotName`], [`BotNameError`]
+//! * **Replicate data of your own:** [`Record`]
+//!
+//! ## Private rooms, teams and devices
+//!
+//! * **Join a private room:** [`Invitation`], [`Secret`], [`PrivateError`]
+//! * **Move to a new room without somebody:** [`Move`], [`Succession`], [`Exclusion`]
+//! * **Let messages disappear:** [`Lifetime`], [`LifetimeError`]
+//! * **Send direct messages:** [`Contact`], [`Standing`], [`Trust`], [`safety_code()`], [`MAX_DIRECT_BODY`]
+//! * **Manage a team:** [`Teams`], [`Team`], [`TeamMember`], [`Role`], [`TeamChange`], [`TeamError`]
+//! * **Join and follow a team:** [`OpenInvitation`], [`JoinRefusal`], [`TeamStanding`], [`TeamEvent`],
+//!   [`TeamEventKind`]
+//! * **Link a device:** [`LinkOffer`], [`LinkCode`], [`LinkState`], [`Linked`]
+//! * **Manage devices and keys:** [`Device`], [`DeviceId`], [`DeviceKind`], [`Retirement`], [`DeviceError`]
+//! * **Use a relay:** [`RelayAddress`], [`RelayAddressError`], [`RoomRelay`], [`RelayState`], [`RelayProposal`]
+//! * **Run a relay:** [`relay`]
+//!
+//! ## Maintenance and diagnosis
+//!
+//! * **Compare replicas:** [`Fingerprint`], [`FingerprintInfo`], [`SyncState`]
+//! * **Export and import:** [`bundle`], [`ExportPage`], [`Imported`], [`MAX_CARRY_PAGE`]
+//! * **See what takes space:** [`RoomUsage`], [`AuthorUsage`], [`LineCount`]
+//! * **Verify the history:** [`Verification`], [`Verified`], [`RoomReport`], [`Problem`], [`Fault`], [`MAX_PROBLEMS`],
+//!   [`VerifyError`]
+//! * **Diagnose the network:** [`probe`], [`Counters`], [`Statistics`], [`FarPeer`], [`Nat`], [`PunchFailure`]
+//! * **Examine a profile without a node:** [`inspect`]
+//! * **Restart tasks that crash:** [`restart`]
+//!
+//! ## Earlier releases
+//!
+//! * **Keep using their calls:** [`compat`], [`Events`], [`Updates`], [`Message`], [`Form`], [`Reaction`],
+//!   [`FILE_MARK`], [`GUEST_MARK`]
+//!
+//! # How a node is built
 //!
 //! [`Node`] owns everything, and is the registry of the rooms. Each room runs in a task of its own, under a supervisor.
 //! One task owns the network, and one thread writes the history. ARCHITECTURE.md has a diagram.
