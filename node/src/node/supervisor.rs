@@ -1,8 +1,13 @@
 //! The supervisor of the room tasks: OTP's one-for-one strategy.
 //!
-//! Each room runs in a task of its own. If the task panics or fails, it is restarted from the store, and the other
-//! rooms do not notice. A room that crashes too often stays down, in the state [`RoomState::Failed`], until a user
-//! restarts it.
+//! The supervisor starts a task for each room, and watches for it to end. If the task panics or fails, the supervisor
+//! starts a new one, which loads the room from the store. The other rooms do not notice.
+//!
+//! Restarts have a limit, which [`crate::util::restart`] defines. A room that crashes too often stays down, in the state
+//! [`RoomState::Failed`], until a user restarts it.
+//!
+//! A room's [`Slot`] outlives its tasks. It holds the mailbox and the record of crashes, so a handle to the room stays
+//! valid across restarts.
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
@@ -20,26 +25,15 @@ use crate::{
     util::restart::Decision,
 };
 
-/// What to do before a room's task starts.
-enum Before {
-    Nothing,
-    Pause(Duration),
-    /// The room could not be loaded. Answer every command with this error for the given time.
-    StandIn(StoreError, Duration),
-}
-
-/// How a room's task ended.
-type Ended = Result<(Id, Result<(), RoomFailure>), JoinError>;
-
+/// Decides when the task of a room is started, and what happens when it ends.
 pub(crate) struct Supervisor {
+    children: Children,
     shared: Arc<Shared>,
-    tasks: JoinSet<Result<(), RoomFailure>>,
-    children: HashMap<Id, Arc<Slot>>,
 }
 
 impl Supervisor {
     pub(crate) fn new(shared: Arc<Shared>) -> Self {
-        Self { shared, tasks: JoinSet::new(), children: HashMap::new() }
+        Self { children: Children::new(shared.clone()), shared }
     }
 
     /// Runs until `stop` is cancelled and all rooms have ended. The rooms' own tokens are children of `stop`, so they
@@ -52,138 +46,225 @@ impl Supervisor {
     ) {
         loop {
             tokio::select! {
-                Some(ended) = self.tasks.join_next_with_id() => self.ended(ended).await,
-                Some(slot) = starts.recv() => self.start(slot, Before::Nothing),
-                Some(slot) = restarts.recv() => self.restart_failed(slot).await,
-                () = self.shared.wakes.heard() => self.wake(),
+                Some(slot) = starts.recv() => self.children.start(slot, StartDelay::None),
+                Some((slot, reason)) = self.children.next_exit() => self.ended(slot, reason).await,
+                Some(slot) = restarts.recv() => self.restart_on_request(slot).await,
+                () = self.shared.wakes.heard() => self.start_woken_rooms(),
                 () = stop.cancelled() => break,
             }
         }
         // Also start the rooms that were woken just now, so that the commands in their mailboxes are handled.
-        self.wake();
-        while let Some(ended) = self.tasks.join_next_with_id().await {
-            if let Err(error) = ended {
-                tracing::error!(%error, "a room crashed while stopping");
-            }
-        }
+        self.start_woken_rooms();
+        self.children.wait_for_all().await;
     }
 
-    /// Starts a task for each sleeping room that was woken.
-    fn wake(&mut self) {
-        for slot in self.shared.wakes.take() {
-            self.start(slot, Before::Nothing);
-        }
-    }
-
-    fn start(&mut self, slot: Arc<Slot>, before: Before) {
-        let (child, shared) = (slot.clone(), self.shared.clone());
-        // The future is boxed, so that its memory is freed when the room's task ends. The memory of the tokio task
-        // itself stays allocated as long as the mailbox of the sleeping room holds the task's waker.
-        let task = self.tasks.spawn(Box::pin(async move {
-            match before {
-                Before::Nothing => {}
-                Before::Pause(pause) => tokio::time::sleep(pause).await,
-                Before::StandIn(error, pause) => room::stand_in(&slot, &shared, &error, pause).await,
-            }
-            room::run(slot, shared).await
-        }));
-        self.children.insert(task.id(), child);
-        self.shared.wakes.set_awake(self.children.len());
-    }
-
-    fn remove(&mut self, task: Id) -> Option<Arc<Slot>> {
-        let slot = self.children.remove(&task);
-        self.shared.wakes.set_awake(self.children.len());
-        slot
-    }
-
-    async fn ended(&mut self, ended: Ended) {
-        let (id, failure, panicked, beyond_help) = match ended {
-            Ok((id, Ok(()))) => return drop(self.remove(id)),
-            // Data that a failing disk returns may look damaged when it is not.
-            Ok((id, Err(failure))) if failure.is_of_disk() || self.disk_fails() => {
-                return self.failed_by_disk(id, failure);
-            }
-            Ok((id, Err(failure))) => (id, failure.to_string(), false, failure.is_beyond_help()),
-            Err(error) => (error.id(), error.to_string(), error.is_panic(), false),
+    /// Handles the end of a room's task: restarts a room that has crashed, unless it has reached the limit.
+    async fn ended(&mut self, slot: Arc<Slot>, reason: ExitReason) {
+        let crash = match reason {
+            ExitReason::Normal => return,
+            ExitReason::DiskFailure(failure) => return self.reload_paused(slot, failure),
+            ExitReason::Crash(crash) => crash,
         };
-        let Some(slot) = self.remove(id) else { return };
         if slot.stop.is_cancelled() {
-            tracing::error!(room = %slot.name, failure, "the room crashed while stopping");
+            tracing::error!(room = %slot.name, failure = crash.description, "the room crashed while stopping");
             return;
         }
-        if slot.take_pardon() {
+        match self.record_crash(&slot, &crash) {
+            Decision::Restart(pause) => self.restart(slot, &crash, pause),
+            Decision::GiveUp => self.give_up(slot, &crash).await,
+        }
+    }
+
+    /// Counts a crash towards the room's limit, and returns what to do about it.
+    fn record_crash(&self, slot: &Slot, crash: &Crash) -> Decision {
+        // Earlier crashes no longer count once the room has set aside the message that caused them.
+        let cause_was_found = slot.take_pardon();
+        if cause_was_found {
             slot.forgive_crashes();
         }
-        let decision = if beyond_help { Decision::GiveUp } else { slot.crashed(Instant::now()) };
-        if beyond_help {
-            let message = format!("room `{}` cannot be used for now: {failure}", slot.name);
+        if crash.cause == CrashCause::DamagedHistory {
+            let message = format!("room `{}` cannot be used for now: {}", slot.name, crash.description);
             self.shared.events.emit(Event::Warning { code: "history-damaged".into(), message });
+            return Decision::GiveUp;
         }
-        match decision {
-            Decision::Restart(pause) => {
-                // A pause means that this is at least the second recent crash. A message may be the cause, so the next
-                // task examines all messages.
-                if panicked && !pause.is_zero() {
-                    slot.suspect();
-                }
-                tracing::warn!(room = %slot.name, failure, ?pause, "the room crashed and is being restarted");
-                slot.set_state(RoomState::Restarted);
-                self.shared.events.emit(slot.event());
-                self.start(slot, Before::Pause(pause));
-            }
-            Decision::GiveUp => {
-                tracing::error!(room = %slot.name, failure, "the room crashed too often and stays down");
-                // Commits that were handed to the store before the crash may still succeed, and the store itself
-                // answers their callers. Only after that may all other callers be told that nothing was stored.
-                slot.store.settle().await.ok();
-                slot.set_state(RoomState::Failed);
-                self.shared.network.leave(slot.handle()).await;
-                slot.clear_mailbox().await;
-                self.shared.events.emit(slot.event());
-            }
-        }
+        slot.crashed(Instant::now())
     }
 
-    fn disk_fails(&self) -> bool {
-        self.shared.store.disk().borrow().is_some()
+    fn restart(&mut self, slot: Arc<Slot>, crash: &Crash, pause: Duration) {
+        // Only the first of several restarts is immediate.
+        let has_crashed_before = !pause.is_zero();
+        if crash.cause == CrashCause::Panic && has_crashed_before {
+            // A stored message may cause the panics, so the next task examines all messages.
+            slot.suspect();
+        }
+        let failure = &crash.description;
+        tracing::warn!(room = %slot.name, failure, ?pause, "the room crashed and is being restarted");
+        slot.set_state(RoomState::Restarted);
+        self.shared.events.emit(slot.event());
+        self.children.start(slot, StartDelay::Pause(pause));
     }
 
-    /// Reloads a room that has failed because of the disk. This does not count as a crash. The room is paused until the
-    /// disk works again.
-    fn failed_by_disk(&mut self, id: Id, failure: RoomFailure) {
-        let Some(slot) = self.remove(id) else { return };
-        tracing::warn!(room = %slot.name, %failure, "a disk error stopped the room");
-        if slot.stop.is_cancelled() {
-            return;
-        }
-        if slot.set_paused(true) {
-            self.shared.events.emit(slot.event());
-        }
-        let before = match failure {
-            RoomFailure::Store(error) if error.is_of_disk() => Before::Nothing,
-            // The next task would fail in the same way, so it starts after a pause.
-            RoomFailure::Store(error) | RoomFailure::Loading(error) => {
-                Before::StandIn(error, slot.failed_by_disk(Instant::now()))
-            }
-        };
-        self.start(slot, before);
+    /// Marks a room as failed, and takes it off the network.
+    async fn give_up(&self, slot: Arc<Slot>, crash: &Crash) {
+        tracing::error!(room = %slot.name, failure = crash.description, "the room crashed too often and stays down");
+        // Commits that were handed to the store before the crash may still succeed, and the store itself answers their
+        // callers. Only after that may all other callers be told that nothing was stored.
+        slot.store.settle().await.ok();
+        slot.set_state(RoomState::Failed);
+        self.shared.network.leave(slot.handle()).await;
+        slot.clear_mailbox().await;
+        self.shared.events.emit(slot.event());
     }
 
     /// Restarts a failed room on a user's request, and forgets its crashes.
-    async fn restart_failed(&mut self, slot: Arc<Slot>) {
-        if *slot.state.borrow() != RoomState::Failed || slot.stop.is_cancelled() {
+    async fn restart_on_request(&mut self, slot: Arc<Slot>) {
+        let has_failed = *slot.state.borrow() == RoomState::Failed;
+        if !has_failed || slot.stop.is_cancelled() {
             return;
         }
         slot.clear_mailbox().await;
         slot.join(&self.shared.network).await;
-        if slot.stop.is_cancelled() {
-            // The room was left meanwhile.
-            return self.shared.network.leave(slot.handle()).await;
+        let was_left_meanwhile = slot.stop.is_cancelled();
+        if was_left_meanwhile {
+            self.shared.network.leave(slot.handle()).await;
+            return;
         }
         slot.set_state(RoomState::Restarted);
         self.shared.events.emit(slot.event());
         slot.forgive_crashes();
-        self.start(slot, Before::Nothing);
+        self.children.start(slot, StartDelay::None);
     }
+
+    /// Reloads a room after a disk failure. The room is paused until the disk works again.
+    fn reload_paused(&mut self, slot: Arc<Slot>, failure: RoomFailure) {
+        tracing::warn!(room = %slot.name, %failure, "a disk error stopped the room");
+        if slot.stop.is_cancelled() {
+            return;
+        }
+        let is_newly_paused = slot.set_paused(true);
+        if is_newly_paused {
+            self.shared.events.emit(slot.event());
+        }
+        let delay = match failure {
+            RoomFailure::Store(error) if error.is_of_disk() => StartDelay::None,
+            // A task that started at once would fail in the same way.
+            RoomFailure::Store(error) | RoomFailure::Loading(error) => {
+                let pause = slot.failed_by_disk(Instant::now());
+                StartDelay::RefuseCommands { error, pause }
+            }
+        };
+        self.children.start(slot, delay);
+    }
+
+    /// An idle room sleeps without a task. This starts one for each room that has got input since it fell asleep.
+    fn start_woken_rooms(&mut self) {
+        for slot in self.shared.wakes.take() {
+            self.children.start(slot, StartDelay::None);
+        }
+    }
+}
+
+/// Why a room's task has ended.
+enum ExitReason {
+    /// The room was stopped, or has fallen asleep.
+    Normal,
+    /// The disk is full or fails. This is not the room's fault, so it does not count as a crash.
+    DiskFailure(RoomFailure),
+    Crash(Crash),
+}
+
+struct Crash {
+    cause: CrashCause,
+    description: String,
+}
+
+#[derive(PartialEq, Eq)]
+enum CrashCause {
+    Panic,
+    /// No restart can help, because the next task would read the same history.
+    DamagedHistory,
+    Other,
+}
+
+impl From<JoinError> for Crash {
+    fn from(error: JoinError) -> Self {
+        let cause = if error.is_panic() { CrashCause::Panic } else { CrashCause::Other };
+        Self { cause, description: error.to_string() }
+    }
+}
+
+/// What a new task does before it loads its room.
+enum StartDelay {
+    None,
+    /// It waits, and commands stay in the mailbox meanwhile.
+    Pause(Duration),
+    /// It waits, and answers every command with this error meanwhile.
+    RefuseCommands {
+        error: StoreError,
+        pause: Duration,
+    },
+}
+
+/// The running tasks, and the room of each. OTP calls them the supervisor's children.
+struct Children {
+    tasks: JoinSet<Result<(), RoomFailure>>,
+    slots: HashMap<Id, Arc<Slot>>,
+    shared: Arc<Shared>,
+}
+
+impl Children {
+    fn new(shared: Arc<Shared>) -> Self {
+        Self { tasks: JoinSet::new(), slots: HashMap::new(), shared }
+    }
+
+    fn start(&mut self, slot: Arc<Slot>, delay: StartDelay) {
+        // The future is boxed, so that its memory is freed when the room's task ends. The memory of the tokio task
+        // itself stays allocated as long as the mailbox of the sleeping room holds the task's waker.
+        let future = Box::pin(run_room(slot.clone(), self.shared.clone(), delay));
+        let task = self.tasks.spawn(future);
+        self.slots.insert(task.id(), slot);
+        self.shared.wakes.set_awake(self.slots.len());
+    }
+
+    /// Waits until a task ends, and returns its room and the reason. Returns `None` if no task is running. Cancel safe.
+    async fn next_exit(&mut self) -> Option<(Arc<Slot>, ExitReason)> {
+        let (id, reason) = match self.tasks.join_next_with_id().await? {
+            Ok((id, Ok(()))) => (id, ExitReason::Normal),
+            Ok((id, Err(failure))) => (id, self.classify(failure)),
+            Err(error) => (error.id(), ExitReason::Crash(error.into())),
+        };
+        let slot = self.slots.remove(&id)?;
+        self.shared.wakes.set_awake(self.slots.len());
+        Some((slot, reason))
+    }
+
+    fn classify(&self, failure: RoomFailure) -> ExitReason {
+        // Data that a failing disk returns may look damaged when it is not.
+        if failure.is_of_disk() || self.is_disk_failing() {
+            return ExitReason::DiskFailure(failure);
+        }
+        let cause = if failure.is_beyond_help() { CrashCause::DamagedHistory } else { CrashCause::Other };
+        ExitReason::Crash(Crash { cause, description: failure.to_string() })
+    }
+
+    fn is_disk_failing(&self) -> bool {
+        self.shared.store.disk().borrow().is_some()
+    }
+
+    async fn wait_for_all(&mut self) {
+        while let Some(result) = self.tasks.join_next().await {
+            if let Err(error) = result {
+                tracing::error!(%error, "a room crashed while stopping");
+            }
+        }
+    }
+}
+
+async fn run_room(slot: Arc<Slot>, shared: Arc<Shared>, delay: StartDelay) -> Result<(), RoomFailure> {
+    match delay {
+        StartDelay::None => {}
+        StartDelay::Pause(pause) => tokio::time::sleep(pause).await,
+        StartDelay::RefuseCommands { error, pause } => room::stand_in(&slot, &shared, &error, pause).await,
+    }
+    room::run(slot, shared).await
 }
