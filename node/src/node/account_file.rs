@@ -1,4 +1,4 @@
-//! `account.cbor`. It is beside the history, so that it survives damage there.
+//! Reads and writes `account.cbor`. The account has a file of its own, so that it survives damage to the history.
 //!
 //! The invariant: a change is on disk before anybody sees it.
 
@@ -32,7 +32,7 @@ use crate::{
 
 const FILE: &str = "account.cbor";
 const VERSION: u32 = 1;
-/// The files that it replaces.
+/// The files in which earlier releases kept the account.
 const PRIVATE: &str = "private.cbor";
 const DEVICES: &str = "devices.cbor";
 /// An empty file that `distchat restore` leaves for the first start.
@@ -47,7 +47,7 @@ struct Stored<T> {
 }
 
 #[derive(Debug)]
-enum Place {
+enum Storage {
     At(PathBuf),
     InMemory,
     /// The profile is no longer locked.
@@ -88,10 +88,10 @@ impl From<AccountError> for PrivateError {
 pub(super) struct AccountFile {
     account: watch::Sender<Arc<Account>>,
     /// Held during a change.
-    place: Arc<Mutex<Place>>,
+    storage: Arc<Mutex<Storage>>,
     key: Arc<AuthorKey>,
     has_conversations: bool,
-    /// The gate has these, too. They get the policies of teams before anybody sees a change.
+    /// Shared with the gate. The teams' policies are updated here before anybody sees a change of the account.
     clearances: Clearances,
 }
 
@@ -104,9 +104,9 @@ impl AccountFile {
         warnings: &mut Vec<String>,
     ) -> Result<Self, ProfileError> {
         let key = profile.key().clone();
-        let place = match profile.dir() {
-            Some(directory) => Place::At(directory.to_owned()),
-            None => Place::InMemory,
+        let storage = match profile.dir() {
+            Some(directory) => Storage::At(directory.to_owned()),
+            None => Storage::InMemory,
         };
         let mut account = match profile.dir() {
             Some(directory) => open(directory, key.author(), warnings)?,
@@ -117,7 +117,7 @@ impl AccountFile {
         clearances.set_policies(account.teams.policies(account.me));
         Ok(Self {
             account: watch::Sender::new(account.into()),
-            place: Arc::new(place.into()),
+            storage: Arc::new(storage.into()),
             key,
             has_conversations,
             clearances,
@@ -160,27 +160,27 @@ impl AccountFile {
 
     /// Takes an input, all or nothing. Once the file is being written, this completes even if the caller is gone.
     pub(super) async fn apply(&self, input: Input) -> Result<(Option<Entry>, Vec<Effect>), AccountError> {
-        let place = self.place.clone().lock_owned().await;
-        let is_heard =
+        let storage = self.storage.clone().lock_owned().await;
+        let is_from_team_member =
             matches!(input, Input::Team(_, TeamInput::Greeted(..) | TeamInput::Answered(..) | TeamInput::Mail(_)));
         let Change { account, room, effects } = handle(&self.read(), input, self.keys(), Some(&*self.key))?;
         let entry = room.and_then(|room| account.rooms.get(room).cloned());
         if account == *self.read() {
             return Ok((entry, effects));
         }
-        if is_heard {
+        if is_from_team_member {
             // Another member's removal is enforced also if it cannot be saved.
             self.clearances.set_policies(account.teams.policies(account.me));
         }
         let sender = self.account.clone();
         let clearances = self.clearances.clone();
         let writing = tokio::task::spawn_blocking(move || {
-            match &*place {
-                Place::At(directory) => {
+            match &*storage {
+                Storage::At(directory) => {
                     write(directory, &account).map_err(|error| Unwritable { path: directory.join(FILE), error })?;
                 }
-                Place::InMemory => {}
-                Place::Closed => return Err(AccountError::Closed),
+                Storage::InMemory => {}
+                Storage::Closed => return Err(AccountError::Closed),
             }
             clearances.set_policies(account.teams.policies(account.me));
             sender.send_replace(account.into());
@@ -198,7 +198,7 @@ impl AccountFile {
 
     /// Waits for a change in progress, and refuses further ones.
     pub(super) async fn close(&self) {
-        *self.place.lock().await = Place::Closed;
+        *self.storage.lock().await = Storage::Closed;
     }
 }
 
@@ -211,8 +211,11 @@ fn handle(
     account.handle(input, Context { now_ms: now_ms(), entropy: &mut rand::random, keys, signer })
 }
 
+/// Returns when the file `key` was created, if the file system knows that.
 fn origin(directory: &Path) -> Option<SystemTime> {
-    directory.join("key").metadata().ok()?.created().ok().filter(|time| *time >= SystemTime::UNIX_EPOCH)
+    let metadata = directory.join("key").metadata().ok()?;
+    let created = metadata.created().ok()?;
+    if created >= SystemTime::UNIX_EPOCH { Some(created) } else { None }
 }
 
 /// Blocks.
@@ -239,51 +242,91 @@ fn open(directory: &Path, me: AuthorId, warnings: &mut Vec<String>) -> Result<Ac
     }
     let rooms_lost = "private rooms and direct messages are restored from the history, but their names may differ, and who was \
          blocked, verified or removed is forgotten";
-    let (mut account, is_copied) = match read::<Option<Stored<Account>>>(&path, rooms_lost, warnings)? {
-        Some(stored) => (stored.account.for_key(me), stored.origin.is_some() && stored.origin != origin(directory)),
-        None => {
-            let lost = "your other devices count as copies of this profile until `distchat devices` accepts them on both sides";
-            let devices = directory.join(DEVICES);
-            let is_own = read::<import::DevicesOwner>(&devices, lost, warnings)?.author == Some(me);
-            let devices = if is_own { read(&devices, lost, warnings)? } else { Default::default() };
-            // Damage there is reported when the homes are loaded.
-            let homes = saved::read(&directory.join("homes.cbor")).unwrap_or_default();
-            (import::account(me, read(&directory.join(PRIVATE), rooms_lost, warnings)?, devices, homes), false)
+    let mut has_other_origin = false;
+    let mut account = match read::<Option<Stored<Account>>>(&path, rooms_lost, warnings)? {
+        Some(stored) => {
+            has_other_origin = stored.origin.is_some() && stored.origin != origin(directory);
+            stored.account.for_key(me)
         }
+        None => import_old_files(directory, me, rooms_lost, warnings)?,
     };
-    let is_copied = is_copied || directory.join(RESTORED).exists();
+    let is_copied = has_other_origin || directory.join(RESTORED).exists();
     if is_copied && let Ok(change) = handle(&account, Input::Copied, None, None) {
         account = change.account;
     }
+
     let is_unsaved = is_copied || (!path.exists() && account != Account::new(me));
-    let saved = if is_unsaved { write(directory, &account) } else { Ok(()) };
-    // These go last. After a kill, they are either imported again or ignored.
-    let files = [PRIVATE, DEVICES, RESTORED].map(|file| directory.join(file));
-    let mut outdated = files.into_iter().filter(|file| file.exists());
-    if let Err(error) = saved.and_then(|()| outdated.try_for_each(|file| durable::remove(&file))) {
+    let mut result = if is_unsaved { write(directory, &account) } else { Ok(()) };
+    if result.is_ok() {
+        // The old files are removed last. After a kill, they are either imported again or ignored.
+        result = remove_old_files(directory);
+    }
+    if let Err(error) = result {
         warnings.push(format!("{} cannot be written ({error}): the next start tries again", path.display()));
     }
     Ok(account)
 }
 
+/// Builds the account from the files of an earlier release, if there are any.
+fn import_old_files(
+    directory: &Path,
+    me: AuthorId,
+    rooms_lost: &str,
+    warnings: &mut Vec<String>,
+) -> Result<Account, ProfileError> {
+    let lost = "your other devices count as copies of this profile until `distchat devices` accepts them on both sides";
+    let devices_path = directory.join(DEVICES);
+    let owner: import::DevicesOwner = read(&devices_path, lost, warnings)?;
+    let devices = if owner.author == Some(me) { read(&devices_path, lost, warnings)? } else { Default::default() };
+    // Damage to this file is reported when the homes are loaded.
+    let homes = saved::read(&directory.join("homes.cbor")).unwrap_or_default();
+    let private = read(&directory.join(PRIVATE), rooms_lost, warnings)?;
+    Ok(import::account(me, private, devices, homes))
+}
+
+fn remove_old_files(directory: &Path) -> io::Result<()> {
+    for name in [PRIVATE, DEVICES, RESTORED] {
+        let path = directory.join(name);
+        if path.exists() {
+            durable::remove(&path)?;
+        }
+    }
+    Ok(())
+}
+
 /// A damaged file is moved aside, with a warning that ends in `lost`.
 fn read<T: DeserializeOwned + Default>(path: &Path, lost: &str, warnings: &mut Vec<String>) -> Result<T, ProfileError> {
-    saved::read(path).or_else(|error| {
-        if error.kind() != ErrorKind::InvalidData {
-            // It may be readable again later, and nobody must be unblocked meanwhile.
-            return Err(ProfileError::Io { path: path.to_owned(), error });
+    match saved::read(path) {
+        Ok(content) => Ok(content),
+        Err(error) if error.kind() == ErrorKind::InvalidData => {
+            warnings.push(saved::set_aside(path, &error, lost));
+            Ok(T::default())
         }
-        warnings.push(saved::set_aside(path, &error, lost));
-        Ok(T::default())
-    })
+        // The file may be readable again later, and nobody must be unblocked meanwhile.
+        Err(error) => Err(ProfileError::Io { path: path.to_owned(), error }),
+    }
 }
 
 /// Returns what a profile on this machine calls itself. Blocks.
 pub(super) fn device_name(profile: &str) -> String {
-    let from_file =
-        || ["/proc/sys/kernel/hostname", "/etc/hostname"].iter().find_map(|at| std::fs::read_to_string(at).ok());
-    let from_program = || String::from_utf8(std::process::Command::new("hostname").output().ok()?.stdout).ok();
-    let host = std::env::var("COMPUTERNAME").ok().or_else(from_file).or_else(from_program).unwrap_or_default();
-    let host = Some(host.trim()).filter(|host| !host.is_empty()).unwrap_or(std::env::consts::OS);
-    short_name(&if profile == DEFAULT_PROFILE { host.to_owned() } else { format!("{profile} on {host}") })
+    let reported = host_name().unwrap_or_default();
+    let host = match reported.trim() {
+        "" => std::env::consts::OS,
+        host => host,
+    };
+    let name = if profile == DEFAULT_PROFILE { host.to_owned() } else { format!("{profile} on {host}") };
+    short_name(&name)
+}
+
+fn host_name() -> Option<String> {
+    if let Ok(name) = std::env::var("COMPUTERNAME") {
+        return Some(name);
+    }
+    for path in ["/proc/sys/kernel/hostname", "/etc/hostname"] {
+        if let Ok(name) = std::fs::read_to_string(path) {
+            return Some(name);
+        }
+    }
+    let output = std::process::Command::new("hostname").output().ok()?;
+    String::from_utf8(output.stdout).ok()
 }

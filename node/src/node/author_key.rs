@@ -75,7 +75,8 @@ mod tests {
     proptest! {
         #[test]
         fn signs_like_the_portable_key(seed: [u8; 32], bytes: Vec<u8>) {
-            let (fast, portable) = (AuthorKey::from_seed(seed).unwrap(), Keypair::from_seed(seed));
+            let fast = AuthorKey::from_seed(seed).unwrap();
+            let portable = Keypair::from_seed(seed);
             prop_assert_eq!((fast.author(), fast.sign(&bytes)), (portable.author(), portable.sign(&bytes)));
         }
     }

@@ -8,18 +8,22 @@ use tokio_util::sync::CancellationToken;
 use crate::util::{backoff::Backoff, poller::Poller};
 use crate::{model::event::Event, room::Shared, store::StoreError};
 
-/// Has the history saved soon after its files were replaced, even if nothing is written, and warns the user. Never returns.
+/// Notices when the history's files are replaced, even if nothing is being written. The store then saves the history,
+/// and the user gets a warning. Never returns.
 pub(crate) async fn watch_place(shared: &Shared, poller: &Poller) {
-    let mut told = None;
+    let mut reported = None;
     while shared.store.has_place() {
-        let (is_displaced, was_displaced) = (shared.store.displacement_check(), told.is_some());
+        let is_displaced = shared.store.displacement_check();
+        let was_displaced = reported.is_some();
         poller.until(move || (was_displaced || is_displaced()).then_some(())).await;
         let displaced = shared.store.check_place().await.err().filter(StoreError::is_displaced);
-        if let Some(error) = displaced.as_ref().filter(|_| displaced != told) {
+        if displaced != reported
+            && let Some(error) = &displaced
+        {
             let message = format!("{error}. Until then no new messages are accepted; stored ones can be read");
             shared.events.emit(Event::Warning { code: "history-replaced".into(), message });
         }
-        told = displaced;
+        reported = displaced;
     }
     std::future::pending().await
 }
@@ -35,10 +39,10 @@ pub(crate) async fn watch(shared: Arc<Shared>, stop: CancellationToken) {
             failing = disk.wait_for(Option::is_some) => failing.ok().and_then(|failing| failing.clone()),
         };
         let Some(error) = failing else { return };
-        // If the disk works and fails by turns, warn once. Within a spell, warn again only if a test fails as well.
-        let mut untold = Some(error);
+        // A disk may work and fail by turns. If it has failed recently, warn again only if a test write fails as well.
+        let mut unreported = Some(error);
         if !backoff.is_spell(Instant::now()) {
-            tell(&shared, untold.take());
+            warn_of_failure(&shared, unreported.take());
         }
         loop {
             tokio::select! {
@@ -50,14 +54,14 @@ pub(crate) async fn watch(shared: Arc<Shared>, stop: CancellationToken) {
                 Err(StoreError::Closed) => return,
                 Err(error) => tracing::debug!(%error, "the disk still takes no writes"),
             }
-            tell(&shared, untold.take());
+            warn_of_failure(&shared, unreported.take());
         }
     }
 }
 
-fn tell(shared: &Shared, untold: Option<StoreError>) {
+fn warn_of_failure(shared: &Shared, unreported: Option<StoreError>) {
     // `watch_place` warns of a replaced history.
-    let Some(error) = untold.filter(|error| !error.is_displaced()) else { return };
+    let Some(error) = unreported.filter(|error| !error.is_displaced()) else { return };
     let message = format!("{error}. Until then no new messages are accepted; stored ones can be read");
     shared.events.emit(Event::Warning { code: "disk".into(), message });
 }

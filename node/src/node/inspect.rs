@@ -34,7 +34,7 @@ use super::{
     config::{Config, default_run_dir},
 };
 use crate::{
-    account::plan,
+    account::{plan, teams},
     model::devices::{Device, DeviceKind},
     net, store,
     util::time::now_ms,
@@ -82,13 +82,15 @@ pub fn expiring(profile: &Path) -> io::Result<Vec<PathBuf>> {
 /// If the profile cannot be read.
 pub fn forgetting(profile: &Path) -> io::Result<Vec<RoomName>> {
     let account = peek(profile)?;
-    Ok(account
-        .rooms
-        .sorted()
-        .into_iter()
-        .filter(|it| it.departure().is_none() && it.name.expose().lifetime().is_some())
-        .map(|it| it.alias.name())
-        .collect())
+    let mut aliases = Vec::new();
+    for room in account.rooms.sorted() {
+        let has_successor = room.departure().is_some();
+        let forgets = room.name.expose().lifetime().is_some();
+        if forgets && !has_successor {
+            aliases.push(room.alias.name());
+        }
+    }
+    Ok(aliases)
 }
 
 /// Copies a history to a new file, as it is at one moment, even if a node has it open. The copy keeps the history's version,
@@ -108,15 +110,18 @@ pub fn copy_history(path: &Path, to: &Path, goes_on: impl FnMut(u64, u64) -> boo
 /// # Errors
 /// If its list of devices cannot be read.
 pub fn clones(profile: &Path) -> io::Result<Vec<Device>> {
-    Ok(peek(profile)?.devices.list(now_ms()).into_iter().filter(|device| device.kind == DeviceKind::Clone).collect())
+    let devices = peek(profile)?.devices.list(now_ms());
+    Ok(devices.into_iter().filter(|device| device.kind == DeviceKind::Clone).collect())
 }
 
 /// Whether a joined room of the profile in a directory has a relay. `false` if that cannot be read. Blocks.
 pub fn has_relays(profile: &Path) -> bool {
-    peek(profile).is_ok_and(|it| {
-        it.teams.iter().any(|team| crate::account::teams::mail::relay(team, it.me).is_some())
-            || it.rooms.iter().any(|room| room.via.relay.is_some() && plan::is_open(&it, room, now_ms()))
-    })
+    let Ok(account) = peek(profile) else { return false };
+    let team_has_relay = account.teams.iter().any(|team| teams::mail::relay(team, account.me).is_some());
+    if team_has_relay {
+        return true;
+    }
+    account.rooms.iter().any(|room| room.via.relay.is_some() && plan::is_open(&account, room, now_ms()))
 }
 
 /// Returns the nodes of this user on this machine, with their addresses. Blocks for a moment.

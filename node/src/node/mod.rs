@@ -87,10 +87,10 @@ pub use teams::Teams;
 /// A running node. Cloning is cheap; the node runs until [`Node::shutdown`].
 #[derive(Clone)]
 pub struct Node {
-    inner: Arc<Inner>,
+    inner: Arc<NodeParts>,
 }
 
-struct Inner {
+struct NodeParts {
     profile: String,
     directory: Option<PathBuf>,
     author: AuthorId,
@@ -312,7 +312,8 @@ impl Node {
     /// #     listen: vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()],
     /// #     ..Config::default()
     /// # };
-    /// let [alice, bob] = [Node::start(config("alice")).await?, Node::start(config("bob")).await?];
+    /// let alice = Node::start(config("alice")).await?;
+    /// let bob = Node::start(config("bob")).await?;
     /// let mut events = bob.events();
     /// bob.open_room(&"general".parse()?).await?;
     /// let room = alice.open_room(&"general".parse()?).await?;
@@ -343,14 +344,17 @@ impl Node {
         let unknown =
             |(peer_id, address)| PeerInfo { peer_id, author: None, address, rooms: Vec::new(), clock_offset_ms: None };
         let mut peers: Vec<PeerInfo> = self.inner.shared.network.peers().into_iter().map(unknown).collect();
-        let places: BTreeMap<PeerId, usize> = peers.iter().enumerate().map(|(at, info)| (info.peer_id, at)).collect();
+        let indexes: BTreeMap<PeerId, usize> =
+            peers.iter().enumerate().map(|(index, info)| (info.peer_id, index)).collect();
         for slot in slots.iter().filter(|slot| slot.access.period.is_none()) {
             for peer in &slot.status.borrow().peers {
-                if let Some(info) = places.get(&peer.peer).and_then(|at| peers.get_mut(*at)) {
-                    info.author = Some(peer.author);
-                    info.clock_offset_ms = info.clock_offset_ms.or(peer.clock_offset_ms);
-                    info.rooms.push(slot.name.clone());
+                let Some(&index) = indexes.get(&peer.peer) else { continue };
+                let Some(info) = peers.get_mut(index) else { continue };
+                info.author = Some(peer.author);
+                if info.clock_offset_ms.is_none() {
+                    info.clock_offset_ms = peer.clock_offset_ms;
                 }
+                info.rooms.push(slot.name.clone());
             }
         }
         peers
@@ -404,7 +408,7 @@ impl Node {
     }
 }
 
-impl Overlay for Inner {
+impl Overlay for NodeParts {
     fn note(&self, input: Input) -> futures::future::BoxFuture<'_, Result<(), RoomError>> {
         Box::pin(self.account.note(input))
     }
@@ -421,7 +425,7 @@ impl Overlay for Inner {
     }
 }
 
-impl Inner {
+impl NodeParts {
     /// Lets the parts take their last steps, while the rooms and the network still work.
     async fn stop_parts(&self) {
         self.files.stop().await;

@@ -89,7 +89,8 @@ impl Observer {
         Ok(people.person(me).nick)
     }
 
-    /// Collects what it takes to make an author a contact. Only one with a name can have namesakes.
+    /// Collects the people needed to make an author a contact. If the author has a name, that is everybody, because
+    /// others may have the same name.
     pub(super) async fn people_for(&self, author: AuthorId) -> Result<People, RoomError> {
         let is_contact = self.account.read().rooms.with(author).is_some();
         if is_contact {

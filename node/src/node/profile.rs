@@ -27,6 +27,8 @@ use crate::util::{
 
 /// The longest profile name.
 const MAX_NAME: usize = 64;
+/// How many bytes of the key file are read.
+const MAX_KEY_FILE: u64 = 1024;
 
 /// Why a profile cannot be used.
 #[derive(Debug, Error)]
@@ -113,15 +115,15 @@ impl Profile {
         let mut warnings = private::directory(&dir)?;
         // The key is the first file in the profile that must be durable. If it exists, the path was synced before.
         if !dir.join("key").exists() {
-            sync_way(&dir, durable::sync_dir)?;
+            sync_ancestors(&dir, durable::sync_dir)?;
         }
         let lock_path = dir.join("lock");
-        let Some(lock) = hold(&lock_path).map_err(|error| io(&lock_path, error))? else {
-            // Nobody gets them from a start that fails.
-            warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
-            let pid = fs::read_to_string(&lock_path).ok().and_then(|text| text.trim().parse::<u32>().ok());
-            let holder = pid.map_or("another process".to_owned(), |pid| format!("process {pid}"));
-            return Err(ProfileError::InUse { name: name.to_owned(), holder });
+        let Some(lock) = try_lock(&lock_path).map_err(|error| io(&lock_path, error))? else {
+            // A start that fails returns no warnings, so they are logged.
+            for warning in &warnings {
+                tracing::warn!("{warning}");
+            }
+            return Err(ProfileError::InUse { name: name.to_owned(), holder: lock_holder(&lock_path) });
         };
         let history_exists = dir.join("history.sqlite3").exists();
         let key = load_key(&dir, history_exists, &mut warnings)?;
@@ -219,7 +221,7 @@ fn default_data_dir() -> Option<PathBuf> {
 
 /// Opens and locks the lock file, and writes this process's id into it. Returns `None` if another process holds the
 /// lock.
-fn hold(path: &Path) -> io::Result<Option<File>> {
+fn try_lock(path: &Path) -> io::Result<Option<File>> {
     let mut lock = private::open(OpenOptions::new().read(true).write(true).create(true).truncate(false), path)?;
     match lock.try_lock() {
         Ok(()) => {}
@@ -232,6 +234,15 @@ fn hold(path: &Path) -> io::Result<Option<File>> {
     Ok(Some(lock))
 }
 
+/// Names the process that holds the lock, for an error message.
+fn lock_holder(path: &Path) -> String {
+    let text = fs::read_to_string(path).unwrap_or_default();
+    match text.trim().parse::<u32>() {
+        Ok(pid) => format!("process {pid}"),
+        Err(_) => "another process".to_owned(),
+    }
+}
+
 /// Reads the key, or creates one. The caller holds the lock.
 fn load_key(dir: &Path, history_exists: bool, warnings: &mut Vec<String>) -> Result<Arc<AuthorKey>, ProfileError> {
     let path = dir.join("key");
@@ -239,7 +250,7 @@ fn load_key(dir: &Path, history_exists: bool, warnings: &mut Vec<String>) -> Res
     let seed = match private::open(OpenOptions::new().read(true), &path) {
         Ok(file) => {
             let mut text = Vec::new();
-            file.take(1024).read_to_end(&mut text).map_err(failed)?;
+            file.take(MAX_KEY_FILE).read_to_end(&mut text).map_err(failed)?;
             parse_seed(&text).ok_or_else(|| ProfileError::KeyMalformed(path.clone()))?
         }
         Err(error) if error.kind() == ErrorKind::NotFound => {
@@ -272,13 +283,15 @@ fn new_seed() -> io::Result<[u8; 32]> {
 
 /// A seed has the same hex form as an id.
 fn parse_seed(text: &[u8]) -> Option<[u8; 32]> {
-    AuthorId::from_hex(str::from_utf8(text.trim_ascii_end()).ok()?).map(|AuthorId(bytes)| bytes)
+    let digits = str::from_utf8(text.trim_ascii_end()).ok()?;
+    let AuthorId(seed) = AuthorId::from_hex(digits)?;
+    Some(seed)
 }
 
 /// Makes the names of a directory and of all its parents durable. Nobody knows which of them are new, because an
 /// earlier start may have created them and then failed. So all of them are synced, and an error counts unless it shows
 /// that nothing can have been created there.
-fn sync_way(dir: &Path, sync: impl Fn(&Path) -> io::Result<()>) -> Result<(), ProfileError> {
+fn sync_ancestors(dir: &Path, sync: impl Fn(&Path) -> io::Result<()>) -> Result<(), ProfileError> {
     let io = |path: &Path, error| ProfileError::Io { path: path.to_owned(), error };
     // The directories that were created are behind any symbolic links on the path.
     let dir = dir.canonicalize().map_err(|error| io(dir, error))?;
@@ -385,7 +398,7 @@ mod tests {
         fs::create_dir_all(&dir).unwrap();
         for failing in dir.ancestors().skip(1) {
             let fails = |kind: ErrorKind| {
-                sync_way(&dir, |above| if above == failing { Err(kind.into()) } else { Ok(()) })
+                sync_ancestors(&dir, |above| if above == failing { Err(kind.into()) } else { Ok(()) })
                     .err()
                     .map(|error| error.to_string())
             };
@@ -401,7 +414,8 @@ mod tests {
 
     #[test]
     fn nothing_of_a_profile_in_memory_reaches_the_disk() {
-        let (first, second) = (Profile::in_memory("alice").unwrap(), Profile::in_memory("alice").unwrap());
+        let first = Profile::in_memory("alice").unwrap();
+        let second = Profile::in_memory("alice").unwrap();
         assert_ne!(first.key().author(), second.key().author());
         assert_eq!(first.history(), None);
     }

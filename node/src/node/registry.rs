@@ -36,7 +36,7 @@ impl Registry {
     }
 
     pub(super) fn add(&mut self, slot: Arc<Slot>) {
-        // A period has the alias of its room, which stands for the anchor.
+        // A period shares its alias with the room's anchor, so it is registered under its full name.
         let name = if slot.access.period.is_some() { slot.access.full_name.expose() } else { &slot.name };
         self.add_as(name.clone(), slot);
     }
@@ -64,8 +64,12 @@ impl Registry {
 
     /// Takes what is remembered of a room that is opened again.
     pub(super) fn recall(&mut self, name: &RoomName) -> OwnPosts {
-        let at = self.left.iter().position(|(left, _)| left == name);
-        at.and_then(|at| self.left.remove(at)).map(|(_, own_posts)| own_posts).unwrap_or_default()
+        if let Some(index) = self.left.iter().position(|(left, _)| left == name)
+            && let Some((_, own_posts)) = self.left.remove(index)
+        {
+            return own_posts;
+        }
+        OwnPosts::default()
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &Arc<Slot>> {
@@ -99,9 +103,9 @@ impl OpenRooms {
     pub(super) fn get(&self, name: &RoomName) -> Option<Room> {
         let alias = self.shared.account().rooms.alias(name);
         let slot = self.registry().get(&alias)?.clone();
-        // The alias of a full name may just be passing to it.
+        // While an alias passes to another room, the registry may still have the previous room under it.
         let is_meant = alias == *name || slot.access.full_name.expose() == name;
-        is_meant.then(|| self.handle(slot))
+        if is_meant { Some(self.handle(slot)) } else { None }
     }
 
     /// Like [`Self::get`], for a room that must be open.

@@ -65,7 +65,7 @@ impl Node {
         let mut counts: Vec<LineCount> = counts.into_iter().map(count).collect();
         for period in self.inner.stored.periods(|alias| room.is_none_or(|room| room == alias)).await {
             for (_, author, lines) in period.store.line_counts(None).await? {
-                match counts.iter_mut().find(|count| (&count.room, count.author) == (&period.room, author)) {
+                match counts.iter_mut().find(|count| count.room == period.room && count.author == author) {
                     Some(count) => count.lines += lines,
                     None => counts.push(LineCount { room: period.room.clone(), author, lines }),
                 }
@@ -103,25 +103,20 @@ impl Node {
         let known = &self.inner.account.read().rooms;
         let by_topic = |name: RoomName| (RoomId::of(&known.full_name(&name)).topic(), known.shown(&name));
         let names: BTreeMap<Topic, RoomName> = names.into_iter().map(by_topic).collect();
-        let mut seen = self.inner.shared.network.subscribers().await.map_err(|_| RoomError::Closed)?;
-        // Those who were removed from a team still subscribe to its rooms.
-        for (topic, peers) in &mut seen {
-            let team = known.get(*topic).and_then(|room| room.team);
-            peers.retain(|peer| team.is_none_or(|team| self.inner.account.clearances().is_inside(team, *peer)));
-        }
-        seen.retain(|(_, peers)| !peers.is_empty());
+
+        let subscribers = self.inner.shared.network.subscribers().await.map_err(|_| RoomError::Closed)?;
         let periods: Vec<Topic> = self.inner.shared.periods.ids().iter().map(|id| id.topic).collect();
-        let seen = seen.into_iter().filter(|(topic, _)| !periods.contains(topic)).map(|(topic, peers)| SeenRoom {
-            topic,
-            name: names.get(&topic).cloned(),
-            peers,
-        });
-        let mut seen: Vec<SeenRoom> = seen.collect();
-        seen.sort_by(|a, b| {
-            let rank =
-                |room: &SeenRoom| (room.name.is_none(), room.name.clone(), Reverse(room.peers.len()), room.topic);
-            rank(a).cmp(&rank(b))
-        });
+        let mut seen = Vec::new();
+        for (topic, mut peers) in subscribers {
+            if let Some(team) = known.get(topic).and_then(|room| room.team) {
+                // Those who were removed from a team still subscribe to its rooms.
+                peers.retain(|peer| self.inner.account.clearances().is_inside(team, *peer));
+            }
+            if !peers.is_empty() && !periods.contains(&topic) {
+                seen.push(SeenRoom { topic, name: names.get(&topic).cloned(), peers });
+            }
+        }
+        seen.sort_by_key(|room| (room.name.is_none(), room.name.clone(), Reverse(room.peers.len()), room.topic));
         seen.truncate(at_most);
         Ok(seen)
     }
@@ -143,11 +138,17 @@ impl Node {
     /// let mut verification = node.verify().await?;
     /// while let Some(verified) = verification.step().await? {
     ///     match verified {
-    ///         Verified::Store { problems } => problems.iter().for_each(|problem| println!("{problem}")),
+    ///         Verified::Store { problems } => {
+    ///             for problem in &problems {
+    ///                 println!("{problem}");
+    ///             }
+    ///         }
     ///         Verified::Progress { room, done, of } => println!("{room}: {done} of {of}"),
     ///         Verified::Room(report) => {
     ///             println!("{}: {} of {} are fine", report.room, report.fine, report.messages);
-    ///             report.problems.iter().for_each(|problem| println!("{problem}"));
+    ///             for problem in &report.problems {
+    ///                 println!("{problem}");
+    ///             }
     ///             # assert!(report.is_fine());
     ///         }
     ///     }

@@ -2,15 +2,16 @@
 
 use std::cmp::Reverse;
 
-use distchat_crdt::{RoomName, Timestamp, Topic, clock::Clocks};
+use distchat_crdt::{AuthorId, RoomName, Timestamp, Topic, clock::Clocks};
 
 use super::{Node, rooms::stored::StoredPeriod};
 use crate::{
+    account::rooms::Rooms,
     model::{
         error::SearchError,
         search::{Found, Hit, Indexing, Query},
     },
-    room::{self, Lineage, Part},
+    room::{self, Lineage, Part, Shared},
     store::{Question, StoredHit},
     util::time::now_ms,
 };
@@ -63,72 +64,156 @@ impl Node {
         let known = &self.inner.account.read().rooms;
         let shared = &self.inner.shared;
         let named: Vec<RoomName> = query.rooms.iter().map(|room| known.alias(room)).collect();
-        let mut parts = Vec::new();
-        for entry in named.iter().filter_map(|room| known.find(room)) {
-            let lineage = Lineage::new(entry.name.secret(), known.earlier(entry));
-            parts
-                .extend(lineage.parts(shared, now_ms()).await.map_err(|error| SearchError::Failed(error.to_string()))?);
+        let earlier = earlier_parts(shared, known, &named).await?;
+        let mut search = Search { query, limit, shared, known, named, earlier, hits: Vec::new(), indexing: None };
+
+        search.search_history().await?;
+        let periods = self.inner.stored.periods(|room| search.covers(room)).await;
+        for period in periods {
+            search.search_period(period).await?;
         }
-        let mut earlier = Vec::from_iter(parts.iter().filter_map(|part| Some((&part.earlier.as_ref()?.name, part))));
-        earlier.retain(|(name, _)| !named.contains(name));
-        let in_rooms = |rooms: &[RoomName], until_ms: Option<u64>| {
-            let (rooms, until_ms) = (
-                rooms.iter().map(|room| known.full_name(room)).collect(),
-                until_ms.into_iter().chain(query.until_ms).min(),
-            );
-            Question::new(&Query { rooms, until_ms, ..query.clone() })
-        };
-        let mut found = shared.store.find(in_rooms(&named, None)?, limit).await?;
-        let counts = |part: &Part, hit: &StoredHit| part.counts(hit.message.author, hit.message.key, hit.message.seq);
-        for (name, part) in earlier.iter().filter(|(_, part)| part.period.is_none()) {
-            let question = in_rooms(std::slice::from_ref(name), Some(part.horizon(Timestamp::MAX).millis() + 1))?;
-            found
-                .hits
-                .extend(shared.store.find(question, limit).await?.hits.into_iter().filter(|hit| counts(part, hit)));
-        }
-        let is_wanted =
-            |room: &RoomName| named.is_empty() || named.contains(room) || earlier.iter().any(|(name, _)| *name == room);
-        // An anchor shows no lines, whoever writes there.
-        found.hits.retain(|hit| hit.room.lifetime().is_none());
-        // A hit cannot be marked as written after its author's removal.
-        let is_vouched = |room: &RoomName, period: Option<Topic>, StoredHit { message, .. }: &StoredHit| {
-            let Some(entry) = known.find(room).filter(|it| it.departure().is_none()) else { return true };
-            let topic = period.unwrap_or(entry.topic());
-            shared
-                .account()
-                .teams
-                .state(entry.team)
-                .is_none_or(|it| it.vouches_for(topic, message.author, message.key.time, message.seq))
-        };
-        found.hits.retain(|hit| is_vouched(&hit.room, None, hit));
-        for StoredPeriod { room, id, period, store, .. } in self.inner.stored.periods(is_wanted).await {
-            // A query may consist of its room alone, and needs some filter then.
-            let more = match store.find(in_rooms(&[], Some(Timestamp::MAX.millis()))?, limit).await {
-                Err(_) if period.expiry_ms() <= now_ms() => continue,
-                more => more?,
-            };
-            let expired = period.expired_through(now_ms());
-            let part = earlier.iter().map(|(_, part)| part).find(|part| part.topic == id.topic);
-            let kept = more.hits.into_iter().filter(|hit| {
-                hit.message.key > expired
-                    && is_vouched(&room, Some(id.topic), hit)
-                    && part.is_none_or(|it| counts(it, hit))
-            });
-            found.hits.extend(kept.map(|hit| StoredHit { room: room.clone(), ..hit }));
-            let all = found.indexing.into_iter().chain(more.indexing);
-            found.indexing = all.reduce(|sum, it| Indexing { done: sum.done + it.done, of: sum.of + it.of });
-        }
-        found.hits.sort_by_key(|hit| Reverse(hit.message.key));
-        found.hits.truncate(limit);
-        let horizon = Clocks::default().read(shared.now()).horizon;
-        let is_shown = |room, author| {
-            author == self.inner.author
-                || known.find(room).and_then(|entry| entry.partner.as_ref()).is_none_or(|with| with.author == author)
-        };
-        let hits = found.hits.iter().filter(|hit| is_shown(&hit.room, hit.message.author)).map(|hit| {
-            let message = room::shown(self.inner.author, &hit.message, hit.nick.clone(), horizon);
-            Hit { room: known.shown(&hit.room), message: (&message).into() }
-        });
-        Ok(Found { hits: hits.collect(), indexing: found.indexing })
+        Ok(search.finish(self.inner.author))
     }
+}
+
+/// One search, through the common history and then through the periods of rooms that forget.
+struct Search<'a> {
+    query: &'a Query,
+    limit: usize,
+    shared: &'a Shared,
+    known: &'a Rooms,
+    /// The aliases of the rooms that the query names. If there are none, all rooms are searched.
+    named: Vec<RoomName>,
+    earlier: Vec<Part>,
+    hits: Vec<StoredHit>,
+    indexing: Option<Indexing>,
+}
+
+impl Search<'_> {
+    async fn search_history(&mut self) -> Result<(), SearchError> {
+        let question = self.question(&self.named, self.query.until_ms)?;
+        let found = self.shared.store.find(question, self.limit).await?;
+        self.indexing = found.indexing;
+        let mut hits = found.hits;
+
+        for part in &self.earlier {
+            let Some(name) = earlier_name(part) else { continue };
+            if part.period.is_some() {
+                continue;
+            }
+            let end_ms = part.horizon(Timestamp::MAX).millis() + 1;
+            let question = self.question_until(std::slice::from_ref(name), end_ms)?;
+            let found = self.shared.store.find(question, self.limit).await?;
+            hits.extend(found.hits.into_iter().filter(|hit| is_within_cut(part, hit)));
+        }
+
+        // The anchor of a room that forgets shows no lines, even if somebody has posted one there.
+        hits.retain(|hit| hit.room.lifetime().is_none());
+        hits.retain(|hit| self.is_vouched(&hit.room, None, hit));
+        self.hits = hits;
+        Ok(())
+    }
+
+    async fn search_period(&mut self, stored: StoredPeriod) -> Result<(), SearchError> {
+        let StoredPeriod { room, id, period, store, .. } = stored;
+        // The room may be the query's only filter. A time takes its place, because an empty query is refused.
+        let question = self.question_until(&[], Timestamp::MAX.millis())?;
+        let found = match store.find(question, self.limit).await {
+            Ok(found) => found,
+            Err(_) if period.expiry_ms() <= now_ms() => return Ok(()),
+            Err(error) => return Err(error),
+        };
+
+        let expired = period.expired_through(now_ms());
+        let part = self.earlier.iter().find(|part| part.topic == id.topic);
+        for hit in found.hits {
+            let is_shown = hit.message.key > expired
+                && self.is_vouched(&room, Some(id.topic), &hit)
+                && part.is_none_or(|part| is_within_cut(part, &hit));
+            if is_shown {
+                self.hits.push(StoredHit { room: room.clone(), ..hit });
+            }
+        }
+        if let Some(indexing) = found.indexing {
+            let total = self.indexing.get_or_insert(Indexing { done: 0, of: 0 });
+            total.done += indexing.done;
+            total.of += indexing.of;
+        }
+        Ok(())
+    }
+
+    /// Returns the newest hits as the user sees them.
+    fn finish(mut self, me: AuthorId) -> Found {
+        self.hits.sort_by_key(|hit| Reverse(hit.message.key));
+        self.hits.truncate(self.limit);
+        let horizon = Clocks::default().read(self.shared.now()).horizon;
+        let mut hits = Vec::new();
+        for hit in &self.hits {
+            if !self.is_by_third_party(hit, me) {
+                let message = room::shown(me, &hit.message, hit.nick.clone(), horizon);
+                hits.push(Hit { room: self.known.shown(&hit.room), message: (&message).into() });
+            }
+        }
+        Found { hits, indexing: self.indexing }
+    }
+
+    fn covers(&self, room: &RoomName) -> bool {
+        let is_earlier = self.earlier.iter().any(|part| earlier_name(part) == Some(room));
+        self.named.is_empty() || self.named.contains(room) || is_earlier
+    }
+
+    /// Returns the query with other rooms and another end, in the form that a store takes.
+    fn question(&self, rooms: &[RoomName], until_ms: Option<u64>) -> Result<Question, SearchError> {
+        let rooms = rooms.iter().map(|room| self.known.full_name(room)).collect();
+        Question::new(&Query { rooms, until_ms, ..self.query.clone() })
+    }
+
+    /// Like [`Self::question`], but keeps the query's own end if that is earlier.
+    fn question_until(&self, rooms: &[RoomName], end_ms: u64) -> Result<Question, SearchError> {
+        let until_ms = self.query.until_ms.unwrap_or(u64::MAX).min(end_ms);
+        self.question(rooms, Some(until_ms))
+    }
+
+    /// False for a message that was written after its author's removal from the team. The transcript marks such a line,
+    /// but a hit has no field for the mark.
+    fn is_vouched(&self, room: &RoomName, period: Option<Topic>, hit: &StoredHit) -> bool {
+        let Some(entry) = self.known.find(room) else { return true };
+        if entry.departure().is_some() {
+            return true;
+        }
+        let account = self.shared.account();
+        let Some(team) = account.teams.state(entry.team) else { return true };
+        let topic = period.unwrap_or(entry.topic());
+        team.vouches_for(topic, hit.message.author, hit.message.key.time, hit.message.seq)
+    }
+
+    /// Whether a hit is in a conversation, and by neither of its two authors.
+    fn is_by_third_party(&self, hit: &StoredHit, me: AuthorId) -> bool {
+        if hit.message.author == me {
+            return false;
+        }
+        let partner = self.known.find(&hit.room).and_then(|entry| entry.partner.as_ref());
+        partner.is_some_and(|partner| partner.author != hit.message.author)
+    }
+}
+
+/// Returns the parts of the rooms that came before the named ones, unless those rooms are named themselves.
+async fn earlier_parts(shared: &Shared, known: &Rooms, named: &[RoomName]) -> Result<Vec<Part>, SearchError> {
+    let mut all: Vec<Part> = Vec::new();
+    for room in named {
+        let Some(entry) = known.find(room) else { continue };
+        let lineage = Lineage::new(entry.name.secret(), known.earlier(entry));
+        let parts = lineage.parts(shared, now_ms()).await.map_err(|error| SearchError::Failed(error.to_string()))?;
+        all.extend(parts);
+    }
+    all.retain(|part| earlier_name(part).is_some_and(|name| !named.contains(name)));
+    Ok(all)
+}
+
+fn earlier_name(part: &Part) -> Option<&RoomName> {
+    part.earlier.as_ref().map(|earlier| &earlier.name)
+}
+
+fn is_within_cut(part: &Part, hit: &StoredHit) -> bool {
+    part.counts(hit.message.author, hit.message.key, hit.message.seq)
 }

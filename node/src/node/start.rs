@@ -9,11 +9,15 @@ use std::{
 
 use distchat_crdt::{Signer, Zip215};
 use futures::future::BoxFuture;
-use tokio::{sync::mpsc, task::JoinHandle, time::Instant};
+use tokio::{
+    sync::mpsc,
+    task::{JoinError, JoinHandle},
+    time::Instant,
+};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    Builder, Inner, Node, Tasks,
+    Builder, Node, NodeParts, Tasks,
     account::AccountDriver,
     account_file::AccountFile,
     arrivals::ArrivalReader,
@@ -41,6 +45,7 @@ use crate::{
     model::{
         event::Event,
         home::HomeGuard,
+        limits::MAX_NICK,
         post::check_nick,
         state::StoredState,
         update::{EventHub, Subscription, Update},
@@ -76,7 +81,7 @@ impl Node {
                 tracing::warn!(%error, "the last name is looked up again at the next start");
             }
         }
-        shared.overlay.get_or_init(|| Arc::<Inner>::downgrade(inner));
+        shared.overlay.get_or_init(|| Arc::<NodeParts>::downgrade(inner));
         // Even the shortest command erases what has expired. The task tells users if that fails.
         inner.periods.follow_clock().await.ok();
         // The tasks go on if the caller drops its handle, so the profile must stay locked.
@@ -110,20 +115,17 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
     if let Some(nick) = &config.nick {
         check_nick(nick)?;
     }
+
+    // Open the profile.
     let memory = config.memory;
     let name = config.profile.clone();
     let data_dir = config.data_dir.clone();
     let opened = tokio::task::spawn_blocking(move || open(memory, &name, data_dir, files.quota, conversations)).await;
-    let Opened { profile, store, periods, book, homes, account, state, catalog, warnings } =
+    let OpenedProfile { profile, store, periods, book, homes, account, state, catalog, warnings } =
         opened.map_err(|_| StartErrorKind::Thread)??;
-    state.edit(|stored| {
-        stored.configured_nick = config.nick.map(|nick| nick.trim().to_owned());
-        let rooms = &account.read().rooms;
-        let notes = rooms.notes_alias(account.me()).map(|alias| alias.name());
-        stored.state.notes = notes.filter(|alias| !alias.is_notes());
-        stored.state.past = rooms.iter().filter(|room| is_past(room)).map(|room| room.alias.name()).collect();
-        false
-    });
+    fill_in_state(&state, config.nick, &account);
+
+    // Start the network.
     let (file_requests, file_request_receiver) = mpsc::channel(QUEUE);
     let (heard, heard_receiver) = mpsc::channel(QUEUE);
     let (device_requests, device_request_receiver) = mpsc::channel(QUEUE);
@@ -134,13 +136,11 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
     // A history that cannot be read is reported when a room is opened, which also reads its retirements.
     let retirements = Retirements::of(&store.retirements(None).await.unwrap_or_default(), &*verifier);
 
-    let run_dir = config.same_machine.then(|| config.run_dir.clone().unwrap_or_else(default_run_dir));
-    // The default profile returns to the default port once that is free again. Others keep the port that they had.
-    let ports = [(config.profile == DEFAULT_PROFILE).then_some(DEFAULT_PORT), book.port(), Some(DEFAULT_PORT)];
+    let run_dir = if config.same_machine { Some(config.run_dir.unwrap_or_else(default_run_dir)) } else { None };
     let poller = Poller::default();
     let net_config = NetConfig {
         listen: config.listen,
-        ports: ports.into_iter().flatten().collect(),
+        ports: preferred_ports(&config.profile, &book),
         book: book.clone(),
         connect: config.connect,
         mdns: config.mdns,
@@ -169,10 +169,8 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
         }
     };
 
-    let default_nick = account.read().devices.default_nick(
-        (config.profile != DEFAULT_PROFILE)
-            .then(|| config.profile.chars().take(crate::model::limits::MAX_NICK).collect()),
-    );
+    // Gather what all rooms share.
+    let default_nick = account.read().devices.default_nick(nick_of_profile(&config.profile));
     let shared = Arc::new(Shared {
         store,
         periods: Arc::new(periods),
@@ -200,6 +198,8 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
         presence: presence::Presence::default(),
         overlay: Default::default(),
     });
+
+    // Start the tasks that run until the shutdown.
     let stop = CancellationToken::new();
     let (starts, start_receiver) = mpsc::channel(QUEUE);
     let (restarts, restart_receiver) = mpsc::channel(QUEUE);
@@ -214,6 +214,7 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
         saver: tokio::spawn(save(shared.clone(), book.clone(), homes.clone(), stop_network.clone())),
     };
 
+    // Build the parts, each from those before it.
     let account = Arc::new(account);
     let wiring = Wiring {
         stored: Arc::new(StoredRooms::new(&shared, account.clone())),
@@ -241,7 +242,7 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
     let devices = Devices::new(&wiring, device_request_receiver, &driver, &homes, &private, &team_driver);
     let inbox = Inbox::new(&wiring);
     let arrivals = Arc::new(ArrivalReader::new(&wiring));
-    let inner = Arc::new(Inner {
+    let inner = Arc::new(NodeParts {
         profile: profile.name().to_owned(),
         directory: profile.dir().map(Path::to_owned),
         author: profile.key().author(),
@@ -277,6 +278,38 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
     Ok(node)
 }
 
+/// Sets the fields of the state that follow from the configuration and the account.
+fn fill_in_state(state: &Saved<StoredState>, nick: Option<String>, account: &AccountFile) {
+    state.edit(|stored| {
+        stored.configured_nick = nick.map(|nick| nick.trim().to_owned());
+        let rooms = &account.read().rooms;
+        let notes = rooms.notes_alias(account.me()).map(|alias| alias.name());
+        stored.state.notes = notes.filter(|alias| !alias.is_notes());
+        stored.state.past = rooms.iter().filter(|room| is_past(room)).map(|room| room.alias.name()).collect();
+        // Each start derives these fields again, so nothing needs saving.
+        false
+    });
+}
+
+/// Returns the ports to try, in order. The default profile returns to the default port once that is free again. Other
+/// profiles keep the port that they had.
+fn preferred_ports(profile: &str, book: &AddressBook) -> Vec<u16> {
+    let mut ports = Vec::new();
+    if profile == DEFAULT_PROFILE {
+        ports.push(DEFAULT_PORT);
+    }
+    ports.extend(book.port());
+    ports.push(DEFAULT_PORT);
+    ports
+}
+
+fn nick_of_profile(profile: &str) -> Option<String> {
+    if profile == DEFAULT_PROFILE {
+        return None;
+    }
+    Some(profile.chars().take(MAX_NICK).collect())
+}
+
 /// Whether a room has a successor, and is a team's or was replaced long ago.
 fn is_past(room: &Entry) -> bool {
     let Some(departure) = room.departure() else { return false };
@@ -284,7 +317,7 @@ fn is_past(room: &Entry) -> bool {
 }
 
 /// What a profile holds, and warnings about it.
-struct Opened {
+struct OpenedProfile {
     profile: Profile,
     store: Store,
     periods: PeriodStores,
@@ -303,7 +336,7 @@ fn open(
     data_dir: Option<PathBuf>,
     file_quota: u64,
     conversations: bool,
-) -> Result<Opened, StartError> {
+) -> Result<OpenedProfile, StartError> {
     let profile = if memory { Profile::in_memory(name)? } else { Profile::open(data_dir.as_deref(), name)? };
     let periods = PeriodStores::load(profile.dir(), profile.key().author())?;
     let (store, mut warnings) = match profile.history() {
@@ -316,7 +349,7 @@ fn open(
     let (state, state_lost) = super::state::load(profile.dir());
     let (catalog, unlisted) = Catalog::load(profile.dir(), file_quota);
     warnings.extend([addresses_lost, homes_lost, state_lost].into_iter().flatten().chain(unlisted));
-    Ok(Opened { profile, store, periods, book, homes, account, state, catalog, warnings })
+    Ok(OpenedProfile { profile, store, periods, book, homes, account, state, catalog, warnings })
 }
 
 /// Saves the profile's state until `stop`. If that fails, users get a warning.
@@ -355,11 +388,7 @@ async fn watch_network(
             Some(event) = events.recv() => event,
             ended = &mut task => {
                 if !stop.is_cancelled() {
-                    let why = ended.err().map_or_else(|| "it ended by itself".to_owned(), |error| error.to_string());
-                    let message =
-                        format!("the network has stopped ({why}): messages stay on this computer until you restart \
-                             distchat");
-                    shared.events.emit(Event::Warning { code: "network-stopped".into(), message });
+                    warn_network_stopped(&shared.events, ended);
                     stop.cancelled().await;
                 }
                 return;
@@ -379,6 +408,15 @@ async fn watch_network(
             NetEvent::Warning { code, message } => shared.events.emit(Event::Warning { code: code.into(), message }),
         }
     }
+}
+
+fn warn_network_stopped(events: &EventHub, ended: Result<(), JoinError>) {
+    let why = match ended {
+        Ok(()) => "it ended by itself".to_owned(),
+        Err(error) => error.to_string(),
+    };
+    let message = format!("the network has stopped ({why}): messages stay on this computer until you restart distchat");
+    events.emit(Event::Warning { code: "network-stopped".into(), message });
 }
 
 /// Watches the disk. Whenever it works again, lets the sleeping rooms go on; those that are awake see it themselves.

@@ -10,7 +10,8 @@ const DAMAGES: [(&str, &str); 3] =
 
 /// A profile whose process was killed, and whose history was damaged after that.
 async fn damaged(what: &str) -> (tempfile::TempDir, Config) {
-    let [running, killed] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let running = tempfile::tempdir().unwrap();
+    let killed = tempfile::tempdir().unwrap();
     let config = |dir: &tempfile::TempDir| Config {
         memory: false,
         data_dir: Some(dir.path().to_owned()),
@@ -22,13 +23,15 @@ async fn damaged(what: &str) -> (tempfile::TempDir, Config) {
     for number in 0..3 {
         room.broadcast(&format!("line {number}")).await.unwrap();
     }
-    let [from, to] = [&running, &killed].map(|dir| dir.path().join("alice"));
+    let from = running.path().join("alice");
+    let to = killed.path().join("alice");
     crate::util::private::create_dir(&to).unwrap();
     for name in ["key", "history.sqlite3", "history.sqlite3-wal"] {
         fs::copy(from.join(name), to.join(name)).unwrap();
     }
     node.shutdown().await;
-    let [file, log] = ["history.sqlite3", "history.sqlite3-wal"].map(|name| to.join(name));
+    let file = to.join("history.sqlite3");
+    let log = to.join("history.sqlite3-wal");
     match what {
         "its first bytes" => fs::write(&file, [0x5a; 8192]).unwrap(),
         "its last change" => {

@@ -36,8 +36,8 @@ pub(super) async fn texts(room: &Room) -> Vec<(String, String)> {
 }
 
 /// Waits until a condition holds. It polls, because nothing signals the change.
-pub(super) async fn until(so: impl Fn() -> bool) {
-    while !so() {
+pub(super) async fn until(condition: impl Fn() -> bool) {
+    while !condition() {
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
 }
@@ -48,8 +48,7 @@ async fn post_at_the_final_crash_reports_its_true_result() {
     let mut events = node.events();
     for _ in 0..MAX_RESTARTS {
         room.crash().await.unwrap();
-        let restarted = |event: &Event| matches!(event, Event::Room { state: RoomState::Restarted, .. });
-        while !restarted(&events.next().await.unwrap()) {}
+        wait_state(&mut events, RoomState::Restarted).await;
         room.fingerprint().await.unwrap();
     }
     let store = node.inner.shared.store.clone();
@@ -67,8 +66,7 @@ async fn post_at_the_final_crash_reports_its_true_result() {
         drop(release);
     }
     assert_eq!(said.await.unwrap().map(|message| message.text), Ok("famous last words".to_owned()));
-    let failed = |event: &Event| matches!(event, Event::Room { state: RoomState::Failed, .. });
-    while !failed(&events.next().await.unwrap()) {}
+    wait_state(&mut events, RoomState::Failed).await;
     room.restart().await.unwrap();
     until(|| room.info().state == RoomState::Restarted).await;
     assert_eq!(texts(&room).await, [("alice".into(), "famous last words".into())]);
@@ -78,13 +76,13 @@ async fn post_at_the_final_crash_reports_its_true_result() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nick_that_missed_the_disk_is_posted_again() {
     let (node, room) = start("alice").await;
-    let (store, mut events) = (node.inner.shared.store.clone(), node.events());
+    let store = node.inner.shared.store.clone();
+    let mut events = node.events();
     store.sql("CREATE TEMP TRIGGER full BEFORE INSERT ON message BEGIN SELECT RAISE(ABORT, 'no space'); END").await;
     room.broadcast("lost").await.unwrap_err();
     store.sql("DROP TRIGGER full").await;
     // Until the room is loaded again it refuses messages, and the caller gets an error.
-    let restarted = |event: &Event| matches!(event, Event::Room { state: RoomState::Restarted, .. });
-    while !restarted(&events.next().await.unwrap()) {}
+    wait_state(&mut events, RoomState::Restarted).await;
     room.broadcast("found").await.unwrap();
     assert_eq!(texts(&room).await, [("alice".into(), "found".into())]);
     node.shutdown().await;
@@ -140,7 +138,8 @@ async fn cancelled_leave_still_leaves_the_room() {
     let (node, mut room) = start("alice").await;
     let name = room.name().clone();
     room.broadcast("hello").await.unwrap();
-    let (store, mut events) = (node.inner.shared.store.clone(), node.events());
+    let store = node.inner.shared.store.clone();
+    let mut events = node.events();
     for so_far in ["as soon as it began", "while the disk was waited for"] {
         let (release, held) = sync_channel(0);
         store.hold(held).await;
@@ -226,7 +225,8 @@ async fn leave_cancelled_before_its_turn_keeps_the_room() {
 #[tokio::test]
 async fn cancelled_open_leaves_no_orphan_room() {
     let node = Node::start(config("alice")).await.unwrap();
-    let (store, name) = (node.inner.shared.store.clone(), "general".parse().unwrap());
+    let store = node.inner.shared.store.clone();
+    let name = "general".parse().unwrap();
     let mut opening = Box::pin(node.open_room(&name));
     for _ in 0..10 {
         assert!((&mut opening).now_or_never().is_none(), "the network stands still");
@@ -263,7 +263,7 @@ async fn the_newest_messages_are_read_while_the_history_is_loaded() {
     let newest = texts(&room).await;
     assert_eq!(newest.len(), 100);
     assert_eq!(newest.last(), Some(&("alice".into(), "line 299".into())));
-    let earlier = room.messages_before(before_all(), 5).await.unwrap();
+    let earlier = room.messages_before(distchat_crdt::Key::MIN, 5).await.unwrap();
     assert_eq!(earlier, []);
     // Commands that need the whole room wait until it is loaded.
     let said = {
@@ -330,10 +330,12 @@ async fn a_message_that_crashes_its_room_each_time_is_set_aside_and_the_room_liv
             let room = room.clone();
             tokio::spawn(async move { room.broadcast(crate::room::CRASHES).await });
         }
+        let line_count = if as_name { 1 } else { 2 };
         let shown = loop {
-            tokio::select! {
-                shown = texts(&room) => if shown.len() == if as_name { 1 } else { 2 } && room.info().state == RoomState::Restarted { break shown },
-                () = tokio::time::sleep(Duration::from_secs(30)) => panic!("the room does not live"),
+            let reading = tokio::time::timeout(Duration::from_secs(30), texts(&room));
+            let shown = reading.await.expect("the room does not live");
+            if shown.len() == line_count && room.info().state == RoomState::Restarted {
+                break shown;
             }
         };
         let mut restarts = 0;
@@ -390,8 +392,10 @@ async fn a_message_of_another_node_that_crashes_its_room_is_set_aside_and_nobody
     let mut bobs_events = bob.events();
     bob.connect(alice.listeners().remove(0)).await.unwrap();
     let [general, other] = ["general", "other"].map(|name| name.parse::<crate::RoomName>().unwrap());
-    let (at_alice, other_at_alice) = (alice.open_room(&general).await.unwrap(), alice.open_room(&other).await.unwrap());
-    let (at_bob, other_at_bob) = (bob.open_room(&general).await.unwrap(), bob.open_room(&other).await.unwrap());
+    let at_alice = alice.open_room(&general).await.unwrap();
+    let other_at_alice = alice.open_room(&other).await.unwrap();
+    let at_bob = bob.open_room(&general).await.unwrap();
+    let other_at_bob = bob.open_room(&other).await.unwrap();
     let mut events = alice.events();
     let said = at_bob.broadcast(crate::room::CRASHES_OTHERS).await.unwrap();
     let named = loop {
@@ -440,9 +444,11 @@ async fn a_message_of_another_node_that_crashes_its_room_is_set_aside_and_nobody
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn messages_committed_with_a_crashing_one_are_reported_once() {
     let offline = |name| Config { offline: true, ..config(name) };
-    let [alice, bob] = [Node::start(offline("alice")).await.unwrap(), Node::start(offline("bob")).await.unwrap()];
+    let alice = Node::start(offline("alice")).await.unwrap();
+    let bob = Node::start(offline("bob")).await.unwrap();
     let name = "general".parse().unwrap();
-    let [room, at_bob] = [alice.open_room(&name).await.unwrap(), bob.open_room(&name).await.unwrap()];
+    let room = alice.open_room(&name).await.unwrap();
+    let at_bob = bob.open_room(&name).await.unwrap();
     for text in ["one", crate::room::CRASHES_OTHERS, "two"] {
         at_bob.broadcast(text).await.unwrap();
     }
@@ -451,12 +457,14 @@ async fn messages_committed_with_a_crashing_one_are_reported_once() {
     // An author who has used one key in two places.
     let forked = Keypair::from_seed([7; 32]);
     for body in [vec![1], vec![2]] {
-        let (room, time) = (RoomId::of(&name), Timestamp(1));
+        let room = RoomId::of(&name);
+        let time = Timestamp(1);
         let draft = Draft { room, seq: 0, time, prev: None, seen: Vec::new(), kind: u32::MAX - 1, body };
         messages.push(draft.sign(&forked).unwrap().bytes().to_vec());
     }
 
-    let (mut events, store) = (alice.events(), alice.inner.shared.store.clone());
+    let mut events = alice.events();
+    let store = alice.inner.shared.store.clone();
     let (release, held) = sync_channel(0);
     store.hold(held).await;
     let importing = tokio::spawn({
@@ -474,7 +482,8 @@ async fn messages_committed_with_a_crashing_one_are_reported_once() {
     saying.await.unwrap().unwrap();
     room.broadcast("four").await.unwrap();
 
-    let (mut told, mut forks) = (Vec::new(), Vec::new());
+    let mut told = Vec::new();
+    let mut forks = Vec::new();
     while told.last().is_none_or(|(text, _)| text != "four") {
         match events.next().await.unwrap() {
             Event::Message { message, .. } => told.push((message.text.clone(), message.late)),
@@ -502,7 +511,8 @@ async fn damage_found_at_runtime_is_reported_and_repaired_at_next_start() {
     let store = node.inner.shared.store.clone();
     store.sql("DROP TRIGGER message_removed; DELETE FROM message WHERE room = 1 AND seq = 1").await;
     room.crash().await.unwrap();
-    let (mut states, mut told) = (Vec::new(), None);
+    let mut states = Vec::new();
+    let mut told = None;
     while states.last() != Some(&RoomState::Failed) {
         match events.next().await.unwrap() {
             Event::Room { state, .. } => states.push(state),
@@ -526,10 +536,6 @@ async fn damage_found_at_runtime_is_reported_and_repaired_at_next_start() {
     let texts: Vec<String> = texts(&room).await.into_iter().map(|(_, text)| text).collect();
     assert!(texts.ends_with(&["three".into(), "four".into()]), "{texts:?}");
     node.shutdown().await;
-}
-
-fn before_all() -> distchat_crdt::Key {
-    distchat_crdt::Key::MIN
 }
 
 async fn wait_state(events: &mut crate::Events, wanted: RoomState) {

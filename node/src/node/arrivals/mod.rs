@@ -24,9 +24,13 @@ use crate::{
 
 /// How many lines a page has at most.
 const MAX_PAGE: usize = 256;
-/// No update says that a request was accepted, or that a pending line counts now. So these are looked at again.
-const UNDECIDED: Duration = Duration::from_secs(1);
-const IDLE: Duration = Duration::from_secs(30);
+/// How often a waiting reader polls while a request may be accepted, or a pending line may come to count. No update
+/// reports these changes.
+const UNDECIDED_POLL: Duration = Duration::from_secs(1);
+/// How often a waiting reader polls otherwise.
+const IDLE_POLL: Duration = Duration::from_secs(30);
+/// How often a read is tried if its room is closed meanwhile.
+const ATTEMPTS: usize = 3;
 
 /// What the readers of all rooms use.
 pub(super) struct ArrivalReader {
@@ -172,9 +176,10 @@ impl Arrivals {
                 }
             };
             let has_pending = after.parts.values().any(|part| !part.pending.is_empty());
-            let is_recent = u128::from(now_ms().abs_diff(after.read_ms)) < IDLE.as_millis();
+            let is_recent = u128::from(now_ms().abs_diff(after.read_ms)) < IDLE_POLL.as_millis();
             let is_undecided = after.parts.is_empty() || (has_pending && is_recent);
-            tokio::time::timeout(if is_undecided { UNDECIDED } else { IDLE }, changed).await.ok();
+            let pause = if is_undecided { UNDECIDED_POLL } else { IDLE_POLL };
+            tokio::time::timeout(pause, changed).await.ok();
         }
     }
 
@@ -184,7 +189,7 @@ impl Arrivals {
         F: Future<Output = Result<T, CursorError>>,
     {
         let mut result = Err(RoomError::Closed.into());
-        for _ in 0..3 {
+        for _ in 0..ATTEMPTS {
             result = match self.reader.rooms.get(&self.room) {
                 Some(room) => Box::pin(read(room)).await,
                 None if self.reader.stop.is_cancelled() => return Err(RoomError::Closed.into()),

@@ -20,25 +20,32 @@ use crate::{
 };
 
 /// How many entries of a log are read at once, after a stretch without any line.
-const SKIPPED: usize = 4096;
-/// By then, the members who are online have handed a newcomer their newest lines.
+const SKIP_BATCH: usize = 4096;
+/// How long after a join the members who are online may take to send the newcomer their newest lines.
 const JOINING_MS: u64 = 10_000;
 /// How often in a room's lifetime an idle cursor moves, so that a quiet room is not taken for an absence.
 const MOVES_PER_LIFETIME: u64 = 32;
 
 #[derive(Clone, Copy)]
-struct Entry {
+struct LogEntry {
     key: Key,
     author: AuthorId,
     arrived_ms: u64,
+}
+
+/// An entry that was chosen for the page, and where it is.
+struct ChosenEntry {
+    log_index: usize,
+    position: Position,
+    entry: LogEntry,
 }
 
 /// What a part's log has after the cursor.
 struct Log<'a> {
     part: &'a Part,
     joined_ms: u64,
-    pending: Vec<(Position, Entry)>,
-    new: VecDeque<(Position, Entry)>,
+    pending: Vec<(Position, LogEntry)>,
+    new: VecDeque<(Position, LogEntry)>,
     end: Position,
     has_more: bool,
 }
@@ -47,7 +54,12 @@ impl Log<'_> {
     /// A line that is dated shortly before the join may be a new one from a slow clock.
     fn is_history(&self, line: &Line, arrived_ms: u64) -> bool {
         let came_with_join = arrived_ms < self.joined_ms.saturating_add(JOINING_MS) && line.delay.is_none();
-        line.key.time.millis().saturating_add(if came_with_join { 0 } else { FUTURE_LIMIT_MS }) < self.joined_ms
+        let tolerance_ms = if came_with_join { 0 } else { FUTURE_LIMIT_MS };
+        line.key.time.millis().saturating_add(tolerance_ms) < self.joined_ms
+    }
+
+    fn has_unread(&self) -> bool {
+        self.has_more || !self.new.is_empty()
     }
 }
 
@@ -79,19 +91,20 @@ pub(super) async fn page(
     let topics: Vec<_> = lineage.topics(now_ms).into_iter().map(short).collect();
     page.cursor.parts.retain(|part, _| topics.contains(part));
     page.cursor.room = short(lineage.topic);
-    let mut reading = Reading { reader, room, at_most, with_history, page };
+    let mut reading = PageBuilder { reader, room, at_most, with_history, page };
     reading.fill().await?;
     let mut page = reading.page;
     if let Some(lifetime_ms) = lineage.lifetime.map(|lifetime| lifetime.millis()) {
         page.gap |= after.read_ms.saturating_add(lifetime_ms) < now_ms;
-        if !page.has_more && page.cursor.read_ms.saturating_add(lifetime_ms / MOVES_PER_LIFETIME) < now_ms {
+        let has_been_idle = page.cursor.read_ms.saturating_add(lifetime_ms / MOVES_PER_LIFETIME) < now_ms;
+        if !page.has_more && has_been_idle {
             page.cursor.read_ms = now_ms;
         }
     }
     Ok(page)
 }
 
-struct Reading<'a> {
+struct PageBuilder<'a> {
     reader: &'a ArrivalReader,
     room: &'a Room,
     at_most: usize,
@@ -99,13 +112,13 @@ struct Reading<'a> {
     page: ArrivalPage,
 }
 
-impl Reading<'_> {
+impl PageBuilder<'_> {
     async fn fill(&mut self) -> Result<(), RoomError> {
-        // These are older than the lines, so `may_count_later` errs towards keeping one.
+        // The account and the parts are read before the lines, so `may_count_later` errs towards keeping a line.
         let account = self.reader.account.read();
         let parts = self.room.parts().await?;
         let team = account.teams.state(self.room.slot().access.team());
-        let may_count_later = |part: &Part, Entry { key, author, .. }, is_shown: bool| {
+        let may_count_later = |part: &Part, LogEntry { key, author, .. }, is_shown: bool| {
             let former = team.and_then(|team| team.former.get(&author));
             let is_removed = former.is_some_and(|former| !former.revocations.is_empty());
             !is_removed && (is_shown || part.may_show_later(author, key))
@@ -115,18 +128,15 @@ impl Reading<'_> {
         for part in &parts {
             logs.push(self.log(part).await?);
         }
-        let new = merge(&mut logs, self.at_most);
-        let mut entries = Vec::new();
-        for (index, log) in logs.iter().enumerate() {
-            entries.extend(log.pending.iter().map(|pending| (index, *pending)));
-        }
-        entries.extend(new);
-        let keys = entries.iter().map(|(_, (_, entry))| entry.key).collect();
+
+        let entries = choose_entries(&mut logs, self.at_most);
+        let keys = entries.iter().map(|chosen| chosen.entry.key).collect();
         let lines = self.room.lines_at(keys).await?;
         let mut lines: BTreeMap<Key, Line> = lines.into_iter().map(|line| (line.key, line)).collect();
+
         let ArrivalPage { lines: taken, cursor, has_more, gap } = &mut self.page;
-        for (index, (position, entry)) in entries {
-            let Some(log) = logs.get(index) else { continue };
+        for ChosenEntry { log_index, position, entry } in entries {
+            let Some(log) = logs.get(log_index) else { continue };
             if taken.len() == self.at_most {
                 *has_more = true;
                 return Ok(());
@@ -139,9 +149,8 @@ impl Reading<'_> {
             cursor.read_ms = cursor.read_ms.max(entry.arrived_ms);
             match lines.remove(&entry.key) {
                 Some(line) if !line.non_member => {
-                    let is_late = line.delay.is_some() && entry.arrived_ms > cursor.stale_ms;
-                    let was_read = entry.arrived_ms.min(line.key.time.millis()) <= cursor.stale_ms && !is_late;
-                    let history = was_read || log.is_history(&line, entry.arrived_ms);
+                    let history = was_read_before_gap(&line, entry.arrived_ms, cursor.stale_ms)
+                        || log.is_history(&line, entry.arrived_ms);
                     if !line.body.is_deleted() && (self.with_history || !history) {
                         taken.push(Arrival { line, cursor: cursor.clone(), history });
                     }
@@ -152,7 +161,7 @@ impl Reading<'_> {
                     if progress.pending.len() < MAX_PENDING {
                         progress.pending.insert(position.number);
                     } else if earlier.is_none_or(|earlier| earlier.admitted.contains(&entry.author)) {
-                        // Those who were removed displace nothing.
+                        // The list is full. Only a line whose author was not removed may displace another.
                         let displaced = progress.pending.pop_first();
                         *gap |= displaced.is_some();
                         progress.pending.insert(position.number);
@@ -161,8 +170,9 @@ impl Reading<'_> {
                 _ => {}
             }
         }
+
         for log in logs {
-            *has_more |= log.has_more || !log.new.is_empty();
+            *has_more |= log.has_unread();
             if log.new.is_empty() {
                 cursor.parts.entry(short(log.part.topic)).or_default().position = log.end;
             }
@@ -187,7 +197,7 @@ impl Reading<'_> {
             let stale_ms = if self.with_history { 0 } else { cursor.stale_ms };
             let choose = move |&Logged { key, author, kind, arrived_ms, .. }: &Logged<'_>| {
                 let is_wanted = Role::of(kind).is_line() && key.time.millis() >= from_ms && arrived_ms >= stale_ms;
-                is_wanted.then_some(Entry { key, author, arrived_ms })
+                is_wanted.then_some(LogEntry { key, author, arrived_ms })
             };
             match part.store.arrivals(part.number, progress.position, count, choose).await? {
                 None => {
@@ -197,7 +207,7 @@ impl Reading<'_> {
                 }
                 Some(stretch) if stretch.chosen.is_empty() && stretch.has_more => {
                     progress.position = stretch.end;
-                    count = SKIPPED;
+                    count = SKIP_BATCH;
                 }
                 Some(stretch) => {
                     let pending = part.store.arrivals_at(part.number, progress.pending.clone(), choose).await?;
@@ -216,12 +226,33 @@ impl Reading<'_> {
     }
 }
 
-/// Takes the entries that arrived first, each with the index of its log. It stops where a log must be read further.
-fn merge(logs: &mut [Log<'_>], at_most: usize) -> Vec<(usize, (Position, Entry))> {
-    let next = || {
-        let open = logs.iter_mut().enumerate().filter(|(_, log)| log.has_more || !log.new.is_empty());
-        let (nth, log) = open.min_by_key(|(_, log)| log.new.front().map(|(_, entry)| (entry.arrived_ms, entry.key)))?;
-        Some((nth, log.new.pop_front()?))
-    };
-    std::iter::from_fn(next).take(at_most).collect()
+/// Whether a reader has presumably had a line before its position went stale at `stale_ms`.
+fn was_read_before_gap(line: &Line, arrived_ms: u64, stale_ms: u64) -> bool {
+    let is_old = arrived_ms.min(line.key.time.millis()) <= stale_ms;
+    let has_arrived_late_since = line.delay.is_some() && arrived_ms > stale_ms;
+    is_old && !has_arrived_late_since
+}
+
+/// Returns all pending entries, and then at most `at_most` new ones in the order of their arrival.
+fn choose_entries(logs: &mut [Log<'_>], at_most: usize) -> Vec<ChosenEntry> {
+    let mut chosen = Vec::new();
+    for (log_index, log) in logs.iter().enumerate() {
+        for &(position, entry) in &log.pending {
+            chosen.push(ChosenEntry { log_index, position, entry });
+        }
+    }
+    for _ in 0..at_most {
+        let Some(earliest) = take_earliest(logs) else { break };
+        chosen.push(earliest);
+    }
+    chosen
+}
+
+/// Takes the new entry that arrived first. Returns `None` if there is none, or a log must be read further to tell.
+fn take_earliest(logs: &mut [Log<'_>]) -> Option<ChosenEntry> {
+    let unread = logs.iter_mut().enumerate().filter(|(_, log)| log.has_unread());
+    let (log_index, log) =
+        unread.min_by_key(|(_, log)| log.new.front().map(|(_, entry)| (entry.arrived_ms, entry.key)))?;
+    let (position, entry) = log.new.pop_front()?;
+    Some(ChosenEntry { log_index, position, entry })
 }

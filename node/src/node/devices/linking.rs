@@ -32,13 +32,15 @@ use crate::{
     util::{durable, time::now_ms},
 };
 
-/// How often peers are asked, and for how long each.
+/// How often the other device is asked for its user's answer, and how often new peers are looked for.
 const POLL: Duration = Duration::from_millis(50);
-const ANSWER: Duration = Duration::from_secs(5);
+/// The pause before a peer that did not know the code is asked again.
+const RETRY: Duration = Duration::from_millis(500);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// For how long the other device may be silent once it was found.
-const SILENCE: Duration = Duration::from_secs(3);
+const MAX_SILENCE: Duration = Duration::from_secs(3);
 /// How the names of the files begin that belong to a profile's key.
-const OF_KEY: [&str; 6] = ["history.", "search.", "account.", "state.", "homes.", "chat.cbor"];
+const KEY_FILE_PREFIXES: [&str; 6] = ["history.", "search.", "account.", "state.", "homes.", "chat.cbor"];
 
 /// A profile that has become a device.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -87,7 +89,7 @@ impl Builder {
         let profile = profile.map_err(StartError::from)?;
 
         let node = Node::start(Config { memory: true, ..config }).await?;
-        // Its own task shuts it down even if the caller stops waiting.
+        // A separate task shuts the temporary node down, even if the caller stops waiting.
         let (done, ended) = tokio::sync::oneshot::channel::<()>();
         let ending = node.clone();
         let ending = tokio::spawn(async move {
@@ -129,7 +131,7 @@ async fn fetch(
     let old = tokio::time::timeout(patience, find(network, code)).await.map_err(|_| DeviceError::NotFound)?;
     let mut asking = Some(asking);
     let mut heard = Instant::now();
-    while heard.elapsed() < SILENCE {
+    while heard.elapsed() < MAX_SILENCE {
         match ask(network, code, old, Some(name)).await {
             Some(Outcome::Granted(grant)) => return Ok(grant),
             Some(Outcome::Refused) => return Err(DeviceError::Refused),
@@ -160,16 +162,18 @@ async fn find(network: &Network, code: &LinkCode) -> PeerId {
             answers.push(async move {
                 let outcome = ask(network, code, peer, None).await;
                 if outcome.is_none() {
-                    tokio::time::sleep(10 * POLL).await;
+                    tokio::time::sleep(RETRY).await;
                 }
                 (peer, outcome)
             });
         }
         tokio::select! {
-            Some((peer, outcome)) = answers.next() => match outcome {
-                Some(_) => return peer,
-                None => _ = asked.remove(&peer),
-            },
+            Some((peer, outcome)) = answers.next() => {
+                if outcome.is_some() {
+                    return peer;
+                }
+                asked.remove(&peer);
+            }
             () = tokio::time::sleep(POLL) => {}
         }
     }
@@ -181,13 +185,13 @@ async fn ask(network: &Network, code: &LinkCode, peer: PeerId, name: Option<&str
     let old = peer.to_bytes();
     let own_proof = code.proof(Side::New, &new, &old)?;
     let request = Request::Link { proof: own_proof, name: name.map(str::to_owned) };
-    let response = tokio::time::timeout(ANSWER, network.ask_device(peer, request)).await;
+    let response = tokio::time::timeout(ANSWER_TIMEOUT, network.ask_device(peer, request)).await;
     let Ok(Some(Response::Link { proof, outcome })) = response else { return None };
     let knows_code = Some(proof) == code.proof(Side::Old, &new, &old);
     knows_code.then_some(outcome)
 }
 
-/// Blocks.
+/// Turns the profile into a device with the granted key. Blocks.
 pub(super) fn install(profile: &Profile, grant: &Grant) -> Result<Linked, DeviceError> {
     let directory = profile.dir().ok_or(DeviceError::InMemory)?;
     let author = match become_device(directory, grant) {
@@ -224,8 +228,9 @@ fn become_device(directory: &Path, grant: &Grant) -> io::Result<AuthorId> {
 fn clear(directory: &Path) -> io::Result<()> {
     for entry in fs::read_dir(directory)? {
         let name = entry?.file_name();
-        if name != "history.sqlite3" && OF_KEY.iter().any(|start| name.as_encoded_bytes().starts_with(start.as_bytes()))
-        {
+        let belongs_to_key =
+            KEY_FILE_PREFIXES.iter().any(|prefix| name.as_encoded_bytes().starts_with(prefix.as_bytes()));
+        if belongs_to_key && name != "history.sqlite3" {
             durable::remove(&directory.join(name))?;
         }
     }

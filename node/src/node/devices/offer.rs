@@ -37,7 +37,8 @@ use crate::{
 #[derive(Debug)]
 struct Offer {
     code: LinkCode,
-    /// By both clocks: one stands still while the computer sleeps, and the other can be set back.
+    /// The age is measured by two clocks: the monotonic one stops while the computer sleeps, and the wall clock can be
+    /// set back.
     made_at: Instant,
     made_ms: u64,
     asker: Option<PeerId>,

@@ -74,7 +74,7 @@ impl StartWait {
     async fn run(self: Arc<Self>) {
         let start = Instant::now();
         // Posts must not wait for ever if this is cancelled.
-        let _release = Release { own_peers: &self.own_peers };
+        let _release = ReleasePosts { own_peers: &self.own_peers };
         let readiness = loop {
             let is_ready = if self.own_peers.are_several() {
                 self.agree_with_devices().await
@@ -141,11 +141,12 @@ fn is_fetching(relay: &RoomRelay) -> bool {
     may_answer && !relay.is_fetched && relay.problem.is_none()
 }
 
-struct Release<'a> {
+/// Lets the waiting posts go on when it is dropped.
+struct ReleasePosts<'a> {
     own_peers: &'a OwnPeers,
 }
 
-impl Drop for Release<'_> {
+impl Drop for ReleasePosts<'_> {
     fn drop(&mut self) {
         self.own_peers.advance(Readiness::Waiting, Readiness::Unanswered);
     }

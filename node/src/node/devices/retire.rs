@@ -118,7 +118,8 @@ async fn copy(from: &Room, to: &Room) -> Result<(), RoomError> {
         let page = from.export_slot(before, MAX_CARRY_PAGE).await?;
         match to.import(page.messages).await {
             Err(RoomError::Paused { .. }) if from.info().state == to.info().state => return Ok(()),
-            imported => _ = imported?,
+            Err(error) => return Err(error),
+            Ok(_) => {}
         }
         let Some(next) = page.next else { return Ok(()) };
         before = Some(next);

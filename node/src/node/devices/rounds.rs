@@ -40,7 +40,7 @@ const RETRY: Duration = Duration::from_millis(500);
 const POSITIONS_PAUSE: Duration = Duration::from_secs(1);
 const LONGEST_POSITIONS_PAUSE: Duration = Duration::from_secs(60);
 /// How long a shutdown waits until a connected device has the last decisions.
-const PARTING: Duration = Duration::from_secs(1);
+const SHUTDOWN_WAIT: Duration = Duration::from_secs(1);
 /// How long a copy gives the original to post its first decisions.
 const SETTLE: Duration = Duration::from_secs(2);
 /// How many decisions are read, and posted, at once.
@@ -71,11 +71,17 @@ struct Rounds {
     last_read: Option<Key>,
     /// Since when the own room of a copy has been in sync.
     in_sync_since: Option<Instant>,
-    /// When positions were last posted, and how long the next ones must wait.
-    positions: Option<(Instant, Duration)>,
-    /// Whether any wait for that.
+    positions: Option<PositionsPost>,
+    /// Whether reading positions are waiting to be posted.
     has_positions: bool,
     last_posted: Option<Key>,
+}
+
+/// When reading positions were last posted, and how long the next ones must wait.
+#[derive(Clone, Copy, Debug)]
+struct PositionsPost {
+    at: Instant,
+    wait: Duration,
 }
 
 impl Decisions {
@@ -175,7 +181,7 @@ impl Decisions {
             && let Some(room) = self.own_room_if_open()
         {
             // Either way they are on disk, and are sent when this profile runs again.
-            let _ = timeout(PARTING, room.on_disks(last_posted, 1)).await;
+            let _ = timeout(SHUTDOWN_WAIT, room.on_disks(last_posted, 1)).await;
         }
         if let Err(error) = self.note_connected().await {
             tracing::warn!(%error, "it is not noted when the other devices were last seen");
@@ -292,18 +298,21 @@ impl Rounds {
     }
 
     fn positions_at(&self) -> Instant {
-        self.positions.map_or_else(Instant::now, |(at, wait)| at + wait)
+        match self.positions {
+            Some(last) => last.at + last.wait,
+            None => Instant::now(),
+        }
     }
 
     /// Holds back reading positions, unless another device can take them now, and none were posted lately.
-    fn pace(&mut self, news: &mut Vec<Decision>, is_heard: bool) {
+    fn pace(&mut self, news: &mut Vec<Decision>, is_device_connected: bool) {
         self.has_positions = news.iter().any(|decision| decision.field.is_position());
-        if self.has_positions && is_heard && self.positions_at() <= Instant::now() {
+        if self.has_positions && is_device_connected && self.positions_at() <= Instant::now() {
             let wait = match self.positions {
-                Some((at, wait)) if at.elapsed() < 2 * wait => (2 * wait).min(LONGEST_POSITIONS_PAUSE),
+                Some(last) if last.at.elapsed() < 2 * last.wait => (2 * last.wait).min(LONGEST_POSITIONS_PAUSE),
                 _ => POSITIONS_PAUSE,
             };
-            self.positions = Some((Instant::now(), wait));
+            self.positions = Some(PositionsPost { at: Instant::now(), wait });
             self.has_positions = false;
         } else {
             news.retain(|decision| !decision.field.is_position());

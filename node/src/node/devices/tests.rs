@@ -89,10 +89,14 @@ fn summary(node: &Node) -> Vec<String> {
 }
 
 async fn act(node: &Node, rng: &mut StdRng) {
-    let (other, public): (_, RoomName) = (author(rng.random_range(2..4)), "general".parse().unwrap());
+    let other = author(rng.random_range(2..4));
     let private: Vec<RoomName> = node.aliases().into_iter().filter(RoomName::is_private).collect();
     let private = private.choose(rng).cloned();
-    let room = private.clone().filter(|_| rng.random()).unwrap_or(public);
+    let prefers_private = if private.is_some() { rng.random() } else { false };
+    let room: RoomName = match &private {
+        Some(private) if prefers_private => private.clone(),
+        _ => "general".parse().unwrap(),
+    };
     // Some of these are refused, such as the removal from a room that has a successor.
     match (rng.random_range(0..10), private) {
         (0, _) => drop(node.block(other).await.unwrap()),
@@ -112,14 +116,18 @@ async fn act(node: &Node, rng: &mut StdRng) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn three_devices_end_in_the_same_state() {
-    let first =
-        std::env::var("DISTCHAT_SEED").map_or_else(|_| rand::random::<u32>().into(), |seed| seed.parse().unwrap());
+    let first: u64 = match std::env::var("DISTCHAT_SEED") {
+        Ok(seed) => seed.parse().unwrap(),
+        Err(_) => rand::random::<u32>().into(),
+    };
     for seed in first..first + 3 {
         eprintln!("DISTCHAT_SEED={seed}");
-        let (mut rng, directory) = (StdRng::seed_from_u64(seed), TempDir::new().unwrap());
+        let mut rng = StdRng::seed_from_u64(seed);
+        let directory = TempDir::new().unwrap();
         let mut nodes = [device(&directory, 1).await, device(&directory, 2).await, device(&directory, 3).await];
         for _ in 0..60 {
-            let (one, other) = (rng.random_range(0..3), rng.random_range(0..3));
+            let one = rng.random_range(0..3);
+            let other = rng.random_range(0..3);
             match rng.random_range(0..20) {
                 0 => {
                     nodes[one].shutdown().await;
@@ -157,7 +165,8 @@ async fn carry_and_check(from: &Node, to: &Node) {
 #[tokio::test]
 async fn block_yields_only_to_an_unblock_that_has_seen_it() {
     let directory = TempDir::new().unwrap();
-    let [one, two] = [device(&directory, 1).await, device(&directory, 2).await];
+    let one = device(&directory, 1).await;
+    let two = device(&directory, 2).await;
     one.block(author(2)).await.unwrap();
     one.agree_now().await;
     two.block(author(2)).await.unwrap();
@@ -175,7 +184,8 @@ async fn block_yields_only_to_an_unblock_that_has_seen_it() {
 #[tokio::test]
 async fn removal_reaches_another_device_although_the_old_room_is_forgotten() {
     let directory = TempDir::new().unwrap();
-    let [one, two] = [device(&directory, 1).await, device(&directory, 2).await];
+    let one = device(&directory, 1).await;
+    let two = device(&directory, 2).await;
     one.create_private(&"team".parse().unwrap()).await.unwrap();
     let [team, old] = ["p/team", "p/team-old"].map(|alias| RoomName::parse_local(alias).unwrap());
     carry(&one, &two).await;
@@ -223,10 +233,13 @@ async fn expired_or_dropped_offer_gives_no_key() {
 
 #[tokio::test]
 async fn retirement_marks_what_its_tips_do_not_vouch_for_in_any_order_of_arrival() {
-    let (directory, general) = (TempDir::new().unwrap(), "general".parse().unwrap());
+    let directory = TempDir::new().unwrap();
+    let general = "general".parse().unwrap();
     let offline = async |name| builder(&directory, name).offline(true).start().await.unwrap();
-    let [owner, thief, new, reader] =
-        [device(&directory, 1).await, device(&directory, 2).await, offline("new").await, offline("reader").await];
+    let owner = device(&directory, 1).await;
+    let thief = device(&directory, 2).await;
+    let new = offline("new").await;
+    let reader = offline("reader").await;
     let mut rooms = Vec::new();
     for node in [&owner, &thief, &reader] {
         rooms.push(node.open_room(&general).await.unwrap());
@@ -253,7 +266,8 @@ async fn retirement_marks_what_its_tips_do_not_vouch_for_in_any_order_of_arrival
 #[test]
 fn frames_and_decisions_are_encoded_as_the_protocol_says() {
     let protocol = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../PROTOCOL.md")).unwrap();
-    let (protocol, proof) = (protocol.split_whitespace().collect::<String>(), Proof([7; 32]));
+    let protocol = protocol.split_whitespace().collect::<String>();
+    let proof = Proof([7; 32]);
     let decision = |field, value| rounds::encode(&Decision { field, value, replaces: vec![Key::MIN] }).unwrap();
     let missing: Vec<String> = [
         encode_frame(&Request::Hello(grant(1).from)).unwrap(),
@@ -272,7 +286,8 @@ fn frames_and_decisions_are_encoded_as_the_protocol_says() {
 #[tokio::test]
 async fn device_follows_the_choice_of_a_relay() {
     let directory = TempDir::new().unwrap();
-    let (desk, laptop) = (device(&directory, 1).await, device(&directory, 2).await);
+    let desk = device(&directory, 1).await;
+    let laptop = device(&directory, 2).await;
     let relay = RelayAddress::new("relay.example.org", 7652, author(9).0, Token([7; 15])).unwrap();
     let room = desk.create_via(&"team".parse().unwrap(), None, relay).await.unwrap();
     carry(&desk, &laptop).await;
@@ -288,11 +303,12 @@ async fn contact_that_a_release_has_called_me_stays_a_conversation() {
     let directory = TempDir::new().unwrap();
     let start =
         async || Node::builder().data_dir(directory.path()).conversations(true).offline(true).start().await.unwrap();
-    let (node, other) = (start().await, author(2));
+    let node = start().await;
+    let other = author(2);
     let name = node.join(&node.allow(other).await.unwrap().room).await.unwrap().full_name().clone();
     node.shutdown().await;
-    let (profile, partner) =
-        (node.directory().unwrap(), node.inner.account.read().rooms.with(other).unwrap().partner.clone());
+    let profile = node.directory().unwrap();
+    let partner = node.inner.account.read().rooms.with(other).unwrap().partner.clone();
     let released = cbor!({"rooms" => {"dm/me" => {"full_name" => name, "joined" => true, "partner" => partner}}});
     crate::util::saved::write(&profile.join("private.cbor"), &released.unwrap()).unwrap();
     std::fs::remove_file(profile.join("account.cbor")).unwrap();

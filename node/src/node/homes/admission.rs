@@ -1,7 +1,7 @@
-//! Who is in an earlier room, and who is in a public room through a relay. This holds whatever the options.
+//! Admits peers to earlier rooms, and far peers to public rooms. This applies with or without home networks.
 //!
-//! Two teams that share a private room must not merge their `general`. So a far peer also has to be known in the room. Nobody is
-//! asked about the others: they have not come for this room.
+//! Two offices that share a private room through a relay must not merge their `general`. So a far peer enters a public
+//! room only if it is already known there. The user is not asked about unknown ones, which have come for another room.
 
 use distchat_crdt::AuthorId;
 
@@ -56,7 +56,7 @@ async fn may_be_in(homes: &HomeNetworks, plan: &Plan, slot: &Slot, visit: &Visit
 
 async fn is_known(homes: &HomeNetworks, slot: &Slot, author: AuthorId) -> Result<bool, RoomError> {
     let entry = homes.room(&slot.id.topic());
-    // The user's devices may stand in both offices.
+    // The user may have a device in each of the two offices, and these must not connect the offices' rooms.
     if author == homes.account.me() || entry.strangers.contains(&author) {
         return Ok(false);
     }

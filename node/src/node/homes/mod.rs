@@ -19,7 +19,7 @@ use tokio::sync::{Mutex, watch};
 
 use self::{
     review::{Held, Review},
-    survey::Place,
+    survey::PeerLocation,
 };
 use super::{account_file::AccountFile, observer::Observer, registry::OpenRooms, services::Services, wiring::Wiring};
 use crate::{
@@ -37,7 +37,7 @@ use crate::{
     util::saved::Saved,
 };
 
-/// How often, and after which pause, the interfaces are surveyed for a user until all networks can be told.
+/// How often, and after which pause, the interfaces are surveyed for a user until all networks can be identified.
 const SURVEYS: usize = 40;
 const PAUSE: Duration = Duration::from_millis(100);
 
@@ -88,7 +88,7 @@ impl HomeNetworks {
     }
 
     /// Handles at once what is at the gate. At the end of a short run, this is where a room gets its home, so it waits a
-    /// little until the network can be told.
+    /// little until the network can be identified.
     pub(super) async fn review_now(&self) {
         let Some(gate) = self.network.home_gate() else { return };
         let mut review = self.review.lock().await;
@@ -155,7 +155,7 @@ impl HomeNetworks {
         let Some(slot) = held.slot.upgrade() else { return Ok(None) };
         let people = self.observer.people(Some(held.author)).await?;
         let network = match &held.place {
-            Place::On(network) => Some(network.clone()),
+            PeerLocation::On(network) => Some(network.clone()),
             _ => None,
         };
         let was_asked = self.room(&slot.id.topic()).was_asked(&held.network());
@@ -187,7 +187,7 @@ impl HomeNetworks {
             // The user has chosen the person, and not this network.
             for held in review.held_from(topic) {
                 if held.author == author
-                    && let Place::On(network) = &held.place
+                    && let PeerLocation::On(network) = &held.place
                 {
                     entry.add_away(network.clone());
                 }

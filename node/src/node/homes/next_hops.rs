@@ -50,14 +50,18 @@ mod linux {
 
     use super::{Destination, NextHop};
 
+    /// Each netlink message begins at a multiple of this many bytes.
+    const ALIGNMENT: usize = 4;
+
     /// Returns the next hops of all routing tables, sorted. Blocks.
     pub(in super::super) fn all() -> io::Result<Vec<NextHop>> {
-        let (mut neighbours, mut hops) = (BTreeMap::new(), BTreeSet::new());
+        let mut neighbours = BTreeMap::new();
         dump(RouteNetlinkMessage::GetNeighbour(NeighbourMessage::default()), |message| {
             if let RouteNetlinkMessage::NewNeighbour(message) = message {
                 neighbours.extend(neighbour(&message));
             }
         })?;
+        let mut hops = BTreeSet::new();
         dump(RouteNetlinkMessage::GetRoute(RouteMessage::default()), |message| {
             let RouteNetlinkMessage::NewRoute(route) = message else { return };
             let destination = match (route.header.address_family, route.header.destination_prefix_length) {
@@ -98,7 +102,8 @@ mod linux {
     }
 
     fn neighbour(message: &NeighbourMessage) -> Option<((u32, IpAddr), MacAddr)> {
-        let (mut address, mut hardware) = (None, None);
+        let mut address = None;
+        let mut hardware = None;
         for attribute in &message.attributes {
             match attribute {
                 NeighbourAttribute::Destination(NeighbourAddress::Inet(ip)) => address = Some(IpAddr::V4(*ip)),
@@ -115,7 +120,8 @@ mod linux {
         let mut request = NetlinkMessage::from(request);
         request.header.flags = NLM_F_REQUEST | NLM_F_DUMP;
         request.finalize();
-        let (socket, mut bytes) = (Socket::new(NETLINK_ROUTE)?, vec![0; request.buffer_len()]);
+        let socket = Socket::new(NETLINK_ROUTE)?;
+        let mut bytes = vec![0; request.buffer_len()];
         request.serialize(&mut bytes);
         socket.send(&bytes, 0)?;
         // The kernel has the next part ready whenever the last one was read.
@@ -123,7 +129,11 @@ mod linux {
         loop {
             let (datagram, _) = socket.recv_from_full()?;
             let mut rest = &datagram[..];
-            while let Some(length @ 1..) = rest.first_chunk().map(|length| u32::from_ne_bytes(*length) as usize) {
+            while let Some(length_bytes) = rest.first_chunk() {
+                let length = u32::from_ne_bytes(*length_bytes) as usize;
+                if length == 0 {
+                    break;
+                }
                 match NetlinkMessage::deserialize(rest).map(|message| message.payload) {
                     Ok(NetlinkPayload::InnerMessage(row)) => take(row),
                     Ok(NetlinkPayload::Done(_)) => return Ok(()),
@@ -131,7 +141,7 @@ mod linux {
                     Ok(_) => {}
                     Err(error) => tracing::debug!(%error, "a route or a neighbour is not understood"),
                 }
-                rest = rest.get(length.next_multiple_of(4)..).unwrap_or_default();
+                rest = rest.get(length.next_multiple_of(ALIGNMENT)..).unwrap_or_default();
             }
         }
     }

@@ -11,8 +11,8 @@ use libp2p::PeerId;
 
 use super::{
     HomeNetworks, admission,
-    rules::{Rules, Verdict},
-    survey::{self, Place, Survey},
+    rules::{GateDecision, Rules},
+    survey::{self, PeerLocation, Survey},
 };
 use crate::{
     model::{
@@ -26,11 +26,12 @@ use crate::{
 
 /// How long a peer is held before the user is asked. A member may vouch for it meanwhile.
 const GRACE: Duration = Duration::from_secs(2);
-/// The shortest and the longest pause before a network that cannot be told is surveyed again.
-const UNRESOLVED: (Duration, Duration) = (Duration::from_millis(10), Duration::from_millis(500));
+/// The shortest and the longest pause before a network that cannot be identified is surveyed again.
+const SHORTEST_RETRY: Duration = Duration::from_millis(10);
+const LONGEST_RETRY: Duration = Duration::from_millis(500);
 /// How often held peers are reviewed: a gateway can change without a sign.
-const HELD: Duration = Duration::from_secs(5);
-/// By then, the transport has ended a connection that leads nowhere.
+const REVIEW_INTERVAL: Duration = Duration::from_secs(5);
+/// How long the transport may take to end a connection from a network that this host has left.
 const LINGERS: Duration = Duration::from_secs(15);
 
 /// What the task keeps from one review to the next.
@@ -39,10 +40,10 @@ pub(super) struct Review {
     pub(super) survey: Survey,
     /// The addresses on which the node listened at the last survey.
     listeners: Vec<libp2p::Multiaddr>,
-    /// Arrivals whose network cannot be told yet.
+    /// Arrivals whose network cannot be identified yet.
     pub(super) unplaced: Vec<Arrival>,
     pub(super) rules: Rules,
-    placed: BTreeMap<PeerId, Placed>,
+    placed: BTreeMap<PeerId, KnownLocation>,
     pub(super) held: BTreeMap<(Topic, PeerId), Held>,
     /// The rooms and networks for which held peers were reported in this run.
     told: BTreeSet<(Topic, NetworkId)>,
@@ -52,9 +53,9 @@ pub(super) struct Review {
 
 /// Where a peer was found when its connection was made.
 #[derive(Debug)]
-struct Placed {
+struct KnownLocation {
     connected: Instant,
-    place: Place,
+    place: PeerLocation,
     /// Since when the survey says otherwise.
     doubted: Option<Instant>,
 }
@@ -64,7 +65,7 @@ pub(super) struct Held {
     pub(super) slot: std::sync::Weak<Slot>,
     pub(super) author: AuthorId,
     pub(super) address: libp2p::Multiaddr,
-    pub(super) place: Place,
+    pub(super) place: PeerLocation,
     since: Instant,
 }
 
@@ -75,7 +76,7 @@ impl Held {
     }
 
     pub(super) fn is_on(&self, network: &NetworkId) -> bool {
-        matches!(&self.place, Place::On(own) if own.matches(network))
+        matches!(&self.place, PeerLocation::On(own) if own.matches(network))
     }
 
     pub(super) fn is_past_grace(&self) -> bool {
@@ -85,7 +86,7 @@ impl Held {
 
 pub(super) async fn run(homes: Arc<HomeNetworks>) {
     let Some(gate) = homes.network.gate() else { return };
-    let mut retry = UNRESOLVED.0;
+    let mut retry = SHORTEST_RETRY;
     loop {
         let mut review = homes.review.lock().await;
         let is_unresolved = match review.run(&homes, gate).await {
@@ -95,11 +96,17 @@ pub(super) async fn run(homes: Arc<HomeNetworks>) {
                 true
             }
         };
-        retry = if is_unresolved { (2 * retry).min(UNRESOLVED.1) } else { UNRESOLVED.0 };
-        let until_review = |held: &Held| GRACE.checked_sub(held.since.elapsed()).unwrap_or(HELD);
-        let pause = review.held.values().map(until_review).chain(is_unresolved.then_some(retry)).min();
+        let until_review = |held: &Held| GRACE.checked_sub(held.since.elapsed()).unwrap_or(REVIEW_INTERVAL);
+        let mut pause = review.held.values().map(until_review).min().unwrap_or(Duration::MAX);
         drop(review);
-        let is_due = tokio::time::timeout(pause.unwrap_or(Duration::MAX), gate.changed()).await.is_err();
+        if is_unresolved {
+            retry = (2 * retry).min(LONGEST_RETRY);
+            pause = pause.min(retry);
+        } else {
+            retry = SHORTEST_RETRY;
+        }
+
+        let is_due = tokio::time::timeout(pause, gate.changed()).await.is_err();
         if (is_due || is_unresolved) && gate.has_homes() {
             let mut review = homes.review.lock().await;
             review.refresh(&homes).await;
@@ -121,7 +128,7 @@ impl Review {
         self.survey.update(now, interfaces);
     }
 
-    /// Handles everything at the gate. Returns whether anything waits for its network to be told.
+    /// Handles everything at the gate. Returns whether anything waits for its network to be identified.
     pub(super) async fn run(&mut self, homes: &HomeNetworks, gate: &Gate) -> Result<bool, RoomError> {
         admission::review(homes, gate).await?;
         if !gate.has_homes() {
@@ -135,7 +142,7 @@ impl Review {
         Ok(has_unresolved_candidates || !self.unplaced.is_empty())
     }
 
-    /// Brings the survey up to date, and notes the arrivals whose network can be told.
+    /// Brings the survey up to date, and notes the arrivals whose network can be identified.
     async fn place_arrivals(&mut self, homes: &HomeNetworks, arrivals: Vec<Arrival>, candidates: &[Candidate]) {
         let listeners = homes.network.listeners();
         let has_newer_candidate = candidates
@@ -156,7 +163,7 @@ impl Review {
         }
     }
 
-    /// Admits or holds each candidate. Returns whether any waits for its network to be told.
+    /// Admits or holds each candidate. Returns whether any waits for its network to be identified.
     async fn judge_all(&mut self, homes: &HomeNetworks, candidates: &[Candidate]) -> Result<bool, RoomError> {
         let mut slots = BTreeMap::new();
         if !candidates.is_empty() {
@@ -175,23 +182,30 @@ impl Review {
             let place = self.place(candidate);
             for &topic in &candidate.waits_for {
                 let Some(slot) = slots.get(&topic) else { continue };
-                let verdict =
-                    if is_given { Verdict::Admit } else { self.rules.judge(homes, slot, candidate, &place).await? };
+                let verdict = if is_given {
+                    GateDecision::Admit
+                } else {
+                    self.rules.judge(homes, slot, candidate, &place).await?
+                };
                 match verdict {
-                    Verdict::Wait => is_unresolved |= place == Place::Unresolved,
-                    Verdict::Hold(author) if self.rules.is_enforced(homes, &topic) => {
-                        let since = self.held.get(&(topic, peer)).map_or_else(Instant::now, |held| held.since);
+                    GateDecision::Wait => is_unresolved |= place == PeerLocation::Unresolved,
+                    GateDecision::Hold(author) if self.rules.is_enforced(homes, &topic) => {
+                        let since = match self.held.get(&(topic, peer)) {
+                            Some(held) => held.since,
+                            None => Instant::now(),
+                        };
                         let address = candidate.route.address.clone();
                         let held = Held { slot: Arc::downgrade(slot), author, address, place: place.clone(), since };
                         all_held.insert((topic, peer), held);
                     }
-                    Verdict::Hold(author) => {
+                    GateDecision::Hold(author) => {
                         homes.edit_room(topic, |entry| entry.add_stranger(author));
                         self.warn_unguarded(&homes.events, slot, &place);
                         homes.network.admit(peer, topic, false).await;
                     }
-                    Verdict::Admit => {
-                        let is_away = matches!(&place, Place::On(network) if homes.room(&topic).is_away(network));
+                    GateDecision::Admit => {
+                        let is_away =
+                            matches!(&place, PeerLocation::On(network) if homes.room(&topic).is_away(network));
                         let is_guarded = homes.guard() != HomeGuard::Off;
                         homes.network.admit(peer, topic, is_away && is_guarded).await;
                     }
@@ -221,20 +235,24 @@ impl Review {
 
     /// Returns where a peer is. After this host has moved, a connection from the old network lingers, and must not pass
     /// for one on the new network.
-    fn place(&mut self, candidate: &Candidate) -> Place {
-        let (place, connected) = (self.survey.place(&candidate.route), candidate.route.since);
-        if let Some(before) = self.placed.get_mut(&candidate.peer).filter(|before| before.connected == connected)
+    fn place(&mut self, candidate: &Candidate) -> PeerLocation {
+        let place = self.survey.place(&candidate.route);
+        let connected = candidate.route.since;
+        if let Some(before) = self.placed.get_mut(&candidate.peer)
+            && before.connected == connected
             && let Some(old) = before.place.network()
             && !place.network().is_some_and(|new| new.matches(old))
-            && before.doubted.get_or_insert_with(Instant::now).elapsed() < LINGERS
         {
-            return before.place.clone();
+            let doubted_since = before.doubted.get_or_insert_with(Instant::now);
+            if doubted_since.elapsed() < LINGERS {
+                return before.place.clone();
+            }
         }
-        self.placed.insert(candidate.peer, Placed { connected, place: place.clone(), doubted: None });
+        self.placed.insert(candidate.peer, KnownLocation { connected, place: place.clone(), doubted: None });
         place
     }
 
-    fn warn_unguarded(&mut self, events: &EventHub, slot: &Slot, place: &Place) {
+    fn warn_unguarded(&mut self, events: &EventHub, slot: &Slot, place: &PeerLocation) {
         let Some(network) = place.network() else { return };
         let is_first = self.warned.insert((slot.id.topic(), network.clone()));
         if is_first {

@@ -9,11 +9,15 @@ use distchat_crdt::{AuthorId, Topic};
 
 use super::{
     HomeNetworks,
-    survey::{Place, Survey},
+    survey::{PeerLocation, Survey},
 };
 use crate::{
     account::homes::Stage,
-    model::{error::RoomError, guest::GuestId, home::HomeGuard},
+    model::{
+        error::RoomError,
+        guest::GuestId,
+        home::{HomeGuard, NetworkId},
+    },
     net::{Arrival, Candidate},
     room::Slot,
 };
@@ -21,7 +25,7 @@ use crate::{
 /// Peers that are found within this time came together with the first one.
 const TOGETHER: Duration = Duration::from_secs(10);
 
-pub(super) enum Verdict {
+pub(super) enum GateDecision {
     Admit,
     /// The peer's author or network is not known yet.
     Wait,
@@ -49,39 +53,57 @@ impl Rules {
 
     /// Notes who has entered a room, and gives it its first home. Returns false if that has to wait.
     pub(super) fn note_arrival(&mut self, homes: &HomeNetworks, arrival: &Arrival, survey: &Survey) -> bool {
-        let (topic, networks) = match arrival {
-            Arrival::Import(topic) => (*topic, survey.networks()),
-            // The user takes their devices anywhere.
-            Arrival::Peer { author, .. } if *author == homes.account.me() => return true,
+        match arrival {
+            Arrival::Import(topic) => self.note_shared(homes, *topic, survey.networks()),
+            // Meeting an own device says nothing about the network: the user takes their devices anywhere.
+            Arrival::Peer { author, .. } if *author == homes.account.me() => true,
             Arrival::Peer { topic, author, route, is_away } => {
                 homes.edit_room(*topic, |entry| entry.add_author(*author));
-                match survey.place(route) {
-                    Place::ThisHost => return true,
-                    _ if homes.room(topic).strangers.contains(author) => (*topic, Some(BTreeSet::new())),
-                    Place::Unknown => (*topic, Some(BTreeSet::new())),
-                    Place::Unresolved => (*topic, None),
-                    Place::On(network) if *is_away => {
-                        homes.edit_room(*topic, |entry| entry.add_away(network));
-                        (*topic, Some(BTreeSet::new()))
-                    }
-                    Place::On(network) => (*topic, Some([network].into())),
-                    // The user may have dialled their team from a cafe.
-                    Place::Beyond(_) => {
-                        if homes.room(topic).stage == Stage::Alone {
-                            self.first_beyond.insert(*topic, Instant::now());
-                            homes.edit_room(*topic, |entry| entry.stage = Stage::Settled);
-                        }
-                        return true;
-                    }
+                self.note_peer(homes, *topic, *author, survey.place(route), *is_away)
+            }
+        }
+    }
+
+    fn note_peer(
+        &mut self,
+        homes: &HomeNetworks,
+        topic: Topic,
+        author: AuthorId,
+        place: PeerLocation,
+        is_away: bool,
+    ) -> bool {
+        let possible_homes = match place {
+            PeerLocation::ThisHost => return true,
+            _ if homes.room(&topic).strangers.contains(&author) => Some(BTreeSet::new()),
+            PeerLocation::Unknown => Some(BTreeSet::new()),
+            PeerLocation::Unresolved => None,
+            PeerLocation::On(network) if is_away => {
+                homes.edit_room(topic, |entry| entry.add_away(network));
+                Some(BTreeSet::new())
+            }
+            PeerLocation::On(network) => Some(BTreeSet::from([network])),
+            // This network does not become a home: the user may have dialled their team from a cafe.
+            PeerLocation::Beyond(_) => {
+                if homes.room(&topic).stage == Stage::Alone {
+                    self.first_beyond.insert(topic, Instant::now());
+                    homes.edit_room(topic, |entry| entry.stage = Stage::Settled);
                 }
+                return true;
             }
         };
+        self.note_shared(homes, topic, possible_homes)
+    }
+
+    /// Notes that a room was shared with another host. `networks` may become its first homes, and is `None` while they
+    /// cannot be identified. Returns false if the call must be repeated once they can.
+    fn note_shared(&mut self, homes: &HomeNetworks, topic: Topic, networks: Option<BTreeSet<NetworkId>>) -> bool {
         let may_get_home = homes.room(&topic).stage != Stage::Settled || self.awaits_lan(&topic);
         let is_first = may_get_home && !homes.account.has_devices();
         homes.edit_room(topic, |entry| {
             entry.stage = entry.stage.max(Stage::Shared);
             for network in networks.iter().flatten() {
-                if (is_first && !entry.is_away(network)) || entry.is_home(network) {
+                let becomes_home = is_first && !entry.is_away(network);
+                if becomes_home || entry.is_home(network) {
                     entry.add_home(network);
                     self.first_beyond.remove(&topic);
                 }
@@ -95,20 +117,20 @@ impl Rules {
         homes: &HomeNetworks,
         slot: &Slot,
         candidate: &Candidate,
-        place: &Place,
-    ) -> Result<Verdict, RoomError> {
+        place: &PeerLocation,
+    ) -> Result<GateDecision, RoomError> {
         let topic = slot.id.topic();
         let entry = homes.room(&topic);
-        let is_home = matches!(place, Place::On(network) if entry.is_home(network));
-        if homes.guard() == HomeGuard::Off || *place == Place::ThisHost || is_home {
-            return Ok(Verdict::Admit);
+        let is_home = matches!(place, PeerLocation::On(network) if entry.is_home(network));
+        if homes.guard() == HomeGuard::Off || *place == PeerLocation::ThisHost || is_home {
+            return Ok(GateDecision::Admit);
         }
         let is_alone = is_alone_in(homes, slot).await?;
         let came_with_first = self.awaits_lan(&topic) && !homes.account.has_devices();
-        if matches!(place, Place::On(_)) && (is_alone || came_with_first) {
-            return Ok(Verdict::Admit);
+        if matches!(place, PeerLocation::On(_)) && (is_alone || came_with_first) {
+            return Ok(GateDecision::Admit);
         }
-        let Some(author) = candidate.author else { return Ok(Verdict::Wait) };
+        let Some(author) = candidate.author else { return Ok(GateDecision::Wait) };
         // Colleagues behind a router open new rooms together, too.
         let is_colleague = || homes.rooms.read().rooms.values().any(|other| other.authors.contains(&author));
         let is_known = author == homes.account.me()
@@ -116,11 +138,13 @@ impl Rules {
             || (is_alone && is_colleague())
             || homes.network.gate().is_some_and(|gate| gate.is_vouched(topic, author))
             || homes.store.has_author(slot.number, author).await?;
-        Ok(match place {
-            _ if is_known => Verdict::Admit,
-            Place::Unresolved => Verdict::Wait,
-            _ => Verdict::Hold(author),
-        })
+        if is_known {
+            Ok(GateDecision::Admit)
+        } else if *place == PeerLocation::Unresolved {
+            Ok(GateDecision::Wait)
+        } else {
+            Ok(GateDecision::Hold(author))
+        }
     }
 }
 

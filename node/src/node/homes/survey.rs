@@ -20,24 +20,26 @@ const ADDRESS_WAIT: Duration = Duration::from_secs(10);
 /// How many routers of an interface are looked at.
 const MAX_ROUTERS: usize = 16;
 /// The port of the discard service.
-const DISCARD: u16 = 9;
+const DISCARD_PORT: u16 = 9;
+/// The prefix length of an ordinary IPv6 subnet.
+const IPV6_PREFIX: u8 = 64;
 
 /// Where a peer is.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum PeerLocation {
     /// On this host, or in one of its containers or virtual machines.
     ThisHost,
     /// On this network, or it has dialled in over it.
     On(NetworkId),
     /// This node has dialled it through this network's router.
     Beyond(NetworkId),
-    /// Its network cannot be told yet.
+    /// Its network cannot be identified yet.
     Unresolved,
     /// Its interface is gone.
     Unknown,
 }
 
-impl Place {
+impl PeerLocation {
     /// The network of the connection's interface.
     pub(super) fn network(&self) -> Option<&NetworkId> {
         match self {
@@ -70,10 +72,13 @@ impl Gateway {
     /// so that a network stays the same when its routes change.
     fn among(routers: &[Option<String>], known: &BTreeSet<String>) -> Self {
         let resolved = || routers.iter().flatten();
-        match (resolved().find(|router| known.contains(*router)), routers.first()) {
-            (Some(router), _) | (None, Some(Some(router))) => Self::At(router.clone()),
-            (None, Some(None)) => Self::Unresolved(resolved().next().cloned()),
-            (None, None) => Self::None,
+        if let Some(of_home) = resolved().find(|router| known.contains(*router)) {
+            return Self::At(of_home.clone());
+        }
+        match routers.first() {
+            Some(Some(likeliest)) => Self::At(likeliest.clone()),
+            Some(None) => Self::Unresolved(resolved().next().cloned()),
+            None => Self::None,
         }
     }
 }
@@ -81,12 +86,20 @@ impl Gateway {
 /// Lists the interfaces, and has the system resolve their routers for the next call. `known` has the gateways of all
 /// homes. This blocks.
 pub(super) fn interfaces(known: &BTreeSet<String>) -> Vec<Interface> {
-    let up = netdev::get_interfaces().into_iter().filter(|it| it.is_up() && it.is_running() && !it.is_loopback());
+    let mut up = netdev::get_interfaces();
+    up.retain(|system| system.is_up() && system.is_running() && !system.is_loopback());
     let hops = next_hops::all().unwrap_or_else(|error| {
         tracing::warn!(%error, "the routes cannot be read, so only default gateways tell networks apart");
         Vec::new()
     });
-    up.map(|system| Interface::of(system, &hops, known)).filter(|it| !it.addresses.is_empty()).collect()
+    let mut interfaces = Vec::new();
+    for system in up {
+        let interface = Interface::of(system, &hops, known);
+        if !interface.addresses.is_empty() {
+            interfaces.push(interface);
+        }
+    }
+    interfaces
 }
 
 /// Returns the routers of an interface, beginning with the default gateway.
@@ -95,23 +108,30 @@ fn routers(system: &netdev::Interface, hops: &[NextHop]) -> Vec<NextHop> {
     if system.mac_addr.is_none_or(|own| own == MacAddr::zero()) || system.is_point_to_point() {
         return Vec::new();
     }
-    let (interface, destination) = (system.index, Destination::Default);
-    let default = system.gateway.iter().flat_map(|gateway| {
-        let hardware = (gateway.mac_addr != MacAddr::zero()).then(|| gateway.mac_addr.to_string());
-        let addresses =
-            gateway.ipv4.iter().copied().map(IpAddr::V4).chain(gateway.ipv6.iter().copied().map(IpAddr::V6));
-        addresses.map(move |address| NextHop { interface, destination, address, hardware: hardware.clone() })
-    });
-    default.chain(hops.iter().filter(|hop| hop.interface == interface).cloned()).take(MAX_ROUTERS).collect()
+    let interface = system.index;
+    let mut routers = Vec::new();
+    if let Some(gateway) = &system.gateway {
+        let hardware = if gateway.mac_addr == MacAddr::zero() { None } else { Some(gateway.mac_addr.to_string()) };
+        let ipv4 = gateway.ipv4.iter().copied().map(IpAddr::V4);
+        let ipv6 = gateway.ipv6.iter().copied().map(IpAddr::V6);
+        for address in ipv4.chain(ipv6) {
+            routers.push(NextHop { interface, destination: Destination::Default, address, hardware: hardware.clone() });
+        }
+    }
+    routers.extend(hops.iter().filter(|hop| hop.interface == interface).cloned());
+    routers.truncate(MAX_ROUTERS);
+    routers
 }
 
 /// An empty datagram makes the system ask for a hardware address. If it cannot be sent, the router counts as silent.
 fn resolve(router: &NextHop) {
     let to = match router.address {
-        IpAddr::V4(ip) => SocketAddr::from((ip, DISCARD)),
-        IpAddr::V6(ip) => SocketAddrV6::new(ip, DISCARD, 0, router.interface).into(),
+        IpAddr::V4(ip) => SocketAddr::from((ip, DISCARD_PORT)),
+        IpAddr::V6(ip) => SocketAddrV6::new(ip, DISCARD_PORT, 0, router.interface).into(),
     };
-    drop(socket_to(to).map(|socket| socket.send(&[])));
+    if let Some(socket) = socket_to(to) {
+        socket.send(&[]).ok();
+    }
 }
 
 impl Interface {
@@ -119,12 +139,17 @@ impl Interface {
         let mut routers = routers(&system, hops);
         // A container may be the router to a subnet of further containers.
         let is_own_bridge =
-            routers.iter().all(|it| it.destination == Destination::Subnet) && is_virtual_bridge(&system);
+            routers.iter().all(|router| router.destination == Destination::Subnet) && is_virtual_bridge(&system);
         if is_own_bridge {
             routers.clear();
         }
-        routers.iter().filter(|router| router.hardware.is_none()).for_each(resolve);
-        let gateway = Gateway::among(&Vec::from_iter(routers.into_iter().map(|router| router.hardware)), known);
+        for router in &routers {
+            if router.hardware.is_none() {
+                resolve(router);
+            }
+        }
+        let hardware: Vec<Option<String>> = routers.into_iter().map(|router| router.hardware).collect();
+        let gateway = Gateway::among(&hardware, known);
         let addresses = system.ipv4.iter().copied().map(IpNet::V4).chain(system.ipv6.iter().copied().map(IpNet::V6));
         Self { addresses: addresses.collect(), name: system.name, gateway, is_own_bridge }
     }
@@ -141,7 +166,9 @@ impl Interface {
         };
         // DHCPv6 gives single addresses, which differ from lease to lease.
         let subnet = |own: &IpNet| match own {
-            IpNet::V6(_) if own.prefix_len() > 64 => IpNet::new(own.addr(), 64).unwrap_or(*own).trunc(),
+            IpNet::V6(_) if own.prefix_len() > IPV6_PREFIX => {
+                IpNet::new(own.addr(), IPV6_PREFIX).unwrap_or(*own).trunc()
+            }
             _ => own.trunc(),
         };
         self.addresses.iter().filter(|own| !is_link_local(own)).map(|own| subnet(own).to_string()).collect()
@@ -152,9 +179,9 @@ impl Interface {
 fn is_virtual_bridge(interface: &netdev::Interface) -> bool {
     if cfg!(target_os = "linux") {
         let all = Path::new("/sys/class/net");
-        let ports = all.join(&interface.name).join("brif").read_dir();
-        return ports
-            .is_ok_and(|ports| ports.flatten().all(|port| !all.join(port.file_name()).join("device").exists()));
+        let Ok(ports) = all.join(&interface.name).join("brif").read_dir() else { return false };
+        let has_card = ports.flatten().any(|port| all.join(port.file_name()).join("device").exists());
+        return !has_card;
     }
     // The names under which macOS and Windows set up the networks of virtual machines.
     interface.name.starts_with("bridge1")
@@ -164,7 +191,16 @@ fn is_virtual_bridge(interface: &netdev::Interface) -> bool {
 /// Returns a socket that is routed to an address. Nothing is sent.
 fn socket_to(to: SocketAddr) -> Option<UdpSocket> {
     let any: IpAddr = if to.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
-    UdpSocket::bind((any, 0)).ok().filter(|socket| socket.connect(to).is_ok())
+    let socket = UdpSocket::bind((any, 0)).ok()?;
+    socket.connect(to).ok()?;
+    Some(socket)
+}
+
+/// Returns the address from which this host would send to a remote one.
+fn source_address(remote: IpAddr) -> Option<IpAddr> {
+    let socket = socket_to(SocketAddr::new(remote, DISCARD_PORT))?;
+    let local = socket.local_addr().ok()?;
+    Some(local.ip())
 }
 
 /// The interfaces at one moment, and since when each has been as it is.
@@ -184,16 +220,20 @@ struct Since {
 impl Survey {
     /// Takes in the interfaces as they were at `now`.
     pub(super) fn update(&mut self, now: Instant, interfaces: Vec<Interface>) {
-        let (before, has_changed) = (std::mem::take(&mut self.interfaces), self.taken.replace(now).is_some());
+        let before = std::mem::take(&mut self.interfaces);
+        let is_first_survey = self.taken.is_none();
+        self.taken = Some(now);
         for interface in interfaces {
             let is_same = |old: &Interface| old.gateway == interface.gateway && old.subnets() == interface.subnets();
-            let since = before.get(&interface.name).filter(|(old, _)| is_same(old)).map(|(_, since)| *since);
-            let since = since.unwrap_or(Since { at: now, has_changed });
+            let since = match before.get(&interface.name) {
+                Some((old, since)) if is_same(old) => *since,
+                _ => Since { at: now, has_changed: !is_first_survey },
+            };
             self.interfaces.insert(interface.name.clone(), (interface, since));
         }
     }
 
-    /// The networks that this host is on. `None` while one of them cannot be told.
+    /// The networks that this host is on. `None` while one of them cannot be identified.
     pub(super) fn networks(&self) -> Option<BTreeSet<NetworkId>> {
         let outer = || self.interfaces.values().filter(|(interface, _)| !interface.is_own_bridge);
         // Unused and virtual interfaces have link-local addresses, too.
@@ -202,12 +242,12 @@ impl Survey {
         used.map(|(interface, since)| self.network(interface, *since)).collect()
     }
 
-    pub(super) fn place(&self, route: &Route) -> Place {
+    pub(super) fn place(&self, route: &Route) -> PeerLocation {
         let remote = route.remote.to_canonical();
         if remote.is_loopback() || self.interfaces.values().any(|(interface, _)| interface.has(remote)) {
-            return Place::ThisHost;
+            return PeerLocation::ThisHost;
         }
-        let local = route.local.or_else(|| Some(socket_to((remote, DISCARD).into())?.local_addr().ok()?.ip()));
+        let local = route.local.or_else(|| source_address(remote));
         let is_local = |interface: &Interface| local.is_some_and(|local| interface.has(local.to_canonical()));
         let is_on = |interface: &Interface| interface.addresses.iter().any(|own| own.contains(&remote));
         let all = || self.interfaces.values();
@@ -215,32 +255,43 @@ impl Survey {
         let is_outside = all().any(|(interface, _)| !interface.is_own_bridge && is_on(interface));
         let is_contained = |interface: &Interface| interface.is_own_bridge && is_on(interface);
         if all().any(|(interface, _)| is_contained(interface) && (is_local(interface) || !is_outside)) {
-            return Place::ThisHost;
+            return PeerLocation::ThisHost;
         }
-        let Some((interface, since)) = all().find(|(interface, _)| is_local(interface)) else { return Place::Unknown };
+        let Some((interface, since)) = all().find(|(interface, _)| is_local(interface)) else {
+            return PeerLocation::Unknown;
+        };
         match self.network(interface, *since) {
-            None => Place::Unresolved,
-            Some(network) if route.is_inbound || route.is_discovered || is_on(interface) => Place::On(network),
-            Some(network) => Place::Beyond(network),
+            None => PeerLocation::Unresolved,
+            Some(network) if route.is_inbound || route.is_discovered || is_on(interface) => PeerLocation::On(network),
+            Some(network) => PeerLocation::Beyond(network),
         }
     }
 
-    /// The network of an interface, unless it cannot be told yet.
+    /// The network of an interface, unless it cannot be identified yet.
     fn network(&self, interface: &Interface, since: Since) -> Option<NetworkId> {
         let mut subnets = interface.subnets();
         // With a dock and Wi-Fi on one subnet, only one of the two may know the gateway.
-        let twins = self.interfaces.values().map(|(it, _)| it).filter(|it| !it.subnets().is_disjoint(&subnets));
-        let gateway = [interface].into_iter().chain(twins).find_map(|it| match &it.gateway {
+        let all = self.interfaces.values().map(|(other, _)| other);
+        let twins = all.filter(|other| !other.subnets().is_disjoint(&subnets));
+        let gateway = std::iter::once(interface).chain(twins).find_map(|candidate| match &candidate.gateway {
             Gateway::At(gateway) => Some(gateway.clone()),
             Gateway::None | Gateway::Unresolved(_) => None,
         });
-        let wait = match interface.gateway {
-            _ if subnets.is_empty() && since.has_changed => ADDRESS_WAIT,
-            _ if gateway.is_some() => Duration::ZERO,
-            Gateway::Unresolved(_) => GATEWAY_WAIT,
-            _ if since.has_changed => ROUTE_WAIT,
-            _ => Duration::ZERO,
+        let wait = if subnets.is_empty() && since.has_changed {
+            ADDRESS_WAIT
+        } else if gateway.is_some() {
+            Duration::ZERO
+        } else if matches!(interface.gateway, Gateway::Unresolved(_)) {
+            GATEWAY_WAIT
+        } else if since.has_changed {
+            ROUTE_WAIT
+        } else {
+            Duration::ZERO
         };
+        if self.taken? < since.at + wait {
+            return None;
+        }
+
         if subnets.is_empty() {
             subnets = interface.addresses.iter().map(|own| own.trunc().to_string()).collect();
         }
@@ -248,7 +299,7 @@ impl Survey {
             Gateway::Unresolved(other) => gateway.or_else(|| other.clone()),
             Gateway::None | Gateway::At(_) => gateway,
         };
-        (self.taken? >= since.at + wait).then_some(NetworkId { gateway, subnets })
+        Some(NetworkId { gateway, subnets })
     }
 }
 
@@ -263,8 +314,9 @@ mod tests {
         Interface { name: name.into(), addresses, gateway, is_own_bridge: false }
     }
 
-    fn place(survey: &Survey, local: &str, remote: &str) -> Place {
-        let (local, remote) = (Some(local.parse().unwrap()), remote.parse().unwrap());
+    fn place(survey: &Survey, local: &str, remote: &str) -> PeerLocation {
+        let local = Some(local.parse().unwrap());
+        let remote = remote.parse().unwrap();
         survey.place(&Route {
             address: Multiaddr::empty(),
             remote,
@@ -282,23 +334,26 @@ mod tests {
 
     #[test]
     fn silent_gateway_counts_as_none_after_a_wait() {
-        let (mut survey, start) = (Survey::default(), Instant::now());
+        let mut survey = Survey::default();
+        let start = Instant::now();
         let silent = || vec![interface("eth0", "10.0.0.5/24", Gateway::Unresolved(None))];
         survey.update(start, silent());
-        assert_eq!((place(&survey, "10.0.0.5", "10.0.0.6"), survey.networks()), (Place::Unresolved, None));
+        assert_eq!((place(&survey, "10.0.0.5", "10.0.0.6"), survey.networks()), (PeerLocation::Unresolved, None));
         survey.update(start + GATEWAY_WAIT, silent());
-        assert_eq!(place(&survey, "10.0.0.5", "10.0.0.6"), Place::On(network(None, "10.0.0.0/24")));
+        assert_eq!(place(&survey, "10.0.0.5", "10.0.0.6"), PeerLocation::On(network(None, "10.0.0.0/24")));
         assert!(!network(None, "10.0.0.0/24").matches(&network(Some("a"), "10.0.0.0/24")));
     }
 
     #[test]
     fn router_of_a_home_wins_and_another_stands_in_for_a_silent_one() {
         let [a, b] = ["a", "b"].map(|router| Some(router.to_owned()));
-        let (nothing, home) = (BTreeSet::new(), BTreeSet::from(["b".to_owned()]));
+        let nothing = BTreeSet::new();
+        let home = BTreeSet::from(["b".to_owned()]);
         assert_eq!(Gateway::among(&[a.clone(), b.clone()], &nothing), Gateway::At("a".into()));
         assert_eq!(Gateway::among(&[a, b.clone()], &home), Gateway::At("b".into()));
 
-        let (mut survey, start) = (Survey::default(), Instant::now());
+        let mut survey = Survey::default();
+        let start = Instant::now();
         let half_dead = vec![interface("eth0", "10.0.0.5/24", Gateway::among(&[None, b], &nothing))];
         survey.update(start, half_dead.clone());
         assert_eq!(survey.networks(), None);
@@ -308,13 +363,14 @@ mod tests {
 
     #[test]
     fn network_that_is_being_joined_is_not_taken_for_a_direct_cable() {
-        let (mut survey, start) = (Survey::default(), Instant::now());
+        let mut survey = Survey::default();
+        let start = Instant::now();
         let cable = || vec![interface("eth0", "fe80::1/64", Gateway::None)];
         survey.update(start, Vec::new());
         survey.update(start, cable());
-        assert_eq!(place(&survey, "fe80::1", "fe80::2"), Place::Unresolved);
+        assert_eq!(place(&survey, "fe80::1", "fe80::2"), PeerLocation::Unresolved);
         survey.update(start + ADDRESS_WAIT, cable());
-        assert_eq!(place(&survey, "fe80::1", "fe80::2"), Place::On(network(None, "fe80::/64")));
+        assert_eq!(place(&survey, "fe80::1", "fe80::2"), PeerLocation::On(network(None, "fe80::/64")));
     }
 
     #[test]
@@ -322,21 +378,22 @@ mod tests {
         let bridge = Interface { is_own_bridge: true, ..interface("docker0", "172.17.0.1/16", Gateway::None) };
         let mut survey = Survey::default();
         survey.update(Instant::now(), vec![bridge, interface("wifi", "172.17.5.2/24", Gateway::At("a".into()))]);
-        assert_eq!(place(&survey, "172.17.5.2", "172.17.5.9"), Place::On(network(Some("a"), "172.17.5.0/24")));
+        assert_eq!(place(&survey, "172.17.5.2", "172.17.5.9"), PeerLocation::On(network(Some("a"), "172.17.5.0/24")));
         assert_eq!(
             ["172.17.0.1", "172.17.5.2"].map(|own| place(&survey, own, "172.17.0.2")),
-            [const { Place::ThisHost }; 2]
+            [const { PeerLocation::ThisHost }; 2]
         );
     }
 
     #[test]
     fn both_ip_versions_and_twin_interfaces_have_one_network() {
-        let (mut survey, office) = (Survey::default(), network(Some("a"), "10.0.0.0/24"));
+        let mut survey = Survey::default();
+        let office = network(Some("a"), "10.0.0.0/24");
         let wifi = interface("wifi", "10.0.0.5/24 fe80::1/64", Gateway::At("a".into()));
         survey.update(Instant::now(), vec![wifi, interface("dock", "10.0.0.7/24", Gateway::None)]);
-        assert_eq!(place(&survey, "fe80::1", "fe80::2"), Place::On(office.clone()));
-        assert_eq!(place(&survey, "10.0.0.7", "10.0.0.9"), Place::On(office.clone()));
-        assert_eq!(place(&survey, "10.0.0.5", "10.9.0.1"), Place::Beyond(office));
-        assert_eq!(place(&survey, "10.0.0.5", "10.0.0.7"), Place::ThisHost);
+        assert_eq!(place(&survey, "fe80::1", "fe80::2"), PeerLocation::On(office.clone()));
+        assert_eq!(place(&survey, "10.0.0.7", "10.0.0.9"), PeerLocation::On(office.clone()));
+        assert_eq!(place(&survey, "10.0.0.5", "10.9.0.1"), PeerLocation::Beyond(office));
+        assert_eq!(place(&survey, "10.0.0.5", "10.0.0.7"), PeerLocation::ThisHost);
     }
 }

@@ -29,6 +29,9 @@ use crate::{
     store::arrivals::inbox::{Entry, MAX_ENTRIES, Mark},
 };
 
+/// How many lines are read at once for a list, at least. Some of them may no longer concern the user.
+const MIN_BATCH: usize = 32;
+
 /// The mentions, replies and direct messages of all open rooms: see [`Node::inbox`](crate::Node::inbox). Each room keeps its newest 1,000.
 ///
 /// An item is read once the room's [position](crate::StateChange::Read) passes it, on any device. One that arrives behind the
@@ -86,7 +89,7 @@ impl Inbox {
         let ranked = self.rank(&rooms).await?;
         let mut items = Vec::new();
         let mut listed = BTreeSet::new();
-        for ranks in ranked.chunks(at_most.max(32)) {
+        for ranks in ranked.chunks(at_most.max(MIN_BATCH)) {
             let mut lines = read_lines(&rooms, ranks).await?;
             for rank in ranks {
                 let Some((room, line)) = lines.remove(&(rank.room, rank.key)) else { continue };
@@ -253,6 +256,7 @@ async fn read_lines(rooms: &[Room], ranks: &[Rank]) -> Result<BTreeMap<(usize, K
     Ok(lines)
 }
 
+/// Treats a room that was left or has failed as an empty one.
 fn unless_gone<T: Default>(result: Result<T, RoomError>) -> Result<T, RoomError> {
     if matches!(result, Err(RoomError::Left(_) | RoomError::Failed(_))) { Ok(T::default()) } else { result }
 }

@@ -27,13 +27,13 @@ pub(super) struct Notifier {
 
 /// A room that waits for its scan.
 #[derive(Clone, Copy)]
-struct Wait {
+struct PendingScan {
     /// The first arrival since the last scan.
     since: Instant,
     quiet_at: Instant,
 }
 
-impl Wait {
+impl PendingScan {
     fn is_over(self, sync: SyncState, now: Instant) -> bool {
         let deadline = match sync {
             SyncState::CatchingUp { .. } => (self.quiet_at + BUSY).min(self.since + CATCHING_UP),
@@ -49,18 +49,24 @@ impl Notifier {
     }
 
     pub(super) async fn run(self: Arc<Self>) {
-        let mut waiting = BTreeMap::<RoomName, Wait>::new();
+        let mut waiting = BTreeMap::<RoomName, PendingScan>::new();
         loop {
             let next_quiet = waiting.values().map(|wait| wait.quiet_at).min();
-            let pause = next_quiet.map_or(Duration::MAX, |at| at.saturating_duration_since(Instant::now()));
+            let pause = match next_quiet {
+                Some(quiet_at) => quiet_at.saturating_duration_since(Instant::now()),
+                None => Duration::MAX,
+            };
             let arrived = timeout(pause, self.arrived.take()).await.unwrap_or_default();
             let now = Instant::now();
             let mut waiting_before = std::mem::take(&mut waiting);
             for room in rooms_with_inbox(&self.rooms) {
                 let mut wait = waiting_before.remove(room.name());
                 if has_arrival(&room, &arrived) {
-                    let since = wait.map_or(now, |wait| wait.since.min(now));
-                    wait = Some(Wait { since, quiet_at: now + QUIET });
+                    let since = match wait {
+                        Some(wait) => wait.since.min(now),
+                        None => now,
+                    };
+                    wait = Some(PendingScan { since, quiet_at: now + QUIET });
                 }
                 let Some(mut wait) = wait else { continue };
                 if wait.is_over(room.info().sync, now) {
@@ -68,7 +74,7 @@ impl Notifier {
                     if is_done {
                         continue;
                     }
-                    wait = Wait { since: now + RETRY, quiet_at: now + RETRY };
+                    wait = PendingScan { since: now + RETRY, quiet_at: now + RETRY };
                 }
                 waiting.insert(room.name().clone(), wait);
             }

@@ -51,15 +51,16 @@ pub(super) struct Scanner {
     notifies: AtomicBool,
     started_ms: u64,
     /// By room and part. The lock is held during a scan, so that nothing notifies twice.
-    progress: Mutex<BTreeMap<Topic, BTreeMap<Topic, Progress>>>,
+    progress: Mutex<BTreeMap<Topic, BTreeMap<Topic, ScanProgress>>>,
     user: AuthorId,
     state: Arc<UserState>,
     events: Arc<EventHub>,
 }
 
 #[derive(Default)]
-struct Progress {
+struct ScanProgress {
     position: Option<Position>,
+    /// The number of the last position that was written to the store.
     saved: i64,
     pending: BTreeMap<Key, Entry>,
 }
@@ -110,7 +111,7 @@ struct Candidate {
 }
 
 /// Returns the test for candidates. It must pass every line that concerns the user, and may pass others.
-fn sieve(room: &Room, user: AuthorId) -> impl Fn(&Logged<'_>) -> Option<Candidate> + use<> {
+fn candidate_filter(room: &Room, user: AuthorId) -> impl Fn(&Logged<'_>) -> Option<Candidate> + use<> {
     let nick = room.info().nick.unwrap_or_default();
     let in_conversation = room.name().is_conversation();
     let names = Names::of([(user, &*nick)]);
@@ -118,19 +119,32 @@ fn sieve(room: &Room, user: AuthorId) -> impl Fn(&Logged<'_>) -> Option<Candidat
     move |&Logged { key, kind, own, arrived_ms, body, .. }| {
         let names_user = |text: &[u8]| {
             let text = str::from_utf8(text).unwrap_or_default();
-            let text = BotName::split(text).filter(|_| kind != kind::ACTION).map_or(text, |(_, said)| said);
+            let text = match BotName::split(text) {
+                Some((_, said)) if kind != kind::ACTION => said,
+                _ => text,
+            };
             let may_have_nick = !text.is_ascii() || text.to_ascii_lowercase().contains(&lower);
             !names.mentions(text).is_empty() || (may_have_nick && !mentioned(text, &nick).is_empty())
         };
-        let (key, may_concern) = match kind {
-            _ if own && !BotName::is_in(kind, body) => return None,
-            kind::TEXT | kind::ACTION => (key, in_conversation || names_user(body)),
-            kind::EDIT => {
-                (Key::from_bytes(body.split_first_chunk::<KEY_LEN>().filter(|(_, text)| names_user(text))?.0), true)
+        let is_by_user = own && !BotName::is_in(kind, body);
+        if is_by_user {
+            return None;
+        }
+        let candidate = Candidate { key, arrived_ms, is_edited: false, may_concern: true };
+        match kind {
+            kind::TEXT | kind::ACTION => {
+                Some(Candidate { may_concern: in_conversation || names_user(body), ..candidate })
             }
-            _ => Role::of(kind).is_line().then_some((key, true))?,
-        };
-        Some(Candidate { key, arrived_ms, is_edited: kind == kind::EDIT, may_concern })
+            kind::EDIT => {
+                let (edited_key, text) = body.split_first_chunk::<KEY_LEN>()?;
+                if !names_user(text) {
+                    return None;
+                }
+                Some(Candidate { key: Key::from_bytes(edited_key), is_edited: true, ..candidate })
+            }
+            _ if Role::of(kind).is_line() => Some(candidate),
+            _ => None,
+        }
     }
 }
 
@@ -163,7 +177,7 @@ impl Drop for Scan<'_> {
 }
 
 impl Scan<'_> {
-    async fn part(&mut self, part: &Part, progress: &mut Progress) -> Result<(), RoomError> {
+    async fn part(&mut self, part: &Part, progress: &mut ScanProgress) -> Result<(), RoomError> {
         let store = &part.store;
         if progress.position.is_none() {
             progress.position = store.inbox_position(part.number).await?;
@@ -175,13 +189,14 @@ impl Scan<'_> {
         let user = self.scanner.user;
         loop {
             let after = progress.position.unwrap_or_default();
-            let Some(stretch) = store.arrivals(part.number, after, BATCH, sieve(self.room, user)).await? else {
-                *progress = Progress::default();
+            let Some(stretch) = store.arrivals(part.number, after, BATCH, candidate_filter(self.room, user)).await?
+            else {
+                *progress = ScanProgress::default();
                 continue;
             };
             let mut candidates = Vec::new();
             if progress.position.is_none() {
-                let newest = store.newest(part.number, BACKFILL, sieve(self.room, user)).await?;
+                let newest = store.newest(part.number, BACKFILL, candidate_filter(self.room, user)).await?;
                 candidates.extend(newest.into_iter().rev());
             }
             candidates.extend(stretch.chosen.into_iter().map(|(_, candidate)| candidate));
@@ -192,10 +207,11 @@ impl Scan<'_> {
         }
     }
 
+    /// Judges a batch of candidates, stores those that concern the user, and advances the scan to `end`.
     async fn take(
         &mut self,
         part: &Part,
-        progress: &mut Progress,
+        progress: &mut ScanProgress,
         candidates: Vec<Candidate>,
         end: Position,
     ) -> Result<(), RoomError> {
@@ -250,7 +266,7 @@ impl Scan<'_> {
     }
 
     /// Returns the candidates that are read as lines, together with the lines that are pending.
-    fn choose(&self, candidates: &[Candidate], progress: &Progress) -> BTreeMap<Key, Candidate> {
+    fn choose(&self, candidates: &[Candidate], progress: &ScanProgress) -> BTreeMap<Key, Candidate> {
         let mut wanted: Vec<&Candidate> = candidates.iter().filter(|candidate| candidate.may_concern).collect();
         if self.wants_all() {
             let fresh = candidates.iter().rev().filter(|candidate| self.is_fresh(candidate));
@@ -316,10 +332,10 @@ impl Scan<'_> {
         let read_ms = stored.read_ms.get(room).copied();
         drop(stored);
         if position.is_none() && !is_history && line.concern.is_some() {
-            // Otherwise the first window would begin behind it.
+            // Otherwise the first window would put the reading position after this line, which would count as read.
             state.change(StateChange::Read { room: room.clone(), up_to: preceding(key) })?;
         }
-        // What was late in an earlier run has been pointed out, if the room was read since.
+        // A late line from an earlier run is no longer news if the user has read the room since.
         let is_recent = arrived_ms >= self.scanner.started_ms || Some(arrived_ms) > read_ms;
         let is_out_of_order = line.delay.is_some() || is_edited;
         let is_late = !is_history && ((is_recent && is_out_of_order) || state.was_passed(room, key, arrived_ms));

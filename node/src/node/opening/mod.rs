@@ -153,7 +153,7 @@ impl Opener {
         }
         if is_left {
             let messages = slot.as_ref().map_or(0, |slot| slot.info().messages);
-            // The state is full, or the room unknown. Neither may keep a room open.
+            // This fails if the state is full or the room unknown. The room is closed all the same.
             self.state.change(StateChange::Left { room: alias.clone(), messages }).ok();
         }
         let slot = slot.ok_or(RoomError::Left(alias))?;

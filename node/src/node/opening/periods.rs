@@ -28,7 +28,7 @@ use crate::{
 
 /// How often the clock is looked at while there are periods. A timer would notice neither a suspend nor a clock that is set.
 const TICK: Duration = Duration::from_secs(2);
-/// From how many current rooms that forget the user cannot create another. Each takes seven of the 1,024 tags that a relay allows.
+/// A user who is in this many rooms that forget cannot create another. Each takes seven of a relay's 1,024 tags.
 const MAX_FORGETTING: usize = 100;
 
 pub(in crate::node) struct Periods {
@@ -92,7 +92,8 @@ impl Periods {
         self.rooms.slots().into_iter().filter(|slot| slot.access.is_anchor()).collect()
     }
 
-    /// Only for a new room. One that exists always opens: colleagues and other devices add rooms, too.
+    /// Fails if the user may not create another room that forgets. An existing room opens whatever the limit, because
+    /// colleagues and other devices add rooms, too.
     pub(in crate::node) fn check_limit(&self) -> Result<(), RoomError> {
         let anchors = self.anchors();
         let account = self.account.read();

@@ -108,7 +108,7 @@ impl Reception {
                 self.own_peers.gone(&peer);
             }
             NetInput::Request { peer, request: Request::Enter(enter), reply, .. } => {
-                self.asked(session, peer, &enter, reply).await;
+                self.answer_enter(session, peer, &enter, reply).await;
             }
             NetInput::Response { response: Err(RequestError::Gone), .. } => {}
             NetInput::Response { peer, id, response: Err(_) } if id < TRIES => {
@@ -135,9 +135,9 @@ impl Reception {
         self.network.request(session.handle, peer, id, Request::Enter(enter));
     }
 
-    /// Answers an enter for a room that is not open. The answer to a wanted conversation is "unknown", too: once it is open,
-    /// it enters at the peer.
-    async fn asked(&self, session: &mut Session, peer: PeerId, enter: &Enter, reply: oneshot::Sender<Response>) {
+    /// Answers an enter for a room that is not open. A peer that asks for its conversation also gets "unknown": this node
+    /// opens the conversation, which then sends an enter of its own.
+    async fn answer_enter(&self, session: &mut Session, peer: PeerId, enter: &Enter, reply: oneshot::Sender<Response>) {
         let earlier_pin = self.pins.get(&peer);
         let pin = match earlier_pin {
             Some(pin) => Some(pin),
@@ -145,11 +145,11 @@ impl Reception {
         };
         let Some((author, conversation)) = pin else { return refuse(reply, Refusal::Unknown) };
         let wants_conversation = conversation == Some(enter.topic);
-        let greeted = if wants_conversation {
+        let room = if wants_conversation {
             match self.conversations.admit(author).await {
                 Ok(room) => {
                     refuse(reply, Refusal::Unknown);
-                    room.greet(true).await
+                    room
                 }
                 Err(error) => {
                     self.report(session, &error);
@@ -165,8 +165,9 @@ impl Reception {
             let account = self.account.read();
             let Some(entry) = account.rooms.with(author) else { return };
             let Some(room) = self.rooms.get(&entry.alias) else { return };
-            room.greet(false).await
+            room
         };
+        let greeted = room.greet(wants_conversation).await;
         if let Err(error) = greeted {
             tracing::debug!(%error, "a conversation does not greet its peer");
         }

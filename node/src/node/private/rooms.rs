@@ -142,11 +142,17 @@ impl Node {
             PrivateError::Invitation
         };
         // A label may have an `@`, too.
-        let (name, relay) = match (private::read_name(invitation), invitation.rsplit_once('@')) {
-            (None, Some((name, relay))) => (private::read_name(name), Some(relay)),
-            (name, _) => (name, None),
-        };
-        self.accept_from(name.ok_or(typo)?.into(), None, relay.map(str::parse).transpose()?).await
+        let mut name = private::read_name(invitation);
+        let mut relay = None;
+        if name.is_none()
+            && let Some((before, after)) = invitation.rsplit_once('@')
+        {
+            name = private::read_name(before);
+            relay = Some(after);
+        }
+        let name = name.ok_or(typo)?;
+        let relay = relay.map(str::parse).transpose()?;
+        self.accept_from(name.into(), None, relay).await
     }
 
     /// Joins the room of an [`Invitation`], and accepts the conversation in which it came.
@@ -288,7 +294,8 @@ impl Node {
     /// nothing has changed. If only the history cannot be written, the move holds, and the node finishes it, also after a restart.
     pub async fn replace_private(&self, room: &RoomName, members: &[AuthorId]) -> Result<Room, PrivateError> {
         let label = RoomName::parse(self.inner.account.read().rooms.private(room)?.name.expose().label());
-        self.move_room(room, &label.map_err(|_| PrivateError::Label)?, members).await
+        let label = label.map_err(|_| PrivateError::Label)?;
+        self.move_room(room, &label, members).await
     }
 
     /// Fails if [`Node::move_room`] would refuse this label.
@@ -296,7 +303,10 @@ impl Node {
     /// # Errors
     /// If the label is not valid, or `p/LABEL` means another room.
     pub fn check_move(&self, room: &RoomName, label: &RoomName) -> Result<(), PrivateError> {
-        successors::names(&self.inner.account.read().rooms, room, &Label::of(label)?, Default::default()).map(drop)
+        let account = self.inner.account.read();
+        let label = Label::of(label)?;
+        successors::names(&account.rooms, room, &label, Default::default())?;
+        Ok(())
     }
 
     /// Like [`Node::replace_private`], with a new label, and also for a public room. That keeps its name and stays writable,
@@ -356,12 +366,15 @@ impl Node {
     /// If the room has no successor here, or forgets.
     pub fn check_thinnable(&self, room: &RoomName) -> Result<(), PrivateError> {
         let rooms = &self.inner.account.read().rooms;
-        match rooms.find(room) {
-            _ if rooms.full_name(room).lifetime().is_some() => Err(PrivateError::NotThinnable),
-            Some(entry) if entry.departure().is_some() => Ok(()),
-            None if !rooms.later(RoomId::of(room).topic()).is_empty() => Ok(()),
-            _ => Err(PrivateError::NotMoved(rooms.alias(room))),
+        let forgets = rooms.full_name(room).lifetime().is_some();
+        if forgets {
+            return Err(PrivateError::NotThinnable);
         }
+        let has_successor = match rooms.find(room) {
+            Some(entry) => entry.departure().is_some(),
+            None => !rooms.later(RoomId::of(room).topic()).is_empty(),
+        };
+        if has_successor { Ok(()) } else { Err(PrivateError::NotMoved(rooms.alias(room))) }
     }
 
     /// Deletes an author's messages and files in a room that the user has moved on from, and frees their space. Returns how

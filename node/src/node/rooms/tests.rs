@@ -33,7 +33,8 @@ async fn import_interrupted_by_a_crash_reports_its_true_result() {
     let (release, held) = sync_channel(0);
     store.hold(held).await;
     let importing = {
-        let (room, messages) = (room.clone(), messages.clone());
+        let room = room.clone();
+        let messages = messages.clone();
         tokio::spawn(async move { room.import(messages).await })
     };
     while store.queued() == 0 {
@@ -95,7 +96,8 @@ async fn a_node_that_is_offline_has_no_network() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rooms_on_disk_and_rooms_of_peers_are_known() {
-    let (alice, bob) = (Node::start(config("alice")).await.unwrap(), Node::start(config("bob")).await.unwrap());
+    let alice = Node::start(config("alice")).await.unwrap();
+    let bob = Node::start(config("bob")).await.unwrap();
     let name = |text: &str| text.parse::<crate::RoomName>().unwrap();
     let stored = |rooms: Vec<crate::StoredRoom>| -> Vec<(String, u64)> {
         rooms.into_iter().map(|room| (room.name.to_string(), room.messages)).collect()

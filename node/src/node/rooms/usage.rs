@@ -9,10 +9,13 @@ use distchat_crdt::{
 use serde::{Deserialize, Serialize};
 
 use crate::{
+    account::observed::People,
     model::{error::RoomError, private::Person},
     node::Node,
+    store::{RoomNo, Store},
 };
 
+/// How many authors are listed for a room.
 const AUTHORS: usize = 5;
 
 /// What a room takes on disk. Its earlier rooms count on their own.
@@ -61,27 +64,64 @@ impl Node {
         for (name, _) in store.rooms().await? {
             let Some(number) = store.find_room(&name).await? else { continue };
             let room = self.inner.account.read().rooms.shown(&name);
-            let mut parts = vec![(store, number, RoomId::of(&name).topic())];
-            parts.extend(periods.iter().filter(|it| it.room == room).map(|it| (&it.store, it.number, it.id.topic)));
-            let (mut shares, mut files) = (BTreeMap::<AuthorId, (u64, u64)>::new(), Vec::new());
-            for (store, number, topic) in parts {
-                store.size(number).await?;
-                for (author, messages, bytes) in store.shares(number).await? {
-                    let share = shares.entry(author).or_default();
-                    *share = (share.0 + messages, share.1 + bytes);
+            let mut shares = AuthorShares::default();
+            shares.add(store, number).await?;
+            let mut file_sizes = self.inner.files.sizes(RoomId::of(&name).topic());
+            for period in &periods {
+                if period.room == room {
+                    shares.add(&period.store, period.number).await?;
+                    file_sizes.extend(self.inner.files.sizes(period.id.topic));
                 }
-                files.extend(self.inner.files.sizes(topic));
             }
-            let (messages, bytes) = shares.values().fold((0, 0), |sum, share| (sum.0 + share.0, sum.1 + share.1));
-            let mut shares = Vec::from_iter(shares);
-            shares.sort_by_key(|(_, (_, bytes))| Reverse(*bytes));
-            let author = |(author, (messages, bytes))| AuthorUsage { person: people.person(author), messages, bytes };
-            let (authors, lifetime) =
-                (shares.into_iter().take(AUTHORS).map(author).collect(), private::lifetime(&name));
-            let (file_bytes, files) = (files.iter().sum(), files.len() as u64);
-            all.push(RoomUsage { room, messages, bytes, files, file_bytes, lifetime, authors });
+            all.push(RoomUsage {
+                room,
+                messages: shares.total.messages,
+                bytes: shares.total.bytes,
+                files: file_sizes.len() as u64,
+                file_bytes: file_sizes.iter().sum(),
+                lifetime: private::lifetime(&name),
+                authors: shares.largest(&people),
+            });
         }
         all.sort_by_key(|usage| Reverse(usage.bytes + usage.file_bytes));
         Ok(all)
+    }
+}
+
+/// Adds up what each author has stored in a room and its periods.
+#[derive(Default)]
+struct AuthorShares {
+    by_author: BTreeMap<AuthorId, MessageVolume>,
+    total: MessageVolume,
+}
+
+#[derive(Default)]
+struct MessageVolume {
+    messages: u64,
+    bytes: u64,
+}
+
+impl AuthorShares {
+    async fn add(&mut self, store: &Store, room: RoomNo) -> Result<(), RoomError> {
+        // This makes the store count the bytes that it does not know yet.
+        store.size(room).await?;
+        for (author, messages, bytes) in store.shares(room).await? {
+            let share = self.by_author.entry(author).or_default();
+            share.messages += messages;
+            share.bytes += bytes;
+            self.total.messages += messages;
+            self.total.bytes += bytes;
+        }
+        Ok(())
+    }
+
+    fn largest(&self, people: &People) -> Vec<AuthorUsage> {
+        let mut shares: Vec<_> = self.by_author.iter().collect();
+        shares.sort_by_key(|(_, share)| Reverse(share.bytes));
+        let mut largest = Vec::new();
+        for (author, share) in shares.into_iter().take(AUTHORS) {
+            largest.push(AuthorUsage { person: people.person(*author), messages: share.messages, bytes: share.bytes });
+        }
+        largest
     }
 }

@@ -44,7 +44,9 @@ const REMEMBERED: usize = 256;
 pub(super) fn load(directory: Option<&Path>) -> (Saved<StoredState>, Option<String>) {
     let lost = "your name for new rooms, the list of joined rooms, reading positions and mutes are lost";
     let (saved, warning) = Saved::load(directory, FILE, lost);
-    saved.edit(|stored| directory.is_some_and(|directory| takeover::chat_file(stored, directory)));
+    if let Some(directory) = directory {
+        saved.edit(|stored| takeover::chat_file(stored, directory));
+    }
     (saved, warning)
 }
 
@@ -153,7 +155,9 @@ impl UserState {
             let is_after_position = Some(line.key) > position;
             is_after_position || read_ms.is_some_and(|read_ms| came_late_after(line, read_ms))
         });
-        Ok(Unread::among(&lines, position.and(Some(Key::MIN)), &room.info()))
+        // Only unread lines are left, so all of them count, unless the user has never seen the room.
+        let count_after = if position.is_some() { Some(Key::MIN) } else { None };
+        Ok(Unread::among(&lines, count_after, &room.info()))
     }
 }
 

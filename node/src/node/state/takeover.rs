@@ -41,9 +41,6 @@ struct ChatFile {
 pub(super) fn chat_file(stored: &mut StoredState, directory: &Path) -> bool {
     // If it cannot be read, the chat tells the user.
     let Ok(ChatFile { rooms }) = saved::read(&directory.join(CHAT_FILE)) else { return false };
-    // Release 0.4 knows a private room by its full name. Without the secret, that is its alias.
-    let alias =
-        |name: String| RoomName::parse(&name).ok().filter(RoomName::is_secret).map_or(name, |it| it.to_string());
     let rooms = rooms.into_iter().filter(|(_, room)| room.muted.is_some()).map(|(name, room)| (alias(name), room));
     let before = std::mem::replace(&mut stored.taken_over, rooms.collect());
     let mut rooms: Vec<_> = stored.taken_over.iter().filter(|(name, room)| before.get(*name) != Some(room)).collect();
@@ -57,22 +54,38 @@ pub(super) fn chat_file(stored: &mut StoredState, directory: &Path) -> bool {
     before != stored.taken_over
 }
 
+/// Release 0.4 knows a private room by its full name. Without the secret, that is its alias.
+fn alias(name: String) -> String {
+    match RoomName::parse(&name) {
+        Ok(room) if room.is_secret() => room.to_string(),
+        _ => name,
+    }
+}
+
 fn changes(room: &RoomName, before: ReleasedRoom, now: &ReleasedRoom) -> Vec<StateChange> {
-    let mut changes = Vec::from_iter(now.read.map(|up_to| StateChange::Read { room: room.clone(), up_to }));
-    let (was_muted, is_muted) = (before.muted.unwrap_or_default(), now.muted.clone().unwrap_or_default());
+    let mut changes = Vec::new();
+    if let Some(up_to) = now.read {
+        changes.push(StateChange::Read { room: room.clone(), up_to });
+    }
+    let was_muted = before.muted.unwrap_or_default();
+    let is_muted = now.muted.clone().unwrap_or_default();
     for author in was_muted.symmetric_difference(&is_muted) {
         changes.push(StateChange::Muted { room: room.clone(), author: *author, muted: is_muted.contains(author) });
     }
-    if now.place.is_some() && before.place.is_none() {
+    let was_joined = before.place.is_some();
+    let is_joined = now.place.is_some();
+    if is_joined && !was_joined {
         changes.push(StateChange::Joined(room.clone()));
-    } else if now.place.is_none() && (before.place.is_some() || now.hidden_at != before.hidden_at) {
+    } else if !is_joined && (was_joined || now.hidden_at != before.hidden_at) {
         changes.push(StateChange::Left { room: room.clone(), messages: now.hidden_at });
     }
     changes
 }
 
-/// Once, makes the name that a person has in their public rooms the one for rooms in which they have none. If those differ,
-/// one may be a script's, and a name from a private room is not meant for everybody. A profile that only scripts or the library have used stays as it is.
+/// Takes the user's name from their public rooms, as the name for new rooms. This happens once for each profile.
+///
+/// No name is taken if the rooms have different ones, because one may be a script's. Private rooms are ignored, because
+/// a name there is not meant for everybody. A profile that only scripts or the library have used stays as it is.
 pub(in crate::node) async fn take_over_nick(
     state: &Saved<StoredState>,
     store: &Store,

@@ -90,7 +90,9 @@ async fn newest_choice_of_a_name_holds_in_each_room() {
 #[tokio::test]
 async fn unread_count_follows_position_and_mutes() {
     let node = Node::builder().memory(true).offline(true).nick("ann").start().await.unwrap();
-    let (room, mut updates, mut copy) = (open(&node, "general").await, node.updates(), node.state());
+    let room = open(&node, "general").await;
+    let mut updates = node.updates();
+    let mut copy = node.state();
     let post = async |guest, post| node.post_as(GuestId(guest), &room, &post).await.unwrap();
     let unread = async || node.unread(room.name()).await.map(|unread| (unread.lines, unread.mentions)).unwrap();
     post(1, Post::text("before the first look")).await;
@@ -140,7 +142,8 @@ async fn released_chat_is_taken_over_whenever_it_has_changed_something() {
 
 #[tokio::test]
 async fn only_a_persons_one_public_name_is_taken_over() {
-    let (a, b) = (("a", Some(0), false), ("b", Some(1), false));
+    let a = ("a", Some(0), false);
+    let b = ("b", Some(1), false);
     for (chat, is_taken) in [(None, false), (Some(&[a][..]), true), (Some(&[a, b]), false), (Some(&[]), false)] {
         let profile = Profile::new();
         let node = profile.start().await;
@@ -150,7 +153,9 @@ async fn only_a_persons_one_public_name_is_taken_over() {
         }
         node.shutdown().await;
         fs::remove_file(profile.file("state.cbor")).unwrap();
-        chat.into_iter().for_each(|rooms| profile.released_chat(rooms));
+        if let Some(rooms) = chat {
+            profile.released_chat(rooms);
+        }
         let node = profile.start().await;
         assert_eq!(nick_in(&node, "new").await, if is_taken { "ann".to_owned() } else { node.author().short() });
         assert_eq!(nick_in(&node, "b").await, "bot");

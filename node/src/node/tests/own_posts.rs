@@ -32,7 +32,8 @@ async fn unconfirmed_post_stays_undelivered_after_leaving() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn receipt_outlives_its_peer() {
-    let [alice, bob] = [Node::start(config("alice")).await.unwrap(), Node::start(config("bob")).await.unwrap()];
+    let alice = Node::start(config("alice")).await.unwrap();
+    let bob = Node::start(config("bob")).await.unwrap();
     let name = "general".parse().unwrap();
     let mut room = alice.open_room(&name).await.unwrap();
     bob.open_room(&name).await.unwrap();

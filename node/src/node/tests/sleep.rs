@@ -68,7 +68,8 @@ async fn posts_arrive_while_rooms_fall_asleep() {
     let seed: u64 = rand::random();
     println!("seed {seed}");
     let mut rng = StdRng::seed_from_u64(seed);
-    let [alice, bob] = [start("alice").await, start("bob").await];
+    let alice = start("alice").await;
+    let bob = start("bob").await;
     let names: Vec<String> = (0..8).map(|n| format!("room{n}")).collect();
     let mut rooms = Vec::new();
     for room in &names {
@@ -78,7 +79,8 @@ async fn posts_arrive_while_rooms_fall_asleep() {
     let mut said = vec![BTreeSet::new(); rooms.len()];
     for round in 0..2 {
         for n in 0..200 {
-            let (at, who) = (rng.random_range(0..rooms.len()), rng.random_range(0..2_usize));
+            let at = rng.random_range(0..rooms.len());
+            let who = rng.random_range(0..2_usize);
             let text = format!("round {round} line {n}");
             timeout(PATIENCE, rooms[at][who].broadcast(&text)).await.expect("an answer").unwrap();
             said[at].insert(text);
@@ -144,8 +146,11 @@ async fn a_room_that_sleeps_in_between_does_not_crash_more_often() {
 async fn a_room_that_sleeps_while_the_disk_fails_goes_on_once_it_works() {
     let node = Node::start(Config { room_limit: 20_000, ..config("alice") }).await.unwrap();
     node.inner.shared.wakes.let_all_sleep();
-    let [full, room] = [node.open_room(&name("full")).await.unwrap(), node.open_room(&name("general")).await.unwrap()];
-    let (long, store, mut events) = ("x".repeat(16_000), node.inner.shared.store.clone(), node.events());
+    let full = node.open_room(&name("full")).await.unwrap();
+    let room = node.open_room(&name("general")).await.unwrap();
+    let long = "x".repeat(16_000);
+    let store = node.inner.shared.store.clone();
+    let mut events = node.events();
     for _ in 0..2 {
         full.broadcast(&long).await.unwrap();
     }

@@ -11,25 +11,25 @@ use crate::{
 };
 
 /// For how many authors the key is kept during a round. Deriving one takes as long as trying fifty envelopes.
-const KEYS: usize = 4096;
+const MAX_CACHED_KEYS: usize = 4096;
 
-type Keys = BTreeMap<AuthorId, Option<Conversation>>;
+type ConversationKeys = BTreeMap<AuthorId, Option<Conversation>>;
 
 /// The envelopes of one author that are for this node, and the messages in them.
 #[derive(Default)]
-struct Opened {
+struct OpenedEnvelopes {
     envelopes: Vec<Place>,
     messages: Vec<Vec<u8>>,
 }
 
 /// A page of envelopes that were tried.
-struct Page {
+struct TriedEnvelopes {
     last: Place,
     /// Those for others.
     foreign: Vec<Place>,
-    opened: BTreeMap<AuthorId, Opened>,
+    opened: BTreeMap<AuthorId, OpenedEnvelopes>,
     /// The keys that are known after this page.
-    keys: Keys,
+    keys: ConversationKeys,
 }
 
 /// Tries all unopened envelopes, and imports those for this node. Returns whether any have to wait.
@@ -38,7 +38,7 @@ pub(super) async fn open_envelopes(
     own: &Arc<AuthorKey>,
     conversations: &Conversations,
 ) -> Result<bool, PrivateError> {
-    let mut keys = Keys::new();
+    let mut keys = ConversationKeys::new();
     let mut after = None;
     let mut done = Vec::new();
     let mut waits = false;
@@ -50,7 +50,7 @@ pub(super) async fn open_envelopes(
         after = Some(page.last);
         done = page.foreign;
         keys = page.keys;
-        for (author, Opened { envelopes, messages }) in page.opened {
+        for (author, OpenedEnvelopes { envelopes, messages }) in page.opened {
             match import(conversations, author, messages).await {
                 Ok(()) | Err(PrivateError::Blocked(_)) => done.extend(envelopes),
                 Err(error) => {
@@ -66,11 +66,11 @@ async fn try_page(
     store: &Store,
     own: Arc<AuthorKey>,
     after: Option<Place>,
-    keys: Keys,
-) -> Result<Option<Page>, RoomError> {
+    keys: ConversationKeys,
+) -> Result<Option<TriedEnvelopes>, RoomError> {
     let envelopes = store.unopened(after).await?;
     let Some(&(last, _)) = envelopes.last() else { return Ok(None) };
-    let mut page = Page { last, foreign: Vec::new(), opened: BTreeMap::new(), keys };
+    let mut page = TriedEnvelopes { last, foreign: Vec::new(), opened: BTreeMap::new(), keys };
     let trying = tokio::task::spawn_blocking(move || {
         for (place, envelope) in envelopes {
             page.add(place, envelope, &own);
@@ -94,9 +94,9 @@ async fn import(conversations: &Conversations, author: AuthorId, messages: Vec<V
     Ok(())
 }
 
-impl Page {
+impl TriedEnvelopes {
     fn add(&mut self, place: Place, envelope: Option<Message>, own: &AuthorKey) {
-        if self.keys.len() >= KEYS {
+        if self.keys.len() >= MAX_CACHED_KEYS {
             self.keys.clear();
         }
         let Some(envelope) = envelope else { return self.foreign.push(place) };

@@ -128,7 +128,11 @@ impl Node {
         let room = self.resolve(room, &[]).await?;
         let account = self.inner.account.read();
         let entry = account.rooms.private(&room)?;
-        let relay = entry.via.relay.as_ref().map(|relay| format!("@{}", relay.expose())).unwrap_or_default();
-        Ok([entry.name.expose().as_str(), &relay].concat().into())
+        let full_name = entry.name.expose().as_str();
+        let invitation = match &entry.via.relay {
+            Some(relay) => format!("{full_name}@{}", relay.expose()),
+            None => full_name.to_owned(),
+        };
+        Ok(invitation.into())
     }
 }

@@ -41,7 +41,7 @@ const BATCH: usize = 256;
 pub(super) const RETRY: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-pub(super) enum Failure {
+pub(super) enum MailError {
     #[error("it does not answer")]
     Silent,
     #[error(transparent)]
@@ -52,8 +52,8 @@ pub(super) enum Failure {
     Room(#[from] RoomError),
 }
 
-impl Failure {
-    /// The link and the room report their own trouble.
+impl MailError {
+    /// Whether the user needs a warning. The link and the room report their own failures.
     pub(super) fn is_news(&self) -> bool {
         matches!(self, Self::Refused(refusal) if *refusal != Refusal::Token)
     }
@@ -67,7 +67,7 @@ impl Failure {
     }
 }
 
-impl From<StoreError> for Failure {
+impl From<StoreError> for MailError {
     fn from(error: StoreError) -> Self {
         Self::Room(error.into())
     }
@@ -75,11 +75,11 @@ impl From<StoreError> for Failure {
 
 /// What the last exchange with a mailbox came to.
 #[derive(Clone, Default)]
-pub(super) struct Progress {
+pub(super) struct MailProgress {
     /// The tag's [number](LinkStatus::mail), if it was fetched to the end.
     pub(super) fetched: Option<u64>,
     pub(super) has_more: bool,
-    pub(super) failure: Option<Failure>,
+    pub(super) failure: Option<MailError>,
     /// When and why a deposit was refused. It is not sent again for each message that comes.
     refused: Option<(Instant, Refusal)>,
     skipped: Option<Skipped>,
@@ -143,7 +143,7 @@ pub(super) struct Mailbox {
 
 impl Mailbox {
     /// Fetches a page and deposits an item. `always` fetches also if the relay has told of nothing new.
-    pub(super) async fn exchange(&self, before: &Progress, always: bool) -> Progress {
+    pub(super) async fn exchange(&self, before: &MailProgress, always: bool) -> MailProgress {
         let entries = self.roster().map(|roster| roster.entries().len());
         let mut skipped = before.skipped.filter(|skipped| Some(skipped.entries) == entries);
         let may_open_skipped = before.skipped.is_some() && skipped.is_none();
@@ -157,16 +157,16 @@ impl Mailbox {
         };
         let depositing = async {
             match refused {
-                Some((_, refusal)) => Err(Failure::Refused(refusal)),
+                Some((_, refusal)) => Err(MailError::Refused(refusal)),
                 None => self.deposit_outbox().await,
             }
         };
         let (fetched, deposited) = tokio::join!(fetching, depositing);
-        if let Err(Failure::Refused(refusal @ (Refusal::Stored | Refusal::StoredPerTag))) = deposited {
+        if let Err(MailError::Refused(refusal @ (Refusal::Stored | Refusal::StoredPerTag))) = deposited {
             refused.get_or_insert((Instant::now(), refusal));
         }
         let is_at_end = fetched == Ok(false);
-        Progress {
+        MailProgress {
             fetched: if is_at_end { self.number } else { None },
             has_more: fetched == Ok(true) || deposited == Ok(true),
             failure: deposited.and(fetched).err(),
@@ -196,7 +196,7 @@ impl Mailbox {
         account.teams.get(team).map(|record| record.roster.clone())
     }
 
-    /// The removed still have the older keys of a team, so what they deposit is left out.
+    /// Decrypts an item. Removed members still have a team's older keys, so their later messages are left out.
     fn open(&self, item: &[u8], roster: Option<&Roster>) -> Option<Vec<Message>> {
         let room = &self.slot.id;
         let Some(team) = roster.map(Roster::team) else {
@@ -210,11 +210,15 @@ impl Mailbox {
         are_known.then_some(messages)
     }
 
-    async fn fetch(&self, cursor: u64, is_new_mail: bool, skipped: &mut Option<Skipped>) -> Result<bool, Failure> {
-        let after = skipped.map_or(cursor, |skipped| skipped.position);
+    /// Imports one page of the mailbox. Returns whether there is more.
+    async fn fetch(&self, cursor: u64, is_new_mail: bool, skipped: &mut Option<Skipped>) -> Result<bool, MailError> {
+        let after = match *skipped {
+            Some(skipped) => skipped.position,
+            None => cursor,
+        };
         let roster = self.roster();
         let response = self.ask(Request::Fetch { tag: self.tag, after }).await;
-        let Some(Response::Page { items, last, more }) = response else { return Err(Failure::of(response)) };
+        let Some(Response::Page { items, last, more }) = response else { return Err(MailError::of(response)) };
         let opened: Vec<_> = items.iter().filter_map(|item| self.open(item, roster.as_ref())).collect();
         let unopened = items.len() - opened.len();
         if unopened > 0 && roster.is_none() {
@@ -228,7 +232,10 @@ impl Mailbox {
         }
         let has_skipped = skipped.is_some() || unopened > 0;
         if has_skipped && let Some(roster) = roster {
-            let entries = skipped.map_or(roster.entries().len(), |skipped| skipped.entries);
+            let entries = match *skipped {
+                Some(skipped) => skipped.entries,
+                None => roster.entries().len(),
+            };
             *skipped = Some(Skipped { entries, position: last });
         } else if last != after {
             self.slot.store.advance_cursor(self.slot.number, last).await?;
@@ -236,7 +243,8 @@ impl Mailbox {
         Ok(more && last != after)
     }
 
-    async fn deposit_outbox(&self) -> Result<bool, Failure> {
+    /// Deposits one item with waiting messages. Returns whether another round is needed.
+    async fn deposit_outbox(&self) -> Result<bool, MailError> {
         let store = &self.slot.store;
         let room = self.slot.number;
         let is_nick_renewed = store.renew_nick(room).await?;
@@ -297,7 +305,7 @@ impl Mailbox {
     }
 
     /// Deposits concatenated messages. Those of a period are kept until the `newest` one expires.
-    pub(super) async fn deposit(&self, messages: &[u8], newest: Key) -> Result<(), Failure> {
+    pub(super) async fn deposit(&self, messages: &[u8], newest: Key) -> Result<(), MailError> {
         let keep = self.seconds_left(newest);
         if keep == Some(0) {
             return Ok(());
@@ -310,7 +318,7 @@ impl Mailbox {
         let item = item.ok_or(RoomError::TooLong { len: messages.len(), max: MAX_GOSSIP })?;
         match self.ask(Request::Deposit { tag: self.tag, keep, item }).await {
             Some(Response::Deposited) => Ok(()),
-            other => Err(Failure::of(other)),
+            other => Err(MailError::of(other)),
         }
     }
 

@@ -100,10 +100,12 @@ impl Relays {
             is_deposited &= part.store.is_all_deposited(part.number).await.unwrap_or(false);
             let progress = match link.welcome {
                 Some((_, mailbox)) => self.rounds.progress(mailbox, Tag::of(&part.id)),
-                None => mail::Progress::default(),
+                None => mail::MailProgress::default(),
             };
             is_fetched &= progress.fetched.is_some();
-            failure = failure.or(progress.failure);
+            if failure.is_none() {
+                failure = progress.failure;
+            }
         }
         let mut problem = link.problem.or_else(|| failure.map(|failure| failure.problem(&place)));
         let has_other_token = link.welcome.is_some_and(|(token, _)| token != room.address.token());

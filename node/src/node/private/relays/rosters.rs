@@ -12,7 +12,7 @@ use tokio::{sync::watch, task::spawn_blocking, time::Instant};
 
 use super::{
     link_status,
-    mail::{Failure, RETRY},
+    mail::{MailError, RETRY},
 };
 use crate::{
     account::{
@@ -41,14 +41,14 @@ const TICK: Duration = Duration::from_secs(60 * 60);
 
 /// What the last exchange came to.
 #[derive(Clone, Default)]
-struct Progress {
+struct RosterProgress {
     /// The mailbox and the tag's number, if it was fetched to the end.
     fetched: Option<(u64, Option<u64>)>,
     deposit_at: Option<Instant>,
-    failure: Option<Failure>,
+    failure: Option<MailError>,
 }
 
-impl Progress {
+impl RosterProgress {
     fn next_round(&self) -> Instant {
         if self.failure.is_some() {
             return Instant::now() + RETRY;
@@ -58,7 +58,7 @@ impl Progress {
 }
 
 pub(in crate::node) struct RosterMail {
-    progress: watch::Sender<BTreeMap<TeamId, Progress>>,
+    progress: watch::Sender<BTreeMap<TeamId, RosterProgress>>,
     account: Arc<AccountFile>,
     network: Network,
     events: Arc<EventHub>,
@@ -91,11 +91,11 @@ impl RosterMail {
         wanted
     }
 
-    fn progress(&self, team: TeamId) -> Progress {
+    fn progress(&self, team: TeamId) -> RosterProgress {
         self.progress.borrow().get(&team).cloned().unwrap_or_default()
     }
 
-    pub(super) fn failure(&self, team: TeamId) -> Option<Failure> {
+    pub(super) fn failure(&self, team: TeamId) -> Option<MailError> {
         self.progress(team).failure
     }
 
@@ -113,15 +113,15 @@ impl RosterMail {
 
     /// When the next round is needed at the latest.
     pub(super) fn deadline(&self) -> Option<Instant> {
-        self.progress.borrow().values().map(Progress::next_round).min()
+        self.progress.borrow().values().map(RosterProgress::next_round).min()
     }
 
     /// Returns the key for messages that were read before this call.
-    pub(super) async fn deposit_key(&self, team: TeamId) -> Result<MailboxKey, Failure> {
+    pub(super) async fn deposit_key(&self, team: TeamId) -> Result<MailboxKey, MailError> {
         if self.key(team).is_none() {
             self.account.note(Input::Team(team, TeamInput::Mail(MailInput::NeedKey))).await?;
         }
-        self.key(team).ok_or(Failure::Silent)
+        self.key(team).ok_or(MailError::Silent)
     }
 
     fn key(&self, team: TeamId) -> Option<MailboxKey> {
@@ -146,7 +146,7 @@ impl RosterMail {
                     let message = format!("changes of the team {} wait for its relay: {failure}", team.alias);
                     self.events.warn("relay-mail", message);
                 }
-                all.insert(team.id(), Progress { failure, ..progress });
+                all.insert(team.id(), RosterProgress { failure, ..progress });
             }
             if let Some(former) = self.mailbox(team.id(), team.mail.former(now_ms())) {
                 let parcels = mail::parcels(team, me, now_ms());
@@ -159,17 +159,17 @@ impl RosterMail {
     }
 
     /// Returns `None` unless there is a relay, and it serves this node.
-    fn mailbox(&self, team: TeamId, address: Option<&RelayAddress>) -> Option<Mailbox<'_>> {
+    fn mailbox(&self, team: TeamId, address: Option<&RelayAddress>) -> Option<RosterMailbox<'_>> {
         let address = address?;
         let link = link_status(&self.network, address);
         let relay = peer_id(address)?;
         let (_, id) = link.welcome?;
         let number = link.mail.get(&team.tag()).copied();
-        Some(Mailbox { account: &self.account, network: &self.network, team, relay, id, number })
+        Some(RosterMailbox { account: &self.account, network: &self.network, team, relay, id, number })
     }
 }
 
-struct Mailbox<'a> {
+struct RosterMailbox<'a> {
     account: &'a AccountFile,
     network: &'a Network,
     team: TeamId,
@@ -178,17 +178,17 @@ struct Mailbox<'a> {
     number: Option<u64>,
 }
 
-impl Mailbox<'_> {
+impl RosterMailbox<'_> {
     fn record(&self) -> Result<Record, RoomError> {
         self.account.read().teams.get(self.team).cloned().ok_or(RoomError::Closed)
     }
 
-    async fn note(&self, input: MailInput) -> Result<(), Failure> {
+    async fn note(&self, input: MailInput) -> Result<(), MailError> {
         self.account.note(Input::Team(self.team, TeamInput::Mail(input))).await?;
         Ok(())
     }
 
-    async fn exchange(&self, progress: &mut Progress, is_urgent: bool) -> Result<(), Failure> {
+    async fn exchange(&self, progress: &mut RosterProgress, is_urgent: bool) -> Result<(), MailError> {
         let last_fetched = progress.fetched.take();
         let mut has_more = is_urgent || last_fetched != Some((self.id, self.number));
         while has_more {
@@ -219,11 +219,11 @@ impl Mailbox<'_> {
     }
 
     /// Returns whether there is more.
-    async fn fetch(&self) -> Result<bool, Failure> {
+    async fn fetch(&self) -> Result<bool, MailError> {
         let team = self.team;
         let after = self.record()?.mail.position(self.id);
         let response = self.network.ask_relay(self.relay, Request::Fetch { tag: team.tag(), after }).await;
-        let Some(Response::Page { items, last, more }) = response else { return Err(Failure::of(response)) };
+        let Some(Response::Page { items, last, more }) = response else { return Err(MailError::of(response)) };
         let key = self.account.key().clone();
         let me = self.account.me();
         // The other items are for other readers.
@@ -233,17 +233,17 @@ impl Mailbox<'_> {
         Ok(more && last > after)
     }
 
-    async fn deposit(&self, parcels: Vec<Parcel>, done: MailInput) -> Result<(), Failure> {
+    async fn deposit(&self, parcels: Vec<Parcel>, done: MailInput) -> Result<(), MailError> {
         let team = self.team;
         for parcel in parcels {
             let key = self.account.key().clone();
             let sealed = spawn_blocking(move || seal(team, &key, &parcel)).await;
-            let Ok(Some(items)) = sealed else { return Err(Failure::ParcelTooLong) };
+            let Ok(Some(items)) = sealed else { return Err(MailError::ParcelTooLong) };
             for item in items {
                 let request = Request::Deposit { tag: team.tag(), keep: None, item };
                 match self.network.ask_relay(self.relay, request).await {
                     Some(Response::Deposited) => {}
-                    other => return Err(Failure::of(other)),
+                    other => return Err(MailError::of(other)),
                 }
             }
         }

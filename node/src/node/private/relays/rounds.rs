@@ -20,7 +20,7 @@ use tokio::{
 
 use super::{
     RosterMail, link_status,
-    mail::{Failure, Mailbox, MailboxClient, Progress, RETRY},
+    mail::{MailError, MailProgress, Mailbox, MailboxClient, RETRY},
 };
 use crate::{
     account::{
@@ -73,7 +73,7 @@ pub(super) struct MailRounds {
     /// Held during a round.
     turn: Mutex<()>,
     /// The result of the last round, by the id of the mailbox and the tag.
-    progress: watch::Sender<BTreeMap<(u64, Tag), Progress>>,
+    progress: watch::Sender<BTreeMap<(u64, Tag), MailProgress>>,
     /// The addresses on [trial](super::trial), by the rooms' full names.
     trials: watch::Sender<BTreeMap<RoomName, RelayAddress>>,
     /// The former hosts of present relays that have not answered. At most one for each change by the user.
@@ -139,7 +139,7 @@ impl MailRounds {
         }
     }
 
-    pub(super) fn progress(&self, mailbox: u64, tag: Tag) -> Progress {
+    pub(super) fn progress(&self, mailbox: u64, tag: Tag) -> MailProgress {
         self.progress.borrow().get(&(mailbox, tag)).cloned().unwrap_or_default()
     }
 
@@ -217,7 +217,9 @@ impl MailRounds {
         }
         for (team, address) in self.rosters.wanted() {
             let Some(link) = links.add(address) else { continue };
-            link.tags.extend(team.map(|team| team.tag()));
+            if let Some(team) = team {
+                link.tags.insert(team.tag());
+            }
         }
         for relay in former {
             links.add(relay.address);
@@ -275,7 +277,7 @@ impl MailRounds {
     }
 
     /// Leaves the newest proposal at a former relay, if that is connected, and forgets the relay.
-    async fn tell_former(&self, former: &FormerRelay) -> Result<(), Failure> {
+    async fn tell_former(&self, former: &FormerRelay) -> Result<(), MailError> {
         let FormerRelay { room: entry, address } = former;
         let Some(room) = self.rooms.get(entry.name.expose()) else { return Ok(()) };
         let link = link_status(&self.network, address);
@@ -300,7 +302,7 @@ impl MailRounds {
         Ok(())
     }
 
-    async fn deposit_proposal(&self, entry: &Entry, room: &Room, mailbox: &Mailbox) -> Result<(), Failure> {
+    async fn deposit_proposal(&self, entry: &Entry, room: &Room, mailbox: &Mailbox) -> Result<(), MailError> {
         let seen = self.observer.messages().await?;
         let keys = seen.proposal(&entry.name).map(|proposal| proposal.key).into_iter().collect();
         let messages = room.store()?.read(room.slot().number, keys, usize::MAX).await?;
@@ -320,7 +322,8 @@ impl MailRounds {
 
 /// The links that the network is to keep.
 struct WantedLinks {
-    /// There is one link to a key. It goes to the host that is on trial, or that the members are to be called away from.
+    /// A relay has one link, even if it is known at several hosts. These addresses take precedence: those on trial, and
+    /// former hosts at which the members have yet to be told of the new one.
     pinned: Vec<RelayAddress>,
     wanted: BTreeMap<PeerId, Wanted>,
 }

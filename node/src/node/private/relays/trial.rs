@@ -1,5 +1,5 @@
-//! Tries an address before it is proposed. It may be new because somebody was removed, and then only the mail behind it tells
-//! that the room must not learn it.
+//! Tries a relay's address before it is proposed in a room. The address may be new because somebody was removed from the
+//! room. Then it must not be posted there, and this node may learn of the removal only from the mail at that address.
 
 use std::sync::Arc;
 
