@@ -14,7 +14,10 @@ pub(super) struct Dialable {
 /// Takes an address apart. Returns `None` unless it is an IP address with either a TCP port or a UDP port and QUIC,
 /// optionally followed by a peer id. Addresses from the network may contain anything, so no other kind is accepted.
 pub(super) fn dialable(address: &Multiaddr) -> Option<Dialable> {
-    ip(address).filter(|ip| !ip.is_unspecified() && !ip.is_multicast())?;
+    let host = ip(address)?;
+    if host.is_unspecified() || host.is_multicast() {
+        return None;
+    }
     // One part more than the longest valid address has.
     let parts: Vec<Protocol<'_>> = address.iter().take(5).collect();
     let (bare, peer) = match parts.as_slice() {

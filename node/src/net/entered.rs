@@ -25,14 +25,20 @@ pub(crate) struct Entered {
     changed: Arc<AtomicBool>,
 }
 
-type Members = BTreeMap<PeerId, (BTreeSet<u32>, AuthorId)>;
+type Members = BTreeMap<PeerId, Membership>;
+
+#[derive(Debug)]
+struct Membership {
+    rooms: BTreeSet<u32>,
+    author: AuthorId,
+}
 
 impl Entered {
     pub(super) fn note(&self, peer: PeerId, room: u32, author: AuthorId) {
         let mut members = self.change();
-        let (rooms, as_whom) = members.entry(peer).or_insert_with(|| (BTreeSet::new(), author));
-        rooms.insert(room);
-        *as_whom = author;
+        let member = members.entry(peer).or_insert_with(|| Membership { rooms: BTreeSet::new(), author });
+        member.rooms.insert(room);
+        member.author = author;
     }
 
     pub(super) fn note_stranger(&self, peer: PeerId, room: u32) {
@@ -41,7 +47,7 @@ impl Entered {
 
     /// Whether a peer has entered a room.
     pub(super) fn has(&self, peer: &PeerId, room: u32) -> bool {
-        self.read().get(peer).is_some_and(|(rooms, _)| rooms.contains(&room))
+        self.read().get(peer).is_some_and(|member| member.rooms.contains(&room))
             || self.strangers().contains(&(*peer, room))
     }
 
@@ -60,7 +66,7 @@ impl Entered {
     pub(super) fn take_out(&self, peer: &PeerId, room: u32) {
         self.strangers().remove(&(*peer, room));
         let mut members = self.change();
-        if let Some((rooms, _)) = members.get_mut(peer) {
+        if let Some(Membership { rooms, .. }) = members.get_mut(peer) {
             rooms.remove(&room);
             if rooms.is_empty() {
                 members.remove(peer);
@@ -75,12 +81,12 @@ impl Entered {
 
     /// The author as which a peer has entered.
     pub(super) fn author(&self, peer: &PeerId) -> Option<AuthorId> {
-        self.read().get(peer).map(|(_, author)| *author)
+        self.read().get(peer).map(|member| member.author)
     }
 
     /// The authors as which peers have entered.
     pub(super) fn authors(&self) -> BTreeSet<AuthorId> {
-        self.read().values().map(|(_, author)| *author).collect()
+        self.read().values().map(|member| member.author).collect()
     }
 
     /// Forgets peers that are not connected any more. A room may have recorded one after it disconnected.
@@ -92,7 +98,7 @@ impl Entered {
     /// Forgets a room that has been left.
     pub(super) fn left(&self, room: u32) {
         self.strangers().retain(|(_, entered)| *entered != room);
-        self.change().retain(|_, (rooms, _)| {
+        self.change().retain(|_, Membership { rooms, .. }| {
             rooms.remove(&room);
             !rooms.is_empty()
         });

@@ -115,7 +115,10 @@ pub(super) fn io_cause(error: &io::Error) -> String {
 fn root_kind(error: &io::Error) -> io::ErrorKind {
     let inner = error.get_ref().map(|inner| inner as &(dyn std::error::Error + 'static));
     let mut sources = std::iter::successors(inner, |inner| inner.source());
-    sources.find_map(|source| source.downcast_ref()).map_or(error.kind(), root_kind)
+    match sources.find_map(|source| source.downcast_ref::<io::Error>()) {
+        Some(wrapped) => root_kind(wrapped),
+        None => error.kind(),
+    }
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use tokio::sync::{OwnedSemaphorePermit, oneshot};
 /// How many requests a node has under way to one peer.
 pub(crate) const REQUESTS_PER_PEER: usize = 16;
 /// A connection ends if one write takes too long, so a slow link needs short ones.
-const WRITE: usize = 64 * 1024;
+const MAX_WRITE_LEN: usize = 64 * 1024;
 
 /// A request of a peer that has entered the room. Dropping `reply` answers "busy".
 #[derive(Debug)]
@@ -78,7 +78,7 @@ impl request_response::Codec for FileCodec {
     {
         let (header, payload) = reply.response.encode();
         io.write_all(&header).await?;
-        for part in payload.chunks(WRITE) {
+        for part in payload.chunks(MAX_WRITE_LEN) {
             io.write_all(part).await?;
         }
         drop(reply.memory);

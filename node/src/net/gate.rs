@@ -95,17 +95,17 @@ pub(crate) enum Arrival {
 /// The gate of all rooms, shared by the network task, the rooms and the node.
 #[derive(Clone, Debug)]
 pub(crate) struct Gate {
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<GateState>>,
     changed: Arc<Notify>,
     pub(crate) teams: Clearances,
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct GateState {
     has_homes: bool,
     /// The open rooms with gossip, and their guards.
     rooms: BTreeMap<Topic, Guard>,
-    peers: BTreeMap<PeerId, Connected>,
+    peers: BTreeMap<PeerId, PeerAccess>,
     /// At most one for each admission, and one import for each room.
     arrivals: Vec<Arrival>,
     /// The authors whose member record an entered peer has relayed.
@@ -113,7 +113,7 @@ struct State {
 }
 
 #[derive(Debug)]
-struct Connected {
+struct PeerAccess {
     candidate: Candidate,
     /// Whether the signature of an enter was checked. A peer gets one try.
     is_checked: bool,
@@ -127,13 +127,26 @@ struct Connected {
     away: BTreeSet<Topic>,
 }
 
-impl State {
+impl PeerAccess {
+    fn new(peer: PeerId, route: Route) -> Self {
+        Self {
+            candidate: Candidate { peer, route, author: None, given: None, waits_for: BTreeSet::new() },
+            is_checked: false,
+            topics: BTreeSet::new(),
+            heard: BTreeSet::new(),
+            admitted: BTreeMap::new(),
+            away: BTreeSet::new(),
+        }
+    }
+}
+
+impl GateState {
     fn holds(&self, peer: &PeerId, topic: &Topic, teams: &Clearances) -> bool {
         let connected = self.peers.get(peer);
         let is_guarded = match self.rooms.get(topic) {
             Some(Guard::Team(team)) => return !teams.is_inside(*team, *peer),
             Some(Guard::Earlier) => true,
-            Some(Guard::Public) => self.has_homes || connected.is_some_and(|it| it.candidate.route.is_far),
+            Some(Guard::Public) => self.has_homes || connected.is_some_and(|access| access.candidate.route.is_far),
             Some(Guard::Nobody) | None => false,
         };
         is_guarded && connected.is_none_or(|connected| !connected.admitted.contains_key(topic))
@@ -146,7 +159,7 @@ impl State {
 
 impl Gate {
     pub(crate) fn new(has_homes: bool, teams: Clearances) -> Self {
-        Self { state: Arc::new(State { has_homes, ..State::default() }.into()), changed: Arc::default(), teams }
+        Self { state: Arc::new(GateState { has_homes, ..GateState::default() }.into()), changed: Arc::default(), teams }
     }
 
     /// Whether the node was started with home networks.
@@ -173,31 +186,40 @@ impl Gate {
     /// The peers that wait for a public room, or have answered at an address that the user gave.
     pub(crate) fn candidates(&self) -> Vec<Candidate> {
         let state = self.state();
-        let mut all = Vec::from_iter(state.peers.values().map(|connected| connected.candidate.clone()));
-        all.iter_mut().for_each(|it| it.waits_for.retain(|topic| state.is_public(topic)));
-        all.retain(|it| !it.waits_for.is_empty() || it.given.is_some());
-        all
+        let mut candidates = Vec::with_capacity(state.peers.len());
+        for connected in state.peers.values() {
+            let mut candidate = connected.candidate.clone();
+            candidate.waits_for.retain(|topic| state.is_public(topic));
+            if !candidate.waits_for.is_empty() || candidate.given.is_some() {
+                candidates.push(candidate);
+            }
+        }
+        candidates
     }
 
     pub(crate) fn visits(&self) -> Vec<Visit> {
-        let (state, mut visits) = (self.state(), Vec::new());
-        let earlier =
-            BTreeSet::from_iter(state.rooms.iter().filter(|(_, it)| **it == Guard::Earlier).map(|(it, _)| *it));
-        for Connected { candidate: Candidate { peer, route, author, waits_for, .. }, heard, admitted, .. } in
-            state.peers.values()
-        {
+        let state = self.state();
+        let earlier_rooms = state.rooms.iter().filter(|(_, guard)| **guard == Guard::Earlier);
+        let earlier_topics: BTreeSet<Topic> = earlier_rooms.map(|(topic, _)| *topic).collect();
+
+        let mut visits = Vec::new();
+        for PeerAccess { candidate, heard, admitted, .. } in state.peers.values() {
+            let Candidate { peer, route, author, waits_for, .. } = candidate;
+            let mut topics = earlier_topics.clone();
             // Without home networks, a near peer waits only if it was far before.
-            let mut topics = earlier.clone();
-            topics
-                .extend(waits_for.iter().filter(|topic| state.is_public(topic) && (route.is_far || !state.has_homes)));
+            if route.is_far || !state.has_homes {
+                topics.extend(waits_for.iter().filter(|topic| state.is_public(topic)));
+            }
             if route.is_far {
                 topics.extend(heard.iter().chain(admitted.keys()).filter(|topic| state.is_public(topic)));
             }
             for topic in topics {
-                let (is_waiting, is_inside) =
-                    (waits_for.contains(&topic), heard.contains(&topic) || admitted.contains_key(&topic));
+                let is_waiting = waits_for.contains(&topic);
+                let is_inside = heard.contains(&topic) || admitted.contains_key(&topic);
                 let visit = Visit { peer: *peer, topic, author: *author, is_far: route.is_far, is_waiting, is_inside };
-                visits.extend((is_waiting || is_inside).then_some(visit));
+                if is_waiting || is_inside {
+                    visits.push(visit);
+                }
             }
         }
         visits
@@ -211,13 +233,16 @@ impl Gate {
     pub(crate) fn entered(&self, peer: &PeerId, topic: Topic, author: AuthorId) {
         let mut state = self.state();
         let is_public = state.is_public(&topic);
-        let Some(Connected { candidate, admitted, away, .. }) = state.peers.get_mut(peer) else { return };
-        // A far peer is on no network here.
-        if is_public
-            && !candidate.route.is_far
-            && admitted.get_mut(&topic).is_some_and(|has_entered| !std::mem::replace(has_entered, true))
-        {
-            let (route, is_away) = (candidate.route.clone(), away.contains(&topic));
+        let Some(PeerAccess { candidate, admitted, away, .. }) = state.peers.get_mut(peer) else { return };
+        // A far peer is on none of this machine's networks, so it cannot make one a home.
+        if !is_public || candidate.route.is_far {
+            return;
+        }
+        let Some(has_entered) = admitted.get_mut(&topic) else { return };
+        if !*has_entered {
+            *has_entered = true;
+            let route = candidate.route.clone();
+            let is_away = away.contains(&topic);
             state.arrivals.push(Arrival::Peer { topic, author, route, is_away });
             self.notify();
         }
@@ -225,7 +250,8 @@ impl Gate {
 
     /// Notes that a room has got new messages by an import.
     pub(crate) fn imported(&self, topic: Topic) {
-        let (mut state, import) = (self.state(), Arrival::Import(topic));
+        let mut state = self.state();
+        let import = Arrival::Import(topic);
         if state.is_public(&topic) && !state.arrivals.contains(&import) {
             state.arrivals.push(import);
             self.notify();
@@ -249,7 +275,7 @@ impl Gate {
 
     /// Notes that for a peer, this network is no home of these rooms.
     pub(super) fn note_away(&self, peer: &PeerId, topics: &[Topic]) {
-        let State { rooms, peers, .. } = &mut *self.state();
+        let GateState { rooms, peers, .. } = &mut *self.state();
         if let Some(connected) = peers.get_mut(peer) {
             connected.away.extend(topics.iter().filter(|topic| rooms.contains_key(topic)));
         }
@@ -273,19 +299,25 @@ impl Gate {
     pub(super) fn open(&self, topic: Topic, guard: Guard) -> Vec<PeerId> {
         let mut state = self.state();
         state.rooms.insert(topic, guard);
-        let peers =
-            Vec::from_iter(state.peers.iter().filter(|(_, it)| it.topics.contains(&topic)).map(|(peer, _)| *peer));
+        let in_room = state.peers.iter().filter(|(_, connected)| connected.topics.contains(&topic));
+        let peers: Vec<PeerId> = in_room.map(|(peer, _)| *peer).collect();
         drop(state);
-        peers.into_iter().filter(|peer| self.subscribed(peer, topic)).collect()
+
+        let mut passed = Vec::new();
+        for peer in peers {
+            let may_pass = self.subscribed(&peer, topic);
+            if may_pass {
+                passed.push(peer);
+            }
+        }
+        passed
     }
 
     pub(super) fn close(&self, topic: &Topic) {
         let mut state = self.state();
         state.rooms.remove(topic);
-        state
-            .vouched
-            .extract_if((*topic, AuthorId([0; 32]))..=(*topic, AuthorId([u8::MAX; 32])), |_| true)
-            .for_each(drop);
+        let all_authors = (*topic, AuthorId([0; 32]))..=(*topic, AuthorId([u8::MAX; 32]));
+        state.vouched.extract_if(all_authors, |_| true).for_each(drop);
         for connected in state.peers.values_mut() {
             connected.admitted.remove(topic);
             connected.away.remove(topic);
@@ -310,12 +342,17 @@ impl Gate {
     /// Notes that a peer is in a room. Returns whether gossipsub may know that: the room is open, and does not hold it.
     pub(super) fn subscribed(&self, peer: &PeerId, topic: Topic) -> bool {
         let mut state = self.state();
-        let (is_open, is_held) = (state.rooms.contains_key(&topic), state.holds(peer, &topic, &self.teams));
+        let is_open = state.rooms.contains_key(&topic);
+        let is_held = state.holds(peer, &topic, &self.teams);
         if let Some(connected) = state.peers.get_mut(peer) {
             connected.topics.insert(topic);
-            connected.heard.extend((is_open && !is_held).then_some(topic));
-            if is_held && connected.candidate.waits_for.insert(topic) {
-                self.notify();
+            if is_held {
+                let is_new = connected.candidate.waits_for.insert(topic);
+                if is_new {
+                    self.notify();
+                }
+            } else if is_open {
+                connected.heard.insert(topic);
             }
         }
         is_open && !is_held
@@ -334,27 +371,45 @@ impl Gate {
     /// Each peer with each room that it is in.
     pub(super) fn subscribers(&self) -> Vec<(PeerId, Topic)> {
         let state = self.state();
-        state.peers.iter().flat_map(|(peer, it)| it.topics.iter().map(|topic| (*peer, *topic))).collect()
+        state.peers.iter().flat_map(|(peer, access)| access.topics.iter().map(|topic| (*peer, *topic))).collect()
     }
 
     /// Learns a peer's author from an enter. Returns whether the peer is held back from that enter's room.
     pub(super) fn holds_enter(&self, peer: &PeerId, enter: &Enter) -> bool {
-        if let Some(connected) = self.state().peers.get_mut(peer)
-            && !std::mem::replace(&mut connected.is_checked, true)
-            && verify_peer(&Zip215::new(rand::random()), &enter.author, &Peer::new(&peer.to_bytes()), &enter.signature)
-        {
+        self.learn_author(peer, enter);
+        if !self.holds(peer, &enter.topic) {
+            return false;
+        }
+        // The enter shows that the peer is in the room, even if its subscription has not arrived.
+        let may_pass = self.subscribed(peer, enter.topic);
+        !may_pass
+    }
+
+    fn learn_author(&self, peer: &PeerId, enter: &Enter) {
+        let mut state = self.state();
+        let Some(connected) = state.peers.get_mut(peer) else { return };
+        if connected.is_checked {
+            return;
+        }
+        connected.is_checked = true;
+
+        let verifier = Zip215::new(rand::random());
+        if verify_peer(&verifier, &enter.author, &Peer::new(&peer.to_bytes()), &enter.signature) {
             connected.candidate.author = Some(enter.author);
             self.notify();
         }
-        self.holds(peer, &enter.topic) && !self.subscribed(peer, enter.topic)
     }
 
     /// Notes a new connection, which may not be the peer's first.
     pub(super) fn connected(&self, peer: PeerId, route: Route) {
         self.teams.connected(peer);
         let mut state = self.state();
-        let public = BTreeSet::from_iter(state.rooms.keys().filter(|it| route.is_far && state.is_public(it)).copied());
-        if let Some(Connected { candidate, heard, admitted, .. }) = state.peers.get_mut(&peer) {
+        let public: BTreeSet<Topic> = if route.is_far {
+            state.rooms.keys().filter(|topic| state.is_public(topic)).copied().collect()
+        } else {
+            BTreeSet::new()
+        };
+        if let Some(PeerAccess { candidate, heard, admitted, .. }) = state.peers.get_mut(&peer) {
             if route.is_far {
                 // Without home networks, it has needed no admission so far.
                 candidate.waits_for.extend(heard.intersection(&public).filter(|topic| !admitted.contains_key(topic)));
@@ -363,9 +418,7 @@ impl Gate {
             candidate.route = Route { is_inbound, ..route };
             return self.notify();
         }
-        let candidate = Candidate { peer, route, author: None, given: None, waits_for: BTreeSet::new() };
-        let (topics, heard, admitted, away) = Default::default();
-        state.peers.insert(peer, Connected { candidate, is_checked: false, topics, heard, admitted, away });
+        state.peers.insert(peer, PeerAccess::new(peer, route));
     }
 
     /// Notes that a peer has answered at an address that the user gave.
@@ -383,7 +436,7 @@ impl Gate {
     }
 
     // No change of the state can panic half-way, so a poisoned lock can be used.
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, GateState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -382,7 +382,7 @@ impl Network {
 
     /// Ends all admissions of a peer, by closing its connections. When it comes back, it waits at the gate again.
     pub(crate) async fn revoke(&self, peer: PeerId) {
-        // As for `admit`.
+        // If the network task has ended, so has the connection.
         let _ = self.commands.send(Command::Revoke { peer }).await;
     }
 
@@ -447,11 +447,11 @@ impl Network {
 
     /// Opens a team's rooms to a peer that has [come inside](teams::clearance).
     pub(crate) async fn let_in(&self, peer: PeerId, team: TeamId) {
-        // As for `admit`.
+        // If the network task has ended, so has the connection.
         let _ = self.commands.send(Command::LetIn { peer, team }).await;
     }
 
-    /// Waits until a team, or each, has no [stale](teams::clearance) peer. Cancel safe.
+    /// Waits until this team has no [stale](teams::clearance) peer. `None` stands for all teams. Cancel safe.
     pub(crate) async fn settle(&self, team: Option<TeamId>) {
         if let Some(gate) = self.gate().filter(|gate| !gate.teams.is_settled(team)) {
             let settled = gate.teams.settle(team, |peer| self.commands.try_send(Command::Expel { peer }).is_ok());

@@ -26,17 +26,19 @@ pub(crate) fn offline(book: AddressBook, shutdown: CancellationToken) -> (Networ
     // No frames arrive, so there are no verdicts.
     let (judged, _) = mpsc::channel(1);
     // These never change.
-    let (listeners, peers) = (watch::channel(Vec::new()).1, watch::channel(Vec::new()).1);
+    let (_, listeners) = watch::channel(Vec::new());
+    let (_, peers) = watch::channel(Vec::new());
     let counting = Arc::new(Counting::default());
-    let (counted, members) = (counting.clone(), Members::new(me));
+    let counted = counting.clone();
+    let members = Members::new(me);
     let rooms = members.clone();
     let task = tokio::spawn(async move {
-        let mut last = 0;
+        let mut last_handle = 0;
         loop {
             tokio::select! {
                 () = shutdown.cancelled() => return,
                 command = command_queue.recv() => match command {
-                    Some(command) => take(command, &mut last, &book, &rooms),
+                    Some(command) => on_command(command, &mut last_handle, &book, &rooms),
                     None => return,
                 },
                 Some(_) = publications.recv() => counted.publish_alone.add(),
@@ -44,37 +46,39 @@ pub(crate) fn offline(book: AddressBook, shutdown: CancellationToken) -> (Networ
         }
     });
     let entered = Entered::default();
-    (
-        Network {
-            me,
-            commands,
-            judged,
-            publisher,
-            listeners,
-            peers,
-            counting,
-            entered,
-            members,
-            gate: None,
-            links: None,
-        },
-        task,
-    )
+    let network = Network {
+        me,
+        commands,
+        judged,
+        publisher,
+        listeners,
+        peers,
+        counting,
+        entered,
+        members,
+        gate: None,
+        links: None,
+    };
+    (network, task)
 }
 
-fn take(command: Command, last: &mut u32, book: &AddressBook, members: &Members) {
+fn on_command(command: Command, last_handle: &mut u32, book: &AddressBook, members: &Members) {
     // Here and below, this fails if the caller no longer waits for the result.
     match command {
         Command::Connect { done, .. } => {
             let _ = done.send(Err(ConnectError::Offline));
         }
         Command::Forget { address, done } => {
-            let _ = done.send(dialable_or_named(&address).is_some_and(|bare| book.forget(&bare.address)));
+            let was_known = match dialable_or_named(&address) {
+                Some(bare) => book.forget(&bare.address),
+                None => false,
+            };
+            let _ = done.send(was_known);
         }
         Command::Leave { handle } => members.roster().close(handle),
         Command::Join { joined, .. } => {
-            *last = last.wrapping_add(1).max(1);
-            let _ = joined.send(*last);
+            *last_handle = last_handle.wrapping_add(1).max(1);
+            let _ = joined.send(*last_handle);
         }
         Command::Subscribers { done } => {
             let _ = done.send(Vec::new());

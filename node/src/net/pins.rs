@@ -47,7 +47,7 @@ impl Pins {
     }
 
     pub(crate) fn peers_of(&self, author: AuthorId) -> Vec<PeerId> {
-        self.lock().iter().filter(|(_, pin)| pin.0 == author).map(|(peer, _)| *peer).collect()
+        self.lock().iter().filter(|(_, (pinned, _))| *pinned == author).map(|(peer, _)| *peer).collect()
     }
 
     // The map is consistent at any time, so a poisoned lock can be used.
@@ -69,6 +69,6 @@ impl Doorbell for Pins {
     fn answer(&self, asker: &PeerId, request: &Request) -> Option<Response> {
         let (_, topic) = self.get(asker)?;
         let is_conversation = matches!(request, Request::Enter(enter) if Some(enter.topic) == topic);
-        (!is_conversation).then_some(Response::Refused(Refusal::Unknown))
+        if is_conversation { None } else { Some(Response::Refused(Refusal::Unknown)) }
     }
 }

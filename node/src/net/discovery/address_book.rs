@@ -35,7 +35,7 @@ pub struct Remembered {
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct Content {
+pub(crate) struct SavedAddresses {
     port: Option<u16>,
     /// When each address last worked, in milliseconds since 1970.
     addresses: BTreeMap<Multiaddr, u64>,
@@ -45,7 +45,7 @@ pub(crate) struct Content {
 
 /// A handle to the address book.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct AddressBook(pub(crate) Saved<Content>);
+pub(crate) struct AddressBook(pub(crate) Saved<SavedAddresses>);
 
 impl AddressBook {
     /// Reads the book of a profile. Returns a warning if it is lost. Blocks.
@@ -61,7 +61,10 @@ impl AddressBook {
     }
 
     pub(crate) fn set_port(&self, port: u16) {
-        self.0.edit(|content| content.port.replace(port) != Some(port));
+        self.0.edit(|content| {
+            let previous = content.port.replace(port);
+            previous != Some(port)
+        });
     }
 
     pub(crate) fn addresses(&self) -> Vec<Remembered> {
@@ -85,7 +88,7 @@ impl AddressBook {
             return false;
         }
         self.worked(now_ms, address);
-        self.0.edit(|Content { addresses, vpn, .. }| {
+        self.0.edit(|SavedAddresses { addresses, vpn, .. }| {
             vpn.retain(|address| addresses.contains_key(address));
             vpn.insert(address.clone())
         });
@@ -97,7 +100,7 @@ impl AddressBook {
     }
 
     pub(crate) fn worked(&self, now_ms: u64, address: &Multiaddr) {
-        self.0.edit(|Content { addresses, .. }| {
+        self.0.edit(|SavedAddresses { addresses, .. }| {
             if addresses.get(address).is_some_and(|at| now_ms.abs_diff(*at) < REFRESH.as_millis() as u64) {
                 return false;
             }
@@ -139,10 +142,14 @@ mod tests {
 
     #[test]
     fn full_book_forgets_the_address_that_worked_longest_ago() {
-        let (book, address) = (AddressBook::default(), |n: u64| format!("/ip4/10.0.0.{n}/tcp/1").parse().unwrap());
-        (0..=MAX_ADDRESSES as u64).for_each(|n| book.worked(n, &address(n)));
+        let book = AddressBook::default();
+        let address = |n: u64| format!("/ip4/10.0.0.{n}/tcp/1").parse().unwrap();
+        for n in 0..=MAX_ADDRESSES as u64 {
+            book.worked(n, &address(n));
+        }
         assert_eq!(book.addresses().len(), MAX_ADDRESSES);
-        assert!(!book.forget(&address(0)) && !book.can_learn());
+        assert!(!book.forget(&address(0)));
+        assert!(!book.can_learn());
         assert_eq!(book.expire(expiry(1)), [address(1)]);
     }
 }

@@ -20,6 +20,8 @@ pub const CALLS: usize = 4;
 pub const PERIOD: Duration = Duration::from_secs(2);
 /// The bytes before the name in every packet: id 0, one question, and nothing else.
 const HEADER: [u8; 12] = [0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0];
+/// The length of the nonce in hexadecimal digits. The nonce is the first label of the name.
+const NONCE_LEN: u8 = 16;
 /// The bytes after the nonce in every packet: the rest of the name, type TXT, class IN.
 const TAIL: &[u8] = b"\x0f_distchat-probe\x04_udp\x05local\0\0\x10\0\x01";
 
@@ -153,7 +155,7 @@ pub async fn call(link: &Link, packet: &[u8]) -> io::Result<()> {
 /// Returns the packet with this nonce.
 pub fn packet(nonce: u64) -> Vec<u8> {
     let mut packet = HEADER.to_vec();
-    packet.push(16);
+    packet.push(NONCE_LEN);
     packet.extend_from_slice(format!("{nonce:016x}").as_bytes());
     packet.extend_from_slice(TAIL);
     packet
@@ -161,8 +163,8 @@ pub fn packet(nonce: u64) -> Vec<u8> {
 
 /// Returns the nonce of such a packet, or `None` for any other.
 pub fn nonce_of(packet: &[u8]) -> Option<u64> {
-    let digits = packet.strip_prefix(&HEADER)?.strip_prefix(&[16])?.strip_suffix(TAIL)?;
-    if digits.len() != 16 || !digits.iter().all(|digit| b"0123456789abcdef".contains(digit)) {
+    let digits = packet.strip_prefix(&HEADER)?.strip_prefix(&[NONCE_LEN])?.strip_suffix(TAIL)?;
+    if digits.len() != usize::from(NONCE_LEN) || !digits.iter().all(|digit| b"0123456789abcdef".contains(digit)) {
         return None;
     }
     u64::from_str_radix(std::str::from_utf8(digits).ok()?, 16).ok()

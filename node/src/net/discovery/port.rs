@@ -33,11 +33,14 @@ pub(crate) fn addresses(port: u16) -> Vec<Multiaddr> {
 /// keeps the other node away, and must be held until this one listens by TCP.
 pub(crate) fn reserve(preferred: impl Iterator<Item = u16>) -> Option<(u16, Socket)> {
     let further = std::iter::repeat_with(|| rand::random_range(FURTHER_PORTS)).take(TRIES);
-    preferred.chain(further).find_map(|port| {
+    for port in preferred.chain(further) {
         let at = (Ipv4Addr::UNSPECIFIED, port).into();
-        let reserved = bind(at, Type::DGRAM).ok()?;
-        bind(at, Type::STREAM).ok().map(|_| (port, reserved))
-    })
+        let Ok(reserved) = bind(at, Type::DGRAM) else { continue };
+        if bind(at, Type::STREAM).is_ok() {
+            return Some((port, reserved));
+        }
+    }
+    None
 }
 
 /// Binds a port, which fails if another program listens there.

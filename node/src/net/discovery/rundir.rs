@@ -24,7 +24,7 @@ use tracing::{debug, warn};
 use crate::util::{poller::Poller, private};
 
 /// How long to wait after the directory was unusable. Somebody may repair it, or its disk.
-const LEFT_ALONE: Duration = Duration::from_secs(10);
+const RETRY_PAUSE: Duration = Duration::from_secs(10);
 /// How often unchanged neighbours are reported again.
 const REPEAT: Duration = Duration::from_secs(30);
 /// How many files are read.
@@ -87,16 +87,16 @@ async fn watch_dir(
     poller: Poller,
     shutdown: CancellationToken,
 ) {
-    let mut files = Files { dir, me, lock: None, written: Vec::new() };
+    let mut files = RunFiles::new(dir, me);
     let mut last: Option<(Neighbours, Instant)> = None;
     // Why the directory cannot be used.
     let mut unusable: Option<String> = None;
     loop {
         let due = async {
-            match &last {
-                _ if unusable.is_some() => sleep(LEFT_ALONE).await,
-                Some((known, at)) => poller.until(files.change_check(known.clone(), *at + REPEAT)).await,
-                None => {}
+            if unusable.is_some() {
+                sleep(RETRY_PAUSE).await;
+            } else if let Some((known, at)) = &last {
+                poller.until(files.change_check(known.clone(), *at + REPEAT)).await;
             }
         };
         tokio::select! {
@@ -118,16 +118,17 @@ async fn watch_dir(
         };
         files = back;
         let news = match result {
-            Ok(now) => {
+            Ok(neighbours) => {
                 if unusable.take().is_some() {
                     debug!("the run directory can be used again");
                 }
-                let known = last.as_ref().is_some_and(|(then, at)| *then == now && at.elapsed() < REPEAT);
-                if known {
+                let is_reported =
+                    last.as_ref().is_some_and(|(known, at)| *known == neighbours && at.elapsed() < REPEAT);
+                if is_reported {
                     continue;
                 }
-                last = Some((now.clone(), Instant::now()));
-                RunDirEvent::Neighbours(now)
+                last = Some((neighbours.clone(), Instant::now()));
+                RunDirEvent::Neighbours(neighbours)
             }
             Err(Unusable(why)) => {
                 // This node's file may be damaged or gone, so it must be written again.
@@ -169,21 +170,25 @@ pub(crate) fn neighbours(dir: &Path) -> Result<Neighbours, String> {
         }
         // The owner of `/proc/self` is the user of this process.
         #[cfg(target_os = "linux")]
-        is_own_dir(dir, &fs::metadata("/proc/self")?)?;
-        Ok(Files { dir: dir.to_owned(), me: PeerId::random(), lock: None, written: Vec::new() }.others()?)
+        check_own_dir(dir, &fs::metadata("/proc/self")?)?;
+        Ok(RunFiles::new(dir.to_owned(), PeerId::random()).others()?)
     };
     list().map_err(|Unusable(why)| why)
 }
 
 /// This node's files. All methods may block.
-struct Files {
+struct RunFiles {
     dir: PathBuf,
     me: PeerId,
     lock: Option<File>,
     written: Vec<Multiaddr>,
 }
 
-impl Files {
+impl RunFiles {
+    fn new(dir: PathBuf, me: PeerId) -> Self {
+        Self { dir, me, lock: None, written: Vec::new() }
+    }
+
     fn path(&self, peer: &PeerId, extension: &str) -> PathBuf {
         self.dir.join(format!("{peer}.{extension}"))
     }
@@ -191,17 +196,24 @@ impl Files {
     /// Returns a check for whether this node's files are gone, or the neighbours are to be reported. It creates no file, so it
     /// may still run when these are removed.
     fn change_check(&self, known: Neighbours, repeat_at: Instant) -> impl FnMut() -> Option<()> + Send + use<> {
-        let files = Self { dir: self.dir.clone(), me: self.me, lock: None, written: Vec::new() };
+        let files = Self::new(self.dir.clone(), self.me);
         move || {
             let is_listed = ["lock", "addr"].iter().all(|extension| files.path(&files.me, extension).exists());
             let is_repeated = !known.is_empty() && repeat_at <= Instant::now();
-            (is_repeated || !is_listed || !files.others().is_ok_and(|others| others == known)).then_some(())
+            if is_repeated || !is_listed {
+                return Some(());
+            }
+            match files.others() {
+                Ok(others) if others == known => None,
+                _ => Some(()),
+            }
         }
     }
 
     /// Makes sure that this node's files exist and contain these addresses.
     fn keep(&mut self, addresses: &[Multiaddr]) -> Result<(), Unusable> {
-        let (lock, addr) = (self.path(&self.me, "lock"), self.path(&self.me, "addr"));
+        let lock = self.path(&self.me, "lock");
+        let addr = self.path(&self.me, "addr");
         // The files may have been deleted, for example by a cleanup of /tmp.
         if self.lock.is_none() || !lock.exists() {
             self.claim(&lock).map_err(|Unusable(why)| {
@@ -236,9 +248,7 @@ impl Files {
         private::create_dir(&self.dir)?;
         let draft = self.path(&self.me, "lock.tmp");
         let file = create_private(&draft)?;
-        let own = file.metadata().map_err(Unusable::from).and_then(|own| is_own_dir(&self.dir, &own));
-        let checked = own.and_then(|()| file.try_lock().map_err(|e| Unusable(e.to_string())));
-        if let Err(error) = checked {
+        if let Err(error) = self.check_and_lock(&file) {
             // If the draft cannot be removed now, it is removed once it is stale.
             let _ = fs::remove_file(&draft);
             return Err(error);
@@ -246,6 +256,11 @@ impl Files {
         fs::rename(&draft, path)?;
         self.lock = Some(file);
         Ok(())
+    }
+
+    fn check_and_lock(&self, file: &File) -> Result<(), Unusable> {
+        check_own_dir(&self.dir, &file.metadata()?)?;
+        file.try_lock().map_err(|error| Unusable(error.to_string()))
     }
 
     /// Returns the other nodes that are alive, and removes the files of dead ones.
@@ -334,7 +349,7 @@ fn create_private(path: &Path) -> io::Result<File> {
 /// for example if they had created the directory in /tmp first. `own` describes a file of this process, whose owner is this
 /// user.
 #[cfg(unix)]
-fn is_own_dir(dir: &Path, own: &fs::Metadata) -> Result<(), Unusable> {
+fn check_own_dir(dir: &Path, own: &fs::Metadata) -> Result<(), Unusable> {
     use std::os::unix::fs::{MetadataExt, PermissionsExt};
     let metadata = fs::symlink_metadata(dir)?;
     if !metadata.is_dir() {
@@ -350,7 +365,7 @@ fn is_own_dir(dir: &Path, own: &fs::Metadata) -> Result<(), Unusable> {
 }
 
 #[cfg(not(unix))]
-fn is_own_dir(dir: &Path, _: &fs::Metadata) -> Result<(), Unusable> {
+fn check_own_dir(dir: &Path, _: &fs::Metadata) -> Result<(), Unusable> {
     if dir.is_dir() { Ok(()) } else { Err(Unusable("it is not a directory".to_owned())) }
 }
 
@@ -358,8 +373,8 @@ fn is_own_dir(dir: &Path, _: &fs::Metadata) -> Result<(), Unusable> {
 mod tests {
     use super::*;
 
-    fn files(dir: &Path) -> Files {
-        Files { dir: dir.to_owned(), me: PeerId::random(), lock: None, written: Vec::new() }
+    fn files(dir: &Path) -> RunFiles {
+        RunFiles::new(dir.to_owned(), PeerId::random())
     }
 
     fn addresses(port: u16) -> Vec<Multiaddr> {
@@ -370,7 +385,8 @@ mod tests {
     fn live_nodes_see_each_other() {
         let temp = tempfile::tempdir().unwrap();
         let dir = temp.path().join("a/run");
-        let (mut a, mut b) = (files(&dir), files(&dir));
+        let mut a = files(&dir);
+        let mut b = files(&dir);
         a.keep(&addresses(1)).unwrap();
         b.keep(&addresses(2)).unwrap();
         assert_eq!(a.others().unwrap(), Neighbours::from([(b.me, addresses(2))]));
@@ -385,7 +401,8 @@ mod tests {
     #[test]
     fn files_of_a_killed_node_are_removed() {
         let temp = tempfile::tempdir().unwrap();
-        let (mut a, mut b) = (files(temp.path()), files(temp.path()));
+        let mut a = files(temp.path());
+        let mut b = files(temp.path());
         a.keep(&addresses(1)).unwrap();
         b.keep(&addresses(2)).unwrap();
         drop(b);
@@ -397,7 +414,8 @@ mod tests {
     fn deleted_files_are_recreated() {
         let temp = tempfile::tempdir().unwrap();
         let dir = temp.path().join("run");
-        let (mut a, mut b) = (files(&dir), files(&dir));
+        let mut a = files(&dir);
+        let mut b = files(&dir);
         a.keep(&addresses(1)).unwrap();
         fs::remove_dir_all(&dir).unwrap();
         a.keep(&addresses(1)).unwrap();
@@ -408,7 +426,8 @@ mod tests {
     #[test]
     fn rubbish_is_skipped() {
         let temp = tempfile::tempdir().unwrap();
-        let (mut a, mut b) = (files(temp.path()), files(temp.path()));
+        let mut a = files(temp.path());
+        let mut b = files(temp.path());
         a.keep(&addresses(1)).unwrap();
         b.keep(&addresses(2)).unwrap();
         fs::write(temp.path().join("readme.addr"), "hello").unwrap();

@@ -10,7 +10,7 @@ use libp2p::{
     request_response::{Event, Message},
 };
 
-use super::Task;
+use super::NetworkTask;
 use crate::net::sync::short_frames::ShortFrames;
 
 pub(super) const PROTOCOL: StreamProtocol = StreamProtocol::new("/distchat/away/1");
@@ -22,17 +22,19 @@ pub(super) type AwayCodec = ShortFrames<Topics, (), { 64 * MAX_TOPICS }>;
 
 /// The admissions that wait for a peer's answer. Each peer has one request at a time.
 #[derive(Debug, Default)]
-pub(super) struct Notices(BTreeMap<PeerId, Waiting>);
+pub(super) struct Notices {
+    by_peer: BTreeMap<PeerId, PendingNotice>,
+}
 
 #[derive(Debug, Default)]
-struct Waiting {
+struct PendingNotice {
     sent: BTreeSet<Topic>,
     unsent: BTreeSet<Topic>,
 }
 
-impl Task {
+impl NetworkTask {
     pub(super) fn admit_away(&mut self, peer: PeerId, topic: Topic) {
-        let waiting = self.notices.0.entry(peer).or_default();
+        let waiting = self.notices.by_peer.entry(peer).or_default();
         if !waiting.sent.contains(&topic) {
             waiting.unsent.insert(topic);
         }
@@ -42,14 +44,20 @@ impl Task {
     pub(super) fn on_away(&mut self, event: Event<Topics, ()>) {
         match event {
             Event::Message { peer, message: Message::Request { request, channel, .. }, .. } => {
-                self.supervised.gate().inspect(|gate| gate.note_away(&peer, &request));
+                if let Some(gate) = self.supervised.gate() {
+                    gate.note_away(&peer, &request);
+                }
                 // This fails if the peer has gone.
                 let _ = self.swarm.behaviour_mut().chat.away.send_response(channel, ());
             }
             // Earlier releases do not speak this, and have no homes.
             Event::Message { peer, message: Message::Response { .. }, .. } | Event::OutboundFailure { peer, .. } => {
-                let sent = self.notices.0.get_mut(&peer).map(|waiting| std::mem::take(&mut waiting.sent));
-                sent.into_iter().flatten().for_each(|topic| self.admit(peer, topic));
+                if let Some(waiting) = self.notices.by_peer.get_mut(&peer) {
+                    let sent = std::mem::take(&mut waiting.sent);
+                    for topic in sent {
+                        self.admit(peer, topic);
+                    }
+                }
                 self.send_notice(peer);
             }
             Event::InboundFailure { .. } | Event::ResponseSent { .. } => {}
@@ -57,11 +65,13 @@ impl Task {
     }
 
     fn send_notice(&mut self, peer: PeerId) {
-        let Some(waiting) = self.notices.0.get_mut(&peer).filter(|waiting| waiting.sent.is_empty()) else { return };
+        let Some(waiting) = self.notices.by_peer.get_mut(&peer).filter(|waiting| waiting.sent.is_empty()) else {
+            return;
+        };
         waiting.sent = std::iter::from_fn(|| waiting.unsent.pop_first()).take(MAX_TOPICS).collect();
         // libp2p would dial a peer that has gone.
         if waiting.sent.is_empty() || !self.swarm.is_connected(&peer) {
-            self.notices.0.remove(&peer);
+            self.notices.by_peer.remove(&peer);
         } else {
             self.swarm.behaviour_mut().chat.away.send_request(&peer, List::cut(waiting.sent.iter().copied().collect()));
         }

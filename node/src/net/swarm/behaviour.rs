@@ -62,14 +62,14 @@ pub(super) struct Behaviour {
     pub(super) refused: allow_block_list::Behaviour<BlockedPeers>,
     limits: Limits,
     pub(super) chat: Scoped<Chat>,
-    pub(super) link: Scoped<Link>,
+    pub(super) link: Scoped<RelayClient>,
     pub(super) punch: Punch,
     ping: ping::Behaviour,
 }
 
 /// What a node speaks with a relay.
 #[derive(NetworkBehaviour)]
-pub(super) struct Link {
+pub(super) struct RelayClient {
     circuits: client::Behaviour,
     pub(super) requests: relay::Requests,
 }
@@ -100,7 +100,8 @@ impl Behaviour {
         relays: RelayIds,
         circuits: client::Behaviour,
     ) -> Result<Self, String> {
-        let (link, others) = (Link { circuits, requests: relay::requests(ProtocolSupport::Outbound) }, relays.clone());
+        let link = RelayClient { circuits, requests: relay::requests(ProtocolSupport::Outbound) };
+        let others = relays.clone();
         Ok(Self {
             refused: allow_block_list::Behaviour::default(),
             limits: Limits::new(entered, Arc::clone(&counting)),
@@ -161,13 +162,13 @@ mod tests {
     use crate::net::limits::admission::MAX_INBOUND;
 
     /// A node with as many incoming connections as it admits, each from another address.
-    struct Besieged {
+    struct FullNode {
         behaviour: Behaviour,
         counting: Arc<Counting>,
-        came: usize,
+        attempts: usize,
     }
 
-    impl Besieged {
+    impl FullNode {
         fn begin() -> Self {
             let counting = Arc::<Counting>::default();
             let keypair = Keypair::generate_ed25519();
@@ -180,20 +181,21 @@ mod tests {
                 client::new(PeerId::random()).1,
             )
             .unwrap();
-            let mut besieged = Self { behaviour, counting, came: 0 };
+            let mut node = Self { behaviour, counting, attempts: 0 };
             for _ in 0..MAX_INBOUND {
-                assert!(besieged.comes(PeerId::random()));
+                assert!(node.connect(PeerId::random()));
             }
-            assert_eq!(besieged.evicted(), 0);
-            besieged
+            assert_eq!(node.evicted(), 0);
+            node
         }
 
         /// Opens a connection from a new address. Returns whether it is admitted.
-        fn comes(&mut self, peer: PeerId) -> bool {
-            let from = format!("/ip4/10.0.{}.{}/tcp/1", self.came / 256, self.came % 256);
-            let (local_addr, send_back_addr) = ("/ip4/10.1.0.1/tcp/1".parse().unwrap(), from.parse().unwrap());
-            let connection_id = ConnectionId::new_unchecked(self.came);
-            self.came += 1;
+        fn connect(&mut self, peer: PeerId) -> bool {
+            let from = format!("/ip4/10.0.{}.{}/tcp/1", self.attempts / 256, self.attempts % 256);
+            let local_addr = "/ip4/10.1.0.1/tcp/1".parse().unwrap();
+            let send_back_addr = from.parse().unwrap();
+            let connection_id = ConnectionId::new_unchecked(self.attempts);
+            self.attempts += 1;
             let accepted =
                 self.behaviour.handle_established_inbound_connection(connection_id, peer, &local_addr, &send_back_addr);
             if accepted.is_err() {
@@ -218,20 +220,27 @@ mod tests {
 
     #[test]
     fn refused_connection_displaces_nobody() {
-        let (mut besieged, refused) = (Besieged::begin(), PeerId::random());
-        besieged.behaviour.refused.block_peer(refused);
+        let mut node = FullNode::begin();
+        let refused = PeerId::random();
+        node.behaviour.refused.block_peer(refused);
         for _ in 0..100 {
-            assert!(!besieged.comes(refused));
+            assert!(!node.connect(refused));
         }
-        assert_eq!(besieged.evicted(), 0);
-        assert!(besieged.comes(PeerId::random()), "for others there is a place");
-        assert_eq!(besieged.evicted(), 1);
+        assert_eq!(node.evicted(), 0);
+        assert!(node.connect(PeerId::random()), "for others there is a place");
+        assert_eq!(node.evicted(), 1);
     }
 
     #[test]
     fn peer_over_its_connection_limit_displaces_nobody() {
-        let (mut besieged, one) = (Besieged::begin(), PeerId::random());
-        let let_in = (0..100).filter(|_| besieged.comes(one)).count() as u64;
-        assert_eq!((let_in, besieged.evicted()), (4, 4));
+        let mut node = FullNode::begin();
+        let one = PeerId::random();
+        let mut let_in = 0;
+        for _ in 0..100 {
+            if node.connect(one) {
+                let_in += 1;
+            }
+        }
+        assert_eq!((let_in, node.evicted()), (4, 4));
     }
 }

@@ -10,7 +10,7 @@ use libp2p::{
 use tokio::sync::oneshot;
 use tracing::debug;
 
-use super::Task;
+use super::NetworkTask;
 use crate::net::devices::{Asked, Request, Response};
 
 type Served = (ResponseChannel<Response>, Response);
@@ -22,7 +22,7 @@ pub(super) struct DeviceRequests {
     pub(super) serving: FuturesUnordered<BoxFuture<'static, Served>>,
 }
 
-impl Task {
+impl NetworkTask {
     pub(super) fn ask_device(&mut self, peer: PeerId, request: Request, reply: oneshot::Sender<Response>) {
         // Otherwise libp2p would dial the peer.
         if self.peers.is_ready(&peer) {
@@ -35,15 +35,19 @@ impl Task {
         match event {
             Event::Message { peer, message: Message::Request { request, channel, .. }, .. } => {
                 let (reply, answer) = oneshot::channel();
-                let node = self.supervised.config.devices.as_ref();
-                if node.is_some_and(|node| node.try_send(Asked { peer, request, reply }).is_err()) {
-                    self.out.counting.busy.add();
+                if let Some(node) = &self.supervised.config.devices {
+                    let queued = node.try_send(Asked { peer, request, reply });
+                    if queued.is_err() {
+                        self.out.counting.busy.add();
+                    }
                 }
                 self.devices.serving.push(answer.map(|answer| (channel, answer.unwrap_or(Response::Unknown))).boxed());
             }
             Event::Message { message: Message::Response { request_id, response }, .. } => {
-                // This fails if the caller no longer waits.
-                self.devices.outbound.remove(&request_id).and_then(|reply| reply.send(response).ok());
+                if let Some(reply) = self.devices.outbound.remove(&request_id) {
+                    // This fails if the caller no longer waits.
+                    let _ = reply.send(response);
+                }
             }
             Event::OutboundFailure { peer, request_id, error, .. } => {
                 debug!(%peer, %error, "a device does not answer");

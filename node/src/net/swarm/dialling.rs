@@ -12,7 +12,7 @@ use libp2p::{
 };
 use tracing::debug;
 
-use super::{Task, peers::Path};
+use super::{NetworkTask, peers::Path};
 use crate::{
     net::{
         address::{dialable, dialable_or_named, ip, is_routable, name, tcp},
@@ -42,7 +42,7 @@ impl Dials {
     }
 }
 
-impl Task {
+impl NetworkTask {
     pub(super) fn want(&mut self, address: Multiaddr, reason: Reason) -> Result<(), ConnectError> {
         self.dialer.want(Instant::now(), &address, reason)?;
         self.supervised.wanted(address, reason);
@@ -54,7 +54,9 @@ impl Task {
     pub(super) fn forget(&mut self, address: &Multiaddr) -> bool {
         let Some(bare) = dialable_or_named(address).map(|dialable| dialable.address) else { return false };
         self.supervised.unwanted(&bare);
-        self.dialer.unwant(&bare) | self.supervised.book().forget(&bare)
+        let was_dialled = self.dialer.unwant(&bare);
+        let was_remembered = self.supervised.book().forget(&bare);
+        was_dialled || was_remembered
     }
 
     pub(super) fn dial_due(&mut self) {
@@ -108,11 +110,16 @@ impl Task {
         let Some((dial, _)) = self.dials.connecting.remove(&connection) else { return };
         self.dialer.reached(&dial.target, peer, address);
         // Once the member that introduced this one is gone, nothing else would find it again after a restart.
-        if matches!(dial.target, Target::Found(_)) && !self.is_nearby(&peer, address) && is_routable(address) {
-            let known = dial.address.with_p2p(peer).ok().filter(|_| self.supervised.book().can_learn());
-            if let Some(Err(error)) = known.map(|known| self.dialer.want(Instant::now(), &known, Reason::Remembered)) {
-                debug!(%error, "a member's address is not remembered");
-            }
+        let was_introduced = matches!(dial.target, Target::Found(_)) && !self.is_nearby(&peer, address);
+        if !was_introduced || !is_routable(address) {
+            return;
+        }
+        let Ok(known) = dial.address.with_p2p(peer) else { return };
+        if !self.supervised.book().can_learn() {
+            return;
+        }
+        if let Err(error) = self.dialer.want(Instant::now(), &known, Reason::Remembered) {
+            debug!(%error, "a member's address is not remembered");
         }
     }
 
@@ -128,7 +135,11 @@ impl Task {
         let is_in_vpn = |address: &Multiaddr| matches!(ip(address), Some(IpAddr::V4(ip)) if subnets.is_in_vpn(ip));
         for (peer, address) in self.peers.take_claimed(is_in_vpn) {
             let Some(bare) = dialable(&address).map(|dialable| dialable.address) else { continue };
-            if self.supervised.is_given(&bare) || !self.supervised.book().learn_vpn(now_ms(), &bare) {
+            if self.supervised.is_given(&bare) {
+                continue;
+            }
+            let is_in_book = self.supervised.book().learn_vpn(now_ms(), &bare);
+            if !is_in_book {
                 continue;
             }
             let Ok(address) = bare.with_p2p(peer) else { continue };
@@ -156,7 +167,8 @@ impl Task {
     fn dial_failed(&mut self, dial: Dial, error: &DialError) {
         debug!(target = ?dial.target, address = %dial.address, %error, "a dial failed");
         let failure = dial_failure(&dial, error);
-        if !self.dialer.failed(Instant::now(), &dial.target, &dial.address, failure) {
+        let should_warn = self.dialer.failed(Instant::now(), &dial.target, &dial.address, failure);
+        if !should_warn {
             return;
         }
         let address = &dial.address;

@@ -14,8 +14,8 @@ use libp2p::{
 use tracing::debug;
 
 use super::{
-    Task,
-    behaviour::{BehaviourEvent, ChatEvent, LinkEvent},
+    NetworkTask,
+    behaviour::{BehaviourEvent, ChatEvent, RelayClientEvent},
     peers::{Connection, End, Path},
     probes::is_prober,
 };
@@ -32,9 +32,9 @@ use crate::{
     util::time::now_ms,
 };
 
-impl Task {
+impl NetworkTask {
     pub(super) fn on_swarm_event(&mut self, event: SwarmEvent<BehaviourEvent>) {
-        if self.is_for_relays(&event) {
+        if self.intercept_for_relays(&event) {
             return;
         }
         match event {
@@ -56,14 +56,17 @@ impl Task {
             }
             SwarmEvent::ExpiredListenAddr { listener_id, address } => {
                 if let Some(gone) = self.listeners.expired(listener_id, &address) {
-                    self.ends.cut_from(gone);
+                    self.teardown.cut_from(gone);
                 }
                 self.listeners_changed();
             }
             SwarmEvent::ListenerClosed { listener_id, addresses, reason } => {
                 self.listeners.closed(listener_id);
                 self.listeners_changed();
-                let why = reason.err().map_or("closed".to_owned(), |error| io_cause(&error));
+                let why = match reason {
+                    Ok(()) => "closed".to_owned(),
+                    Err(error) => io_cause(&error),
+                };
                 let places: Vec<String> = addresses.iter().map(Multiaddr::to_string).collect();
                 self.out.warn("listener-closed", format!("no longer listening on {}: {why}", places.join(", ")));
             }
@@ -75,8 +78,8 @@ impl Task {
     fn on_behaviour_event(&mut self, event: BehaviourEvent) {
         match event {
             BehaviourEvent::Chat(event) => self.on_chat_event(event),
-            BehaviourEvent::Link(LinkEvent::Requests(event)) => self.on_link(event),
-            BehaviourEvent::Link(LinkEvent::Circuits(_)) => {}
+            BehaviourEvent::Link(RelayClientEvent::Requests(event)) => self.on_link(event),
+            BehaviourEvent::Link(RelayClientEvent::Circuits(_)) => {}
             BehaviourEvent::Punch(event) => debug!(peer = %event.remote_peer_id, result = ?event.result, "punching"),
             // Pings only provoke signs of life; the transport ends silent connections. A late reply is no reason to end one,
             // because on a slow network a lot of data may be queued in front of it.
@@ -91,20 +94,7 @@ impl Task {
     fn on_chat_event(&mut self, event: ChatEvent) {
         match event {
             ChatEvent::Gossip(gossipsub::Event::Message { propagation_source, message_id, message }) => {
-                let as_whom = self.rooms.entered.author(&propagation_source);
-                let gossip = &mut self.swarm.behaviour_mut().chat.gossip;
-                match gossip.take(propagation_source, as_whom, message_id, &message) {
-                    Taken::ForRoom { topic, ticket, frame } => self.on_gossip(&topic, *ticket, frame),
-                    Taken::Left => self.out.counting.gossip_left.add(),
-                    Taken::Foreign => self.out.counting.gossip_foreign.add(),
-                    Taken::Unreadable => {
-                        self.out.counting.gossip_unreadable.add();
-                        // A peer that has not identified itself yet may be of another version, whose gossip is different.
-                        if self.peers.is_ready(&propagation_source) {
-                            self.charge(propagation_source, Offence::Gossip);
-                        }
-                    }
-                }
+                self.on_gossip_message(propagation_source, message_id, &message);
             }
             ChatEvent::Gossip(gossipsub::Event::SlowPeer { peer_id, .. }) => debug!(peer = %peer_id, "slow"),
             ChatEvent::Gossip(gossipsub::Event::Subscribed { topic, .. }) => {
@@ -132,8 +122,12 @@ impl Task {
                     self.peers.welcome(&peer_id);
                     return;
                 }
-                let speaks = info.protocols.iter().any(|protocol| protocol.as_ref() == SYNC_PROTOCOL);
-                self.introduced(peer_id, speaks, &info);
+                let speaks_sync = info.protocols.iter().any(|protocol| protocol.as_ref() == SYNC_PROTOCOL);
+                if speaks_sync {
+                    self.on_identified(peer_id, &info);
+                } else {
+                    self.refuse_foreign(peer_id, &info);
+                }
             }
             ChatEvent::Identify(_) => {}
             ChatEvent::Near(event) => self.on_near(event),
@@ -141,7 +135,9 @@ impl Task {
     }
 
     fn opened(&mut self, peer: PeerId, id: ConnectionId, endpoint: &ConnectedPoint) {
-        let (now, is_inbound, was_far) = (Instant::now(), endpoint.is_listener(), self.peers.is_far(&peer));
+        let now = Instant::now();
+        let is_inbound = endpoint.is_listener();
+        let was_far = self.peers.is_far(&peer);
         let path = self.note_path(peer, id, endpoint, self.dials.has(id));
         self.on_dial_success(id, peer, endpoint.get_remote_address());
         let mut address = match endpoint {
@@ -154,10 +150,11 @@ impl Task {
         }
         match path {
             Path::Ordinary => {
-                self.peers
-                    .left(now, &peer, &address)
-                    .filter_map(|left| tcp(&left))
-                    .for_each(|left| self.ends.cut_to(left));
+                for abandoned in self.peers.left(now, &peer, &address) {
+                    if let Some(remote) = tcp(&abandoned) {
+                        self.teardown.cut_to(remote);
+                    }
+                }
             }
             // The peer would not come through the relay if its direct connection still worked.
             Path::Circuit if is_inbound && self.peers.is_settled_directly(now, &peer) => self.cut_off(peer),
@@ -166,7 +163,9 @@ impl Task {
         let is_first =
             self.peers.opened(peer, id, Connection { address: address.clone(), since: now, path, is_inbound });
         if is_first {
-            self.inbound.connected(now, peer, Origin::of(&address).filter(|_| path != Path::Circuit));
+            // The address of a circuit is the relay's, and says nothing about the peer.
+            let origin = if path == Path::Circuit { None } else { Origin::of(&address) };
+            self.inbound.connected(now, peer, origin);
         }
         if path == Path::Ordinary {
             self.connected_ordinarily(peer, address, is_inbound, was_far);
@@ -180,7 +179,10 @@ impl Task {
 
     pub(super) fn connected_ordinarily(&mut self, peer: PeerId, address: Multiaddr, is_inbound: bool, was_far: bool) {
         self.dialer.connected(Instant::now(), peer, &address);
-        if let Some(ip) = ip(&address).filter(|_| was_far && self.peers.is_ready(&peer)) {
+        if was_far
+            && self.peers.is_ready(&peer)
+            && let Some(ip) = ip(&address)
+        {
             self.supervised.members().connected(Instant::now(), peer, ip);
             self.peers_changed();
         }
@@ -196,54 +198,68 @@ impl Task {
                 // This fails if the peer has disconnected by itself.
                 let _ = self.swarm.disconnect_peer_id(peer);
             }
-            End::Last { ready, address } => {
-                if self.teams.expelled.remove(&peer) {
-                    self.swarm.behaviour_mut().refused.unblock_peer(peer);
-                }
-                self.inbound.disconnected(&peer);
-                self.pacer.disconnected(&peer).for_each(|reply| self.send_reply(reply));
-                self.supervised.gate().inspect(|gate| gate.retain(|other| *other != peer));
-                self.dialer.disconnected(now, peer);
-                self.note_lost(&peer, ready);
-                self.supervised.members().disconnected(&peer);
-                for merged in self.outbound.disconnected(&peer) {
-                    self.give_up(peer, merged.parts, RequestError::Gone);
-                }
-                // This comes before the rooms are told, because a room that is just waking up reads the list of peers
-                // itself.
-                if ready {
-                    self.peers_changed();
-                }
-                // Rooms may know a peer from requests that it sent before it identified itself. They know nothing of
-                // strangers.
-                if self.rooms.entered.gone(&peer) || ready {
-                    self.rooms.deliver_all(|| NetInput::PeerDown { peer });
-                }
-                if ready {
-                    self.out.event(NetEvent::Disconnected { peer, address });
-                }
-            }
+            End::Last { ready, address } => self.on_disconnected(now, peer, address, ready),
         }
     }
 
-    /// Handles a peer's first identify message, which says what it speaks.
-    fn introduced(&mut self, peer: PeerId, speaks: bool, info: &identify::Info) {
-        if !speaks {
-            let agent = &info.agent_version;
-            debug!(%peer, agent, "another kind of program");
-            self.out.counting.foreign.add();
-            let place = self.peers.get(&peer).and_then(|known| known.address());
-            let place = place.as_ref().and_then(ip).map_or("?".to_owned(), |ip| ip.to_string());
-            if let Some(words) = self.version_warnings.warning(Instant::now(), &place, agent, &info.protocols) {
-                self.out.warn("other-version", words);
-            }
-            self.refuse(peer);
-            return;
+    /// Forgets a peer whose last connection has ended. It was `ready` if it had shown that it speaks the protocol.
+    fn on_disconnected(&mut self, now: Instant, peer: PeerId, address: Multiaddr, ready: bool) {
+        if self.teams.expelled.remove(&peer) {
+            self.swarm.behaviour_mut().refused.unblock_peer(peer);
         }
+        self.inbound.disconnected(&peer);
+        for reply in self.pacer.disconnected(&peer) {
+            self.send_reply(reply);
+        }
+        if let Some(gate) = self.supervised.gate() {
+            gate.retain(|other| *other != peer);
+        }
+        self.dialer.disconnected(now, peer);
+        self.note_lost(&peer, ready);
+        self.supervised.members().disconnected(&peer);
+        for merged in self.outbound.disconnected(&peer) {
+            self.give_up(peer, merged.parts, RequestError::Gone);
+        }
+
+        // This comes before the rooms are told, because a room that is just waking up reads the list of peers
+        // itself.
+        if ready {
+            self.peers_changed();
+        }
+        // Rooms may know a peer from requests that it sent before it identified itself. They know nothing of
+        // strangers.
+        let had_entered = self.rooms.entered.gone(&peer);
+        if had_entered || ready {
+            self.rooms.deliver_all(|| NetInput::PeerDown { peer });
+        }
+        if ready {
+            self.out.event(NetEvent::Disconnected { peer, address });
+        }
+    }
+
+    /// Refuses a peer that does not speak this version of the sync protocol.
+    fn refuse_foreign(&mut self, peer: PeerId, info: &identify::Info) {
+        let agent = &info.agent_version;
+        debug!(%peer, agent, "another kind of program");
+        self.out.counting.foreign.add();
+        let address = self.peers.address(&peer);
+        let place = match address.as_ref().and_then(ip) {
+            Some(ip) => ip.to_string(),
+            None => "?".to_owned(),
+        };
+        if let Some(words) = self.version_warnings.warning(Instant::now(), &place, agent, &info.protocols) {
+            self.out.warn("other-version", words);
+        }
+        self.refuse(peer);
+    }
+
+    /// Handles the identify message of a peer that speaks the sync protocol. Only the first one counts.
+    fn on_identified(&mut self, peer: PeerId, info: &identify::Info) {
         let Some(known) = self.peers.get(&peer) else { return };
-        if std::mem::replace(&mut known.ready, true) {
+        if known.ready {
             return;
         }
+        known.ready = true;
         known.speaks_presence = info.protocols.iter().any(|protocol| protocol.as_ref() == presence::wire::PROTOCOL);
         let address = known.address();
         if let Some(ip) = address.as_ref().and_then(ip)
@@ -272,6 +288,23 @@ impl Task {
         let addresses = self.listeners.addresses().cloned();
         self.out.listeners.send_replace(addresses.filter_map(|address| address.with_p2p(me).ok()).collect());
         self.review_gate();
+    }
+
+    fn on_gossip_message(&mut self, from: PeerId, id: gossipsub::MessageId, message: &gossipsub::Message) {
+        let author = self.rooms.entered.author(&from);
+        let gossip = &mut self.swarm.behaviour_mut().chat.gossip;
+        match gossip.take(from, author, id, message) {
+            Taken::ForRoom { topic, ticket, frame } => self.on_gossip(&topic, *ticket, frame),
+            Taken::Left => self.out.counting.gossip_left.add(),
+            Taken::Foreign => self.out.counting.gossip_foreign.add(),
+            Taken::Unreadable => {
+                self.out.counting.gossip_unreadable.add();
+                // A peer that has not identified itself yet may be of another version, whose gossip is different.
+                if self.peers.is_ready(&from) {
+                    self.charge(from, Offence::Gossip);
+                }
+            }
+        }
     }
 
     fn on_gossip(&mut self, topic: &Topic, ticket: GossipTicket, frame: Vec<u8>) {

@@ -11,7 +11,7 @@ use libp2p::{
 use tokio::sync::oneshot;
 use tracing::debug;
 
-use super::Task;
+use super::NetworkTask;
 use crate::net::{FileReply, FileRequest};
 
 /// How many requests of peers may wait for the file service.
@@ -27,7 +27,7 @@ pub(super) struct FileRequests {
     pub(super) serving: FuturesUnordered<BoxFuture<'static, Served>>,
 }
 
-impl Task {
+impl NetworkTask {
     pub(super) fn request_file(&mut self, peer: PeerId, request: Request, reply: oneshot::Sender<Response>) {
         // Otherwise libp2p would dial the peer.
         if self.peers.is_ready(&peer) {
@@ -58,15 +58,17 @@ impl Task {
 
     fn serve_file(&mut self, peer: PeerId, request: Request, channel: ResponseChannel<FileReply>) {
         let is_member = self.rooms.of_topic(&request.topic).is_some_and(|room| self.rooms.entered.has(&peer, room));
-        let Some(service) = self.supervised.config.files.as_ref().filter(|_| is_member) else {
-            return self.answer_file((channel, Response::Absent.into()));
+        let service = match &self.supervised.config.files {
+            Some(service) if is_member => service,
+            _ => return self.answer_file((channel, Response::Absent.into())),
         };
-        let (reply, answer) = oneshot::channel();
         let is_stale = self.supervised.gate().is_some_and(|gate| gate.is_stale(peer, &request.topic));
-        if is_stale
-            || self.files.serving.len() >= MAX_SERVING
-            || service.try_send(FileRequest { request, reply }).is_err()
-        {
+        if is_stale || self.files.serving.len() >= MAX_SERVING {
+            return self.answer_file((channel, Response::Busy.into()));
+        }
+
+        let (reply, answer) = oneshot::channel();
+        if service.try_send(FileRequest { request, reply }).is_err() {
             return self.answer_file((channel, Response::Busy.into()));
         }
         self.files.serving.push(answer.map(|reply| (channel, reply.unwrap_or(Response::Busy.into()))).boxed());

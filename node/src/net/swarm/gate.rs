@@ -5,37 +5,41 @@ use std::time::Instant;
 use distchat_crdt::Topic;
 use libp2p::{Multiaddr, PeerId};
 
-use super::Task;
+use super::NetworkTask;
 use crate::net::{
     Guard, Route,
     address::{ip, tcp},
     discovery::dial::Reason,
 };
 
-impl Task {
+impl NetworkTask {
     pub(super) fn open_gate(&mut self, topic: Topic, guard: Guard) {
-        for peer in self.supervised.gate().map(|gate| gate.open(topic, guard)).unwrap_or_default() {
+        let Some(gate) = self.supervised.gate() else { return };
+        for peer in gate.open(topic, guard) {
             self.swarm.behaviour_mut().chat.gossip.replay_subscription(peer, &topic);
         }
     }
 
     pub(super) fn admit(&mut self, peer: PeerId, topic: Topic) {
-        if self.supervised.gate().is_some_and(|gate| gate.admit(&peer, topic)) {
+        let Some(gate) = self.supervised.gate() else { return };
+        let was_waiting = gate.admit(&peer, topic);
+        if was_waiting {
             self.swarm.behaviour_mut().chat.gossip.replay_subscription(peer, &topic);
             self.rooms.admitted(&topic, peer);
         }
     }
 
     pub(super) fn note_route(&self, peer: PeerId, address: Multiaddr, is_inbound: bool) {
-        if let Some((gate, remote)) = self.supervised.gate().zip(ip(&address)) {
-            let local = tcp(&address).and_then(|remote| self.ends.local_end(remote));
-            let (is_discovered, is_far) = (self.dialer.has_found(&peer), self.peers.is_far(&peer));
-            gate.connected(
-                peer,
-                Route { address, remote, local, is_inbound, is_discovered, is_far, since: Instant::now() },
-            );
-            self.note_given();
-        }
+        let Some(gate) = self.supervised.gate() else { return };
+        let Some(remote) = ip(&address) else { return };
+        let local = tcp(&address).and_then(|remote| self.teardown.local_end(remote));
+        let is_discovered = self.dialer.has_found(&peer);
+        let is_far = self.peers.is_far(&peer);
+        gate.connected(
+            peer,
+            Route { address, remote, local, is_inbound, is_discovered, is_far, since: Instant::now() },
+        );
+        self.note_given();
     }
 
     /// Tells the gate who has answered at the addresses that the user gave.
@@ -46,8 +50,10 @@ impl Task {
         }
     }
 
-    /// Has the peers at the gate reviewed, because something has changed that they are judged by.
+    /// Asks the node to review the peers at the gate, because the facts that it judges them by have changed.
     pub(super) fn review_gate(&self) {
-        self.supervised.gate().inspect(|gate| gate.notify());
+        if let Some(gate) = self.supervised.gate() {
+            gate.notify();
+        }
     }
 }

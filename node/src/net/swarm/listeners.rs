@@ -6,7 +6,6 @@
 //! ended (RFC 9000, section 10.2). So after a crash, this process itself may still hold such a port, and it is tried again.
 
 use std::{
-    mem::replace,
     net::IpAddr,
     sync::Arc,
     time::{Duration, Instant},
@@ -71,20 +70,23 @@ impl Listeners {
         addresses: Vec<Multiaddr>,
         start: Start,
     ) -> Result<(), NetError> {
-        let (anew, mut reservation) = match start {
-            Start::First(reservation) => (false, reservation),
-            Start::Again => (true, None),
+        let is_restart = matches!(start, Start::Again);
+        let mut reservation = match start {
+            Start::First(reservation) => reservation,
+            Start::Again => None,
         };
-        let asked_for = self.supervised.asked_for();
+        let has_configured_listeners = self.supervised.has_configured_listeners();
         for address in addresses {
-            let (mut listener, mut retry) = (None, None);
-            match listen_on(swarm, &address, asked_for) {
+            let mut listener = None;
+            let mut retry = None;
+            let is_quic = address.iter().any(|part| matches!(part, Protocol::Udp(_)));
+            match listen_on(swarm, &address, has_configured_listeners) {
                 Ok(id) => listener = Some(id),
-                Err(error) if anew && address.iter().any(|part| matches!(part, Protocol::Udp(_))) => {
+                Err(error) if is_restart && is_quic => {
                     debug!(%error, "not yet");
                     retry = Some(Retry { since: Instant::now(), warned: false });
                 }
-                Err(error) if asked_for || self.slots.is_empty() => return Err(error),
+                Err(error) if has_configured_listeners || self.slots.is_empty() => return Err(error),
                 Err(error) if is_ipv6(&address) => debug!(%error, "no IPv6"),
                 Err(error) => self.supervised.out.warn("listen-failed", error.to_string()),
             }
@@ -97,7 +99,8 @@ impl Listeners {
 
     /// Whether every listener has reported an address. A machine may have no IPv6 address at all.
     pub(super) fn have_reported(&self) -> bool {
-        let expected = self.slots.iter().filter(|slot| self.supervised.asked_for() || !is_ipv6(&slot.address));
+        let expected =
+            self.slots.iter().filter(|slot| self.supervised.has_configured_listeners() || !is_ipv6(&slot.address));
         expected.filter_map(|slot| slot.listener).all(|id| self.active.iter().any(|(active, _)| *active == id))
     }
 
@@ -106,15 +109,17 @@ impl Listeners {
         for (nth, slot) in self.slots.iter_mut().enumerate() {
             let Some(retry) = &mut slot.retry else { continue };
             let late = now.saturating_duration_since(retry.since) >= PATIENCE;
-            if late && let Some(first) = self.supervised.listen_first().into_iter().nth(nth) {
+            if late && let Some(first) = self.supervised.initial_listen_addresses().into_iter().nth(nth) {
                 slot.address = first;
             }
             match listen_on(swarm, &slot.address, true) {
                 Ok(listener) => {
                     info!(address = %slot.address, "listening again");
-                    (slot.listener, slot.retry) = (Some(listener), None);
+                    slot.listener = Some(listener);
+                    slot.retry = None;
                 }
-                Err(error) if late && !replace(&mut retry.warned, true) => {
+                Err(error) if late && !retry.warned => {
+                    retry.warned = true;
                     self.supervised.out.warn("listen-failed", format!("{error}; trying again every second"));
                 }
                 Err(_) => {}
@@ -122,7 +127,7 @@ impl Listeners {
         }
     }
 
-    /// Other listeners are reservations at relays.
+    /// Whether this listener has a port on this machine. The others are reservations at relays.
     pub(super) fn has(&self, listener: ListenerId) -> bool {
         self.slots.iter().any(|slot| slot.listener == Some(listener))
     }
@@ -133,7 +138,9 @@ impl Listeners {
 
     pub(super) fn reported(&mut self, listener: ListenerId, address: Multiaddr) {
         let slot = self.slots.iter_mut().find(|slot| slot.listener == Some(listener));
-        if let Some((slot, chosen)) = slot.zip(port(&address)) {
+        if let Some(slot) = slot
+            && let Some(chosen) = port(&address)
+        {
             slot.address = set_port(&slot.address, chosen);
             self.save();
         }
@@ -210,22 +217,26 @@ mod tests {
     use tokio::sync::{mpsc, watch};
 
     use super::*;
-    use crate::net::swarm::Task;
+    use crate::net::swarm::NetworkTask;
     use crate::net::{
         NetConfig, NetEvent,
         counters::Counting,
         discovery::members::Members,
         entered::Entered,
-        swarm::{Outputs, start, supervision::Supervised},
+        swarm::{TaskOutputs, start, supervision::Supervised},
         tests::help::soon,
     };
 
     /// Restarts a task whose previous port `taken` is in use. The node was configured to listen on `first`.
-    async fn restarted(first: &Multiaddr, taken: &Multiaddr) -> (Box<Task>, mpsc::Receiver<NetEvent>) {
+    async fn restarted(first: &Multiaddr, taken: &Multiaddr) -> (Box<NetworkTask>, mpsc::Receiver<NetEvent>) {
         let (events, heard) = mpsc::channel(100);
         let counting = Arc::<Counting>::default();
-        let out =
-            Outputs { events, listeners: watch::channel(Vec::new()).0, peers: watch::channel(Vec::new()).0, counting };
+        let out = TaskOutputs {
+            events,
+            listeners: watch::channel(Vec::new()).0,
+            peers: watch::channel(Vec::new()).0,
+            counting,
+        };
         let config = NetConfig { listen: vec![first.clone()], ..NetConfig::default() };
         let keypair = Keypair::generate_ed25519();
         let members = Members::new(keypair.public().to_peer_id());
@@ -237,7 +248,7 @@ mod tests {
     }
 
     /// Returns the address on which the task listens, as soon as it does.
-    async fn listens(task: &mut Task) -> Multiaddr {
+    async fn listens(task: &mut NetworkTask) -> Multiaddr {
         while task.listeners.active.is_empty() {
             let event = soon("an address", task.swarm.select_next_some()).await;
             task.on_swarm_event(event);

@@ -8,19 +8,19 @@ use libp2p::{
 };
 use tracing::debug;
 
-use super::Task;
+use super::NetworkTask;
 use crate::{
     net::{
         address::is_routable,
         discovery::{
-            dial::Source,
+            dial::AnnouncedBy,
             members::wire::{Accepted, Record, Update, Updates},
         },
     },
     util::time::now_ms,
 };
 
-impl Task {
+impl NetworkTask {
     pub(super) fn send_member_updates(&mut self) {
         let due = self.supervised.members().due(Instant::now(), now_ms());
         for (peer, updates) in due {
@@ -31,7 +31,10 @@ impl Task {
     pub(super) fn on_members(&mut self, event: Event<Updates, Accepted>) {
         match event {
             Event::Message { peer, message: Message::Request { request, channel, .. }, .. } => {
-                let accepted = request.into_inner().into_iter().map(|update| self.apply_update(peer, update)).collect();
+                let mut accepted = Vec::with_capacity(request.len());
+                for update in request.into_inner() {
+                    accepted.push(self.apply_update(peer, update));
+                }
                 // This fails if the peer has gone.
                 let _ = self.swarm.behaviour_mut().chat.members.send_response(channel, Accepted::cut(accepted));
             }
@@ -50,15 +53,21 @@ impl Task {
     /// Returns whether the update was accepted.
     fn apply_update(&mut self, peer: PeerId, update: Update) -> bool {
         let topic = update.topic;
-        let handle = self.rooms.of_topic(&topic).filter(|handle| self.rooms.entered.has(&peer, *handle));
-        let Some(applied) = handle.and_then(|handle| self.supervised.members().apply(handle, peer, update)) else {
+        let Some(handle) = self.rooms.of_topic(&topic) else { return false };
+        if !self.rooms.entered.has(&peer, handle) {
             return false;
-        };
+        }
+        let Some(applied) = self.supervised.members().apply(handle, peer, update) else { return false };
+
         self.out.counting.records_dropped.add_all(applied.dropped);
         if let Some(gate) = self.supervised.gate().filter(|gate| gate.has_homes()) {
-            applied.relayed.iter().for_each(|record| gate.vouch(topic, record.author));
+            for record in &applied.relayed {
+                gate.vouch(topic, record.author);
+            }
         }
-        if let Some((record, peer)) = applied.changed.zip(self.peers.get(&peer)) {
+        if let Some(record) = applied.changed
+            && let Some(peer) = self.peers.get(&peer)
+        {
             peer.claimed.clone_from(&record.addresses);
         }
         self.dial_members(&applied.relayed);
@@ -75,10 +84,11 @@ impl Task {
     }
 
     fn dial_members(&mut self, records: &[Arc<Record>]) {
-        let (now, now_ms) = (Instant::now(), now_ms());
+        let now = Instant::now();
+        let now_ms = now_ms();
         for record in records.iter().filter(|record| record.expires_ms > now_ms && !self.peers.contains(&record.peer)) {
             for address in record.addresses.iter().filter(|address| is_routable(address)) {
-                self.dialer.seen(now, Source::Member, record.peer, address);
+                self.dialer.seen(now, AnnouncedBy::Member, record.peer, address);
             }
         }
     }

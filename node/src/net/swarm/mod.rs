@@ -27,7 +27,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use distchat_crdt::Topic;
+use distchat_crdt::{Topic, sync::GossipKey};
 use futures::{StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use libp2p::{Multiaddr, PeerId, Swarm, gossipsub::PublishError, request_response::OutboundRequestId};
 use tokio::{
@@ -53,12 +53,12 @@ use self::{
     upkeep::{Every, Pace, Upkeep},
 };
 use super::{
-    Command, Judged, NetEvent,
+    Command, Guard, Inbox, Judged, NetEvent,
     counters::{Counters, Counting},
     discovery::{
-        dial::{Dialer, Source},
-        mdns::Found,
-        rundir::RunDirEvent,
+        dial::{AnnouncedBy, Dialer},
+        mdns::Announcement,
+        rundir::{Neighbours, RunDirEvent},
     },
     gossip::{
         QUEUE,
@@ -91,7 +91,7 @@ const MEMBER_UPDATES: Duration = Duration::from_millis(250);
 const WAKE: Duration = Duration::from_millis(50);
 
 /// The network task's state.
-struct Task {
+struct NetworkTask {
     swarm: Swarm<Behaviour>,
     rooms: Rooms,
     peers: Peers,
@@ -105,25 +105,25 @@ struct Task {
     answers: FuturesUnordered<BoxFuture<'static, Answer>>,
     offences: Offences,
     version_warnings: VersionWarnings,
-    probed: Probes,
+    probes: Probes,
     files: FileRequests,
     devices: DeviceRequests,
     teams: teams::TeamRequests,
     notices: Notices,
     relays: Relays,
     listeners: Listeners,
-    ends: Teardown,
+    teardown: Teardown,
     /// When this node last published a frame.
     published: Option<Instant>,
     /// Whether the run directory has been read before.
     has_listing: bool,
     supervised: Arc<Supervised>,
-    out: Outputs,
+    out: TaskOutputs,
 }
 
 /// Where the task reports its state and events.
 #[derive(Clone)]
-struct Outputs {
+struct TaskOutputs {
     events: mpsc::Sender<NetEvent>,
     listeners: watch::Sender<Vec<Multiaddr>>,
     peers: watch::Sender<Vec<(PeerId, Multiaddr)>>,
@@ -131,16 +131,16 @@ struct Outputs {
 }
 
 /// The queues and signals that the task reads.
-struct Inputs {
+struct TaskInputs {
     commands: mpsc::Receiver<Command>,
     judged: mpsc::Receiver<Judged>,
     publications: Publications,
     run_dir_events: mpsc::Receiver<RunDirEvent>,
-    found: mpsc::Receiver<Vec<Found>>,
+    found: mpsc::Receiver<Vec<Announcement>>,
     shutdown: CancellationToken,
 }
 
-impl Outputs {
+impl TaskOutputs {
     fn event(&self, event: NetEvent) {
         if self.events.try_send(event).is_err() {
             self.counting.events_dropped.add();
@@ -149,7 +149,8 @@ impl Outputs {
 
     fn log_counters(&self, logged: &mut Counters) {
         let now = self.counting.snapshot();
-        if now != std::mem::replace(logged, now) {
+        if now != *logged {
+            *logged = now;
             debug!(counters = ?now, "so far");
         }
     }
@@ -159,14 +160,15 @@ impl Outputs {
     }
 }
 
-impl Task {
+impl NetworkTask {
     /// Runs until cancelled, or until the last [`super::Network`] handle is dropped.
-    async fn run(mut self, inputs: &mut Inputs) {
+    async fn run(mut self, inputs: &mut TaskInputs) {
         let mut commands = Vec::with_capacity(BATCH);
         let mut judged = Vec::with_capacity(BATCH);
         let mut upkeep = Upkeep::new(Instant::now());
-        let [mut review, mut refresh, mut log] =
-            [REVIEW_MEMBERS, REFRESH_MEMBERS, LOG_COUNTERS].map(|period| Every::new(Instant::now(), period));
+        let mut review = Every::new(Instant::now(), REVIEW_MEMBERS);
+        let mut refresh = Every::new(Instant::now(), REFRESH_MEMBERS);
+        let mut log = Every::new(Instant::now(), LOG_COUNTERS);
         let mut logged = Counters::default();
         let mut retry = ticker(RETRY);
         let mut wake = ticker(WAKE);
@@ -197,7 +199,7 @@ impl Task {
                     self.publish_due(&mut inputs.publications).await;
                 }
                 Some(answer) = self.answers.next(), if !self.answers.is_empty() => self.send_answer(answer),
-                Some(done) = self.probed.working.next() => self.answer_probe(done),
+                Some(done) = self.probes.working.next() => self.answer_probe(done),
                 Some(served) = self.files.serving.next() => self.answer_file(served),
                 Some(served) = self.devices.serving.next() => self.answer_device(served),
                 Some(served) = self.teams.serving.next() => self.answer_greeting(served),
@@ -214,13 +216,15 @@ impl Task {
                 Some(event) = inputs.run_dir_events.recv() => self.on_run_dir(event),
                 Some(found) = inputs.found.recv() => {
                     for (peer, address) in found {
-                        self.dialer.seen(Instant::now(), Source::Network, peer, &address);
+                        self.dialer.seen(Instant::now(), AnnouncedBy::Network, peer, &address);
                     }
                 }
                 () = sleep_until(dial_at.unwrap_or_else(Instant::now).into()), if dial_at.is_some() => {}
                 () = upkeep.due(pace) => {
                     let now = Instant::now();
-                    if self.rooms.entered.take_changed() | review.take(now) {
+                    let members_have_changed = self.rooms.entered.take_changed();
+                    let is_review_due = review.take(now);
+                    if members_have_changed || is_review_due {
                         self.review_members();
                     }
                     self.maintain(now);
@@ -275,19 +279,13 @@ impl Task {
                 Command::Admit { peer, topic, is_away: false } => self.admit(peer, topic),
                 Command::Admit { peer, topic, is_away: true } => self.admit_away(peer, topic),
                 Command::Join { topic, key, guard, inbox, joined } => {
-                    if let Some(key) = &key {
-                        self.swarm.behaviour_mut().chat.gossip.subscribe(topic, key.clone());
-                        self.open_gate(topic, guard);
-                    }
-                    let handle = self.rooms.join(topic, inbox.clone(), self.peers.ready().map(|(peer, _)| peer));
-                    self.supervised.joined(handle, topic, key, inbox);
-                    if self.swarm.behaviour().chat.gossip.is_shared(&topic) {
-                        self.rooms.met(&topic);
-                    }
+                    let handle = self.join(topic, key, guard, inbox);
                     let _ = joined.send(handle);
                 }
-                // This fails if the peer has gone.
-                Command::Revoke { peer } => _ = self.swarm.disconnect_peer_id(peer),
+                Command::Revoke { peer } => {
+                    // This fails if the peer has gone.
+                    let _ = self.swarm.disconnect_peer_id(peer);
+                }
                 Command::Leave { handle } => self.leave(handle),
                 Command::Subscribers { done } => {
                     let _ = done.send(self.subscribers());
@@ -301,11 +299,25 @@ impl Task {
 
     /// The rooms' topics that connected peers subscribe to. gossipsub limits how many a peer may have.
     fn subscribers(&self) -> Vec<(Topic, Vec<PeerId>)> {
-        let mut of: BTreeMap<Topic, Vec<PeerId>> = BTreeMap::new();
+        let mut by_topic: BTreeMap<Topic, Vec<PeerId>> = BTreeMap::new();
         for (peer, topic) in self.swarm.behaviour().chat.gossip.subscribers() {
-            of.entry(topic).or_default().push(peer);
+            by_topic.entry(topic).or_default().push(peer);
         }
-        of.into_iter().collect()
+        by_topic.into_iter().collect()
+    }
+
+    /// Connects a room to the network, and returns its handle. A room without a `key` has no gossip.
+    fn join(&mut self, topic: Topic, key: Option<GossipKey>, guard: Guard, inbox: Inbox) -> u32 {
+        if let Some(key) = &key {
+            self.swarm.behaviour_mut().chat.gossip.subscribe(topic, key.clone());
+            self.open_gate(topic, guard);
+        }
+        let handle = self.rooms.join(topic, inbox.clone(), self.peers.ready().map(|(peer, _)| peer));
+        self.supervised.joined(handle, topic, key, inbox);
+        if self.swarm.behaviour().chat.gossip.is_shared(&topic) {
+            self.rooms.met(&topic);
+        }
+        handle
     }
 
     fn leave(&mut self, handle: u32) {
@@ -313,7 +325,9 @@ impl Task {
         self.supervised.members().close(handle);
         if let Some(topic) = self.rooms.leave(handle) {
             self.swarm.behaviour_mut().chat.gossip.unsubscribe(&topic);
-            self.supervised.gate().inspect(|gate| gate.close(&topic));
+            if let Some(gate) = self.supervised.gate() {
+                gate.close(&topic);
+            }
         }
     }
 
@@ -403,23 +417,28 @@ impl Task {
     fn on_run_dir(&mut self, event: RunDirEvent) {
         match event {
             RunDirEvent::Unusable(why) => self.out.warn("run-dir-unusable", why),
-            RunDirEvent::Neighbours(neighbours) => {
-                let now = Instant::now();
-                let are_older = !std::mem::replace(&mut self.has_listing, true);
-                let own: Vec<_> = self.listeners.addresses().filter_map(super::address::ip).collect();
-                for (peer, addresses) in neighbours {
-                    // Use only addresses that lead back to this machine. Loopback is preferred, because it works without any
-                    // network.
-                    let loopback = addresses.iter().any(is_loopback);
-                    for address in &addresses {
-                        let ours = super::address::ip(address).is_some_and(|ip| own.contains(&ip));
-                        if is_loopback(address) || (!loopback && ours) {
-                            self.dialer.seen(now, Source::Machine, peer, address);
-                        }
-                    }
-                    self.dialer.listed(now, &peer, are_older);
+            RunDirEvent::Neighbours(neighbours) => self.on_neighbours(neighbours),
+        }
+    }
+
+    fn on_neighbours(&mut self, neighbours: Neighbours) {
+        let now = Instant::now();
+        // The nodes of the first listing have started before this one.
+        let are_older = !self.has_listing;
+        self.has_listing = true;
+
+        let own: Vec<_> = self.listeners.addresses().filter_map(super::address::ip).collect();
+        for (peer, addresses) in neighbours {
+            // Use only addresses that lead back to this machine. Loopback is preferred, because it works without any
+            // network.
+            let loopback = addresses.iter().any(is_loopback);
+            for address in &addresses {
+                let ours = super::address::ip(address).is_some_and(|ip| own.contains(&ip));
+                if is_loopback(address) || (!loopback && ours) {
+                    self.dialer.seen(now, AnnouncedBy::Machine, peer, address);
                 }
             }
+            self.dialer.listed(now, &peer, are_older);
         }
     }
 
@@ -439,7 +458,8 @@ impl Task {
         self.swarm.behaviour_mut().chat.gossip.are_here(here);
     }
 
-    fn maintain(&mut self, now: Instant) {
+    /// Drops the peers that have not identified themselves in time, whose gossip stream is broken, or that flood.
+    fn drop_misbehaving_peers(&mut self, now: Instant) {
         for peer in self.peers.strangers(now) {
             // This fails if the peer has disconnected by itself.
             let _ = self.swarm.disconnect_peer_id(peer);
@@ -454,6 +474,10 @@ impl Task {
             let how = if self.rooms.entered.any(&peer) { "with messages" } else { "without having entered a room" };
             self.refuse_because(peer, &format!("it floods this computer {how}"));
         }
+    }
+
+    fn maintain(&mut self, now: Instant) {
+        self.drop_misbehaving_peers(now);
         self.out.counting.gossip_dropped.add_all(self.rooms.take_displaced());
         for peer in self.offences.pardon(now) {
             self.swarm.behaviour_mut().refused.unblock_peer(peer);

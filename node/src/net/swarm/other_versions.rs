@@ -33,7 +33,10 @@ impl VersionWarnings {
             return None;
         }
         let agent: String = agent.chars().take(SHOWN).collect();
-        let speaks = speaks.first().map_or(String::new(), |name| name.chars().take(SHOWN).collect());
+        let speaks: String = match speaks.first() {
+            Some(name) => name.chars().take(SHOWN).collect(),
+            None => String::new(),
+        };
         self.0.retain(|_, at| now.saturating_duration_since(*at) < QUIET);
         if self.0.contains_key(&agent) || self.0.len() >= MAX_KINDS {
             return None;
@@ -65,7 +68,8 @@ mod tests {
 
     #[test]
     fn another_version_is_named_once_an_hour() {
-        let (mut foreign, now) = (VersionWarnings::default(), Instant::now());
+        let mut foreign = VersionWarnings::default();
+        let now = Instant::now();
         let newer = protocols(&["/ipfs/id/1.0.0", "/distchat/sync/3"]);
         let warning = foreign.warning(now, "10.0.0.7", "distchat/9.9.9", &newer).unwrap();
         assert!(
@@ -79,7 +83,8 @@ mod tests {
 
     #[test]
     fn other_programs_are_ignored_and_version_warnings_are_bounded() {
-        let (mut foreign, now) = (VersionWarnings::default(), Instant::now());
+        let mut foreign = VersionWarnings::default();
+        let now = Instant::now();
         assert_eq!(foreign.warning(now, "10.0.0.7", "kubo/0.30", &protocols(&["/ipfs/kad/1.0.0"])), None);
         let warned = (0..1000).filter(|n| foreign.warning(now, "x", &format!("distchat/{n}"), &[]).is_some()).count();
         assert_eq!(warned, MAX_KINDS);

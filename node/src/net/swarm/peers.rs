@@ -35,7 +35,7 @@ pub(super) struct Peer {
     prober: bool,
     /// The addresses of its member record, until one of them is remembered as that of a VPN.
     pub(super) claimed: Vec<Multiaddr>,
-    /// Earlier releases do not, and are sent no signs.
+    /// Whether the peer speaks the presence protocol. Earlier releases do not, and are sent no signs.
     pub(super) speaks_presence: bool,
     /// How many more signs of presence it may send, once it has sent any.
     pub(super) signs: Option<TokenBucket>,
@@ -107,12 +107,14 @@ impl Peers {
 
     /// Returns for each peer the first address that it claims and that is wanted, once for each record.
     pub(super) fn take_claimed(&mut self, is_wanted: impl Fn(&Multiaddr) -> bool) -> Vec<(PeerId, Multiaddr)> {
-        let take = |(id, peer): (&PeerId, &mut Peer)| {
-            let address = peer.claimed.iter().find(|address| is_wanted(address))?.clone();
-            peer.claimed.clear();
-            Some((*id, address))
-        };
-        self.0.iter_mut().filter_map(take).collect()
+        let mut taken = Vec::new();
+        for (id, peer) in &mut self.0 {
+            if let Some(address) = peer.claimed.iter().find(|address| is_wanted(address)) {
+                taken.push((*id, address.clone()));
+                peer.claimed.clear();
+            }
+        }
+        taken
     }
 
     /// Records a new connection. Returns true if it is the peer's first.
@@ -141,12 +143,17 @@ impl Peers {
             self.0.remove(id);
             return End::Last { ready, address: gone.address };
         }
-        // A punch shows that both sides had the circuit, and so does a connection that came together with it.
-        let replaces =
-            |it: &Connection| it.path == Path::Punched || (it.path == Path::Ordinary && !gone.is_settled(it.since));
+        // A punched connection shows that both sides knew of the circuit, and so does an ordinary one that opened at about
+        // the same time. The peer then has this node's topics already.
+        let replaces = |other: &Connection| match other.path {
+            Path::Punched => true,
+            Path::Ordinary => !gone.is_settled(other.since),
+            Path::Circuit => false,
+        };
+        let is_far_now = peer.connections.values().all(|other| other.path != Path::Ordinary);
         match gone.path {
-            // It would be far now, with the admissions of a near peer.
-            Path::Ordinary if peer.connections.values().all(|it| it.path != Path::Ordinary) => return End::Reset,
+            // A far peer must not keep the admissions that it got while it was near.
+            Path::Ordinary if is_far_now => return End::Reset,
             Path::Punched | Path::Circuit if peer.connections.values().any(replaces) => return End::Remains,
             _ => {}
         }
@@ -164,7 +171,7 @@ impl Peers {
     }
 
     pub(super) fn is_far(&self, id: &PeerId) -> bool {
-        self.path(id) > Some(Path::Ordinary)
+        matches!(self.path(id), Some(Path::Punched | Path::Circuit))
     }
 
     pub(super) fn has_far_connection(&self, id: &PeerId) -> bool {
@@ -176,41 +183,48 @@ impl Peers {
     }
 
     pub(super) fn direct_addresses(&self, id: &PeerId) -> impl Iterator<Item = &Multiaddr> {
-        self.connections(id).filter(|it| it.path != Path::Circuit).map(|it| &it.address)
+        self.connections(id).filter(|connection| connection.path != Path::Circuit).map(|connection| &connection.address)
     }
 
     pub(super) fn is_settled_directly(&self, now: Instant, id: &PeerId) -> bool {
-        self.connections(id).any(|it| it.path != Path::Circuit && it.is_settled(now))
+        self.connections(id).any(|connection| connection.path != Path::Circuit && connection.is_settled(now))
     }
 
     pub(super) fn is_newly_dialled(&self, now: Instant, id: &PeerId) -> bool {
-        self.connections(id).any(|it| it.path == Path::Ordinary && !it.is_inbound && !it.is_settled(now))
+        self.connections(id).any(|connection| {
+            connection.path == Path::Ordinary && !connection.is_inbound && !connection.is_settled(now)
+        })
     }
 
     /// Takes the peer's word that an incoming connection was not punched. Returns its address, if that is new. The peer does
     /// not say which it is, but closes the others.
     pub(super) fn make_ordinary(&mut self, id: &PeerId) -> Option<Multiaddr> {
-        let incoming =
-            self.0.get_mut(id)?.connections.values_mut().filter(|it| it.is_inbound && it.path != Path::Circuit);
+        let connections = self.0.get_mut(id)?.connections.values_mut();
+        let incoming = connections.filter(|connection| connection.is_inbound && connection.path != Path::Circuit);
         // Ordinary dials prefer TCP.
-        let likeliest = incoming.max_by_key(|it| (tcp(&it.address).is_some(), it.since))?;
-        (std::mem::replace(&mut likeliest.path, Path::Ordinary) == Path::Punched).then(|| likeliest.address.clone())
+        let likeliest = incoming.max_by_key(|connection| (tcp(&connection.address).is_some(), connection.since))?;
+        if likeliest.path == Path::Ordinary {
+            return None;
+        }
+        likeliest.path = Path::Ordinary;
+        Some(likeliest.address.clone())
     }
 
-    /// Returns the far connections that are no longer needed. Of equal ones only one side `chooses`, or none might be left.
+    /// Returns the far connections that are no longer needed. Only one side `chooses` among equally good connections:
+    /// otherwise each side might close the one that the other keeps.
     pub(super) fn replaced(&self, now: Instant, id: &PeerId, chooses: bool) -> Vec<ConnectionId> {
         let all = || self.0.get(id).into_iter().flat_map(|peer| &peer.connections);
-        let rank = |it: &Connection| (it.path, tcp(&it.address).is_none(), it.since);
-        let best = all().min_by_key(|(_, it)| rank(it)).filter(|(_, best)| best.is_settled(now));
+        let rank = |connection: &Connection| (connection.path, tcp(&connection.address).is_none(), connection.since);
+        let best = all().min_by_key(|(_, connection)| rank(connection)).filter(|(_, best)| best.is_settled(now));
         let Some((kept, best)) = best else { return Vec::new() };
-        let is_replaced = |it: &Connection| match (best.path, it.path) {
+        let is_replaced = |connection: &Connection| match (best.path, connection.path) {
             (_, Path::Ordinary) => false,
-            (Path::Ordinary, _) => all().any(|(_, it)| it.path == Path::Ordinary && !it.is_inbound),
+            (Path::Ordinary, _) => all().any(|(_, other)| other.path == Path::Ordinary && !other.is_inbound),
             (Path::Punched, Path::Circuit) => true,
             (Path::Punched, Path::Punched) => chooses,
-            (Path::Circuit, _) => chooses && now.saturating_duration_since(it.since) >= PUNCHING,
+            (Path::Circuit, _) => chooses && now.saturating_duration_since(connection.since) >= PUNCHING,
         };
-        all().filter(|(id, it)| *id != kept && is_replaced(it)).map(|(id, _)| *id).collect()
+        all().filter(|(id, connection)| *id != kept && is_replaced(connection)).map(|(id, _)| *id).collect()
     }
 
     /// Records that a peer only wants to test the network.
@@ -226,7 +240,7 @@ impl Peers {
     }
 
     /// Returns the remote address of a connection.
-    pub(super) fn far_end(&self, id: &PeerId, connection: ConnectionId) -> Option<&Multiaddr> {
+    pub(super) fn remote_address(&self, id: &PeerId, connection: ConnectionId) -> Option<&Multiaddr> {
         self.0.get(id)?.connections.get(&connection).map(|connection| &connection.address)
     }
 
@@ -271,7 +285,9 @@ mod tests {
 
     #[test]
     fn late_punch_replaces_the_circuit_and_outlives_it() {
-        let (mut peers, now, peer) = (Peers::default(), Instant::now(), PeerId::random());
+        let mut peers = Peers::default();
+        let now = Instant::now();
+        let peer = PeerId::random();
         let later = now + 3 * SETTLED;
         peers.opened(peer, connection(1), by(Path::Circuit, now));
         peers.opened(peer, connection(2), by(Path::Punched, later));
@@ -283,7 +299,9 @@ mod tests {
 
     #[test]
     fn near_peer_does_not_become_far_with_its_admissions() {
-        let (mut peers, now, peer) = (Peers::default(), Instant::now(), PeerId::random());
+        let mut peers = Peers::default();
+        let now = Instant::now();
+        let peer = PeerId::random();
         peers.opened(peer, connection(1), Connection { is_inbound: true, ..by(Path::Circuit, now) });
         assert_eq!(peers.make_ordinary(&peer), None, "a circuit is never ordinary");
         peers.opened(peer, connection(2), by(Path::Ordinary, now));
@@ -292,7 +310,9 @@ mod tests {
 
     #[test]
     fn the_last_connection_takes_the_peer_with_it() {
-        let (mut peers, now, peer) = (Peers::default(), Instant::now(), PeerId::random());
+        let mut peers = Peers::default();
+        let now = Instant::now();
+        let peer = PeerId::random();
         assert!(peers.opened(peer, connection(1), by(Path::Ordinary, now)));
         assert!(!peers.opened(peer, connection(2), by(Path::Ordinary, now)));
         peers.get(&peer).unwrap().ready = true;
@@ -305,7 +325,9 @@ mod tests {
 
     #[test]
     fn younger_connections_go_with_a_settled_one() {
-        let (mut peers, now, peer) = (Peers::default(), Instant::now(), PeerId::random());
+        let mut peers = Peers::default();
+        let now = Instant::now();
+        let peer = PeerId::random();
         let later = now + 100 * SETTLED;
         peers.opened(peer, connection(1), by(Path::Ordinary, now));
         peers.opened(peer, connection(2), by(Path::Ordinary, later));
@@ -316,7 +338,9 @@ mod tests {
 
     #[test]
     fn connection_from_a_new_address_replaces_the_old_one() {
-        let (mut peers, now, peer) = (Peers::default(), Instant::now(), PeerId::random());
+        let mut peers = Peers::default();
+        let now = Instant::now();
+        let peer = PeerId::random();
         let elsewhere: Multiaddr = "/ip4/10.0.0.2/tcp/1".parse().unwrap();
         peers.opened(peer, connection(1), by(Path::Ordinary, now));
         assert_eq!(peers.left(now, &peer, &elsewhere).count(), 0, "both are just coming");
@@ -327,7 +351,9 @@ mod tests {
 
     #[test]
     fn peer_without_identify_is_a_stranger() {
-        let (mut peers, now, peer) = (Peers::default(), Instant::now(), PeerId::random());
+        let mut peers = Peers::default();
+        let now = Instant::now();
+        let peer = PeerId::random();
         peers.opened(peer, connection(1), by(Path::Ordinary, now));
         assert_eq!(peers.strangers(now), []);
         assert_eq!(peers.strangers(now + INTRODUCTION), [peer]);

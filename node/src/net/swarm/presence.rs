@@ -8,7 +8,7 @@ use libp2p::{
 };
 use tracing::debug;
 
-use super::Task;
+use super::NetworkTask;
 use crate::{
     net::presence::{
         Heard,
@@ -20,7 +20,7 @@ use crate::{
 /// How many signs a peer may send. This is enough for 200 guests who all type.
 const SIGNS: Rate = Rate { per_second: 128, burst: 1024 };
 
-impl Task {
+impl NetworkTask {
     pub(super) fn send_signs(&mut self, handle: u32, peers: &[PeerId], signs: &Signs) {
         let Some(topic) = self.rooms.topic_of(handle) else { return };
         for peer in peers.iter().filter(|peer| self.rooms.entered.has(peer, handle)) {
@@ -46,6 +46,7 @@ impl Task {
         }
     }
 
+    /// Passes a peer's signs to the presence task. Returns `None` if they are dropped.
     fn pass_on(&mut self, peer: PeerId, (topic, signs): Frame) -> Option<()> {
         let handle = self.rooms.of_topic(&topic).filter(|handle| self.rooms.entered.has(&peer, *handle))?;
         let now = Instant::now();

@@ -11,7 +11,7 @@ use libp2p::{
 };
 use tracing::debug;
 
-use super::{Task, other_versions::is_sync};
+use super::{NetworkTask, other_versions::is_sync};
 use crate::net::{
     address::ip,
     probe::{Answer, Echo, PROBE_PROTOCOL, Rates, Refusal, Request, helper},
@@ -37,7 +37,7 @@ pub(super) fn is_prober(info: &identify::Info) -> bool {
     names().any(|name| name == PROBE_PROTOCOL) && !names().any(is_sync)
 }
 
-impl Task {
+impl NetworkTask {
     pub(super) fn on_probe(&mut self, event: Event<Request, Answer>) {
         match event {
             Event::Message { peer, connection_id, message: Message::Request { request, channel, .. } } => {
@@ -51,22 +51,25 @@ impl Task {
 
     /// Returns an echo. It is no longer than its request, so there is nothing to amplify.
     pub(super) fn on_echo(&mut self, event: Event<Echo, Echo>) {
-        if let Event::Message { message: Message::Request { request, channel, .. }, .. } = event
-            && self.swarm.behaviour_mut().chat.echo.send_response(channel, request).is_err()
-        {
+        let Event::Message { message: Message::Request { request, channel, .. }, .. } = event else { return };
+        if self.swarm.behaviour_mut().chat.echo.send_response(channel, request).is_err() {
             debug!("somebody who asked for an echo has gone");
         }
     }
 
     fn help(&mut self, peer: PeerId, connection: ConnectionId, request: Request, channel: ResponseChannel<Answer>) {
-        let asker: Option<IpAddr> = self.peers.far_end(&peer, connection).and_then(ip);
+        let asker: Option<IpAddr> = self.peers.remote_address(&peer, connection).and_then(ip);
         let Some(asker) = asker else { return self.answer_probe((channel, Answer::Refused(Refusal::Foreign))) };
-        if self.probed.working.len() >= AT_ONCE || !self.probed.rates.take(Instant::now(), asker) {
+        if self.probes.working.len() >= AT_ONCE {
+            return self.answer_probe((channel, Answer::Refused(Refusal::Often)));
+        }
+        let is_within_rate = self.probes.rates.take(Instant::now(), asker);
+        if !is_within_rate {
             return self.answer_probe((channel, Answer::Refused(Refusal::Often)));
         }
         debug!(%peer, %asker, ?request, "asked about the network");
         let helping = helper::help(request, asker, self.supervised.config.mdns).map(|answer| (channel, answer));
-        self.probed.working.push(helping.boxed());
+        self.probes.working.push(helping.boxed());
     }
 
     pub(super) fn answer_probe(&mut self, (channel, answer): Done) {

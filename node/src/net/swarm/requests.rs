@@ -11,7 +11,7 @@ use libp2p::{
 };
 use tracing::debug;
 
-use super::Task;
+use super::NetworkTask;
 use crate::net::{
     NetInput,
     error::RequestError,
@@ -35,14 +35,18 @@ pub(super) struct Answer {
 }
 
 /// A response that is accounted for, and ready to be sent.
-pub(super) type Reply = (InboundRequestId, ResponseChannel<Response>, Response);
+pub(super) struct Reply {
+    id: InboundRequestId,
+    channel: ResponseChannel<Response>,
+    response: Response,
+}
 
-impl Task {
+impl NetworkTask {
     /// Sends the rooms' requests to peers.
     pub(super) fn send_requests(&mut self, requests: Vec<Outgoing>) {
         let is_held = |request: &Outgoing| {
-            let topic = self.rooms.topic_of(request.handle);
-            self.supervised.gate().zip(topic).is_some_and(|(gate, topic)| gate.holds(&request.peer, &topic))
+            let Some(topic) = self.rooms.topic_of(request.handle) else { return false };
+            self.supervised.gate().is_some_and(|gate| gate.holds(&request.peer, &topic))
         };
         let (held, requests): (Vec<_>, Vec<_>) = requests.into_iter().partition(is_held);
         for Outgoing { handle, peer, id, .. } in held {
@@ -59,7 +63,11 @@ impl Task {
                 self.give_up(merged.peer, merged.parts, RequestError::Gone);
                 continue;
             }
-            match if self.peers.is_ready(&merged.peer) { self.outbound.add(merged) } else { Turn::Refused(merged) } {
+            if !self.peers.is_ready(&merged.peer) {
+                self.give_up(merged.peer, merged.parts, RequestError::Unsent);
+                continue;
+            }
+            match self.outbound.add(merged) {
                 Turn::Send(merged) => self.send(merged),
                 Turn::Waits => {}
                 Turn::Refused(merged) => self.give_up(merged.peer, merged.parts, RequestError::Unsent),
@@ -106,14 +114,17 @@ impl Task {
         if self.rooms.entered.any(&peer) {
             self.swarm.behaviour_mut().chat.gossip.entered(peer);
         }
-        let asked = match (&request, self.supervised.gate()) {
-            (Request::Enter(enter), Some(gate)) if gate.holds_enter(&peer, enter) => {
-                self.rooms.ask_reception(peer, request, space)
-            }
-            _ => self.rooms.ask(peer, request, space),
+
+        let is_held = match (&request, self.supervised.gate()) {
+            (Request::Enter(enter), Some(gate)) => gate.holds_enter(&peer, enter),
+            _ => false,
         };
-        self.answers
-            .push(Box::pin(async move { Answer { id, channel, response: asked.answer(PATIENCE).await, grant, page } }));
+        let asked =
+            if is_held { self.rooms.ask_reception(peer, request, space) } else { self.rooms.ask(peer, request, space) };
+        self.answers.push(Box::pin(async move {
+            let response = asked.answer(PATIENCE).await;
+            Answer { id, channel, response, grant, page }
+        }));
     }
 
     pub(super) fn send_answer(&mut self, Answer { id, channel, response, grant, page }: Answer) {
@@ -123,10 +134,10 @@ impl Task {
         }
         match page.and_then(|id| self.pacer.page(id, &response)) {
             Some(page) => {
-                self.pacer.add(Instant::now(), page, (id, channel, response));
+                self.pacer.add(Instant::now(), page, Reply { id, channel, response });
                 self.send_paced();
             }
-            None => self.send_reply((id, channel, response)),
+            None => self.send_reply(Reply { id, channel, response }),
         }
     }
 
@@ -137,7 +148,7 @@ impl Task {
         }
     }
 
-    pub(super) fn send_reply(&mut self, (id, channel, response): Reply) {
+    pub(super) fn send_reply(&mut self, Reply { id, channel, response }: Reply) {
         if !self.respond(channel, response) {
             self.inbound.failed(&id);
         }

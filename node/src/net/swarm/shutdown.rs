@@ -8,30 +8,31 @@ use libp2p::{PeerId, request_response::OutboundRequestId};
 use tokio::time::{error::Elapsed, timeout};
 use tracing::debug;
 
-use super::{Inputs, Task};
+use super::{NetworkTask, TaskInputs};
 use crate::net::gossip::publish_queue::Publications;
 
 /// How long to wait if no peer answers, and for the connections to close.
-const FAREWELL: Duration = Duration::from_millis(700);
+const PEER_TIMEOUT: Duration = Duration::from_millis(700);
 /// How long publishing the last messages may take while peers keep answering, as on a slow link or a busy machine.
-const MOST_PUBLISHING: Duration = Duration::from_secs(5);
+const PUBLISH_TIMEOUT: Duration = Duration::from_secs(5);
 /// Frames published longer ago than this have been sent.
 const LATELY: Duration = Duration::from_secs(2);
 /// How long after the first answer the other peers are waited for, before more is published.
-const NOTICED: Duration = Duration::from_millis(100);
+const SLOW_PEER_WAIT: Duration = Duration::from_millis(100);
 /// How many frames, and how many bytes of them, are published before peers are asked whether they have arrived. A yamux
 /// stream takes ten pieces of 16 KiB at once. A question on another stream would overtake anything beyond that.
-const FEW: usize = 8;
-const SHORT: usize = 64 * 1024;
+const FRAMES_PER_STEP: usize = 8;
+const BYTES_PER_STEP: usize = 64 * 1024;
 
-impl Task {
+impl NetworkTask {
     /// Publishes the messages that still wait, as far as others accept them, and waits until they have been sent.
-    pub(super) async fn publish_the_rest(&mut self, inputs: &mut Inputs) {
+    pub(super) async fn publish_the_rest(&mut self, inputs: &mut TaskInputs) {
         while let Ok(judged) = inputs.judged.try_recv() {
             self.judge(std::iter::once(judged));
         }
         inputs.publications.close();
-        if !matches!(timeout(MOST_PUBLISHING, self.publish_in_steps(&mut inputs.publications)).await, Ok(Ok(()))) {
+        let published = timeout(PUBLISH_TIMEOUT, self.publish_in_steps(&mut inputs.publications)).await;
+        if !matches!(published, Ok(Ok(()))) {
             debug!("what was said last may not have reached everybody by gossip");
         }
         // Anti-entropy delivers what others would not accept now.
@@ -45,8 +46,8 @@ impl Task {
         let mut slow = HashSet::new();
         loop {
             let asked = self.ask_what_has_arrived(&slow);
-            timeout(FAREWELL, self.answered(&asked, 1)).await?;
-            if timeout(NOTICED, self.answered(&asked, asked.len())).await.is_err() {
+            timeout(PEER_TIMEOUT, self.answered(&asked, 1)).await?;
+            if timeout(SLOW_PEER_WAIT, self.answered(&asked, asked.len())).await.is_err() {
                 slow.extend(asked.iter().filter_map(|id| self.outbound.awaited(id)));
             }
             if !self.publish_a_few(publications) {
@@ -54,18 +55,18 @@ impl Task {
             }
         }
         let asked = self.ask_what_has_arrived(&HashSet::new());
-        timeout(FAREWELL, self.answered(&asked, asked.len())).await
+        timeout(PEER_TIMEOUT, self.answered(&asked, asked.len())).await
     }
 
     /// Publishes as much as cannot be overtaken by a question asked afterwards. Returns whether there may be more.
     fn publish_a_few(&mut self, publications: &mut Publications) -> bool {
         let mut bytes = 0;
-        for _ in 0..FEW {
+        for _ in 0..FRAMES_PER_STEP {
             match self.publish_next(publications) {
                 Some(length) => bytes += length,
                 None => return false,
             }
-            if bytes >= SHORT {
+            if bytes >= BYTES_PER_STEP {
                 break;
             }
         }
@@ -105,7 +106,7 @@ impl Task {
             let _ = self.swarm.disconnect_peer_id(*peer);
         }
         // Peers that take longer notice by themselves that this node has gone.
-        let _ = timeout(FAREWELL, async {
+        let _ = timeout(PEER_TIMEOUT, async {
             while self.peers.all().next().is_some() {
                 let event = self.swarm.select_next_some().await;
                 self.on_swarm_event(event);

@@ -17,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, info};
 
 use super::{
-    Inputs, Outputs, Task,
+    NetworkTask, TaskInputs, TaskOutputs,
     away::Notices,
     behaviour::{Behaviour, IDLE},
     devices::DeviceRequests,
@@ -72,18 +72,23 @@ pub(crate) async fn start(
     let (listeners_in, listeners) = watch::channel(Vec::new());
     let (peers_in, peers) = watch::channel(Vec::new());
     let counting = Arc::new(Counting::default());
-    let out = Outputs { events, listeners: listeners_in, peers: peers_in, counting: Arc::clone(&counting) };
-    let (run_dir, gate) = (config.run_dir.clone(), config.gate.clone());
+    let out = TaskOutputs { events, listeners: listeners_in, peers: peers_in, counting: Arc::clone(&counting) };
+    let run_dir = config.run_dir.clone();
+    let gate = config.gate.clone();
     let entered = Entered::default();
     let members = Members::new(me);
+
     for address in &mut config.listen {
         let unknown = |error: io::Error| NetError::Listen { address: address.clone(), cause: error.to_string() };
         *address = resolve(address).await.map_err(unknown)?.swap_remove(0);
     }
-    let reserved = config.listen.is_empty().then(|| port::reserve(config.ports.iter().copied())).flatten();
+    let reserved = if config.listen.is_empty() { port::reserve(config.ports.iter().copied()) } else { None };
     let supervised = Arc::new(Supervised::new(keypair, config, out, entered.clone(), members.clone()));
     let (port, reservation) = reserved.unzip();
-    let addresses = port.map_or_else(|| supervised.listen_first(), port::addresses);
+    let addresses = match port {
+        Some(port) => port::addresses(port),
+        None => supervised.initial_listen_addresses(),
+    };
     let task = Box::pin(task(&supervised, addresses, Start::First(reservation))).await?;
     if let Some(port) = port {
         supervised.book().set_port(port);
@@ -110,13 +115,23 @@ pub(crate) async fn start(
             shutdown: shutdown.clone(),
         })
     });
-    let inputs = Inputs { commands: command_queue, judged: verdicts, publications, run_dir_events, found, shutdown };
+    let inputs =
+        TaskInputs { commands: command_queue, judged: verdicts, publications, run_dir_events, found, shutdown };
     let links = Some(supervised.links.clone());
     let running = supervision::keep(supervised, task, inputs);
-    let beside = join_all(dir.map(tokio::spawn).into_iter().chain(mdns.map(tokio::spawn)));
-    // These run in one task with the swarm. So whoever awaits its end knows that the run directory is clean and nothing
+
+    let mut discovery = Vec::new();
+    if let Some(dir) = dir {
+        discovery.push(tokio::spawn(dir));
+    }
+    if let Some(mdns) = mdns {
+        discovery.push(tokio::spawn(mdns));
+    }
+    // One handle covers the swarm and discovery. So whoever awaits it knows that the run directory is clean and nothing
     // listens.
-    let handle = tokio::spawn(async move { futures::join!(running, beside).0 });
+    let handle = tokio::spawn(async move {
+        futures::future::join(running, join_all(discovery)).await;
+    });
     Ok((Network { me, commands, judged, publisher, listeners, peers, counting, entered, members, gate, links }, handle))
 }
 
@@ -128,12 +143,13 @@ pub(super) async fn task(
     supervised: &Arc<Supervised>,
     addresses: Vec<Multiaddr>,
     start: Start,
-) -> Result<Box<Task>, NetError> {
+) -> Result<Box<NetworkTask>, NetError> {
     let Supervised { keypair, entered, out, .. } = &**supervised;
-    let ends = Teardown::default();
+    let teardown = Teardown::default();
     let me = keypair.public().to_peer_id();
-    let (relays, (circuits, client)) = (RelayIds::default(), libp2p::relay::client::new(me));
-    let transport = transport::for_node(keypair, ends.clone(), out.counting.clone(), relays.clone(), circuits)
+    let relays = RelayIds::default();
+    let (circuits, client) = libp2p::relay::client::new(me);
+    let transport = transport::for_node(keypair, teardown.clone(), out.counting.clone(), relays.clone(), circuits)
         .map_err(NetError::Setup)?;
     let gate = supervised.gate().cloned();
     let behaviour = Behaviour::new(keypair, entered.clone(), gate, out.counting.clone(), relays.clone(), client)
@@ -144,7 +160,7 @@ pub(super) async fn task(
         .with_substream_upgrade_protocol_override(upgrade::Version::V1Lazy)
         // Otherwise further streams would wait, with the data that they have brought.
         .with_max_negotiating_inbound_streams(transport::MAX_STREAMS);
-    let mut task = Box::new(Task {
+    let mut task = Box::new(NetworkTask {
         swarm: Swarm::new(transport, behaviour, me, settings),
         rooms: Rooms::new(entered.clone(), supervised.config.has_reception),
         peers: Peers::default(),
@@ -157,14 +173,14 @@ pub(super) async fn task(
         answers: FuturesUnordered::new(),
         offences: Offences::default(),
         version_warnings: VersionWarnings::default(),
-        probed: Probes::default(),
+        probes: Probes::default(),
         files: FileRequests::default(),
         devices: DeviceRequests::default(),
         teams: Default::default(),
         relays: Relays::new(relays, &supervised.links),
         notices: Notices::default(),
         listeners: Listeners::new(supervised.clone()),
-        ends,
+        teardown,
         published: None,
         has_listing: false,
         supervised: supervised.clone(),
@@ -177,7 +193,7 @@ pub(super) async fn task(
 }
 
 /// Waits until every listener has reported an address. A node that starts without knowing its own addresses announces none.
-async fn first_addresses(task: &mut Task) {
+async fn first_addresses(task: &mut NetworkTask) {
     let all = timeout(FIRST_ADDRESSES, async {
         while !task.listeners.have_reported() {
             let event = task.swarm.select_next_some().await;

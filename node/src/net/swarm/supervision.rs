@@ -12,7 +12,7 @@ use libp2p::{Multiaddr, identity::Keypair};
 use tokio::sync::watch;
 use tracing::{debug, error};
 
-use super::{Inputs, Outputs, Task, listeners::Start, start};
+use super::{NetworkTask, TaskInputs, TaskOutputs, listeners::Start, start};
 use crate::{
     net::{
         Gate, NetConfig, NetError, NetEvent, NetInput,
@@ -38,7 +38,7 @@ const LAN_FIRST: Duration = Duration::from_secs(2);
 pub(super) struct Supervised {
     pub(super) keypair: Keypair,
     pub(super) config: NetConfig,
-    pub(super) out: Outputs,
+    pub(super) out: TaskOutputs,
     /// Which peers have entered which rooms.
     pub(super) entered: Entered,
     members: Members,
@@ -49,7 +49,7 @@ pub(super) struct Supervised {
 
 #[derive(Clone, Default)]
 struct MutableState {
-    rooms: BTreeMap<u32, (Topic, Option<GossipKey>, Inbox)>,
+    rooms: BTreeMap<u32, JoinedRoom>,
     topics: BTreeMap<Topic, u32>,
     /// Addresses that the user has asked to connect to.
     wanted: Vec<(Multiaddr, Reason)>,
@@ -57,8 +57,21 @@ struct MutableState {
     listen: Vec<Multiaddr>,
 }
 
+#[derive(Clone)]
+struct JoinedRoom {
+    topic: Topic,
+    key: Option<GossipKey>,
+    inbox: Inbox,
+}
+
 impl Supervised {
-    pub(super) fn new(keypair: Keypair, config: NetConfig, out: Outputs, entered: Entered, members: Members) -> Self {
+    pub(super) fn new(
+        keypair: Keypair,
+        config: NetConfig,
+        out: TaskOutputs,
+        entered: Entered,
+        members: Members,
+    ) -> Self {
         let wanted = config.connect.iter().map(|address| (address.clone(), Reason::Given)).collect();
         let state = Mutex::new(MutableState { wanted, ..MutableState::default() });
         Self {
@@ -92,13 +105,13 @@ impl Supervised {
     }
 
     /// Whether the addresses to listen on are configured.
-    pub(super) fn asked_for(&self) -> bool {
+    pub(super) fn has_configured_listeners(&self) -> bool {
         !self.config.listen.is_empty()
     }
 
     /// The configured addresses to listen on, or else those at which the system chooses the ports.
-    pub(super) fn listen_first(&self) -> Vec<Multiaddr> {
-        if self.asked_for() { self.config.listen.clone() } else { port::addresses(0) }
+    pub(super) fn initial_listen_addresses(&self) -> Vec<Multiaddr> {
+        if self.has_configured_listeners() { self.config.listen.clone() } else { port::addresses(0) }
     }
 
     /// Records a room that has joined.
@@ -107,22 +120,22 @@ impl Supervised {
         if let Some(before) = state.topics.insert(topic, handle) {
             state.rooms.remove(&before);
         }
-        state.rooms.insert(handle, (topic, key, inbox));
+        state.rooms.insert(handle, JoinedRoom { topic, key, inbox });
     }
 
     /// Removes a room that has left.
     pub(super) fn left(&self, handle: u32) {
         let mut state = self.state();
-        if let Some((topic, ..)) = state.rooms.remove(&handle)
-            && state.topics.get(&topic) == Some(&handle)
-        {
+        let Some(JoinedRoom { topic, .. }) = state.rooms.remove(&handle) else { return };
+        if state.topics.get(&topic) == Some(&handle) {
             state.topics.remove(&topic);
         }
     }
 
     /// Records an address that the user has asked to connect to.
     pub(super) fn wanted(&self, address: Multiaddr, reason: Reason) {
-        let (mut state, wanted) = (self.state(), (address, reason));
+        let mut state = self.state();
+        let wanted = (address, reason);
         if !state.wanted.contains(&wanted) && state.wanted.len() < MAX_WANTED {
             state.wanted.push(wanted);
         }
@@ -149,7 +162,7 @@ impl Supervised {
     }
 
     /// Gives a new task the rooms and addresses of the previous one.
-    pub(super) fn restore(&self, task: &mut Task) -> Result<(), NetError> {
+    pub(super) fn restore(&self, task: &mut NetworkTask) -> Result<(), NetError> {
         let MutableState { rooms, wanted, .. } = self.state().clone();
         for (address, reason) in &wanted {
             task.dialer.want(Instant::now(), address, *reason)?;
@@ -160,14 +173,16 @@ impl Supervised {
                 debug!(%error, "a remembered address is not dialled");
             }
         }
-        for (handle, (topic, key, inbox)) in rooms {
+        for (handle, JoinedRoom { topic, key, inbox }) in rooms {
             if let Some(key) = key {
                 task.swarm.behaviour_mut().chat.gossip.subscribe(topic, key);
             }
             task.rooms.rejoin(handle, topic, inbox);
         }
         // The new task has no connections yet.
-        self.gate().inspect(|gate| gate.retain(|_| false));
+        if let Some(gate) = self.gate() {
+            gate.retain(|_| false);
+        }
         for (peer, address) in self.out.peers.send_replace(Vec::new()) {
             self.members().disconnected(&peer);
             task.rooms.deliver_all(|| NetInput::PeerDown { peer });
@@ -179,7 +194,7 @@ impl Supervised {
 
 /// Runs the task, and restarts it whenever it crashes, up to OTP's restart intensity. Returns when the task has ended by
 /// itself, or has crashed too often.
-pub(super) async fn keep(supervised: Arc<Supervised>, first: Box<Task>, inputs: Inputs) {
+pub(super) async fn keep(supervised: Arc<Supervised>, first: Box<NetworkTask>, inputs: TaskInputs) {
     let shutdown = inputs.shutdown.clone();
     // The task holds this lock while it runs. After a crash, the next task takes the inputs that are left.
     let inputs = Arc::new(tokio::sync::Mutex::new(inputs));
@@ -199,7 +214,8 @@ pub(super) async fn keep(supervised: Arc<Supervised>, first: Box<Task>, inputs: 
                 let mut made = Box::pin(start::task(&supervised, supervised.listened(), Start::Again)).await;
                 if made.is_err() {
                     // Another program may have taken the port in the meantime.
-                    made = Box::pin(start::task(&supervised, supervised.listen_first(), Start::Again)).await;
+                    made =
+                        Box::pin(start::task(&supervised, supervised.initial_listen_addresses(), Start::Again)).await;
                 }
                 match made {
                     Ok(made) => {

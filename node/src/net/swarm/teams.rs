@@ -11,7 +11,7 @@ use libp2p::{
 use tokio::sync::oneshot;
 use tracing::debug;
 
-use super::Task;
+use super::NetworkTask;
 use crate::net::teams::{Asked, Frame, Reply};
 
 type Answer = Option<Box<Frame>>;
@@ -26,53 +26,65 @@ pub(super) struct TeamRequests {
     pub(super) expelled: BTreeSet<PeerId>,
 }
 
-impl Task {
+impl NetworkTask {
     pub(super) fn greet(&mut self, peer: PeerId, frame: Box<Frame>, reply: Reply) {
         // Otherwise libp2p would dial the peer.
         if self.peers.is_ready(&peer) && !self.teams.expelled.contains(&peer) {
-            self.teams.outbound.insert(self.swarm.behaviour_mut().chat.teams.send_request(&peer, frame), reply);
+            let id = self.swarm.behaviour_mut().chat.teams.send_request(&peer, frame);
+            self.teams.outbound.insert(id, reply);
         }
     }
 
     pub(super) fn on_teams(&mut self, event: Event<Box<Frame>, Answer>) {
-        let (id, answer) = match event {
-            Event::Message { peer, message: Message::Request { request: frame, channel, .. }, .. } => {
-                let (reply, answer) = oneshot::channel();
-                if self
-                    .supervised
-                    .config
-                    .teams
-                    .as_ref()
-                    .is_some_and(|node| node.try_send(Asked { peer, frame, reply }).is_err())
-                {
-                    self.out.counting.busy.add();
-                }
-                return self.teams.serving.push(answer.map(|answer| Some((channel, answer.ok()?))).boxed());
+        match event {
+            Event::Message { peer, message: Message::Request { request, channel, .. }, .. } => {
+                self.on_greeting(peer, request, channel);
             }
-            Event::Message { message: Message::Response { request_id, response }, .. } => (request_id, Some(response)),
+            Event::Message { message: Message::Response { request_id, response }, .. } => {
+                self.on_greeting_answered(request_id, response);
+            }
             // An earlier release has no team.
             Event::OutboundFailure { request_id, error: OutboundFailure::UnsupportedProtocols, .. } => {
-                (request_id, Some(None))
+                self.on_greeting_answered(request_id, None);
             }
             Event::OutboundFailure { peer, request_id, error, .. } => {
                 debug!(%peer, %error, "a greeting failed");
-                (request_id, None)
+                self.teams.outbound.remove(&request_id);
             }
-            Event::InboundFailure { .. } | Event::ResponseSent { .. } => return,
-        };
-        // This fails if the caller no longer waits.
-        self.teams.outbound.remove(&id).zip(answer).and_then(|(reply, answer)| reply.send(answer).ok());
+            Event::InboundFailure { .. } | Event::ResponseSent { .. } => {}
+        }
+    }
+
+    fn on_greeting(&mut self, peer: PeerId, frame: Box<Frame>, channel: ResponseChannel<Answer>) {
+        let (reply, answer) = oneshot::channel();
+        if let Some(node) = &self.supervised.config.teams {
+            let queued = node.try_send(Asked { peer, frame, reply });
+            if queued.is_err() {
+                self.out.counting.busy.add();
+            }
+        }
+        self.teams.serving.push(answer.map(|answer| Some((channel, answer.ok()?))).boxed());
+    }
+
+    fn on_greeting_answered(&mut self, id: OutboundRequestId, answer: Answer) {
+        if let Some(reply) = self.teams.outbound.remove(&id) {
+            // This fails if the caller no longer waits.
+            let _ = reply.send(answer);
+        }
     }
 
     pub(super) fn answer_greeting(&mut self, served: Served) {
-        if served.is_none_or(|(channel, answer)| {
-            self.swarm.behaviour_mut().chat.teams.send_response(channel, answer).is_err()
-        }) {
+        let is_sent = match served {
+            Some((channel, answer)) => self.swarm.behaviour_mut().chat.teams.send_response(channel, answer).is_ok(),
+            None => false,
+        };
+        if !is_sent {
             debug!("a greeting is not answered");
         }
     }
 
-    /// The rooms enter also where the peer does not wait yet: its subscriptions may be on their way.
+    /// Admits a peer to a team's rooms. Every room is told, even one that the peer does not wait for yet, because the peer's
+    /// subscriptions may still be on their way.
     pub(super) fn let_in(&mut self, peer: PeerId, team: TeamId) {
         let Some(gate) = self.supervised.gate().filter(|gate| gate.teams.is_inside(team, peer)).cloned() else {
             return;
@@ -86,8 +98,11 @@ impl Task {
     }
 
     pub(super) fn expel(&mut self, peer: PeerId) {
-        if self.peers.contains(&peer) && self.swarm.behaviour_mut().refused.block_peer(peer) {
-            self.teams.expelled.insert(peer);
+        if self.peers.contains(&peer) {
+            let is_newly_blocked = self.swarm.behaviour_mut().refused.block_peer(peer);
+            if is_newly_blocked {
+                self.teams.expelled.insert(peer);
+            }
         }
         self.cut_off(peer);
     }

@@ -25,24 +25,25 @@ async fn new_peer_gets_the_initial_allowance_and_a_multiple_of_its_requests() {
     let began = Instant::now();
     let a = Node::start(quiet()).await;
     let b = Node::to(&[&a]).await;
-    let (mut ra, mut rb) = (a.join(1).await, b.join(1).await);
-    ra.up().await;
-    rb.up().await;
-    a.net.entered(ra.handle, b.id(), AuthorId([1; 32]));
-    let question = Request::Have(Have { handle: ra.handle, keys: List::default() });
+    let mut room_a = a.join(1).await;
+    let mut room_b = b.join(1).await;
+    room_a.up().await;
+    room_b.up().await;
+    a.net.entered(room_a.handle, b.id(), AuthorId([1; 32]));
+    let question = Request::Have(Have { handle: room_a.handle, keys: List::default() });
     let mut wire = Vec::new();
     ciborium::into_writer(&question, &mut wire).unwrap();
 
     let mut held = Vec::new();
     let mut refused = 0;
     for id in 0..ASKED {
-        b.net.request(rb.handle, a.id(), id, question.clone());
+        b.net.request(room_b.handle, a.id(), id, question.clone());
         tokio::select! {
-            input = ra.next() => match input {
+            input = room_a.next() => match input {
                 NetInput::Request { room_for, reply, .. } => held.push((room_for, reply)),
                 other => panic!("not a request: {other:?}"),
             },
-            input = rb.next() => match input {
+            input = room_b.next() => match input {
                 NetInput::Response { response: Ok(Response::Refused(Refusal::Busy)), .. } => refused += 1,
                 other => panic!("not a refusal: {other:?}"),
             },
@@ -61,20 +62,20 @@ async fn new_peer_gets_the_initial_allowance_and_a_multiple_of_its_requests() {
         reply.send(Response::Page(page)).unwrap();
     }
     for _ in 0..count {
-        let input = rb.next().await;
+        let input = room_b.next().await;
         assert!(matches!(input, NetInput::Response { response: Ok(Response::Page(_)), .. }), "{input:?}");
     }
     let longer = async {
         loop {
-            b.net.request(rb.handle, a.id(), ASKED, question.clone());
+            b.net.request(room_b.handle, a.id(), ASKED, question.clone());
             tokio::select! {
-                input = ra.next() => match input {
+                input = room_a.next() => match input {
                     // The node may learn a moment later than the peer that an answer has been sent.
                     NetInput::Request { room_for, .. } if room_for as u64 <= promised => {}
                     NetInput::Request { room_for, .. } => break room_for as u64,
                     other => panic!("not a request: {other:?}"),
                 },
-                input = rb.next() => assert!(matches!(input, NetInput::Response { .. }), "{input:?}"),
+                input = room_b.next() => assert!(matches!(input, NetInput::Response { .. }), "{input:?}"),
             }
         }
     };

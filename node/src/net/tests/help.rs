@@ -17,9 +17,9 @@ pub(in crate::net) async fn soon<T>(what: &str, future: impl Future<Output = T>)
 }
 
 /// Polls the condition until it is true.
-pub(super) async fn until(what: &str, mut so: impl FnMut() -> bool) {
+pub(super) async fn until(what: &str, mut condition: impl FnMut() -> bool) {
     soon(what, async {
-        while !so() {
+        while !condition() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     })

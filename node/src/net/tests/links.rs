@@ -24,9 +24,10 @@ async fn nodes_of_one_machine_meet_in_the_run_directory() {
     let config = NetConfig { run_dir: Some(temp.path().join("run")), ..quiet() };
     let mut a = Node::start(config.clone()).await;
     let b = Node::start(config).await;
-    let (mut ra, mut rb) = (a.join(1).await, b.join(1).await);
-    assert_eq!(ra.up().await, b.id());
-    assert_eq!(rb.up().await, a.id());
+    let mut room_a = a.join(1).await;
+    let mut room_b = b.join(1).await;
+    assert_eq!(room_a.up().await, b.id());
+    assert_eq!(room_b.up().await, a.id());
     loop {
         if let NetEvent::Connected { peer, .. } = a.event().await {
             assert_eq!(peer, b.id());
@@ -34,12 +35,12 @@ async fn nodes_of_one_machine_meet_in_the_run_directory() {
         }
     }
     b.shut_down().await;
-    assert_eq!(ra.down().await, a_peer(&mut a).await);
+    assert_eq!(room_a.down().await, next_disconnected_peer(&mut a).await);
     a.shut_down().await;
     assert_eq!(std::fs::read_dir(temp.path().join("run")).unwrap().count(), 0, "nothing is left behind");
 }
 
-async fn a_peer(node: &mut Node) -> libp2p::PeerId {
+async fn next_disconnected_peer(node: &mut Node) -> libp2p::PeerId {
     loop {
         if let NetEvent::Disconnected { peer, .. } = node.event().await {
             return peer;
@@ -134,12 +135,7 @@ async fn shutdown_ends_and_peers_notice() {
     soon("the loss", room.down()).await;
     assert_eq!(net.connect(b.address()).await, Err(ConnectError::Closed));
     assert!(net.join(&super::help::room(1), inbox(1).0).await.is_err());
-    net.request(
-        1,
-        b.id(),
-        1,
-        distchat_crdt::sync::Request::Have(distchat_crdt::sync::Have { handle: 1, keys: Default::default() }),
-    );
+    net.request(1, b.id(), 1, Request::Have(Have { handle: 1, keys: List::default() }));
     assert_eq!(net.counters().requests_dropped, 1);
 }
 
@@ -147,8 +143,9 @@ async fn shutdown_ends_and_peers_notice() {
 async fn a_room_whose_inbox_is_gone_is_let_go() {
     let a = Node::start(quiet()).await;
     let b = Node::to(&[&a]).await;
-    let (before, mut rb) = (a.join(1).await, b.join(1).await);
-    rb.up().await;
+    let before = a.join(1).await;
+    let mut room_b = b.join(1).await;
+    room_b.up().await;
     let handle = before.handle;
     drop(before);
     let mut after = a.join(1).await;
@@ -168,22 +165,23 @@ async fn a_room_whose_inbox_is_gone_is_let_go() {
 async fn swarm_survives_a_crash() {
     let mut a = Node::start(quiet()).await;
     let b = Node::to(&[&a]).await;
-    let (mut ra, mut rb) = (a.join(1).await, b.join(1).await);
-    assert_eq!((ra.up().await, rb.up().await), (b.id(), a.id()));
+    let mut room_a = a.join(1).await;
+    let mut room_b = b.join(1).await;
+    assert_eq!((room_a.up().await, room_b.up().await), (b.id(), a.id()));
     let address = a.address();
 
     a.net.crash().await;
     assert_eq!(a.warning().await.0, "network-restarted");
     // The node is back with the same id and address, in the same rooms.
-    assert_eq!((ra.down().await, rb.down().await), (b.id(), a.id()));
-    assert_eq!((ra.up().await, rb.up().await), (b.id(), a.id()));
+    assert_eq!((room_a.down().await, room_b.down().await), (b.id(), a.id()));
+    assert_eq!((room_a.up().await, room_b.up().await), (b.id(), a.id()));
     assert_eq!(a.address(), address);
-    let have = Request::Have(Have { handle: ra.handle, keys: List::default() });
-    a.net.entered(ra.handle, b.id(), distchat_crdt::AuthorId([1; 32]));
-    b.net.request(rb.handle, a.id(), 1, have.clone());
-    assert!(matches!(ra.next().await, NetInput::Request { request, .. } if request == have));
+    let have = Request::Have(Have { handle: room_a.handle, keys: List::default() });
+    a.net.entered(room_a.handle, b.id(), distchat_crdt::AuthorId([1; 32]));
+    b.net.request(room_b.handle, a.id(), 1, have.clone());
+    assert!(matches!(room_a.next().await, NetInput::Request { request, .. } if request == have));
     let later = a.join(2).await;
-    assert_ne!(later.handle, ra.handle);
+    assert_ne!(later.handle, room_a.handle);
 
     // After too many crashes it stays down.
     for _ in 1..MAX_RESTARTS {
@@ -203,13 +201,14 @@ async fn after_a_crash_quic_is_back_at_its_port() {
         let mut before = a.net.listeners();
         let quic = before.iter().map(Multiaddr::to_string).find(|address| address.contains("127.0.0.1/udp")).unwrap();
         let b = Node::start(NetConfig { connect: vec![quic.parse().unwrap()], ..quiet() }).await;
-        let (mut ra, mut rb) = (a.join(1).await, b.join(1).await);
-        assert_eq!((ra.up().await, rb.up().await), (b.id(), a.id()));
+        let mut room_a = a.join(1).await;
+        let mut room_b = b.join(1).await;
+        assert_eq!((room_a.up().await, room_b.up().await), (b.id(), a.id()));
 
         a.net.crash().await;
         assert_eq!(a.warning().await.0, "network-restarted");
-        assert_eq!((ra.down().await, rb.down().await), (b.id(), a.id()));
-        assert_eq!((ra.up().await, rb.up().await), (b.id(), a.id()));
+        assert_eq!((room_a.down().await, room_b.down().await), (b.id(), a.id()));
+        assert_eq!((room_a.up().await, room_b.up().await), (b.id(), a.id()));
         before.sort();
         until("all listeners", || {
             let mut now = a.net.listeners();

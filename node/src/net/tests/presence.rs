@@ -14,7 +14,8 @@ async fn signs_need_an_entered_peer_on_both_sides_and_are_limited() {
     let (heard_in, mut heard) = mpsc::channel(64);
     let bob = Node::start(NetConfig { presence: Some(heard_in), ..quiet() }).await;
     let ann = Node::to(&[&bob]).await;
-    let (mut at_ann, mut at_bob) = (ann.join(1).await, bob.join(1).await);
+    let mut at_ann = ann.join(1).await;
+    let mut at_bob = bob.join(1).await;
     assert_eq!([at_ann.up().await, at_bob.up().await], [bob.id(), ann.id()]);
     let send =
         |count| ann.net.send_signs(at_ann.handle, vec![bob.id()], List::cut(vec![(Activity::Typing, None); count]));
@@ -28,7 +29,9 @@ async fn signs_need_an_entered_peer_on_both_sides_and_are_limited() {
     until("a stranger's frame to be dropped", || dropped() > 0).await;
     bob.net.entered(at_bob.handle, ann.id(), AuthorId([1; 32]));
     send(3);
-    assert_eq!((soon("a frame", heard.recv()).await.unwrap().signs.len(), dropped()), (3, 1));
+    let frame = soon("a frame", heard.recv()).await.unwrap();
+    assert_eq!(frame.signs.len(), 3);
+    assert_eq!(dropped(), 1);
 
     while dropped() == 1 {
         send(MAX_SIGNS);

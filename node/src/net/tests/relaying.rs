@@ -47,9 +47,10 @@ async fn bridging_node_relays_gossip_between_two_networks() {
             }
         }
     };
+    let (speaker, _) = &anns[0];
     let say = async {
         for n in 0_u32.. {
-            anns[0].0.net.publish(&room(1), &n.to_be_bytes().repeat(20));
+            speaker.net.publish(&room(1), &n.to_be_bytes().repeat(20));
             sleep(Duration::from_millis(100)).await;
         }
     };

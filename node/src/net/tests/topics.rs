@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use distchat_crdt::{AuthorId, RoomId};
 
-use super::help::{Node, quiet, soon};
+use super::help::{Node, Room, quiet, soon};
 use crate::net::{Inputs, MAX_TOPICS, NetInput, sync::inbox::tests::inbox};
 
 fn room(n: usize) -> RoomId {
@@ -13,12 +13,12 @@ fn room(n: usize) -> RoomId {
     RoomId(room)
 }
 
-/// Joins these rooms, and returns their handles and inputs.
-async fn join_all(node: &Node, topics: std::ops::Range<usize>) -> Vec<(u32, Inputs)> {
+async fn join_all(node: &Node, topics: std::ops::Range<usize>) -> Vec<Room> {
     let mut rooms = Vec::new();
     for n in topics {
         let (inbox, inputs) = inbox(8);
-        rooms.push((node.net.join(&room(n), inbox).await.unwrap(), inputs));
+        let handle = node.net.join(&room(n), inbox).await.unwrap();
+        rooms.push(Room { handle, inputs });
     }
     rooms
 }
@@ -40,23 +40,24 @@ async fn heard(from: &Node, to: &mut Inputs, n: usize) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn gossip_arrives_in_the_maximum_number_of_topics() {
-    let [a, b] = [Node::start(quiet()).await, Node::start(quiet()).await];
+    let a = Node::start(quiet()).await;
+    let b = Node::start(quiet()).await;
     // Node A joins the last room only after the nodes have met, long after B has announced that it is in it.
     let mut at_a = join_all(&a, 0..MAX_TOPICS - 1).await;
     let mut at_b = join_all(&b, 0..MAX_TOPICS).await;
     b.net.connect(a.address()).await.unwrap();
-    let up = async { while !matches!(at_b[0].1.recv().await, Some(NetInput::PeerUp { .. })) {} };
+    let up = async { while !matches!(at_b[0].inputs.recv().await, Some(NetInput::PeerUp { .. })) {} };
     soon("the other", up).await;
-    a.net.entered(at_a[0].0, b.id(), AuthorId([2; 32]));
-    b.net.entered(at_b[0].0, a.id(), AuthorId([1; 32]));
+    a.net.entered(at_a[0].handle, b.id(), AuthorId([2; 32]));
+    b.net.entered(at_b[0].handle, a.id(), AuthorId([1; 32]));
     for n in [0, 1, 1023, 1024, MAX_TOPICS / 2, MAX_TOPICS - 2] {
-        heard(&a, &mut at_b[n].1, n).await;
-        heard(&b, &mut at_a[n].1, n).await;
+        heard(&a, &mut at_b[n].inputs, n).await;
+        heard(&b, &mut at_a[n].inputs, n).await;
     }
     let last = MAX_TOPICS - 1;
     let mut joined = join_all(&a, last..MAX_TOPICS).await;
-    heard(&a, &mut at_b[last].1, last).await;
-    heard(&b, &mut joined[0].1, last).await;
+    heard(&a, &mut at_b[last].inputs, last).await;
+    heard(&b, &mut joined[0].inputs, last).await;
     a.shut_down().await;
     b.shut_down().await;
 }

@@ -50,51 +50,52 @@ async fn answered(room: &mut Room) -> (u64, Result<Response, RequestError>) {
 async fn a_request_finds_its_room_and_the_answer_its_asker() {
     let a = Node::start(quiet()).await;
     let b = Node::to(&[&a]).await;
-    let (mut ra, mut rb) = (a.join(1).await, b.join(1).await);
-    assert_eq!(ra.up().await, b.id());
-    assert_eq!(rb.up().await, a.id());
+    let mut room_a = a.join(1).await;
+    let mut room_b = b.join(1).await;
+    assert_eq!(room_a.up().await, b.id());
+    assert_eq!(room_b.up().await, a.id());
     assert_eq!(a.net.peers()[0].0, b.id());
 
     // Before any handle is known, a room is addressed by its topic.
     let enter = Request::Enter(Enter {
         topic: room(1).topic(),
-        handle: ra.handle,
+        handle: room_a.handle,
         proof: Proof([1; 32]),
         author: AuthorId([2; 32]),
         signature: Signature([3; 64]),
     });
-    a.net.request(ra.handle, b.id(), 1, enter.clone());
-    assert_eq!(answer(&mut rb, Response::Refused(Refusal::Denied)).await, (a.id(), enter));
-    assert_eq!(answered(&mut ra).await, (1, Ok(Response::Refused(Refusal::Denied))));
+    a.net.request(room_a.handle, b.id(), 1, enter.clone());
+    assert_eq!(answer(&mut room_b, Response::Refused(Refusal::Denied)).await, (a.id(), enter));
+    assert_eq!(answered(&mut room_a).await, (1, Ok(Response::Refused(Refusal::Denied))));
 
     // Once both have entered, rooms are addressed by handle. Up to a mebibyte fits in either direction.
-    a.net.entered(ra.handle, b.id(), distchat_crdt::AuthorId([1; 32]));
-    b.net.entered(rb.handle, a.id(), distchat_crdt::AuthorId([1; 32]));
+    a.net.entered(room_a.handle, b.id(), distchat_crdt::AuthorId([1; 32]));
+    b.net.entered(room_b.handle, a.id(), distchat_crdt::AuthorId([1; 32]));
     let page = Response::Page(Page {
         done: 1,
         messages: Blob::cut(vec![5; MAX_PAGE]),
         cuts: List::default(),
         lacks: Blob::default(),
     });
-    let offer = Request::Offer(Offer { handle: ra.handle, messages: Blob::cut(vec![6; MAX_PAGE]) });
-    b.net.request(rb.handle, a.id(), 2, offer.clone());
-    assert_eq!(answer(&mut ra, page.clone()).await, (b.id(), offer));
-    assert_eq!(answered(&mut rb).await, (2, Ok(page)));
+    let offer = Request::Offer(Offer { handle: room_a.handle, messages: Blob::cut(vec![6; MAX_PAGE]) });
+    b.net.request(room_b.handle, a.id(), 2, offer.clone());
+    assert_eq!(answer(&mut room_a, page.clone()).await, (b.id(), offer));
+    assert_eq!(answered(&mut room_b).await, (2, Ok(page)));
 
     // An unknown room, a dropped reply, and an unknown peer.
-    a.net.request(ra.handle, b.id(), 3, have(99));
-    assert_eq!(answered(&mut ra).await, (3, Ok(Response::Refused(Refusal::Unknown))));
-    a.net.request(ra.handle, b.id(), 4, have(rb.handle));
-    drop(rb.next().await);
-    assert_eq!(answered(&mut ra).await, (4, Ok(Response::Refused(Refusal::Busy))));
-    a.net.request(ra.handle, PeerId::random(), 5, have(1));
-    assert_eq!(answered(&mut ra).await, (5, Err(RequestError::Gone)));
+    a.net.request(room_a.handle, b.id(), 3, have(99));
+    assert_eq!(answered(&mut room_a).await, (3, Ok(Response::Refused(Refusal::Unknown))));
+    a.net.request(room_a.handle, b.id(), 4, have(room_b.handle));
+    drop(room_b.next().await);
+    assert_eq!(answered(&mut room_a).await, (4, Ok(Response::Refused(Refusal::Busy))));
+    a.net.request(room_a.handle, PeerId::random(), 5, have(1));
+    assert_eq!(answered(&mut room_a).await, (5, Err(RequestError::Gone)));
 
     // A request that is still open when the peer shuts down.
-    a.net.request(ra.handle, b.id(), 6, have(rb.handle));
-    let _held = rb.next().await;
+    a.net.request(room_a.handle, b.id(), 6, have(room_b.handle));
+    let _held = room_b.next().await;
     b.shut_down().await;
-    let mut last = [ra.next().await, ra.next().await];
+    let mut last = [room_a.next().await, room_a.next().await];
     last.sort_by_key(|input| matches!(input, NetInput::PeerDown { .. }));
     assert!(matches!(last[0], NetInput::Response { id: 6, response: Err(RequestError::Disconnected), .. }));
 }
@@ -103,8 +104,10 @@ async fn a_request_finds_its_room_and_the_answer_its_asker() {
 async fn hellos_of_several_rooms_share_a_frame() {
     let a = Node::start(quiet()).await;
     let b = Node::to(&[&a]).await;
-    let (mut a1, mut a2) = (a.join(1).await, a.join(2).await);
-    let (mut b1, mut b2) = (b.join(1).await, b.join(2).await);
+    let mut a1 = a.join(1).await;
+    let mut a2 = a.join(2).await;
+    let mut b1 = b.join(1).await;
+    let mut b2 = b.join(2).await;
     for room in [&mut a1, &mut a2, &mut b1, &mut b2] {
         room.up().await;
     }
@@ -123,13 +126,15 @@ async fn hellos_of_several_rooms_share_a_frame() {
 async fn a_room_without_space_misses_no_peer_and_is_busy() {
     let a = Node::start(quiet()).await;
     let mut full = a.join_with(1, 1).await;
-    let (b, c) = (Node::to(&[&a]).await, Node::to(&[&a]).await);
-    let (mut rb, mut rc) = (b.join(1).await, c.join(1).await);
-    rb.up().await;
-    rc.up().await;
+    let b = Node::to(&[&a]).await;
+    let c = Node::to(&[&a]).await;
+    let mut room_b = b.join(1).await;
+    let mut room_c = c.join(1).await;
+    room_b.up().await;
+    room_c.up().await;
     a.net.entered(full.handle, b.id(), distchat_crdt::AuthorId([1; 32]));
-    b.net.request(rb.handle, a.id(), 1, have(full.handle));
-    assert_eq!(answered(&mut rb).await, (1, Ok(Response::Refused(Refusal::Busy))));
+    b.net.request(room_b.handle, a.id(), 1, have(full.handle));
+    assert_eq!(answered(&mut room_b).await, (1, Ok(Response::Refused(Refusal::Busy))));
     assert_eq!(a.net.counters().busy, 1);
     let mut seen = [full.up().await, full.up().await];
     seen.sort();
@@ -141,16 +146,19 @@ async fn a_room_without_space_misses_no_peer_and_is_busy() {
 #[tokio::test]
 async fn gossip_is_forwarded_according_to_verdicts() {
     let b = Node::start(quiet()).await;
-    let (a, c) = (Node::to(&[&b]).await, Node::to(&[&b]).await);
-    let (mut ra, mut rb, mut rc) = (a.join(1).await, b.join(1).await, c.join(1).await);
-    ra.up().await;
-    rc.up().await;
-    rb.up().await;
-    rb.up().await;
+    let a = Node::to(&[&b]).await;
+    let c = Node::to(&[&b]).await;
+    let mut room_a = a.join(1).await;
+    let mut room_b = b.join(1).await;
+    let mut room_c = c.join(1).await;
+    room_a.up().await;
+    room_c.up().await;
+    room_b.up().await;
+    room_b.up().await;
     // Every frame is different. B forwards those with an even number. The first ones may not reach anybody yet.
     let pass = async {
         loop {
-            if let NetInput::Gossip { from, ticket, frame } = rb.next().await {
+            if let NetInput::Gossip { from, ticket, frame } = room_b.next().await {
                 assert_eq!(from, a.id());
                 let even = frame.first().is_some_and(|n| n % 2 == 0);
                 b.net.verdict(ticket, if even { Verdict::Accept } else { Verdict::Ignore }, 0);
@@ -166,7 +174,7 @@ async fn gossip_is_forwarded_according_to_verdicts() {
     let mut heard = Vec::new();
     let listen = async {
         while heard.len() < 5 {
-            if let NetInput::Gossip { from, frame, .. } = rc.next().await {
+            if let NetInput::Gossip { from, frame, .. } = room_c.next().await {
                 assert_eq!((from, frame.len()), (b.id(), 1000));
                 heard.push(frame[0]);
             }
@@ -186,9 +194,10 @@ async fn the_longest_frames_arrive_one_behind_the_other() {
     const LONG: u8 = 50;
     let a = Node::start(quiet()).await;
     let b = Node::to(&[&a]).await;
-    let (mut ra, mut rb) = (a.join(1).await, b.join(1).await);
-    ra.up().await;
-    rb.up().await;
+    let mut room_a = a.join(1).await;
+    let mut room_b = b.join(1).await;
+    room_a.up().await;
+    room_b.up().await;
     // Publish until the subscription has spread.
     let mut n = 0_u32;
     let first = async {
@@ -199,7 +208,7 @@ async fn the_longest_frames_arrive_one_behind_the_other() {
         }
     };
     tokio::select! {
-        input = rb.next() => assert!(matches!(input, NetInput::Gossip { .. })),
+        input = room_b.next() => assert!(matches!(input, NetInput::Gossip { .. })),
         () = first => {}
     }
     a.net.publish(&room(1), &[0; MAX_GOSSIP + 1]);
@@ -208,7 +217,7 @@ async fn the_longest_frames_arrive_one_behind_the_other() {
     }
     let mut long = 0;
     while long < usize::from(LONG) {
-        if let NetInput::Gossip { frame, .. } = rb.next().await
+        if let NetInput::Gossip { frame, .. } = room_b.next().await
             && frame.len() == MAX_GOSSIP
         {
             assert_eq!(usize::from(frame[0]), long);
@@ -224,17 +233,17 @@ async fn gossip_published_at_shutdown_goes_out() {
     /// More frames than are published in one go.
     const MANY: u32 = 600;
     let a = Node::start(quiet()).await;
-    let mut ra = a.join_with(1, 2 * MANY as usize).await;
+    let mut room_a = a.join_with(1, 2 * MANY as usize).await;
     for round in 0..8 {
         let b = Node::to(&[&a]).await;
-        let mut rb = b.join(1).await;
-        rb.up().await;
+        let mut room_b = b.join(1).await;
+        room_b.up().await;
         // Publish until gossip reaches the other node.
         let mut first = 0_u8;
         'known: loop {
             b.net.publish(&room(1), &[round, first]);
             first += 1;
-            while let Ok(Some(input)) = timeout(Duration::from_millis(50), ra.inputs.recv()).await {
+            while let Ok(Some(input)) = timeout(Duration::from_millis(50), room_a.inputs.recv()).await {
                 if matches!(input, NetInput::Gossip { .. }) {
                     break 'known;
                 }
@@ -244,7 +253,7 @@ async fn gossip_published_at_shutdown_goes_out() {
         for frame in &frames {
             b.net.publish(&room(1), frame);
         }
-        let ((), mut heard) = tokio::join!(b.shut_down(), heard_until_it_leaves(&mut ra, 5));
+        let ((), mut heard) = tokio::join!(b.shut_down(), heard_until_it_leaves(&mut room_a, 5));
         heard.sort();
         assert_eq!(heard.len(), frames.len(), "round {round}");
         assert!(heard == frames, "round {round}");
@@ -269,10 +278,10 @@ async fn silent_peer_does_not_block_gossip_at_shutdown() {
     const MANY: u32 = 300;
     let b = Node::start(quiet()).await;
     let a = Node::to(&[&b]).await;
-    let mut ra = a.join_with(1, 2 * MANY as usize).await;
-    let mut rb = b.join(1).await;
-    assert_eq!(rb.up().await, a.id());
-    ra.up().await;
+    let mut room_a = a.join_with(1, 2 * MANY as usize).await;
+    let mut room_b = b.join(1).await;
+    assert_eq!(room_b.up().await, a.id());
+    room_a.up().await;
     let connect = vec![b.address()];
     let (sleep, told) = tokio::sync::oneshot::channel::<()>();
     let (wake, asleep) = std::sync::mpsc::sync_channel::<()>(1);
@@ -289,7 +298,7 @@ async fn silent_peer_does_not_block_gossip_at_shutdown() {
         // Block until the test has ended, even if it fails.
         let _ = asleep.recv();
     });
-    rb.up().await;
+    room_b.up().await;
     sleep.send(()).unwrap();
     // Publish until gossip reaches the other node.
     let known = async {
@@ -297,7 +306,7 @@ async fn silent_peer_does_not_block_gossip_at_shutdown() {
         loop {
             b.net.publish(&room(1), &first.to_be_bytes());
             first += 1;
-            if let Ok(Some(NetInput::Gossip { .. })) = timeout(Duration::from_millis(50), ra.inputs.recv()).await {
+            if let Ok(Some(NetInput::Gossip { .. })) = timeout(Duration::from_millis(50), room_a.inputs.recv()).await {
                 break;
             }
         }
@@ -307,7 +316,7 @@ async fn silent_peer_does_not_block_gossip_at_shutdown() {
     for frame in &frames {
         b.net.publish(&room(1), frame);
     }
-    let ((), mut heard) = tokio::join!(b.shut_down(), heard_until_it_leaves(&mut ra, 4));
+    let ((), mut heard) = tokio::join!(b.shut_down(), heard_until_it_leaves(&mut room_a, 4));
     heard.sort();
     assert_eq!(heard.len(), frames.len());
     assert!(heard == frames);

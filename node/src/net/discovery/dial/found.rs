@@ -10,7 +10,7 @@ use std::{
 use libp2p::{Multiaddr, PeerId};
 use rand::{RngExt, rngs::StdRng};
 
-use super::{Dial, Failure, Source, Target, jittered, penalty::Penalties};
+use super::{AnnouncedBy, Dial, Failure, Target, jittered, penalty::Penalties};
 use crate::net::address::{ip, tcp};
 
 /// How many found peers are remembered, and how many unconnected ones on one host.
@@ -24,10 +24,11 @@ pub(super) const MAX_UNSURE: usize = 16;
 /// more handshakes at once would only time out.
 const MAX_UNSURE_LATER: usize = 2;
 const WELL_CONNECTED: usize = 8;
-/// Such a node also pauses after each new connection: for this many times as long as that took, and at most. So a crowd
-/// fills its mesh no faster than its machines and its network can, and chats meanwhile.
-const REST: (u32, Duration) = (20, Duration::from_secs(10));
-/// It also dials a new peer only after a random delay, of at most this for each further peer. Otherwise a whole crowd would
+/// A well connected node also pauses after each new connection, for this many times as long as the handshake took. So a
+/// crowd fills its mesh no faster than its machines and its network can, and chats meanwhile.
+const REST_FACTOR: u32 = 20;
+const MAX_REST: Duration = Duration::from_secs(10);
+/// Such a node dials a new peer after a random delay, of at most this for each further peer. Otherwise a whole crowd would
 /// dial a newcomer at once, and no handshake would finish before all do.
 const SPREAD: Duration = Duration::from_millis(25);
 /// A connection that ends sooner than this was refused. The pause after it doubles each time, up to [`REFUSED_PAUSE`].
@@ -38,7 +39,8 @@ pub(super) const WAIT: Duration = Duration::from_secs(3);
 /// How long a node that has just started on this machine is left to finish its own dial.
 pub(super) const NEWCOMER: Duration = Duration::from_millis(250);
 /// The first and the longest pause between attempts.
-const PAUSE: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(5));
+const FIRST_PAUSE: Duration = Duration::from_millis(500);
+const MAX_PAUSE: Duration = Duration::from_secs(5);
 /// How long a peer is remembered of which nothing is heard, and how long a peer that was connected is assumed to be at the
 /// same address.
 pub(super) const FORGET: Duration = Duration::from_secs(10 * 60);
@@ -47,22 +49,22 @@ pub(super) const FORGET: Duration = Duration::from_secs(10 * 60);
 #[derive(Debug)]
 pub(super) struct FoundPeers {
     me: PeerId,
-    peers: BTreeMap<PeerId, Found>,
+    peers: BTreeMap<PeerId, FoundPeer>,
     penalties: Penalties,
     /// The hosts that are being dialled though they may have no peer, and the peer that was announced there.
     unsure: BTreeMap<IpAddr, PeerId>,
-    /// The end of the pause: see [`REST`].
+    /// The end of the pause: see [`REST_FACTOR`].
     rest_until: Option<Instant>,
     dropped: u64,
 }
 
 #[derive(Debug)]
-struct Found {
+struct FoundPeer {
     /// The addresses, best first.
-    addresses: VecDeque<Address>,
+    addresses: VecDeque<KnownAddress>,
     /// How many addresses failed since the last pause, and how many dials since the peer was last connected.
     tried: usize,
-    vain: u32,
+    failed_dials: u32,
     next: Instant,
     pause: Duration,
     seen: Instant,
@@ -78,11 +80,19 @@ struct Found {
 }
 
 #[derive(Debug)]
-struct Address {
+struct KnownAddress {
     address: Multiaddr,
-    source: Source,
+    source: AnnouncedBy,
     /// The peer was reached at this address.
     reached: bool,
+}
+
+/// When a peer can be dialled, and at which address.
+struct DialOption<'a> {
+    at: Instant,
+    address: &'a Multiaddr,
+    /// Whether the peer is known to be there, so that the limits against forged announcements do not apply.
+    is_sure: bool,
 }
 
 impl FoundPeers {
@@ -103,12 +113,14 @@ impl FoundPeers {
 
     /// Whether the peer was announced nearby, and not only named by a member.
     pub(super) fn has(&self, peer: &PeerId) -> bool {
-        self.peers.get(peer).is_some_and(|found| found.addresses.iter().any(|known| known.source != Source::Member))
+        self.peers
+            .get(peer)
+            .is_some_and(|found| found.addresses.iter().any(|known| known.source != AnnouncedBy::Member))
     }
 
     /// Whether a peer waits for which no dial has failed.
     pub(super) fn any_untried(&self, connected: &BTreeSet<PeerId>) -> bool {
-        self.peers.iter().any(|(peer, found)| found.idle(peer, connected) && found.vain == 0)
+        self.peers.iter().any(|(peer, found)| found.is_idle(peer, connected) && found.failed_dials == 0)
     }
 
     pub(super) fn remove(&mut self, peer: &PeerId) {
@@ -119,26 +131,33 @@ impl FoundPeers {
     pub(super) fn seen(
         &mut self,
         now: Instant,
-        source: Source,
+        source: AnnouncedBy,
         peer: PeerId,
         address: Multiaddr,
         connected: &BTreeSet<PeerId>,
         random: &mut StdRng,
     ) {
-        if !self.peers.contains_key(&peer) && !self.make_room(source, &address, connected) {
-            return;
+        if !self.peers.contains_key(&peer) {
+            let has_room = self.make_room(source, &address, connected);
+            if !has_room {
+                return;
+            }
         }
-        if let Some(host) = ip(&address).filter(|_| source != Source::Machine) {
+        if source != AnnouncedBy::Machine
+            && let Some(host) = ip(&address)
+        {
             self.penalties.announced(now, host);
         }
-        let spread = SPREAD.mul_f64(connected.len().saturating_sub(WELL_CONNECTED) as f64 * random.random::<f64>());
+
+        let further_peers = connected.len().saturating_sub(WELL_CONNECTED);
+        let spread = SPREAD.mul_f64(further_peers as f64 * random.random::<f64>());
         let next = now + self.dial_delay(&peer) + spread;
-        let found = self.peers.entry(peer).or_insert_with(|| Found {
+        let found = self.peers.entry(peer).or_insert_with(|| FoundPeer {
             addresses: VecDeque::new(),
             tried: 0,
-            vain: 0,
+            failed_dials: 0,
             next,
-            pause: PAUSE.0,
+            pause: FIRST_PAUSE,
             seen: now,
             met: connected.contains(&peer).then_some(now),
             met_on: None,
@@ -147,8 +166,9 @@ impl FoundPeers {
             dialled_at: None,
         });
         found.seen = now;
+
         if let Some(known) = found.addresses.iter_mut().find(|known| known.address == address) {
-            if source == Source::Machine || known.source == Source::Member {
+            if source == AnnouncedBy::Machine || known.source == AnnouncedBy::Member {
                 known.source = source;
             }
             return;
@@ -156,9 +176,9 @@ impl FoundPeers {
         if !found.make_room() {
             return;
         }
-        found.insert(Address { address, source, reached: false });
+        found.insert(KnownAddress { address, source, reached: false });
         found.next = found.next.min(next);
-        found.pause = PAUSE.0;
+        found.pause = FIRST_PAUSE;
     }
 
     pub(super) fn listed(&mut self, now: Instant, peer: &PeerId, is_older: bool) {
@@ -171,23 +191,25 @@ impl FoundPeers {
         self.penalties.host_answered(address);
         if let Some(found) = self.peers.get_mut(peer) {
             found.seen = now;
-            (found.met, found.met_on) = (Some(now), ip(address));
-            found.pause = PAUSE.0;
+            found.met = Some(now);
+            found.met_on = ip(address);
+            found.pause = FIRST_PAUSE;
             found.tried = 0;
-            found.vain = 0;
+            found.failed_dials = 0;
             if let Some(began) = found.dialled_at.take() {
-                self.rest_until = Some(now + (now.saturating_duration_since(began) * REST.0).min(REST.1));
+                let handshake = now.saturating_duration_since(began);
+                self.rest_until = Some(now + (handshake * REST_FACTOR).min(MAX_REST));
             }
         }
     }
 
     pub(super) fn disconnected(&mut self, now: Instant, peer: &PeerId, random: &mut StdRng) {
-        let polite = self.dial_delay(peer);
+        let yield_delay = self.dial_delay(peer);
         if let Some(found) = self.peers.get_mut(peer) {
             let refused = found.met.is_some_and(|met| now.saturating_duration_since(met) < BRIEF);
             found.refusals = if refused { found.refusals.saturating_add(1) } else { 0 };
-            let pause = PAUSE.0.saturating_mul(2_u32.saturating_pow(found.refusals.saturating_sub(1)));
-            let next = now + jittered(random, pause.min(REFUSED_PAUSE)) + polite;
+            let pause = FIRST_PAUSE.saturating_mul(2_u32.saturating_pow(found.refusals.saturating_sub(1)));
+            let next = now + jittered(random, pause.min(REFUSED_PAUSE)) + yield_delay;
             found.seen = now;
             found.met = Some(now);
             found.tried = 0;
@@ -202,7 +224,7 @@ impl FoundPeers {
         found.dialing = false;
         // The address that worked is tried first the next time.
         if let Some(address) = found.take(address) {
-            found.addresses.push_front(Address { reached: true, ..address });
+            found.addresses.push_front(KnownAddress { reached: true, ..address });
         }
     }
 
@@ -219,9 +241,11 @@ impl FoundPeers {
         if !sure && failure != Failure::Unneeded {
             self.penalties.failed(now, address, random);
         }
-        let polite = self.dial_delay(peer);
+
+        let yield_delay = self.dial_delay(peer);
         let Some(found) = self.peers.get_mut(peer) else { return };
-        (found.dialing, found.dialled_at) = (false, None);
+        found.dialing = false;
+        found.dialled_at = None;
         match failure {
             Failure::OtherPeer | Failure::Myself => found.addresses.retain(|known| known.address != *address),
             // Moved to the end, so that the next address is tried first.
@@ -236,64 +260,82 @@ impl FoundPeers {
             self.peers.remove(peer);
             return;
         }
+
         found.tried += 1;
         if failure != Failure::Unneeded {
-            found.vain = found.vain.saturating_add(1);
+            found.failed_dials = found.failed_dials.saturating_add(1);
         }
         if found.tried < found.addresses.len() {
             found.next = now;
         } else {
             found.tried = 0;
-            found.next = now + jittered(random, found.pause) + polite;
-            found.pause = (found.pause * 2).min(PAUSE.1);
+            found.next = now + jittered(random, found.pause) + yield_delay;
+            found.pause = (found.pause * 2).min(MAX_PAUSE);
         }
     }
 
     /// Returns the next dial. Peers that were reached before come first, then those on the host with the lowest
     /// [rank](Penalties::rank).
     pub(super) fn next(&mut self, now: Instant, connected: &BTreeSet<PeerId>) -> Option<Dial> {
-        let idle = self.peers.iter().filter(|(peer, found)| found.idle(peer, connected));
-        let due = idle.filter_map(|(peer, found)| {
-            let (at, address, sure) = self.ready(now, found, connected.len())?;
-            let rank = (!sure, (!sure).then(|| self.penalties.rank(ip(&address.address))), at);
-            (at <= now).then(|| (rank, *peer, address.address.clone(), sure))
-        });
-        let (_, peer, address, sure) = due.min_by_key(|(rank, ..)| *rank)?;
-        if let Some(ip) = ip(&address).filter(|_| !sure) {
+        let idle = self.peers.iter().filter(|(peer, found)| found.is_idle(peer, connected));
+        let options = idle.filter_map(|(peer, found)| Some((*peer, self.earliest_dial(now, found, connected.len())?)));
+        let due = options.filter(|(_, option)| option.at <= now);
+        let (peer, option) = due.min_by_key(|(_, option)| {
+            // `None` sorts before every rank.
+            let host_rank = if option.is_sure { None } else { Some(self.penalties.rank(ip(option.address))) };
+            (host_rank, option.at)
+        })?;
+
+        let address = option.address.clone();
+        if !option.is_sure
+            && let Some(ip) = ip(&address)
+        {
             self.unsure.insert(ip, peer);
         }
         let found = self.peers.get_mut(&peer)?;
-        (found.dialing, found.dialled_at) = (true, Some(now));
+        found.dialing = true;
+        found.dialled_at = Some(now);
         Some(Dial { target: Target::Found(peer), peer: Some(peer), address })
     }
 
     pub(super) fn deadline(&self, now: Instant, connected: &BTreeSet<PeerId>) -> Option<Instant> {
-        let idle = self.peers.iter().filter(|(peer, found)| found.idle(peer, connected));
-        idle.filter_map(|(_, found)| Some(self.ready(now, found, connected.len())?.0)).min()
+        let idle = self.peers.iter().filter(|(peer, found)| found.is_idle(peer, connected));
+        idle.filter_map(|(_, found)| self.earliest_dial(now, found, connected.len())).map(|option| option.at).min()
     }
 
-    /// Returns when a peer can be dialled, at which address, and whether the peer is sure to be there.
-    fn ready<'a>(&self, now: Instant, found: &'a Found, connected: usize) -> Option<(Instant, &'a Address, bool)> {
-        let max_unsure = if connected < WELL_CONNECTED { MAX_UNSURE } else { MAX_UNSURE_LATER };
-        let ready = found.addresses.iter().filter_map(|address| {
-            if found.is_sure(now, address) {
-                return Some((found.next, address, true));
-            }
-            let busy = ip(&address.address).is_some_and(|ip| self.unsure.contains_key(&ip));
-            if busy || self.unsure.len() >= max_unsure {
-                return None;
-            }
-            let rest_until = self.rest_until.filter(|_| connected >= WELL_CONNECTED);
-            let until = self.penalties.until(&address.address).max(rest_until);
-            Some((until.map_or(found.next, |until| until.max(found.next)), address, false))
+    /// If several addresses can be dialled at the same time, this returns the first.
+    fn earliest_dial<'a>(&self, now: Instant, found: &'a FoundPeer, connected: usize) -> Option<DialOption<'a>> {
+        let options = found.addresses.iter().filter_map(|known| {
+            let is_sure = found.is_sure(now, known);
+            let at = if is_sure { found.next } else { self.unsure_dial_at(found.next, &known.address, connected)? };
+            Some(DialOption { at, address: &known.address, is_sure })
         });
-        // If several addresses can be dialled at the same time, this returns the first.
-        ready.min_by_key(|(at, ..)| *at)
+        options.min_by_key(|option| option.at)
+    }
+
+    /// When an address that may be forged can be dialled. `None` if another dial has to end first.
+    fn unsure_dial_at(&self, not_before: Instant, address: &Multiaddr, connected: usize) -> Option<Instant> {
+        let is_well_connected = connected >= WELL_CONNECTED;
+        let max_unsure = if is_well_connected { MAX_UNSURE_LATER } else { MAX_UNSURE };
+        let is_host_busy = ip(address).is_some_and(|ip| self.unsure.contains_key(&ip));
+        if is_host_busy || self.unsure.len() >= max_unsure {
+            return None;
+        }
+
+        let mut at = not_before;
+        if let Some(until) = self.penalties.until(address) {
+            at = at.max(until);
+        }
+        if is_well_connected && let Some(until) = self.rest_until {
+            at = at.max(until);
+        }
+        Some(at)
     }
 
     pub(super) fn forget(&mut self, now: Instant, connected: &BTreeSet<PeerId>) {
-        self.peers
-            .retain(|peer, found| !found.idle(peer, connected) || now.saturating_duration_since(found.seen) < FORGET);
+        self.peers.retain(|peer, found| {
+            !found.is_idle(peer, connected) || now.saturating_duration_since(found.seen) < FORGET
+        });
         self.penalties.forget(now);
     }
 
@@ -306,46 +348,60 @@ impl FoundPeers {
     /// those announced by this machine. Of the others, the first to be forgotten are those that were never connected; among
     /// these, those on the host with the most peers; then those with the most failed dials; then those whose host would be
     /// dialled last, so that a flood cannot push out a peer that waits for its turn; then those announced longest ago.
-    fn make_room(&mut self, source: Source, address: &Multiaddr, connected: &BTreeSet<PeerId>) -> bool {
+    fn make_room(&mut self, source: AnnouncedBy, address: &Multiaddr, connected: &BTreeSet<PeerId>) -> bool {
         let mut on_host: BTreeMap<IpAddr, usize> = BTreeMap::new();
-        let announced_host =
-            |found: &Found| ip(&found.addresses.front().filter(|first| first.source != Source::Machine)?.address);
-        let idle = || self.peers.iter().filter(|(peer, found)| found.idle(peer, connected));
-        for host in idle().filter_map(|(_, found)| announced_host(found)) {
+        let idle = || self.peers.iter().filter(|(peer, found)| found.is_idle(peer, connected));
+        for host in idle().filter_map(|(_, found)| found.announced_host()) {
             *on_host.entry(host).or_default() += 1;
         }
-        let host = ip(address).filter(|_| source != Source::Machine);
+        let host = if source == AnnouncedBy::Machine { None } else { ip(address) };
         let full = host.filter(|host| on_host.get(host).is_some_and(|count| *count >= MAX_ON_HOST));
         if full.is_none() && self.peers.len() < MAX_KNOWN {
             return true;
         }
-        let evictable = idle().filter_map(|(peer, found)| Some((peer, found, announced_host(found)?)));
+
+        let evictable = idle().filter_map(|(peer, found)| Some((peer, found, found.announced_host()?)));
         let evictable = evictable.filter(|(.., host)| full.is_none_or(|full| full == *host));
         let crowd = |host: &IpAddr| on_host.get(host).copied().unwrap_or_default();
         let evicted = evictable.max_by_key(|(_, found, host)| {
-            (found.met.is_none(), crowd(host), found.vain, self.penalties.rank(Some(*host)), Reverse(found.seen))
+            (
+                found.met.is_none(),
+                crowd(host),
+                found.failed_dials,
+                self.penalties.rank(Some(*host)),
+                Reverse(found.seen),
+            )
         });
         let evicted = evicted.map(|(peer, ..)| *peer);
         self.dropped += 1;
-        evicted.is_some_and(|peer| self.peers.remove(&peer).is_some())
+        let Some(evicted) = evicted else { return false };
+        self.peers.remove(&evicted);
+        true
     }
 }
 
-impl Found {
-    fn idle(&self, peer: &PeerId, connected: &BTreeSet<PeerId>) -> bool {
+impl FoundPeer {
+    fn is_idle(&self, peer: &PeerId, connected: &BTreeSet<PeerId>) -> bool {
         !self.dialing && !connected.contains(peer)
     }
 
+    /// The host of the best address, unless that address comes from this machine's run directory.
+    fn announced_host(&self) -> Option<IpAddr> {
+        let best = self.addresses.front()?;
+        if best.source == AnnouncedBy::Machine { None } else { ip(&best.address) }
+    }
+
     /// Whether the peer is at this address, judging only by what this node knows for itself.
-    fn is_sure(&self, now: Instant, address: &Address) -> bool {
+    fn is_sure(&self, now: Instant, address: &KnownAddress) -> bool {
         let lately = self.met.is_some_and(|met| now.saturating_duration_since(met) < FORGET);
         // Otherwise dials to a program that has ended would hold up those to the next one on its host.
         let was_there = address.reached || self.met_on.is_some_and(|host| ip(&address.address) == Some(host));
-        address.source == Source::Machine || (was_there && lately)
+        address.source == AnnouncedBy::Machine || (was_there && lately)
     }
 
-    fn take(&mut self, address: &Multiaddr) -> Option<Address> {
-        self.addresses.remove(self.addresses.iter().position(|known| known.address == *address)?)
+    fn take(&mut self, address: &Multiaddr) -> Option<KnownAddress> {
+        let at = self.addresses.iter().position(|known| known.address == *address)?;
+        self.addresses.remove(at)
     }
 
     /// Makes room for another address. Returns false if all known ones are better.
@@ -353,15 +409,17 @@ impl Found {
         if self.addresses.len() < MAX_ADDRESSES {
             return true;
         }
-        let worst = self.addresses.iter().rposition(|known| !known.reached && known.source != Source::Machine);
-        worst.is_some_and(|at| self.addresses.remove(at).is_some())
+        let worst = self.addresses.iter().rposition(|known| !known.reached && known.source != AnnouncedBy::Machine);
+        let Some(worst) = worst else { return false };
+        self.addresses.remove(worst);
+        true
     }
 
     /// Inserts an address behind those that were reached. TCP comes before QUIC, because the kernel does more of the work
     /// for it.
-    fn insert(&mut self, new: Address) {
+    fn insert(&mut self, new: KnownAddress) {
         let is_before =
-            |known: &&Address| known.reached || tcp(&known.address).is_some() || tcp(&new.address).is_none();
+            |known: &&KnownAddress| known.reached || tcp(&known.address).is_some() || tcp(&new.address).is_none();
         let at = self.addresses.iter().take_while(is_before).count();
         self.addresses.insert(at, new);
     }
@@ -376,8 +434,8 @@ mod tests {
             Some(self.peers.get(peer)?.addresses.iter().map(|known| known.address.clone()).collect())
         }
 
-        pub(in crate::net::discovery::dial) fn vain(&self, peer: &PeerId) -> Option<u32> {
-            Some(self.peers.get(peer)?.vain)
+        pub(in crate::net::discovery::dial) fn failed_dials(&self, peer: &PeerId) -> Option<u32> {
+            Some(self.peers.get(peer)?.failed_dials)
         }
 
         pub(in crate::net::discovery::dial) fn len(&self) -> usize {

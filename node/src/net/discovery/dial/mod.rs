@@ -40,7 +40,7 @@ pub(crate) use wanted::{MAX_WANTED, Reason};
 
 /// How many dials may be in progress.
 const MAX_IN_FLIGHT: usize = 24;
-/// How often one of them is traded at that limit.
+/// How often a node that has dialled as many found peers as it may trades one connection for another.
 const ROTATION: Duration = Duration::from_secs(10 * 60);
 /// How many refused peers are remembered.
 const MAX_REFUSED: usize = 256;
@@ -64,7 +64,7 @@ pub(crate) struct Dial {
 
 /// Where an announcement of a peer came from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Source {
+pub(crate) enum AnnouncedBy {
     /// The run directory of this machine, where no other user can write.
     Machine,
     /// The network, where anybody can announce anything.
@@ -152,7 +152,8 @@ impl Dialer {
             self.rotate_at = None;
             return None;
         }
-        if now < *self.rotate_at.get_or_insert_with(|| now + jittered(&mut self.random, ROTATION)) {
+        let rotate_at = *self.rotate_at.get_or_insert_with(|| now + jittered(&mut self.random, ROTATION));
+        if now < rotate_at {
             return None;
         }
         self.rotate_at = None;
@@ -167,7 +168,7 @@ impl Dialer {
     }
 
     /// Handles the announcement that this peer is at this address.
-    pub(crate) fn seen(&mut self, now: Instant, source: Source, peer: PeerId, address: &Multiaddr) {
+    pub(crate) fn seen(&mut self, now: Instant, source: AnnouncedBy, peer: PeerId, address: &Multiaddr) {
         let Some(Dialable { address, .. }) = dialable(address) else { return };
         if peer == self.me || self.refused.get(&peer).is_some_and(|until| *until > now) {
             return;
@@ -194,7 +195,9 @@ impl Dialer {
         if self.refused.len() >= MAX_REFUSED {
             // The one whose refusal ends first.
             let first = self.refused.iter().min_by_key(|(_, until)| **until).map(|(peer, _)| *peer);
-            first.map(|peer| self.refused.remove(&peer));
+            if let Some(peer) = first {
+                self.refused.remove(&peer);
+            }
         }
         self.refused.insert(peer, until);
         self.due = None;
@@ -223,7 +226,10 @@ impl Dialer {
     pub(crate) fn reached(&mut self, target: &Target, peer: PeerId, address: &Multiaddr) {
         self.in_flight = self.in_flight.saturating_sub(1);
         self.due = None;
-        let bare = dialable(address).map_or_else(|| address.clone(), |dialable| dialable.address);
+        let bare = match dialable(address) {
+            Some(dialable) => dialable.address,
+            None => address.clone(),
+        };
         match target {
             Target::Found(expected) => {
                 self.dialled.insert(peer);
@@ -267,11 +273,14 @@ impl Dialer {
         if self.in_flight >= MAX_IN_FLIGHT {
             return None;
         }
-        let may_dial_found = self.may_dial_found();
-        let Self { found, wanted, connected, .. } = self;
-        let found = || may_dial_found.then(|| found.deadline(now, connected)).flatten();
-        let due = || [found(), wanted.deadline(connected)].into_iter().flatten().min();
-        *self.due.get_or_insert_with(due)
+        if let Some(cached) = self.due {
+            return cached;
+        }
+        let found_at = if self.may_dial_found() { self.found.deadline(now, &self.connected) } else { None };
+        let wanted_at = self.wanted.deadline(&self.connected);
+        let due = [found_at, wanted_at].into_iter().flatten().min();
+        self.due = Some(due);
+        due
     }
 
     /// Forgets found peers of which nothing was heard for long, and old failures.

@@ -21,13 +21,14 @@ use super::jittered;
 use crate::net::address::ip;
 
 /// The first and the longest pause. Each failure doubles it.
-const PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(5 * 60));
+const FIRST_PAUSE: Duration = Duration::from_secs(1);
+const MAX_PAUSE: Duration = Duration::from_secs(5 * 60);
 /// How many dials to a host may fail before there is a pause: enough for two peers, each with TCP and QUIC.
-const FREE: u32 = 4;
+const FREE_FAILURES: u32 = 4;
 /// How long after the end of its pause a failure is forgotten.
 const FORGET: Duration = Duration::from_secs(10 * 60);
 /// How many ports and how many hosts are remembered.
-const MAX: usize = 1024;
+const MAX_ENTRIES: usize = 1024;
 
 /// The failures by port and by host.
 #[derive(Debug, Default)]
@@ -41,6 +42,13 @@ struct Penalty {
     failures: u32,
     /// The end of the pause. Before the first pause, the time of the first announcement or failure.
     until: Instant,
+}
+
+/// Orders hosts: the fewest failures first, and of equal hosts the one that appeared last.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct HostRank {
+    failures: u32,
+    recency: Reverse<Option<Instant>>,
 }
 
 impl Penalties {
@@ -57,16 +65,18 @@ impl Penalties {
     }
 
     /// Returns the rank of a host. The host with the lowest rank is tried first.
-    pub(super) fn rank(&self, host: Option<IpAddr>) -> (u32, Reverse<Option<Instant>>) {
-        let host = host.and_then(|ip| self.hosts.get(&ip));
-        (host.map_or(0, |penalty| penalty.failures), Reverse(host.map(|penalty| penalty.until)))
+    pub(super) fn rank(&self, host: Option<IpAddr>) -> HostRank {
+        match host.and_then(|ip| self.hosts.get(&ip)) {
+            Some(penalty) => HostRank { failures: penalty.failures, recency: Reverse(Some(penalty.until)) },
+            None => HostRank { failures: 0, recency: Reverse(None) },
+        }
     }
 
     /// Notes a failed dial: nobody answered, or another peer.
     pub(super) fn failed(&mut self, now: Instant, address: &Multiaddr, random: &mut StdRng) {
-        note(&mut self.ports, now, address.clone(), 0, random);
+        note_failure(&mut self.ports, now, address.clone(), 0, random);
         if let Some(ip) = ip(address) {
-            note(&mut self.hosts, now, ip, FREE, random);
+            note_failure(&mut self.hosts, now, ip, FREE_FAILURES, random);
         }
     }
 
@@ -90,22 +100,29 @@ impl Penalties {
     }
 }
 
-fn entry<K: Ord + Clone>(of: &mut BTreeMap<K, Penalty>, now: Instant, key: K) -> &mut Penalty {
-    if of.len() >= MAX && !of.contains_key(&key) {
+fn entry<K: Ord + Clone>(penalties: &mut BTreeMap<K, Penalty>, now: Instant, key: K) -> &mut Penalty {
+    if penalties.len() >= MAX_ENTRIES && !penalties.contains_key(&key) {
         // Forget the address with the fewest failures, because those with the longest pauses matter most.
-        let least = of.iter().min_by_key(|(_, penalty)| (penalty.failures, penalty.until)).map(|(key, _)| key.clone());
+        let least =
+            penalties.iter().min_by_key(|(_, penalty)| (penalty.failures, penalty.until)).map(|(key, _)| key.clone());
         if let Some(least) = least {
-            of.remove(&least);
+            penalties.remove(&least);
         }
     }
-    of.entry(key).or_insert(Penalty { failures: 0, until: now })
+    penalties.entry(key).or_insert(Penalty { failures: 0, until: now })
 }
 
-fn note<K: Ord + Clone>(of: &mut BTreeMap<K, Penalty>, now: Instant, key: K, free: u32, random: &mut StdRng) {
-    let penalty = entry(of, now, key);
+fn note_failure<K: Ord + Clone>(
+    penalties: &mut BTreeMap<K, Penalty>,
+    now: Instant,
+    key: K,
+    free: u32,
+    random: &mut StdRng,
+) {
+    let penalty = entry(penalties, now, key);
     penalty.failures = penalty.failures.saturating_add(1);
     if let Some(doubled) = penalty.failures.checked_sub(free.max(1)) {
-        let pause = PAUSE.0.saturating_mul(2_u32.saturating_pow(doubled)).min(PAUSE.1);
+        let pause = FIRST_PAUSE.saturating_mul(2_u32.saturating_pow(doubled)).min(MAX_PAUSE);
         penalty.until = now + jittered(random, pause);
     }
 }
@@ -122,8 +139,11 @@ mod tests {
 
     /// Counts the dials within this time to a host that never answers, if peers are announced at these ports.
     fn dials(within: Duration, port: impl Fn(u32) -> u16) -> u32 {
-        let (start, mut random) = (Instant::now(), StdRng::seed_from_u64(7));
-        let (mut penalties, mut now, mut count) = (Penalties::default(), start, 0);
+        let start = Instant::now();
+        let mut random = StdRng::seed_from_u64(7);
+        let mut penalties = Penalties::default();
+        let mut now = start;
+        let mut count = 0;
         while now < start + within {
             let address = addr(1, port(count));
             match penalties.until(&address).filter(|until| *until > now) {
@@ -140,20 +160,22 @@ mod tests {
 
     #[test]
     fn silent_address_is_dialled_only_a_few_times() {
-        let (minute, hour) = (Duration::from_secs(60), Duration::from_secs(3600));
+        let minute = Duration::from_secs(60);
+        let hour = Duration::from_secs(3600);
         let figures = [dials(minute, |_| 1), dials(minute, |n| n as u16 + 1), dials(hour, |n| n as u16 + 1)];
         assert!(figures[0] <= 7 && figures[1] <= 10 && figures[2] <= 25, "{figures:?}");
     }
 
     #[test]
     fn one_answer_restores_trust() {
-        let (now, mut random) = (Instant::now(), StdRng::seed_from_u64(7));
+        let now = Instant::now();
+        let mut random = StdRng::seed_from_u64(7);
         let mut penalties = Penalties::default();
         for port in 1..10 {
             penalties.failed(now, &addr(1, port), &mut random);
         }
-        assert!(penalties.until(&addr(1, 77)) > Some(now + PAUSE.0));
-        assert_eq!(penalties.rank(ip(&addr(1, 77))).0, 9);
+        assert!(penalties.until(&addr(1, 77)) > Some(now + FIRST_PAUSE));
+        assert_eq!(penalties.rank(ip(&addr(1, 77))).failures, 9);
         penalties.answered(&addr(1, 77));
         assert_eq!(penalties.until(&addr(1, 77)), None);
         assert!(penalties.until(&addr(1, 1)).is_some(), "another port, at which nobody answered");
@@ -161,7 +183,8 @@ mod tests {
 
     #[test]
     fn memory_is_bounded_and_keeps_the_worst() {
-        let (now, mut random) = (Instant::now(), StdRng::seed_from_u64(7));
+        let now = Instant::now();
+        let mut random = StdRng::seed_from_u64(7);
         let mut penalties = Penalties::default();
         for port in 1..10 {
             penalties.failed(now, &addr(1, port), &mut random);
@@ -169,9 +192,9 @@ mod tests {
         for host in 2..10_000 {
             penalties.failed(now, &addr(host, 1), &mut random);
         }
-        assert_eq!((penalties.hosts.len(), penalties.ports.len()), (MAX, MAX));
-        assert_eq!(penalties.rank(ip(&addr(1, 1))).0, 9);
-        penalties.forget(now + PAUSE.1 + FORGET);
+        assert_eq!((penalties.hosts.len(), penalties.ports.len()), (MAX_ENTRIES, MAX_ENTRIES));
+        assert_eq!(penalties.rank(ip(&addr(1, 1))).failures, 9);
+        penalties.forget(now + MAX_PAUSE + FORGET);
         assert_eq!((penalties.hosts.len(), penalties.ports.len()), (0, 0));
     }
 }

@@ -38,8 +38,8 @@ fn meet(dialer: &mut Dialer, now: Instant, dial: &Dial) {
 #[test]
 fn the_lower_id_dials_at_once_and_the_higher_one_waits() {
     let (mut dialer, now, higher, lower) = setup();
-    dialer.seen(now, Source::Network, higher, &addr("/ip4/10.0.0.1/tcp/1"));
-    dialer.seen(now, Source::Network, lower, &addr("/ip4/10.0.0.2/tcp/1"));
+    dialer.seen(now, AnnouncedBy::Network, higher, &addr("/ip4/10.0.0.1/tcp/1"));
+    dialer.seen(now, AnnouncedBy::Network, lower, &addr("/ip4/10.0.0.2/tcp/1"));
     assert_eq!(dialer.next(now).unwrap().target, Target::Found(higher));
     assert_eq!(dialer.next(now), None);
     assert_eq!(dialer.deadline(now), Some(now + WAIT));
@@ -50,7 +50,7 @@ fn the_lower_id_dials_at_once_and_the_higher_one_waits() {
 fn younger_node_on_a_machine_dials_first() {
     let (mut dialer, now, younger, older) = setup();
     for (peer, port) in [(younger, 1), (older, 2)] {
-        dialer.seen(now, Source::Machine, peer, &addr(&format!("/ip4/127.0.0.1/tcp/{port}")));
+        dialer.seen(now, AnnouncedBy::Machine, peer, &addr(&format!("/ip4/127.0.0.1/tcp/{port}")));
         dialer.listed(now, &peer, peer == older);
     }
     assert_eq!(dialer.next(now).unwrap().target, Target::Found(older));
@@ -60,7 +60,7 @@ fn younger_node_on_a_machine_dials_first() {
 #[test]
 fn connected_peer_is_not_dialled() {
     let (mut dialer, now, _, lower) = setup();
-    dialer.seen(now, Source::Network, lower, &addr("/ip4/10.0.0.2/tcp/1"));
+    dialer.seen(now, AnnouncedBy::Network, lower, &addr("/ip4/10.0.0.2/tcp/1"));
     dialer.connected(now + SECOND, lower, &addr(SOMEWHERE));
     assert_eq!(dialer.next(now + WAIT), None);
     assert_eq!(dialer.deadline(now), None);
@@ -72,9 +72,10 @@ fn connected_peer_is_not_dialled() {
 #[test]
 fn addresses_are_tried_in_turn_and_the_last_working_one_first() {
     let (mut dialer, now, peer, _) = setup();
-    let (quic, tcp) = (addr("/ip4/10.0.0.1/udp/1/quic-v1"), addr("/ip4/10.0.0.1/tcp/1"));
-    dialer.seen(now, Source::Network, peer, &quic);
-    dialer.seen(now, Source::Network, peer, &tcp);
+    let quic = addr("/ip4/10.0.0.1/udp/1/quic-v1");
+    let tcp = addr("/ip4/10.0.0.1/tcp/1");
+    dialer.seen(now, AnnouncedBy::Network, peer, &quic);
+    dialer.seen(now, AnnouncedBy::Network, peer, &tcp);
     let first = dialer.next(now).unwrap();
     assert_eq!(first.address, tcp);
     dialer.failed(now, &first.target, &tcp, Failure::Unreachable);
@@ -90,7 +91,8 @@ fn once_reached_peer_is_redialled_often_and_others_back_off() {
     let (mut dialer, start, peer, _) = setup();
     let address = addr("/ip4/10.0.0.1/tcp/1");
     let pauses = |dialer: &mut Dialer, start: Instant| {
-        let (mut now, mut pauses) = (start, Vec::new());
+        let mut now = start;
+        let mut pauses = Vec::new();
         for _ in 0..10 {
             assert_eq!(fail_all(dialer, now), 1);
             let next = dialer.deadline(now).unwrap();
@@ -99,7 +101,7 @@ fn once_reached_peer_is_redialled_often_and_others_back_off() {
         }
         (pauses, now)
     };
-    dialer.seen(start, Source::Network, peer, &address);
+    dialer.seen(start, AnnouncedBy::Network, peer, &address);
     let (strange, now) = pauses(&mut dialer, start);
     assert!(strange[0] < 2 * SECOND && strange[9] > 200 * SECOND, "{strange:?}");
     let dial = dialer.next(now).unwrap();
@@ -114,7 +116,7 @@ fn once_reached_peer_is_redialled_often_and_others_back_off() {
 #[test]
 fn local_peer_is_never_penalised() {
     let (mut dialer, start, peer, _) = setup();
-    dialer.seen(start, Source::Machine, peer, &addr("/ip4/127.0.0.1/tcp/1"));
+    dialer.seen(start, AnnouncedBy::Machine, peer, &addr("/ip4/127.0.0.1/tcp/1"));
     let mut now = start;
     for _ in 0..20 {
         assert_eq!(fail_all(&mut dialer, now), 1);
@@ -131,7 +133,7 @@ fn host_announced_for_hundreds_of_peers_is_dialled_a_few_times() {
         let now = start + second * SECOND;
         for n in 0..10 {
             let port = 1 + (second * 10 + n) % 60_000;
-            dialer.seen(now, Source::Network, PeerId::random(), &addr(&format!("/ip4/10.0.0.1/tcp/{port}")));
+            dialer.seen(now, AnnouncedBy::Network, PeerId::random(), &addr(&format!("/ip4/10.0.0.1/tcp/{port}")));
         }
         assert!(dialer.found.len() <= MAX_ON_HOST);
         if fail_all(&mut dialer, now) > 0 {
@@ -164,24 +166,21 @@ fn wait_in_a_crowd(comes: u32, is_lower: bool) -> Option<Duration> {
     let (mut dialer, start, higher, lower) = setup();
     let peer = if is_lower { lower } else { higher };
     let mut under_way: Vec<(Instant, Dial)> = Vec::new();
-    let (comes, mut reached) = (10 * comes, None);
+    let comes = 10 * comes;
+    let mut reached = None;
     for tenth in 0..comes + 300 {
         let now = start + SECOND / 10 * tenth;
         for n in 0..6 {
             let address = format!("/ip4/10.0.1.{}/tcp/{}", (tenth * 6 + n) % 250, 1 + n);
-            dialer.seen(now, Source::Network, PeerId::random(), &addr(&address));
+            dialer.seen(now, AnnouncedBy::Network, PeerId::random(), &addr(&address));
         }
         if tenth == comes {
-            dialer.seen(now, Source::Network, peer, &addr("/ip4/10.0.0.1/tcp/1"));
+            dialer.seen(now, AnnouncedBy::Network, peer, &addr("/ip4/10.0.0.1/tcp/1"));
         }
         // A dial to an address where nobody is fails after some seconds.
-        under_way.retain(|(since, dial)| {
-            let over = now - *since >= 3 * SECOND;
-            if over {
-                dialer.failed(now, &dial.target, &dial.address, Failure::Unreachable);
-            }
-            !over
-        });
+        for (_, dial) in under_way.extract_if(.., |(since, _)| now - *since >= 3 * SECOND) {
+            dialer.failed(now, &dial.target, &dial.address, Failure::Unreachable);
+        }
         while let Some(dial) = dialer.next(now) {
             if dial.peer == Some(peer) {
                 reached.get_or_insert(SECOND / 10 * (tenth - comes));
@@ -205,7 +204,7 @@ fn a_restart_on_the_same_host_is_found_at_once() {
         while peer < dialer.me {
             peer = PeerId::random();
         }
-        dialer.seen(now, Source::Network, peer, &addr(&format!("/ip4/10.0.0.1/tcp/{port}")));
+        dialer.seen(now, AnnouncedBy::Network, peer, &addr(&format!("/ip4/10.0.0.1/tcp/{port}")));
         let mut dials = std::iter::from_fn(|| dialer.next(now)).collect::<Vec<_>>();
         let at = dials.iter().position(|dial| dial.peer == Some(peer)).expect("it is dialled at once");
         let dial = dials.swap_remove(at);
@@ -223,7 +222,9 @@ fn a_restart_on_the_same_host_is_found_at_once() {
 fn dials_to_a_program_that_has_ended_do_not_hold_up_the_next_one() {
     let (mut dialer, now, next, ended) = setup();
     let addresses = [addr("/ip4/10.0.0.1/tcp/1"), addr("/ip4/10.0.0.1/udp/1/quic-v1")];
-    addresses.iter().for_each(|address| dialer.seen(now, Source::Network, ended, address));
+    for address in &addresses {
+        dialer.seen(now, AnnouncedBy::Network, ended, address);
+    }
     // It has dialled this node, so none of its addresses was reached.
     dialer.connected(now, ended, &addr("/ip4/10.0.0.1/tcp/50000"));
     dialer.disconnected(now + 2 * SECOND, ended);
@@ -231,7 +232,7 @@ fn dials_to_a_program_that_has_ended_do_not_hold_up_the_next_one() {
     let refused = dialer.next(later).unwrap();
     dialer.failed(later, &refused.target, &refused.address, Failure::Unreachable);
     assert_eq!(dialer.next(later).unwrap().address, addresses[1]);
-    dialer.seen(later, Source::Network, next, &addresses[0]);
+    dialer.seen(later, AnnouncedBy::Network, next, &addresses[0]);
     assert_eq!(dialer.next(later).unwrap().target, Target::Found(next));
 }
 
@@ -240,17 +241,17 @@ fn peers_and_addresses_are_bounded_and_the_largest_host_is_evicted() {
     let (mut dialer, now, higher, _) = setup();
     let mut known = Vec::new();
     for port in 1..=20 {
-        dialer.seen(now, Source::Network, higher, &addr(&format!("/ip4/10.0.0.1/tcp/{port}")));
+        dialer.seen(now, AnnouncedBy::Network, higher, &addr(&format!("/ip4/10.0.0.1/tcp/{port}")));
     }
     assert_eq!(dialer.found.addresses(&higher).unwrap().len(), MAX_ADDRESSES);
     for n in 0..20 {
         let peer = PeerId::random();
-        dialer.seen(now, Source::Network, peer, &addr(&format!("/ip4/10.0.2.{n}/tcp/1")));
+        dialer.seen(now, AnnouncedBy::Network, peer, &addr(&format!("/ip4/10.0.2.{n}/tcp/1")));
         known.push(peer);
     }
     for n in 0..2 * MAX_KNOWN {
         let address = addr(&format!("/ip4/10.1.0.{}/tcp/{}", n % 30, n + 1));
-        dialer.seen(now + SECOND, Source::Network, PeerId::random(), &address);
+        dialer.seen(now + SECOND, AnnouncedBy::Network, PeerId::random(), &address);
     }
     assert_eq!(dialer.found.len(), MAX_KNOWN);
     assert!(known.iter().all(|peer| dialer.found.addresses(peer).is_some()), "one on a host stays");
@@ -269,13 +270,13 @@ fn peers_and_addresses_are_bounded_and_the_largest_host_is_evicted() {
 fn once_connected_peers_are_not_evicted() {
     let (mut dialer, now, higher, lower) = setup();
     for (peer, host) in [(higher, 1), (lower, 2)] {
-        dialer.seen(now, Source::Network, peer, &addr(&format!("/ip4/10.0.0.{host}/tcp/1")));
+        dialer.seen(now, AnnouncedBy::Network, peer, &addr(&format!("/ip4/10.0.0.{host}/tcp/1")));
         dialer.connected(now, peer, &addr(SOMEWHERE));
     }
     dialer.disconnected(now, lower);
     for n in 0..4 * MAX_KNOWN {
         let address = addr(&format!("/ip4/10.1.{}.{}/tcp/1", n / 200, n % 200));
-        dialer.seen(now + SECOND, Source::Network, PeerId::random(), &address);
+        dialer.seen(now + SECOND, AnnouncedBy::Network, PeerId::random(), &address);
     }
     assert_eq!(dialer.found.len(), MAX_KNOWN);
     assert!(dialer.found.addresses(&higher).is_some() && dialer.found.addresses(&lower).is_some());
@@ -285,10 +286,10 @@ fn once_connected_peers_are_not_evicted() {
 fn unreachable_peer_is_forgotten_unless_announced_again() {
     let (mut dialer, now, peer, _) = setup();
     let address = addr("/ip4/10.0.0.1/tcp/1");
-    dialer.seen(now, Source::Network, peer, &address);
+    dialer.seen(now, AnnouncedBy::Network, peer, &address);
     fail_all(&mut dialer, now);
     dialer.forget(now + FORGET - SECOND);
-    dialer.seen(now + FORGET - SECOND, Source::Network, peer, &address);
+    dialer.seen(now + FORGET - SECOND, AnnouncedBy::Network, peer, &address);
     dialer.forget(now + FORGET);
     assert!(dialer.deadline(now).is_some());
     dialer.forget(now + 2 * FORGET);
@@ -300,9 +301,9 @@ fn banned_peers_are_not_dialled_for_a_while() {
     let (mut dialer, now, peer, _) = setup();
     let address = addr("/ip4/10.0.0.1/tcp/1");
     dialer.refuse(now, peer, now + 60 * SECOND);
-    dialer.seen(now + SECOND, Source::Network, peer, &address);
+    dialer.seen(now + SECOND, AnnouncedBy::Network, peer, &address);
     assert_eq!(dialer.deadline(now), None);
-    dialer.seen(now + 60 * SECOND, Source::Network, peer, &address);
+    dialer.seen(now + 60 * SECOND, AnnouncedBy::Network, peer, &address);
     assert!(dialer.next(now + 60 * SECOND).is_some());
 }
 
@@ -316,7 +317,7 @@ fn full_ban_list_drops_the_shortest_remaining_ban() {
         dialer.refuse(now, *peer, now + left * SECOND);
     }
     for peer in &peers {
-        dialer.seen(now, Source::Machine, *peer, &addr("/ip4/10.0.0.1/tcp/1"));
+        dialer.seen(now, AnnouncedBy::Machine, *peer, &addr("/ip4/10.0.0.1/tcp/1"));
     }
     let known: Vec<&PeerId> = peers.iter().filter(|peer| dialer.found.addresses(peer).is_some()).collect();
     assert_eq!(known, [&peers[MAX_REFUSED - 1]], "the last one was added afterwards");
@@ -325,17 +326,17 @@ fn full_ban_list_drops_the_shortest_remaining_ban() {
 #[test]
 fn a_dial_that_was_not_needed_does_not_count_against_a_peer() {
     let (mut dialer, now, peer, _) = setup();
-    dialer.seen(now, Source::Network, peer, &addr("/ip4/10.0.0.1/tcp/1"));
+    dialer.seen(now, AnnouncedBy::Network, peer, &addr("/ip4/10.0.0.1/tcp/1"));
     let dial = dialer.next(now).unwrap();
     dialer.failed(now, &dial.target, &dial.address, Failure::Unneeded);
-    assert_eq!(dialer.found.vain(&peer), Some(0));
+    assert_eq!(dialer.found.failed_dials(&peer), Some(0));
 }
 
 #[test]
 fn an_address_of_somebody_else_is_dropped() {
     let (mut dialer, now, peer, _) = setup();
     let address = addr("/ip4/10.0.0.1/tcp/1");
-    dialer.seen(now, Source::Network, peer, &address);
+    dialer.seen(now, AnnouncedBy::Network, peer, &address);
     let dial = dialer.next(now).unwrap();
     dialer.failed(now, &dial.target, &address, Failure::OtherPeer);
     assert_eq!(dialer.found.len(), 0);
@@ -351,7 +352,10 @@ fn a_wanted_address_is_dialled_for_ever() {
     for _ in 0..2000 {
         let dial = dialer.next(now).unwrap();
         assert_eq!(dial, Dial { target: Target::Wanted(address.clone()), peer: None, address: address.clone() });
-        told += usize::from(dialer.failed(now, &dial.target, &address, Failure::Unreachable));
+        let should_warn = dialer.failed(now, &dial.target, &address, Failure::Unreachable);
+        if should_warn {
+            told += 1;
+        }
         let next = dialer.deadline(now).unwrap();
         assert!(next - now < 20 * SECOND);
         now = next;
@@ -413,9 +417,10 @@ fn own_address_is_reported_once_and_redialled() {
 fn dial_limit_keeps_connections_and_rotates_slowly() {
     let (mut dialer, start, ..) = setup();
     for n in 0..MAX_FOUND_DIALLED + 10 {
-        dialer.seen(start, Source::Network, PeerId::random(), &addr(&format!("/ip4/10.0.0.{}/tcp/1", n + 1)));
+        dialer.seen(start, AnnouncedBy::Network, PeerId::random(), &addr(&format!("/ip4/10.0.0.{}/tcp/1", n + 1)));
     }
-    let (mut dials, mut rotations) = (0, 0);
+    let mut dials = 0;
+    let mut rotations = 0;
     for second in 0..3600 {
         let now = start + second * SECOND;
         while let Some(dial) = dialer.next(now) {
@@ -434,7 +439,7 @@ fn dial_limit_keeps_connections_and_rotates_slowly() {
 #[test]
 fn peer_that_closes_at_once_is_dialled_ever_less() {
     let (mut dialer, start, peer, _) = setup();
-    dialer.seen(start, Source::Network, peer, &addr(SOMEWHERE));
+    dialer.seen(start, AnnouncedBy::Network, peer, &addr(SOMEWHERE));
     let mut now = start;
     for _ in 0..10 {
         let dial = dialer.next(now).unwrap();
@@ -449,7 +454,7 @@ fn peer_that_closes_at_once_is_dialled_ever_less() {
 fn well_connected_node_pauses_after_a_slow_handshake() {
     let (mut dialer, start, ..) = setup();
     for n in 0..20 {
-        dialer.seen(start, Source::Network, PeerId::random(), &addr(&format!("/ip4/10.0.0.{}/tcp/1", n + 1)));
+        dialer.seen(start, AnnouncedBy::Network, PeerId::random(), &addr(&format!("/ip4/10.0.0.{}/tcp/1", n + 1)));
     }
     let mut now = start + 10 * SECOND;
     for _ in 0..8 {
@@ -466,8 +471,10 @@ fn crowd_spreads_its_dials_to_a_newcomer() {
     let crowd: Vec<PeerId> = (0..200).map(|_| PeerId::random()).collect();
     let delay = |seed| {
         let mut dialer = Dialer::new(dialer.me, seed);
-        crowd.iter().for_each(|peer| dialer.connected(now, *peer, &addr(SOMEWHERE)));
-        dialer.seen(now, Source::Network, newcomer, &addr("/ip4/10.0.0.1/tcp/1"));
+        for peer in &crowd {
+            dialer.connected(now, *peer, &addr(SOMEWHERE));
+        }
+        dialer.seen(now, AnnouncedBy::Network, newcomer, &addr("/ip4/10.0.0.1/tcp/1"));
         dialer.deadline(now).unwrap() - now
     };
     let delays: Vec<Duration> = (0..100).map(delay).collect();

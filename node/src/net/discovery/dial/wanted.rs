@@ -14,7 +14,8 @@ use crate::net::error::ConnectError;
 /// How many addresses the user can give.
 pub(crate) const MAX_WANTED: usize = 64;
 /// The first and the longest pause between attempts.
-const PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(15));
+const FIRST_PAUSE: Duration = Duration::from_secs(1);
+const MAX_PAUSE: Duration = Duration::from_secs(15);
 /// The pause after a connection was lost.
 const LOST: Duration = Duration::from_millis(500);
 
@@ -34,10 +35,10 @@ pub(crate) enum Reason {
 
 /// All wanted addresses.
 #[derive(Debug, Default)]
-pub(super) struct WantedPeers(BTreeMap<Multiaddr, Wanted>);
+pub(super) struct WantedPeers(BTreeMap<Multiaddr, WantedAddress>);
 
 #[derive(Debug)]
-struct Wanted {
+struct WantedAddress {
     /// The peer id that was given with the address, or that of the peer reached there.
     peer: Option<PeerId>,
     next: Instant,
@@ -59,7 +60,7 @@ impl WantedPeers {
         if !self.0.contains_key(&bare) && self.0.len() >= MAX_WANTED {
             return Err(ConnectError::TooMany(MAX_WANTED));
         }
-        let fresh = Wanted { peer, next: now, pause: PAUSE.0, dialing: false, warned: false, reason };
+        let fresh = WantedAddress { peer, next: now, pause: FIRST_PAUSE, dialing: false, warned: false, reason };
         let wanted = self.0.entry(bare).or_insert(fresh);
         if wanted.reason != reason {
             wanted.reason = Reason::GivenToRemember;
@@ -81,24 +82,28 @@ impl WantedPeers {
         self.0.iter().filter_map(|(address, wanted)| Some((address, wanted.peer?, wanted.reason)))
     }
 
-    fn of(&mut self, peer: &PeerId) -> impl Iterator<Item = &mut Wanted> {
+    fn addresses_of(&mut self, peer: &PeerId) -> impl Iterator<Item = &mut WantedAddress> {
         self.0.values_mut().filter(move |wanted| wanted.peer.as_ref() == Some(peer))
     }
 
     pub(super) fn refuse(&mut self, peer: &PeerId, until: Instant) {
-        self.of(peer).for_each(|wanted| wanted.next = until);
+        for wanted in self.addresses_of(peer) {
+            wanted.next = until;
+        }
     }
 
     pub(super) fn connected(&mut self, peer: &PeerId) {
-        for wanted in self.of(peer) {
-            wanted.pause = PAUSE.0;
+        for wanted in self.addresses_of(peer) {
+            wanted.pause = FIRST_PAUSE;
             wanted.warned = false;
         }
     }
 
     pub(super) fn disconnected(&mut self, now: Instant, peer: &PeerId, random: &mut StdRng) {
         let next = now + jittered(random, LOST);
-        self.of(peer).for_each(|wanted| wanted.next = wanted.next.max(next));
+        for wanted in self.addresses_of(peer) {
+            wanted.next = wanted.next.max(next);
+        }
     }
 
     pub(super) fn reached(&mut self, address: &Multiaddr, peer: PeerId) {
@@ -108,6 +113,7 @@ impl WantedPeers {
         }
     }
 
+    /// Notes a failed dial. Returns whether to warn the user.
     pub(super) fn failed(&mut self, now: Instant, address: &Multiaddr, failure: Failure, random: &mut StdRng) -> bool {
         let Some(wanted) = self.0.get_mut(address) else { return false };
         wanted.dialing = false;
@@ -119,19 +125,23 @@ impl WantedPeers {
         }
         if failure == Failure::Myself {
             // In another network, the address may be that of a peer again.
-            wanted.pause = PAUSE.1;
+            wanted.pause = MAX_PAUSE;
         }
         wanted.next = now + jittered(random, wanted.pause);
         if failure == Failure::Unneeded {
             return false;
         }
         let is_given = wanted.reason != Reason::Remembered;
-        wanted.pause = (wanted.pause * 2).min(if is_given { PAUSE.1 } else { REMEMBERED_PAUSE });
-        is_given && !std::mem::replace(&mut wanted.warned, true)
+        wanted.pause = (wanted.pause * 2).min(if is_given { MAX_PAUSE } else { REMEMBERED_PAUSE });
+        if !is_given || wanted.warned {
+            return false;
+        }
+        wanted.warned = true;
+        true
     }
 
     pub(super) fn next(&mut self, now: Instant, connected: &BTreeSet<PeerId>) -> Option<Dial> {
-        let due = self.0.iter_mut().filter(|(_, wanted)| wanted.idle(connected) && wanted.next <= now);
+        let due = self.0.iter_mut().filter(|(_, wanted)| wanted.is_idle(connected) && wanted.next <= now);
         let (address, wanted) = due.min_by_key(|(_, wanted)| wanted.next)?;
         wanted.dialing = true;
         let target = Target::Wanted(address.clone());
@@ -139,12 +149,12 @@ impl WantedPeers {
     }
 
     pub(super) fn deadline(&self, connected: &BTreeSet<PeerId>) -> Option<Instant> {
-        self.0.values().filter(|wanted| wanted.idle(connected)).map(|wanted| wanted.next).min()
+        self.0.values().filter(|wanted| wanted.is_idle(connected)).map(|wanted| wanted.next).min()
     }
 }
 
-impl Wanted {
-    fn idle(&self, connected: &BTreeSet<PeerId>) -> bool {
+impl WantedAddress {
+    fn is_idle(&self, connected: &BTreeSet<PeerId>) -> bool {
         !self.dialing && !self.peer.is_some_and(|peer| connected.contains(&peer))
     }
 }

@@ -20,7 +20,7 @@ const MAX_HOSTS: usize = 256;
 /// How many addresses of a host are remembered: enough for a dozen nodes on it, each with TCP and QUIC.
 const MAX_ADDRESSES: usize = 32;
 /// How soon a peer that is announced again is reported again.
-const AGAIN: Duration = Duration::from_secs(30);
+const REPORT_AGAIN: Duration = Duration::from_secs(30);
 /// When a silent host is forgotten.
 const FORGET: Duration = Duration::from_secs(6 * 60);
 /// Limits on parsed packets: for one host, and for all.
@@ -43,12 +43,12 @@ pub(super) struct AnnouncementCache {
 struct Host {
     packets: TokenBucket,
     /// What it has announced, the least recent first. A flood fills this list for every host, so its entries are small.
-    known: VecDeque<Known>,
+    known: VecDeque<CachedRecord>,
     last_seen: Instant,
 }
 
 #[derive(Debug)]
-struct Known {
+struct CachedRecord {
     /// An address that ends in the peer's id, which takes half the memory of the two apart.
     record: Multiaddr,
     /// `None` while it waits to be reported.
@@ -67,8 +67,11 @@ impl AnnouncementCache {
 
     /// Whether another packet from this host may be parsed.
     pub(super) fn admits(&mut self, now: Instant, from: IpAddr) -> bool {
-        if !self.hosts.contains_key(&from) && !self.make_room() {
-            return false;
+        if !self.hosts.contains_key(&from) {
+            let has_room = self.make_room();
+            if !has_room {
+                return false;
+            }
         }
         let host = self.hosts.entry(from).or_insert_with(|| Host {
             packets: TokenBucket::full(PACKETS_OF_ONE, now),
@@ -76,7 +79,11 @@ impl AnnouncementCache {
             last_seen: now,
         });
         host.last_seen = now;
-        host.packets.take(now) && self.packets.take(now)
+        // A host beyond its own limit must not use up the limit of all hosts.
+        if !host.packets.take(now) {
+            return false;
+        }
+        self.packets.take(now)
     }
 
     /// Records that a host, which was [admitted](Self::admits), announces this peer at this address.
@@ -85,8 +92,14 @@ impl AnnouncementCache {
         let has_turn = host.has_news();
         let record = address.with(Protocol::P2p(peer));
         let at = host.known.iter().position(|known| known.record == record);
-        let mut known = at.and_then(|at| host.known.remove(at)).unwrap_or(Known { record, passed_on: None });
-        known.passed_on.take_if(|at| now.saturating_duration_since(*at) >= AGAIN);
+        let previous = match at {
+            Some(at) => host.known.remove(at),
+            None => None,
+        };
+        let mut known = previous.unwrap_or(CachedRecord { record, passed_on: None });
+        if known.passed_on.is_some_and(|at| now.saturating_duration_since(at) >= REPORT_AGAIN) {
+            known.passed_on = None;
+        }
         if host.known.len() >= MAX_ADDRESSES {
             host.known.pop_front();
         }
@@ -116,9 +129,12 @@ impl AnnouncementCache {
 
     /// When [`Self::next`] may have a result.
     pub(super) fn deadline(&self, now: Instant) -> Option<Instant> {
+        if self.turns.is_empty() {
+            return None;
+        }
         let is_spent = self.passed_on.clone().wait(now).is_some();
         let wait = if is_spent { Duration::from_secs(1).div_f64(PASSED_ON.per_second as f64) } else { Duration::ZERO };
-        (!self.turns.is_empty()).then(|| now + wait)
+        Some(now + wait)
     }
 
     /// Makes sure that known peers are reported again when they are next announced. The earlier report was lost, or its
@@ -140,8 +156,9 @@ impl AnnouncementCache {
             return true;
         }
         let idle = self.hosts.iter().filter(|(_, host)| !host.has_news());
-        let longest = idle.min_by_key(|(_, host)| host.last_seen).map(|(ip, _)| *ip);
-        longest.is_some_and(|ip| self.hosts.remove(&ip).is_some())
+        let Some((&silent_longest, _)) = idle.min_by_key(|(_, host)| host.last_seen) else { return false };
+        self.hosts.remove(&silent_longest);
+        true
     }
 }
 
@@ -169,14 +186,18 @@ mod tests {
 
     #[test]
     fn repeated_announcement_is_passed_on_periodically() {
-        let (start, (peer, address)) = (Instant::now(), record(1, 1));
+        let start = Instant::now();
+        let (peer, address) = record(1, 1);
         let mut cache = AnnouncementCache::new(start);
         let mut tell = |now| {
             assert!(cache.admits(now, ip(1)));
             cache.insert(now, ip(1), peer, address.clone());
             all(&mut cache, now).len()
         };
-        assert_eq!([tell(start), tell(start), tell(start + AGAIN / 2), tell(start + AGAIN)], [1, 0, 0, 1]);
+        assert_eq!(
+            [tell(start), tell(start), tell(start + REPORT_AGAIN / 2), tell(start + REPORT_AGAIN)],
+            [1, 0, 0, 1]
+        );
     }
 
     #[test]
@@ -190,12 +211,12 @@ mod tests {
                 cache.insert(now, ip(n), peer, address);
             }
         }
-        let honest = record(200, 1);
+        let (honest, address) = record(200, 1);
         assert!(cache.admits(now, ip(200)));
-        cache.insert(now, ip(200), honest.0, honest.1.clone());
+        cache.insert(now, ip(200), honest, address.clone());
         let passed_on = all(&mut cache, now);
         assert_eq!(passed_on.len(), PASSED_ON.burst as usize);
-        assert!(passed_on[..101].contains(&honest));
+        assert!(passed_on[..101].contains(&(honest, address)));
         assert_eq!(all(&mut cache, now + Duration::from_secs(1)).len(), PASSED_ON.per_second as usize);
     }
 
@@ -232,8 +253,15 @@ mod tests {
     fn packets_are_rate_limited() {
         let start = Instant::now();
         let mut cache = AnnouncementCache::new(start);
-        let admitted =
-            |cache: &mut AnnouncementCache, now, from| (0..1000).filter(|_| cache.admits(now, ip(from))).count();
+        let admitted = |cache: &mut AnnouncementCache, now, from| {
+            let mut count = 0_usize;
+            for _ in 0..1000 {
+                if cache.admits(now, ip(from)) {
+                    count += 1;
+                }
+            }
+            count
+        };
         assert_eq!(admitted(&mut cache, start, 1), 32);
         assert_eq!(admitted(&mut cache, start, 2), 32, "somebody else");
         assert_eq!(admitted(&mut cache, start + Duration::from_secs(2), 1), 8);

@@ -23,7 +23,7 @@ use super::{
 use crate::net::address::{ip, tcp};
 
 /// The length of the random name that connects the records of a node's answer. It reveals nothing about the node.
-const NAME: usize = 32;
+const NAME_LEN: usize = 32;
 
 /// What the core wants done.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,7 +39,7 @@ pub(super) enum Output {
 pub(super) struct Core {
     me: PeerId,
     name: String,
-    links: BTreeMap<Link, State>,
+    links: BTreeMap<Link, LinkState>,
     listening: Vec<Multiaddr>,
     connected: BTreeSet<PeerId>,
     cache: AnnouncementCache,
@@ -48,7 +48,7 @@ pub(super) struct Core {
 
 /// The state of one link.
 #[derive(Debug)]
-struct State {
+struct LinkState {
     schedule: SendSchedule,
     /// Draws the schedule's delays. Links that begin together get the same seed, so on a quiet network one wake-up serves all.
     delays: StdRng,
@@ -63,7 +63,8 @@ struct State {
 impl Core {
     pub(super) fn new(now: Instant, me: PeerId, seed: u64) -> Self {
         let mut random = StdRng::seed_from_u64(seed);
-        let name = (&mut random).sample_iter(Alphanumeric).take(NAME).map(|byte| char::from(byte).to_ascii_lowercase());
+        let name =
+            (&mut random).sample_iter(Alphanumeric).take(NAME_LEN).map(|byte| char::from(byte).to_ascii_lowercase());
         Self {
             me,
             name: name.collect(),
@@ -82,8 +83,9 @@ impl Core {
         for link in links {
             if !self.links.contains_key(link) {
                 let mut delays = StdRng::seed_from_u64(seed);
-                let (own, schedule) = (own(&self.listening, link), SendSchedule::new(now, &mut delays));
-                self.links.insert(link.clone(), State { schedule, delays, own, asked: 0, enumerated: false });
+                let own = own_addresses(&self.listening, link);
+                let schedule = SendSchedule::new(now, &mut delays);
+                self.links.insert(link.clone(), LinkState { schedule, delays, own, asked: 0, enumerated: false });
             }
         }
     }
@@ -92,7 +94,7 @@ impl Core {
     pub(super) fn listening(&mut self, now: Instant, addresses: Vec<Multiaddr>) {
         self.listening = addresses;
         for (link, state) in &mut self.links {
-            let own = own(&self.listening, link);
+            let own = own_addresses(&self.listening, link);
             if state.own != own {
                 state.own = own;
                 state.schedule.announce(now, &mut state.delays);
@@ -138,24 +140,32 @@ impl Core {
             Some(Packet::Resolves) => state.schedule.announce(now, &mut state.delays),
             Some(Packet::Announces(announced)) => {
                 state.schedule.on_answer(announced.iter().any(|(peer, _)| self.connected.contains(peer)));
-                // Two hosts that both have IPv4 meet over that, so that they do not connect twice.
-                let has_ipv4 = announced.iter().any(|(_, address)| ip(address).is_some_and(|ip| ip.is_ipv4()));
-                if from.is_ipv6() && has_ipv4 && on.announced.iter().any(IpAddr::is_ipv4) {
-                    return true;
-                }
-                let senders: BTreeSet<PeerId> =
-                    announced.iter().filter(|(_, address)| ip(address) == Some(from)).map(|(peer, _)| *peer).collect();
-                let may_reflect = from.is_ipv4() && on.holds(from);
-                for (peer, address) in announced {
-                    let Some(host) = ip(&address).filter(|_| peer != self.me && !from.is_loopback()) else { continue };
-                    if host == from || (may_reflect && !senders.contains(&peer) && self.is_behind_router(host)) {
-                        self.cache.insert(now, from, peer, address);
-                    }
-                }
+                self.on_announcement(now, on, from, announced);
             }
             None => {}
         }
         true
+    }
+
+    /// Caches those of the announced addresses about which the sender is believed.
+    fn on_announcement(&mut self, now: Instant, on: &Link, from: IpAddr, announced: Vec<(PeerId, Multiaddr)>) {
+        // Two hosts that both have IPv4 meet over that, so that they do not connect twice.
+        let has_ipv4 = announced.iter().any(|(_, address)| ip(address).is_some_and(|ip| ip.is_ipv4()));
+        let prefers_ipv4 = from.is_ipv6() && has_ipv4 && on.announced.iter().any(IpAddr::is_ipv4);
+        if prefers_ipv4 || from.is_loopback() {
+            return;
+        }
+
+        let senders: BTreeSet<PeerId> =
+            announced.iter().filter(|(_, address)| ip(address) == Some(from)).map(|(peer, _)| *peer).collect();
+        let may_reflect = from.is_ipv4() && on.holds(from);
+        for (peer, address) in announced {
+            let Some(host) = ip(&address) else { continue };
+            let is_reflected = may_reflect && !senders.contains(&peer) && self.is_behind_router(host);
+            if peer != self.me && (host == from || is_reflected) {
+                self.cache.insert(now, from, peer, address);
+            }
+        }
     }
 
     /// Whether a host is on another private network, from where only a reflector can bring its packets.
@@ -166,9 +176,9 @@ impl Core {
     /// Returns the next thing to do now, if any.
     pub(super) fn next(&mut self, now: Instant) -> Option<Output> {
         for (link, state) in &mut self.links {
-            while let Some(say) = state.schedule.next(now, self.connected.len(), &mut state.delays) {
+            while let Some(outgoing) = state.schedule.next(now, self.connected.len(), &mut state.delays) {
                 self.cache.forget(now);
-                let packet = match say {
+                let packet = match outgoing {
                     Outgoing::Question => {
                         state.asked = self.random.random();
                         Some(wire::question(state.asked))
@@ -192,7 +202,7 @@ impl Core {
 }
 
 /// Returns the addresses to announce on a link. TCP comes first, because the SRV record has the first one's port.
-fn own(listening: &[Multiaddr], link: &Link) -> Vec<Multiaddr> {
+fn own_addresses(listening: &[Multiaddr], link: &Link) -> Vec<Multiaddr> {
     let on_link = |address: &&Multiaddr| ip(address).is_some_and(|ip| link.announced.contains(&ip));
     let mut own: Vec<Multiaddr> = listening.iter().filter(on_link).cloned().collect();
     own.sort_by_key(|address| (tcp(address).is_none(), ip(address) != Some(link.address)));

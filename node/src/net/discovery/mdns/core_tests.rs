@@ -11,7 +11,8 @@ fn tcp(ip: Ipv4Addr, port: u16) -> Multiaddr {
 }
 
 fn link(ip: Ipv4Addr) -> Link {
-    let (interface, address) = ("eth0".to_owned(), ip.into());
+    let interface = "eth0".to_owned();
+    let address = ip.into();
     Link {
         medium: Medium::Multicast,
         interface,
@@ -35,20 +36,39 @@ fn node(now: Instant, ip: Ipv4Addr, seed: u64) -> Core {
     node
 }
 
-/// Lets time pass and delivers all packets to all nodes. Returns when each node found which address, in milliseconds.
-fn talk(start: Instant, ms: std::ops::Range<u64>, nodes: &mut [(Ipv4Addr, Core)]) -> Vec<(u64, usize, Multiaddr)> {
+struct Host {
+    ip: Ipv4Addr,
+    core: Core,
+}
+
+impl Host {
+    fn new(now: Instant, ip: Ipv4Addr, seed: u64) -> Self {
+        Self { ip, core: node(now, ip, seed) }
+    }
+}
+
+/// The node with the index `by` has found an address after `ms` milliseconds.
+#[derive(Debug, PartialEq)]
+struct Sighting {
+    ms: u64,
+    by: usize,
+    address: Multiaddr,
+}
+
+/// Lets time pass and delivers all packets to all nodes.
+fn talk(start: Instant, ms: std::ops::Range<u64>, nodes: &mut [Host]) -> Vec<Sighting> {
     let mut found = Vec::new();
     for ms in ms {
         let now = start + Duration::from_millis(ms);
         for n in 0..nodes.len() {
-            while let Some(output) = nodes[n].1.next(now) {
+            while let Some(output) = nodes[n].core.next(now) {
                 match output {
-                    Output::Found(_, address) => found.push((ms, n, address)),
+                    Output::Found(_, address) => found.push(Sighting { ms, by: n, address }),
                     Output::Send(from, packet) => {
-                        assert_eq!(from, link(nodes[n].0));
+                        assert_eq!(from, link(nodes[n].ip));
                         // The sender receives its own packet, too.
-                        for (on, node) in nodes.iter_mut() {
-                            assert!(node.on_packet(now, &link(*on), from.address, &packet));
+                        for host in nodes.iter_mut() {
+                            assert!(host.core.on_packet(now, &link(host.ip), from.address, &packet));
                         }
                     }
                 }
@@ -61,25 +81,28 @@ fn talk(start: Instant, ms: std::ops::Range<u64>, nodes: &mut [(Ipv4Addr, Core)]
 #[test]
 fn two_nodes_discover_each_other_at_once_and_repeatedly() {
     let start = Instant::now();
-    let mut nodes = [(ANN, node(start, ANN, 1)), (BOB, node(start, BOB, 2))];
+    let mut nodes = [Host::new(start, ANN, 1), Host::new(start, BOB, 2)];
     let found = talk(start, 0..300, &mut nodes);
-    assert_eq!(found.iter().map(|(_, n, address)| (*n, address.clone())).collect::<Vec<_>>().len(), 2, "{found:?}");
-    assert!(found.contains(&(found[0].0, 0, tcp(BOB, 4001))) || found.contains(&(found[0].0, 1, tcp(ANN, 4001))));
-    for (_, node) in &mut nodes {
-        node.connected(start, [PeerId::random()].into());
+    assert_eq!(found.len(), 2, "{found:?}");
+    let ann_finds_bob = Sighting { ms: found[0].ms, by: 0, address: tcp(BOB, 4001) };
+    let bob_finds_ann = Sighting { ms: found[0].ms, by: 1, address: tcp(ANN, 4001) };
+    assert!(found.contains(&ann_finds_bob) || found.contains(&bob_finds_ann));
+    for host in &mut nodes {
+        host.core.connected(start, [PeerId::random()].into());
     }
     let again = talk(start, 300..120_000, &mut nodes);
     for node in 0..2 {
-        assert!((1..=4).contains(&again.iter().filter(|(_, n, _)| *n == node).count()), "{again:?}");
+        let count = again.iter().filter(|sighting| sighting.by == node).count();
+        assert!((1..=4).contains(&count), "{again:?}");
     }
 }
 
 #[test]
 fn late_node_is_discovered_at_once() {
     let start = Instant::now();
-    let mut nodes = vec![(ANN, node(start, ANN, 1))];
+    let mut nodes = vec![Host::new(start, ANN, 1)];
     talk(start, 0..60_000, &mut nodes);
-    nodes.push((BOB, node(start + 60 * SECOND, BOB, 2)));
+    nodes.push(Host::new(start + 60 * SECOND, BOB, 2));
     let found = talk(start, 60_000..60_300, &mut nodes);
     assert_eq!(found.len(), 2, "{found:?}");
 }
@@ -87,12 +110,13 @@ fn late_node_is_discovered_at_once() {
 #[test]
 fn new_address_is_announced_unless_on_no_link() {
     let start = Instant::now();
-    let mut nodes = [(ANN, node(start, ANN, 1)), (BOB, node(start, BOB, 2))];
+    let mut nodes = [Host::new(start, ANN, 1), Host::new(start, BOB, 2)];
     talk(start, 0..20_000, &mut nodes);
     let now = start + 20 * SECOND;
-    nodes[0].1.listening(now, vec![tcp(ANN, 4002), tcp(Ipv4Addr::new(192, 168, 0, 1), 4002)]);
+    nodes[0].core.listening(now, vec![tcp(ANN, 4002), tcp(Ipv4Addr::new(192, 168, 0, 1), 4002)]);
     let found = talk(start, 20_000..21_500, &mut nodes);
-    assert_eq!(found.iter().map(|(_, n, address)| (*n, address)).collect::<Vec<_>>(), [(1, &tcp(ANN, 4002))]);
+    let found: Vec<_> = found.into_iter().map(|sighting| (sighting.by, sighting.address)).collect();
+    assert_eq!(found, [(1, tcp(ANN, 4002))]);
 }
 
 #[test]
@@ -158,7 +182,8 @@ fn a_crowd_of_forged_hosts_hides_nobody() {
 
 #[test]
 fn quiet_links_send_at_the_same_moments() {
-    let (start, links) = (Instant::now(), [link(ANN), Link { medium: Medium::Broadcast, ..link(ANN) }]);
+    let start = Instant::now();
+    let links = [link(ANN), Link { medium: Medium::Broadcast, ..link(ANN) }];
     let mut ann = Core::new(start, PeerId::random(), 1);
     ann.listening(start, vec![tcp(ANN, 4001)]);
     ann.links(start, &links);
@@ -177,13 +202,13 @@ fn quiet_links_send_at_the_same_moments() {
 #[test]
 fn isolated_node_queries_again() {
     let start = Instant::now();
-    let mut nodes = [(ANN, node(start, ANN, 1)), (BOB, node(start, BOB, 2))];
+    let mut nodes = [Host::new(start, ANN, 1), Host::new(start, BOB, 2)];
     talk(start, 0..20_000, &mut nodes);
     let now = start + 20 * SECOND;
-    nodes[0].1.connected(now, [PeerId::random()].into());
-    nodes[0].1.connected(now, BTreeSet::new());
+    nodes[0].core.connected(now, [PeerId::random()].into());
+    nodes[0].core.connected(now, BTreeSet::new());
     let found = talk(start, 20_000..20_300, &mut nodes);
-    assert!(found.iter().any(|(_, n, _)| *n == 0), "{found:?}");
+    assert!(found.iter().any(|sighting| sighting.by == 0), "{found:?}");
 }
 
 #[test]
@@ -191,27 +216,32 @@ fn idle_crowd_sends_few_packets_and_finds_a_newcomer() {
     const HOSTS: u32 = 60;
     let start = Instant::now();
     let host = |n: u32| Ipv4Addr::from(0x0a00_0001 + n);
-    let mut nodes: Vec<_> = (0..HOSTS).map(|n| (host(n), node(start, host(n), n.into()))).collect();
-    let all: BTreeSet<PeerId> = nodes.iter().map(|(_, node)| node.me).collect();
-    for (_, node) in &mut nodes {
+    let mut nodes: Vec<_> = (0..HOSTS).map(|n| Host::new(start, host(n), n.into())).collect();
+    let all: BTreeSet<PeerId> = nodes.iter().map(|node| node.core.me).collect();
+    for Host { core: node, .. } in &mut nodes {
         node.connected(start, all.iter().copied().filter(|peer| *peer != node.me).collect());
     }
-    let (mut now, mut packets) = (start, 0);
+    let mut now = start;
+    let mut packets = 0;
     while now < start + 140 * SECOND {
         for n in 0..nodes.len() {
-            while let Some(output) = nodes[n].1.next(now) {
+            while let Some(output) = nodes[n].core.next(now) {
                 let Output::Send(from, packet) = output else { continue };
-                packets += u32::from(now > start + 20 * SECOND);
-                nodes.iter_mut().for_each(|(on, node)| _ = node.on_packet(now, &link(*on), from.address, &packet));
+                if now > start + 20 * SECOND {
+                    packets += 1;
+                }
+                for node in &mut nodes {
+                    node.core.on_packet(now, &link(node.ip), from.address, &packet);
+                }
             }
         }
-        now = nodes.iter().filter_map(|(_, node)| node.deadline(now)).min().unwrap();
+        now = nodes.iter().filter_map(|node| node.core.deadline(now)).min().unwrap();
     }
     assert!((10..60).contains(&packets), "{packets} packets in 120 s");
 
-    nodes.push((host(HOSTS), node(now, host(HOSTS), 99)));
+    nodes.push(Host::new(now, host(HOSTS), 99));
     let found = talk(now, 0..1500, &mut nodes);
-    let found_it = found.iter().filter(|(_, _, address)| *address == tcp(host(HOSTS), 4001)).count();
-    let it_found = found.iter().filter(|(_, n, _)| *n == HOSTS as usize).count();
+    let found_it = found.iter().filter(|sighting| sighting.address == tcp(host(HOSTS), 4001)).count();
+    let it_found = found.iter().filter(|sighting| sighting.by == HOSTS as usize).count();
     assert!(found_it == HOSTS as usize && it_found >= 8, "{found_it} found it, and it found {it_found}");
 }

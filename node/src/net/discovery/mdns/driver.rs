@@ -25,11 +25,11 @@ use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
 use super::{
-    Found,
+    Announcement,
     core::{Core, Output},
     failures::SendFailures,
     link::{Link, Subnets, links},
-    renewal::{Due, Renewal},
+    renewal::{Renewal, SocketRepair},
     socket,
     wire::MAX_PACKET,
 };
@@ -54,7 +54,7 @@ pub(crate) struct MdnsContext {
     pub(crate) poller: Poller,
     pub(crate) listeners: watch::Receiver<Vec<Multiaddr>>,
     pub(crate) peers: watch::Receiver<Vec<(PeerId, Multiaddr)>>,
-    pub(crate) found: mpsc::Sender<Vec<Found>>,
+    pub(crate) found: mpsc::Sender<Vec<Announcement>>,
     pub(crate) subnets: watch::Sender<Subnets>,
     pub(crate) events: mpsc::Sender<NetEvent>,
     pub(crate) counting: Arc<Counting>,
@@ -62,9 +62,9 @@ pub(crate) struct MdnsContext {
 }
 
 /// Runs mDNS until cancelled. After a panic, it is restarted.
-pub(crate) async fn run(surroundings: MdnsContext) {
-    if !restart::keep("mDNS", || Driver::new(surroundings.clone()).run()).await {
-        surroundings.warn("mDNS crashed too often");
+pub(crate) async fn run(context: MdnsContext) {
+    if !restart::keep("mDNS", || Driver::new(context.clone()).run()).await {
+        context.warn("mDNS crashed too often");
     }
 }
 
@@ -86,7 +86,7 @@ impl MdnsContext {
 }
 
 struct Driver {
-    around: MdnsContext,
+    context: MdnsContext,
     core: Core,
     ports: Vec<Port>,
     /// The index of the port that is read first the next time.
@@ -96,7 +96,7 @@ struct Driver {
     /// The links that could not be served.
     failed: Vec<Link>,
     /// Whether there are such links, for the poller's thread.
-    is_ailing: Arc<AtomicBool>,
+    has_failed_links: Arc<AtomicBool>,
     send_failures: SendFailures,
     /// The user has been told that no interface can be used.
     warned: bool,
@@ -109,15 +109,15 @@ struct Port {
 }
 
 impl Driver {
-    fn new(around: MdnsContext) -> Self {
+    fn new(context: MdnsContext) -> Self {
         Self {
-            core: Core::new(Instant::now(), around.me, rand::random()),
-            around,
+            core: Core::new(Instant::now(), context.me, rand::random()),
+            context,
             ports: Vec::new(),
             turn: 0,
             links: Vec::new(),
             failed: Vec::new(),
-            is_ailing: Arc::default(),
+            has_failed_links: Arc::default(),
             send_failures: SendFailures::default(),
             warned: false,
         }
@@ -125,10 +125,10 @@ impl Driver {
 
     async fn run(mut self) {
         let mut change = pin!(self.change(Renewal::new(Instant::now(), SystemTime::now())));
-        let shutdown = self.around.shutdown.clone();
+        let shutdown = self.context.shutdown.clone();
         let mut buffer = vec![0; MAX_PACKET];
         self.note_peers();
-        self.refresh_links(Due::Nothing).await;
+        self.refresh_links(SocketRepair::Nothing).await;
         loop {
             let deadline = self.core.deadline(Instant::now());
             tokio::select! {
@@ -137,11 +137,11 @@ impl Driver {
                     self.refresh_links(due).await;
                     change.set(self.change(renewal));
                 }
-                changed = self.around.listeners.changed() => match changed {
-                    Ok(()) => self.refresh_links(Due::Nothing).await,
+                changed = self.context.listeners.changed() => match changed {
+                    Ok(()) => self.refresh_links(SocketRepair::Nothing).await,
                     Err(_) => return,
                 },
-                changed = self.around.peers.changed() => match changed {
+                changed = self.context.peers.changed() => match changed {
                     Ok(()) => self.note_peers(),
                     Err(_) => return,
                 },
@@ -153,43 +153,45 @@ impl Driver {
     }
 
     fn note_peers(&mut self) {
-        let peers = self.around.peers.borrow_and_update().iter().map(|(peer, _)| *peer).collect();
+        let peers = self.context.peers.borrow_and_update().iter().map(|(peer, _)| *peer).collect();
         self.core.connected(Instant::now(), peers);
     }
 
     /// Waits until the interfaces differ from the known ones, or something is due.
-    fn change(&self, mut renewal: Renewal) -> impl Future<Output = (Renewal, Due)> + use<> {
-        let MdnsContext { poller, peers, subnets, .. } = self.around.clone();
-        let (is_ailing, mut is_skipped) = (self.is_ailing.clone(), false);
+    fn change(&self, mut renewal: Renewal) -> impl Future<Output = (Renewal, SocketRepair)> + use<> {
+        let MdnsContext { poller, peers, subnets, .. } = self.context.clone();
+        let has_failed_links = self.has_failed_links.clone();
+        let mut is_skipped = false;
         let check = move || {
-            let (is_alone, is_ailing) = (peers.borrow().is_empty(), is_ailing.load(Ordering::Relaxed));
-            let due = renewal.due(Instant::now(), SystemTime::now(), is_alone, is_ailing);
+            let is_alone = peers.borrow().is_empty();
+            let has_failed_links = has_failed_links.load(Ordering::Relaxed);
+            let due = renewal.due(Instant::now(), SystemTime::now(), is_alone, has_failed_links);
             // Listing the interfaces is costly where there are many, so only every other check does it.
             is_skipped = !is_skipped;
             let has_changed = !is_skipped && current_links().is_ok_and(|links| links != subnets.borrow().0);
-            (has_changed || due != Due::Nothing).then_some((renewal, due))
+            if has_changed || due != SocketRepair::Nothing { Some((renewal, due)) } else { None }
         };
         async move { poller.until(check).await }
     }
 
     /// Checks the interfaces, and serves those that there are.
-    async fn refresh_links(&mut self, due: Due) {
+    async fn refresh_links(&mut self, due: SocketRepair) {
         match spawn_blocking(current_links).await.map_err(io::Error::other).flatten() {
             Ok(links) => {
                 self.send_failures.watch(links.iter().filter(|link| link.essential).map(|link| &link.interface));
-                self.around.subnets.send_replace(Subnets(links.clone()));
+                self.context.subnets.send_replace(Subnets(links.clone()));
                 self.links = links;
             }
             Err(error) => debug!(%error, "the system does not tell its interfaces"),
         }
-        if due != Due::Nothing {
-            self.around.counting.mdns_renewed.add();
+        if due != SocketRepair::Nothing {
+            self.context.counting.mdns_renewed.add();
         }
-        if due == Due::Renew {
+        if due == SocketRepair::Renew {
             self.ports.clear();
             self.core.begin(Instant::now());
         }
-        self.serve(due != Due::Nothing);
+        self.serve(due != SocketRepair::Nothing);
     }
 
     /// The links that have no socket.
@@ -201,14 +203,14 @@ impl Driver {
     /// only tried again if `again` is set.
     fn serve(&mut self, again: bool) {
         let Self { ports, links, .. } = self;
-        ports.retain(|port| port.links.first().is_some_and(|link| beside(links, link) == port.links));
+        ports.retain(|port| port.links.first().is_some_and(|link| sharing_socket(links, link) == port.links));
         let mut failure = None;
         for link in self.links.clone() {
             let served = self.ports.iter().any(|port| port.links.contains(&link));
             if served || (!again && self.failed.contains(&link)) {
                 continue;
             }
-            match Port::open(beside(&self.links, &link)) {
+            match Port::open(sharing_socket(&self.links, &link)) {
                 Ok(port) => self.ports.push(port),
                 Err(error) => {
                     debug!(%error, interface = link.interface, "mDNS cannot use an interface");
@@ -217,16 +219,22 @@ impl Driver {
             }
         }
         self.failed = self.missing().cloned().collect();
-        self.is_ailing.store(!self.failed.is_empty(), Ordering::Relaxed);
+        self.has_failed_links.store(!self.failed.is_empty(), Ordering::Relaxed);
         if let Some(error) = failure
             && self.ports.is_empty()
-            && !std::mem::replace(&mut self.warned, true)
+            && !self.warned
         {
-            self.around.warn(&error.to_string());
+            self.warned = true;
+            self.context.warn(&error.to_string());
         }
+        self.update_core();
+    }
+
+    /// Tells the core which links are served, and on which addresses this node listens.
+    fn update_core(&mut self) {
         let now = Instant::now();
         let served: Vec<Link> = self.ports.iter().flat_map(|port| port.links.clone()).collect();
-        let listening = self.around.listeners.borrow_and_update().clone();
+        let listening = self.context.listeners.borrow_and_update().clone();
         let own = listening.iter().filter_map(|address| Some(dialable(address)?.address));
         self.core.listening(now, own.filter(|address| ip(address).is_some_and(|ip| !ip.is_loopback())).collect());
         self.core.links(now, &served);
@@ -234,16 +242,21 @@ impl Driver {
 
     /// Handles the first packet from a port, and others that already wait there.
     fn on_received(&mut self, at: usize, first: io::Result<(usize, SocketAddr)>, buffer: &mut [u8]) {
-        let mut next = Some(first);
-        let mut more = 1..BATCH;
-        while let Some(received) = next.take() {
+        let mut first = Some(first);
+        for _ in 0..BATCH {
             let port = &self.ports[at];
+            let received = match first.take() {
+                Some(first) => first,
+                None => port.socket.try_recv_from(buffer),
+            };
             match received {
                 Ok((length, from)) => {
-                    let looked_at = socket::link_of(&port.links, from)
-                        .is_some_and(|link| self.core.on_packet(Instant::now(), link, from.ip(), &buffer[..length]));
+                    let looked_at = match socket::link_of(&port.links, from) {
+                        Some(link) => self.core.on_packet(Instant::now(), link, from.ip(), &buffer[..length]),
+                        None => false,
+                    };
                     if !looked_at {
-                        self.around.counting.mdns_ignored.add();
+                        self.context.counting.mdns_ignored.add();
                     }
                 }
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return,
@@ -253,22 +266,25 @@ impl Driver {
                     return self.serve(false);
                 }
             }
-            next = more.next().map(|_| self.ports[at].socket.try_recv_from(buffer));
         }
     }
 
     /// Does what is due. All results are passed on together, so that the best of a peer's addresses can be chosen.
     fn perform(&mut self) {
-        let (now, mut found) = (Instant::now(), Vec::new());
+        let now = Instant::now();
+        let mut found = Vec::new();
         while let Some(output) = self.core.next(now) {
             match output {
                 Output::Send(link, packet) => self.send(&link, &packet),
                 Output::Found(peer, address) => found.push((peer, address)),
             }
         }
+        if found.is_empty() {
+            return;
+        }
         let count = found.len() as u64;
-        if count > 0 && self.around.found.try_send(found).is_err() {
-            self.around.counting.mdns_dropped.add_all(count);
+        if self.context.found.try_send(found).is_err() {
+            self.context.counting.mdns_dropped.add_all(count);
         }
     }
 
@@ -282,13 +298,17 @@ impl Driver {
             return;
         };
         debug!(%error, ?link, "mDNS cannot send");
-        self.around.counting.mdns_unsent.add();
-        if link.essential && self.send_failures.failed(interface) {
+        self.context.counting.mdns_unsent.add();
+        if !link.essential {
+            return;
+        }
+        let should_warn = self.send_failures.failed(interface);
+        if should_warn {
             let message = format!(
                 "computers on the network {interface} may not find this one (mDNS cannot send: {error}): run \
                  `distchat doctor`"
             );
-            self.around.report("mdns-unsent", message);
+            self.context.report("mdns-unsent", message);
         }
     }
 }
@@ -330,7 +350,7 @@ fn current_links() -> io::Result<Vec<Link>> {
 }
 
 /// Returns all links that use the same socket as this one.
-fn beside(links: &[Link], link: &Link) -> Vec<Link> {
+fn sharing_socket(links: &[Link], link: &Link) -> Vec<Link> {
     links.iter().filter(|other| other.shares_socket(link)).cloned().collect()
 }
 
@@ -341,7 +361,9 @@ mod tests {
     #[tokio::test]
     async fn a_flood_of_one_port_keeps_no_other_waiting() {
         const PORTS: usize = 3;
-        let (sender, mut buffer, mut turn) = (UdpSocket::bind(("127.0.0.1", 0)).await.unwrap(), vec![0; 100], 0);
+        let sender = UdpSocket::bind(("127.0.0.1", 0)).await.unwrap();
+        let mut buffer = vec![0; 100];
+        let mut turn = 0;
         // Flood two of the ports, in every combination; the third gets a single packet.
         for quiet in 0..PORTS {
             let mut ports = Vec::new();

@@ -40,7 +40,9 @@ mod tests {
             let mut warnings = 0;
             for _ in 0..length {
                 failures.watch(["eth0".to_owned()].iter());
-                warnings += u32::from(failures.failed("eth0"));
+                if failures.failed("eth0") {
+                    warnings += 1;
+                }
                 assert!(!failures.failed("wg0"));
             }
             assert_eq!(warnings, expected);

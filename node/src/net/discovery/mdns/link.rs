@@ -32,12 +32,12 @@ pub(super) struct Link {
 impl Link {
     /// Whether an address is on this link's subnet.
     pub(super) fn holds(&self, other: IpAddr) -> bool {
-        let differing = match (self.address, other) {
+        let common_bits = match (self.address, other) {
             (IpAddr::V4(own), IpAddr::V4(other)) => (own.to_bits() ^ other.to_bits()).leading_zeros(),
             (IpAddr::V6(own), IpAddr::V6(other)) => (own.to_bits() ^ other.to_bits()).leading_zeros(),
             _ => return false,
         };
-        differing >= u32::from(self.prefix)
+        common_bits >= u32::from(self.prefix)
     }
 
     /// Whether this is the IPv4 address of a VPN: on a point-to-point interface, or without a subnet.
@@ -49,8 +49,8 @@ impl Link {
     /// range is a guess: the shared range of RFC 6598, or else the /16 of a private address.
     fn shares_vpn(&self, other: Ipv4Addr) -> bool {
         let IpAddr::V4(own) = self.address else { return false };
-        let is_shared = |ip: Ipv4Addr| ip.to_bits() >> 22 == SHARED.to_bits() >> 22;
-        let is_near = self.prefix >= 30 && own.is_private() && own.to_bits() >> 16 == other.to_bits() >> 16;
+        let is_shared = |ip: Ipv4Addr| share_prefix(ip, SHARED, 10);
+        let is_near = self.prefix >= 30 && own.is_private() && share_prefix(own, other, 16);
         self.is_tunnel() && (self.holds(other.into()) || is_near || (is_shared(own) && is_shared(other)))
     }
 
@@ -66,6 +66,10 @@ impl Link {
         self.medium == other.medium
             && (self.medium == Medium::Broadcast || (self.interface == other.interface && place(self) == place(other)))
     }
+}
+
+fn share_prefix(one: Ipv4Addr, other: Ipv4Addr, bits: u32) -> bool {
+    (one.to_bits() ^ other.to_bits()).leading_zeros() >= bits
 }
 
 /// Returns the links of the interfaces on which packets can pass, IPv4 multicast first.
@@ -125,7 +129,9 @@ mod tests {
     use super::*;
 
     fn link(address: &str, prefix: u8, is_p2p: bool) -> Link {
-        let (medium, interface, address) = (Medium::Multicast, address.to_owned(), address.parse().unwrap());
+        let medium = Medium::Multicast;
+        let interface = address.to_owned();
+        let address = address.parse().unwrap();
         Link { medium, interface, index: None, address, prefix, announced: vec![address], essential: !is_p2p }
     }
 

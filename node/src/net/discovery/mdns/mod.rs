@@ -30,4 +30,4 @@ pub(crate) use driver::{MdnsContext, run};
 pub(crate) use link::Subnets;
 
 /// A claim that this peer is at this address.
-pub(crate) type Found = (PeerId, Multiaddr);
+pub(crate) type Announcement = (PeerId, Multiaddr);

@@ -16,23 +16,26 @@ use std::time::{Duration, Instant};
 use rand::{RngExt, rngs::StdRng};
 
 /// The pauses in seconds after the first questions on a link.
-const FIRST: [u64; 4] = [1, 2, 4, 8];
+const FIRST_PAUSES: [u64; 4] = [1, 2, 4, 8];
 /// The pause after all other questions: at least, and for each peer.
-const EVERY: (Duration, Duration) = (Duration::from_secs(30), Duration::from_secs(2));
+const MIN_QUESTION_PAUSE: Duration = Duration::from_secs(30);
+const QUESTION_PAUSE_PER_PEER: Duration = Duration::from_secs(2);
 /// The same while the node has no peers.
-const EVERY_ALONE: Duration = Duration::from_secs(10);
+const QUESTION_PAUSE_ALONE: Duration = Duration::from_secs(10);
 /// How long an answer is delayed, in milliseconds.
 const HELD_BACK: std::ops::Range<u64> = 20..120;
 /// How much longer an answer may be delayed for each peer, so that a node hears the answers of others first.
 const SPREAD: Duration = Duration::from_millis(5);
 /// The least time between two answers.
-const ANSWERS: Duration = Duration::from_secs(1);
+const MIN_ANSWER_PAUSE: Duration = Duration::from_secs(1);
 /// How much longer that is for each answer heard meanwhile, and at most.
-const CROWDED: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(20));
+const CROWD_PAUSE_PER_ANSWER: Duration = Duration::from_millis(200);
+const MAX_CROWD_PAUSE: Duration = Duration::from_secs(20);
 /// How many answers of its peers make a node's own answer unnecessary.
 const ENOUGH: usize = 8;
 /// The pause between announcements: at least, and for each peer.
-const ANNOUNCE: (Duration, Duration) = (Duration::from_secs(60), Duration::from_secs(4));
+const MIN_ANNOUNCE_PAUSE: Duration = Duration::from_secs(60);
+const ANNOUNCE_PAUSE_PER_PEER: Duration = Duration::from_secs(4);
 
 /// What to send now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,11 +51,18 @@ pub(super) struct SendSchedule {
     /// How often a question was due since discovery began.
     asked: usize,
     announce_at: Instant,
-    /// When to answer a question, and how many peers have answered it.
-    answer: Option<(Instant, usize)>,
+    answer: Option<PendingAnswer>,
     answered: Option<Instant>,
     /// How many answers were heard since then.
     answers_seen: u32,
+}
+
+/// An answer to a question, which waits for its random delay.
+#[derive(Debug)]
+struct PendingAnswer {
+    due: Instant,
+    /// How many peers have answered the question meanwhile.
+    peer_answers: usize,
 }
 
 impl SendSchedule {
@@ -76,43 +86,52 @@ impl SendSchedule {
     /// Schedules the answer to a question that is put to all nodes.
     pub(super) fn answer(&mut self, now: Instant, peers: usize, random: &mut StdRng) {
         let spread = SPREAD.mul_f64(peers as f64 * random.random::<f64>());
-        let at = now + held_back(random) + spread;
-        self.answer = Some((self.answer.map_or(at, |(due, _)| due.min(at)), 0));
+        let mut due = now + held_back(random) + spread;
+        if let Some(pending) = &self.answer {
+            due = due.min(pending.due);
+        }
+        self.answer = Some(PendingAnswer { due, peer_answers: 0 });
     }
 
     /// Handles another node's question, which is the same as this node's own.
     pub(super) fn on_question(&mut self, now: Instant, peers: usize, random: &mut StdRng) {
         self.answer(now, peers, random);
-        if self.asked > FIRST.len() && peers > 0 {
-            self.ask_at = now + every(peers, random);
+        if self.asked > FIRST_PAUSES.len() && peers > 0 {
+            self.ask_at = now + question_pause(peers, random);
         }
     }
 
     /// Handles the answer of another node.
     pub(super) fn on_answer(&mut self, is_peer: bool) {
         self.answers_seen = self.answers_seen.saturating_add(1);
-        let counted = self.answer.map(|(at, others)| (at, others + usize::from(is_peer)));
-        self.answer = counted.filter(|(_, others)| *others < ENOUGH);
+        if is_peer && let Some(pending) = &mut self.answer {
+            pending.peer_answers += 1;
+            if pending.peer_answers >= ENOUGH {
+                self.answer = None;
+            }
+        }
     }
 
     pub(super) fn next(&mut self, now: Instant, peers: usize, random: &mut StdRng) -> Option<Outgoing> {
         if self.ask_at <= now {
-            let pause = FIRST.get(self.asked).map(|seconds| Duration::from_secs(*seconds));
-            self.ask_at = now + pause.unwrap_or_else(|| every(peers, random));
+            let pause = FIRST_PAUSES.get(self.asked).map(|seconds| Duration::from_secs(*seconds));
+            self.ask_at = now + pause.unwrap_or_else(|| question_pause(peers, random));
             // Repeat the announcement for nodes that missed it. In a crowd, others introduce this node to them.
             if pause.is_some() && (self.asked < 2 || peers < ENOUGH) {
                 self.announce(now, random);
             }
-            let repeats = (1..=FIRST.len()).contains(&self.asked);
+            let repeats = (1..=FIRST_PAUSES.len()).contains(&self.asked);
             self.asked = self.asked.saturating_add(1);
             if !repeats || peers == 0 {
                 return Some(Outgoing::Question);
             }
         }
         if self.answer_at() <= now {
-            let pause = ANNOUNCE.0.max(ANNOUNCE.1 * peers as u32);
+            let pause = MIN_ANNOUNCE_PAUSE.max(ANNOUNCE_PAUSE_PER_PEER * peers as u32);
             self.announce_at = now + pause.mul_f64(random.random_range(0.5..1.5));
-            (self.answer, self.answered, self.answers_seen) = (None, Some(now), 0);
+            self.answer = None;
+            self.answered = Some(now);
+            self.answers_seen = 0;
             return Some(Outgoing::Answer);
         }
         None
@@ -123,9 +142,14 @@ impl SendSchedule {
     }
 
     fn answer_at(&self) -> Instant {
-        let at = self.answer.map_or(self.announce_at, |(at, _)| at.min(self.announce_at));
-        let crowded = CROWDED.0.saturating_mul(self.answers_seen.saturating_sub(ENOUGH as u32)).min(CROWDED.1);
-        self.answered.map_or(at, |answered| at.max(answered + ANSWERS + crowded))
+        let due = match &self.answer {
+            Some(pending) => pending.due.min(self.announce_at),
+            None => self.announce_at,
+        };
+        let Some(answered) = self.answered else { return due };
+        let surplus_answers = self.answers_seen.saturating_sub(ENOUGH as u32);
+        let crowd_pause = CROWD_PAUSE_PER_ANSWER.saturating_mul(surplus_answers).min(MAX_CROWD_PAUSE);
+        due.max(answered + MIN_ANSWER_PAUSE + crowd_pause)
     }
 }
 
@@ -134,8 +158,9 @@ fn held_back(random: &mut StdRng) -> Duration {
 }
 
 /// The pause before the next question. It is random, so that nodes that were started together do not always ask together.
-fn every(peers: usize, random: &mut StdRng) -> Duration {
-    let pause = if peers == 0 { EVERY_ALONE } else { EVERY.0.max(EVERY.1 * peers as u32) };
+fn question_pause(peers: usize, random: &mut StdRng) -> Duration {
+    let pause =
+        if peers == 0 { QUESTION_PAUSE_ALONE } else { MIN_QUESTION_PAUSE.max(QUESTION_PAUSE_PER_PEER * peers as u32) };
     pause.mul_f64(random.random_range(0.75..1.0))
 }
 
@@ -147,7 +172,8 @@ mod tests {
 
     /// Returns what is sent within this many seconds, and when, in milliseconds.
     fn run(seconds: u64, peers: usize, mut answers_seen: impl FnMut(u64) -> usize) -> Vec<(u64, Outgoing)> {
-        let (start, mut random) = (Instant::now(), StdRng::seed_from_u64(7));
+        let start = Instant::now();
+        let mut random = StdRng::seed_from_u64(7);
         let mut schedule = SendSchedule::new(start, &mut random);
         let mut sent = Vec::new();
         for ms in 0..1000 * seconds {
@@ -155,8 +181,8 @@ mod tests {
             for _ in 0..answers_seen(ms) {
                 schedule.on_question(now, peers, &mut random);
             }
-            while let Some(say) = schedule.next(now, peers, &mut random) {
-                sent.push((ms, say));
+            while let Some(outgoing) = schedule.next(now, peers, &mut random) {
+                sent.push((ms, outgoing));
             }
             assert!(schedule.deadline() > now);
         }
@@ -164,7 +190,7 @@ mod tests {
     }
 
     fn times(sent: &[(u64, Outgoing)], what: Outgoing) -> Vec<u64> {
-        sent.iter().filter(|(_, say)| *say == what).map(|(ms, _)| *ms).collect()
+        sent.iter().filter(|(_, outgoing)| *outgoing == what).map(|(ms, _)| *ms).collect()
     }
 
     fn pauses(times: &[u64]) -> Vec<u64> {
@@ -192,14 +218,21 @@ mod tests {
 
     #[test]
     fn answers_of_a_crowd_delay_the_next_answer() {
-        let (start, mut random) = (Instant::now(), StdRng::seed_from_u64(7));
+        let start = Instant::now();
+        let mut random = StdRng::seed_from_u64(7);
         let mut schedule = SendSchedule::new(start, &mut random);
         let now = start + Duration::from_millis(HELD_BACK.end);
         while schedule.next(now, 0, &mut random).is_some() {}
         schedule.on_question(now, 0, &mut random);
-        assert_eq!(schedule.answer_at(), now + ANSWERS);
-        (0..200).for_each(|_| schedule.on_answer(false));
-        assert_eq!(schedule.answer_at(), now + ANSWERS + CROWDED.1, "strangers delay it, but cannot suppress it");
+        assert_eq!(schedule.answer_at(), now + MIN_ANSWER_PAUSE);
+        for _ in 0..200 {
+            schedule.on_answer(false);
+        }
+        assert_eq!(
+            schedule.answer_at(),
+            now + MIN_ANSWER_PAUSE + MAX_CROWD_PAUSE,
+            "strangers delay it, but cannot suppress it"
+        );
     }
 
     #[test]

@@ -20,8 +20,9 @@ const HOP_LIMIT: u32 = 255;
 pub(super) fn open(link: &Link) -> io::Result<UdpSocket> {
     let socket = match (link.medium, link.address) {
         (Medium::Multicast, IpAddr::V4(address)) => {
-            let (name, index, prefix) = (link.interface.clone(), link.index, link.prefix);
-            return multicast::listen(&multicast::Link { name, index, address, prefix });
+            let link =
+                multicast::Link { name: link.interface.clone(), index: link.index, address, prefix: link.prefix };
+            return multicast::listen(&link);
         }
         (Medium::Multicast, IpAddr::V6(_)) => {
             let index = link.index.ok_or(io::ErrorKind::AddrNotAvailable)?;
@@ -85,5 +86,9 @@ pub(super) fn link_of(links: &[Link], from: SocketAddr) -> Option<&Link> {
     // the socket receive nothing else.
     let is_private = matches!(from.ip(), IpAddr::V4(ip) if ip.is_private() || ip.is_link_local());
     let is_local = first.medium == Medium::Multicast && (cfg!(target_os = "linux") || is_private);
-    links.iter().find(|link| link.holds(from.ip())).or(is_local.then_some(first))
+    match links.iter().find(|link| link.holds(from.ip())) {
+        Some(link) => Some(link),
+        None if is_local => Some(first),
+        None => None,
+    }
 }

@@ -24,7 +24,10 @@ const MAX_TOLD: usize = 8;
 /// The time to live of an answer, in seconds.
 const TTL: u32 = 6 * 60;
 /// The lengths of the shortest question and the shortest record, in bytes.
-const LEAST: (usize, usize) = (5, 11);
+const MIN_QUESTION_LEN: usize = 5;
+const MIN_RECORD_LEN: usize = 11;
+/// The length of a DNS header, in bytes.
+const HEADER_LEN: usize = 12;
 
 /// What a packet says about nodes.
 #[derive(Debug, PartialEq, Eq)]
@@ -61,7 +64,7 @@ pub(super) fn parse(packet: &[u8], name: &str) -> Option<Packet> {
         MessageType::Query => asked(&message, name),
         MessageType::Response => {
             let announced = announcements(&message);
-            (!announced.is_empty()).then_some(Packet::Announces(announced))
+            if announced.is_empty() { None } else { Some(Packet::Announces(announced)) }
         }
     }
 }
@@ -70,9 +73,9 @@ fn asked(message: &Message, name: &str) -> Option<Packet> {
     let is_own = |full: &Name| full.iter().next().is_some_and(|label| label.eq_ignore_ascii_case(name.as_bytes()));
     let asks = |wanted: &str| message.queries.iter().any(|query| query.name().to_utf8() == wanted);
     // A known answer counts while it has half of its time to live.
-    let knows = |it: &dyn Fn(&Name) -> bool| {
-        let fresh = message.answers.iter().filter(|record| record.ttl >= TTL / 2);
-        fresh.into_iter().any(|record| matches!(&record.data, RData::PTR(pointer) if it(&pointer.0)))
+    let knows = |is_wanted: &dyn Fn(&Name) -> bool| {
+        let mut fresh = message.answers.iter().filter(|record| record.ttl >= TTL / 2);
+        fresh.any(|record| matches!(&record.data, RData::PTR(pointer) if is_wanted(&pointer.0)))
     };
     if message.queries.iter().any(|query| is_own(query.name())) {
         Some(Packet::Resolves)
@@ -80,17 +83,22 @@ fn asked(message: &Message, name: &str) -> Option<Packet> {
         Some(Packet::Asks(message.metadata.id))
     } else if asks(SERVICE) && !knows(&is_own) {
         Some(Packet::Browses)
+    } else if asks(SERVICES) && !knows(&|service| service.to_utf8() == SERVICE) {
+        Some(Packet::Enumerates)
     } else {
-        (asks(SERVICES) && !knows(&|service| service.to_utf8() == SERVICE)).then_some(Packet::Enumerates)
+        None
     }
 }
 
 /// Whether a packet is long enough for as many records as its header claims. The parser would allocate memory for all of
 /// them.
 fn could_hold_what_it_counts(packet: &[u8]) -> bool {
-    let Some((header, rest)) = packet.split_first_chunk::<12>() else { return false };
+    let Some((header, rest)) = packet.split_first_chunk::<HEADER_LEN>() else { return false };
     let count = |at: usize| usize::from(u16::from_be_bytes([header[at], header[at + 1]]));
-    count(4) * LEAST.0 + (count(6) + count(8) + count(10)) * LEAST.1 <= rest.len()
+    // The header ends with four counts: of questions, answers, authority records and additional records.
+    let questions = count(4);
+    let records = count(6) + count(8) + count(10);
+    questions * MIN_QUESTION_LEN + records * MIN_RECORD_LEN <= rest.len()
 }
 
 /// Returns the nodes that an answer announces. Withdrawn records, with a time to live of zero, are ignored: their sender is
@@ -201,7 +209,8 @@ mod tests {
 
     #[test]
     fn text_without_its_pointer_is_read() {
-        let (me, address) = (PeerId::random(), addr("/ip4/10.0.0.1/tcp/4001"));
+        let me = PeerId::random();
+        let address = addr("/ip4/10.0.0.1/tcp/4001");
         let packet = answer("a-name", me, std::slice::from_ref(&address), false).unwrap();
         let mut message = Message::from_vec(&packet).unwrap();
         message.answers = std::mem::take(&mut message.additionals);
@@ -234,7 +243,7 @@ mod tests {
                 message.add_answer(Record::from_rdata(name(asked), ttl, RData::PTR(rdata::PTR(name(known)))));
             }
             let packet = message.to_vec().unwrap();
-            is_about_nodes(&packet, "a-name").then(|| parse(&packet)).flatten()
+            if is_about_nodes(&packet, "a-name") { parse(&packet) } else { None }
         };
         assert_eq!(ask(SERVICE, Some(("other._p2p._udp.local.", TTL))), Some(Packet::Browses));
         assert_eq!(ask(SERVICE, Some(("a-name._p2p._udp.local.", TTL))), None);

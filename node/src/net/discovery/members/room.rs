@@ -8,7 +8,7 @@ use distchat_crdt::{
 };
 use libp2p::{Multiaddr, PeerId};
 
-use super::wire::{Record, Update};
+use super::wire::{Record, Signed, Update};
 
 /// How long a record is valid, in milliseconds. It is renewed after half of that, so clocks may differ by hours.
 const LIFETIME_MS: u64 = 24 * 3600 * 1000;
@@ -36,7 +36,7 @@ pub(crate) struct Present {
 
 /// What this node says about itself in all rooms.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Own<'a> {
+pub(super) struct LocalNode<'a> {
     pub(super) peer: PeerId,
     pub(super) addresses: &'a [Multiaddr],
     /// The peers that the user has connected to by address.
@@ -54,7 +54,7 @@ pub(crate) struct Applied {
     pub(crate) dropped: u64,
 }
 
-pub(super) struct Room {
+pub(super) struct RoomRecords {
     id: RoomId,
     signer: Arc<dyn Signer>,
     nick: String,
@@ -62,7 +62,7 @@ pub(super) struct Room {
     own: Option<Arc<Record>>,
     /// The peers that have entered. Not a map, because there may be thousands of rooms with one peer each.
     peers: Vec<Neighbour>,
-    /// See [`Room::crowd`]. Computed when it is first needed after a change.
+    /// See [`RoomRecords::crowd`]. Computed when it is first needed after a change.
     crowd: Option<Arc<BTreeSet<PeerId>>>,
 }
 
@@ -74,16 +74,18 @@ struct Neighbour {
     relayed: Vec<Arc<Record>>,
     /// Its network, once it has sent an update.
     network: Option<IpAddr>,
-    /// Whether it wants all records from this node, and this node from it.
+    /// Whether the neighbour wants all records from this node.
     watches: bool,
+    /// Whether this node wants all records from the neighbour.
     watched: bool,
-    /// The records that it has from this node, and whether it was told that it is watched.
+    /// The records that the neighbour has from this node.
     sent: Vec<Arc<Record>>,
+    /// The value of `watched` that the neighbour was last told.
     sent_watch: bool,
     refusals: u32,
 }
 
-impl Room {
+impl RoomRecords {
     pub(super) fn new(id: RoomId, signer: Arc<dyn Signer>) -> Self {
         Self { id, signer, nick: String::new(), own: None, peers: Vec::new(), crowd: None }
     }
@@ -92,7 +94,8 @@ impl Room {
     pub(super) fn set_nick(&mut self, nick: &str) -> bool {
         let changed = self.nick != nick;
         if changed {
-            (self.nick, self.own) = (nick.to_owned(), None);
+            self.nick = nick.to_owned();
+            self.own = None;
         }
         changed
     }
@@ -149,21 +152,26 @@ impl Room {
         neighbour.refusals < MAX_REFUSALS
     }
 
-    /// Returns the next update for a peer, with at most `space` records and departures, if anything has changed.
-    pub(super) fn update_for(&mut self, peer: &PeerId, own: Own<'_>, space: usize) -> Option<Update> {
-        let at = self.peers.iter().position(|neighbour| neighbour.peer == *peer)?;
+    /// The records that a peer should have: this node's own, which is signed if necessary, and those relayed to the peer.
+    fn records_for(&mut self, peer: &PeerId, watches: bool, own: LocalNode<'_>) -> Vec<Arc<Record>> {
         if self.own.is_none() {
             let expires_ms = own.now_ms.saturating_add(LIFETIME_MS);
             let signed =
                 Record::sign(&self.id, &*self.signer, own.peer, expires_ms, self.nick.as_bytes(), own.addresses);
             self.own = signed.map(Arc::new);
         }
-        let watches = self.peers[at].watches;
         let others = self.peers.iter().filter(|other| other.peer != *peer);
         let others = others.filter(|other| watches || own.introduced.contains(&other.peer));
-        let others =
-            others.filter_map(|other| other.record.as_ref()).take(if watches { MAX_RELAYED } else { MAX_INTRODUCED });
-        let due: Vec<Arc<Record>> = self.own.iter().chain(others).cloned().collect();
+        let limit = if watches { MAX_RELAYED } else { MAX_INTRODUCED };
+        let relayed = others.filter_map(|other| other.record.as_ref()).take(limit);
+        self.own.iter().chain(relayed).cloned().collect()
+    }
+
+    /// Returns the next update for a peer, with at most `space` records and departures, if anything has changed.
+    pub(super) fn update_for(&mut self, peer: &PeerId, own: LocalNode<'_>, space: usize) -> Option<Update> {
+        let at = self.peers.iter().position(|neighbour| neighbour.peer == *peer)?;
+        let watches = self.peers[at].watches;
+        let due = self.records_for(peer, watches, own);
 
         let neighbour = &mut self.peers[at];
         let reset = neighbour.sent.is_empty();
@@ -175,7 +183,9 @@ impl Room {
         if new.is_empty() && gone.is_empty() && neighbour.sent_watch == neighbour.watched {
             return None;
         }
-        new.iter().for_each(|record| replace(&mut neighbour.sent, record));
+        for record in &new {
+            replace(&mut neighbour.sent, record);
+        }
         neighbour.sent_watch = neighbour.watched;
         Some(Update {
             topic: self.id.topic(),
@@ -190,30 +200,30 @@ impl Room {
     /// Applies the update of a peer that has entered. At most `space` further relayed records are kept.
     pub(super) fn apply(
         &mut self,
-        (peer, network): (PeerId, IpAddr),
+        peer: PeerId,
+        network: IpAddr,
         update: Update,
         verifier: &dyn Verifier,
         mut space: usize,
     ) -> Applied {
         let mut applied = Applied::default();
-        // In a full mesh most records are known already, and need no second check.
-        let known = |signed: &_| {
-            self.peers.iter().filter_map(|other| other.record.as_ref()).find(|known| known.signed == *signed)
-        };
-        let check =
-            |signed| known(&signed).cloned().or_else(|| Record::verify(&self.id, verifier, signed).map(Arc::new));
-        let records: Vec<Option<Arc<Record>>> = update.records.into_inner().into_iter().map(check).collect();
+        let signed_records = update.records.into_inner().into_iter();
+        let records: Vec<Option<Arc<Record>>> = signed_records.map(|signed| self.verify(verifier, signed)).collect();
+
         if self.get(&peer).is_none() {
             self.enter(peer);
         }
         let Some(neighbour) = self.get(&peer) else { return applied };
-        (neighbour.network, neighbour.watches, neighbour.refusals) = (Some(network), update.watch, 0);
+        neighbour.network = Some(network);
+        neighbour.watches = update.watch;
+        neighbour.refusals = 0;
         if update.resend {
             neighbour.sent.clear();
         }
         let gone: BTreeSet<PeerId> = update.gone.iter().filter_map(|peer| PeerId::from_bytes(peer).ok()).collect();
         neighbour.relayed.retain(|record| !update.reset && !gone.contains(&record.peer));
-        // It relays until it is told that it is not watched any more.
+
+        // A neighbour keeps relaying until it is told that it is not watched any more.
         let most = if neighbour.watched || neighbour.sent_watch { MAX_RELAYED } else { MAX_INTRODUCED };
         for record in records {
             match record {
@@ -233,6 +243,15 @@ impl Room {
         }
         self.choose_watched();
         applied
+    }
+
+    fn verify(&self, verifier: &dyn Verifier, signed: Signed) -> Option<Arc<Record>> {
+        // In a full mesh most records are known already, and need no second check.
+        let mut known = self.peers.iter().filter_map(|other| other.record.as_ref());
+        if let Some(record) = known.find(|record| record.signed == signed) {
+            return Some(Arc::clone(record));
+        }
+        Record::verify(&self.id, verifier, signed).map(Arc::new)
     }
 
     pub(super) fn relayed(&self) -> impl Iterator<Item = &Arc<Record>> {
@@ -263,7 +282,7 @@ impl Room {
         }
         let crowd = self.crowd.get_or_insert_with(|| {
             let mut crowd: BTreeSet<PeerId> =
-                self.peers.iter().flat_map(|other| &other.record).map(|it| it.peer).collect();
+                self.peers.iter().flat_map(|other| &other.record).map(|record| record.peer).collect();
             for watched in self.peers.iter().filter(|neighbour| neighbour.watched) {
                 let relayed: BTreeSet<&PeerId> = watched.relayed.iter().map(|record| &record.peer).collect();
                 crowd.retain(|peer| *peer == watched.peer || relayed.contains(peer));
@@ -276,13 +295,22 @@ impl Room {
     /// Watches the peer with the next id in place of another on its network. Otherwise the watched peers would be those that
     /// came first. If these are wired servers, they reach clients that cannot reach each other, and those would seem a crowd.
     fn watch_next(&mut self) {
-        let Some(me) = self.own.as_ref().filter(|_| self.peers.len() >= CROWD).map(|own| own.peer) else { return };
+        if self.peers.len() < CROWD {
+            return;
+        }
+        let Some(own) = &self.own else { return };
+        let me = own.peer;
+        // Peer ids form a ring, which begins after this node's id.
         let distance = |other: &Neighbour| (other.peer < me, other.peer);
         let known = self.peers.iter().enumerate().filter(|(_, other)| other.network.is_some());
         let Some((new, next)) = known.clone().min_by_key(|(_, other)| distance(other)) else { return };
-        let replaceable = known.filter(|(_, other)| !next.watched && other.watched && other.network == next.network);
+        if next.watched {
+            return;
+        }
+        let replaceable = known.filter(|(_, other)| other.watched && other.network == next.network);
         if let Some((old, _)) = replaceable.max_by_key(|(_, other)| distance(other)) {
-            (self.peers[old].watched, self.peers[new].watched) = (false, true);
+            self.peers[old].watched = false;
+            self.peers[new].watched = true;
         }
     }
 

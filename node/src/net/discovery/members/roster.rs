@@ -11,7 +11,7 @@ use distchat_crdt::{RoomId, Signer, Zip215, sync::List};
 use libp2p::{Multiaddr, PeerId};
 
 use super::{
-    room::{Applied, Own, Present, Room},
+    room::{Applied, LocalNode, Present, RoomRecords},
     wire::{MAX_ADDRESSES, MAX_ITEMS, Record, Update, Updates},
 };
 use crate::net::address::is_routable;
@@ -30,7 +30,7 @@ pub(crate) struct Roster {
     verifier: Zip215,
     addresses: Vec<Multiaddr>,
     introduced: BTreeSet<PeerId>,
-    rooms: BTreeMap<u32, Room>,
+    rooms: BTreeMap<u32, RoomRecords>,
     /// The connected peers that speak this protocol.
     channels: BTreeMap<PeerId, Channel>,
     /// Whether any channel may have an update to send.
@@ -72,7 +72,9 @@ impl Roster {
 
     /// Sets who this node is in a room.
     pub(crate) fn introduce(&mut self, handle: u32, id: RoomId, signer: Arc<dyn Signer>, nick: &str) {
-        if self.rooms.entry(handle).or_insert_with(|| Room::new(id, signer)).set_nick(nick) {
+        let room = self.rooms.entry(handle).or_insert_with(|| RoomRecords::new(id, signer));
+        let has_changed = room.set_nick(nick);
+        if has_changed {
             self.changed(handle, true);
         }
     }
@@ -95,24 +97,37 @@ impl Roster {
 
     /// Signs this node's records anew: all, or those that expire soon.
     pub(crate) fn renew(&mut self, now_ms: u64, all: bool) {
-        let outdated = self.rooms.iter_mut().filter_map(|(handle, room)| room.outdate(now_ms, all).then_some(*handle));
-        outdated.collect::<Vec<_>>().into_iter().for_each(|handle| self.changed(handle, true));
+        let mut outdated = Vec::new();
+        for (handle, room) in &mut self.rooms {
+            let was_dropped = room.outdate(now_ms, all);
+            if was_dropped {
+                outdated.push(*handle);
+            }
+        }
+        for handle in outdated {
+            self.changed(handle, true);
+        }
     }
 
     /// Does the work of each second. `introduced` are the peers that the user has connected to by address.
     pub(crate) fn tick(&mut self, introduced: BTreeSet<PeerId>) {
-        self.channels.values_mut().for_each(|channel| channel.checks = 0);
+        for channel in self.channels.values_mut() {
+            channel.checks = 0;
+        }
         if self.relayed > MAX_RELAYED / 2 {
-            self.relayed = self.rooms.values().map(Room::count_relayed).sum();
+            self.relayed = self.rooms.values().map(RoomRecords::count_relayed).sum();
         }
         if self.introduced != introduced {
             self.introduced = introduced;
-            self.handles().into_iter().for_each(|handle| self.changed(handle, true));
+            for handle in self.handles() {
+                self.changed(handle, true);
+            }
         }
     }
 
     /// Notes that a peer at this address speaks the protocol.
     pub(crate) fn connected(&mut self, now: Instant, peer: PeerId, address: IpAddr) {
+        // A network is taken to be a /24 of IPv4, or a /64 of IPv6.
         let network = match address {
             IpAddr::V4(ip) => IpAddr::V4((ip.to_bits() >> 8 << 8).into()),
             IpAddr::V6(ip) => IpAddr::V6((ip.to_bits() >> 64 << 64).into()),
@@ -125,7 +140,9 @@ impl Roster {
 
     pub(crate) fn disconnected(&mut self, peer: &PeerId) {
         self.channels.remove(peer);
-        self.handles().into_iter().for_each(|handle| self.left(handle, peer));
+        for handle in self.handles() {
+            self.left(handle, peer);
+        }
     }
 
     pub(crate) fn entered(&mut self, handle: u32, peer: PeerId) {
@@ -136,7 +153,9 @@ impl Roster {
     }
 
     pub(crate) fn left(&mut self, handle: u32, peer: &PeerId) {
-        if self.rooms.get_mut(&handle).is_some_and(|room| room.leave(peer)) {
+        let Some(room) = self.rooms.get_mut(&handle) else { return };
+        let was_here = room.leave(peer);
+        if was_here {
             self.changed(handle, false);
         }
     }
@@ -152,7 +171,7 @@ impl Roster {
 
     /// All relayed records.
     pub(crate) fn relayed(&self) -> impl Iterator<Item = &Arc<Record>> {
-        self.rooms.values().flat_map(Room::relayed)
+        self.rooms.values().flat_map(RoomRecords::relayed)
     }
 
     /// Whether [`Roster::due`] has to be called.
@@ -162,18 +181,20 @@ impl Roster {
 
     /// Returns the requests to send now. The outcome of each must be reported to [`Roster::acknowledged`].
     pub(crate) fn due(&mut self, now: Instant, now_ms: u64) -> Vec<(PeerId, Updates)> {
-        let own = Own { peer: self.me, addresses: &self.addresses, introduced: &self.introduced, now_ms };
+        let own = LocalNode { peer: self.me, addresses: &self.addresses, introduced: &self.introduced, now_ms };
         let pause = PAUSE * self.channels.len() as u32;
         let mut due = Vec::new();
         for (peer, channel) in &mut self.channels {
             if !channel.in_flight.is_empty() || now < channel.not_before {
                 continue;
             }
-            let (mut updates, mut space) = (Vec::new(), MAX_ITEMS);
+            let mut updates = Vec::new();
+            let mut space = MAX_ITEMS;
             while space > 0
                 && let Some(handle) = channel.pending.pop_first()
             {
-                if let Some(update) = self.rooms.get_mut(&handle).and_then(|room| room.update_for(peer, own, space)) {
+                let Some(room) = self.rooms.get_mut(&handle) else { continue };
+                if let Some(update) = room.update_for(peer, own, space) {
                     space -= (update.records.len() + update.gone.len()).max(1);
                     channel.in_flight.push(handle);
                     updates.push(update);
@@ -196,8 +217,10 @@ impl Roster {
             if !accepted {
                 channel.not_before = now + RETRY;
             }
-            // After a success, too, more may be left than did fit.
-            if self.rooms.get_mut(&handle).is_some_and(|room| room.acknowledged(peer, accepted)) {
+            let Some(room) = self.rooms.get_mut(&handle) else { continue };
+            // Even an accepted update may need another one, for the records that did not fit.
+            let may_send_more = room.acknowledged(peer, accepted);
+            if may_send_more {
                 channel.pending.insert(handle);
                 self.busy = true;
             }
@@ -210,8 +233,11 @@ impl Roster {
         channel.checks += update.records.len().max(1);
         let space = MAX_RELAYED.saturating_sub(self.relayed);
         let room = self.rooms.get_mut(&handle)?;
-        let applied = room.apply((peer, channel.network), update, &self.verifier, space);
-        room.untold().into_iter().chain([peer]).for_each(|peer| self.mark(handle, peer));
+        let applied = room.apply(peer, channel.network, update, &self.verifier, space);
+        for untold in room.untold() {
+            self.mark(handle, untold);
+        }
+        self.mark(handle, peer);
         self.relayed += applied.relayed.len();
         if applied.changed.is_some() {
             self.changed(handle, self.introduced.contains(&peer));
@@ -221,9 +247,11 @@ impl Roster {
 
     /// Notes a change in a room, which concerns all of its peers or only those that get the records of others.
     fn changed(&mut self, handle: u32, for_all: bool) {
-        let concerned: Vec<PeerId> =
-            self.rooms.get(&handle).into_iter().flat_map(|room| room.concerned(for_all)).collect();
-        concerned.into_iter().for_each(|peer| self.mark(handle, peer));
+        let Some(room) = self.rooms.get(&handle) else { return };
+        let concerned: Vec<PeerId> = room.concerned(for_all).collect();
+        for peer in concerned {
+            self.mark(handle, peer);
+        }
     }
 
     fn mark(&mut self, handle: u32, peer: PeerId) {

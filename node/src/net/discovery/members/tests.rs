@@ -13,9 +13,14 @@ use crate::net::sync::codec::{decode, encode};
 const ROOM: RoomId = RoomId([7; 32]);
 const NOW_MS: u64 = 1_790_000_000_000;
 
+struct Member {
+    peer: PeerId,
+    roster: Roster,
+}
+
 /// Nodes in one room. Node n has the nick `n`.
 struct Group {
-    nodes: Vec<(PeerId, Roster)>,
+    nodes: Vec<Member>,
     now: Instant,
     requests: usize,
 }
@@ -26,16 +31,16 @@ impl Group {
             let peer = PeerId::random();
             let mut roster = Roster::new(peer);
             roster.introduce(1, ROOM, Arc::new(Keypair::from_seed([n; 32])), &n.to_string());
-            (peer, roster)
+            Member { peer, roster }
         };
         Self { nodes: (0..count).map(node).collect(), now: Instant::now(), requests: 0 }
     }
 
     fn connect(&mut self, a: usize, b: usize) {
         for (at, other) in [(a, b), (b, a)] {
-            let peer = self.nodes[other].0;
-            self.nodes[at].1.connected(self.now, peer, IpAddr::from([10, 0, 0, other as u8]));
-            self.nodes[at].1.entered(1, peer);
+            let peer = self.nodes[other].peer;
+            self.nodes[at].roster.connected(self.now, peer, IpAddr::from([10, 0, 0, other as u8]));
+            self.nodes[at].roster.entered(1, peer);
         }
     }
 
@@ -43,25 +48,26 @@ impl Group {
         for _ in 0..100 {
             self.now += Duration::from_secs(1);
             for n in 0..self.nodes.len() {
-                let from = self.nodes[n].0;
-                for (to, updates) in self.nodes[n].1.due(self.now, NOW_MS) {
+                let from = self.nodes[n].peer;
+                for (to, updates) in self.nodes[n].roster.due(self.now, NOW_MS) {
                     let frame = encode(&updates).unwrap();
                     assert!(frame.len() <= MAX_FRAME);
                     let updates: Updates = decode(&frame[4..]).unwrap();
-                    let (_, receiver) = self.nodes.iter_mut().find(|(peer, _)| *peer == to).unwrap();
-                    let accepted =
-                        updates.into_inner().into_iter().map(|update| receiver.apply(1, from, update).is_some());
-                    let accepted: Vec<bool> = accepted.collect();
-                    self.nodes[n].1.acknowledged(self.now, &to, &accepted);
+                    let receiver = self.nodes.iter_mut().find(|node| node.peer == to).unwrap();
+                    let mut accepted = Vec::new();
+                    for update in updates.into_inner() {
+                        accepted.push(receiver.roster.apply(1, from, update).is_some());
+                    }
+                    self.nodes[n].roster.acknowledged(self.now, &to, &accepted);
                     self.requests += 1;
                 }
             }
         }
-        assert!(self.nodes.iter().all(|(_, roster)| !roster.is_busy()), "updates never end");
+        assert!(self.nodes.iter().all(|node| !node.roster.is_busy()), "updates never end");
     }
 
     fn nicks(&self, at: usize, now_ms: u64) -> Vec<String> {
-        let present = self.nodes[at].1.present(1, now_ms).into_iter();
+        let present = self.nodes[at].roster.present(1, now_ms).into_iter();
         let mut nicks: Vec<_> = present.map(|member| String::from_utf8(member.nick).unwrap()).collect();
         nicks.sort();
         nicks.dedup();
@@ -72,17 +78,19 @@ impl Group {
 #[test]
 fn hub_relays_arrivals_changes_and_departures() {
     let mut group = Group::new(3);
-    (1..3).for_each(|n| group.connect(0, n));
+    for n in 1..3 {
+        group.connect(0, n);
+    }
     group.settle();
     assert_eq!(group.nicks(1, NOW_MS), ["0", "2"]);
     assert_eq!(group.nicks(1, NOW_MS + 25 * 3_600_000), ["0"], "the relayed record has expired");
 
-    group.nodes[2].1.introduce(1, ROOM, Arc::new(Keypair::from_seed([2; 32])), "two");
+    group.nodes[2].roster.introduce(1, ROOM, Arc::new(Keypair::from_seed([2; 32])), "two");
     group.settle();
     assert_eq!(group.nicks(1, NOW_MS), ["0", "two"]);
 
-    let gone = group.nodes[2].0;
-    group.nodes[0].1.disconnected(&gone);
+    let gone = group.nodes[2].peer;
+    group.nodes[0].roster.disconnected(&gone);
     group.settle();
     assert_eq!(group.nicks(1, NOW_MS), ["0"]);
 }
@@ -90,30 +98,44 @@ fn hub_relays_arrivals_changes_and_departures() {
 #[test]
 fn crowd_has_the_peers_that_everybody_is_connected_to() {
     let mut group = Group::new(13);
-    (0..12).for_each(|a| (0..a).for_each(|b| group.connect(a, b)));
+    for a in 0..12 {
+        for b in 0..a {
+            group.connect(a, b);
+        }
+    }
     group.connect(0, 12);
     group.settle();
-    assert_eq!(group.nodes[1].1.crowd(1).unwrap().len(), 11);
-    let leaf = group.nodes[12].0;
-    assert!(group.nodes[0].1.crowd(1).is_none_or(|crowd| !crowd.contains(&leaf)));
+    assert_eq!(group.nodes[1].roster.crowd(1).unwrap().len(), 11);
+    let leaf = group.nodes[12].peer;
+    assert!(group.nodes[0].roster.crowd(1).is_none_or(|crowd| !crowd.contains(&leaf)));
 }
 
 #[test]
 fn isolated_clients_of_several_servers_are_no_crowd() {
     let mut group = Group::new(25);
-    group.nodes.sort_by_key(|(peer, _)| *peer);
+    group.nodes.sort_by_key(|node| node.peer);
     let servers = [0, 5, 10, 15, 20];
-    servers.iter().for_each(|a| servers.iter().filter(|b| *b < a).for_each(|b| group.connect(*a, *b)));
+    for a in &servers {
+        for b in servers.iter().filter(|b| *b < a) {
+            group.connect(*a, *b);
+        }
+    }
     group.settle();
-    (0..25).filter(|n| n % 5 != 0).for_each(|client| servers.iter().for_each(|server| group.connect(*server, client)));
+    for client in (0..25).filter(|n| n % 5 != 0) {
+        for server in &servers {
+            group.connect(*server, client);
+        }
+    }
     group.settle();
-    assert!(group.nodes.iter_mut().all(|(_, roster)| roster.crowd(1).is_none()));
+    assert!(group.nodes.iter_mut().all(|node| node.roster.crowd(1).is_none()));
 }
 
 #[test]
 fn hub_relays_more_records_than_fit_a_frame() {
     let mut group = Group::new(60);
-    (1..60).for_each(|n| group.connect(0, n));
+    for n in 1..60 {
+        group.connect(0, n);
+    }
     group.settle();
     assert_eq!(group.nicks(7, NOW_MS).len(), 59);
 }
@@ -121,10 +143,16 @@ fn hub_relays_more_records_than_fit_a_frame() {
 #[test]
 fn newcomer_to_a_full_mesh_costs_few_requests_for_each_member() {
     let mut group = Group::new(31);
-    (0..30).for_each(|a| (0..a).for_each(|b| group.connect(a, b)));
+    for a in 0..30 {
+        for b in 0..a {
+            group.connect(a, b);
+        }
+    }
     group.settle();
     group.requests = 0;
-    (0..30).for_each(|n| group.connect(30, n));
+    for n in 0..30 {
+        group.connect(30, n);
+    }
     group.settle();
     assert!(group.requests <= 8 * 30, "{} requests", group.requests);
 }
@@ -132,13 +160,17 @@ fn newcomer_to_a_full_mesh_costs_few_requests_for_each_member() {
 #[test]
 fn peer_connected_by_address_is_introduced_to_members_that_do_not_watch() {
     let mut group = Group::new(8);
-    (0..7).for_each(|a| (0..a).for_each(|b| group.connect(a, b)));
+    for a in 0..7 {
+        for b in 0..a {
+            group.connect(a, b);
+        }
+    }
     group.settle();
     group.connect(6, 7);
     group.settle();
     assert!(!group.nicks(0, NOW_MS).contains(&"7".to_owned()), "node 0 watches others");
-    let far = group.nodes[7].0;
-    group.nodes[6].1.tick([far].into());
+    let far = group.nodes[7].peer;
+    group.nodes[6].roster.tick([far].into());
     group.settle();
     assert!(group.nicks(0, NOW_MS).contains(&"7".to_owned()));
 }
@@ -146,12 +178,14 @@ fn peer_connected_by_address_is_introduced_to_members_that_do_not_watch() {
 #[test]
 fn member_that_rejoins_gets_the_records_again() {
     let mut group = Group::new(3);
-    (1..3).for_each(|n| group.connect(0, n));
+    for n in 1..3 {
+        group.connect(0, n);
+    }
     group.settle();
-    let hub = group.nodes[0].0;
-    group.nodes[1].1.close(1);
-    group.nodes[1].1.introduce(1, ROOM, Arc::new(Keypair::from_seed([1; 32])), "1");
-    group.nodes[1].1.entered(1, hub);
+    let hub = group.nodes[0].peer;
+    group.nodes[1].roster.close(1);
+    group.nodes[1].roster.introduce(1, ROOM, Arc::new(Keypair::from_seed([1; 32])), "1");
+    group.nodes[1].roster.entered(1, hub);
     group.settle();
     assert_eq!(group.nicks(1, NOW_MS), ["0", "2"]);
 }
@@ -164,7 +198,8 @@ fn example() -> Record {
 
 #[test]
 fn record_is_valid_only_unchanged_and_in_its_room() {
-    let (record, verifier) = (example(), Zip215::new([0; 32]));
+    let record = example();
+    let verifier = Zip215::new([0; 32]);
     assert_eq!(Record::verify(&ROOM, &verifier, record.signed.clone()).as_ref(), Some(&record));
     assert_eq!(Record::verify(&RoomId([8; 32]), &verifier, record.signed.clone()), None);
     let frame = encode(&record.signed).unwrap();

@@ -62,16 +62,20 @@ impl Record {
     pub(crate) fn verify(room: &RoomId, verifier: &dyn Verifier, signed: Signed) -> Option<Self> {
         let record = Self::decode(signed)?;
         let Signed(body, signature) = &record.signed;
-        verifier.verify(&record.author, &[TAG, room.as_bytes(), body].concat(), signature).then_some(record)
+        let is_authentic = verifier.verify(&record.author, &[TAG, room.as_bytes(), body].concat(), signature);
+        if is_authentic { Some(record) } else { None }
     }
 
     fn decode(signed: Signed) -> Option<Self> {
         let mut rest = &*signed.0;
         let (author, peer, expires_ms, nick, addresses): Body = ciborium::from_reader(&mut rest).ok()?;
+        if !rest.is_empty() {
+            return None;
+        }
+        let peer = PeerId::from_bytes(&peer).ok()?;
         // A later version may list kinds of addresses that this one does not know.
         let addresses = addresses.into_inner().into_iter().filter_map(|bytes| bytes.into_inner().try_into().ok());
-        let (peer, nick, addresses) = (PeerId::from_bytes(&peer).ok()?, nick.into_inner(), addresses.collect());
-        rest.is_empty().then_some(Self { author, peer, expires_ms, nick, addresses, signed })
+        Some(Self { author, peer, expires_ms, nick: nick.into_inner(), addresses: addresses.collect(), signed })
     }
 }
 

@@ -20,11 +20,13 @@ const MAX_DIALLING: usize = 8;
 /// That holds for the destination's connection, too. So dials are spread over this time for each further peer.
 const SPREAD: Duration = Duration::from_millis(60);
 /// How long the side that is not the first to dial waits, and either side for a peer that the LAN may bring.
-const SECOND: Duration = Duration::from_secs(2);
+const YIELD_DELAY: Duration = Duration::from_secs(2);
 /// The first and the longest pause after a failed or lost circuit.
-const PAUSE: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(30));
+const FIRST_PAUSE: Duration = Duration::from_millis(250);
+const MAX_PAUSE: Duration = Duration::from_secs(30);
 /// The first and the longest time until the next punch.
-const PUNCH: (Duration, Duration) = (Duration::from_secs(20), Duration::from_secs(3600));
+const FIRST_PUNCH_PAUSE: Duration = Duration::from_secs(20);
+const MAX_PUNCH_PAUSE: Duration = Duration::from_secs(3600);
 
 #[derive(Default)]
 pub(super) struct Circuits {
@@ -49,23 +51,33 @@ impl Schedule {
 
     fn back_off(&mut self, now: Instant, least: Duration) {
         self.after(now, self.pause + least);
-        self.pause = (2 * self.pause).min(PAUSE.1);
+        self.pause = (2 * self.pause).min(MAX_PAUSE);
     }
 }
 
-fn head_start(listed: &Listed, is_nearby: bool, peers: usize) -> Duration {
+fn dial_delay(listed: &Listed, is_nearby: bool, peers: usize) -> Duration {
     let spread = SPREAD * u32::try_from(peers.saturating_sub(1)).unwrap_or(u32::MAX);
-    (SECOND + 2 * spread) * u32::from(!listed.earlier) + SECOND * u32::from(is_nearby) + spread.mul_f64(rand::random())
+    let mut delay = spread.mul_f64(rand::random());
+    if !listed.earlier {
+        // The peer came to the relay after this node, so it dials first.
+        delay += YIELD_DELAY + 2 * spread;
+    }
+    if is_nearby {
+        delay += YIELD_DELAY;
+    }
+    delay
 }
 
 impl Circuits {
     /// Replaces what a relay has listed.
     pub(super) fn list(&mut self, now: Instant, relay: PeerId, all: &[Listed], is_nearby: impl Fn(&PeerId) -> bool) {
-        self.peers.values_mut().for_each(|schedule| drop(schedule.listed.remove(&relay)));
+        for schedule in self.peers.values_mut() {
+            schedule.listed.remove(&relay);
+        }
         for listed in all {
             let Ok(peer) = PeerId::from_bytes(&listed.peer) else { continue };
-            let due = Some(now + head_start(listed, is_nearby(&peer), all.len()));
-            let new = Schedule { listed: BTreeMap::new(), due, pause: PAUSE.0, punch_pause: PUNCH.0 };
+            let due = Some(now + dial_delay(listed, is_nearby(&peer), all.len()));
+            let new = Schedule { listed: BTreeMap::new(), due, pause: FIRST_PAUSE, punch_pause: FIRST_PUNCH_PAUSE };
             self.peers.entry(peer).or_insert(new).listed.insert(relay, listed.clone());
         }
         self.peers.retain(|_, schedule| !schedule.listed.is_empty());
@@ -76,7 +88,10 @@ impl Circuits {
     }
 
     pub(super) fn deadline(&self) -> Option<Instant> {
-        self.peers.values().filter_map(|schedule| schedule.due).min().filter(|_| self.dialling.len() < MAX_DIALLING)
+        if self.dialling.len() >= MAX_DIALLING {
+            return None;
+        }
+        self.peers.values().filter_map(|schedule| schedule.due).min()
     }
 
     /// Returns a peer that is due, and one of its relays. It is not due again until something happens to it.
@@ -84,7 +99,9 @@ impl Circuits {
         let first = self.deadline().filter(|due| *due <= now)?;
         let (peer, schedule) = self.peers.iter_mut().find(|(_, schedule)| schedule.due == Some(first))?;
         schedule.due = None;
-        Some((*peer, *schedule.listed.keys().nth(rand::random_range(0..schedule.listed.len()))?))
+        let choice = rand::random_range(0..schedule.listed.len());
+        let relay = schedule.listed.keys().nth(choice)?;
+        Some((*peer, *relay))
     }
 
     pub(super) fn dialled(&mut self, id: ConnectionId, peer: PeerId, relay: PeerId) {
@@ -105,7 +122,7 @@ impl Circuits {
     pub(super) fn opened(&mut self, now: Instant, peer: &PeerId, is_inbound: bool) {
         if let Some(schedule) = self.peers.get_mut(peer) {
             schedule.after(now, schedule.punch_pause * if is_inbound { 1 } else { 2 });
-            schedule.punch_pause = (3 * schedule.punch_pause).min(PUNCH.1);
+            schedule.punch_pause = (3 * schedule.punch_pause).min(MAX_PUNCH_PAUSE);
         }
     }
 
@@ -114,9 +131,10 @@ impl Circuits {
         let peers = self.peers.len();
         if let Some(schedule) = self.peers.get_mut(peer) {
             if was_ready {
-                (schedule.pause, schedule.punch_pause) = (PAUSE.0, PUNCH.0);
+                schedule.pause = FIRST_PAUSE;
+                schedule.punch_pause = FIRST_PUNCH_PAUSE;
             }
-            let least = schedule.listed.values().map(|listed| head_start(listed, is_nearby, peers)).min();
+            let least = schedule.listed.values().map(|listed| dial_delay(listed, is_nearby, peers)).min();
             schedule.back_off(now, least.unwrap_or_default());
         }
     }
@@ -148,9 +166,11 @@ mod tests {
 
     #[test]
     fn newcomer_dials_first_and_a_few_at_a_time() {
-        let (mut circuits, now, relay) = (Circuits::default(), Instant::now(), PeerId::random());
+        let mut circuits = Circuits::default();
+        let now = Instant::now();
+        let relay = PeerId::random();
         circuits.list(now, relay, &[listed(PeerId::random(), false)], |_| false);
-        assert_eq!((circuits.next(now), circuits.deadline()), (None, Some(now + SECOND)));
+        assert_eq!((circuits.next(now), circuits.deadline()), (None, Some(now + YIELD_DELAY)));
         circuits.list(now, relay, &[(); 20].map(|()| listed(PeerId::random(), true)), |_| false);
         assert!(circuits.peers.values().any(|schedule| schedule.due > Some(now + SPREAD)));
         let now = now + 20 * SPREAD;
@@ -165,7 +185,9 @@ mod tests {
 
     #[test]
     fn punches_get_rarer_and_never_end() {
-        let (mut circuits, now, peer) = (Circuits::default(), Instant::now(), PeerId::random());
+        let mut circuits = Circuits::default();
+        let now = Instant::now();
+        let peer = PeerId::random();
         circuits.list(now, PeerId::random(), &[listed(peer, true)], |_| false);
         for seconds in [20, 60, 180, 540, 1620, 3600, 3600] {
             circuits.opened(now, &peer, true);

@@ -16,7 +16,7 @@ use libp2p::{
 use crate::net::{
     address::tcp,
     relay::Far,
-    swarm::{Task, peers::Path},
+    swarm::{NetworkTask, peers::Path},
     sync::short_frames::ShortFrames,
 };
 
@@ -28,8 +28,8 @@ const REMEMBERED: Duration = Duration::from_secs(120);
 
 pub(in crate::net::swarm) type NearCodec = ShortFrames<(), (), 1>;
 
-impl Task {
-    /// Whether a relay has to do with this peer, which therefore is dialled even while it is connected.
+impl NetworkTask {
+    /// Whether a relay lists this peer, or has connected it lately. Such a peer is dialled even while it is connected.
     pub(in crate::net::swarm) fn may_be_far(&self, peer: &PeerId) -> bool {
         self.relays.was_far.contains_key(peer) || self.relays.circuits.is_listed(peer)
     }
@@ -71,7 +71,9 @@ impl Task {
 
     /// Ends all connections with a peer, without waiting for data that cannot be sent any more.
     pub(in crate::net::swarm) fn cut_off(&mut self, peer: PeerId) {
-        self.peers.direct_addresses(&peer).filter_map(tcp).for_each(|address| self.ends.cut_to(address));
+        for address in self.peers.direct_addresses(&peer).filter_map(tcp) {
+            self.teardown.cut_to(address);
+        }
         // This fails if the peer has disconnected by itself.
         let _ = self.swarm.disconnect_peer_id(peer);
     }

@@ -36,17 +36,19 @@ use crate::{
             LONGEST_WAIT, LinkStatus, Wanted, multiaddr,
             wire::{News, Refusal, Request, Response},
         },
-        swarm::{Outputs, behaviour::Behaviour, dialling::dial_cause},
+        swarm::{TaskOutputs, behaviour::Behaviour, dialling::dial_cause},
         transport::teardown::Teardown,
     },
     util::time::now_ms,
 };
 
 /// The first and the longest pause between attempts, and that after a refusal.
-const PAUSE: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(4));
+const FIRST_PAUSE: Duration = Duration::from_millis(250);
+const MAX_PAUSE: Duration = Duration::from_secs(4);
 const REFUSED: Duration = Duration::from_secs(30);
 /// The first and the longest pause between attempts by QUIC.
-const QUIC_PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(300));
+const FIRST_QUIC_PAUSE: Duration = Duration::from_secs(1);
+const MAX_QUIC_PAUSE: Duration = Duration::from_secs(300);
 /// The pause before a lost reservation is made again.
 const RESERVE_PAUSE: Duration = Duration::from_secs(1);
 
@@ -54,18 +56,18 @@ const RESERVE_PAUSE: Duration = Duration::from_secs(1);
 pub(super) type Resolved = (PeerId, io::Result<Vec<Multiaddr>>);
 
 /// What a link needs of the network task.
-pub(super) struct Io<'a> {
+pub(super) struct LinkIo<'a> {
     pub(super) swarm: &'a mut Swarm<Behaviour>,
-    pub(super) ends: &'a Teardown,
-    pub(super) out: &'a Outputs,
+    pub(super) teardown: &'a Teardown,
+    pub(super) out: &'a TaskOutputs,
     pub(super) quic_port: Option<u16>,
 }
 
-pub(super) struct Link {
+pub(super) struct RelayLink {
     relay: PeerId,
     wanted: Wanted,
     pub(super) status: LinkStatus,
-    stage: Stage,
+    stage: LinkStage,
     pause: Duration,
     /// The failure that the user was told of last.
     warned: Option<RelayState>,
@@ -74,7 +76,7 @@ pub(super) struct Link {
     network: Option<[Option<IpAddr>; 2]>,
 }
 
-enum Stage {
+enum LinkStage {
     Waiting(Instant),
     Resolving,
     Dialled(Box<Session>),
@@ -90,15 +92,22 @@ struct Session {
     /// The connection, or when to try again.
     quic: Result<ConnectionId, Instant>,
     quic_pause: Duration,
-    /// Those that the relay has not refused. The first is in use.
+    /// The tokens that the relay has not refused. The first is in use.
     tokens: BTreeSet<Token>,
-    /// The hello under way, when it was sent, and what was wanted then.
-    hello: Option<(OutboundRequestId, Instant, Wanted)>,
+    hello: Option<PendingHello>,
     /// The open wait, and when it was sent.
     wait: Option<(OutboundRequestId, Instant)>,
     /// From the welcome on: the reservation, or when to make it.
     reservation: Option<Result<ListenerId, Instant>>,
     observed: Vec<Multiaddr>,
+}
+
+/// A hello that the relay has not answered yet.
+struct PendingHello {
+    id: OutboundRequestId,
+    sent: Instant,
+    /// What was wanted when the hello was sent.
+    wanted: Wanted,
 }
 
 enum DialFailure {
@@ -122,33 +131,33 @@ impl Session {
     }
 
     fn send_wait(&mut self, swarm: &mut Swarm<Behaviour>, relay: PeerId) {
-        self.wait = Some((swarm.behaviour_mut().link.requests.send_request(&relay, Request::Wait), Instant::now()));
+        let id = swarm.behaviour_mut().link.requests.send_request(&relay, Request::Wait);
+        self.wait = Some((id, Instant::now()));
     }
 
     fn dial_quic(&mut self, swarm: &mut Swarm<Behaviour>, relay: PeerId) {
         let Some(at) = tcp(&self.address) else { return };
         let address = Multiaddr::from(at.ip()).with(Protocol::Udp(at.port())).with(Protocol::QuicV1);
-        self.quic = dial(swarm, relay, address).map_err(|_| Instant::now() + QUIC_PAUSE.1);
+        self.quic = dial(swarm, relay, address).map_err(|_| Instant::now() + MAX_QUIC_PAUSE);
     }
 }
 
-impl Link {
+impl RelayLink {
     pub(super) fn new(relay: PeerId) -> Self {
-        let (wanted, status, warned, warned_of_clock, network) = Default::default();
         Self {
             relay,
-            wanted,
-            status,
-            stage: Stage::Waiting(Instant::now()),
-            pause: PAUSE.0,
-            warned,
-            warned_of_clock,
-            network,
+            wanted: Wanted::default(),
+            status: LinkStatus::default(),
+            stage: LinkStage::Waiting(Instant::now()),
+            pause: FIRST_PAUSE,
+            warned: None,
+            warned_of_clock: false,
+            network: None,
         }
     }
 
     fn session(&self) -> Option<&Session> {
-        if let Stage::Dialled(session) = &self.stage { Some(session) } else { None }
+        if let LinkStage::Dialled(session) = &self.stage { Some(session) } else { None }
     }
 
     pub(super) fn place(&self) -> String {
@@ -157,15 +166,20 @@ impl Link {
 
     /// This node's addresses, as the relay sees them.
     pub(super) fn observed(&self) -> &[Multiaddr] {
-        self.session().map_or(&[], |session| &session.observed)
+        match self.session() {
+            Some(session) => &session.observed,
+            None => &[],
+        }
     }
 
     /// The address at which the relay opens circuits, if it serves this node.
     pub(super) fn circuit_address(&self) -> Option<Multiaddr> {
-        Some(self.status.welcome.and(self.session())?.circuit_address(self.relay))
+        let session = self.session()?;
+        let is_served = self.status.welcome.is_some();
+        is_served.then(|| session.circuit_address(self.relay))
     }
 
-    pub(super) fn want(&mut self, io: &mut Io<'_>, wanted: Wanted) {
+    pub(super) fn want(&mut self, io: &mut LinkIo<'_>, wanted: Wanted) {
         let old = std::mem::replace(&mut self.wanted, wanted);
         self.status.addresses.clone_from(&self.wanted.addresses);
         let is_in_use = |address: &RelayAddress| self.status.welcome.is_some_and(|(token, _)| token == address.token());
@@ -174,31 +188,37 @@ impl Link {
         let may_fit = self.status.state == RelayState::Full && self.wanted.tags.len() < old.tags.len();
         if may_fit || (old.addresses != self.wanted.addresses && !still_works) {
             self.close(io, Duration::ZERO);
-            (self.status.state, self.status.problem, self.warned) = (RelayState::Connecting, None, None);
+            self.status.state = RelayState::Connecting;
+            self.status.problem = None;
+            self.warned = None;
         } else if old.tags != self.wanted.tags && self.status.welcome.is_some() {
             self.send_hello(io);
         }
     }
 
     /// Tries again at once, because this host has a new address.
-    pub(super) fn hurry(&mut self, io: &mut Io<'_>) {
+    pub(super) fn hurry(&mut self, io: &mut LinkIo<'_>) {
         if self.status.welcome.is_none() {
-            self.pause = PAUSE.0;
-            self.close(io, PAUSE.0);
+            self.pause = FIRST_PAUSE;
+            self.close(io, FIRST_PAUSE);
         }
     }
 
     pub(super) fn deadline(&self) -> Option<Instant> {
         match &self.stage {
-            Stage::Waiting(until) => Some(*until),
-            Stage::Resolving => None,
-            Stage::Dialled(it) => it.quic.err().into_iter().chain(it.reservation.and_then(Result::err)).min(),
+            LinkStage::Waiting(until) => Some(*until),
+            LinkStage::Resolving => None,
+            LinkStage::Dialled(session) => {
+                let dial_quic_at = session.quic.err();
+                let reserve_at = session.reservation.and_then(Result::err);
+                [dial_quic_at, reserve_at].into_iter().flatten().min()
+            }
         }
     }
 
     /// Does what is due at the deadline. The output of the future is for [`Self::resolved`].
-    pub(super) fn wake(&mut self, io: &mut Io<'_>) -> Option<BoxFuture<'static, Resolved>> {
-        if let Stage::Dialled(session) = &mut self.stage {
+    pub(super) fn wake(&mut self, io: &mut LinkIo<'_>) -> Option<BoxFuture<'static, Resolved>> {
+        if let LinkStage::Dialled(session) = &mut self.stage {
             let now = Instant::now();
             if session.quic.is_err_and(|due| due <= now) {
                 session.dial_quic(io.swarm, self.relay);
@@ -209,21 +229,24 @@ impl Link {
             }
             return None;
         }
-        self.stage = Stage::Resolving;
-        let (relay, hosts) = (self.relay, self.wanted.addresses.iter().map(multiaddr).collect());
+        self.stage = LinkStage::Resolving;
+        let relay = self.relay;
+        let hosts = self.wanted.addresses.iter().map(multiaddr).collect();
         Some(resolve_all(hosts).map(move |found| (relay, found)).boxed())
     }
 
-    pub(super) fn resolved(&mut self, io: &mut Io<'_>, found: io::Result<Vec<Multiaddr>>) {
+    pub(super) fn resolved(&mut self, io: &mut LinkIo<'_>, found: io::Result<Vec<Multiaddr>>) {
+        if !matches!(self.stage, LinkStage::Resolving) {
+            return;
+        }
         match found {
-            _ if !matches!(self.stage, Stage::Resolving) => {}
             Ok(addresses) => self.dial_next(io, addresses, None),
             Err(error) => self.unreachable(io, &error.to_string()),
         }
     }
 
     /// Dials the first of these addresses. If none is left, the attempt has failed.
-    fn dial_next(&mut self, io: &mut Io<'_>, mut rest: Vec<Multiaddr>, failure: Option<DialFailure>) {
+    fn dial_next(&mut self, io: &mut LinkIo<'_>, mut rest: Vec<Multiaddr>, failure: Option<DialFailure>) {
         if rest.is_empty() {
             let why =
                 "has another key, so it was set up anew: get its new address, and give that to `via` or `team via`";
@@ -239,19 +262,28 @@ impl Link {
             Err(error) => return self.dial_next(io, rest, Some(DialFailure::after(failure, &error))),
         };
         let tokens = self.wanted.addresses.iter().map(RelayAddress::token).collect();
-        let (hello, wait, reservation, observed) = Default::default();
-        let (quic, quic_pause) = (Err(Instant::now()), QUIC_PAUSE.0);
-        let session =
-            Session { address, rest, failure, tcp, quic, quic_pause, tokens, hello, wait, reservation, observed };
-        self.stage = Stage::Dialled(session.into());
+        let session = Session {
+            address,
+            rest,
+            failure,
+            tcp,
+            quic: Err(Instant::now()),
+            quic_pause: FIRST_QUIC_PAUSE,
+            tokens,
+            hello: None,
+            wait: None,
+            reservation: None,
+            observed: Vec::new(),
+        };
+        self.stage = LinkStage::Dialled(session.into());
         self.status.is_resolved = true;
     }
 
     /// Returns whether the link wants this connection.
-    pub(super) fn opened(&mut self, io: &mut Io<'_>, id: ConnectionId) -> bool {
-        let Stage::Dialled(session) = &mut self.stage else { return false };
+    pub(super) fn opened(&mut self, io: &mut LinkIo<'_>, id: ConnectionId) -> bool {
+        let LinkStage::Dialled(session) = &mut self.stage else { return false };
         if session.quic == Ok(id) {
-            session.quic_pause = QUIC_PAUSE.0;
+            session.quic_pause = FIRST_QUIC_PAUSE;
         } else if session.tcp == id {
             self.send_hello(io);
         } else {
@@ -261,13 +293,14 @@ impl Link {
     }
 
     /// Handles the end of a connection, or of the attempt to make it.
-    pub(super) fn ended(&mut self, io: &mut Io<'_>, id: ConnectionId, error: Option<&DialError>) {
-        let Stage::Dialled(session) = &mut self.stage else { return };
+    pub(super) fn ended(&mut self, io: &mut LinkIo<'_>, id: ConnectionId, error: Option<&DialError>) {
+        let LinkStage::Dialled(session) = &mut self.stage else { return };
         if session.quic == Ok(id) {
             session.quic = Err(Instant::now() + session.quic_pause);
-            session.quic_pause = (2 * session.quic_pause).min(QUIC_PAUSE.1);
+            session.quic_pause = (2 * session.quic_pause).min(MAX_QUIC_PAUSE);
         } else if session.tcp == id {
-            let (rest, failure) = (std::mem::take(&mut session.rest), session.failure.take());
+            let rest = std::mem::take(&mut session.rest);
+            let failure = session.failure.take();
             match error {
                 Some(error) => self.dial_next(io, rest, Some(DialFailure::after(failure, error))),
                 None => self.unreachable(io, "the connection has ended"),
@@ -277,7 +310,7 @@ impl Link {
 
     /// libp2p gives up the reservation whenever a circuit is not answered. The link and its other circuits still work.
     pub(super) fn listener_closed(&mut self, id: ListenerId) {
-        if let Stage::Dialled(session) = &mut self.stage
+        if let LinkStage::Dialled(session) = &mut self.stage
             && session.reservation == Some(Ok(id))
         {
             session.reservation = Some(Err(Instant::now() + RESERVE_PAUSE));
@@ -285,33 +318,40 @@ impl Link {
     }
 
     /// Only one hello is under way, so that an older one cannot overtake a newer one.
-    fn send_hello(&mut self, io: &mut Io<'_>) {
-        let Stage::Dialled(session) = &mut self.stage else { return };
-        let Some(&token) = session.tokens.first().filter(|_| session.hello.is_none()) else { return };
+    fn send_hello(&mut self, io: &mut LinkIo<'_>) {
+        let LinkStage::Dialled(session) = &mut self.stage else { return };
+        if session.hello.is_some() {
+            return;
+        }
+        let Some(&token) = session.tokens.first() else { return };
         let tags = List::cut(self.wanted.tags.iter().copied().collect());
         if tags.len() < self.wanted.tags.len() {
             return self.refused(io, Refusal::Tags);
         }
         let hello = Request::Hello { token, tags, port: io.quic_port };
         let id = io.swarm.behaviour_mut().link.requests.send_request(&self.relay, hello);
-        session.hello = Some((id, Instant::now(), self.wanted.clone()));
+        session.hello = Some(PendingHello { id, sent: Instant::now(), wanted: self.wanted.clone() });
     }
 
     /// Handles a response, or the lack of one. Returns news, and whether it shows that this host is on another network.
     pub(super) fn answered(
         &mut self,
-        io: &mut Io<'_>,
+        io: &mut LinkIo<'_>,
         id: OutboundRequestId,
         response: Option<Response>,
     ) -> Option<(News, bool)> {
-        let Stage::Dialled(session) = &mut self.stage else { return None };
-        match (session.hello.take_if(|(hello, ..)| *hello == id), response) {
-            (None, _) if session.wait.is_none_or(|(wait, _)| wait != id) => {}
+        let LinkStage::Dialled(session) = &mut self.stage else { return None };
+        let hello = session.hello.take_if(|hello| hello.id == id);
+        let answers_wait = session.wait.is_some_and(|(wait, _)| wait == id);
+        if hello.is_none() && !answers_wait {
+            return None;
+        }
+        match (hello, response) {
             (None, Some(Response::News(news))) => return self.heard(io, news),
-            (Some((_, sent, named)), Some(Response::Welcome { mailbox })) => {
-                self.status.round_trip = Some(sent.elapsed());
+            (Some(hello), Some(Response::Welcome { mailbox })) => {
+                self.status.round_trip = Some(hello.sent.elapsed());
                 self.status.welcome = session.tokens.first().map(|token| (*token, mailbox));
-                self.welcomed(io, &named);
+                self.welcomed(io, &hello.wanted);
             }
             (Some(_), Some(Response::Refused(Refusal::Token))) if session.tokens.len() > 1 => {
                 session.tokens.pop_first();
@@ -323,11 +363,11 @@ impl Link {
         None
     }
 
-    fn welcomed(&mut self, io: &mut Io<'_>, named: &Wanted) {
+    fn welcomed(&mut self, io: &mut LinkIo<'_>, named: &Wanted) {
         let old = std::mem::take(&mut self.status.mail);
         self.status.mail =
             named.tags.iter().map(|tag| (*tag, old.get(tag).copied().unwrap_or_else(rand::random))).collect();
-        if let Stage::Dialled(session) = &mut self.stage
+        if let LinkStage::Dialled(session) = &mut self.stage
             && session.wait.is_none()
         {
             session.send_wait(io.swarm, self.relay);
@@ -338,88 +378,104 @@ impl Link {
         }
     }
 
-    fn heard(&mut self, io: &mut Io<'_>, news: News) -> Option<(News, bool)> {
-        let Stage::Dialled(session) = &mut self.stage else { return None };
-        // A process that was stopped reads old news.
-        let time = news.time.filter(|_| session.wait.is_some_and(|(_, sent)| sent.elapsed() < 2 * LONGEST_WAIT));
+    fn heard(&mut self, io: &mut LinkIo<'_>, news: News) -> Option<(News, bool)> {
+        let LinkStage::Dialled(session) = &mut self.stage else { return None };
+        // A process that was suspended reads old news, whose time says nothing about the clocks.
+        let is_fresh = session.wait.is_some_and(|(_, sent)| sent.elapsed() < 2 * LONGEST_WAIT);
         session.send_wait(io.swarm, self.relay);
         let observed = news.observed.iter().filter_map(|bytes| dialable(&bytes.to_vec().try_into().ok()?));
         session.observed = observed.map(|observed| observed.address).collect();
-        let network =
-            [tcp(&session.address).and_then(|at| io.ends.local_end(at)), session.observed.first().and_then(ip)];
+        let local_ip = tcp(&session.address).and_then(|at| io.teardown.local_end(at));
+        let public_ip = session.observed.first().and_then(ip);
+        let network = [local_ip, public_ip];
+
         for tag in news.mail.iter() {
             self.status.mail.entry(*tag).and_modify(|number| *number = number.wrapping_add(1));
         }
-        self.status.peers = news.peers.as_ref().map_or(self.status.peers, |peers| peers.len());
+        if let Some(peers) = &news.peers {
+            self.status.peers = peers.len();
+        }
         self.status.nat = Some(Nat::of(news.keeps_port));
-        if std::mem::replace(&mut self.status.state, RelayState::Connected) != RelayState::Connected {
-            (self.status.problem, self.pause) = (None, PAUSE.0);
+        if self.status.state != RelayState::Connected {
+            self.status.state = RelayState::Connected;
+            self.status.problem = None;
+            self.pause = FIRST_PAUSE;
         }
         if self.warned.take().is_some() {
             io.out.warn("relay-back", format!("the relay {} is back", self.place()));
         }
-        if let Some(time) = time {
+        if is_fresh && let Some(time) = news.time {
             self.compare_clocks(io, time);
         }
-        Some((news, self.network.replace(network).is_some_and(|before| before != network)))
+
+        let has_moved = self.network.is_some_and(|before| before != network);
+        self.network = Some(network);
+        Some((news, has_moved))
     }
 
-    fn compare_clocks(&mut self, io: &Io<'_>, relay_ms: u64) {
+    fn compare_clocks(&mut self, io: &LinkIo<'_>, relay_ms: u64) {
         let offset_ms = relay_ms.wrapping_sub(now_ms()).cast_signed();
         let is_off = offset_ms.unsigned_abs() > CLOCK_TOLERANCE_MS;
-        if !std::mem::replace(&mut self.warned_of_clock, is_off) && is_off {
+        if is_off && !self.warned_of_clock {
             io.out.warn("relay-clock", clock_warning(&self.place(), offset_ms));
         }
+        self.warned_of_clock = is_off;
         self.status.clock_offset_ms = is_off.then_some(offset_ms);
     }
 
     /// Notes whether the relay has refused the last circuit.
-    pub(super) fn note_circuit(&mut self, io: &Io<'_>, is_refused: bool) {
+    pub(super) fn note_circuit(&mut self, io: &LinkIo<'_>, is_refused: bool) {
         if self.status.state == RelayState::Connected {
             let problem = is_refused.then(|| format!("the relay {} refuses: {}", self.place(), Refusal::Circuits));
-            if let Some(problem) = problem.clone().filter(|_| self.status.problem.is_none()) {
-                io.out.warn("relay-refused", problem);
+            if self.status.problem.is_none()
+                && let Some(problem) = &problem
+            {
+                io.out.warn("relay-refused", problem.clone());
             }
             self.status.problem = problem;
         }
     }
 
-    fn refused(&mut self, io: &mut Io<'_>, refusal: Refusal) {
+    fn refused(&mut self, io: &mut LinkIo<'_>, refusal: Refusal) {
         let state = if refusal == Refusal::Token { RelayState::WrongToken } else { RelayState::Full };
         self.fail(io, state, &format!("refuses: {refusal}"));
     }
 
-    fn unreachable(&mut self, io: &mut Io<'_>, cause: &str) {
+    fn unreachable(&mut self, io: &mut LinkIo<'_>, cause: &str) {
         // One lost connection is no news, if the next attempt works.
         if self.status.state == RelayState::Connected {
-            (self.status.state, self.status.problem) = (RelayState::Connecting, None);
-            return self.close(io, PAUSE.0);
+            self.status.state = RelayState::Connecting;
+            self.status.problem = None;
+            return self.close(io, FIRST_PAUSE);
         }
         self.fail(io, RelayState::Unreachable, &format!("cannot be reached ({cause})"));
     }
 
-    fn fail(&mut self, io: &mut Io<'_>, state: RelayState, why: &str) {
+    fn fail(&mut self, io: &mut LinkIo<'_>, state: RelayState, why: &str) {
         let problem = format!("the relay {} {why}", self.place());
         let (code, pause) = match state {
             RelayState::Unreachable => ("relay-unreachable", self.pause),
             _ => ("relay-refused", REFUSED),
         };
-        if self.warned.replace(state) != Some(state) {
+        if self.warned != Some(state) {
+            self.warned = Some(state);
             let rooms: Vec<&str> = self.wanted.rooms.iter().map(|room| room.as_str()).collect();
             if !rooms.is_empty() {
                 io.out.warn(code, format!("{}: {problem}", rooms.join(", ")));
             }
         }
-        (self.status.state, self.status.problem) = (state, Some(problem));
-        self.pause = (2 * self.pause).min(PAUSE.1);
+        self.status.state = state;
+        self.status.problem = Some(problem);
+        self.pause = (2 * self.pause).min(MAX_PAUSE);
         self.close(io, pause.mul_f64(rand::random_range(0.75..1.25)));
     }
 
     /// Ends the connections, and dials again after a pause. The reservation ends with them.
-    pub(super) fn close(&mut self, io: &mut Io<'_>, pause: Duration) {
+    pub(super) fn close(&mut self, io: &mut LinkIo<'_>, pause: Duration) {
         let LinkStatus { addresses, state, problem, .. } = std::mem::take(&mut self.status);
         self.status = LinkStatus { addresses, state, problem, ..LinkStatus::default() };
-        if let Stage::Dialled(_) = std::mem::replace(&mut self.stage, Stage::Waiting(Instant::now() + pause)) {
+        let previous = std::mem::replace(&mut self.stage, LinkStage::Waiting(Instant::now() + pause));
+        if let LinkStage::Dialled(_) = previous {
             // This also gives up dials. It fails if there was no connection.
             let _ = io.swarm.disconnect_peer_id(self.relay);
         }
@@ -427,14 +483,18 @@ impl Link {
 }
 
 /// Fails only if no host has an address. The resolver sets the time limit, since it may have several servers to try. If
-/// this host changes networks meanwhile, [`Link::hurry`] asks again.
+/// this host changes networks meanwhile, [`RelayLink::hurry`] asks again.
 async fn resolve_all(hosts: BTreeSet<Multiaddr>) -> io::Result<Vec<Multiaddr>> {
-    let (mut all, mut failure) = (Vec::new(), None);
+    let mut all = Vec::new();
+    let mut failure = None;
     for found in join_all(hosts.iter().map(resolve)).await {
         match found {
             Ok(found) => all.extend(found),
             Err(error) => failure = Some(error),
         }
     }
-    failure.filter(|_| all.is_empty()).map_or(Ok(all), Err)
+    match failure {
+        Some(error) if all.is_empty() => Err(error),
+        _ => Ok(all),
+    }
 }

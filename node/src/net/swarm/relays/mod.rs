@@ -28,10 +28,10 @@ use tracing::debug;
 
 use self::{
     circuits::Circuits,
-    link::{Io, Link, Resolved},
+    link::{LinkIo, RelayLink, Resolved},
 };
 use super::{
-    Task,
+    NetworkTask,
     behaviour::{Behaviour, BehaviourEvent},
     dialling::dial_cause,
     peers::Path,
@@ -47,7 +47,7 @@ use crate::net::{
 pub(super) struct Relays {
     ids: RelayIds,
     wanted: watch::Receiver<BTreeMap<PeerId, Wanted>>,
-    links: BTreeMap<PeerId, Link>,
+    links: BTreeMap<PeerId, RelayLink>,
     resolving: FuturesUnordered<BoxFuture<'static, Resolved>>,
     circuits: Circuits,
     /// When each peer last had a circuit or a punched connection.
@@ -57,7 +57,7 @@ pub(super) struct Relays {
     deadline: Option<Instant>,
 }
 
-pub(super) enum Due {
+pub(super) enum RelayWork {
     Wanted,
     Resolved(Resolved),
     Deadline,
@@ -67,20 +67,28 @@ impl Relays {
     pub(super) fn new(ids: RelayIds, shared: &Links) -> Self {
         let mut wanted = shared.wanted.subscribe();
         wanted.mark_changed();
-        let (links, resolving, circuits, was_far, mail, deadline) = Default::default();
-        Self { ids, wanted, links, resolving, circuits, was_far, mail, deadline }
-    }
-
-    /// Waits until there is something to do. Cancel safe.
-    pub(super) async fn due(&mut self) -> Due {
-        tokio::select! {
-            _ = self.wanted.changed() => Due::Wanted,
-            Some(resolved) = self.resolving.next() => Due::Resolved(resolved),
-            () = sleep_until(self.deadline.unwrap_or_else(Instant::now).into()), if self.deadline.is_some() => Due::Deadline,
+        Self {
+            ids,
+            wanted,
+            links: BTreeMap::new(),
+            resolving: FuturesUnordered::new(),
+            circuits: Circuits::default(),
+            was_far: BTreeMap::new(),
+            mail: HashMap::new(),
+            deadline: None,
         }
     }
 
-    /// Has the deadline worked out anew.
+    /// Waits until there is something to do. Cancel safe.
+    pub(super) async fn due(&mut self) -> RelayWork {
+        tokio::select! {
+            _ = self.wanted.changed() => RelayWork::Wanted,
+            Some(resolved) = self.resolving.next() => RelayWork::Resolved(resolved),
+            () = sleep_until(self.deadline.unwrap_or_else(Instant::now).into()), if self.deadline.is_some() => RelayWork::Deadline,
+        }
+    }
+
+    /// Wakes the network task at once, which then computes the real deadline.
     fn changed(&mut self) {
         self.deadline = Some(Instant::now());
     }
@@ -93,35 +101,38 @@ fn dial(swarm: &mut Swarm<Behaviour>, peer: PeerId, address: Multiaddr) -> Resul
     swarm.dial(opts).map(|()| id)
 }
 
-impl Task {
-    fn with_link<T>(&mut self, relay: &PeerId, work: impl FnOnce(&mut Link, &mut Io<'_>) -> T) -> Option<T> {
+impl NetworkTask {
+    fn with_link<T>(&mut self, relay: &PeerId, work: impl FnOnce(&mut RelayLink, &mut LinkIo<'_>) -> T) -> Option<T> {
         let mut parts = self.listeners.addresses().flatten();
         let quic_port = parts.find_map(|part| if let Protocol::Udp(port) = part { Some(port) } else { None });
-        let mut io = Io { swarm: &mut self.swarm, ends: &self.ends, out: &self.out, quic_port };
+        let mut io = LinkIo { swarm: &mut self.swarm, teardown: &self.teardown, out: &self.out, quic_port };
         let link = self.relays.links.get_mut(relay)?;
         let result = work(link, &mut io);
         if link.status.welcome.is_none() {
             self.relays.circuits.list(Instant::now(), *relay, &[], |_| false);
         }
         self.swarm.behaviour_mut().punch.observed =
-            self.relays.links.values().flat_map(Link::observed).cloned().collect();
+            self.relays.links.values().flat_map(RelayLink::observed).cloned().collect();
         self.relays.changed();
         Some(result)
     }
 
-    fn with_links(&mut self, mut work: impl FnMut(&mut Link, &mut Io<'_>)) {
+    fn with_links(&mut self, mut work: impl FnMut(&mut RelayLink, &mut LinkIo<'_>)) {
         for relay in self.relays.links.keys().copied().collect::<Vec<_>>() {
             self.with_link(&relay, &mut work);
         }
     }
 
-    pub(super) fn on_relays_due(&mut self, due: Due) {
+    pub(super) fn on_relays_due(&mut self, due: RelayWork) {
         match due {
-            Due::Wanted => self.follow_wanted(),
-            Due::Resolved((relay, found)) => _ = self.with_link(&relay, |link, io| link.resolved(io, found)),
-            Due::Deadline => {}
+            RelayWork::Wanted => self.follow_wanted(),
+            RelayWork::Resolved((relay, found)) => {
+                self.with_link(&relay, |link, io| link.resolved(io, found));
+            }
+            RelayWork::Deadline => {}
         }
-        let (now, mut resolving) = (Instant::now(), Vec::new());
+        let now = Instant::now();
+        let mut resolving = Vec::new();
         self.with_links(|link, io| {
             if link.deadline().is_some_and(|due| due <= now) {
                 resolving.extend(link.wake(io));
@@ -130,22 +141,27 @@ impl Task {
         self.relays.resolving.extend(resolving);
         self.dial_circuits(now);
         let Relays { links, circuits, deadline, .. } = &mut self.relays;
-        *deadline = links.values().filter_map(Link::deadline).chain(circuits.deadline()).min();
-        let status = links.iter().map(|(relay, link)| (*relay, link.status.clone())).collect();
-        self.supervised.links.status.send_if_modified(|old| std::mem::replace(old, status) != *old);
+        *deadline = links.values().filter_map(RelayLink::deadline).chain(circuits.deadline()).min();
+        let status: BTreeMap<_, _> = links.iter().map(|(relay, link)| (*relay, link.status.clone())).collect();
+        self.supervised.links.status.send_if_modified(|current| {
+            let has_changed = *current != status;
+            *current = status;
+            has_changed
+        });
         self.report_far();
     }
 
     fn follow_wanted(&mut self) {
         let wanted = self.relays.wanted.borrow_and_update().clone();
-        let unwanted: Vec<PeerId> = self.relays.links.keys().filter(|it| !wanted.contains_key(it)).copied().collect();
+        let unwanted: Vec<PeerId> =
+            self.relays.links.keys().filter(|relay| !wanted.contains_key(relay)).copied().collect();
         for relay in unwanted {
             self.with_link(&relay, |link, io| link.close(io, Duration::ZERO));
             self.relays.links.remove(&relay);
         }
         for (relay, wanted) in wanted {
             self.relays.ids.add(relay);
-            self.relays.links.entry(relay).or_insert_with(|| Link::new(relay));
+            self.relays.links.entry(relay).or_insert_with(|| RelayLink::new(relay));
             self.with_link(&relay, |link, io| link.want(io, wanted));
         }
     }
@@ -155,22 +171,26 @@ impl Task {
             if self.peers.path(&peer).is_some_and(|path| path != Path::Circuit) {
                 continue;
             }
-            let address = self.relays.links.get(&relay).and_then(Link::circuit_address);
-            match address.map(|address| dial(&mut self.swarm, peer, address)) {
-                Some(Ok(id)) => self.relays.circuits.dialled(id, peer, relay),
-                _ => self.relays.circuits.failed(now, &peer),
+            let Some(address) = self.relays.links.get(&relay).and_then(RelayLink::circuit_address) else {
+                self.relays.circuits.failed(now, &peer);
+                continue;
+            };
+            match dial(&mut self.swarm, peer, address) {
+                Ok(id) => self.relays.circuits.dialled(id, peer, relay),
+                Err(_) => self.relays.circuits.failed(now, &peer),
             }
         }
     }
 
     pub(super) fn ask_relay(&mut self, relay: PeerId, request: Request, reply: oneshot::Sender<Response>) {
         if self.relays.links.get(&relay).is_some_and(|link| link.status.welcome.is_some()) {
-            self.relays.mail.insert(self.swarm.behaviour_mut().link.requests.send_request(&relay, request), reply);
+            let id = self.swarm.behaviour_mut().link.requests.send_request(&relay, request);
+            self.relays.mail.insert(id, reply);
         }
     }
 
     /// Handles what an event means for relays. Returns whether it concerns nothing else.
-    pub(super) fn is_for_relays(&mut self, event: &SwarmEvent<BehaviourEvent>) -> bool {
+    pub(super) fn intercept_for_relays(&mut self, event: &SwarmEvent<BehaviourEvent>) -> bool {
         match event {
             SwarmEvent::ConnectionEstablished { peer_id, connection_id, .. } if self.relays.ids.has(peer_id) => {
                 if self.with_link(peer_id, |link, io| link.opened(io, *connection_id)) != Some(true) {
@@ -197,7 +217,7 @@ impl Task {
             }
             SwarmEvent::NewListenAddr { listener_id, address } => {
                 if is_routable(address) && !is_circuit(address) {
-                    self.with_links(Link::hurry);
+                    self.with_links(RelayLink::hurry);
                 }
                 return !self.listeners.has(*listener_id);
             }
@@ -211,27 +231,37 @@ impl Task {
     }
 
     pub(super) fn on_link(&mut self, event: Event<Request, Response>) {
-        let (relay, id, response) = match event {
+        match event {
             Event::Message { peer, message: Message::Response { request_id, response }, .. } => {
-                (peer, request_id, Some(response))
+                self.on_relay_response(peer, request_id, Some(response));
             }
             Event::OutboundFailure { peer, request_id, error, .. } => {
                 debug!(relay = %peer, %error, "a relay does not answer");
-                (peer, request_id, None)
+                self.on_relay_response(peer, request_id, None);
             }
-            _ => return,
-        };
+            _ => {}
+        }
+    }
+
+    /// Handles the end of a request to a relay. `response` is `None` if the request has failed.
+    fn on_relay_response(&mut self, relay: PeerId, id: OutboundRequestId, response: Option<Response>) {
         if let Some(reply) = self.relays.mail.remove(&id) {
-            // This fails if the caller no longer waits.
-            return drop(response.map(|response| reply.send(response)));
+            if let Some(response) = response {
+                // This fails if the caller no longer waits.
+                let _ = reply.send(response);
+            }
+            return;
         }
         let Some(Some((news, has_moved))) = self.with_link(&relay, |link, io| link.answered(io, id, response)) else {
             return;
         };
         if has_moved {
-            // Their holes are in another router. QUIC would take 9 s to notice.
+            // Punched connections lead through the router of the previous network. QUIC would take 9 s to notice.
             let punched = self.peers.all().filter(|peer| self.peers.path(peer) == Some(Path::Punched));
-            punched.copied().collect::<Vec<_>>().into_iter().for_each(|peer| self.cut_off(peer));
+            let punched: Vec<PeerId> = punched.copied().collect();
+            for peer in punched {
+                self.cut_off(peer);
+            }
         }
         if let Some(listed) = news.peers {
             self.relays.circuits.list(Instant::now(), relay, &listed, |peer| self.dialer.has_found(peer));
