@@ -9,42 +9,73 @@
 use super::{batch::Batch, holes::Holes};
 use crate::{Message, Verifier, plant::Bug};
 
-/// Returns whether a message that arrives alone is accepted.
-pub(super) fn is_authentic(message: &Message, holes: &Holes, verifier: &dyn Verifier) -> bool {
-    holes.vouch_for(message) || verifier.verify_all(&[message])
+/// The accepted messages of one merge.
+pub(super) enum Authentic {
+    /// At most one message, which needs no [`Batch`]. This is the usual case, because gossip brings messages one by one.
+    Single(Vec<Message>),
+    /// The messages at the positions `accepted` of a batch, in order of acceptance.
+    InBatch { batch: Batch, accepted: Vec<usize> },
+}
+
+/// How much of a merge was not authentic.
+#[derive(Default)]
+pub(super) struct Rejected {
+    pub(super) messages: usize,
+    pub(super) bytes: usize,
+}
+
+/// Separates the authentic candidates from the others. The candidates must ascend strictly.
+pub(super) fn separate(candidates: Vec<Message>, holes: &Holes, verifier: &dyn Verifier) -> (Authentic, Rejected) {
+    if let [message] = &candidates[..] {
+        let is_authentic = holes.vouch_for(message) || verifier.verify_all(&[message]);
+        if is_authentic {
+            return (Authentic::Single(candidates), Rejected::default());
+        }
+        let rejected = Rejected { messages: 1, bytes: message.bytes().len() };
+        return (Authentic::Single(Vec::new()), rejected);
+    }
+
+    let batch = Batch::new(candidates);
+    let accepted = judge(&batch, holes, verifier);
+    let candidates = batch.messages();
+    let all_bytes: usize = candidates.iter().map(|message| message.bytes().len()).sum();
+    let accepted_bytes: usize = accepted.iter().map(|at| candidates[*at].bytes().len()).sum();
+    let rejected = Rejected { messages: candidates.len() - accepted.len(), bytes: all_bytes - accepted_bytes };
+    (Authentic::InBatch { batch, accepted }, rejected)
 }
 
 /// Returns the positions of the accepted candidates, in order of acceptance.
-pub(super) fn judge(batch: &Batch, holes: &Holes, verifier: &dyn Verifier) -> Vec<usize> {
+fn judge(batch: &Batch, holes: &Holes, verifier: &dyn Verifier) -> Vec<usize> {
     let candidates = batch.messages();
     let vouched: Vec<Option<usize>> = (0..candidates.len()).map(|at| batch.vouched_by(at)).collect();
     // For each candidate, how many others vouch for it and may still be accepted.
-    let mut hopes = vec![0_usize; candidates.len()];
+    let mut possible_vouchers = vec![0_usize; candidates.len()];
     for at in vouched.iter().flatten() {
-        hopes[*at] += 1;
+        possible_vouchers[*at] += 1;
     }
 
-    let mut judged = Judged { accepted: Vec::with_capacity(candidates.len()), known: vec![false; candidates.len()] };
+    let mut judged =
+        Judged { accepted: Vec::with_capacity(candidates.len()), is_accepted: vec![false; candidates.len()] };
     for (at, message) in candidates.iter().enumerate().rev() {
         if holes.vouch_for(message) {
             judged.accept(at, &vouched);
         }
     }
     let mut unvouched: Vec<usize> =
-        (0..candidates.len()).rev().filter(|at| hopes[*at] == 0 && !judged.known[*at]).collect();
+        (0..candidates.len()).rev().filter(|at| possible_vouchers[*at] == 0 && !judged.is_accepted[*at]).collect();
     while !unvouched.is_empty() {
         let mut next = Vec::new();
         check(candidates, &unvouched, verifier, &mut |at, authentic| {
             if authentic {
                 judged.accept(at, &vouched);
             } else if let Some(below) = vouched[at] {
-                hopes[below] -= 1;
-                if hopes[below] == 0 {
+                possible_vouchers[below] -= 1;
+                if possible_vouchers[below] == 0 {
                     next.push(below);
                 }
             }
         });
-        next.retain(|at| !judged.known[*at]);
+        next.retain(|at| !judged.is_accepted[*at]);
         unvouched = next;
     }
     judged.accepted
@@ -52,15 +83,17 @@ pub(super) fn judge(batch: &Batch, holes: &Holes, verifier: &dyn Verifier) -> Ve
 
 struct Judged {
     accepted: Vec<usize>,
-    known: Vec<bool>,
+    is_accepted: Vec<bool>,
 }
 
 impl Judged {
-    /// Accepts a candidate, the one it vouches for, the one that vouches for, and so on.
+    /// Accepts a candidate, and the whole chain of earlier candidates that it vouches for.
     fn accept(&mut self, at: usize, vouched: &[Option<usize>]) {
         let mut next = Some(at);
-        while let Some(at) = next.filter(|at| !self.known[*at]) {
-            self.known[at] = true;
+        while let Some(at) = next
+            && !self.is_accepted[at]
+        {
+            self.is_accepted[at] = true;
             self.accepted.push(at);
             next = vouched[at];
         }
@@ -81,7 +114,8 @@ fn check(candidates: &[Message], unvouched: &[usize], verifier: &dyn Verifier, t
             Bug::BatchBelievesFirst.is_planted() && messages.first().is_some_and(|first| verifier.verify_one(first));
         let all = believed || verifier.verify_all(&messages);
         for (at, message) in group.iter().zip(messages) {
-            tell(*at, all || (group.len() > 1 && verifier.verify_one(message)));
+            let is_authentic = all || (group.len() > 1 && verifier.verify_one(message));
+            tell(*at, is_authentic);
         }
     }
 }

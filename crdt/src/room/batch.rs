@@ -41,7 +41,8 @@ impl Batch {
 
     /// Returns the position of the message that the one at `at` vouches for.
     pub(super) fn vouched_by(&self, at: usize) -> Option<usize> {
-        let (voucher, below) = (self.messages.get(at)?, self.prev_of(at)?);
+        let voucher = self.messages.get(at)?;
+        let below = self.prev_of(at)?;
         let named = self.messages.get(below)?;
         let by_its_author = named.author() == voucher.author() || Bug::AnybodyVouches.is_planted();
         (by_its_author && named.seq() + 1 == voucher.seq()).then_some(below)
@@ -59,7 +60,9 @@ impl Batch {
 /// Finds a key before position `at`. It searches backwards in growing steps, because most references are to a recent
 /// message.
 fn find(keys: &[Key], at: usize, key: &Key) -> Option<usize> {
-    let (mut start, mut end, mut step) = (at, at, 1);
+    let mut start = at;
+    let mut end = at;
+    let mut step = 1;
     while start > 0 && keys.get(start).is_none_or(|held| held > key) {
         end = start;
         start = start.saturating_sub(step);

@@ -19,7 +19,7 @@ pub const MAX_SEEN_CLAIMS_PER_AUTHOR: usize = 4_096;
 pub(super) struct Holes {
     /// Sorted by the missing message. A stranger can claim the same message as often as it likes, and each claim must
     /// stay cheap.
-    claims: BTreeSet<Entry>,
+    claims: BTreeSet<PackedClaim>,
     /// How many missing messages there are.
     keys: usize,
     seen_claims: usize,
@@ -30,7 +30,7 @@ pub(super) struct Holes {
 
 /// A claim, packed into 56 bytes because there can be one for each message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Entry {
+struct PackedClaim {
     key: Key,
     /// The claim's author, as an index into `claimants`.
     claimant: u32,
@@ -80,8 +80,8 @@ impl Holes {
         self.claims_of(key).next().is_some()
     }
 
-    fn claims_of(&self, key: &Key) -> impl Iterator<Item = &Entry> {
-        let first = Entry { key: *key, claimant: 0, seq: 0 };
+    fn claims_of(&self, key: &Key) -> impl Iterator<Item = &PackedClaim> {
+        let first = PackedClaim { key: *key, claimant: 0, seq: 0 };
         self.claims.range(first..).take_while(move |claim| claim.key == first.key)
     }
 
@@ -103,16 +103,17 @@ impl Holes {
         std::iter::from_fn(of_next_key).flatten()
     }
 
-    fn claim(&self, entry: &Entry) -> Option<Claim> {
+    fn claim(&self, entry: &PackedClaim) -> Option<Claim> {
         let author = self.claimant(entry.claimant)?.author;
-        Some(Claim { key: entry.key, author, vouched_seq: (entry.seq != BY_SEEN).then_some(entry.seq) })
+        let vouched_seq = if entry.seq == BY_SEEN { None } else { Some(entry.seq) };
+        Some(Claim { key: entry.key, author, vouched_seq })
     }
 
     /// Adds a claim. Returns false if it is not new, or is dropped because there are too many.
     pub(super) fn add(&mut self, claim: Claim) -> bool {
         let by_seen = claim.vouched_seq.is_none();
         let number = self.number(claim.author);
-        let entry = Entry { key: claim.key, claimant: number, seq: claim.vouched_seq.unwrap_or(BY_SEEN) };
+        let entry = PackedClaim { key: claim.key, claimant: number, seq: claim.vouched_seq.unwrap_or(BY_SEEN) };
         if self.claims.contains(&entry) {
             return false;
         }
@@ -121,21 +122,30 @@ impl Holes {
             self.forgotten += 1;
             return false;
         }
-        self.seen_claims += usize::from(by_seen);
-        self.keys += usize::from(!self.contains(&claim.key));
+        if by_seen {
+            self.seen_claims += 1;
+        }
+        if !self.contains(&claim.key) {
+            self.keys += 1;
+        }
         // Count the message only once if several of the author's messages refer to it.
-        let first = Entry { seq: 0, ..entry };
-        let again = self.claims.range(first..=Entry { seq: BY_SEEN, ..entry }).next().is_some();
+        let first = PackedClaim { seq: 0, ..entry };
+        let last = PackedClaim { seq: BY_SEEN, ..entry };
+        let is_new_for_author = self.claims.range(first..=last).next().is_none();
         if let Some(claimant) = self.claimants.get_mut(number as usize) {
-            claimant.seen += usize::from(by_seen);
-            claimant.keys += usize::from(!again);
+            if by_seen {
+                claimant.seen += 1;
+            }
+            if is_new_for_author {
+                claimant.keys += 1;
+            }
         }
         self.claims.insert(entry)
     }
 
     /// Removes a hole because its message has arrived. Returns whether there was one.
     pub(super) fn fill(&mut self, key: &Key) -> bool {
-        let filled: Vec<Entry> = self.claims_of(key).copied().collect();
+        let filled: Vec<PackedClaim> = self.claims_of(key).copied().collect();
         if filled.is_empty() {
             return false;
         }
@@ -157,11 +167,12 @@ impl Holes {
 
     /// Returns whether an accepted message vouches for this one.
     pub(super) fn vouch_for(&self, message: &Message) -> bool {
-        let (key, seq) = (message.key(), message.seq());
+        let key = message.key();
+        let seq = message.seq();
         if Bug::AnybodyVouches.is_planted() {
             return self.claims_of(&key).any(|claim| claim.seq == seq);
         }
         let claimant = self.numbers.get(&message.author());
-        claimant.is_some_and(|claimant| self.claims.contains(&Entry { key, claimant: *claimant, seq }))
+        claimant.is_some_and(|claimant| self.claims.contains(&PackedClaim { key, claimant: *claimant, seq }))
     }
 }

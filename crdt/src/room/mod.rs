@@ -1,5 +1,9 @@
 //! The room: a grow-only set of messages with one total order.
 //!
+//! The set is a conflict-free replicated data type (CRDT). Each node has a copy of it, a *replica*, and adds to that copy
+//! without asking anybody: [`Room::say`] adds the node's own messages, and [`Room::merge`] those of others. Messages are
+//! sorted by their [`Key`], so replicas with the same messages show them in the same order.
+//!
 //! # What is state
 //! The set of accepted messages is the only state. Everything else here is derived from that set and kept only to save
 //! recomputing it: the index and its fingerprint, the heads, the holes, the authors' logs. So merging is set union, and
@@ -16,10 +20,11 @@
 //! set is a function of the bytes received. A message that fails is forgotten, not remembered as bad: it may come again
 //! once another message vouches for it.
 
-mod apply;
 mod authenticity;
 mod batch;
+mod candidates;
 mod holes;
+mod insert;
 mod own;
 
 use std::{
@@ -55,11 +60,15 @@ use own::OwnTips;
 /// ```
 pub struct Room {
     id: RoomId,
+    /// The set itself: the keys of all accepted messages, in order.
     index: Index,
     /// Accepted messages that no accepted message refers to.
     heads: BTreeSet<Key>,
+    /// Messages that are referred to but have not arrived.
     holes: Holes,
+    /// The sequence numbers that are held of each author.
     authors: BTreeMap<AuthorId, AuthorLog>,
+    /// The newest messages of this node's author, one of which the next message continues.
     own: OwnTips,
     verifier: Arc<dyn Verifier>,
 }
@@ -92,6 +101,43 @@ impl Room {
             own: OwnTips::new(own),
             verifier,
         }
+    }
+
+    /// Merges messages of any origin, in any order. The room becomes the union of its own messages and the authentic
+    /// ones among these.
+    pub fn merge(&mut self, mut messages: Vec<Message>) -> Merge {
+        let foreign = candidates::remove_foreign(&mut messages, self.id);
+        let duplicates = candidates::remove_duplicates(&mut messages, &self.index);
+        let (authentic, rejected) = authenticity::separate(messages, &self.holes, self.verifier.as_ref());
+
+        // A merge only ever adds to the set. That is why neither order nor repetition matters.
+        let commit = self.insert_all(authentic);
+
+        Merge { commit, duplicates, foreign, unauthentic: rejected.messages, unauthentic_bytes: rejected.bytes }
+    }
+
+    /// Signs what this node's author says, and adds it to the room: one message for each kind and body in `said`.
+    ///
+    /// # Errors
+    /// As for [`Room::sign`]. The commit then contains the messages before the one that failed. The failed one and the
+    /// rest are not added.
+    pub fn say(
+        &mut self,
+        signer: &dyn Signer,
+        clock: &Clock,
+        said: Vec<(u32, Vec<u8>)>,
+    ) -> (Commit, Result<(), DecodeError>) {
+        let mut commit = Commit::default();
+        for (kind, body) in said {
+            let message = match self.sign(signer, clock, kind, body) {
+                Ok(message) => message,
+                Err(error) => return (commit, Err(error)),
+            };
+            let changes = self.insert_one(&message);
+            commit.append(changes);
+            commit.messages.push(message);
+        }
+        (commit, Ok(()))
     }
 
     /// Restores the room from what a store kept.
@@ -135,72 +181,6 @@ impl Room {
         self.index.insert_ascending(keys);
     }
 
-    /// Merges messages of any origin, in any order.
-    pub fn merge(&mut self, messages: Vec<Message>) -> Merge {
-        let given = messages.len();
-        let mut candidates = messages;
-        candidates.retain(|message| message.room() == self.id);
-        let foreign = given - candidates.len();
-        if !candidates.is_sorted_by(|a, b| a.key_ref() < b.key_ref()) {
-            candidates.sort_unstable_by(|a, b| a.key_ref().cmp(b.key_ref()));
-            candidates.dedup();
-        }
-        // Most batches are newer or older than everything held. Then there is no need to look up each message.
-        let overlaps = match &candidates[..] {
-            [first, .., last] => self.index.rank(first.key_ref()) < self.index.rank(&last.key_ref().next()),
-            _ => true,
-        };
-        candidates.retain(|message| !overlaps || !self.index.contains(message.key_ref()));
-        let duplicates = given - foreign - candidates.len();
-
-        // The usual case on an idle node: gossip brings messages one by one.
-        if let [message] = &candidates[..] {
-            if !authenticity::is_authentic(message, &self.holes, self.verifier.as_ref()) {
-                let unauthentic_bytes = message.bytes().len();
-                return Merge { duplicates, unauthentic: 1, unauthentic_bytes, foreign, ..Merge::default() };
-            }
-            let mut commit = self.apply_one(message);
-            commit.messages = candidates;
-            return Merge { commit, duplicates, foreign, ..Merge::default() };
-        }
-        let batch = Batch::new(candidates);
-        let accepted = authenticity::judge(&batch, &self.holes, self.verifier.as_ref());
-        let unauthentic = batch.messages().len() - accepted.len();
-        let all_bytes: usize = batch.messages().iter().map(|message| message.bytes().len()).sum();
-        let mut commit = self.apply(&batch, &accepted);
-        commit.messages = batch.into_order(&accepted);
-        let bytes: usize = commit.messages.iter().map(|message| message.bytes().len()).sum();
-        Merge { commit, duplicates, unauthentic, unauthentic_bytes: all_bytes - bytes, foreign }
-    }
-
-    /// Signs what this node's author says, and adds it to the room: one message for each kind and body in `said`.
-    ///
-    /// # Errors
-    /// As for [`Room::sign`]. The commit then contains the messages before the one that failed. The failed one and the
-    /// rest are not added.
-    pub fn say(
-        &mut self,
-        signer: &dyn Signer,
-        clock: &Clock,
-        said: Vec<(u32, Vec<u8>)>,
-    ) -> (Commit, Result<(), DecodeError>) {
-        let mut changes = Commit::default();
-        let mut result = Ok(());
-        for (kind, body) in said {
-            match self.sign(signer, clock, kind, body) {
-                Ok(message) => {
-                    changes.follow(self.apply_one(&message));
-                    changes.messages.push(message);
-                }
-                Err(error) => {
-                    result = Err(error);
-                    break;
-                }
-            }
-        }
-        (changes, result)
-    }
-
     /// Signs the next message of this node's author, but does not add it to the room. The message refers to the newest
     /// heads and is dated after all held messages, except future-dated ones.
     ///
@@ -208,7 +188,8 @@ impl Room {
     /// If the body is longer than [`crate::MAX_BODY`]. Also if the time or the sequence number has reached its limit,
     /// which never happens with honest clocks.
     pub fn sign(&self, signer: &dyn Signer, clock: &Clock, kind: u32, body: Vec<u8>) -> Result<Message, DecodeError> {
-        self.sign_after(self.own.newest_to(&Key::last_of(clock.follow_own)), signer, clock, kind, body)
+        let prev = self.own.newest_to(&Key::last_of(clock.follow_own));
+        self.sign_after(prev, signer, clock, kind, body)
     }
 
     /// Returns the time of the newest message of this node's author, up to a limit.
@@ -228,28 +209,31 @@ impl Room {
         kind: u32,
         body: Vec<u8>,
     ) -> Result<Message, DecodeError> {
-        let follow = Key::last_of(clock.follow);
-        let newest = self.index.last_to(&follow).max(prev.map(|(key, _)| key)).map_or(Timestamp(0), |key| key.time);
-        let time = Timestamp::from_millis(clock.stamp_ms).max(Timestamp(newest.0 + 1));
-        let mut seen: Vec<Key> = self
-            .heads
-            .range(..=follow)
-            .rev()
-            .copied()
-            .filter(|key| Some(*key) != prev.map(|(key, _)| key))
-            .take(MAX_SEEN)
-            .collect();
-        seen.reverse();
-        let draft = Draft {
-            room: self.id,
-            seq: prev.map_or(0, |(_, seq)| seq + 1),
-            time,
-            prev: prev.map(|(key, _)| key),
-            seen,
-            kind,
-            body,
+        let seq = match prev {
+            Some((_, prev_seq)) => prev_seq + 1,
+            None => 0,
         };
-        draft.sign(signer)
+        let prev = prev.map(|(key, _)| key);
+        let time = self.next_time(clock, prev);
+        let seen = self.newest_heads(clock, prev);
+        Draft { room: self.id, seq, time, prev, seen, kind, body }.sign(signer)
+    }
+
+    /// The hybrid logical clock: a new message gets the present time, but at least one tick more than the messages that
+    /// it follows.
+    fn next_time(&self, clock: &Clock, prev: Option<Key>) -> Timestamp {
+        let newest_followed = self.index.last_to(&Key::last_of(clock.follow));
+        let newest = newest_followed.max(prev).unwrap_or(Key::MIN);
+        let after_newest = Timestamp(newest.time.0 + 1);
+        Timestamp::from_millis(clock.stamp_ms).max(after_newest)
+    }
+
+    /// Returns the heads that a new message refers to besides `prev`, in ascending order.
+    fn newest_heads(&self, clock: &Clock, prev: Option<Key>) -> Vec<Key> {
+        let newest_first = self.heads.range(..=Key::last_of(clock.follow)).rev().copied();
+        let mut heads: Vec<Key> = newest_first.filter(|head| Some(*head) != prev).take(MAX_SEEN).collect();
+        heads.reverse();
+        heads
     }
 
     /// Returns the room's id.

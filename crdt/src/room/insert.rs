@@ -1,18 +1,36 @@
-//! Updates a room's derived state when messages are accepted.
+//! Inserts accepted messages into a room, and updates the state that is derived from them.
 
-use super::{Batch, Room};
+use super::{Batch, Room, authenticity::Authentic};
 use crate::{AuthorId, Claim, Commit, Key, Message};
 
 impl Room {
-    /// Adds accepted messages to all derived state. Returns what changed, except the messages themselves.
-    pub(super) fn apply(&mut self, batch: &Batch, accepted: &[usize]) -> Commit {
+    /// Adds messages that are not held yet. Returns what changed.
+    pub(super) fn insert_all(&mut self, authentic: Authentic) -> Commit {
+        match authentic {
+            Authentic::Single(messages) => {
+                let Some(message) = messages.first() else { return Commit::default() };
+                let changes = self.insert_one(message);
+                Commit { messages, ..changes }
+            }
+            Authentic::InBatch { batch, accepted } => {
+                let changes = self.insert_batch(&batch, &accepted);
+                Commit { messages: batch.into_order(&accepted), ..changes }
+            }
+        }
+    }
+
+    /// Like [`Room::insert_one`] for each accepted message of a batch, but faster.
+    fn insert_batch(&mut self, batch: &Batch, accepted: &[usize]) -> Commit {
         let mut ascending = accepted.to_vec();
         ascending.sort_unstable();
-        let mut taken = vec![ascending.len() == batch.messages().len(); batch.messages().len()];
-        if ascending.len() == taken.len() {
+        let all_accepted = ascending.len() == batch.messages().len();
+        let mut is_accepted = vec![all_accepted; batch.messages().len()];
+        if all_accepted {
             self.index.insert_ascending(batch.keys());
         } else {
-            ascending.iter().for_each(|at| taken[*at] = true);
+            for at in &ascending {
+                is_accepted[*at] = true;
+            }
             let keys: Vec<Key> = ascending.iter().map(|at| batch.keys()[*at]).collect();
             self.index.insert_ascending(&keys);
         }
@@ -20,20 +38,21 @@ impl Room {
         let mut commit = Commit::default();
         let mut authors: Vec<AuthorId> = Vec::new();
         // For each message of the batch, whether it is a new head: accepted, and no held message refers to it.
-        let mut unnamed = taken.clone();
+        let mut is_head = is_accepted.clone();
         for at in ascending {
             let message = &batch.messages()[at];
-            let (key, author) = (message.key(), message.author());
+            let key = message.key();
+            let author = message.author();
             if self.holes.fill(&key) {
                 commit.holes_filled.push(key);
-                unnamed[at] = false;
+                is_head[at] = false;
             }
-            for (position, named) in message.refs().enumerate() {
+            for (position, referred) in message.refs().enumerate() {
                 let is_prev = position == 0 && message.prev().is_some();
-                let within = if is_prev { batch.prev_of(at) } else { batch.find(at, &named) };
-                match within.filter(|at| taken[*at]) {
-                    Some(at) => unnamed[at] = false,
-                    None => self.name(message, named, is_prev, &mut commit),
+                let within = if is_prev { batch.prev_of(at) } else { batch.find(at, &referred) };
+                match within.filter(|at| is_accepted[*at]) {
+                    Some(at) => is_head[at] = false,
+                    None => self.record_reference(message, referred, is_prev, &mut commit),
                 }
             }
             self.authors.entry(author).or_default().insert(message.seq());
@@ -41,12 +60,12 @@ impl Room {
                 self.own.insert(key, message.seq());
             }
             // If this message continues an accepted one of the same author in the batch, the author is in the list already.
-            let noted = batch.vouched_by(at).is_some_and(|before| taken[before]);
+            let noted = batch.vouched_by(at).is_some_and(|before| is_accepted[before]);
             if !noted {
                 authors.push(author);
             }
         }
-        commit.heads_added = batch.keys().iter().zip(unnamed).filter(|(_, head)| *head).map(|(key, _)| *key).collect();
+        commit.heads_added = batch.keys().iter().zip(is_head).filter(|(_, head)| *head).map(|(key, _)| *key).collect();
         self.heads.extend(&commit.heads_added);
         authors.sort_unstable();
         authors.dedup();
@@ -56,9 +75,10 @@ impl Room {
     }
 
     /// Adds one accepted message to all derived state. Returns what changed, except the message itself.
-    pub(super) fn apply_one(&mut self, message: &Message) -> Commit {
+    pub(super) fn insert_one(&mut self, message: &Message) -> Commit {
         let mut commit = Commit::default();
-        let (key, author) = (message.key(), message.author());
+        let key = message.key();
+        let author = message.author();
         self.index.insert(key);
         if self.holes.fill(&key) {
             commit.holes_filled.push(key);
@@ -66,8 +86,9 @@ impl Room {
             self.heads.insert(key);
             commit.heads_added.push(key);
         }
-        for (position, named) in message.refs().enumerate() {
-            self.name(message, named, position == 0 && message.prev().is_some(), &mut commit);
+        for (position, referred) in message.refs().enumerate() {
+            let is_prev = position == 0 && message.prev().is_some();
+            self.record_reference(message, referred, is_prev, &mut commit);
         }
         let log = self.authors.entry(author).or_default();
         log.insert(message.seq());
@@ -80,12 +101,12 @@ impl Room {
 
     /// Records a reference to a message that was not accepted in the same batch. If that message is a head, it stops
     /// being one. If it is not held, it becomes a hole.
-    fn name(&mut self, message: &Message, named: Key, is_prev: bool, commit: &mut Commit) {
-        if self.heads.remove(&named) {
-            commit.heads_removed.push(named);
-        } else if !self.index.contains(&named) {
+    fn record_reference(&mut self, message: &Message, referred: Key, is_prev: bool, commit: &mut Commit) {
+        if self.heads.remove(&referred) {
+            commit.heads_removed.push(referred);
+        } else if !self.index.contains(&referred) {
             let vouched_seq = is_prev.then(|| message.seq() - 1);
-            let claim = Claim { key: named, author: message.author(), vouched_seq };
+            let claim = Claim { key: referred, author: message.author(), vouched_seq };
             if self.holes.add(claim) {
                 commit.claims_added.push(claim);
             }
@@ -95,12 +116,13 @@ impl Room {
 
 impl Commit {
     /// Adds the changes that came right after these, except the messages.
-    pub(super) fn follow(&mut self, next: Commit) {
+    pub(super) fn append(&mut self, next: Commit) {
         for removed in next.heads_removed {
             // A head that was added and removed within this commit never was one for the store.
-            match self.heads_added.iter().position(|added| *added == removed) {
-                Some(at) => drop(self.heads_added.swap_remove(at)),
-                None => self.heads_removed.push(removed),
+            if let Some(at) = self.heads_added.iter().position(|added| *added == removed) {
+                self.heads_added.swap_remove(at);
+            } else {
+                self.heads_removed.push(removed);
             }
         }
         self.heads_added.extend(next.heads_added);
