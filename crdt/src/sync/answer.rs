@@ -48,13 +48,15 @@ pub(super) fn greet(index: &Index, hello: &RoomHello, is_serving: bool) -> (Room
     }
     let difference = Difference { count, root, later, tail: None };
     let is_prefix = hello.count < count && index.root_of_first(hello.count) == hello.root;
-    let plan = is_prefix.then(|| {
-        let from = index.select(hello.count).unwrap_or(last);
-        let max_bytes = if is_serving { MIN_PAGE } else { TAIL };
-        let keys = index.newest(&from, &last.next(), max_bytes / MIN_MESSAGE);
-        TailPlan { difference: difference.clone(), from, keys, max_bytes }
-    });
-    (RoomGreeting::Differs(difference), plan)
+    if !is_prefix {
+        return (RoomGreeting::Differs(difference), None);
+    }
+
+    let from = index.select(hello.count).unwrap_or(last);
+    let max_bytes = if is_serving { MIN_PAGE } else { TAIL };
+    let keys = index.newest(&from, &last.next(), max_bytes / MIN_MESSAGE);
+    let plan = TailPlan { difference: difference.clone(), from, keys, max_bytes };
+    (RoomGreeting::Differs(difference), Some(plan))
 }
 
 /// A greeting whose tail is still being read from the store.
@@ -73,7 +75,10 @@ impl TailPlan {
         // Even if no message fits, the cuts tell the asker what to fetch.
         let reached = bodies.len().checked_sub(1).and_then(|last| self.keys.get(last).copied());
         let cut = reached.or_else(|| self.keys.first().map(Key::next));
-        let cuts = cut.map_or_else(Vec::new, |cut| cuts(index, self.from, cut, bodies.len(), bytes, MAX_PAGE));
+        let cuts = match cut {
+            Some(cut) => cuts(index, self.from, cut, bodies.len(), bytes, MAX_PAGE),
+            None => Vec::new(),
+        };
         bodies.reverse();
         self.difference.tail = Some(Tail { messages: Blob::cut(bodies.concat()), cuts: List::cut(cuts) });
         RoomGreeting::Differs(self.difference)
@@ -85,7 +90,8 @@ impl TailPlan {
 /// A shorter rest is halved while it holds several pages of the asker's `limit`, so that it can have several requests
 /// in flight.
 fn cuts(index: &Index, from: Key, cut: Key, read: usize, bytes: usize, limit: usize) -> Vec<Key> {
-    let (start, mut end) = (index.rank(&from), index.rank(&cut));
+    let start = index.rank(&from);
+    let mut end = index.rank(&cut);
     let mut cuts = Vec::new();
     // The messages read so far show how long messages are here. Pieces are a little shorter than a page, so that most
     // of them fit into one.
@@ -195,18 +201,21 @@ pub(super) fn plan(index: &Index, fetch: &Fetch) -> Result<PagePlan, Malformed> 
     let max_keys = if plan.limit < MAX_PAGE { plan.limit.div_ceil(MIN_MESSAGE) } else { MAX_PAGE_KEYS };
     let mut effort = MAX_EFFORT;
     for wanted in fetch.items.iter() {
-        let room = max_keys - plan.keys.len();
+        let space = max_keys - plan.keys.len();
         let (keys, item) = match wanted {
             Wanted::Key(key) => {
-                let keys: Vec<Key> = index.contains(key).then_some(*key).into_iter().collect();
+                let keys: Vec<Key> = if index.contains(key) { vec![*key] } else { Vec::new() };
                 let item = PlannedItem { keys: keys.len(), whole: true, from: *key, lacks: Vec::new() };
                 (keys, item)
             }
-            Wanted::Range(range) => plan_range(index, short, last_key(fetch.upper), range, room, &mut effort)?,
+            Wanted::Range(range) => plan_range(index, short, last_key(fetch.upper), range, space, &mut effort)?,
         };
         // The store reads a page in one sweep, from the greatest key down. So stop before an item that reaches above
         // the last one.
-        if plan.keys.last().zip(keys.first()).is_some_and(|(last, first)| last < first) {
+        if let Some(last) = plan.keys.last()
+            && let Some(first) = keys.first()
+            && last < first
+        {
             break;
         }
         let whole = item.whole;
@@ -224,7 +233,7 @@ fn plan_range(
     short: Shortener,
     last: Key,
     range: &Range,
-    room: usize,
+    space: usize,
     effort: &mut u64,
 ) -> Result<(Vec<Key>, PlannedItem), Malformed> {
     let (from, below) = range.bounds(last);
@@ -237,7 +246,7 @@ fn plan_range(
     let except = matches!(range.filter, Filter::Except(_));
     if except && (filter.is_empty() || count > MAX_FILTERED) {
         // Sending messages that the asker already has is not wrong, only wasteful.
-        let keys = index.newest(&from, &below, room);
+        let keys = index.newest(&from, &below, space);
         let whole = keys.len() as u64 == count;
         let item = PlannedItem { keys: keys.len(), whole, from, lacks: vec![false; filter.len()] };
         return Ok((keys, item));
@@ -252,8 +261,8 @@ fn plan_range(
     let listed: BTreeSet<Short> = filter.iter().copied().collect();
     let mut keys: Vec<Key> =
         mine.iter().filter(|(short, _)| listed.contains(short) != except).map(|(_, key)| *key).collect();
-    let whole = keys.len() <= room;
-    keys.truncate(room);
+    let whole = keys.len() <= space;
+    keys.truncate(space);
     let held: BTreeSet<Short> = mine.iter().map(|(short, _)| *short).collect();
     let lacks = if except { filter.iter().map(|short| !held.contains(short)).collect() } else { Vec::new() };
     let item = PlannedItem { keys: keys.len(), whole, from, lacks };
@@ -263,7 +272,8 @@ fn plan_range(
 impl PagePlan {
     /// Completes the page with the messages that were read, which belong to the first keys of the plan.
     pub(super) fn finish(self, index: &Index, bodies: Vec<Vec<u8>>) -> Page {
-        let (read, bytes) = (bodies.len(), bodies.iter().map(Vec::len).sum());
+        let read = bodies.len();
+        let bytes = bodies.iter().map(Vec::len).sum();
         let mut bodies = bodies.into_iter();
         let mut page = Page { done: 0, messages: Blob::default(), cuts: List::default(), lacks: Blob::default() };
         let mut messages = Vec::with_capacity(bytes);
@@ -271,8 +281,11 @@ impl PagePlan {
         let mut at = 0;
         for item in self.items {
             let here: Vec<Vec<u8>> = bodies.by_ref().take(item.keys).collect();
-            let (got, wanted) = (here.len(), item.keys);
-            here.iter().rev().for_each(|body| messages.extend_from_slice(body));
+            let got = here.len();
+            let wanted = item.keys;
+            for body in here.iter().rev() {
+                messages.extend_from_slice(body);
+            }
             if got < wanted || !item.whole {
                 // The rest of the item lies below the last of its messages that were read, if any.
                 if let Some(cut) = got.checked_sub(1).and_then(|last| self.keys.get(at + last).copied()) {
@@ -294,7 +307,8 @@ impl Range {
     /// Returns the start and the exclusive end of the range, cut off at `last`, the session's last key.
     pub(super) fn bounds(&self, last: Key) -> (Key, Key) {
         let end = [self.region.end(), self.below].into_iter().flatten().fold(last.next(), Key::min);
-        (self.from.unwrap_or(Key::MIN).max(self.region.first()), end)
+        let start = self.from.unwrap_or(Key::MIN).max(self.region.first());
+        (start, end)
     }
 }
 

@@ -92,14 +92,16 @@ pub enum Input {
 /// ```
 /// # use std::sync::Arc;
 /// # use distchat_crdt::{Keypair, Room, RoomId, Signer, Zip215, clock::Now, kind, sync::*};
-/// # let (keys, me, now) = (Keypair::from_seed([1; 32]), Peer::new(b"ana"), Now::default());
+/// # let keys = Keypair::from_seed([1; 32]);
+/// # let me = Peer::new(b"ana");
+/// # let now = Now::default();
 /// # let room = Room::new(RoomId([7; 32]), keys.author(), Arc::new(Zip215::new([9; 32])));
 /// # let config = ReplicaConfig { me, handle: 1, signer: Arc::new(keys), seed: [3; 32], said: Vec::new() };
 /// # let mut replica = Replica::new(room, config, now);
 /// let said = vec![(kind::TEXT, b"hello".to_vec())];
 /// let outputs = replica.handle(now, Input::Say { ticket: 4711, said });
 /// let [Output::Commit { number, .. }] = outputs[..] else { unreachable!() };
-/// // Only when it is on disk is whoever said it told so, and only then do others hear of it.
+/// // The message is acknowledged and published only once it is on disk.
 /// let outputs = replica.handle(now, Input::Committed { through: number });
 /// assert!(matches!(
 ///     outputs[..],

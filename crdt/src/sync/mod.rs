@@ -1,8 +1,12 @@
 //! Anti-entropy: makes two replicas of a room equal, at a cost proportional to their difference.
 //!
-//! The protocol is pull-driven with a stateless responder. The *asker* requests what it wants and sends its own hashes;
-//! the *answerer* computes each answer from its set and keeps nothing. All state of a session is on the asking side
-//! ([`Replica`]).
+//! Gossip can lose a message, and a node can be away. So replicas regularly compare one hash of all their messages, the
+//! *fingerprint*. If the fingerprints differ, the replicas compare hashes of ever smaller parts of their sets (a Merkle
+//! tree) until they know which messages each side lacks. Only those are sent, and merged by [`crate::Room::merge`].
+//!
+//! # The steps
+//! One such exchange is a *session*. The *asker* sends the requests and keeps all state of the session. The *answerer*
+//! computes each answer from its set. Every [`Replica`] plays both roles.
 //!
 //! 1. *Enter*: the asker proves that it knows the room and owns an author key.
 //! 2. *Hello*: compares the fingerprints of all messages up to an upper time. If they are equal, the session is done.
@@ -12,53 +16,82 @@
 //! 4. *Fetch* gets missing messages in pages; *offer* sends messages that the peer lacks.
 //! 5. *Have*: asks for receipts, which are given only for messages on disk.
 //!
-//! The state machine does no I/O: [`Replica::handle`] takes an input (what happened) and returns outputs (what to do).
+//! # Driving a replica
+//! A replica does no I/O: [`Replica::handle`] takes an input (what happened) and returns outputs (what to do).
 //! A node and a simulator drive the same code.
 //!
-//! The smallest driver, with a network and disks that never fail:
+//! Here is the smallest driver, with a network and disks that never fail. Ana writes a message while she is alone. Then
+//! Bob connects, and anti-entropy brings him the message.
 //!
 //! ```
 //! use std::{collections::{BTreeMap, VecDeque}, sync::Arc};
 //! use distchat_crdt::{Key, Keypair, Room, RoomId, Signer, Zip215, clock::Now, kind};
 //! use distchat_crdt::sync::{Input, Output, Peer, Replica, ReplicaConfig};
 //!
-//! let (now, peers) = (Now { wall_ms: 1_790_000_000_000, ..Now::default() }, [b"ana", b"bob"].map(|id| Peer::new(id)));
-//! let mut replicas = [1, 2].map(|n| {
-//!     let (keys, me) = (Keypair::from_seed([n; 32]), peers[usize::from(n) - 1].clone());
-//!     let room = Room::new(RoomId([7; 32]), keys.author(), Arc::new(Zip215::new([9; 32])));
-//!     Replica::new(room, ReplicaConfig { me, handle: 1, signer: Arc::new(keys), seed: [n; 32], said: Vec::new() }, now)
-//! });
-//! let mut disks = [const { BTreeMap::<Key, Vec<u8>>::new() }; 2];
+//! let now = Now { wall_ms: 1_790_000_000_000, ..Now::default() };
+//! let mut ana = Node::new(1, now);
+//! let mut bob = Node::new(2, now);
 //!
-//! // What has happened, and to which of the two: one has said something, and then they are connected.
-//! let mut events = VecDeque::from([(0, Input::Say { ticket: 0, said: vec![(kind::TEXT, b"hello".to_vec())] })]);
-//! events.extend([(0, Input::PeerUp(peers[1].clone())), (1, Input::PeerUp(peers[0].clone()))]);
-//! while let Some((at, input)) = events.pop_front() {
-//!     let (peer, other) = (peers[at].clone(), 1 - at);
-//!     for output in replicas[at].handle(now, input) {
-//!         events.push_back(match output {
-//!             // The number of the question serves as the ticket with which the answer comes back.
-//!             Output::Ask { id, request, .. } => (other, Input::Asked { peer: peer.clone(), ticket: id, request }),
-//!             Output::Answer { ticket, response } => {
-//!                 (other, Input::Answered { peer: peer.clone(), id: ticket, response: Some(response) })
+//! ana.inbox.push_back(Input::Say { ticket: 0, said: vec![(kind::TEXT, b"hello".to_vec())] });
+//! ana.inbox.push_back(Input::PeerUp(bob.id.clone()));
+//! bob.inbox.push_back(Input::PeerUp(ana.id.clone()));
+//! while !ana.inbox.is_empty() || !bob.inbox.is_empty() {
+//!     ana.step(now, &mut bob);
+//!     bob.step(now, &mut ana);
+//! }
+//!
+//! assert_eq!(bob.replica.room().index().len(), 1);
+//! assert_eq!(bob.replica.room().fingerprint(), ana.replica.room().fingerprint());
+//! assert_eq!(bob.disk, ana.disk);
+//!
+//! struct Node {
+//!     id: Peer,
+//!     replica: Replica,
+//!     inbox: VecDeque<Input>,
+//!     disk: BTreeMap<Key, Vec<u8>>,
+//! }
+//!
+//! impl Node {
+//!     fn new(number: u8, now: Now) -> Self {
+//!         let id = Peer::new(&[number]);
+//!         let seed = [number; 32];
+//!         let signer = Arc::new(Keypair::from_seed(seed));
+//!         let room = Room::new(RoomId([7; 32]), signer.author(), Arc::new(Zip215::new([9; 32])));
+//!         let config = ReplicaConfig { me: id.clone(), handle: 1, signer, seed, said: Vec::new() };
+//!         let replica = Replica::new(room, config, now);
+//!         Self { id, replica, inbox: VecDeque::new(), disk: BTreeMap::new() }
+//!     }
+//!
+//!     /// Gives the replica its next input, and does what the replica asks for.
+//!     fn step(&mut self, now: Now, other: &mut Node) {
+//!         let Some(input) = self.inbox.pop_front() else { return };
+//!         for output in self.replica.handle(now, input) {
+//!             let peer = self.id.clone();
+//!             match output {
+//!                 // The network. A request's id serves as the ticket with which its answer comes back.
+//!                 Output::Ask { id, request, .. } => {
+//!                     other.inbox.push_back(Input::Asked { peer, ticket: id, request });
+//!                 }
+//!                 Output::Answer { ticket, response } => {
+//!                     other.inbox.push_back(Input::Answered { peer, id: ticket, response: Some(response) });
+//!                 }
+//!                 // The disk. A real one would also stop reading at `max_bytes`.
+//!                 Output::Commit { number, commit } => {
+//!                     for message in commit.messages {
+//!                         self.disk.insert(message.key(), message.bytes().to_vec());
+//!                     }
+//!                     self.inbox.push_back(Input::Committed { through: number });
+//!                 }
+//!                 Output::Read { id, keys, .. } => {
+//!                     let bodies = keys.iter().map(|key| (*key, self.disk[key].clone())).collect();
+//!                     self.inbox.push_back(Input::Read { id, bodies });
+//!                 }
+//!                 // This driver has no gossip and no screen.
+//!                 _ => {}
 //!             }
-//!             Output::Commit { number, commit } => {
-//!                 let messages = commit.messages.iter().map(|message| (message.key(), message.bytes().to_vec()));
-//!                 disks[at].extend(messages);
-//!                 (at, Input::Committed { through: number })
-//!             }
-//!             // (A store keeps to `max_bytes`. Here is less.)
-//!             Output::Read { id, keys, .. } => {
-//!                 let bodies = keys.iter().map(|key| (*key, disks[at][key].clone())).collect();
-//!                 (at, Input::Read { id, bodies })
-//!             }
-//!             _ => continue,
-//!         });
+//!         }
 //!     }
 //! }
-//! assert_eq!(replicas[1].room().index().len(), 1);
-//! assert_eq!(replicas[1].room().fingerprint(), replicas[0].room().fingerprint());
-//! assert_eq!(disks[1], disks[0]);
 //! ```
 
 mod answer;

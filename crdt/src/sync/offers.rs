@@ -18,13 +18,20 @@ struct OfferRange {
     below: Key,
 }
 
+/// What was offered since the last judgement, and how many of these messages the peer took.
+#[derive(Debug, Default)]
+struct Uptake {
+    offered_bytes: usize,
+    offered_messages: usize,
+    taken_messages: usize,
+}
+
 /// What a session still has to offer.
 #[derive(Debug, Default)]
 pub(super) struct Offers {
     ranges: VecDeque<OfferRange>,
     in_flight: usize,
-    /// What was offered since the last judgement, and how many of these messages the peer took.
-    unjudged: (Gain, usize),
+    unjudged: Uptake,
     /// How many of the offered messages were new to the peer.
     pub(super) taken: u64,
     /// Set when nothing more is to be offered: the peer already has most of what it is offered, because others deliver
@@ -70,13 +77,18 @@ impl Offers {
                 break;
             }
         }
-        self.in_flight += usize::from(!keys.is_empty());
+        if !keys.is_empty() {
+            self.in_flight += 1;
+        }
         keys
     }
 
     /// Puts back the keys that did not fit into a request, for the next one.
     pub(super) fn again(&mut self, keys: &[Key]) {
-        for key in keys.iter().rev().filter(|_| !self.unwanted) {
+        if self.unwanted {
+            return;
+        }
+        for key in keys.iter().rev() {
             self.ranges.push_front(OfferRange { from: *key, below: key.next() });
         }
     }
@@ -84,8 +96,7 @@ impl Offers {
     /// The peer refused an offer because it is busy or cannot store messages: nothing more is offered.
     pub(super) fn refused(&mut self) {
         self.in_flight = self.in_flight.saturating_sub(1);
-        self.unwanted = true;
-        self.ranges.clear();
+        self.stop();
     }
 
     /// Records that `taken` of the offered messages were new to the peer, and returns how much that was.
@@ -102,12 +113,12 @@ impl Offers {
             return Ok(Gain::default());
         }
         self.taken += u64::from(taken);
-        self.unjudged.0.bytes += offered.bytes;
-        self.unjudged.0.messages += offered.messages;
-        self.unjudged.1 += messages;
-        if self.unjudged.0.bytes > LARGE_OFFER {
-            let (offered, taken) = std::mem::take(&mut self.unjudged);
-            if taken < offered.messages / 2 {
+        self.unjudged.offered_bytes += offered.bytes;
+        self.unjudged.offered_messages += offered.messages;
+        self.unjudged.taken_messages += messages;
+        if self.unjudged.offered_bytes > LARGE_OFFER {
+            let uptake = std::mem::take(&mut self.unjudged);
+            if uptake.taken_messages < uptake.offered_messages / 2 {
                 self.stop();
             }
         }

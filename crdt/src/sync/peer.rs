@@ -23,7 +23,9 @@ impl Peer {
 impl fmt::Debug for Peer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Peer(")?;
-        self.0.iter().rev().take(4).try_for_each(|byte| write!(f, "{byte:02x}"))?;
+        for byte in self.0.iter().rev().take(4) {
+            write!(f, "{byte:02x}")?;
+        }
         f.write_str(")")
     }
 }

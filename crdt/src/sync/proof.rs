@@ -8,7 +8,8 @@ use crate::{AuthorId, RoomId, Signature, Verifier, id::sha256, sign::Signer};
 /// The proof is SHA-256 over a tag, the room id, and both peer ids, each preceded by its length in one byte. Nobody
 /// else can reuse it, and it is not valid in the opposite direction.
 pub fn proof(room: &RoomId, from: &Peer, to: &Peer) -> Proof {
-    let (from, to) = (from.as_bytes(), to.as_bytes());
+    let from = from.as_bytes();
+    let to = to.as_bytes();
     let length = |bytes: &[u8]| [u8::try_from(bytes.len()).unwrap_or(u8::MAX)];
     Proof(sha256(&[b"distchat/1/enter\0", room.as_bytes(), &length(from), from, &length(to), to]))
 }

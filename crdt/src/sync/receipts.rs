@@ -127,7 +127,7 @@ impl Receipts {
             let new = !self.looked_up.contains_key(&key);
             self.looked_up.entry(key).or_default().wanted = self.wanted;
             if new && self.looked_up.len() > MAX_LOOKED_UP {
-                self.make_room();
+                self.drop_oldest_lookup();
             }
             if new {
                 // Peers have not been asked about this message yet, so there is no reason to wait.
@@ -138,9 +138,10 @@ impl Receipts {
     }
 
     /// Drops the message that was requested longest ago.
-    fn make_room(&mut self) {
+    fn drop_oldest_lookup(&mut self) {
         let oldest = self.looked_up.iter().min_by_key(|(_, looked_up)| looked_up.wanted).map(|(key, _)| *key);
-        let forgotten = oldest.and_then(|key| self.looked_up.remove(&key)).unwrap_or_default();
+        let Some(oldest) = oldest else { return };
+        let forgotten = self.looked_up.remove(&oldest).unwrap_or_default();
         for author in forgotten.on {
             if let Some(count) = self.looked_up_on.get_mut(&author) {
                 *count -= 1;
@@ -151,7 +152,12 @@ impl Receipts {
 
     /// Notes that an author's node has these messages on disk, and returns those for which this is new.
     fn hold(&mut self, author: AuthorId, mut keys: Vec<Key>) -> Vec<Key> {
-        keys.retain(|key| self.looked_up.get_mut(key).is_some_and(|looked_up| looked_up.on.insert(author)));
+        keys.retain(|key| self.looked_up.get(key).is_some_and(|looked_up| !looked_up.on.contains(&author)));
+        for key in &keys {
+            if let Some(looked_up) = self.looked_up.get_mut(key) {
+                looked_up.on.insert(author);
+            }
+        }
         if !keys.is_empty() {
             *self.looked_up_on.entry(author).or_default() += keys.len();
         }
@@ -210,13 +216,17 @@ impl Receipts {
     pub(super) fn ask(&mut self, peer: &Peer, author: AuthorId, confirmed: usize) -> Option<(AskedReceipts, Vec<Key>)> {
         let from = self.settled(&author);
         let waiting = self.said.iter().take(self.stored).skip(from);
-        let mut keys: Vec<Key> = waiting.take((4 * confirmed).clamp(FEW_ASKED, MAX_HAVE_KEYS)).copied().collect();
+        let limit = (4 * confirmed).clamp(FEW_ASKED, MAX_HAVE_KEYS);
+        let mut keys: Vec<Key> = waiting.take(limit).copied().collect();
         let count = keys.len();
         let looked_up = self.looked_up.iter().filter(|(_, looked_up)| looked_up.is_open(&author));
         let others: Vec<Key> = looked_up.map(|(key, _)| *key).take(MAX_HAVE_KEYS - count).collect();
         keys.extend_from_slice(&others);
-        (!keys.is_empty() && self.asked.insert(peer.clone()))
-            .then_some((AskedReceipts { author, from, count, others }, keys))
+        if keys.is_empty() || self.asked.contains(peer) {
+            return None;
+        }
+        self.asked.insert(peer.clone());
+        Some((AskedReceipts { author, from, count, others }, keys))
     }
 
     /// Takes a peer's answer, one bit for each key, and reports what is new in it. Returns how many of the messages written
@@ -230,7 +240,8 @@ impl Receipts {
         out: &mut Vec<Output>,
     ) -> Option<(usize, usize)> {
         self.asked.remove(peer);
-        let (bits, AskedReceipts { author, from, count, others }) = (bits?, asked);
+        let bits = bits?;
+        let AskedReceipts { author, from, count, others } = asked;
         let held = (0..count).take_while(|at| bit(bits, *at)).count();
         let through = from + held;
         // Another process of the same author may already have confirmed as much.

@@ -98,7 +98,8 @@ mod tests {
 
     #[test]
     fn oversized_frame_is_not_opened() {
-        let (nonce, frame) = (XNonce::from([3; NONCE_LEN]), vec![1; MAX_GOSSIP + 1]);
+        let nonce = XNonce::from([3; NONCE_LEN]);
+        let frame = vec![1; MAX_GOSSIP + 1];
         let encrypted = key(1).cipher().encrypt(&nonce, frame.as_slice()).unwrap();
         assert_eq!(key(1).open(&[nonce.as_slice(), &encrypted].concat()), None);
     }

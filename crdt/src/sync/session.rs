@@ -81,11 +81,11 @@ const MAX_COMPARED: u64 = 256;
 /// How many hellos a session sends before it leaves the rest to the next session.
 const MAX_ROUNDS: u32 = 4;
 /// Returns a peer's debt after one more answer, which had `bytes` bytes and brought `gain`.
-fn owes(before: usize, bytes: usize, gain: Gain) -> usize {
+fn debt_after(before: usize, bytes: usize, gain: Gain) -> usize {
     (before + bytes + ANSWER_COST).saturating_sub(gain.bytes.saturating_mul(CREDIT))
 }
 
-pub(super) fn is_too_much(owed: usize) -> bool {
+pub(super) fn exceeds_debt_limit(owed: usize) -> bool {
     owed > MAX_FRUITLESS + super::MAX_PAGE && !Bug::LiarNeverLeft.is_planted()
 }
 
@@ -102,7 +102,7 @@ pub(super) enum Abort {
 
 /// What to do after a greeting.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Met {
+pub(super) enum AfterGreeting {
     /// Both sides hold the same messages.
     Equal,
     /// There is work to do.
@@ -115,7 +115,7 @@ pub(super) enum Met {
 
 /// A request in flight, and what it asked for.
 #[derive(Debug)]
-pub(super) enum Asked {
+pub(super) enum SessionRequest {
     Hello,
     Nodes(Vec<Prefix>),
     Fetch(Vec<Want>),
@@ -137,9 +137,11 @@ pub(super) struct Session {
     pub(super) meeting: bool,
     /// Pieces to be fetched page by page, from this peer or from others.
     pub(super) pieces: Vec<Piece>,
+    /// The ranges to fetch, by their first key and a serial number, which `wanted` counts.
     wants: BTreeMap<(Key, u64), Want>,
     wanted: u64,
     pub(super) offers: Offers,
+    /// The regions that are known to differ and have yet to be asked about, by their first key.
     regions: BTreeMap<Key, Prefix>,
     pub(super) in_flight: usize,
     pub(super) received: u64,
@@ -148,14 +150,14 @@ pub(super) struct Session {
     /// Whether others have delivered some of the wanted messages since the last hello.
     pub(super) overtaken: bool,
     /// The peer's debt: the bytes it has cost without anything new, less the credit for new messages.
-    pub(super) fruitless: usize,
+    pub(super) debt: usize,
     /// How much of the debt comes from messages that were neither validly signed nor vouched for when they arrived.
     pub(super) unvouched: usize,
     /// Whether to send one request at a time, strictly newest first, so that each message arrives after the one that
     /// vouches for it.
     pub(super) careful: bool,
     /// How many more bytes of tree nodes the peer may send.
-    search: usize,
+    search_budget: usize,
     /// How many regions are in open nodes requests.
     searching: usize,
     /// When anything new last moved in either direction. At first, when the session began.
@@ -182,10 +184,10 @@ impl Session {
             received: 0,
             before: 0,
             overtaken: false,
-            fruitless: owed,
+            debt: owed,
             unvouched: 0,
             careful: false,
-            search: MAX_SEARCH,
+            search_budget: MAX_SEARCH,
             searching: 0,
             progress: now,
         }
@@ -219,40 +221,44 @@ impl Session {
     }
 
     /// Handles the answer to a hello, except for the messages of its tail.
-    pub(super) fn greeted(&mut self, room: &Room, greeting: &RoomGreeting) -> Result<Met, Abort> {
+    pub(super) fn greeted(&mut self, room: &Room, greeting: &RoomGreeting) -> Result<AfterGreeting, Abort> {
         let last = last_key(self.upper);
         let (own_count, own_root) = room.index().root_to(&last);
         let difference = match greeting {
             RoomGreeting::Equal(later) => {
                 let own_later = room.index().len() - own_count;
                 let beyond = *later > 0 || own_later > 0;
-                return Ok(if beyond && self.upper < Timestamp::MAX { Met::Again } else { Met::Equal });
+                return Ok(if beyond && self.upper < Timestamp::MAX {
+                    AfterGreeting::Again
+                } else {
+                    AfterGreeting::Equal
+                });
             }
-            RoomGreeting::Refused(_) => return Ok(Met::Leave),
+            RoomGreeting::Refused(_) => return Ok(AfterGreeting::Leave),
             RoomGreeting::Differs(difference) => difference,
         };
         if let Some(tail) = &difference.tail {
             self.pieces = transfer::pieces(self.beyond_told(), &tail.cuts)?;
-            return Ok(Met::Differs);
+            return Ok(AfterGreeting::Differs);
         }
         if (difference.count, difference.root) == (own_count, own_root) {
             // The sets differed when the hello was sent, but are equal by now. The peer did not say whether it holds
             // later messages.
             self.told = (own_count, own_root);
-            return Ok(if self.upper < Timestamp::MAX { Met::Again } else { Met::Equal });
+            return Ok(if self.upper < Timestamp::MAX { AfterGreeting::Again } else { AfterGreeting::Equal });
         }
         let holds_prefix =
             difference.count < own_count && room.index().root_of_first(difference.count) == difference.root;
         if !holds_prefix {
             self.regions.insert(Key::MIN, Prefix::EMPTY);
-            return Ok(Met::Differs);
+            return Ok(AfterGreeting::Differs);
         }
         if self.meeting {
-            return Ok(Met::Leave);
+            return Ok(AfterGreeting::Leave);
         }
         let from = room.index().select(difference.count).unwrap_or(last);
         self.offer(from, last.next());
-        Ok(Met::Differs)
+        Ok(AfterGreeting::Differs)
     }
 
     /// The range that a tail covers: everything behind the newest message held at the hello. Gossip may have brought
@@ -308,7 +314,7 @@ impl Session {
 
     /// Returns the next request for a page of at most `limit` bytes. Ranges that the page does not reach are asked for
     /// again, so a short page gets a short request.
-    pub(super) fn next_fetch(&mut self, room: &Room, limit: usize) -> Option<(Asked, Request)> {
+    pub(super) fn next_fetch(&mut self, room: &Room, limit: usize) -> Option<(SessionRequest, Request)> {
         let mut asked: Vec<Want> = Vec::new();
         let mut shorts = 0;
         while let Some((place, want)) = self.wants.pop_last() {
@@ -330,24 +336,25 @@ impl Session {
             return None;
         }
         let items = asked.iter().map(|want| Wanted::Range(want.range.clone())).collect();
-        let (handle, upper, nonce) = (self.handle, self.upper, self.short.nonce);
-        let request = Request::Fetch(Fetch::limited(handle, upper, nonce, items, limit));
-        Some((Asked::Fetch(asked), request))
+        let request = Request::Fetch(Fetch::limited(self.handle, self.upper, self.nonce(), items, limit));
+        Some((SessionRequest::Fetch(asked), request))
     }
 
     /// Returns the next question about where the sets differ.
     ///
     /// Regions in which this side holds few keys need no question: everything except these keys becomes a range to
     /// fetch.
-    pub(super) fn next_nodes(&mut self, room: &Room, limit: usize) -> Option<(Asked, Request)> {
+    pub(super) fn next_nodes(&mut self, room: &Room, limit: usize) -> Option<(SessionRequest, Request)> {
         let few = if self.regions.len() <= LONE_REGIONS { FEW_KEYS_OF_A_LONE_REGION } else { FEW_KEYS };
         let last = last_key(self.upper);
         // The regions on trust, and as many more as the peer has earned.
-        let paid = self.search.saturating_sub(MAX_SEARCH) / REGION_COST;
-        let borne = (REGIONS_ON_TRUST + paid).saturating_sub(self.searching);
+        let paid = self.search_budget.saturating_sub(MAX_SEARCH) / REGION_COST;
+        let affordable = (REGIONS_ON_TRUST + paid).saturating_sub(self.searching);
         let fit = (limit / REGION_COST).max(REGIONS_ON_TRUST);
+        let max_regions = REGIONS_AT_ONCE.min(MAX_NODE_ITEMS).min(affordable).min(fit);
+
         let mut items = Vec::new();
-        while items.len() < REGIONS_AT_ONCE.min(MAX_NODE_ITEMS).min(borne).min(fit) {
+        while items.len() < max_regions {
             let Some((_, region)) = self.regions.pop_last() else { break };
             let count = room.index().region(&region, &last).map_or(0, |(count, _)| count);
             match room.index().part(&region, &last) {
@@ -364,9 +371,9 @@ impl Session {
             return None;
         }
         self.searching += items.len();
-        let asked = Asked::Nodes(items.iter().map(|item| item.region).collect());
-        let (handle, upper, nonce) = (self.handle, self.upper, self.short.nonce);
-        Some((asked, Request::Nodes(Nodes { handle, upper, nonce, items: List::cut(items) })))
+        let asked = SessionRequest::Nodes(items.iter().map(|item| item.region).collect());
+        let nodes = Nodes { handle: self.handle, upper: self.upper, nonce: self.nonce(), items: List::cut(items) };
+        Some((asked, Request::Nodes(nodes)))
     }
 
     fn want_except(&mut self, region: Prefix, keys: Vec<Key>) {
@@ -384,20 +391,7 @@ impl Session {
         for region in asked.iter().skip(done) {
             self.regions.insert(region.first(), *region);
         }
-        let mut regions = BTreeMap::new();
-        for summary in answer.summaries.iter() {
-            let (Summary::Keys(region, _) | Summary::Branch(region, _)) = summary;
-            let expected = asked.iter().take(done).any(|asked| asked.contains(region));
-            if !expected {
-                return Err(Abort::Offence("a region that was not asked about"));
-            }
-            regions.insert((region.first(), region.digits::<4>()), *region);
-        }
-        // With overlapping regions, one answer could cause the same work many times over.
-        let apart = regions.values().zip(regions.values().skip(1)).all(|(one, next)| !one.contains(next));
-        if !apart || regions.len() < answer.summaries.len() {
-            return Err(Abort::Offence("a region told twice"));
-        }
+        check_regions(&asked[..done], &answer.summaries)?;
         for summary in answer.summaries.iter() {
             match summary {
                 Summary::Keys(region, list) => self.compare_keys(room, region, list)?,
@@ -513,14 +507,17 @@ impl Session {
 
     /// Charges the peer for an answer to a nodes request.
     fn searched(&mut self, bytes: usize) -> Result<(), Abort> {
-        self.fruitless = owes(self.fruitless, bytes, Gain::default());
-        let borne = self.search.checked_sub(bytes + ANSWER_COST);
-        self.search = borne.unwrap_or(0);
-        match borne {
-            _ if is_too_much(self.fruitless) => Err(Abort::Fruitless),
-            None if !Bug::LiarNeverLeft.is_planted() => Err(Abort::Nowhere),
-            _ => Ok(()),
+        self.debt = debt_after(self.debt, bytes, Gain::default());
+        let cost = bytes + ANSWER_COST;
+        let is_over_budget = cost > self.search_budget;
+        self.search_budget = self.search_budget.saturating_sub(cost);
+        if exceeds_debt_limit(self.debt) {
+            return Err(Abort::Fruitless);
         }
+        if is_over_budget && !Bug::LiarNeverLeft.is_planted() {
+            return Err(Abort::Nowhere);
+        }
+        Ok(())
     }
 
     /// Whether nothing new has moved in either direction for too long.
@@ -535,11 +532,11 @@ impl Session {
 
     /// Charges the peer for a page of `bytes` bytes, of which `gain` was new.
     pub(super) fn brought(&mut self, now: Duration, bytes: usize, gain: Gain) -> Result<(), Abort> {
-        self.fruitless = owes(self.fruitless, bytes, gain);
+        self.debt = debt_after(self.debt, bytes, gain);
         self.unvouched += gain.unvouched;
         self.earned(gain);
         self.gained(now, Gain { bytes: 0, ..gain });
-        if is_too_much(self.fruitless) { Err(Abort::Fruitless) } else { Ok(()) }
+        if exceeds_debt_limit(self.debt) { Err(Abort::Fruitless) } else { Ok(()) }
     }
 
     /// Counts new messages from the peer.
@@ -557,7 +554,7 @@ impl Session {
 
     /// Lets new messages pay for further tree nodes.
     fn earned(&mut self, gain: Gain) {
-        self.search = self.search.saturating_add(gain.bytes * CREDIT).min(MAX_SEARCH_EARNED);
+        self.search_budget = self.search_budget.saturating_add(gain.bytes * CREDIT).min(MAX_SEARCH_EARNED);
     }
 
     /// Notes progress, and lets new messages pay off debt.
@@ -565,7 +562,7 @@ impl Session {
         if gain.messages > 0 {
             self.progress = now;
         }
-        self.fruitless = self.fruitless.saturating_sub(gain.bytes * CREDIT);
+        self.debt = self.debt.saturating_sub(gain.bytes * CREDIT);
         self.earned(gain);
     }
 
@@ -578,8 +575,31 @@ impl Session {
     /// Returns the fingerprint sent in the last hello, and whether it still matches this side's set. If the greeting
     /// said "equal", the peer holds the same.
     pub(super) fn agreed(&self, room: &Room) -> (Fingerprint, bool) {
-        (self.told.1, room.index().root_to(&last_key(self.upper)) == self.told)
+        let (_, fingerprint) = self.told;
+        let is_unchanged = room.index().root_to(&last_key(self.upper)) == self.told;
+        (fingerprint, is_unchanged)
     }
+}
+
+/// Checks that the summaries lie within the regions that were asked about, and do not overlap.
+fn check_regions(asked: &[Prefix], summaries: &[Summary]) -> Result<(), Abort> {
+    let mut regions = BTreeMap::new();
+    for summary in summaries {
+        let (Summary::Keys(region, _) | Summary::Branch(region, _)) = summary;
+        let was_asked = asked.iter().any(|asked| asked.contains(region));
+        if !was_asked {
+            return Err(Abort::Offence("a region that was not asked about"));
+        }
+        regions.insert((region.first(), region.digits::<4>()), *region);
+    }
+
+    // With overlapping regions, one answer could cause the same work many times over.
+    let mut neighbours = regions.values().zip(regions.values().skip(1));
+    let overlap = neighbours.any(|(one, next)| one.contains(next));
+    if overlap || regions.len() < summaries.len() {
+        return Err(Abort::Offence("a region told twice"));
+    }
+    Ok(())
 }
 
 fn all() -> Filter {

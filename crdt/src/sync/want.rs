@@ -26,8 +26,12 @@ pub(super) struct Want {
 impl Want {
     /// All messages of a piece.
     pub(super) fn all(piece: Piece) -> Self {
-        let (from, below) = (Some(piece.from), Some(piece.below));
-        let range = Range { region: Prefix::EMPTY, from, below, filter: Filter::Except(Blob::default()) };
+        let range = Range {
+            region: Prefix::EMPTY,
+            from: Some(piece.from),
+            below: Some(piece.below),
+            filter: Filter::Except(Blob::default()),
+        };
         Self { range, excepted: Vec::new() }
     }
 
@@ -49,11 +53,13 @@ impl Want {
             let wanted = short.key(key);
             shorts(list).any(|short| short == wanted)
         };
-        (from..below).contains(key)
-            && match &self.range.filter {
-                Filter::Except(_) => !self.excepted.contains(key),
-                Filter::Only(list) => listed(list),
-            }
+        if !(from..below).contains(key) {
+            return false;
+        }
+        match &self.range.filter {
+            Filter::Except(_) => !self.excepted.contains(key),
+            Filter::Only(list) => listed(list),
+        }
     }
 }
 

@@ -41,7 +41,7 @@ pub(super) struct Window {
     /// The shortest time that any answer took.
     round_trip: Option<Duration>,
     /// The shortest time that a page or an offer took, which includes the peer's disk, and the bytes in flight then.
-    quickest: Option<(Duration, usize)>,
+    quickest: Option<Sample>,
     /// How long the last answer of some length took.
     latency: Duration,
     /// The same, but it falls only slowly: on a congested link, quick answers alternate with long stalls.
@@ -52,12 +52,19 @@ pub(super) struct Window {
     delivered: usize,
     /// The numbers of the last request, and of the last one that was answered with a page.
     numbers: FetchNumbers,
-    sent: VecDeque<Sent>,
+    sent: VecDeque<SentRequest>,
+}
+
+/// How long an answer took, and how many bytes were in flight meanwhile.
+#[derive(Clone, Copy, Debug)]
+struct Sample {
+    took: Duration,
+    in_flight: usize,
 }
 
 /// A request, and the state of the window when it was sent.
 #[derive(Debug)]
-struct Sent {
+struct SentRequest {
     id: u64,
     number: u32,
     at: Duration,
@@ -84,7 +91,8 @@ impl Window {
         // With one request the link idles for a round trip after each page. That matters unless a page takes far longer.
         let pipelines = self.oversize == 0 && self.round_trip() * 20 > self.latency;
         let most = if self.is_long() { MAX_REQUESTS } else { PAGES };
-        (self.bytes / self.expected()).clamp(1 + usize::from(pipelines), most)
+        let least = if pipelines { 2 } else { 1 };
+        (self.bytes / self.expected()).clamp(least, most)
     }
 
     /// The part of the window that is under way, rather than queued.
@@ -107,15 +115,21 @@ impl Window {
             fetch.number(self.numbers);
         }
         let offered = if let Request::Offer(offer) = request { offer.messages.len() } else { 0 };
-        let (limit, window, delivered) = (self.page(), self.bytes, self.delivered);
-        self.sent.push_back(Sent { id, number: self.numbers.own, at: now, offered, limit, window, delivered });
+        self.sent.push_back(SentRequest {
+            id,
+            number: self.numbers.own,
+            at: now,
+            offered,
+            limit: self.page(),
+            window: self.bytes,
+            delivered: self.delivered,
+        });
     }
 
     /// Takes an answer as a sample, even if its session is over: the link has carried it.
     pub(super) fn answered(&mut self, now: Duration, id: u64, response: &Response) {
-        let Some(sent) = self.sent.iter().position(|sent| sent.id == id).and_then(|at| self.sent.remove(at)) else {
-            return;
-        };
+        let Some(position) = self.sent.iter().position(|sent| sent.id == id) else { return };
+        let Some(sent) = self.sent.remove(position) else { return };
         if matches!(response, Response::Page(_)) {
             self.numbers.acknowledged = sent.number;
         }
@@ -130,25 +144,43 @@ impl Window {
         let bytes = if is_full { bytes.max(sent.limit.min(bytes + MAX_MESSAGE)) } else { bytes };
         self.delivered = self.delivered.wrapping_add(bytes);
         let in_flight = self.delivered.wrapping_sub(sent.delivered);
+        let sample = Sample { took, in_flight };
         if bytes >= MIN_PAGE / 2 {
             self.latency = took;
             self.longest = took.max(self.longest * 7 / 8);
-            if !matches!(response, Response::Nodes(_)) {
-                self.quickest = self.quickest.filter(|(quickest, _)| *quickest <= took).or(Some((took, in_flight)));
+            let is_quickest = self.quickest.is_none_or(|quickest| took < quickest.took);
+            if is_quickest && !matches!(response, Response::Nodes(_)) {
+                self.quickest = Some(sample);
             }
         }
-        let target = self.target();
-        self.bytes = if took > target {
-            // A large window overflows short queues. The lost packet delays all answers behind it by a round trip or two.
-            let recovery = if self.bytes > LONG_LINK_PAGE { 2 * self.round_trip() } else { Duration::ZERO };
-            let queued = took.saturating_sub(recovery);
-            if queued > target { self.bytes.min(scale(sent.window, target, queued)) } else { self.bytes }
+
+        if took > self.target() {
+            self.shrink(took, sent.window);
         } else {
-            // Twice the bytes in the same time: the link is not what takes that time.
-            let is_idle = self.quickest.is_some_and(|(time, then)| took <= time * 9 / 8 && in_flight >= 2 * then);
-            let fits = if is_idle { MAX_WINDOW } else { scale(in_flight, target, took) };
-            self.bytes.max(fits.min(self.bytes + GROWTH * bytes)).min(MAX_WINDOW)
-        };
+            self.grow(sample, bytes);
+        }
+    }
+
+    /// Shrinks the window after a late answer.
+    fn shrink(&mut self, took: Duration, window_when_sent: usize) {
+        // A large window overflows short queues. The lost packet delays all answers behind it by a round trip or two.
+        let recovery = if self.bytes > LONG_LINK_PAGE { 2 * self.round_trip() } else { Duration::ZERO };
+        let queued = took.saturating_sub(recovery);
+        let target = self.target();
+        if queued > target {
+            self.bytes = self.bytes.min(scale(window_when_sent, target, queued));
+        }
+    }
+
+    /// Grows the window after an answer that delivered these bytes in time.
+    fn grow(&mut self, sample: Sample, delivered: usize) {
+        let Sample { took, in_flight } = sample;
+        // If twice the bytes take about the same time, the link is not the bottleneck.
+        let is_idle =
+            self.quickest.is_some_and(|quickest| took <= quickest.took * 9 / 8 && in_flight >= 2 * quickest.in_flight);
+        let capacity = if is_idle { MAX_WINDOW } else { scale(in_flight, self.target(), took) };
+        let grown = capacity.min(self.bytes + GROWTH * delivered);
+        self.bytes = self.bytes.max(grown).min(MAX_WINDOW);
     }
 
     /// Begins again with the smallest window, because a request was not answered.
@@ -166,7 +198,7 @@ impl Window {
 
     /// How long a request should take.
     fn target(&self) -> Duration {
-        let quickest = self.quickest.map_or(Duration::ZERO, |(time, _)| time.min(MAX_DISK));
+        let quickest = self.quickest.map_or(Duration::ZERO, |sample| sample.took.min(MAX_DISK));
         quickest.max(self.round_trip() * 3 / 2) + QUEUE
     }
 }

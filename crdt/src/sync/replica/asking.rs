@@ -15,7 +15,7 @@ use crate::{
     AuthorId, Fingerprint, Key, Message, Timestamp,
     sync::{
         Blob, Filter, Greeting, Offer, Output, Page, Peer, Refusal, Replica, Request, Response, RoomGreeting,
-        session::{self, Abort, Asked, Met, Session, last_key},
+        session::{self, Abort, AfterGreeting, Session, SessionRequest, last_key},
         want::Want,
         window::Window,
     },
@@ -47,7 +47,7 @@ pub(super) struct PeerState {
     /// Rounds skip the peer until then, because a session led nowhere or because it has had its turn.
     pub(super) avoid_until: Duration,
     /// How many sessions in a row led nowhere.
-    pub(super) nowhere: u32,
+    pub(super) futile_sessions: u32,
     /// Until then, the peer is asked for one thing at a time, strictly newest first.
     ///
     /// This follows after much of what it sent was neither validly signed nor vouched for. In any other order, that
@@ -86,13 +86,24 @@ pub(super) struct PeerState {
 impl PeerState {
     /// The peer's handle for the room, if both sides know that the other one has entered.
     pub(super) fn handle(&self) -> Option<u32> {
-        self.entered.as_ref().filter(|_| !self.forgot).map(|entered| entered.handle)
+        if self.forgot {
+            return None;
+        }
+        self.entered.as_ref().map(|entered| entered.handle)
+    }
+
+    /// Whether a session with the peer may begin now.
+    pub(super) fn is_available(&self, now: Duration) -> bool {
+        self.handle().is_some() && self.session.is_none() && self.avoid_until <= now
     }
 
     /// When to greet the peer next, apart from the rounds. While the peer is avoided, nothing it does brings this
     /// forward.
     pub(super) fn meets_at(&self) -> Option<Duration> {
-        let at = self.meet_at.filter(|_| self.session.is_none())?;
+        if self.session.is_some() {
+            return None;
+        }
+        let at = self.meet_at?;
         Some(if self.entered.is_some() { at.max(self.avoid_until).max(self.fetching_until) } else { at })
     }
 }
@@ -116,7 +127,14 @@ pub(super) struct Asking {
     pub(super) longest_had_it: bool,
     /// When gossip last brought something new.
     pub(super) heard_at: Option<Duration>,
-    pub(super) hole_asks: VecDeque<(Duration, Peer, Vec<Key>)>,
+    pub(super) hole_asks: VecDeque<HoleAsk>,
+}
+
+/// A planned request for missing messages that a peer's messages refer to.
+pub(super) struct HoleAsk {
+    pub(super) due: Duration,
+    pub(super) peer: Peer,
+    pub(super) keys: Vec<Key>,
 }
 
 impl Replica {
@@ -139,47 +157,51 @@ impl Replica {
             }
         }
         let Some(what) = self.asking.in_flight.answered(id, peer) else { return };
-        let asked = match what {
-            InFlight::Enter => return self.answered_enter(peer, response),
+        match what {
+            InFlight::Enter => self.answered_enter(peer, response),
             InFlight::Claims(asked) => {
                 if let Some(Response::Page(page)) = response {
                     self.took_claims(peer, &asked, &page);
                 }
-                return;
             }
             InFlight::Have(asked) => {
                 let bits = if let Some(Response::Have(bits)) = &response { Some(&**bits) } else { None };
-                return self.answered_have(peer, asked, bits);
+                self.answered_have(peer, asked, bits);
             }
-            InFlight::Session(asked) => asked,
-        };
-        if let Some(session) = self.peers.get_mut(peer).and_then(|state| state.session.as_mut()) {
-            session.in_flight -= 1;
-        } else {
-            return;
+            InFlight::Session(asked) => self.answered_in_session(peer, asked, response),
         }
+    }
+
+    fn answered_in_session(&mut self, peer: &Peer, asked: SessionRequest, response: Option<Response>) {
+        let Some(session) = self.peers.get_mut(peer).and_then(|state| state.session.as_mut()) else { return };
+        session.in_flight -= 1;
+
         let now = self.now.mono;
-        if let (Asked::Piece(piece), false) = (&asked, matches!(response, Some(Response::Page(_))))
+        // A piece that was not delivered goes back into the transfer.
+        if let SessionRequest::Piece(piece) = &asked
+            && !matches!(response, Some(Response::Page(_)))
             && let Some(transfer) = &mut self.asking.transfer
         {
             transfer.add(*piece);
         }
         let taken = match (asked, response) {
-            (Asked::Hello, Some(Response::Hello(greeting))) => self.greeted(peer, greeting),
-            (Asked::Nodes(regions), Some(Response::Nodes(answer))) => {
+            (SessionRequest::Hello, Some(Response::Hello(greeting))) => self.greeted(peer, greeting),
+            (SessionRequest::Nodes(regions), Some(Response::Nodes(answer))) => {
                 self.with_session(peer, |session, room| session.summarized(room, regions, &answer))
             }
-            (Asked::Fetch(wants), Some(Response::Page(page))) => self.paged(peer, wants, &page),
-            (Asked::Piece(piece), Some(Response::Page(page))) => self.took_piece(peer, piece, &page),
-            (Asked::Offer(offered), Some(Response::Offered(taken))) => {
+            (SessionRequest::Fetch(wants), Some(Response::Page(page))) => self.paged(peer, wants, &page),
+            (SessionRequest::Piece(piece), Some(Response::Page(page))) => self.took_piece(peer, piece, &page),
+            (SessionRequest::Offer(offered), Some(Response::Offered(taken))) => {
                 let credible = self.gave(peer, taken);
                 self.with_session(peer, |session, _| session.gave(now, offered, taken, credible))
             }
             // The peer takes no offers now, but may still deliver what it has.
-            (Asked::Offer(_), Some(Response::Refused(Refusal::Busy))) => self.with_session(peer, |session, _| {
-                session.offers.refused();
-                Ok(())
-            }),
+            (SessionRequest::Offer(_), Some(Response::Refused(Refusal::Busy))) => {
+                self.with_session(peer, |session, _| {
+                    session.offers.refused();
+                    Ok(())
+                })
+            }
             (_, None | Some(Response::Refused(Refusal::Busy))) => {
                 self.put_off(peer);
                 return self.pump();
@@ -206,11 +228,9 @@ impl Replica {
 
     /// Counts the messages that the peer says were new to it, and returns whether the total is credible.
     fn gave(&mut self, peer: &Peer, taken: u32) -> bool {
-        let there_are = self.room.index().len();
-        self.peers.get_mut(peer).is_some_and(|state| {
-            state.given = state.given.saturating_add(taken.into());
-            state.given <= TAKEN_TWICE * there_are
-        })
+        let Some(state) = self.peers.get_mut(peer) else { return false };
+        state.given = state.given.saturating_add(taken.into());
+        state.given <= TAKEN_TWICE * self.room.index().len()
     }
 
     fn greeted(&mut self, peer: &Peer, greeting: Greeting) -> Result<(), Abort> {
@@ -241,10 +261,12 @@ impl Replica {
         let Some(session) = state.session.as_mut() else { return Ok(()) };
         // The peer's count ends at the session's upper end, too.
         let covered = self.room.index().rank(&last_key(session.upper).next());
-        let less = (state.count, peer) < (covered, &self.me);
-        let theirs = if asking { session.is_new() || *peer < self.me } else { session.meeting && !behind && less };
+        let peer_holds_less = (state.count, peer) < (covered, &self.me);
+        let peer_goes_first =
+            if asking { session.is_new() || *peer < self.me } else { session.meeting && !behind && peer_holds_less };
         let behind_by = covered.saturating_sub(state.count);
-        let gained = behind_by < std::mem::replace(&mut state.behind_by, behind_by);
+        let gained = behind_by < state.behind_by;
+        state.behind_by = behind_by;
         let catching_up = session.is_new() && behind_by > FAR_BEHIND && (gained || now < state.fetching_until);
         let met = session.greeted(&self.room, greeting)?;
         if let RoomGreeting::Differs(difference) = greeting
@@ -254,27 +276,27 @@ impl Replica {
             self.take_page(peer, &tail.messages, &[answered])?;
         }
         match met {
-            Met::Equal => self.synced(peer),
-            Met::Again => self.send_hello(peer, Timestamp::MAX),
-            Met::Leave => {
+            AfterGreeting::Equal => self.synced(peer),
+            AfterGreeting::Again => self.send_hello(peer, Timestamp::MAX),
+            AfterGreeting::Leave => {
                 self.end_session(peer);
                 self.meet_later(peer, SOON);
             }
             // Offers would bring the peer what it is already getting, and it alone knows how fast its link is.
-            Met::Differs if catching_up => {
+            AfterGreeting::Differs if catching_up => {
                 self.end_session(peer);
                 if let Some(state) = self.peers.get_mut(peer) {
                     state.fetching_until = state.fetching_until.max(now + CATCHING_UP);
                 }
                 self.meet_later(peer, SOON);
             }
-            Met::Differs if free && !theirs => self.start_transfer(peer),
-            Met::Differs if free => {
+            AfterGreeting::Differs if free && !peer_goes_first => self.start_transfer(peer),
+            AfterGreeting::Differs if free => {
                 self.end_session(peer);
                 self.meet_later(peer, SOON);
             }
             // Another peer leads a transfer. The rounds come back to this one when that is over.
-            Met::Differs => self.end_session(peer),
+            AfterGreeting::Differs => self.end_session(peer),
         }
         Ok(())
     }
@@ -285,9 +307,12 @@ impl Replica {
         let answered = session.paged(wants, page, cuts)?;
         self.collect_pieces(peer);
         self.take_page(peer, &page.messages, &answered)?;
-        let partial = answered.last().filter(|_| !cuts.is_empty());
         self.with_session(peer, |session, room| {
-            partial.inspect(|partial| session.want_lacks(room, partial));
+            if !cuts.is_empty()
+                && let Some(partial) = answered.last()
+            {
+                session.want_lacks(room, partial);
+            }
             Ok(())
         })
     }
@@ -304,8 +329,8 @@ impl Replica {
         let gain = self
             .merge(messages, Origin::Peer(peer.clone()))
             .map_err(|Foreign| Abort::Offence("a page of another room's messages"))?;
-        // Of a list, others may have delivered nothing: it may not have been compared with what is held here. If that
-        // counted as progress, a peer that takes nothing would be offered the same again and again.
+        // An `Only` list may name messages that were held all along, so it does not show that others delivered anything.
+        // If it counted as progress, a peer that takes nothing would be offered the same again and again.
         let overtaken = excused > 0 && answered.iter().any(|want| matches!(want.range.filter, Filter::Except(_)));
         if overtaken {
             self.overtaken();
@@ -337,10 +362,12 @@ impl Replica {
         // messages that vouch for them have not arrived yet.
         let wasted = page.messages.len().saturating_sub(came.values().sum());
         let now = self.now.mono;
-        if let Some(state) = self.peers.get_mut(peer).filter(|_| wasted > 0) {
+        if wasted > 0
+            && let Some(state) = self.peers.get_mut(peer)
+        {
             state.owe(now, wasted + session::ANSWER_COST);
-            if session::is_too_much(state.owed) {
-                state.paid(now);
+            if session::exceeds_debt_limit(state.owed) {
+                state.penalize(now);
             }
         }
     }
@@ -348,16 +375,20 @@ impl Replica {
     /// Ends a session that found both sides to hold the same messages.
     fn synced(&mut self, peer: &Peer) {
         let root = self.room.fingerprint();
-        let helped = self.asking.transfer.as_ref().filter(|transfer| transfer.leader == *peer);
-        let helped = helped.map_or(0, |transfer| transfer.helped);
+        let helped = match &self.asking.transfer {
+            Some(transfer) if transfer.leader == *peer => transfer.helped,
+            _ => 0,
+        };
         if let Some(state) = self.peers.get_mut(peer) {
-            state.nowhere = 0;
+            state.futile_sessions = 0;
             if let Some(session) = &state.session {
                 let (fingerprint, unchanged) = session.agreed(&self.room);
                 if unchanged {
-                    (state.agreed, state.agreed_through) = (Some(root), Some(self.next_number));
+                    state.agreed = Some(root);
+                    state.agreed_through = Some(self.next_number);
                 }
-                let (received, sent) = (session.received + helped, session.offers.taken);
+                let received = session.received + helped;
+                let sent = session.offers.taken;
                 self.out.push(Output::Synced { peer: peer.clone(), received, sent, fingerprint });
             }
         }
@@ -379,7 +410,7 @@ impl Replica {
         let offered = Gain { messages: fit.len(), bytes: bodies.iter().map(Vec::len).sum(), unvouched: 0 };
         let messages = Blob::cut(bodies.into_iter().rev().collect::<Vec<_>>().concat());
         let request = Request::Offer(Offer { handle, messages });
-        self.ask(peer, InFlight::Session(Asked::Offer(offered)), request);
+        self.ask(peer, InFlight::Session(SessionRequest::Offer(offered)), request);
     }
 }
 

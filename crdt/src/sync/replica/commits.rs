@@ -10,14 +10,14 @@ use crate::{Key, Message, sync::Output};
 
 #[derive(Default)]
 pub(super) struct Commits {
-    queue: VecDeque<Pending>,
+    queue: VecDeque<PendingCommit>,
     bytes: usize,
     keys: BTreeSet<Key>,
     /// Reads that wait until the commit with this number is on disk.
     held: VecDeque<(u64, Output)>,
 }
 
-struct Pending {
+struct PendingCommit {
     number: u64,
     messages: Vec<Message>,
     origin: Origin,
@@ -27,17 +27,19 @@ impl Commits {
     pub(super) fn push(&mut self, number: u64, messages: Vec<Message>, origin: Origin) {
         self.bytes += size(&messages);
         self.keys.extend(messages.iter().map(Message::key));
-        self.queue.push_back(Pending { number, messages, origin });
+        self.queue.push_back(PendingCommit { number, messages, origin });
     }
 
     /// Removes the oldest commit if it is on disk.
     pub(super) fn pop(&mut self, through: u64) -> Option<(Vec<Message>, Origin)> {
-        let Pending { messages, origin, .. } = self.queue.pop_front_if(|commit| commit.number <= through)?;
+        let PendingCommit { messages, origin, .. } = self.queue.pop_front_if(|commit| commit.number <= through)?;
         self.bytes -= size(&messages);
         if self.queue.is_empty() {
             self.keys.clear();
         } else {
-            messages.iter().for_each(|message| _ = self.keys.remove(&message.key()));
+            for message in &messages {
+                self.keys.remove(&message.key());
+            }
         }
         Some((messages, origin))
     }

@@ -26,12 +26,19 @@ impl Replica {
             return;
         }
         self.receipts.start_round(self.now.mono);
-        let questions = self.peers.iter().filter_map(|(peer, state)| {
-            let entered = state.entered.as_ref().filter(|_| self.crowd.asks_from(peer) <= self.now.mono)?;
-            let (asked, keys) = self.receipts.ask(peer, entered.author, state.last_confirmed)?;
-            Some((peer.clone(), asked, Have { handle: entered.handle, keys: List::cut(keys) }))
-        });
-        for (peer, asked, have) in questions.collect::<Vec<_>>() {
+        let mut questions = Vec::new();
+        for (peer, state) in &self.peers {
+            if let Some(entered) = &state.entered
+                && self.crowd.asks_from(peer) <= self.now.mono
+            {
+                let Some((asked, keys)) = self.receipts.ask(peer, entered.author, state.last_confirmed) else {
+                    continue;
+                };
+                let have = Have { handle: entered.handle, keys: List::cut(keys) };
+                questions.push((peer.clone(), asked, have));
+            }
+        }
+        for (peer, asked, have) in questions {
             self.ask(&peer, InFlight::Have(asked), Request::Have(have));
         }
     }
@@ -39,7 +46,8 @@ impl Replica {
     /// Handles the answer to a have request: one bit per key, or `None` if the peer will not answer.
     pub(super) fn answered_have(&mut self, peer: &Peer, asked: AskedReceipts, bits: Option<&[u8]>) {
         let answer = self.receipts.answered(self.now.mono, peer, asked, bits, &mut self.out);
-        let Some(((held, lacking), state)) = answer.zip(self.peers.get_mut(peer)) else { return };
+        let Some((held, lacking)) = answer else { return };
+        let Some(state) = self.peers.get_mut(peer) else { return };
         state.last_confirmed = held;
         if lacking == 0 && held > 0 {
             self.ask_receipts();

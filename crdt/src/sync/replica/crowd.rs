@@ -44,7 +44,14 @@ impl Crowd {
     pub(super) fn set(&mut self, me: &Peer, mut peers: BTreeSet<Peer>) {
         let next = peers.range(me..).next().or(peers.first()).cloned();
         let previous = peers.range(..me).next_back().or(peers.last()).cloned();
-        self.neighbours = next.into_iter().chain(previous).filter(|peer| peers.remove(peer)).collect();
+        self.neighbours.clear();
+        for peer in [next, previous].into_iter().flatten() {
+            // In a ring of two, the next peer is also the previous one.
+            let is_new = peers.remove(&peer);
+            if is_new {
+                self.neighbours.push(peer);
+            }
+        }
         self.distant = peers;
     }
 
@@ -76,7 +83,9 @@ impl Crowd {
     /// Notes the messages of a gossip frame.
     pub(super) fn heard(&mut self, messages: &[Message]) {
         if self.awaits_gossip() {
-            messages.iter().for_each(|message| _ = self.unheard.remove(&message.key()));
+            for message in messages {
+                self.unheard.remove(&message.key());
+            }
         }
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::{asking::PeerState, requests::InFlight, schedule::SOON, transfer::Transfer};
 use crate::sync::{
     Peer, Replica,
-    session::{self, Abort, Asked, Session},
+    session::{self, Abort, Session, SessionRequest},
 };
 
 /// How long a peer is left alone after it led nowhere or lied.
@@ -17,13 +17,13 @@ const FORGIVEN_A_MILLISECOND: usize = 26;
 
 impl PeerState {
     /// Takes what is left of the debt, so that a new session continues the count.
-    pub(super) fn take_bill(&mut self, now: Duration) -> usize {
+    pub(super) fn take_debt(&mut self, now: Duration) -> usize {
         let forgiven = FORGIVEN_A_MILLISECOND.saturating_mul(now.saturating_sub(self.owed_at).as_millis() as usize);
         std::mem::take(&mut self.owed).saturating_sub(forgiven)
     }
 
     pub(super) fn owe(&mut self, now: Duration, bytes: usize) {
-        self.owed = self.take_bill(now).saturating_add(bytes);
+        self.owed = self.take_debt(now).saturating_add(bytes);
         self.owed_at = now;
     }
 
@@ -32,25 +32,26 @@ impl PeerState {
     ///
     /// This is excused only once. In the careful session that follows nothing is, or a liar would never owe anything.
     fn excusable(&self, abort: Abort) -> usize {
-        let session = self.session.as_ref().filter(|session| abort == Abort::Fruitless && !session.careful);
-        let excusable = session.filter(|session| {
-            let otherwise = session.fruitless.saturating_sub(session.unvouched);
-            session::is_too_much(session.fruitless) && !session::is_too_much(otherwise)
-        });
-        excusable.map_or(0, |session| session.unvouched)
+        let Some(session) = &self.session else { return 0 };
+        if abort != Abort::Fruitless || session.careful {
+            return 0;
+        }
+        let other_debt = session.debt.saturating_sub(session.unvouched);
+        let is_due_to_unvouched = session::exceeds_debt_limit(session.debt) && !session::exceeds_debt_limit(other_debt);
+        if is_due_to_unvouched { session.unvouched } else { 0 }
     }
 
     /// Ends the session, and keeps the peer's debt.
     fn take_session(&mut self, now: Duration) -> Option<Session> {
         let session = self.session.take()?;
-        self.owe(now, session.fruitless);
+        self.owe(now, session.debt);
         Some(session)
     }
 
     /// Avoids a peer for a while because it has cost too much. This settles its debt.
-    pub(super) fn paid(&mut self, now: Duration) {
+    pub(super) fn penalize(&mut self, now: Duration) {
         self.owed = 0;
-        self.nowhere = self.nowhere.saturating_add(1);
+        self.futile_sessions = self.futile_sessions.saturating_add(1);
         self.avoid_until = now + LATER;
     }
 }
@@ -58,7 +59,7 @@ impl PeerState {
 impl Replica {
     /// Puts off a peer that is busy or does not answer. It is greeted again after those that wait for their turn.
     pub(super) fn put_off(&mut self, peer: &Peer) {
-        let led = self.asking.transfer.as_ref().is_some_and(|transfer| transfer.leader == *peer);
+        let led = self.is_leader(peer);
         let waiting = if led { self.waiting() } else { Vec::new() };
         self.end_session(peer);
         if let Some(state) = self.peers.get_mut(peer) {
@@ -88,8 +89,8 @@ impl Replica {
                 state.careful_until = now + LATER;
                 self.meet_later(peer, SOON);
             // A helper that merely lacks the requested messages is not avoided.
-            } else if leads || matches!(abort, Abort::Offence(_)) || session::is_too_much(state.owed) {
-                state.paid(now);
+            } else if leads || matches!(abort, Abort::Offence(_)) || session::exceeds_debt_limit(state.owed) {
+                state.penalize(now);
             }
         }
         if let Abort::Offence(why) = abort {
@@ -102,7 +103,7 @@ impl Replica {
         let session = self.peers.get_mut(peer).and_then(|state| state.take_session(self.now.mono));
         let cancelled =
             self.asking.in_flight.cancel(|asked, what| asked == peer && matches!(what, InFlight::Session(_)));
-        let piece = |what| if let InFlight::Session(Asked::Piece(piece)) = what { Some(piece) } else { None };
+        let piece = |what| if let InFlight::Session(SessionRequest::Piece(piece)) = what { Some(piece) } else { None };
         let unfinished = cancelled.into_iter().filter_map(piece).collect();
         self.leave_transfer(peer, session.map_or(0, |session| session.received), unfinished);
     }
@@ -113,13 +114,14 @@ impl Replica {
         let helped = self.asking.transfer.as_mut().is_some_and(Transfer::was_helped);
         let Some(state) = self.peers.get_mut(peer) else { return };
         let Some(session) = &mut state.session else { return };
-        let (exchanged, unwanted) = (helped || session.exchanged(), session.offers.unwanted);
+        let exchanged = helped || session.exchanged();
+        let unwanted = session.offers.unwanted;
         let upper = session.upper.max(horizon);
         if exchanged && !unwanted {
-            state.nowhere = 0;
+            state.futile_sessions = 0;
             return self.send_hello(peer, upper);
         }
-        self.backs_off(peer, exchanged);
+        self.back_off(peer, exchanged);
     }
 
     /// Backs off from a peer whose tree has used up its limit without leading to anything new.
@@ -127,17 +129,17 @@ impl Replica {
         let helped = self.asking.transfer.as_mut().is_some_and(Transfer::was_helped);
         let session = self.peers.get(peer).and_then(|state| state.session.as_ref());
         let exchanged = helped || session.is_some_and(Session::exchanged);
-        self.backs_off(peer, exchanged);
+        self.back_off(peer, exchanged);
     }
 
     /// Backs off from a peer that claimed a difference but showed none, or that gets the same messages from others.
-    fn backs_off(&mut self, peer: &Peer, exchanged: bool) {
+    fn back_off(&mut self, peer: &Peer, exchanged: bool) {
         let Some(state) = self.peers.get_mut(peer) else { return };
-        let before = if exchanged { 0 } else { state.nowhere.saturating_add(1) };
+        let before = if exchanged { 0 } else { state.futile_sessions.saturating_add(1) };
         let wait = (SOON * (1 << before.min(6))).min(LATER);
         // A peer that does not take what it is offered may lack a future-dated message that vouches for it. So the next
         // session has no upper end.
-        state.nowhere = before.max(1);
+        state.futile_sessions = before.max(1);
         state.avoid_until = self.now.mono + wait;
         self.end_session(peer);
         self.meet_later(peer, wait);

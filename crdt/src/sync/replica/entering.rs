@@ -22,7 +22,7 @@ impl Replica {
         self.peers.remove(peer);
         self.pump();
         self.clocks.forget(peer);
-        self.asking.hole_asks.retain(|(_, asked, _)| asked != peer);
+        self.asking.hole_asks.retain(|ask| ask.peer != *peer);
         for what in self.asking.in_flight.cancel(|asked, _| asked == peer) {
             if let InFlight::Have(asked) = what {
                 self.answered_have(peer, asked, None);
@@ -50,7 +50,9 @@ impl Replica {
         let state = self.peers.entry(peer.clone()).or_default();
         let new = state.entered.as_ref().is_none_or(|entered| (entered.handle, entered.author) != (handle, author));
         if state.entered.is_none() {
-            (state.since, state.greeted_at, state.turn_at) = (self.now.mono, self.now.mono, self.now.mono);
+            state.since = self.now.mono;
+            state.greeted_at = self.now.mono;
+            state.turn_at = self.now.mono;
         }
         state.entered = Some(EnteredPeer { handle, author });
         let forgot = std::mem::take(&mut state.forgot);
@@ -88,8 +90,10 @@ impl Replica {
     fn not_here(&mut self, peer: &Peer) {
         self.clocks.forget(peer);
         if let Some(state) = self.peers.get_mut(peer) {
-            (state.entered, state.forgot) = (None, false);
-            (state.agreed, state.count) = (None, 0);
+            state.entered = None;
+            state.forgot = false;
+            state.agreed = None;
+            state.count = 0;
         }
     }
 

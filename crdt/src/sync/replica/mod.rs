@@ -173,7 +173,8 @@ impl Replica {
     /// frame, and need not pass on the answers: anti-entropy makes up for what is lost.
     pub fn offers_of<'a>(&'a self, frame: &'a [u8]) -> impl Iterator<Item = (&'a Peer, Request)> {
         self.peers.iter().filter_map(|(peer, state)| {
-            Some((peer, Request::Offer(Offer { handle: state.handle()?, messages: Blob::cut(frame.to_vec()) })))
+            let offer = Offer { handle: state.handle()?, messages: Blob::cut(frame.to_vec()) };
+            Some((peer, Request::Offer(offer)))
         })
     }
 
@@ -266,39 +267,40 @@ impl Replica {
     }
 
     fn frame(&mut self, peer: Peer, ticket: Ticket, bytes: &[u8]) {
-        if self.paused {
-            self.new_in_frame = 0;
-            self.out.push(Output::Verdict { ticket, verdict: Verdict::Ignore });
-            return;
-        }
-        let messages =
-            if bytes.len() > MAX_GOSSIP { Err(DecodeError::Limit("a frame")) } else { Message::decode_all(bytes) };
-        self.crowd.heard(messages.as_deref().unwrap_or_default());
-        let is_run = |messages: &[Message]| messages.windows(2).all(|pair| pair[0].author() == pair[1].author());
-        let (verdict, new) = match messages {
-            Err(_) => (Verdict::Reject, 0),
-            // No correct node publishes messages of others, so it never mixes authors. Such a frame would spread
-            // through the mesh, charged to the author of its first message.
-            Ok(messages) if !is_run(&messages) => {
-                let is_foreign = messages.iter().any(|message| message.room() != self.room_id());
-                (if is_foreign { Verdict::Reject } else { Verdict::Ignore }, 0)
-            }
-            Ok(messages) => match self.merge(messages, Origin::Gossip(peer.clone())) {
-                Ok(Gain { messages: 0, .. }) => (Verdict::Ignore, 0),
-                Ok(gain) => {
-                    self.asking.heard_at = Some(self.now.mono);
-                    // Otherwise one new message could carry a frame full of old ones through the whole mesh.
-                    let verdict = if 2 * gain.bytes >= bytes.len() { Verdict::Accept } else { Verdict::Ignore };
-                    (verdict, gain.bytes)
-                }
-                Err(Foreign) => (Verdict::Reject, 0),
-            },
-        };
-        self.new_in_frame = new;
+        self.new_in_frame = 0;
+        let verdict = if self.paused { Verdict::Ignore } else { self.merge_frame(&peer, bytes) };
         self.out.push(Output::Verdict { ticket, verdict });
         if verdict == Verdict::Reject {
             self.offence(&peer, "a malformed frame of gossip");
         }
+    }
+
+    /// Merges the messages of a gossip frame, and decides whether the frame is relayed.
+    fn merge_frame(&mut self, peer: &Peer, bytes: &[u8]) -> Verdict {
+        if bytes.len() > MAX_GOSSIP {
+            return Verdict::Reject;
+        }
+        let Ok(messages) = Message::decode_all(bytes) else { return Verdict::Reject };
+        self.crowd.heard(&messages);
+
+        // No correct node publishes messages of others, so it never mixes authors. Such a frame would spread through
+        // the mesh, charged to the author of its first message.
+        let mixes_authors = messages.windows(2).any(|pair| pair[0].author() != pair[1].author());
+        if mixes_authors {
+            let is_foreign = messages.iter().any(|message| message.room() != self.room_id());
+            return if is_foreign { Verdict::Reject } else { Verdict::Ignore };
+        }
+
+        let Ok(gain) = self.merge(messages, Origin::Gossip(peer.clone())) else { return Verdict::Reject };
+        if gain.messages == 0 {
+            return Verdict::Ignore;
+        }
+        self.asking.heard_at = Some(self.now.mono);
+        self.new_in_frame = gain.bytes;
+
+        // One new message must not carry a frame full of old ones through the whole mesh.
+        let is_mostly_new = 2 * gain.bytes >= bytes.len();
+        if is_mostly_new { Verdict::Accept } else { Verdict::Ignore }
     }
 
     /// Merges messages from a peer, and returns how much was new.
@@ -313,7 +315,9 @@ impl Replica {
         let new = &merge.commit.messages;
         let bytes = new.iter().map(|message| message.bytes().len()).sum();
         let gain = Gain { messages: new.len(), bytes, unvouched: merge.unauthentic_bytes };
-        if let (Origin::Gossip(peer) | Origin::Peer(peer), false) = (&origin, merge.commit.claims_added.is_empty()) {
+        if let Origin::Gossip(peer) | Origin::Peer(peer) = &origin
+            && !merge.commit.claims_added.is_empty()
+        {
             let claims = merge.commit.claims_added.iter().map(|claim| claim.key).collect();
             self.ask_for_claims(peer.clone(), claims);
         }

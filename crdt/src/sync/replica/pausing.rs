@@ -10,9 +10,10 @@ use crate::sync::{Peer, Replica};
 
 impl Replica {
     pub(super) fn pause(&mut self, paused: bool) {
-        if std::mem::replace(&mut self.paused, paused) == paused {
+        if self.paused == paused {
             return;
         }
+        self.paused = paused;
         let entered = self.peers.iter().filter(|(_, state)| state.entered.is_some());
         let peers: Vec<Peer> = entered.map(|(peer, _)| peer.clone()).collect();
         if paused {

@@ -6,51 +6,63 @@ use std::{collections::BTreeMap, time::Duration};
 
 use crate::{
     Key,
-    sync::{Peer, receipts::AskedReceipts, session::Asked},
+    sync::{Peer, receipts::AskedReceipts, session::SessionRequest},
 };
 
 /// What a request is for.
 #[derive(Debug)]
 pub(super) enum InFlight {
     Enter,
-    Session(Asked),
+    Session(SessionRequest),
     /// Messages that others refer to, in descending order of their keys.
     Claims(Vec<Key>),
     Have(AskedReceipts),
 }
 
+struct OpenRequest {
+    peer: Peer,
+    deadline: Duration,
+    purpose: InFlight,
+}
+
 #[derive(Default)]
-pub(super) struct Requests(BTreeMap<u64, (Peer, Duration, InFlight)>);
+pub(super) struct Requests {
+    by_id: BTreeMap<u64, OpenRequest>,
+}
 
 impl Requests {
-    pub(super) fn add(&mut self, id: u64, peer: Peer, deadline: Duration, what: InFlight) {
-        self.0.insert(id, (peer, deadline, what));
+    pub(super) fn add(&mut self, id: u64, peer: Peer, deadline: Duration, purpose: InFlight) {
+        self.by_id.insert(id, OpenRequest { peer, deadline, purpose });
     }
 
     /// Ends a request. Returns `None` if the answer is too late or from another peer.
     pub(super) fn answered(&mut self, id: u64, peer: &Peer) -> Option<InFlight> {
-        self.0.extract_if(id..=id, |_, (asked, ..)| asked == peer).next().map(|(_, (.., what))| what)
+        if self.by_id.get(&id)?.peer != *peer {
+            return None;
+        }
+        self.by_id.remove(&id).map(|request| request.purpose)
     }
 
     /// Stops waiting for these requests, and returns them.
     pub(super) fn cancel(&mut self, mut which: impl FnMut(&Peer, &InFlight) -> bool) -> Vec<InFlight> {
-        self.0.extract_if(.., |_, (peer, _, what)| which(peer, what)).map(|(_, (.., what))| what).collect()
+        let cancelled = self.by_id.extract_if(.., |_, request| which(&request.peer, &request.purpose));
+        cancelled.map(|(_, request)| request.purpose).collect()
     }
 
     pub(super) fn awaits_claims(&self, peer: &Peer) -> bool {
-        self.0.values().any(|(asked, _, what)| asked == peer && matches!(what, InFlight::Claims(_)))
+        self.by_id.values().any(|request| request.peer == *peer && matches!(request.purpose, InFlight::Claims(_)))
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.by_id.is_empty()
     }
 
     pub(super) fn deadline(&self) -> Option<Duration> {
-        self.0.values().map(|(_, deadline, _)| *deadline).min()
+        self.by_id.values().map(|request| request.deadline).min()
     }
 
     pub(super) fn overdue(&self, now: Duration) -> Vec<(u64, Peer)> {
-        let overdue = self.0.iter().filter(|(_, (_, deadline, _))| *deadline <= now);
-        overdue.map(|(id, (peer, ..))| (*id, peer.clone())).collect()
+        let overdue = self.by_id.iter().filter(|(_, request)| request.deadline <= now);
+        overdue.map(|(id, request)| (*id, request.peer.clone())).collect()
     }
 }

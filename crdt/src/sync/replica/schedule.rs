@@ -7,7 +7,7 @@ use rand::{RngExt, rngs::StdRng};
 use super::requests::Requests;
 use super::{
     MAX_UNCOMMITTED,
-    asking::{Asking, PeerState},
+    asking::{Asking, HoleAsk, PeerState},
     crowd::GRACE,
     requests::InFlight,
 };
@@ -17,7 +17,7 @@ use crate::{
     plant::Bug,
     sync::{
         Fetch, Hello, List, MAX_FETCH_ITEMS, Peer, Replica, Request, Wanted,
-        session::{Asked, Session},
+        session::{Session, SessionRequest},
     },
 };
 
@@ -129,7 +129,7 @@ impl Replica {
         state.agreed_through = None;
         // Future-dated messages come last, unless sessions lead nowhere without them: they may vouch for others.
         let careful = state.careful_until > self.now.mono;
-        let upper = if (state.nowhere > 0 || careful) && !Bug::OnlyToTheHorizon.is_planted() {
+        let upper = if (state.futile_sessions > 0 || careful) && !Bug::OnlyToTheHorizon.is_planted() {
             Timestamp::MAX
         } else {
             horizon
@@ -139,9 +139,10 @@ impl Replica {
             return;
         }
         let meeting = std::mem::take(&mut state.meeting);
-        let owed = state.take_bill(self.now.mono);
+        let owed = state.take_debt(self.now.mono);
         let mut session = Session::new(handle, nonce, upper, owed, self.now.mono);
-        (session.meeting, session.careful) = (meeting, careful);
+        session.meeting = meeting;
+        session.careful = careful;
         state.session = Some(session);
         self.send_hello(peer, upper);
     }
@@ -153,13 +154,13 @@ impl Replica {
             Some(hello) => {
                 session.in_flight += 1;
                 let request = Request::Hello(Hello { clock: self.now.wall_ms, rooms: List::cut(vec![hello]) });
-                self.ask(peer, InFlight::Session(Asked::Hello), request);
+                self.ask(peer, InFlight::Session(SessionRequest::Hello), request);
             }
         }
     }
 
     /// Notes that the peer is running a session of its own.
-    pub(super) fn is_asking(&mut self, peer: &Peer) {
+    pub(super) fn note_asking(&mut self, peer: &Peer) {
         if let Some(state) = self.peers.get_mut(peer) {
             state.asking_at = Some(self.now.mono);
         }
@@ -167,7 +168,7 @@ impl Replica {
 
     /// Notes that the peer was sent only a part of what it lacks. Offering it the rest would send that twice, so no
     /// session is started until it says hello again.
-    pub(super) fn is_fetching(&mut self, peer: &Peer) {
+    pub(super) fn note_fetching(&mut self, peer: &Peer) {
         if let Some(state) = self.peers.get_mut(peer) {
             state.fetching_until = self.now.mono + FETCHING;
         }
@@ -177,7 +178,7 @@ impl Replica {
         let round = (!self.peers.is_empty()).then_some(self.asking.next_round);
         let meetings = self.peers.values().filter_map(|state| state.meets_at());
         let answers = self.asking.in_flight.deadline();
-        let holes = self.asking.hole_asks.front().map(|(at, ..)| *at);
+        let holes = self.asking.hole_asks.front().map(|ask| ask.due);
         let receipts = self.receipts_deadline();
         meetings.chain(answers).chain(round).chain(holes).chain(receipts).min()
     }
@@ -186,7 +187,9 @@ impl Replica {
         let now = self.now.mono;
         // A tick this late follows a sleep, during which no peer could deliver anything.
         if now > self.asking.next_round + BUSY_ROUND {
-            self.peers.values_mut().filter_map(|state| state.session.as_mut()).for_each(|session| session.waited(now));
+            for session in self.peers.values_mut().filter_map(|state| state.session.as_mut()) {
+                session.waited(now);
+            }
         }
         for (id, peer) in self.asking.in_flight.overdue(now) {
             self.answered(&peer, id, None);
@@ -211,47 +214,78 @@ impl Replica {
         let now = self.now.mono;
         let root = self.room.fingerprint();
         self.crowd.expire(now);
-        let (mut able, mut settled): (Vec<Peer>, Vec<Peer>) = (Vec::new(), Vec::new());
-        for (peer, state) in &self.peers {
-            if state.handle().is_some() && state.session.is_none() && state.avoid_until <= now {
-                let agreed = state.agreed == Some(root) || (Bug::AgreedForEver.is_planted() && state.agreed.is_some());
-                let list = if agreed || self.presumes(peer, state) { &mut settled } else { &mut able };
-                list.push(peer.clone());
+        let mut candidates: Vec<Peer> = Vec::new();
+        let mut settled: Vec<Peer> = Vec::new();
+        for (peer, state) in self.peers.iter().filter(|(_, state)| state.is_available(now)) {
+            let agreed = state.agreed == Some(root) || (Bug::AgreedForEver.is_planted() && state.agreed.is_some());
+            if agreed || self.presumes(peer, state) {
+                settled.push(peer.clone());
+            } else {
+                candidates.push(peer.clone());
             }
         }
-        let was_dirty = std::mem::replace(&mut self.asking.dirty, !able.is_empty() || self.crowd.awaits_gossip());
-        able.retain(|peer| self.peers.get(peer).is_some_and(|state| state.fetching_until <= now));
-        let neighbours: Vec<Peer> = able.extract_if(.., |peer| self.crowd.is_neighbour(peer)).collect();
-        neighbours.iter().for_each(|peer| self.start_session(peer));
-        let greeted = able.len().div_ceil(PEERS_A_ROUND);
+        let was_dirty = self.asking.dirty;
+        self.asking.dirty = !candidates.is_empty() || self.crowd.awaits_gossip();
+        candidates.retain(|peer| self.peers.get(peer).is_some_and(|state| state.fetching_until <= now));
+        let neighbours: Vec<Peer> = candidates.extract_if(.., |peer| self.crowd.is_neighbour(peer)).collect();
+        for peer in &neighbours {
+            self.start_session(peer);
+        }
+
         // A lively crowd has no quiet rounds, and both neighbours may lie.
         let is_overdue = self.crowd.is_large() && now >= self.crowd.sampled_at + QUIET_ROUND;
-        if !settled.is_empty() && (is_overdue || !(self.asking.dirty || was_dirty)) {
-            self.crowd.sampled_at = now;
-            let at = self.rhythm.and_then(|rhythm| rhythm.choose(now, &settled)).unwrap_or_else(|| self.any(&settled));
-            self.start_session(&settled[at]);
+        let is_quiet = !self.asking.dirty && !was_dirty;
+        if !settled.is_empty() && (is_overdue || is_quiet) {
+            self.greet_one_of(&settled);
         }
-        self.asking.next_round = match self.rhythm {
-            _ if self.asking.dirty => now + jittered(BUSY_ROUND, &mut self.rng),
+
+        self.asking.next_round = self.time_of_next_round();
+        self.greet_some_of(candidates);
+    }
+
+    fn time_of_next_round(&mut self) -> Duration {
+        let now = self.now.mono;
+        if self.asking.dirty {
+            return now + jittered(BUSY_ROUND, &mut self.rng);
+        }
+        match self.rhythm {
             Some(rhythm) => rhythm.next(now),
             None => now + jittered(QUIET_ROUND, &mut self.rng),
-        };
+        }
+    }
+
+    /// Greets one of the peers that are believed to hold the same messages, as a spot check.
+    fn greet_one_of(&mut self, settled: &[Peer]) {
+        let now = self.now.mono;
+        self.crowd.sampled_at = now;
+        let shared_choice = self.rhythm.and_then(|rhythm| rhythm.choose(now, settled));
+        let at = shared_choice.unwrap_or_else(|| self.random_position(settled));
+        self.start_session(&settled[at]);
+    }
+
+    /// Greets one in [`PEERS_A_ROUND`] of the peers that may hold something else.
+    fn greet_some_of(&mut self, mut candidates: Vec<Peer>) {
+        let greeted = candidates.len().div_ceil(PEERS_A_ROUND);
         for n in 0..greeted {
             let waited = |state: &PeerState| state.greeted_at;
-            let at = if greeted == 1 { self.any(&able) } else { self.next_of(&able, n == 0, waited) };
-            let peer = able.swap_remove(at);
+            let at = if greeted == 1 {
+                self.random_position(&candidates)
+            } else {
+                self.next_of(&candidates, n == 0, waited)
+            };
+            let peer = candidates.swap_remove(at);
             self.start_session(&peer);
         }
     }
 
-    fn any(&mut self, peers: &[Peer]) -> usize {
+    fn random_position(&mut self, peers: &[Peer]) -> usize {
         self.rng.random_range(0..peers.len())
     }
 
     /// Returns the position of the peer whose turn it is: the one that has waited longest. If `longest` is set, only
     /// the peers that have been here longest are considered. Ties are broken at random.
     pub(super) fn next_of(&mut self, peers: &[Peer], longest: bool, waited: impl Fn(&PeerState) -> Duration) -> usize {
-        let chance = self.any(peers);
+        let chance = self.random_position(peers);
         let mut places: Vec<usize> = (0..peers.len()).collect();
         let state = |at: &usize| peers.get(*at).and_then(|peer| self.peers.get(peer));
         if longest {
@@ -268,16 +302,17 @@ impl Replica {
     pub(super) fn ask_for_claims(&mut self, peer: Peer, mut keys: Vec<Key>) {
         // During a session the older messages are on their way anyway.
         let in_session = self.peers.get(&peer).is_none_or(|state| state.session.is_some() || state.entered.is_none());
-        let of_it = self.asking.hole_asks.iter().filter(|(_, asked, _)| *asked == peer).count();
-        let room = self.asking.hole_asks.len() < MAX_HOLE_ASKS && of_it < MAX_HOLE_ASKS_OF_ONE;
-        if !in_session && !Bug::HoleNeverAsked.is_planted() && room {
+        let asks_of_peer = self.asking.hole_asks.iter().filter(|ask| ask.peer == peer).count();
+        let has_space = self.asking.hole_asks.len() < MAX_HOLE_ASKS && asks_of_peer < MAX_HOLE_ASKS_OF_ONE;
+        if !in_session && !Bug::HoleNeverAsked.is_planted() && has_space {
             keys.truncate(MAX_FETCH_ITEMS);
-            self.asking.hole_asks.push_back((self.now.mono + HOLE_PATIENCE, peer, keys));
+            self.asking.hole_asks.push_back(HoleAsk { due: self.now.mono + HOLE_PATIENCE, peer, keys });
         }
     }
 
     fn ask_for_holes(&mut self) {
-        while let Some((_, peer, keys)) = self.asking.hole_asks.pop_front_if(|(at, ..)| *at <= self.now.mono) {
+        while let Some(ask) = self.asking.hole_asks.pop_front_if(|ask| ask.due <= self.now.mono) {
+            let HoleAsk { peer, mut keys, .. } = ask;
             let Some(state) = self.peers.get(&peer).filter(|state| state.avoid_until <= self.now.mono) else {
                 continue;
             };
@@ -285,10 +320,9 @@ impl Replica {
             let handle = entered.handle;
             let busy = self.asking.in_flight.awaits_claims(&peer) || self.commits.bytes() >= MAX_UNCOMMITTED;
             if busy {
-                self.asking.hole_asks.push_back((self.now.mono + HOLE_PATIENCE, peer, keys));
+                self.asking.hole_asks.push_back(HoleAsk { due: self.now.mono + HOLE_PATIENCE, peer, keys });
                 continue;
             }
-            let mut keys = keys;
             keys.sort_unstable_by(|a, b| b.cmp(a));
             keys.retain(|key| self.room.is_missing(key));
             if !keys.is_empty() {

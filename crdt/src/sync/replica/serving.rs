@@ -7,8 +7,8 @@ use crate::{
     Key, Message,
     plant::Bug,
     sync::{
-        Blob, Difference, Enter, Entered, Greeting, Hello, List, MAX_PAGE, Output, Peer, Refusal, Replica, Request,
-        Response, RoomGreeting, Ticket, Wanted,
+        Blob, Difference, Enter, Entered, Fetch, Greeting, Hello, List, MAX_PAGE, Output, Peer, Refusal, Replica,
+        Request, Response, RoomGreeting, Ticket, Wanted,
         answer::{self, PagePlan, TailPlan},
         offers::MAX_OFFER_KEYS,
         proof,
@@ -60,30 +60,13 @@ impl Replica {
             Request::Enter(_) => {}
             Request::Hello(hello) => self.asked_hello(&peer, ticket, &hello),
             Request::Nodes(nodes) => {
-                self.is_asking(&peer);
+                self.note_asking(&peer);
                 match answer::summarize(self.room.index(), &nodes, self.answer_limit(&peer)) {
                     Ok(summaries) => self.answer(ticket, Response::Nodes(summaries)),
                     Err(answer::Malformed) => self.malformed(&peer, ticket, "a malformed question for nodes"),
                 }
             }
-            Request::Fetch(fetch) => {
-                // A fetch of single keys only requests messages that others refer to. It is not part of a session that
-                // would also remove other differences.
-                if fetch.items.iter().any(|item| matches!(item, Wanted::Range(_))) {
-                    self.is_asking(&peer);
-                }
-                match answer::plan(self.room.index(), &fetch) {
-                    Ok(plan) if plan.keys.is_empty() => {
-                        let page = plan.finish(self.room.index(), Vec::new());
-                        self.answer(ticket, Response::Page(page));
-                    }
-                    Ok(plan) => {
-                        let (keys, limit) = (plan.keys.clone(), plan.limit);
-                        self.start_reading(&peer, ticket, keys, limit, Reading::Page(ticket, plan));
-                    }
-                    Err(answer::Malformed) => self.malformed(&peer, ticket, "a malformed fetch"),
-                }
-            }
+            Request::Fetch(fetch) => self.asked_fetch(&peer, ticket, &fetch),
             Request::Offer(offer) => match Message::decode_all(&offer.messages) {
                 Ok(messages) => self.asked_offer(&peer, ticket, messages),
                 Err(_) => self.malformed(&peer, ticket, "an offer of malformed messages"),
@@ -141,12 +124,14 @@ impl Replica {
             state.count = room.count;
             state.fetching_until = Duration::ZERO;
             if greeting == RoomGreeting::Equal(0) {
-                (state.agreed, state.agreed_through) = (Some(root), Some(self.next_number));
+                state.agreed = Some(root);
+                state.agreed_through = Some(self.next_number);
             }
         }
         match tail {
             Some(tail) if !tail.keys.is_empty() => {
-                let (keys, limit) = (tail.keys.clone(), tail.max_bytes);
+                let keys = tail.keys.clone();
+                let limit = tail.max_bytes;
                 self.start_reading(peer, ticket, keys, limit, Reading::Tail(ticket, tail));
             }
             _ => self.answer_hello(ticket, greeting),
@@ -156,6 +141,24 @@ impl Replica {
     fn answer_hello(&mut self, ticket: Ticket, greeting: RoomGreeting) {
         let greeting = Greeting { clock: self.now.wall_ms, rooms: List::cut(vec![greeting]) };
         self.answer(ticket, Response::Hello(greeting));
+    }
+
+    fn asked_fetch(&mut self, peer: &Peer, ticket: Ticket, fetch: &Fetch) {
+        // A fetch of single keys only requests messages that others refer to. It is not part of a session that would
+        // also remove other differences.
+        if fetch.items.iter().any(|item| matches!(item, Wanted::Range(_))) {
+            self.note_asking(peer);
+        }
+        let Ok(plan) = answer::plan(self.room.index(), fetch) else {
+            return self.malformed(peer, ticket, "a malformed fetch");
+        };
+        if plan.keys.is_empty() {
+            let page = plan.finish(self.room.index(), Vec::new());
+            return self.answer(ticket, Response::Page(page));
+        }
+        let keys = plan.keys.clone();
+        let limit = plan.limit;
+        self.start_reading(peer, ticket, keys, limit, Reading::Page(ticket, plan));
     }
 
     fn asked_offer(&mut self, peer: &Peer, ticket: Ticket, messages: Vec<Message>) {
@@ -174,9 +177,9 @@ impl Replica {
     fn start_reading(&mut self, peer: &Peer, ticket: Ticket, keys: Vec<Key>, max_bytes: usize, reading: Reading) {
         // Reads for offers do not count against the peer's share, because the peer did not request them.
         let asked = |(reader, reading): &&(Peer, Reading)| reader == peer && !matches!(reading, Reading::Offer(..));
-        let for_it: usize = self.reading.values().filter(asked).map(|(_, reading)| reading.reserved()).sum();
+        let for_peer: usize = self.reading.values().filter(asked).map(|(_, reading)| reading.reserved()).sum();
         let for_all: usize = self.reading.values().map(|(_, reading)| reading.reserved()).sum();
-        if for_all >= MAX_READING || for_it >= MAX_READING_FOR_ONE {
+        if for_all >= MAX_READING || for_peer >= MAX_READING_FOR_ONE {
             return self.answer(ticket, Response::Refused(Refusal::Busy));
         }
         let max_bytes = max_bytes.min(self.answer_limit(peer));
@@ -219,7 +222,7 @@ impl Replica {
                 if let RoomGreeting::Differs(Difference { tail: Some(tail), .. }) = &greeting
                     && !tail.cuts.is_empty()
                 {
-                    self.is_fetching(&peer);
+                    self.note_fetching(&peer);
                 }
                 self.answer_hello(ticket, greeting);
             }
@@ -227,12 +230,13 @@ impl Replica {
                 let bodies = in_order(&plan.keys, bodies);
                 // An empty page would claim that nothing was requested. It is up to the store to notice messages that
                 // it cannot read.
-                let response = match bodies.is_empty() {
-                    true => Response::Refused(Refusal::Busy),
-                    false => Response::Page(plan.finish(self.room.index(), bodies)),
+                let response = if bodies.is_empty() {
+                    Response::Refused(Refusal::Busy)
+                } else {
+                    Response::Page(plan.finish(self.room.index(), bodies))
                 };
                 if matches!(&response, Response::Page(page) if !page.cuts.is_empty()) {
-                    self.is_fetching(&peer);
+                    self.note_fetching(&peer);
                 }
                 self.answer(ticket, response);
             }
@@ -244,9 +248,14 @@ impl Replica {
 fn in_order(keys: &[Key], mut bodies: Vec<(Key, Vec<u8>)>) -> Vec<Vec<u8>> {
     // The store returns them in the requested order, so they are usually sorted already.
     bodies.sort_unstable_by(|(a, _), (b, _)| b.cmp(a));
-    let take = |key: &Key| {
-        let at = bodies.binary_search_by(|(held, _)| key.cmp(held)).ok()?;
-        bodies.get_mut(at).map(|(_, body)| std::mem::take(body)).filter(|body| !body.is_empty())
-    };
-    keys.iter().map_while(take).collect()
+    let mut ordered = Vec::new();
+    for key in keys {
+        let Ok(at) = bodies.binary_search_by(|(held, _)| key.cmp(held)) else { break };
+        let (_, body) = &mut bodies[at];
+        if body.is_empty() {
+            break;
+        }
+        ordered.push(std::mem::take(body));
+    }
+    ordered
 }

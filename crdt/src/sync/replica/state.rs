@@ -41,8 +41,9 @@ impl Replica {
         if self.paused {
             return SyncState::Comparing;
         }
-        let (mut agreed, mut of) = (false, self.room.index().len());
-        let held = of;
+        let held = self.room.index().len();
+        let mut of = held;
+        let mut agreed = false;
         for state in entered {
             agreed |= state.agreed.is_some();
             of = of.max(state.count);

@@ -24,7 +24,7 @@ use crate::{
     Key, Room, Timestamp,
     sync::{
         Fetch, Filter, MAX_PAGE, Page, Peer, Range, Replica, Request, Wanted,
-        session::{Abort, Asked, Session, last_key},
+        session::{Abort, Session, SessionRequest, last_key},
         want::Want,
         window::MAX_WINDOW,
     },
@@ -89,8 +89,7 @@ pub(super) struct Transfer {
 
 impl Transfer {
     fn new(leader: Peer, upper: Timestamp, since: Duration) -> Self {
-        let (helpers, pieces) = (BTreeSet::new(), BTreeMap::new());
-        Self { leader, helpers, since, upper, pieces, helped: 0, helped_before: 0 }
+        Self { leader, helpers: BTreeSet::new(), since, upper, pieces: BTreeMap::new(), helped: 0, helped_before: 0 }
     }
 
     pub(super) fn includes(&self, peer: &Peer) -> bool {
@@ -109,7 +108,9 @@ impl Transfer {
 
     /// Whether finished helpers have delivered anything since the last call.
     pub(super) fn was_helped(&mut self) -> bool {
-        std::mem::replace(&mut self.helped_before, self.helped) < self.helped
+        let was_helped = self.helped > self.helped_before;
+        self.helped_before = self.helped;
+        was_helped
     }
 
     /// Takes the newest piece.
@@ -119,6 +120,11 @@ impl Transfer {
 }
 
 impl Replica {
+    /// Whether the peer leads the transfer in progress.
+    pub(super) fn is_leader(&self, peer: &Peer) -> bool {
+        self.asking.transfer.as_ref().is_some_and(|transfer| transfer.leader == *peer)
+    }
+
     /// Makes a peer the leader of a transfer, or continues the transfer that it leads.
     pub(super) fn start_transfer(&mut self, leader: &Peer) {
         let session = self.peers.get(leader).and_then(|state| state.session.as_ref());
@@ -140,7 +146,9 @@ impl Replica {
     pub(super) fn collect_pieces(&mut self, peer: &Peer) {
         let Some(session) = self.peers.get_mut(peer).and_then(|state| state.session.as_mut()) else { return };
         if let Some(transfer) = self.asking.transfer.as_mut().filter(|transfer| transfer.leader == *peer) {
-            session.pieces.drain(..).for_each(|piece| transfer.add(piece));
+            for piece in session.pieces.drain(..) {
+                transfer.add(piece);
+            }
         }
     }
 
@@ -152,7 +160,7 @@ impl Replica {
 
     /// Handles a page of a piece. What remains of the piece goes back into the transfer.
     pub(super) fn took_piece(&mut self, peer: &Peer, piece: Piece, page: &Page) -> Result<(), Abort> {
-        let leads = self.asking.transfer.as_ref().is_some_and(|transfer| transfer.leader == *peer);
+        let leads = self.is_leader(peer);
         let rest = remaining(piece, page, self.cuts(page), leads);
         let taken = match &rest {
             Ok(rest) => {
@@ -163,7 +171,9 @@ impl Replica {
             Err(abort) => Err(*abort),
         };
         if let Some(transfer) = &mut self.asking.transfer {
-            rest.unwrap_or_else(|_| vec![piece]).into_iter().for_each(|piece| transfer.add(piece));
+            for piece in rest.unwrap_or_else(|_| vec![piece]) {
+                transfer.add(piece);
+            }
         }
         taken
     }
@@ -188,27 +198,30 @@ impl Replica {
 
     /// Whether one more request may be sent to the peer.
     fn may_ask(&self, peer: &Peer) -> bool {
-        let (Some(transfer), Some(state)) = (&self.asking.transfer, self.peers.get(peer)) else { return false };
+        let Some(transfer) = &self.asking.transfer else { return false };
+        let Some(state) = self.peers.get(peer) else { return false };
         let bytes =
             |peer: &Peer| self.peers.get(peer).map_or(0, |state| state.window.expected()) * self.in_flight_to(peer);
         let peers = transfer.peers();
-        let (window, here, all) = (&state.window, bytes(peer), peers.iter().map(bytes).sum::<usize>());
+        let window = &state.window;
+        let bytes_of_peer = bytes(peer);
+        let bytes_of_all: usize = peers.iter().map(bytes).sum();
         let requests = if self.is_careful(peer) && peers.len() == 1 { 1 } else { window.requests() };
-        let most = if self.is_talked() { MAX_PAGE.max(window.under_way()) } else { MAX_WINDOW };
+        let most = if self.is_talking() { MAX_PAGE.max(window.under_way()) } else { MAX_WINDOW };
         self.in_flight_to(peer) < requests
-            && here + window.expected() <= MAX_WINDOW / peers.len()
-            && all + window.expected() <= most
+            && bytes_of_peer + window.expected() <= MAX_WINDOW / peers.len()
+            && bytes_of_all + window.expected() <= most
             && self.commits.bytes() < self.most_uncommitted()
     }
 
     /// Whether gossip has brought something new within the last [`TALKING`].
-    fn is_talked(&self) -> bool {
+    fn is_talking(&self) -> bool {
         self.asking.heard_at.is_some_and(|at| self.now.mono < at + TALKING)
     }
 
     /// How many bytes may wait for the store before offers are refused.
     pub(super) fn most_offered(&self) -> usize {
-        if self.is_talked() { OFFERED_WHILE_TALKING } else { MAX_UNCOMMITTED }
+        if self.is_talking() { OFFERED_WHILE_TALKING } else { MAX_UNCOMMITTED }
     }
 
     /// Whether so many received messages wait for the store that the driver should not pass on further input from
@@ -222,7 +235,7 @@ impl Replica {
 
     /// How many bytes may wait for the store before nothing more is requested.
     fn most_uncommitted(&self) -> usize {
-        if self.is_talked() { UNCOMMITTED_WHILE_TALKING } else { MAX_UNCOMMITTED }
+        if self.is_talking() { UNCOMMITTED_WHILE_TALKING } else { MAX_UNCOMMITTED }
     }
 
     /// Whether the peer must be sent one request at a time, without helpers.
@@ -231,10 +244,12 @@ impl Replica {
         session.is_some_and(|session| session.careful)
     }
 
+    /// Sends the leader as many requests as its window allows: fetches first, then offers, then questions about the tree.
     fn pump_leader(&mut self, peer: &Peer) {
         while self.may_ask(peer) {
             let Some(state) = self.peers.get_mut(peer) else { return };
-            let (Some(session), page) = (&mut state.session, state.window.page()) else { return };
+            let page = state.window.page();
+            let Some(session) = &mut state.session else { return };
             let newest_piece = self
                 .asking
                 .transfer
@@ -242,7 +257,8 @@ impl Replica {
                 .and_then(|transfer| transfer.pieces.last_key_value())
                 .map(|(from, _)| *from);
             let first_search = session.careful && session.is_newest_a_region(newest_piece);
-            if first_search && let Some((asked, request)) = session.next_nodes(&self.room, page) {
+            let urgent_search = if first_search { session.next_nodes(&self.room, page) } else { None };
+            if let Some((asked, request)) = urgent_search {
                 session.in_flight += 1;
                 self.ask(peer, InFlight::Session(asked), request);
             } else if newest_piece > session.newest_want() {
@@ -291,7 +307,7 @@ impl Replica {
         session.in_flight += 1;
         let items = vec![Wanted::Range(Want::all(piece).range)];
         let fetch = Fetch::limited(session.handle, transfer.upper, session.nonce(), items, state.window.page());
-        self.ask(peer, InFlight::Session(Asked::Piece(piece)), Request::Fetch(fetch));
+        self.ask(peer, InFlight::Session(SessionRequest::Piece(piece)), Request::Fetch(fetch));
     }
 
     /// Notes that others have delivered some of the transfer's messages, so that the leader is not blamed for bringing
@@ -309,28 +325,28 @@ impl Replica {
         loop {
             let Some(transfer) = &self.asking.transfer else { return };
             let busy = transfer.helpers.len();
-            let one_by_one = self.is_talked() || self.is_careful(&transfer.leader);
+            let one_by_one = self.is_talking() || self.is_careful(&transfer.leader);
             if busy >= MAX_HELPERS || transfer.pieces.len() < PIECES_FOR_HELPER || one_by_one {
                 return;
             }
             let now = self.now.mono;
+            // A helper must hold nearly as many messages as the leader.
             let enough = self.peers.get(&transfer.leader).map_or(0, |state| state.count / 16 * 15);
-            let able: Vec<Peer> = self
+            let candidates: Vec<Peer> = self
                 .peers
                 .iter()
-                .filter(|(_, state)| state.handle().is_some() && state.session.is_none())
-                .filter(|(_, state)| state.count >= enough && state.avoid_until <= now && state.no_help_until <= now)
+                .filter(|(_, state)| state.is_available(now) && state.count >= enough && state.no_help_until <= now)
                 .map(|(peer, _)| peer.clone())
                 .collect();
-            let chosen = self.random() as usize % able.len().max(1);
-            let Some(helper) = able.get(chosen).cloned() else { return };
+            let chosen = self.random() as usize % candidates.len().max(1);
+            let Some(helper) = candidates.get(chosen).cloned() else { return };
             let nonce = self.random();
             let upper = self.asking.transfer.as_ref().map_or(Timestamp::MAX, |transfer| transfer.upper);
             if let Some(state) = self.peers.get_mut(&helper)
                 && let Some(handle) = state.handle()
                 && let Some(transfer) = &mut self.asking.transfer
             {
-                let owed = state.take_bill(now);
+                let owed = state.take_debt(now);
                 state.session = Some(Session::new(handle, nonce, upper, owed, now));
                 transfer.helpers.insert(helper);
             }
@@ -357,7 +373,9 @@ impl Replica {
         if !transfer.includes(peer) {
             return;
         }
-        unfinished.into_iter().for_each(|piece| transfer.add(piece));
+        for piece in unfinished {
+            transfer.add(piece);
+        }
         if transfer.helpers.remove(peer) {
             transfer.helped += received;
             return;
@@ -372,8 +390,12 @@ impl Replica {
     /// the set.
     pub(super) fn take_turns(&mut self) {
         let now = self.now.mono;
-        let transfer = self.asking.transfer.as_ref().filter(|transfer| transfer.since + SHORT_TURN <= now);
-        let Some((since, peers)) = transfer.map(|transfer| (transfer.since, transfer.peers())) else { return };
+        let Some(transfer) = &self.asking.transfer else { return };
+        let since = transfer.since;
+        if now < since + SHORT_TURN {
+            return;
+        }
+        let peers = transfer.peers();
         let waiting = self.waiting();
         let many = waiting.len() > PEERS_A_ROUND;
         let turn = if many { (OF_MANY / waiting.len() as u32).max(SHORT_TURN) } else { TURN };
@@ -388,12 +410,10 @@ impl Replica {
 
     /// The peers without a session that may hold something else.
     pub(super) fn waiting(&self) -> Vec<Peer> {
-        let (now, root) = (self.now.mono, self.room.fingerprint());
-        let able = self
-            .peers
-            .iter()
-            .filter(|(_, state)| state.handle().is_some() && state.session.is_none() && state.avoid_until <= now);
-        able.filter(|(_, state)| state.agreed != Some(root)).map(|(peer, _)| peer.clone()).collect()
+        let now = self.now.mono;
+        let root = self.room.fingerprint();
+        let candidates = self.peers.iter().filter(|(_, state)| state.is_available(now));
+        candidates.filter(|(_, state)| state.agreed != Some(root)).map(|(peer, _)| peer.clone()).collect()
     }
 
     /// Gives the next turn to one of the waiting peers, and leaves those alone that have just had theirs.
@@ -423,7 +443,7 @@ impl Replica {
     /// Ends a session. If its peer led the transfer and many others wait, also chooses which of them is next. Otherwise
     /// the turn would go to whichever peer answers first.
     pub(super) fn end_turn(&mut self, peer: &Peer) {
-        let had = self.asking.transfer.as_ref().is_some_and(|transfer| transfer.leader == *peer);
+        let had = self.is_leader(peer);
         self.end_session(peer);
         if had && self.asking.transfer.is_none() {
             let mut waiting = self.waiting();
@@ -447,8 +467,14 @@ impl Replica {
             return;
         }
         for peer in peers {
-            let session = self.peers.get(&peer).and_then(|state| Some((state.session.as_ref()?, state.window.slack())));
-            if session.is_none_or(|(session, slack)| session.is_stuck(self.now.mono, slack)) {
+            let is_stuck = if let Some(state) = self.peers.get(&peer)
+                && let Some(session) = &state.session
+            {
+                session.is_stuck(self.now.mono, state.window.slack())
+            } else {
+                true
+            };
+            if is_stuck {
                 self.abort(&peer, Abort::Fruitless);
             }
         }
