@@ -8,7 +8,7 @@ use crate::ranges::Ranges;
 /// Cloning is cheap, and so is a change after it: if there are many ranges, the clones continue to share most of them.
 #[derive(Clone, Debug, Default)]
 pub struct AuthorLog {
-    ranges: Held,
+    ranges: SeqRanges,
     /// Whether two of the held messages have the same sequence number. The author's key is then in use in two places.
     forked: bool,
     /// How many messages are held.
@@ -17,13 +17,13 @@ pub struct AuthorLog {
 
 /// Inclusive ranges, ascending, neither overlapping nor touching.
 #[derive(Clone, Debug)]
-enum Held {
+enum SeqRanges {
     /// At most one range, as for nearly every author.
     One(Option<(u64, u64)>),
     Many(Ranges),
 }
 
-impl Default for Held {
+impl Default for SeqRanges {
     fn default() -> Self {
         Self::One(None)
     }
@@ -41,21 +41,24 @@ impl Eq for AuthorLog {}
 impl AuthorLog {
     /// Restores a log from its parts. Returns `None` unless the ranges ascend and neither overlap nor touch.
     pub fn from_parts(ranges: Vec<(u64, u64)>, forked: bool, count: u64) -> Option<Self> {
-        let ordered = ranges.iter().all(|(low, high)| low <= high)
-            && ranges.windows(2).all(|pair| pair[0].1.checked_add(1).is_some_and(|next| next < pair[1].0));
+        let each_ascends = ranges.iter().all(|(low, high)| low <= high);
+        let are_apart = ranges.is_sorted_by(|(_, end), (next_start, _)| end.saturating_add(1) < *next_start);
+        if !each_ascends || !are_apart {
+            return None;
+        }
         let ranges = match &ranges[..] {
-            [] => Held::One(None),
-            [one] => Held::One(Some(*one)),
-            many => Held::Many(Ranges::new(many)),
+            [] => SeqRanges::One(None),
+            [one] => SeqRanges::One(Some(*one)),
+            many => SeqRanges::Many(Ranges::new(many)),
         };
-        ordered.then_some(Self { ranges, forked, count })
+        Some(Self { ranges, forked, count })
     }
 
     /// Returns the held sequence numbers as inclusive ranges, ascending, neither overlapping nor touching.
     pub fn ranges(&self) -> impl Iterator<Item = (u64, u64)> + '_ {
         let (one, many) = match &self.ranges {
-            Held::One(one) => (*one, None),
-            Held::Many(many) => (None, Some(many.iter())),
+            SeqRanges::One(one) => (*one, None),
+            SeqRanges::Many(many) => (None, Some(many.iter())),
         };
         one.into_iter().chain(many.into_iter().flatten())
     }
@@ -63,8 +66,9 @@ impl AuthorLog {
     /// Returns how many ranges there are. A chain without gaps is one range.
     pub fn range_count(&self) -> usize {
         match &self.ranges {
-            Held::One(one) => usize::from(one.is_some()),
-            Held::Many(many) => many.len(),
+            SeqRanges::One(None) => 0,
+            SeqRanges::One(Some(_)) => 1,
+            SeqRanges::Many(many) => many.len(),
         }
     }
 
@@ -82,8 +86,8 @@ impl AuthorLog {
     pub(crate) fn insert(&mut self, seq: u64) {
         self.count += 1;
         let one = match &mut self.ranges {
-            Held::One(one) => one,
-            Held::Many(many) => {
+            SeqRanges::One(one) => one,
+            SeqRanges::Many(many) => {
                 self.forked |= many.insert(seq);
                 return;
             }
@@ -95,7 +99,7 @@ impl AuthorLog {
             Some((low, _)) if seq + 1 == *low => *low = seq,
             Some(one) => {
                 let both = [(*one).min((seq, seq)), (*one).max((seq, seq))];
-                self.ranges = Held::Many(Ranges::new(&both));
+                self.ranges = SeqRanges::Many(Ranges::new(&both));
             }
         }
     }

@@ -75,7 +75,9 @@ impl<'a> Reader<'a> {
     /// Returns whether the next item is null, and reads it if so.
     pub(crate) fn null(&mut self) -> bool {
         let null = self.bytes.get(self.at) == Some(&NULL);
-        self.at += usize::from(null);
+        if null {
+            self.at += 1;
+        }
         null
     }
 

@@ -7,7 +7,8 @@
 //! ```
 //! # use std::sync::Arc;
 //! # use distchat_crdt::{Draft, Keypair, Room, RoomId, Signer, Timestamp, Zip215, clock::{Clocks, Now}, kind};
-//! # let (ana, bob) = (Keypair::from_seed([1; 32]), Keypair::from_seed([2; 32]));
+//! # let ana = Keypair::from_seed([1; 32]);
+//! # let bob = Keypair::from_seed([2; 32]);
 //! # let mut room = Room::new(RoomId([7; 32]), ana.author(), Arc::new(Zip215::new([9; 32])));
 //! # let draft = |time| Draft {
 //! #     room: RoomId([7; 32]), seq: 0, time, prev: None, seen: Vec::new(), kind: kind::TEXT, body: Vec::new(),
@@ -151,36 +152,38 @@ impl Clocks {
 
     /// `newest_own` returns the milliseconds of the author's newest message up to a time.
     fn estimate(&self, now: Now, newest_own: impl Fn(Timestamp) -> Option<u64>) -> Clock {
-        let (system, is_wrong) = (now.wall_ms.min(Timestamp::MAX.millis()), self.is_wrong(now));
+        let system = now.wall_ms.min(Timestamp::MAX.millis());
+        let is_wrong = self.is_wrong(now);
         let mut clocks: Vec<u64> = self.of_peers(now).map(|(_, clock)| clock).collect();
         clocks.sort_unstable();
         let counted: Vec<u64> = clocks.iter().copied().filter(|clock| !is_wrong(*clock)).collect();
-        let own = match system {
-            EARLIEST_MS.. => system,
-            _ if counted.is_empty() => newest_own(Timestamp::MAX).filter(|time| *time >= EARLIEST_MS).unwrap_or(system),
-            _ => median(&counted, system),
+        // A system clock that was never set is replaced by the peers' time, or else by that of the newest own message.
+        let own = if system >= EARLIEST_MS {
+            system
+        } else if counted.is_empty() {
+            newest_own(Timestamp::MAX).filter(|time| *time >= EARLIEST_MS).unwrap_or(system)
+        } else {
+            median(&counted, system)
         };
-        // Where nothing is set, wrong clocks still keep the order.
+        // If no clock is set at all, the unset ones count, because they still keep messages in order.
         if own >= EARLIEST_MS {
             clocks = counted;
         }
         let has_quorum = clocks.len() >= QUORUM;
         let is_confirmed = has_quorum || clocks.iter().any(|clock| agree(*clock, own));
         clocks.insert(clocks.partition_point(|clock| *clock < own), own);
-        let (earliest, latest) = (clocks.first().copied().unwrap_or(own), clocks.last().copied().unwrap_or(own));
+        let Readings { stamp, judge, follow, reference } =
+            if has_quorum { Readings::by_median(&clocks, own) } else { Readings::by_extremes(&clocks, own, system) };
 
-        let (stamp, judge, follow, reference) = if has_quorum {
-            let median = median(&clocks, own);
-            (median, median, median, median)
-        } else {
-            let farthest = if latest.abs_diff(system) > earliest.abs_diff(system) { latest } else { earliest };
-            (earliest, latest, own, farthest)
-        };
         let follow = if Bug::FollowsFuture.is_planted() { Timestamp::MAX.millis() } else { follow };
         let limit = |margin| Timestamp::end_of_millis(follow.saturating_add(FUTURE_LIMIT_MS - margin));
-        // The limit for others stays. If it moved too, they could drag the node along step by step.
-        let ahead = newest_own(Timestamp::end_of_millis(own + OWN_AHEAD_MS)).filter(|_| !is_confirmed);
-        let ahead = Timestamp::end_of_millis(ahead.map_or(0, |time| time + OWN_MARGIN_MS));
+        // An unconfirmed clock may have fallen behind the author's own messages, so their limit moves ahead. The limit
+        // for other authors does not, or they could drag the node along step by step.
+        let ahead_ms = match newest_own(Timestamp::end_of_millis(own + OWN_AHEAD_MS)) {
+            Some(time) if !is_confirmed => time + OWN_MARGIN_MS,
+            _ => 0,
+        };
+        let ahead = Timestamp::end_of_millis(ahead_ms);
         let off = i64::try_from(system).unwrap_or(i64::MAX) - i64::try_from(reference).unwrap_or(i64::MAX);
         Clock {
             stamp_ms: stamp,
@@ -192,6 +195,34 @@ impl Clocks {
     }
 }
 
+/// Which clock reading serves which purpose. All are milliseconds since 1970.
+struct Readings {
+    /// Dates new messages.
+    stamp: u64,
+    /// Decides which messages are future-dated.
+    judge: u64,
+    /// Decides which messages are followed.
+    follow: u64,
+    /// Shows how far the system clock is off.
+    reference: u64,
+}
+
+impl Readings {
+    /// With a quorum, the median of the sorted clocks serves all purposes.
+    fn by_median(clocks: &[u64], own: u64) -> Self {
+        let median = median(clocks, own);
+        Self { stamp: median, judge: median, follow: median, reference: median }
+    }
+
+    /// Without a quorum, any of the sorted clocks may be the right one. See [`Clocks::read`].
+    fn by_extremes(clocks: &[u64], own: u64, system: u64) -> Self {
+        let earliest = clocks.first().copied().unwrap_or(own);
+        let latest = clocks.last().copied().unwrap_or(own);
+        let farthest = if latest.abs_diff(system) > earliest.abs_diff(system) { latest } else { earliest };
+        Self { stamp: earliest, judge: latest, follow: own, reference: farthest }
+    }
+}
+
 fn agree(one: u64, other: u64) -> bool {
     one.abs_diff(other) <= CLOCK_OFF_MS
 }
@@ -200,7 +231,8 @@ fn agree(one: u64, other: u64) -> bool {
 /// node whose clock is right is not outvoted by an equal number of wrong clocks.
 fn median(clocks: &[u64], own: u64) -> u64 {
     let at = |place: usize| clocks.get(place).copied().unwrap_or(own);
-    let (lower, upper) = (at(clocks.len().saturating_sub(1) / 2), at(clocks.len() / 2));
+    let lower = at(clocks.len().saturating_sub(1) / 2);
+    let upper = at(clocks.len() / 2);
     if upper.abs_diff(own) < lower.abs_diff(own) { upper } else { lower }
 }
 
@@ -291,7 +323,8 @@ mod tests {
 
     #[test]
     fn newest_own_message_stands_in_for_unset_clocks() {
-        let (now, mut clocks) = (Now { wall_ms: 5_000, ..Now::default() }, Clocks::default());
+        let now = Now { wall_ms: 5_000, ..Now::default() };
+        let mut clocks = Clocks::default();
         clocks.heard(now, &Peer::new(b"unset"), 4_000);
         let clock = clocks.estimate(now, |_| Some(NOW));
         assert_eq!(clock, Clock { off_ms: Some(5_000 - NOW as i64), ..read(0, &[]) });

@@ -199,8 +199,7 @@ impl RoomId {
 impl Fingerprint {
     /// Returns the first 16 hex digits in groups of four, for people to read to each other.
     pub fn grouped(&self) -> String {
-        let groups: Vec<String> =
-            self.0.chunks(2).take(4).map(|pair| pair.iter().map(|byte| format!("{byte:02x}")).collect()).collect();
+        let groups: Vec<String> = self.0.chunks(2).take(4).map(hex).collect();
         groups.join(" ")
     }
 }

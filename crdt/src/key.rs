@@ -8,6 +8,9 @@ use crate::{MessageId, plant::Bug};
 
 /// Length of a key's byte form.
 pub const KEY_LEN: usize = 40;
+/// The lower bits of a timestamp, which hold its counter.
+const COUNTER_BITS: u32 = 16;
+const COUNTER_MASK: u64 = (1 << COUNTER_BITS) - 1;
 
 /// A hybrid logical clock reading (Kulkarni et al., "Logical Physical Clocks", 2014): milliseconds since 1970 in the
 /// upper 48 bits, a counter in the lower 16. An overflowing counter carries into the milliseconds.
@@ -21,17 +24,17 @@ impl Timestamp {
 
     /// Returns the first reading of a millisecond, clamped to [`Timestamp::MAX`].
     pub fn from_millis(millis: u64) -> Self {
-        Self(millis.min(Self::MAX.0 >> 16) << 16)
+        Self(millis.min(Self::MAX.millis()) << COUNTER_BITS)
     }
 
     /// Returns the last reading of a millisecond, clamped to [`Timestamp::MAX`].
     pub fn end_of_millis(millis: u64) -> Self {
-        Self(Self::from_millis(millis).0 | 0xffff)
+        Self(Self::from_millis(millis).0 | COUNTER_MASK)
     }
 
     /// Milliseconds since 1970.
     pub fn millis(self) -> u64 {
-        self.0 >> 16
+        self.0 >> COUNTER_BITS
     }
 }
 
@@ -114,7 +117,7 @@ impl From<Key> for (Timestamp, MessageId) {
 
 impl fmt::Debug for Key {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Key({}.{}, {})", self.time.millis(), self.time.0 & 0xffff, self.id.short())
+        write!(f, "Key({}.{}, {})", self.time.millis(), self.time.0 & COUNTER_MASK, self.id.short())
     }
 }
 

@@ -110,7 +110,9 @@ fn in_lanes(level: Level, inputs: &[&[u8]]) -> Vec<[u8; 32]> {
         for (n, lane) in lanes.iter_mut().enumerate().filter(|(_, lane)| lane.is_none()) {
             let Some((at, input)) = waiting.next() else { break };
             *lane = Some(Job::new(at, input));
-            state.iter_mut().zip(INITIAL).for_each(|(row, word)| row[n] = word);
+            for (row, word) in state.iter_mut().zip(INITIAL) {
+                row[n] = word;
+            }
         }
         if lanes.iter().flatten().count() <= FEW {
             break;
@@ -118,7 +120,9 @@ fn in_lanes(level: Level, inputs: &[&[u8]]) -> Vec<[u8; 32]> {
         for (n, job) in lanes.iter_mut().enumerate() {
             let Some(job) = job else { continue };
             let (bytes, _) = job.next().as_chunks::<4>();
-            words.iter_mut().zip(bytes).for_each(|(row, word)| row[n] = u32::from_be_bytes(*word));
+            for (row, word) in words.iter_mut().zip(bytes) {
+                row[n] = u32::from_be_bytes(*word);
+            }
         }
         dispatch!(level, simd => compress(simd, &mut state, &words));
         for (n, lane) in lanes.iter_mut().enumerate() {
@@ -141,7 +145,9 @@ fn in_lanes(level: Level, inputs: &[&[u8]]) -> Vec<[u8; 32]> {
 fn digest(state: &[u32; 8]) -> [u8; 32] {
     let mut bytes = [0; 32];
     let (words, _) = bytes.as_chunks_mut::<4>();
-    words.iter_mut().zip(state).for_each(|(bytes, word)| *bytes = word.to_be_bytes());
+    for (bytes, word) in words.iter_mut().zip(state) {
+        *bytes = word.to_be_bytes();
+    }
     bytes
 }
 
@@ -157,7 +163,8 @@ fn compress<S: Simd>(simd: S, state: &mut [Row; 8], block: &[Row; 16]) {
             for (round, constants) in ROUND.as_chunks::<16>().0.iter().enumerate() {
                 for (at, constant) in constants.iter().enumerate() {
                     if round > 0 {
-                        let (early, late) = (words[(at + 1) % 16], words[(at + 14) % 16]);
+                        let early = words[(at + 1) % 16];
+                        let late = words[(at + 14) % 16];
                         let early = rotate(early, 7) ^ rotate(early, 18) ^ (early >> 3);
                         let late = rotate(late, 17) ^ rotate(late, 19) ^ (late >> 10);
                         words[at] = words[at] + early + words[(at + 9) % 16] + late;
@@ -166,7 +173,14 @@ fn compress<S: Simd>(simd: S, state: &mut [Row; 8], block: &[Row; 16]) {
                     let majority = (a & b) | (c & (a | b));
                     let first = h + (rotate(e, 6) ^ rotate(e, 11) ^ rotate(e, 25)) + choice + (words[at] + *constant);
                     let second = (rotate(a, 2) ^ rotate(a, 13) ^ rotate(a, 22)) + majority;
-                    (h, g, f, e, d, c, b, a) = (g, f, e, d + first, c, b, a, first + second);
+                    h = g;
+                    g = f;
+                    f = e;
+                    e = d + first;
+                    d = c;
+                    c = b;
+                    b = a;
+                    a = first + second;
                 }
             }
             for ((row, before), after) in state.iter_mut().zip(before).zip([a, b, c, d, e, f, g, h]) {

@@ -23,7 +23,8 @@
 //! use std::sync::Arc;
 //! use distchat_crdt::{Key, Keypair, Room, RoomId, RoomName, Signer, Timestamp, Zip215, clock::{Clocks, Now}, kind};
 //!
-//! let (ana, bob) = (Keypair::from_seed([1; 32]), Keypair::from_seed([2; 32]));
+//! let ana = Keypair::from_seed([1; 32]);
+//! let bob = Keypair::from_seed([2; 32]);
 //! let general = RoomId::of(&RoomName::parse("general")?);
 //! let mut here = Room::new(general, ana.author(), Arc::new(Zip215::new([3; 32])));
 //! let mut there = Room::new(general, bob.author(), Arc::new(Zip215::new([4; 32])));

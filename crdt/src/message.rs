@@ -75,26 +75,26 @@ pub enum DecodeError {
 ///
 /// Cloning is cheap: the content is shared.
 #[derive(Clone)]
-pub struct Message(Arc<Content>);
+pub struct Message(Arc<DecodedMessage>);
 
-struct Content {
+struct DecodedMessage {
     bytes: Box<[u8]>,
     key: Key,
     seq: u64,
     prev: Option<Key>,
-    seen: Seen,
+    seen: SeenKeys,
     kind: u32,
     body_at: usize,
 }
 
 /// The references in `seen`. In a conversation nearly every message has one or none, which needs no heap allocation of
 /// its own.
-enum Seen {
+enum SeenKeys {
     One([Key; 1]),
     Many(Box<[Key]>),
 }
 
-impl Seen {
+impl SeenKeys {
     fn as_slice(&self) -> &[Key] {
         match self {
             Self::One(one) => one,
@@ -109,7 +109,7 @@ struct Parsed<'a> {
     time: Timestamp,
     seq: u64,
     prev: Option<Key>,
-    seen: Seen,
+    seen: SeenKeys,
     kind: u32,
     body_at: usize,
 }
@@ -161,7 +161,7 @@ impl<'a> Parsed<'a> {
 
     fn with_id(self, id: MessageId) -> Message {
         let Self { bytes, time, seq, prev, seen, kind, body_at } = self;
-        Message(Arc::new(Content { bytes: bytes.into(), key: Key { time, id }, seq, prev, seen, kind, body_at }))
+        Message(Arc::new(DecodedMessage { bytes: bytes.into(), key: Key { time, id }, seq, prev, seen, kind, body_at }))
     }
 }
 
@@ -351,14 +351,14 @@ fn read_ref(reader: &mut Reader<'_>) -> Result<Key, DecodeError> {
     Ok(Key { time: read_time(reader)?, id: MessageId(reader.fixed()?) })
 }
 
-fn read_seen(reader: &mut Reader<'_>, prev: Option<Key>) -> Result<Seen, DecodeError> {
+fn read_seen(reader: &mut Reader<'_>, prev: Option<Key>) -> Result<SeenKeys, DecodeError> {
     let count = reader.array()?;
     if count > MAX_SEEN as u64 {
         return Err(DecodeError::Limit("seen"));
     }
     if count == 1 {
         let key = read_ref(reader)?;
-        return if prev == Some(key) { Err(DecodeError::SeenOrder) } else { Ok(Seen::One([key])) };
+        return if prev == Some(key) { Err(DecodeError::SeenOrder) } else { Ok(SeenKeys::One([key])) };
     }
     let mut seen: Vec<Key> = Vec::new();
     for _ in 0..count {
@@ -368,7 +368,7 @@ fn read_seen(reader: &mut Reader<'_>, prev: Option<Key>) -> Result<Seen, DecodeE
         }
         seen.push(key);
     }
-    Ok(Seen::Many(seen.into_boxed_slice()))
+    Ok(SeenKeys::Many(seen.into_boxed_slice()))
 }
 
 /// A message that is not signed yet. [`crate::Room::sign`] also determines its place in the room.

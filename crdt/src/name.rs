@@ -47,7 +47,7 @@ pub enum RoomRef<'a> {
     Public(&'a str),
     /// The private room that has this label in one profile, or in one of its [teams](RoomName::team).
     Private(&'a str),
-    /// The conversation with whom one profile calls so.
+    /// The conversation with the person who has this name in one profile.
     Direct(&'a str),
     /// A private room or a conversation by its full name, which this does not hold. A node takes such a name, and reports
     /// the room by one of the others.
@@ -79,8 +79,11 @@ impl RoomName {
     /// # Errors
     /// If the text is not a room name; the error says which rule it breaks.
     pub fn parse(text: &str) -> Result<Self, RoomNameError> {
-        if let Some((team, rest)) = team::split_name(text.trim()).filter(|(_, rest)| !rest.contains('/'))
-            && let Some(private) = Self::parse(rest).ok().filter(|it| it.is_secret() && it.label() != CONVERSATION)
+        if let Some((team, rest)) = team::split_name(text.trim())
+            && !rest.contains('/')
+            && let Ok(private) = Self::parse(rest)
+            && private.is_secret()
+            && private.label() != CONVERSATION
         {
             return Ok(private.in_team(team));
         }
@@ -125,13 +128,14 @@ impl RoomName {
     /// # Errors
     /// If the text, or a part beside its slash, is not a room name.
     pub fn parse_local(text: &str) -> Result<Self, RoomNameError> {
-        let split = text.trim().split_once('/').map(|(prefix, rest)| (Self::parse(prefix), rest));
-        match split {
-            Some((Ok(prefix), rest)) if team::is_prefix(prefix.as_str()) => {
-                Ok(Self(format!("{prefix}/{}", Self::parse(rest)?.0).into()))
-            }
-            _ => Self::parse(text),
+        if let Some((prefix, rest)) = text.trim().split_once('/')
+            && let Ok(prefix) = Self::parse(prefix)
+            && team::is_prefix(prefix.as_str())
+        {
+            let rest = Self::parse(rest)?;
+            return Ok(Self(format!("{prefix}/{}", rest.as_str()).into()));
         }
+        Self::parse(text)
     }
 
     /// Returns the alias of the conversation with a person, as users write them: `ann`, `@ann` or `dm/ann`.
@@ -178,7 +182,8 @@ impl RoomName {
 
     /// The team in the alias of a team's room: `acme` of `acme/dev`.
     pub fn team(&self) -> Option<&str> {
-        self.0.split_once('/').map(|(team, _)| team).filter(|team| *team != "p" && self.is_private())
+        let (prefix, _) = self.0.split_once('/')?;
+        if prefix != "p" && self.is_private() { Some(prefix) } else { None }
     }
 
     /// The team in the full name of a team's room.

@@ -65,7 +65,10 @@ impl Ranges {
     fn take_next_if(&mut self, page: usize, at: usize, low: u64) -> Option<u64> {
         let here = self.pages.get(page)?.len();
         let (page, at) = if at + 1 < here { (page, at + 1) } else { (page + 1, 0) };
-        let (_, end) = self.pages.get(page)?.get(at).copied().filter(|range| range.0 == low)?;
+        let (start, end) = *self.pages.get(page)?.get(at)?;
+        if start != low {
+            return None;
+        }
         let pages = Arc::make_mut(&mut self.pages);
         let ranges = Arc::make_mut(pages.get_mut(page)?);
         ranges.remove(at);
@@ -120,11 +123,17 @@ mod tests {
         for order in [1_u64, 7, 499] {
             let mut ranges = Ranges::default();
             let evens = (0..500).map(|n| 2 * (n * order % 500));
-            assert!(evens.clone().all(|number| !ranges.insert(number)));
+            for number in evens.clone() {
+                assert!(!ranges.insert(number));
+            }
             assert_eq!((ranges.len(), ranges.iter().count()), (500, 500));
             assert!(ranges.pages.iter().all(|page| (1..=MAX_PAGE).contains(&page.len())));
-            assert!(evens.clone().all(|number| ranges.insert(number)), "they are there");
-            assert!(evens.map(|number| number + 1).all(|number| !ranges.insert(number)));
+            for number in evens.clone() {
+                assert!(ranges.insert(number), "they are there");
+            }
+            for number in evens {
+                assert!(!ranges.insert(number + 1));
+            }
             assert!(ranges.iter().eq([(0, 999)]));
         }
     }

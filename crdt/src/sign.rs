@@ -27,24 +27,29 @@ pub trait Signer: Send + Sync {
 /// use distchat_crdt::{AuthorId, Signature, Verifier, Zip215};
 ///
 /// /// Judges as the protocol says, and counts the checks.
-/// struct Counting(Zip215, AtomicUsize);
+/// struct Counting {
+///     verifier: Zip215,
+///     checks: AtomicUsize,
+/// }
 ///
 /// impl Verifier for Counting {
 ///     fn verify(&self, author: &AuthorId, bytes: &[u8], signature: &Signature) -> bool {
-///         self.1.fetch_add(1, Ordering::Relaxed);
-///         self.0.verify(author, bytes, signature)
+///         self.checks.fetch_add(1, Ordering::Relaxed);
+///         self.verifier.verify(author, bytes, signature)
 ///     }
 /// }
 ///
-/// # let (ana, id, clock) = (Keypair::from_seed([1; 32]), RoomId([7; 32]), Clocks::default().read(Now::default()));
+/// # let ana = Keypair::from_seed([1; 32]);
+/// # let id = RoomId([7; 32]);
+/// # let clock = Clocks::default().read(Now::default());
 /// # let mut room = Room::new(id, ana.author(), Arc::new(Zip215::new([9; 32])));
 /// let (commit, said) = room.say(&ana, &clock, vec![(kind::TEXT, b"hello".to_vec()); 100]);
 /// said?;
-/// let counting = Arc::new(Counting(Zip215::new([9; 32]), AtomicUsize::new(0)));
+/// let counting = Arc::new(Counting { verifier: Zip215::new([9; 32]), checks: AtomicUsize::new(0) });
 /// let mut other = Room::new(room.id(), ana.author(), counting.clone());
 /// other.merge(commit.messages);
 /// assert_eq!(other.fingerprint(), room.fingerprint());
-/// assert_eq!(counting.1.load(Ordering::Relaxed), 1, "the last of a run vouches for all before it");
+/// assert_eq!(counting.checks.load(Ordering::Relaxed), 1, "the last of a run vouches for all before it");
 /// # Ok::<(), distchat_crdt::DecodeError>(())
 /// ```
 pub trait Verifier: Send + Sync {

@@ -19,7 +19,8 @@
 //! }
 //! let file = writer.finish()?;
 //!
-//! let (mut reader, mut carried) = (Reader::new(&file[..]), Vec::new());
+//! let mut reader = Reader::new(&file[..]);
+//! let mut carried = Vec::new();
 //! while let Some(part) = reader.next_part()? {
 //!     if let Part::Messages { messages, .. } = part {
 //!         carried.extend(messages);

@@ -67,7 +67,7 @@ pub struct Tally {
 impl Tally {
     /// Returns whether everything that was written could be read, unchanged.
     pub fn is_whole(&self) -> bool {
-        (self.damaged, self.lost, self.newer) == (0, 0, 0) && self.stated == Some(self.messages)
+        self.damaged == 0 && self.lost == 0 && self.newer == 0 && self.stated == Some(self.messages)
     }
 }
 
@@ -92,6 +92,13 @@ pub struct Reader<R> {
     /// How many bytes have been processed, and how many went through a checksum.
     pub(super) done: u64,
     pub(super) checked: u64,
+}
+
+/// A frame whose checksum is right.
+struct IntactFrame {
+    head: Head,
+    room: RoomName,
+    content: Vec<u8>,
 }
 
 impl<R: Read> Reader<R> {
@@ -130,7 +137,13 @@ impl<R: Read> Reader<R> {
                 return Ok(None);
             }
             let part = match self.check() {
-                Some((head, room, content)) => self.adopt(&room).or_else(|| self.intact(head, room, &content)),
+                Some(IntactFrame { head, room, content }) => {
+                    // The messages that have waited for this room come first. The next call reads the frame again.
+                    if let Some(orphans) = self.adopt(&room) {
+                        return Ok(Some(orphans));
+                    }
+                    self.intact(head, room, &content)
+                }
                 None => self.damaged(),
             };
             if part.is_some() {
@@ -140,7 +153,7 @@ impl<R: Read> Reader<R> {
     }
 
     /// Returns the head, room and content of the frame at the front, if it is intact.
-    fn check(&mut self) -> Option<(Head, RoomName, Vec<u8>)> {
+    fn check(&mut self) -> Option<IntactFrame> {
         let head = Head::parse(self.rest())?;
         let frame = self.buffer.get(self.at..self.at + head.frame())?;
         if self.checked > MAX_CHECKED * (self.done + MAX_FRAME as u64) {
@@ -152,7 +165,7 @@ impl<R: Read> Reader<R> {
             return None;
         }
         let (name, content) = body.get(HEAD..)?.split_at_checked(head.name)?;
-        Some((head, room_name(name)?, content.to_vec()))
+        Some(IntactFrame { head, room: room_name(name)?, content: content.to_vec() })
     }
 
     fn intact(&mut self, head: Head, room: RoomName, content: &[u8]) -> Option<Part> {
@@ -197,11 +210,15 @@ impl<R: Read> Reader<R> {
         let bytes = size(&messages);
         let used = bytes + 2 * messages.len();
         let framing = if marked { HEAD + CHECKSUM } else { 0 };
-        self.tally.damaged += u64::from(marked || !messages.is_empty());
+        if marked || !messages.is_empty() {
+            self.tally.damaged += 1;
+        }
         self.tally.lost += end.saturating_sub(used + framing) as u64;
         self.skip(end);
+        if messages.is_empty() {
+            return None;
+        }
         match room {
-            _ if messages.is_empty() => None,
             Some(room) => Some(self.give(room, bytes_of(&messages))),
             None if self.orphaned + bytes <= MAX_ORPHANS => {
                 self.orphaned += bytes;
@@ -250,15 +267,14 @@ impl<R: Read> Reader<R> {
             }
             let before = self.buffer.len();
             self.buffer.resize(before + CHUNK, 0);
-            let read = match self.from.read(self.buffer.get_mut(before..).unwrap_or_default()) {
-                Err(error) if error.kind() == io::ErrorKind::Interrupted => {
-                    self.buffer.truncate(before);
-                    continue;
-                }
-                read => read,
-            };
-            self.buffer.truncate(before + read.as_ref().copied().unwrap_or(0).min(CHUNK));
-            self.ended = read? == 0;
+            let result = self.from.read(self.buffer.get_mut(before..).unwrap_or_default());
+            let added = result.as_ref().copied().unwrap_or(0).min(CHUNK);
+            self.buffer.truncate(before + added);
+            match result {
+                Ok(read) => self.ended = read == 0,
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                Err(error) => return Err(error),
+            }
         }
         Ok(())
     }
@@ -274,8 +290,9 @@ fn bytes_of(messages: &[Message]) -> Vec<Vec<u8>> {
 
 /// Returns the room's name in what may be a frame.
 fn named(frame: &[u8]) -> Option<RoomName> {
-    let (length, rest) = frame.get(10..)?.split_first_chunk::<2>()?;
-    room_name(rest.get(4..)?.get(..u16::from_be_bytes(*length).into())?)
+    const NAME_LENGTH_AT: usize = 10;
+    let length = u16::from_be_bytes(*frame.get(NAME_LENGTH_AT..)?.first_chunk()?);
+    room_name(frame.get(HEAD..HEAD + usize::from(length))?)
 }
 
 /// Parses a room's name. Returns `None` if it is not valid, or not in its normalised form.

@@ -28,7 +28,9 @@ fn messages(name: &str, count: u64, body: usize) -> Vec<Vec<u8>> {
 
 fn bundle(name: &str, messages: &[Vec<u8>]) -> Vec<u8> {
     let mut writer = Writer::new(Vec::new(), room(name));
-    messages.iter().for_each(|message| writer.push(message).unwrap());
+    for message in messages {
+        writer.push(message).unwrap();
+    }
     writer.finish().unwrap()
 }
 
@@ -70,7 +72,8 @@ fn bundle_round_trips() {
     }
     // Two bundles in one file, one of them with the longest possible room name.
     let long = "\u{10400}".repeat(64).to_lowercase();
-    let (one, two) = (messages("general", 3, 5), messages(&long, 4, 5));
+    let one = messages("general", 3, 5);
+    let two = messages(&long, 4, 5);
     let (read, tally) = read(&[bundle("general", &one), bundle(&long, &two)].concat());
     assert_eq!(read, [of("general", &one), of(&long, &two)].concat());
     assert!(tally.is_whole());

@@ -45,10 +45,18 @@ impl LinkCode {
             .map(|(at, byte)| (at, char::from(byte.to_ascii_lowercase())))
             .unzip();
         let is_boundary = |at: usize| at == 0 || places.get(at) != Some(&(places[at - 1] + 1));
-        let starts = (0..=letters.len().checked_sub(DIGITS)?).rev();
-        starts
-            .filter(|&at| (is_boundary(at) || letters[..at].ends_with(PREFIX)) && is_boundary(at + DIGITS))
-            .find_map(|at| Some((Self::decode(&letters[at..at + DIGITS])?, places[at]..places[at + DIGITS - 1] + 1)))
+        let last_start = letters.len().checked_sub(DIGITS)?;
+        for start in (0..=last_start).rev() {
+            let end = start + DIGITS;
+            let may_start = is_boundary(start) || letters[..start].ends_with(PREFIX);
+            if may_start
+                && is_boundary(end)
+                && let Some(code) = Self::decode(&letters[start..end])
+            {
+                return Some((code, places[start]..places[end - 1] + 1));
+            }
+        }
+        None
     }
 
     fn decode(digits: &str) -> Option<Self> {
@@ -60,25 +68,41 @@ impl LinkCode {
     /// Returns where a text has the digits of a code, perhaps wrapped or with a typo.
     pub fn find(text: &str) -> Option<Range<usize>> {
         let text = text.to_ascii_lowercase();
+        Self::find_unbroken(&text).or_else(|| Self::find_wrapped(&text))
+    }
+
+    /// Finds a word that looks like a code, whether or not its checksum is right.
+    fn find_unbroken(text: &str) -> Option<Range<usize>> {
+        const MIN_DIGITS: usize = DIGITS - 4;
+        const MAX_LENGTH: usize = 3 * DIGITS / 2;
+        for (at, prefix) in text.match_indices("link-") {
+            let start = at + prefix.len();
+            let word = text.get(start..)?.bytes().take_while(|byte| byte.is_ascii_alphanumeric() || *byte == b'-');
+            let length = word.clone().count();
+            let digits = word.filter(u8::is_ascii_hexdigit).count();
+            if digits >= MIN_DIGITS && length <= MAX_LENGTH {
+                return Some(start..start + length);
+            }
+        }
+        None
+    }
+
+    /// Finds a correct code with any separators.
+    fn find_wrapped(text: &str) -> Option<Range<usize>> {
         // Without the prefix, the checksum is too short to tell a code from a long list of numbers.
-        let has_prefix = |digits: &Range<usize>| {
-            text[..digits.start].trim_end_matches(|c: char| !c.is_alphanumeric()).ends_with(PREFIX)
-        };
-        let wrapped = || text.contains(PREFIX).then(|| Self::last_in(&text))?.map(|(_, at)| at).filter(has_prefix);
-        text.match_indices("link-")
-            .find_map(|(at, prefix)| {
-                let start = at + prefix.len();
-                let rest = text.get(start..)?.bytes().take_while(|byte| byte.is_ascii_alphanumeric() || *byte == b'-');
-                let (length, digits) = (rest.clone().count(), rest.filter(u8::is_ascii_hexdigit).count());
-                (digits >= DIGITS - 4 && length <= 3 * DIGITS / 2).then_some(start..start + length)
-            })
-            .or_else(wrapped)
+        if !text.contains(PREFIX) {
+            return None;
+        }
+        let (_, digits) = Self::last_in(text)?;
+        let before = text[..digits.start].trim_end_matches(|c: char| !c.is_alphanumeric());
+        before.ends_with(PREFIX).then_some(digits)
     }
 
     /// Returns the code for its user.
     pub fn reveal(&self) -> String {
         let bytes = [self.0.as_slice(), &checksum(&self.0)].concat();
-        bytes.chunks(2).fold(PREFIX.to_owned(), |text, group| format!("{text}-{}", HEXLOWER.encode(group)))
+        let groups: Vec<String> = bytes.chunks(2).map(|group| HEXLOWER.encode(group)).collect();
+        format!("{PREFIX}-{}", groups.join("-"))
     }
 
     /// Proves that one side knows the code. The proof holds only between the peers with these ids, so it cannot be passed on.

@@ -29,7 +29,10 @@ impl Retired {
         let (keys, []) = tips.as_chunks() else { return None };
         let successor = AuthorId(*successor);
         let is_signed = verifier.verify(&successor, &signed(room, old, successor, tips), &Signature(*signature));
-        (is_signed && successor != old).then(|| Self { successor, tips: keys.iter().map(Key::from_bytes).collect() })
+        if !is_signed || successor == old {
+            return None;
+        }
+        Some(Self { successor, tips: keys.iter().map(Key::from_bytes).collect() })
     }
 }
 
@@ -45,7 +48,8 @@ mod tests {
     #[test]
     fn only_the_countersigned_body_is_read() {
         let [old, new] = [1, 2].map(|seed| Keypair::from_seed([seed; 32]));
-        let (room, verifier) = (RoomId([7; 32]), Zip215::new([0; 32]));
+        let room = RoomId([7; 32]);
+        let verifier = Zip215::new([0; 32]);
         let read = |room: &RoomId, old: &Keypair, body: &[u8]| Retired::read(room, old.author(), body, &verifier);
         let body = Retired::body(&room, old.author(), &new, &[Key::MIN]);
         assert_eq!(read(&room, &old, &body), Some(Retired { successor: new.author(), tips: vec![Key::MIN] }));

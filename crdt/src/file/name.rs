@@ -44,8 +44,8 @@ fn shorten(name: &str) -> String {
 fn is_device(name: &str) -> bool {
     let stem = name.split('.').next().unwrap_or_default().trim_end().to_ascii_uppercase();
     let number = stem.strip_prefix("COM").or(stem.strip_prefix("LPT"));
-    ["CON", "PRN", "AUX", "NUL", "CONIN$", "CONOUT$"].contains(&&*stem)
-        || number.is_some_and(|number| number.chars().count() == 1 && number.chars().all(char::is_numeric))
+    let is_port = number.is_some_and(|number| number.chars().count() == 1 && number.chars().all(char::is_numeric));
+    is_port || ["CON", "PRN", "AUX", "NUL", "CONIN$", "CONOUT$"].contains(&stem.as_str())
 }
 
 #[cfg(test)]

@@ -18,6 +18,13 @@ pub const MAX_HELD: usize = 1024;
 /// The most bytes after a header: content, and the hashes that prove it.
 const MAX_PAYLOAD: usize = MAX_RANGE as usize + 8192;
 
+// The type of a response, in the first byte of its header.
+const ABSENT: u8 = 0;
+const BUSY: u8 = 1;
+const HELD: u8 = 2;
+const DATA: u8 = 3;
+const OTHER_SIZE: u8 = 4;
+
 /// Asks for a range of a file's content.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Request {
@@ -66,9 +73,13 @@ impl Request {
         let (topic, rest) = bytes.split_first_chunk()?;
         let (content, rest) = ContentId::split(rest)?;
         let (start, length) = rest.split_first_chunk()?;
-        let (start, length) = (u64::from_be_bytes(*start), u32::from_be_bytes(length.try_into().ok()?).into());
+        let start = u64::from_be_bytes(*start);
+        let length = u64::from(u32::from_be_bytes(length.try_into().ok()?));
         let range = start..start.checked_add(length)?;
-        (length <= MAX_RANGE && content.is_aligned(&range)).then_some(Self { topic: Topic(*topic), content, range })
+        if length > MAX_RANGE || !content.is_aligned(&range) {
+            return None;
+        }
+        Some(Self { topic: Topic(*topic), content, range })
     }
 }
 
@@ -76,14 +87,14 @@ impl Response {
     /// Returns the header and the payload.
     pub fn encode(self) -> ([u8; HEADER_LEN], Vec<u8>) {
         let (kind, payload) = match self {
-            Self::Absent => (0, Vec::new()),
-            Self::Busy => (1, Vec::new()),
+            Self::Absent => (ABSENT, Vec::new()),
+            Self::Busy => (BUSY, Vec::new()),
             Self::Held(ranges) => {
                 let ends = ranges.iter().take(MAX_HELD).flat_map(|range| [range.start, range.end]);
-                (2, ends.flat_map(u64::to_be_bytes).collect())
+                (HELD, ends.flat_map(u64::to_be_bytes).collect())
             }
-            Self::Data(encoded) => (3, encoded),
-            Self::OtherSize(size) => (4, size.to_be_bytes().to_vec()),
+            Self::Data(encoded) => (DATA, encoded),
+            Self::OtherSize(size) => (OTHER_SIZE, size.to_be_bytes().to_vec()),
         };
         let [a, b, c, d] = u32::try_from(payload.len()).unwrap_or(u32::MAX).to_be_bytes();
         ([kind, a, b, c, d], payload)
@@ -97,17 +108,17 @@ impl Response {
     /// Decodes a response. Returns `None` if it is malformed.
     pub fn decode([kind, ..]: [u8; HEADER_LEN], payload: Vec<u8>) -> Option<Self> {
         match kind {
-            0 if payload.is_empty() => Some(Self::Absent),
-            1 if payload.is_empty() => Some(Self::Busy),
-            2 => {
+            ABSENT if payload.is_empty() => Some(Self::Absent),
+            BUSY if payload.is_empty() => Some(Self::Busy),
+            HELD => {
                 let (ends, []) = payload.as_chunks() else { return None };
                 let ends: Vec<u64> = ends.iter().copied().map(u64::from_be_bytes).collect();
                 let (pairs, []) = ends.as_chunks() else { return None };
                 let is_valid = pairs.len() <= MAX_HELD && ends.is_sorted_by(|a, b| a < b);
                 is_valid.then(|| Self::Held(pairs.iter().map(|[start, end]| *start..*end).collect()))
             }
-            3 => Some(Self::Data(payload)),
-            4 => Some(Self::OtherSize(u64::from_be_bytes(payload.try_into().ok()?))),
+            DATA => Some(Self::Data(payload)),
+            OTHER_SIZE => Some(Self::OtherSize(u64::from_be_bytes(payload.try_into().ok()?))),
             _ => None,
         }
     }

@@ -64,8 +64,11 @@ impl<'a, const BITS: usize, const LEAF: usize> Slice<'a, BITS, LEAF> {
             ([only], _) if partial_count == 0 => Cut::Whole(only),
             (before, partial) => {
                 let mut children: Vec<_> = inner.digits.iter().zip(before.iter().map(Node::hash)).collect();
-                if let Some(cut) = partial.filter(|_| partial_count > 0) {
-                    children.push((at, cut.summary().1));
+                if let Some(cut) = partial
+                    && partial_count > 0
+                {
+                    let (_, hash) = cut.summary();
+                    children.push((at, hash));
                 }
                 Cut::Inner { prefix: inner.prefix, count, children }
             }

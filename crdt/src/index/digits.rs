@@ -53,7 +53,8 @@ impl Digits {
 
     /// Returns how many digits of the set are below this one.
     pub(super) fn rank(&self, digit: u8) -> usize {
-        let (before, word) = (&self.0[..usize::from(digit / 64)], self.0[usize::from(digit / 64)]);
+        let before = &self.0[..usize::from(digit / 64)];
+        let word = self.0[usize::from(digit / 64)];
         let below = word & ((1 << (digit % 64)) - 1);
         before.iter().chain([&below]).map(|word| word.count_ones() as usize).sum()
     }

@@ -45,7 +45,8 @@ fn write_inner<const BITS: usize>(children: impl Iterator<Item = (u8, [u8; 32])>
 pub(super) fn hash_all<const BITS: usize, const LEAF: usize>(node: &Node<BITS, LEAF>) -> [u8; 32] {
     let mut heights = Vec::new();
     gather(node, &mut heights);
-    let (mut bytes, mut ends) = (Vec::new(), Vec::new());
+    let mut bytes = Vec::new();
+    let mut ends = Vec::new();
     for nodes in heights.iter().flat_map(|nodes| nodes.chunks(AT_ONCE)) {
         bytes.clear();
         ends.clear();

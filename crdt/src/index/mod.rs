@@ -131,10 +131,12 @@ impl<const BITS: usize, const LEAF: usize> Index<BITS, LEAF> {
 
     /// Returns the hash of the `count` smallest keys, or of all keys if there are fewer.
     pub fn root_of_first(&self, count: u64) -> Fingerprint {
-        match count.checked_sub(1) {
-            None => Fingerprint(hash_leaf(&[])),
-            Some(last) => self.select(last).map_or_else(|| self.root(), |key| self.root_to(&key).1),
+        if count == 0 {
+            return Fingerprint(hash_leaf(&[]));
         }
+        let Some(last) = self.select(count - 1) else { return self.root() };
+        let (_, root) = self.root_to(&last);
+        root
     }
 
     /// Returns the key that has `rank` keys before it.
@@ -149,7 +151,8 @@ impl<const BITS: usize, const LEAF: usize> Index<BITS, LEAF> {
 
     /// Returns the greatest key at or below `upper`.
     pub fn last_to(&self, upper: &Key) -> Option<Key> {
-        let rank = self.rank(upper) + u64::from(self.contains(upper));
+        let below = self.rank(upper);
+        let rank = if self.contains(upper) { below + 1 } else { below };
         self.select(rank.checked_sub(1)?)
     }
 

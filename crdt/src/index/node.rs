@@ -17,11 +17,11 @@ const GROWTH: usize = 2;
 #[derive(Clone, Debug)]
 pub(super) enum Node<const BITS: usize, const LEAF: usize> {
     Leaf { keys: Vec<Key>, hash: OnceLock<[u8; 32]> },
-    Inner(Box<Inner<BITS, LEAF>>),
+    Inner(Box<InnerNode<BITS, LEAF>>),
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Inner<const BITS: usize, const LEAF: usize> {
+pub(super) struct InnerNode<const BITS: usize, const LEAF: usize> {
     pub(super) prefix: Prefix,
     pub(super) count: u64,
     pub(super) hash: OnceLock<[u8; 32]>,
@@ -57,7 +57,7 @@ impl<const BITS: usize, const LEAF: usize> Node<BITS, LEAF> {
             children.push(Self::of(group));
         }
         let prefix = Prefix::of::<BITS>(&Key::from_bytes(&first), depth);
-        Self::Inner(Box::new(Inner { prefix, count: keys.len() as u64, hash: OnceLock::new(), digits, children }))
+        Self::Inner(Box::new(InnerNode { prefix, count: keys.len() as u64, hash: OnceLock::new(), digits, children }))
     }
 
     pub(super) fn len(&self) -> u64 {
@@ -128,7 +128,8 @@ impl<const BITS: usize, const LEAF: usize> Node<BITS, LEAF> {
 
     /// Adds keys that ascend strictly. Returns how many are new.
     pub(super) fn insert_run(&mut self, run: &[Key]) -> u64 {
-        let (Some(first), Some(last)) = (run.first(), run.last()) else { return 0 };
+        let Some(first) = run.first() else { return 0 };
+        let Some(last) = run.last() else { return 0 };
         if let Self::Leaf { keys, .. } = self {
             if keys.is_empty() {
                 *self = Self::of(run);
@@ -144,12 +145,18 @@ impl<const BITS: usize, const LEAF: usize> Node<BITS, LEAF> {
         self.reach(&first.to_bytes(), &last.to_bytes());
         let Self::Inner(inner) = self else { return 0 };
         let depth = inner.depth();
-        let new = groups::<BITS>(run, depth)
-            .map(|(digit, group)| match group {
-                [key] => u64::from(inner.child_mut(digit).insert(*key, &key.to_bytes())),
-                group => inner.child_mut(digit).insert_run(group),
-            })
-            .sum();
+        let mut new = 0;
+        for (digit, group) in groups::<BITS>(run, depth) {
+            let child = inner.child_mut(digit);
+            if let [key] = group {
+                let is_new = child.insert(*key, &key.to_bytes());
+                if is_new {
+                    new += 1;
+                }
+            } else {
+                new += child.insert_run(group);
+            }
+        }
         if new > 0 {
             inner.count += new;
             inner.hash.take();
@@ -171,7 +178,8 @@ impl<const BITS: usize, const LEAF: usize> Node<BITS, LEAF> {
         digits.insert(digit::<BITS>(&old, depth));
         let below = std::mem::take(self);
         let count = below.len();
-        *self = Self::Inner(Box::new(Inner { prefix, count, hash: OnceLock::new(), digits, children: vec![below] }));
+        *self =
+            Self::Inner(Box::new(InnerNode { prefix, count, hash: OnceLock::new(), digits, children: vec![below] }));
     }
 
     pub(super) fn select(&self, mut rank: u64) -> Option<Key> {
@@ -180,13 +188,12 @@ impl<const BITS: usize, const LEAF: usize> Node<BITS, LEAF> {
             match node {
                 Self::Leaf { keys, .. } => return keys.get(usize::try_from(rank).ok()?).copied(),
                 Self::Inner(inner) => {
-                    node = inner.children.iter().find(|child| match rank.checked_sub(child.len()) {
-                        Some(beyond) => {
-                            rank = beyond;
-                            false
-                        }
-                        None => true,
-                    })?;
+                    let mut children = inner.children.iter();
+                    node = children.next()?;
+                    while rank >= node.len() {
+                        rank -= node.len();
+                        node = children.next()?;
+                    }
                 }
             }
         }
@@ -235,7 +242,8 @@ impl<const BITS: usize, const LEAF: usize> Node<BITS, LEAF> {
                     Ordering::Less => return true,
                     Ordering::Equal => {
                         let digit = digit::<BITS>(&below.to_bytes(), inner.depth());
-                        inner.digits.rank(digit) + usize::from(inner.digits.contains(digit))
+                        let before = inner.digits.rank(digit);
+                        if inner.digits.contains(digit) { before + 1 } else { before }
                     }
                     Ordering::Greater => inner.children.len(),
                 };
@@ -275,12 +283,16 @@ impl<const BITS: usize, const LEAF: usize> Node<BITS, LEAF> {
     pub(super) fn collect(&self, into: &mut Vec<Key>) {
         match self {
             Self::Leaf { keys, .. } => into.extend_from_slice(keys),
-            Self::Inner(inner) => inner.children.iter().for_each(|child| child.collect(into)),
+            Self::Inner(inner) => {
+                for child in &inner.children {
+                    child.collect(into);
+                }
+            }
         }
     }
 }
 
-impl<const BITS: usize, const LEAF: usize> Inner<BITS, LEAF> {
+impl<const BITS: usize, const LEAF: usize> InnerNode<BITS, LEAF> {
     pub(super) fn depth(&self) -> usize {
         self.prefix.digits::<BITS>()
     }
@@ -309,9 +321,8 @@ impl<const BITS: usize, const LEAF: usize> Inner<BITS, LEAF> {
 }
 
 /// Returns the union of two lists of keys. Both must ascend strictly, and so does the union.
-fn union(a: &[Key], b: &[Key]) -> Vec<Key> {
+fn union(mut a: &[Key], mut b: &[Key]) -> Vec<Key> {
     let mut union = Vec::with_capacity(a.len() + b.len());
-    let (mut a, mut b) = (a, b);
     while let ([first, rest @ ..], [other, others @ ..]) = (a, b) {
         union.push(*first.min(other));
         if first <= other {

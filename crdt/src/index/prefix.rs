@@ -33,7 +33,9 @@ impl Prefix {
         if let Some(byte) = bytes.get_mut(bits / 8) {
             *byte &= !(0xff_u16 >> (bits % 8)) as u8;
         }
-        bytes.iter_mut().skip(bits / 8 + 1).for_each(|byte| *byte = 0);
+        for byte in bytes.iter_mut().skip(bits / 8 + 1) {
+            *byte = 0;
+        }
         Self { bytes, bits: bits as u16 }
     }
 
@@ -72,13 +74,12 @@ impl Prefix {
         }
         let whole = usize::from(self.bits) / 8;
         let rest = usize::from(self.bits) % 8;
-        key[..whole].cmp(&self.bytes[..whole]).then_with(|| {
-            if rest == 0 {
-                return Ordering::Equal;
-            }
-            let mask = !(0xff_u16 >> rest) as u8;
-            (key[whole] & mask).cmp(&self.bytes[whole])
-        })
+        let by_whole_bytes = key[..whole].cmp(&self.bytes[..whole]);
+        if by_whole_bytes != Ordering::Equal || rest == 0 {
+            return by_whole_bytes;
+        }
+        let mask = !(0xff_u16 >> rest) as u8;
+        (key[whole] & mask).cmp(&self.bytes[whole])
     }
 
     /// Returns the digit at this depth.

@@ -74,7 +74,13 @@ proptest! {
             let run: BTreeSet<Key> = run.into_iter().collect();
             let new = run.difference(&held).count() as u64;
             prop_assert_eq!(by_runs.insert_ascending(&run.iter().copied().collect::<Vec<_>>()), new);
-            prop_assert_eq!(run.iter().filter(|key| one_by_one.insert(**key)).count() as u64, new);
+            let mut inserted = 0_u64;
+            for key in &run {
+                if one_by_one.insert(*key) {
+                    inserted += 1;
+                }
+            }
+            prop_assert_eq!(inserted, new);
             held.extend(run);
             // Compute the root in between, so that a stale cached hash would be noticed.
             prop_assert_eq!(by_runs.root(), one_by_one.root());

@@ -26,11 +26,16 @@ impl Conversation {
     /// Derives the conversation of `own`, whose Ed25519 seed this is, with `other`. Returns `None` if `other` is the same
     /// author, no point of the curve, or one of small order.
     pub fn between(seed: &[u8; 32], own: AuthorId, other: AuthorId) -> Option<Self> {
-        let point = CompressedEdwardsY(other.0).decompress().filter(|point| !point.is_small_order() && own != other)?;
+        let point = CompressedEdwardsY(other.0).decompress()?;
+        if point.is_small_order() || own == other {
+            return None;
+        }
         let shared = point.to_montgomery().mul_clamped(*Sha512::digest(seed).first_chunk()?);
         let hkdf = Hkdf::<Sha256>::new(None, shared.as_bytes());
-        let (low, high) = (own.min(other), own.max(other));
-        let (mut secret, mut key) = ([0; SECRET_LEN], [0; 32]);
+        let low = own.min(other);
+        let high = own.max(other);
+        let mut secret = [0; SECRET_LEN];
+        let mut key = [0; 32];
         hkdf.expand_multi_info(&[b"distchat/1/conversation\0", &low.0, &high.0], &mut secret).ok()?;
         hkdf.expand_multi_info(&[b"distchat/1/envelope\0", &low.0, &high.0], &mut key).ok()?;
         let name = super::name(&RoomName::parse(CONVERSATION).ok()?, &secret)?;
@@ -52,8 +57,11 @@ impl Conversation {
     /// Seals concatenated messages into the body of an envelope. The nonce must be random. Returns `None` for more than
     /// [`ENVELOPE_CONTENT`] bytes.
     pub fn seal(&self, nonce: [u8; 24], messages: &[u8]) -> Option<Vec<u8>> {
+        if messages.len() > ENVELOPE_CONTENT {
+            return None;
+        }
         let sealed = self.cipher.encrypt(&XNonce::from(nonce), messages).ok()?;
-        (messages.len() <= ENVELOPE_CONTENT).then(|| [nonce.as_slice(), &sealed].concat())
+        Some([nonce.as_slice(), &sealed].concat())
     }
 
     /// Opens the body of an envelope. Returns `None` if it belongs to another conversation.
@@ -72,12 +80,15 @@ impl fmt::Debug for Conversation {
 /// Returns the 60 digits that two people compare to be sure of each other's keys. Each key gives half of them, so an
 /// impostor needs a second preimage, not just a collision.
 pub fn safety_code(one: AuthorId, other: AuthorId) -> String {
-    let groups = [one.min(other), one.max(other)].into_iter().flat_map(|author| {
+    let mut groups: Vec<String> = Vec::new();
+    for author in [one.min(other), one.max(other)] {
         let hash = sha256(&[b"distchat/1/safety\0", &author.0]);
-        let number = |bytes: &[u8]| bytes.iter().fold(0, |number, byte| number << 8 | u64::from(*byte));
-        hash.chunks_exact(5).map(|bytes| format!("{:05}", number(bytes) % 100_000)).collect::<Vec<_>>()
-    });
-    groups.collect::<Vec<_>>().join(" ")
+        for bytes in hash.chunks_exact(5) {
+            let number: u64 = bytes.iter().fold(0, |number, byte| number << 8 | u64::from(*byte));
+            groups.push(format!("{:05}", number % 100_000));
+        }
+    }
+    groups.join(" ")
 }
 
 #[cfg(test)]

@@ -20,6 +20,8 @@ pub use successor::{Moved, SUCCESSOR_RANDOM_LEN, may_follow, moves_between, succ
 pub const MAX_LABEL: usize = 31;
 /// The length of a secret, in bytes.
 pub const SECRET_LEN: usize = 17;
+/// How many digits of base 32 a secret and its checksum have.
+const SECRET_DIGITS: usize = 32;
 /// The label of all conversations.
 pub const CONVERSATION: &str = "dm";
 
@@ -44,40 +46,51 @@ pub fn name_with(label: &RoomName, lifetime: Option<Lifetime>, secret: &[u8; SEC
 
 /// Returns the label of a private room, or `None` if the name is not private.
 pub fn label(name: &RoomName) -> Option<&str> {
-    Parts::of(name).map(|parts| parts.label)
+    PrivateName::of(name).map(|parts| parts.label)
 }
 
 /// Returns the lifetime of a room that forgets.
 pub fn lifetime(name: &RoomName) -> Option<Lifetime> {
-    Parts::of(name)?.lifetime
+    PrivateName::of(name)?.lifetime
 }
 
 /// What the name of a private room consists of.
-struct Parts<'a> {
+struct PrivateName<'a> {
     label: &'a str,
     lifetime: Option<Lifetime>,
     secret: [u8; SECRET_LEN],
 }
 
-impl<'a> Parts<'a> {
+impl<'a> PrivateName<'a> {
     fn of(name: &'a RoomName) -> Option<Self> {
-        let split = name.without_team().rsplit_once('~');
-        let (head, digits) = split.filter(|(head, digits)| !head.is_empty() && digits.len() == 32)?;
+        let (head, digits) = name.without_team().rsplit_once('~')?;
+        if head.is_empty() || digits.len() != SECRET_DIGITS {
+            return None;
+        }
         let bytes = BASE32_NOPAD.decode(digits.to_ascii_uppercase().as_bytes()).ok()?;
         let (&secret, sum) = bytes.split_first_chunk()?;
         if sum == checksum(KEEPS, head, &secret) {
             return Some(Self { label: head, lifetime: None, secret });
         }
-        let (label, written) = head.rsplit_once('~').filter(|(label, _)| !["", CONVERSATION].contains(label))?;
-        let lifetime = written.parse().ok().filter(|lifetime: &Lifetime| lifetime.to_string() == written)?;
-        (sum == checksum(FORGETS, head, &secret)).then_some(Self { label, lifetime: Some(lifetime), secret })
+        let (label, written) = head.rsplit_once('~')?;
+        if label.is_empty() || label == CONVERSATION {
+            return None;
+        }
+        let lifetime: Lifetime = written.parse().ok()?;
+        if lifetime.to_string() != written || sum != checksum(FORGETS, head, &secret) {
+            return None;
+        }
+        Some(Self { label, lifetime: Some(lifetime), secret })
     }
 }
 
 /// Reads a private room's name as people pass it on: in any case, and with spaces or line breaks anywhere.
 pub fn read_name(text: &str) -> Option<RoomName> {
     let name = RoomName::parse(&text.split_whitespace().collect::<String>()).ok()?;
-    label(&name).is_some_and(|label| label != CONVERSATION && name.team_id().is_none()).then_some(name)
+    if label(&name)? == CONVERSATION || name.team_id().is_some() {
+        return None;
+    }
+    Some(name)
 }
 
 fn checksum(domain: &[u8], head: &str, secret: &[u8; SECRET_LEN]) -> [u8; 3] {

@@ -74,10 +74,10 @@ impl FromStr for Lifetime {
             _ => return Err(LifetimeError),
         };
         let minutes = number.parse::<u32>().ok().and_then(|number| number.checked_mul(unit));
-        minutes
-            .filter(|minutes| (HOUR..=3650 * DAY).contains(minutes))
-            .map(|minutes| Self { minutes })
-            .ok_or(LifetimeError)
+        match minutes {
+            Some(minutes) if (HOUR..=3650 * DAY).contains(&minutes) => Ok(Self { minutes }),
+            _ => Err(LifetimeError),
+        }
     }
 }
 
@@ -124,10 +124,12 @@ impl Period {
 
     /// The place up to which its lines have expired. A line's time counts as clamped to its period, so no date lets it stay.
     pub fn expired_through(self, now_ms: u64) -> Key {
-        match now_ms.checked_sub(self.lifetime.millis()).filter(|time| *time >= self.start_ms()) {
-            _ if now_ms >= self.expiry_ms() => Key::last_of(Timestamp::MAX),
-            Some(time) => Key::last_of(Timestamp::end_of_millis(time)),
-            None => Key::MIN,
+        if now_ms >= self.expiry_ms() {
+            return Key::last_of(Timestamp::MAX);
+        }
+        match now_ms.checked_sub(self.lifetime.millis()) {
+            Some(time) if time >= self.start_ms() => Key::last_of(Timestamp::end_of_millis(time)),
+            _ => Key::MIN,
         }
     }
 
@@ -161,7 +163,9 @@ mod tests {
     #[test]
     fn period_is_open_until_all_its_lines_have_expired() {
         let lifetime: Lifetime = "1h".parse().unwrap();
-        let (start, hour, quarter) = (1_800_000_000_000, lifetime.millis(), lifetime.period_ms());
+        let start = 1_800_000_000_000;
+        let hour = lifetime.millis();
+        let quarter = lifetime.period_ms();
         let period = lifetime.period_at(start);
         let is_open = |now| lifetime.periods_at(now).any(|open| open == period);
         let edges = [start - quarter - 1, start - quarter, start + quarter + hour - 1, start + quarter + hour];

@@ -3,13 +3,15 @@
 //! A successor's secret begins with two bytes of its predecessor's, and a third that counts the moves. So a member
 //! recognises it by its printed invitation alone, without a network. The other 112 bits are random.
 
-use super::{MAX_INVITED, Parts, SECRET_LEN, name_with};
+use super::{MAX_INVITED, PrivateName, SECRET_LEN, name_with};
 use crate::{AuthorId, RoomName};
 
 /// How many bytes of a successor's secret are random.
 pub const SUCCESSOR_RANDOM_LEN: usize = SECRET_LEN - 3;
 /// Across how many moves two rooms are recognised. Unrelated rooms with one label then pass for related once in a million.
 const MAX_MOVES: u8 = 8;
+/// The position of the byte of a secret that counts the moves. The bytes before it are inherited.
+const MOVES_AT: usize = 2;
 
 /// Returns the name of a successor, or `None` if the room is not private.
 pub fn successor(room: &RoomName, random: &[u8; SUCCESSOR_RANDOM_LEN]) -> Option<RoomName> {
@@ -18,32 +20,39 @@ pub fn successor(room: &RoomName, random: &[u8; SUCCESSOR_RANDOM_LEN]) -> Option
 
 /// Like [`successor`], with a label of its own. It inherits the lifetime.
 pub fn successor_as(room: &RoomName, label: &RoomName, random: &[u8; SUCCESSOR_RANDOM_LEN]) -> Option<RoomName> {
-    let Parts { lifetime, mut secret, .. } = movable(room)?;
+    let PrivateName { lifetime, mut secret, .. } = movable(room)?;
     let [_, _, moves, rest @ ..] = &mut secret;
-    (*moves, *rest) = (moves.wrapping_add(1), *random);
+    *moves = moves.wrapping_add(1);
+    *rest = *random;
     name_with(label, lifetime, &secret)
 }
 
 /// Returns how many moves lead from one room to another: less than 0 if `to` is the older one, 0 for rival successors,
 /// and `None` if the names show no relation.
 pub fn moves_between(from: &RoomName, to: &RoomName) -> Option<i8> {
-    let (from, to) = (movable(from)?, movable(to)?);
+    let from = movable(from)?;
+    let to = movable(to)?;
     moves_by_secret(&from, &to).filter(|moves| from.label == to.label && moves.unsigned_abs() <= MAX_MOVES)
 }
 
 /// Whether a room may be the next successor of another, under any label. Of unrelated rooms, one pair in 16 million is.
 pub fn may_follow(from: &RoomName, to: &RoomName) -> bool {
-    movable(from).zip(movable(to)).is_some_and(|(from, to)| moves_by_secret(&from, &to) == Some(1))
+    let Some(from) = movable(from) else { return false };
+    let Some(to) = movable(to) else { return false };
+    moves_by_secret(&from, &to) == Some(1)
 }
 
 /// The room of a team never moves.
-fn movable(room: &RoomName) -> Option<Parts<'_>> {
-    Parts::of(room).filter(|_| room.team_id().is_none())
+fn movable(room: &RoomName) -> Option<PrivateName<'_>> {
+    if room.team_id().is_some() { None } else { PrivateName::of(room) }
 }
 
-fn moves_by_secret(from: &Parts<'_>, to: &Parts<'_>) -> Option<i8> {
-    let ([a, b, from_moves, ..], [c, d, to_moves, ..]) = (from.secret, to.secret);
-    ((from.lifetime, a, b) == (to.lifetime, c, d)).then(|| to_moves.wrapping_sub(from_moves).cast_signed())
+fn moves_by_secret(from: &PrivateName<'_>, to: &PrivateName<'_>) -> Option<i8> {
+    let is_related = from.lifetime == to.lifetime && from.secret[..MOVES_AT] == to.secret[..MOVES_AT];
+    if !is_related {
+        return None;
+    }
+    Some(to.secret[MOVES_AT].wrapping_sub(from.secret[MOVES_AT]).cast_signed())
 }
 
 /// The body of a message that says that its author has moved on to a successor. It has no secret.
@@ -78,7 +87,8 @@ mod tests {
         let room = |label: &str, byte| name(&label.parse().unwrap(), &[byte; SECRET_LEN]).unwrap();
         let next = |room: &RoomName, byte| successor(room, &[byte; SUCCESSOR_RANDOM_LEN]).unwrap();
         let first = room("team", 255);
-        let (second, rival) = (next(&first, 1), next(&first, 2));
+        let second = next(&first, 1);
+        let rival = next(&first, 2);
         let third = next(&second, 3);
         assert_eq!([&second, &third].map(|to| moves_between(&first, to)), [Some(1), Some(2)]);
         assert_eq!([&first, &rival].map(|to| moves_between(&second, to)), [Some(-1), Some(0)]);

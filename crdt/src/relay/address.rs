@@ -43,12 +43,10 @@ impl RelayAddress {
             Ok(ip) => !ip.is_unspecified() && !ip.is_multicast(),
             Err(_) => host.split('.').all(is_label) && host.contains(|c: char| c.is_ascii_alphabetic()),
         };
-        (is_host && host.len() <= MAX_HOST && port > 0).then(|| Self {
-            host: host.to_ascii_lowercase(),
-            port,
-            key,
-            token,
-        })
+        if !is_host || host.len() > MAX_HOST || port == 0 {
+            return None;
+        }
+        Some(Self { host: host.to_ascii_lowercase(), port, key, token })
     }
 
     /// A name, or an IP address without brackets.
@@ -89,20 +87,25 @@ impl RelayAddress {
     pub(crate) fn exact(text: &str) -> Option<Self> {
         let mut parts = text.rsplitn(3, ':');
         let code = BASE32_NOPAD.decode(parts.next()?.to_ascii_uppercase().as_bytes()).ok()?;
-        let (port, (key, rest)) = (parts.next()?.parse().ok()?, code.split_first_chunk()?);
-        Self::new(parts.next()?, port, *key, Token(*rest.first_chunk()?)).filter(|address| address.expose() == text)
+        let (key, rest) = code.split_first_chunk()?;
+        let token = Token(*rest.first_chunk()?);
+        let port = parts.next()?.parse().ok()?;
+        let host = parts.next()?;
+        // Writing the address again verifies its checksum.
+        Self::new(host, port, *key, token).filter(|address| address.expose() == text)
     }
 
     /// Finds the first address in a text, in any case, and also if it is wrapped and quoted as in a mail.
     pub fn find(text: &str) -> Option<Self> {
         let plain = text.chars().filter_map(|c| match c {
             '\u{2010}'..='\u{2015}' => Some('-'),
-            _ => (c.is_ascii_alphanumeric() || ".-:".contains(c)).then(|| c.to_ascii_lowercase()),
+            'a'..='z' | 'A'..='Z' | '0'..='9' | '.' | '-' | ':' => Some(c.to_ascii_lowercase()),
+            _ => None,
         });
         let plain: String = plain.collect();
         let codes = after_ports(&plain).filter_map(|start| {
             let code: String = plain.get(start..)?.chars().take(2 * CODE).filter(|c| *c != '-').take(CODE).collect();
-            (code.len() == CODE && code.chars().all(is_digit)).then_some((start, code))
+            (code.len() == CODE && code.chars().all(is_base32)).then_some((start, code))
         });
         codes.take(MAX_TRIES).find_map(|(start, code)| {
             // Only the checksum tells where the host begins.
@@ -113,29 +116,44 @@ impl RelayAddress {
 
     /// Returns where the first code stands in a text. One with a typo counts, because a few guesses repair it.
     pub fn secret_in(text: &str) -> Option<Range<usize>> {
-        after_ports(text).find_map(|start| {
-            let is_part =
-                |c: &char| c.is_ascii_alphanumeric() || c.is_whitespace() || ">|=-\u{ad}\u{200b}".contains(*c);
-            let rest: String = text.get(start..)?.chars().take(2 * CODE).take_while(is_part).collect();
-            let (mut code, mut end) = (String::new(), start);
-            let pieces = rest.split_inclusive(|c: char| !c.is_ascii_alphanumeric()).scan(start, |at, piece| {
-                let begins = std::mem::replace(at, *at + piece.len());
-                Some((begins, piece.trim_end_matches(|c: char| !c.is_ascii_alphanumeric())))
-            });
-            // Prose has more gaps than a wrapped line.
-            for (begins, piece) in pieces.filter(|(_, piece)| !piece.is_empty()).take(4) {
-                if code.len() < CODE {
-                    code += piece;
-                    end = begins + piece.len();
-                }
-            }
-            let is_random = code.contains(|c: char| c.is_ascii_digit()) && code.matches(|c| !is_digit(c)).count() <= 2;
-            (code.len() >= 3 * CODE / 4 && is_random).then_some(start..end)
-        })
+        after_ports(text).find_map(|start| code_at(text, start))
     }
 }
 
-fn is_digit(c: char) -> bool {
+/// Returns the extent of what looks like a code at `start`. It may be wrapped, or have typos.
+fn code_at(text: &str, start: usize) -> Option<Range<usize>> {
+    // Prose has more gaps than a wrapped line.
+    const MAX_PIECES: usize = 4;
+    const MAX_TYPOS: usize = 2;
+
+    let is_part = |c: &char| c.is_ascii_alphanumeric() || c.is_whitespace() || ">|=-\u{ad}\u{200b}".contains(*c);
+    let rest: String = text.get(start..)?.chars().take(2 * CODE).take_while(is_part).collect();
+
+    let is_gap = |c: char| !c.is_ascii_alphanumeric();
+    let mut code = String::new();
+    let mut pieces = 0;
+    let mut position = start;
+    let mut end = start;
+    for piece_and_gap in rest.split_inclusive(is_gap) {
+        if pieces == MAX_PIECES || code.len() >= CODE {
+            break;
+        }
+        let piece = piece_and_gap.trim_end_matches(is_gap);
+        if !piece.is_empty() {
+            code += piece;
+            pieces += 1;
+            end = position + piece.len();
+        }
+        position += piece_and_gap.len();
+    }
+
+    let typos = code.matches(|c| !is_base32(c)).count();
+    let is_random = code.contains(|c: char| c.is_ascii_digit()) && typos <= MAX_TYPOS;
+    let is_long_enough = code.len() >= 3 * CODE / 4;
+    if is_long_enough && is_random { Some(start..end) } else { None }
+}
+
+fn is_base32(c: char) -> bool {
     c.is_ascii_alphabetic() || ('2'..='7').contains(&c)
 }
 
@@ -144,7 +162,8 @@ fn after_ports(text: &str) -> impl Iterator<Item = usize> {
     text.match_indices(':').filter_map(|(at, _)| {
         let rest = text.get(at + 1..)?;
         let digits = rest.bytes().take(5).take_while(u8::is_ascii_digit).count();
-        (digits > 0 && rest.get(digits..)?.starts_with(':')).then_some(at + digits + 2)
+        let is_port = digits > 0 && rest.get(digits..)?.starts_with(':');
+        is_port.then_some(at + digits + 2)
     })
 }
 

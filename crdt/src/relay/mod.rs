@@ -35,7 +35,8 @@ impl Via {
 
     /// Encodes the body.
     pub fn body(&self) -> Vec<u8> {
-        [&self.room, self.relay.as_ref().map(RelayAddress::expose).unwrap_or_default().as_bytes()].concat()
+        let address = self.relay.as_ref().map(RelayAddress::expose).unwrap_or_default();
+        [&self.room, address.as_bytes()].concat()
     }
 
     /// Decodes a body. Returns `None` if it is malformed.

@@ -25,6 +25,24 @@ const MAX_NICK: usize = 128;
 const VERSION: u64 = 1;
 const SIGNATURE_ITEM: usize = 2 + 64;
 
+/// The number that stands for each [`Action`] in its encoding.
+mod code {
+    pub(super) const FOUND: u64 = 0;
+    pub(super) const INVITE: u64 = 1;
+    pub(super) const CANCEL: u64 = 2;
+    pub(super) const JOIN: u64 = 3;
+    pub(super) const REMOVE: u64 = 4;
+    pub(super) const LEAVE: u64 = 5;
+    pub(super) const RETIRE: u64 = 6;
+    pub(super) const APPOINT: u64 = 7;
+    pub(super) const DISMISS: u64 = 8;
+    pub(super) const HAND_OVER: u64 = 9;
+    pub(super) const ROOM: u64 = 10;
+    pub(super) const ARCHIVE: u64 = 11;
+    pub(super) const RELAY: u64 = 12;
+    pub(super) const KEY: u64 = 13;
+}
+
 /// How far an author had written in one room or period when they lost their membership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Tip {
@@ -109,35 +127,47 @@ impl Action {
     }
 
     fn write(&self, to: &mut Writer) {
+        // An action is an array: its code, its byte strings, and `further` items, which `write_further` adds.
         let mut begin = |kind, strings: &[&[u8]], further: usize| {
             to.array(1 + strings.len() + further);
             to.uint(kind);
-            strings.iter().for_each(|bytes| to.bytes(bytes));
+            for bytes in strings {
+                to.bytes(bytes);
+            }
         };
         match self {
-            Self::Found { label, nick, nonce } => begin(0, &[label.as_bytes(), nick.as_bytes(), nonce], 0),
-            Self::Invite { key, to } => begin(1, &[&key.0, to.as_ref().map_or(&[], |to| &to.0)], 0),
-            Self::Cancel(key) => begin(2, &[&key.0], 0),
-            Self::Join(it) => begin(3, &[&it.invitation.0, &it.member.0, it.nick.as_bytes(), &it.signature.0], 0),
-            Self::Remove(member, _) => begin(4, &[&member.0], 1),
-            Self::Leave(_) => begin(5, &[], 1),
-            Self::Retire(message, _) => begin(6, &[message.bytes()], 1),
-            Self::Appoint(member) => begin(7, &[&member.0], 0),
-            Self::Dismiss(member) => begin(8, &[&member.0], 0),
-            Self::HandOver(member) => begin(9, &[&member.0], 0),
-            Self::Room(name, _) => begin(10, &[name.as_str().as_bytes()], 1),
-            Self::Archive(room, _) => begin(11, &[&room.0], 1),
-            Self::Relay(relay) => {
-                begin(12, &[relay.as_ref().map(RelayAddress::expose).unwrap_or_default().as_bytes()], 0)
+            Self::Found { label, nick, nonce } => begin(code::FOUND, &[label.as_bytes(), nick.as_bytes(), nonce], 0),
+            Self::Invite { key, to } => begin(code::INVITE, &[&key.0, to.as_ref().map_or(&[], |to| &to.0)], 0),
+            Self::Cancel(key) => begin(code::CANCEL, &[&key.0], 0),
+            Self::Join(Claim { invitation, member, nick, signature }) => {
+                begin(code::JOIN, &[&invitation.0, &member.0, nick.as_bytes(), &signature.0], 0)
             }
-            Self::Key(key) => begin(13, &[&key.0], 0),
+            Self::Remove(member, _) => begin(code::REMOVE, &[&member.0], 1),
+            Self::Leave(_) => begin(code::LEAVE, &[], 1),
+            Self::Retire(message, _) => begin(code::RETIRE, &[message.bytes()], 1),
+            Self::Appoint(member) => begin(code::APPOINT, &[&member.0], 0),
+            Self::Dismiss(member) => begin(code::DISMISS, &[&member.0], 0),
+            Self::HandOver(member) => begin(code::HAND_OVER, &[&member.0], 0),
+            Self::Room(name, _) => begin(code::ROOM, &[name.as_str().as_bytes()], 1),
+            Self::Archive(room, _) => begin(code::ARCHIVE, &[&room.0], 1),
+            Self::Relay(relay) => {
+                let address = relay.as_ref().map(RelayAddress::expose).unwrap_or_default();
+                begin(code::RELAY, &[address.as_bytes()], 0);
+            }
+            Self::Key(key) => begin(code::KEY, &[&key.0], 0),
         }
+        self.write_further(to);
+    }
+
+    fn write_further(&self, to: &mut Writer) {
         match self {
             Self::Remove(_, tips) | Self::Leave(tips) | Self::Retire(_, tips) => {
                 to.array(tips.len());
                 for tip in tips {
                     to.array(3);
-                    [tip.chain, tip.time.0, tip.seq].into_iter().for_each(|number| to.uint(number));
+                    to.uint(tip.chain);
+                    to.uint(tip.time.0);
+                    to.uint(tip.seq);
                 }
             }
             Self::Room(_, earlier) => {
@@ -193,14 +223,28 @@ impl<'a> Fields<'a> {
     }
 
     fn list<T>(&mut self, max: usize, item: impl Fn(&mut Self) -> Option<T>) -> Option<Vec<T>> {
-        (0..self.0.array().ok().filter(|len| *len <= max as u64)?).map(|_| item(self)).collect()
+        let len = self.0.array().ok()?;
+        if len > max as u64 {
+            return None;
+        }
+        let mut items = Vec::new();
+        for _ in 0..len {
+            items.push(item(self)?);
+        }
+        Some(items)
     }
 
     fn tips(&mut self) -> Option<Vec<Tip>> {
-        self.list(MAX_TIPS, |it| {
-            it.0.array().ok()?;
-            Some(Tip { chain: it.number()?, time: Timestamp(it.number()?), seq: it.number()? })
-        })
+        self.list(MAX_TIPS, Self::tip)
+    }
+
+    fn tip(&mut self) -> Option<Tip> {
+        self.0.array().ok()?;
+        Some(Tip { chain: self.number()?, time: Timestamp(self.number()?), seq: self.number()? })
+    }
+
+    fn retirement(&mut self) -> Option<Message> {
+        Message::decode(self.bytes()?).ok().filter(|message| message.kind() == kind::RETIRED)
     }
 
     fn earlier(&mut self) -> Option<EarlierRoom> {
@@ -211,32 +255,29 @@ impl<'a> Fields<'a> {
     fn action(&mut self) -> Option<Action> {
         self.0.array().ok()?;
         Some(match self.number()? {
-            0 => Action::Found {
-                label: self.text().filter(|it| is_label(it))?.into(),
+            code::FOUND => Action::Found {
+                label: self.text().filter(|label| is_label(label))?.into(),
                 nick: self.nick()?,
                 nonce: self.fixed()?,
             },
-            1 => Action::Invite { key: self.author()?, to: self.bytes()?.try_into().ok().map(AuthorId) },
-            2 => Action::Cancel(self.author()?),
-            3 => Action::Join(Claim {
+            code::INVITE => Action::Invite { key: self.author()?, to: self.bytes()?.try_into().ok().map(AuthorId) },
+            code::CANCEL => Action::Cancel(self.author()?),
+            code::JOIN => Action::Join(Claim {
                 invitation: self.author()?,
                 member: self.author()?,
                 nick: self.nick()?,
                 signature: Signature(self.fixed()?),
             }),
-            4 => Action::Remove(self.author()?, self.tips()?),
-            5 => Action::Leave(self.tips()?),
-            6 => Action::Retire(
-                Message::decode(self.bytes()?).ok().filter(|it| it.kind() == kind::RETIRED)?,
-                self.tips()?,
-            ),
-            7 => Action::Appoint(self.author()?),
-            8 => Action::Dismiss(self.author()?),
-            9 => Action::HandOver(self.author()?),
-            10 => Action::Room(self.room()?, self.list(MAX_EARLIER, Self::earlier)?),
-            11 => Action::Archive(Topic(self.fixed()?), self.number()? == 1),
-            12 => Action::Relay(RelayAddress::exact(self.text()?)),
-            13 => Action::Key(MailboxKey(self.fixed()?)),
+            code::REMOVE => Action::Remove(self.author()?, self.tips()?),
+            code::LEAVE => Action::Leave(self.tips()?),
+            code::RETIRE => Action::Retire(self.retirement()?, self.tips()?),
+            code::APPOINT => Action::Appoint(self.author()?),
+            code::DISMISS => Action::Dismiss(self.author()?),
+            code::HAND_OVER => Action::HandOver(self.author()?),
+            code::ROOM => Action::Room(self.room()?, self.list(MAX_EARLIER, Self::earlier)?),
+            code::ARCHIVE => Action::Archive(Topic(self.fixed()?), self.number()? == 1),
+            code::RELAY => Action::Relay(RelayAddress::exact(self.text()?)),
+            code::KEY => Action::Key(MailboxKey(self.fixed()?)),
             _ => return None,
         })
     }
@@ -263,7 +304,9 @@ fn unsigned(author: AuthorId, time_ms: u64, parents: &[EntryId], action: &Action
     writer.bytes(&author.0);
     writer.uint(time_ms);
     writer.array(parents.len());
-    parents.iter().for_each(|parent| writer.bytes(&parent.0));
+    for parent in parents {
+        writer.bytes(&parent.0);
+    }
     action.write(&mut writer);
     writer
 }
@@ -287,30 +330,45 @@ impl Entry {
         action: &Action,
     ) -> Option<Self> {
         let mut writer = unsigned(signer.author(), time_ms, parents, action);
-        writer.bytes(&signer.sign(&signed(team, &writer.0)).0);
+        let signature = signer.sign(&signed(team, &writer.0));
+        writer.bytes(&signature.0);
         Self::decode(&writer.0)
     }
 
     /// Returns `None` if the bytes are not well-formed. No signature is checked.
     pub fn decode(bytes: &[u8]) -> Option<Self> {
-        let mut fields = (bytes.len() <= MAX_ENTRY).then(|| Fields(Reader::new(bytes)))?;
-        fields.0.array().ok().and(fields.number())?;
-        let (author, time_ms) = (fields.author()?, fields.time_ms()?);
-        let parents = fields.list(MAX_PARENTS, |it| it.fixed().map(EntryId))?;
-        let (action, signature) = (fields.action()?, Signature(fields.fixed()?));
+        if bytes.len() > MAX_ENTRY {
+            return None;
+        }
+        let mut fields = Fields(Reader::new(bytes));
+        // The number of fields and the version are checked below, by encoding the entry again.
+        fields.0.array().ok()?;
+        fields.number()?;
+        let author = fields.author()?;
+        let time_ms = fields.time_ms()?;
+        let parents = fields.list(MAX_PARENTS, |fields| fields.fixed().map(EntryId))?;
+        let action = fields.action()?;
+        let signature = Signature(fields.fixed()?);
 
         let mut again = unsigned(author, time_ms, &parents, &action);
         again.bytes(&signature.0);
-        let has_its_parents =
-            parents.is_sorted_by(|a, b| a < b) && parents.is_empty() == matches!(action, Action::Found { .. });
+        let is_canonical = again.0 == bytes && parents.is_sorted_by(|a, b| a < b);
+        let is_first = matches!(action, Action::Found { .. });
+        if !is_canonical || parents.is_empty() != is_first {
+            return None;
+        }
+
         let id = EntryId(sha256(&[b"distchat/1/entry\0", bytes]));
-        (has_its_parents && again.0 == bytes)
-            .then(|| Self(Decoded { id, author, time_ms, parents, action, signature, bytes: again.0 }.into()))
+        let decoded = Decoded { id, author, time_ms, parents, action, signature, bytes: again.0 };
+        Some(Self(Arc::new(decoded)))
     }
 
     /// The team that this entry founds, if it is a first one.
     pub(super) fn founds(&self) -> Option<TeamId> {
-        self.0.parents.is_empty().then(|| TeamId(sha256(&[b"distchat/1/team\0", &self.0.author.0, &self.0.id.0])))
+        if !self.parents().is_empty() {
+            return None;
+        }
+        Some(TeamId(sha256(&[b"distchat/1/team\0", self.author().as_bytes(), self.id().as_bytes()])))
     }
 
     /// Whether it belongs to this team, and all its signatures hold.
@@ -321,11 +379,13 @@ impl Entry {
             Action::Join(claim) => claim.is_authentic(team),
             Action::Retire(message, _) => is_signed(message.author(), &message.signed_bytes(), &message.signature()),
             Action::Room(name, earlier) => {
-                name.team_id() == Some(team) && earlier.iter().all(|it| it.name.team_id() != Some(team))
+                name.team_id() == Some(team) && earlier.iter().all(|room| room.name.team_id() != Some(team))
             }
             _ => true,
         };
-        let bytes = signed(parents.first().map(|_| team), &bytes[..bytes.len() - SIGNATURE_ITEM]);
+        // The team's id derives from the first entry, so that entry cannot sign it.
+        let signed_team = if parents.is_empty() { None } else { Some(team) };
+        let bytes = signed(signed_team, &bytes[..bytes.len() - SIGNATURE_ITEM]);
         has_proof && is_signed(*author, &bytes, signature)
     }
 

@@ -15,7 +15,7 @@ pub(super) struct Vertex {
     /// How many were added before it. This differs between replicas.
     number: usize,
     depth: usize,
-    /// One bit for each number.
+    /// A bit set: bit n is set if the entry with the number n is an ancestor.
     ancestors: Vec<u64>,
 }
 
@@ -58,10 +58,13 @@ impl Graph {
     /// Prepares the next entry. Returns `None` if a parent is missing.
     pub(super) fn place(&self, entry: Entry) -> Option<Vertex> {
         let number = self.by_id.len();
-        let (mut ancestors, mut depth) = (vec![0; number.div_ceil(64)], 0);
+        let mut ancestors = vec![0_u64; number.div_ceil(64)];
+        let mut depth = 0;
         for parent in entry.parents() {
             let parent = self.get(parent)?;
-            ancestors.iter_mut().zip(&parent.ancestors).for_each(|(bits, more)| *bits |= more);
+            for (bits, more) in ancestors.iter_mut().zip(&parent.ancestors) {
+                *bits |= more;
+            }
             ancestors[parent.number / 64] |= 1 << (parent.number % 64);
             depth = depth.max(parent.depth + 1);
         }
@@ -70,7 +73,9 @@ impl Graph {
 
     pub(super) fn insert(&mut self, vertex: Vertex) {
         let vertex = Arc::new(vertex);
-        vertex.parents().iter().for_each(|parent| _ = self.heads.remove(parent));
+        for parent in vertex.parents() {
+            self.heads.remove(parent);
+        }
         self.heads.insert(vertex.id());
         self.by_id.insert(vertex.id(), vertex.clone());
         self.in_order.insert((vertex.depth, vertex.id()), vertex);

@@ -24,7 +24,7 @@ pub struct Invitation {
 }
 
 impl Invitation {
-    /// Whether a text is meant to be an invitation to a team, be it with a typo.
+    /// Whether a text is meant to be an invitation to a team, even if it has a typo.
     pub fn is_meant(text: &str) -> bool {
         compact(text).to_ascii_lowercase().contains(INFIX)
     }
@@ -38,11 +38,15 @@ impl Invitation {
         };
         let name = name.to_ascii_lowercase();
         let (label, digits) = name.split_once(INFIX)?;
-        let label = RoomName::parse(label).ok().filter(|label| is_label(label.as_str()))?.as_str().to_owned();
+        let label = RoomName::parse(label).ok()?.as_str().to_owned();
+        if !is_label(&label) {
+            return None;
+        }
         let bytes = BASE32_NOPAD.decode(digits.to_ascii_uppercase().as_bytes()).ok()?;
         let (team, rest) = bytes.split_first_chunk()?;
         let invitation = Self { label, team: TeamId(*team), secret: *rest.first_chunk()?, relay };
-        (invitation.bytes() == bytes).then_some(invitation)
+        let has_right_checksum = invitation.bytes() == bytes;
+        has_right_checksum.then_some(invitation)
     }
 
     fn bytes(&self) -> Vec<u8> {
@@ -53,7 +57,8 @@ impl Invitation {
     /// Returns the text, with its secrets.
     pub fn expose(&self) -> String {
         let relay = self.relay.as_ref().map(|relay| format!("@{}", relay.expose())).unwrap_or_default();
-        format!("{}{INFIX}{}{relay}", self.label, BASE32_NOPAD.encode(&self.bytes()).to_ascii_lowercase())
+        let digits = BASE32_NOPAD.encode(&self.bytes()).to_ascii_lowercase();
+        format!("{}{INFIX}{digits}{relay}", self.label)
     }
 
     fn keypair(&self) -> Keypair {
@@ -68,7 +73,8 @@ impl Invitation {
     /// Uses the invitation for an author.
     pub fn claim(&self, member: AuthorId, nick: String) -> Claim {
         let keypair = self.keypair();
-        Claim { invitation: keypair.author(), member, signature: keypair.sign(&signed(self.team, member, &nick)), nick }
+        let signature = keypair.sign(&signed(self.team, member, &nick));
+        Claim { invitation: keypair.author(), member, nick, signature }
     }
 }
 

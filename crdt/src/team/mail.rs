@@ -46,18 +46,20 @@ pub fn seal_parcel(
     content: &[u8],
     random: [u8; 32],
 ) -> Option<Vec<Vec<u8>>> {
-    let (sender, key) = (Keypair::from_seed(random).author(), sha256(&[b"distchat/1/parcel-key\0", &random]));
-    let signature = (content.len() <= MAX_PARCEL).then(|| signer.sign(&signed(team, content)))?;
-    let sealed = GossipKey::of(&RoomId(key)).seal(&[&signer.author().0[..], &signature.0, content].concat())?;
+    if content.len() > MAX_PARCEL {
+        return None;
+    }
+    let signature = signer.sign(&signed(team, content));
+    let plain = [&signer.author().0[..], &signature.0, content].concat();
+    let key = sha256(&[b"distchat/1/parcel-key\0", &random]);
+    let sealed = GossipKey::of(&RoomId(key)).seal(&plain)?;
+
+    let sender = Keypair::from_seed(random).author();
     // The sender's key is used once, so the nonce can be fixed.
     let slot = |reader: &AuthorId| Conversation::between(&random, sender, *reader)?.seal([0; 24], &key);
-    let slots = Vec::from_iter(readers.iter().filter_map(slot));
-    Some(
-        slots
-            .chunks(READERS)
-            .map(|slots| [&sender.0[..], &[slots.len() as u8], &slots.concat(), &sealed].concat())
-            .collect(),
-    )
+    let slots: Vec<_> = readers.iter().filter_map(slot).collect();
+    let item = |slots: &[Vec<u8>]| [&sender.0[..], &[slots.len() as u8], &slots.concat(), &sealed].concat();
+    Some(slots.chunks(READERS).map(item).collect())
 }
 
 /// Returns the author and the content of an item, if it is for the reader with this Ed25519 seed.
@@ -69,6 +71,9 @@ pub fn open_parcel(team: TeamId, seed: &[u8; 32], reader: AuthorId, item: &[u8])
     let opened = GossipKey::of(&RoomId(key.try_into().ok()?)).open(sealed)?;
     let (author, rest) = opened.split_first_chunk()?;
     let (signature, content) = rest.split_first_chunk()?;
-    is_signed(AuthorId(*author), &signed(team, content), &Signature(*signature))
-        .then(|| (AuthorId(*author), content.to_vec()))
+    let author = AuthorId(*author);
+    if !is_signed(author, &signed(team, content), &Signature(*signature)) {
+        return None;
+    }
+    Some((author, content.to_vec()))
 }

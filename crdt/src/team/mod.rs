@@ -40,7 +40,10 @@ impl TeamId {
 
     /// Returns the full name of a new room, or `None` if the label is too long or `dm`.
     pub fn room(self, label: &RoomName, lifetime: Option<Lifetime>, secret: &[u8; SECRET_LEN]) -> Option<RoomName> {
-        let private = private::name_with(label, lifetime, secret).filter(|it| it.label() != private::CONVERSATION)?;
+        let private = private::name_with(label, lifetime, secret)?;
+        if private.label() == private::CONVERSATION {
+            return None;
+        }
         Some(private.in_team(self))
     }
 

@@ -1,4 +1,4 @@
-//! Which entries count.
+//! Decides which entries of a roster count, because their authors had the right to make them.
 //!
 //! An entry needs a *grant* of its role among its ancestors. Each revocation of that role must precede the grant, or descend from
 //! the entry. Ownership is decided first, then the admins, then the members. Each step uses only those before it, so no two
@@ -30,15 +30,16 @@ fn is_before(entry: &Vertex, at: At<'_>) -> bool {
     at.is_none_or(|at| entry.precedes(at))
 }
 
+/// Whether `at` is the entry `end` or one of its ancestors, so that a revocation by `end` does not affect it.
 fn is_within(at: At<'_>, end: &Vertex) -> bool {
     at.is_some_and(|at| at.precedes_or_is(end))
 }
 
 /// Entries by the key that they are about.
 #[derive(Default)]
-struct Index<'a>(BTreeMap<AuthorId, Vec<&'a Vertex>>);
+struct EntriesByKey<'a>(BTreeMap<AuthorId, Vec<&'a Vertex>>);
 
-impl<'a> Index<'a> {
+impl<'a> EntriesByKey<'a> {
     fn add(&mut self, key: AuthorId, entry: &'a Vertex) {
         self.0.entry(key).or_default().push(entry);
     }
@@ -51,7 +52,8 @@ impl<'a> Index<'a> {
     fn spares(&self, key: AuthorId, since: &Vertex, at: At<'_>) -> bool {
         // Somebody who was removed or dismissed cannot undo their past by a leave with old parents.
         let is_overtaken = |leave: &Vertex| {
-            let overtakes = |it: &Vertex| !is_voluntary(it) && is_within(at, it) && !leave.precedes(it);
+            let overtakes =
+                |removal: &Vertex| !is_voluntary(removal) && is_within(at, removal) && !leave.precedes(removal);
             is_voluntary(leave) && self.of(key).any(overtakes)
         };
         self.of(key).all(|end| end.precedes(since) || is_within(at, end) || is_overtaken(end))
@@ -62,6 +64,13 @@ fn is_voluntary(entry: &Entry) -> bool {
     matches!(entry.action(), Action::Leave(_) | Action::Retire(..))
 }
 
+/// A join, and the entry that made its invitation valid.
+struct Admission<'a> {
+    join: &'a Vertex,
+    invitation: &'a Vertex,
+}
+
+/// The time for which somebody owns the team: from the founding or a handover to the next handover.
 struct Term<'a> {
     owner: AuthorId,
     start: &'a Vertex,
@@ -72,16 +81,16 @@ struct Term<'a> {
 pub(super) struct Rights<'a> {
     terms: Vec<Term<'a>>,
     /// Appointments and the starts of terms, and what ends them.
-    appointments: Index<'a>,
-    dismissals: Index<'a>,
+    appointments: EntriesByKey<'a>,
+    dismissals: EntriesByKey<'a>,
     /// By member: each join with its invitation, and what ends a membership.
-    joins: BTreeMap<AuthorId, Vec<(&'a Vertex, &'a Vertex)>>,
-    exclusions: Index<'a>,
+    joins: BTreeMap<AuthorId, Vec<Admission<'a>>>,
+    exclusions: EntriesByKey<'a>,
     /// By the key of the invitation.
-    invitations: Index<'a>,
-    cancellations: Index<'a>,
-    uses: Index<'a>,
-    removed_users: Index<'a>,
+    invitations: EntriesByKey<'a>,
+    cancellations: EntriesByKey<'a>,
+    uses: EntriesByKey<'a>,
+    removed_users: EntriesByKey<'a>,
     counting: BTreeSet<EntryId>,
 }
 
@@ -91,7 +100,11 @@ impl<'a> Rights<'a> {
         rights.decide_owners(graph);
         for decide in [Self::decide_as_owner, Self::decide_as_admin, Self::decide_as_member] {
             for entry in graph.iter() {
-                if !rights.counts(entry) && decide(&mut rights, graph, entry) {
+                if rights.counts(entry) {
+                    continue;
+                }
+                let counts = decide(&mut rights, graph, entry);
+                if counts {
                     rights.counting.insert(entry.id());
                 }
             }
@@ -104,11 +117,17 @@ impl<'a> Rights<'a> {
     }
 
     fn decide_owners(&mut self, graph: &'a Graph) {
-        let handovers = Vec::from_iter(graph.iter().filter(|it| matches!(it.action(), Action::HandOver(_))));
+        let handovers: Vec<&Vertex> =
+            graph.iter().filter(|entry| matches!(entry.action(), Action::HandOver(_))).collect();
         let mut next = graph.iter().next();
-        while let Some((start, (owner, _))) = next.and_then(|start| Some((start, grant(start)?))) {
-            let own = handovers.iter().copied().filter(|it| it.author() == owner && start.precedes(it));
-            next = own.clone().filter(|it| !own.clone().any(|other| other.precedes(it))).min_by_key(|it| it.id());
+        while let Some(start) = next
+            && let Some((owner, _)) = grant(start)
+        {
+            // The owner's first handover ends the term. Of concurrent ones, that with the least id wins.
+            let by_owner =
+                handovers.iter().copied().filter(|handover| handover.author() == owner && start.precedes(handover));
+            let is_first = |handover: &&Vertex| !by_owner.clone().any(|other| other.precedes(handover));
+            next = by_owner.clone().filter(is_first).min_by_key(|handover| handover.id());
             self.terms.push(Term { owner, start, end: next });
             self.appointments.add(owner, start);
             self.counting.insert(start.id());
@@ -133,8 +152,10 @@ impl<'a> Rights<'a> {
     }
 
     fn decide_as_admin(&mut self, graph: &'a Graph, entry: &'a Vertex) -> bool {
+        if !self.is_admin(entry.author(), Some(entry), Some(entry)) {
+            return false;
+        }
         match entry.action() {
-            _ if !self.is_admin(entry.author(), Some(entry), Some(entry)) => return false,
             Action::Invite { key, .. } => self.invitations.add(*key, entry),
             Action::Cancel(key) => self.cancellations.add(*key, entry),
             Action::Remove(member, _) if !self.may_be_admin(*member, entry) => self.exclude(graph, *member, entry),
@@ -145,16 +166,18 @@ impl<'a> Rights<'a> {
     }
 
     fn decide_as_member(&mut self, _: &'a Graph, entry: &'a Vertex) -> bool {
+        if !self.is_member(entry.author(), Some(entry)) {
+            return false;
+        }
         match entry.action() {
-            _ if !self.is_member(entry.author(), Some(entry)) => false,
             Action::Join(claim) => {
-                let admits = |it: &&Vertex| {
-                    matches!(it.action(), Action::Invite { to, .. } if to.is_none_or(|to| to == claim.member))
-                        && self.is_in_force(claim.invitation, it, Some(entry))
+                let admits = |invitation: &&Vertex| {
+                    matches!(invitation.action(), Action::Invite { to, .. } if to.is_none_or(|to| to == claim.member))
+                        && self.is_in_force(claim.invitation, invitation, Some(entry))
                         && !self.uses.of(claim.invitation).any(|used| used.precedes(entry))
                 };
                 let Some(invitation) = self.invitations.of(claim.invitation).find(admits) else { return false };
-                self.joins.entry(claim.member).or_default().push((entry, invitation));
+                self.joins.entry(claim.member).or_default().push(Admission { join: entry, invitation });
                 self.uses.add(claim.invitation, entry);
                 true
             }
@@ -164,7 +187,11 @@ impl<'a> Rights<'a> {
 
     fn exclude(&mut self, graph: &'a Graph, member: AuthorId, entry: &'a Vertex) {
         self.exclusions.add(member, entry);
-        for join in graph.iter().filter(|it| !is_voluntary(entry) && it.precedes(entry)) {
+        if is_voluntary(entry) {
+            return;
+        }
+        // A removal also applies to whoever else has joined by the same invitation.
+        for join in graph.iter().filter(|earlier| earlier.precedes(entry)) {
             if let Action::Join(claim) = join.action()
                 && claim.member == member
             {
@@ -174,21 +201,21 @@ impl<'a> Rights<'a> {
     }
 
     fn is_owner(&self, who: AuthorId, at: At<'_>) -> bool {
-        self.terms
-            .iter()
-            .any(|it| it.owner == who && is_before(it.start, at) && it.end.is_none_or(|end| is_within(at, end)))
+        self.terms_of(who).any(|term| is_before(term.start, at) && term.end.is_none_or(|end| is_within(at, end)))
+    }
+
+    fn terms_of(&self, who: AuthorId) -> impl Iterator<Item = &Term<'a>> {
+        self.terms.iter().filter(move |term| term.owner == who)
     }
 
     /// Whether somebody is the owner at an entry, or concurrently.
     fn may_be_owner(&self, who: AuthorId, at: &Vertex) -> bool {
-        self.terms
-            .iter()
-            .any(|it| it.owner == who && !at.precedes(it.start) && it.end.is_none_or(|end| !end.precedes(at)))
+        self.terms_of(who).any(|term| !at.precedes(term.start) && term.end.is_none_or(|end| !end.precedes(at)))
     }
 
     /// Whether somebody is an admin without a break.
     fn is_admin(&self, who: AuthorId, from: At<'_>, until: At<'_>) -> bool {
-        self.appointments.of(who).any(|it| is_before(it, from) && self.dismissals.spares(who, it, until))
+        self.appointments.of(who).any(|start| is_before(start, from) && self.dismissals.spares(who, start, until))
     }
 
     fn may_be_admin(&self, who: AuthorId, at: &Vertex) -> bool {
@@ -197,18 +224,22 @@ impl<'a> Rights<'a> {
     }
 
     fn is_member(&self, who: AuthorId, at: At<'_>) -> bool {
-        self.appointments.of(who).any(|it| is_before(it, at) && self.exclusions.spares(who, it, at))
-            || self.invitation_of(who, at).is_some()
+        let is_by_appointment =
+            self.appointments.of(who).any(|start| is_before(start, at) && self.exclusions.spares(who, start, at));
+        is_by_appointment || self.invitation_of(who, at).is_some()
     }
 
     /// The key of the invitation by which somebody is a member.
     pub(super) fn invitation_of(&self, who: AuthorId, at: At<'_>) -> Option<AuthorId> {
-        self.joins.get(&who)?.iter().find_map(|(join, invitation)| {
-            let Action::Invite { key, .. } = *invitation.action() else { return None };
+        for Admission { join, invitation } in self.joins.get(&who)? {
+            let Action::Invite { key, .. } = *invitation.action() else { continue };
             let is_spared =
                 self.exclusions.spares(who, invitation, at) && self.removed_users.spares(key, invitation, at);
-            (is_before(join, at) && is_spared).then_some(key)
-        })
+            if is_before(join, at) && is_spared {
+                return Some(key);
+            }
+        }
+        None
     }
 
     /// Whether an invitation is not cancelled, and its author is still an admin.
@@ -223,20 +254,28 @@ impl<'a> Rights<'a> {
             Some(Role::Owner)
         } else if self.is_admin(who, None, None) {
             Some(Role::Admin)
+        } else if self.is_member(who, None) {
+            Some(Role::Member)
         } else {
-            self.is_member(who, None).then_some(Role::Member)
+            None
         }
     }
 
-    /// The revocations that have ended somebody's last membership. A leave is left out beside a removal.
+    /// The revocations that have ended somebody's last membership. If there is a removal, leaves are omitted.
     pub(super) fn exclusions_of(&self, who: AuthorId) -> Vec<&'a Vertex> {
-        let last = self.joins.get(&who).and_then(|joins| joins.last()).map(|(_, invitation)| *invitation);
-        let mut all = Vec::from_iter(self.exclusions.of(who).filter(|end| last.is_none_or(|it| !end.precedes(it))));
-        if let Some(Action::Invite { key, .. }) = last.map(|it| it.action()) {
-            all.extend(self.removed_users.of(*key).filter(|it| it.excludes() != Some(who)));
+        let mut revocations: Vec<&Vertex> = self.exclusions.of(who).collect();
+        if let Some(last) = self.joins.get(&who).and_then(|joins| joins.last()) {
+            revocations.retain(|revocation| !revocation.precedes(last.invitation));
+            if let Action::Invite { key, .. } = last.invitation.action() {
+                let of_others = self.removed_users.of(*key).filter(|removal| removal.excludes() != Some(who));
+                revocations.extend(of_others);
+            }
         }
-        let was_removed = !all.iter().all(|it| is_voluntary(it));
-        all.retain(|it| !(was_removed && is_voluntary(it)));
-        all
+
+        let was_removed = revocations.iter().any(|revocation| !is_voluntary(revocation));
+        if was_removed {
+            revocations.retain(|revocation| !is_voluntary(revocation));
+        }
+        revocations
     }
 }

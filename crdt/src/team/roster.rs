@@ -59,7 +59,8 @@ impl Roster {
     pub fn found(signer: &dyn Signer, time_ms: u64, label: String, nick: String, nonce: [u8; 16]) -> Option<Self> {
         let entry = Entry::sign(None, signer, time_ms, &[], &Action::Found { label, nick, nonce })?;
         let mut roster = Self::empty(entry.founds()?);
-        roster.merge([entry]).ok().map(|()| roster)
+        roster.merge([entry]).ok()?;
+        Some(roster)
     }
 
     /// The team's id.
@@ -89,19 +90,16 @@ impl Roster {
 
     /// Whether one entry is an ancestor of another.
     pub fn precedes(&self, ancestor: &EntryId, entry: &EntryId) -> bool {
-        self.graph.get(ancestor).zip(self.graph.get(entry)).is_some_and(|(ancestor, entry)| ancestor.precedes(entry))
+        let Some(ancestor) = self.graph.get(ancestor) else { return false };
+        self.graph.get(entry).is_some_and(|entry| ancestor.precedes(entry))
     }
 
     /// Returns what a roster with these heads lacks, parents first. `None` if one of them is not here.
     pub fn since(&self, heads: &BTreeSet<EntryId>) -> Option<Vec<&Entry>> {
         let heads = heads.iter().map(|head| self.graph.get(head)).collect::<Option<Vec<_>>>()?;
-        Some(
-            self.graph
-                .iter()
-                .filter(|it| !heads.iter().any(|head| it.precedes_or_is(head)))
-                .map(|it| &it.entry)
-                .collect(),
-        )
+        let is_held = |vertex: &Vertex| heads.iter().any(|head| vertex.precedes_or_is(head));
+        let lacking = self.graph.iter().filter(|vertex| !is_held(vertex));
+        Some(lacking.map(|vertex| &vertex.entry).collect())
     }
 
     /// Signs and adds an entry that descends from all others. It may not count: see [`Team::log`].
@@ -109,9 +107,10 @@ impl Roster {
     /// # Errors
     /// If no roster would take it. Nothing has changed then.
     pub fn append(&mut self, signer: &dyn Signer, time_ms: u64, action: &Action) -> Result<Entry, Rejection> {
-        let parents = Vec::from_iter(self.heads().iter().copied().take(MAX_PARENTS));
+        let parents: Vec<_> = self.heads().iter().copied().take(MAX_PARENTS).collect();
         let entry = Entry::sign(Some(self.id), signer, time_ms, &parents, action).ok_or(Rejection::Invalid)?;
-        self.merge([entry.clone()]).map(|()| entry)
+        self.merge([entry.clone()])?;
+        Ok(entry)
     }
 
     /// Adds entries, which come parents first. Known ones change nothing.
@@ -119,10 +118,16 @@ impl Roster {
     /// # Errors
     /// The reason for the first that was not taken. The others are taken all the same.
     pub fn merge(&mut self, entries: impl IntoIterator<Item = Entry>) -> Result<(), Rejection> {
-        let (before, mut result) = (self.entries().len(), Ok(()));
+        let before = self.entries().len();
+        let mut result = Ok(());
         for entry in entries {
-            if self.get(&entry.id()).is_none() {
-                result = result.and(self.check(entry).map(|vertex| Arc::make_mut(&mut self.graph).insert(vertex)));
+            if self.get(&entry.id()).is_some() {
+                continue;
+            }
+            match self.check(entry) {
+                Ok(vertex) => Arc::make_mut(&mut self.graph).insert(vertex),
+                Err(rejection) if result.is_ok() => result = Err(rejection),
+                Err(_) => {}
             }
         }
         if self.entries().len() > before {
@@ -132,9 +137,11 @@ impl Roster {
     }
 
     fn check(&self, entry: Entry) -> Result<Vertex, Rejection> {
-        let (needed, vertex) = (Role::needed_for(entry.action()), self.graph.place(entry).ok_or(Rejection::Orphan)?);
-        let allows = |it: &Vertex| {
-            it.precedes(&vertex) && rights::grant(it).is_some_and(|(to, role)| to == vertex.author() && role >= needed)
+        let needed = Role::needed_for(entry.action());
+        let vertex = self.graph.place(entry).ok_or(Rejection::Orphan)?;
+        let allows = |earlier: &Vertex| {
+            earlier.precedes(&vertex)
+                && rights::grant(earlier).is_some_and(|(to, role)| to == vertex.author() && role >= needed)
         };
         if self.entries().len() >= MAX_ENTRIES {
             Err(Rejection::Full)
@@ -156,23 +163,25 @@ impl PartialEq for Roster {
 
 impl Serialize for Roster {
     fn serialize<S: Serializer>(&self, s: S) -> Result<S::Ok, S::Error> {
-        (self.id, Vec::from_iter(self.entries())).serialize(s)
+        let entries: Vec<&Entry> = self.entries().collect();
+        (self.id, entries).serialize(s)
     }
 }
 
-/// Only for a roster from the own disk. An entry that a child names by its hash is not checked again. A damaged one is left out.
+/// Use this only for a roster from the node's own disk: the signature of an entry that a child names by its hash is not
+/// checked again. A damaged entry is left out.
 impl<'de> Deserialize<'de> for Roster {
     fn deserialize<D: Deserializer<'de>>(d: D) -> Result<Self, D::Error> {
         let (id, stored) = <(TeamId, Vec<Blob<MAX_ENTRY>>)>::deserialize(d)?;
-        let entries = Vec::from_iter(stored.iter().filter_map(|bytes| Entry::decode(bytes)));
-        let named = BTreeSet::from_iter(entries.iter().flat_map(Entry::parents).copied());
+        let entries: Vec<_> = stored.iter().filter_map(|bytes| Entry::decode(bytes)).collect();
+        let named: BTreeSet<_> = entries.iter().flat_map(Entry::parents).copied().collect();
         let mut graph = Graph::default();
         for entry in entries.into_iter().filter(|entry| named.contains(&entry.id()) || entry.is_authentic(id)) {
-            graph
-                .place(entry)
-                .filter(|it| graph.get(&it.id()).is_none())
-                .into_iter()
-                .for_each(|vertex| graph.insert(vertex));
+            if let Some(vertex) = graph.place(entry)
+                && graph.get(&vertex.id()).is_none()
+            {
+                graph.insert(vertex);
+            }
         }
         Ok(Self::of(id, graph))
     }

@@ -98,7 +98,7 @@ pub struct Team {
     pub members: BTreeMap<AuthorId, Member>,
     /// All others who have ever joined.
     pub former: BTreeMap<AuthorId, Former>,
-    /// The names under which both have joined. They are raw.
+    /// The names under which current and former members have joined. Escape them for display.
     pub nicks: BTreeMap<AuthorId, String>,
     /// All invitations, by their keys.
     pub invitations: BTreeMap<AuthorId, Invite>,
@@ -126,96 +126,121 @@ pub struct Team {
 fn latest<'a>(entries: impl Iterator<Item = &'a Vertex>) -> Vec<&'a Vertex> {
     let mut latest = Vec::<&Vertex>::new();
     for entry in entries {
-        latest.retain(|it| !it.precedes(entry));
+        latest.retain(|earlier| !earlier.precedes(entry));
         latest.push(entry);
     }
     latest
 }
 
-/// A setting follows ancestry, and then the least id.
-fn setting<'a>(entries: &[&'a Vertex], is_it: impl Fn(&Action) -> bool) -> Option<&'a Action> {
-    latest(entries.iter().copied().filter(|it| is_it(it.action())))
-        .into_iter()
-        .min_by_key(|it| it.id())
-        .map(|it| it.action())
+/// Returns the value of a setting: its latest change. Of concurrent changes, the one with the least id wins.
+fn setting<'a>(entries: &[&'a Vertex], is_change: impl Fn(&Action) -> bool) -> Option<&'a Action> {
+    let changes = entries.iter().copied().filter(|entry| is_change(entry.action()));
+    let winner = latest(changes).into_iter().min_by_key(|entry| entry.id())?;
+    Some(winner.action())
 }
 
+/// Hashes the ids of the latest changes, which stand for all earlier ones too.
 fn epoch(graph: &Graph, is_change: fn(&Entry) -> bool) -> Epoch {
-    let changes = graph.iter().filter(|it| is_change(it));
-    let ids = BTreeSet::from_iter(latest(changes).iter().map(|it| it.id().0));
-    Epoch(sha256(&[b"distchat/1/epoch\0", Vec::from_iter(ids).as_flattened()]))
+    let changes = graph.iter().filter(|entry| is_change(entry));
+    let mut ids: Vec<[u8; 32]> = latest(changes).iter().map(|entry| entry.id().0).collect();
+    ids.sort_unstable();
+    Epoch(sha256(&[b"distchat/1/epoch\0", ids.as_flattened()]))
 }
 
 impl Team {
     pub(super) fn of(graph: &Graph) -> Self {
-        let (rights, revocations) = (Rights::of(graph), latest(graph.iter().filter(|it| it.action().is_revocation())));
-        let (label, members, former, nicks, invitations, rooms, relay, keys, current_key, log, void) =
-            Default::default();
-        let (last_revocations, removals) =
-            (revocations.iter().map(|it| it.id()).collect(), epoch(graph, |it| it.excludes().is_some()));
-        let epoch = epoch(graph, |it| it.action().is_revocation() || rights::grant(it).is_some());
+        let revocations = latest(graph.iter().filter(|entry| entry.action().is_revocation()));
         let mut team = Self {
-            label,
-            members,
-            former,
-            nicks,
-            invitations,
-            rooms,
-            relay,
-            keys,
-            current_key,
-            log,
-            void,
-            last_revocations,
-            epoch,
-            removals,
+            label: String::new(),
+            members: BTreeMap::new(),
+            former: BTreeMap::new(),
+            nicks: BTreeMap::new(),
+            invitations: BTreeMap::new(),
+            rooms: Vec::new(),
+            relay: None,
+            keys: Vec::new(),
+            current_key: None,
+            log: Vec::new(),
+            void: Vec::new(),
+            last_revocations: revocations.iter().map(|entry| entry.id()).collect(),
+            epoch: epoch(graph, |entry| entry.action().is_revocation() || rights::grant(entry).is_some()),
+            removals: epoch(graph, |entry| entry.excludes().is_some()),
         };
-        graph.iter().for_each(|entry| team.take(entry, &rights));
 
-        for (author, _) in graph.iter().filter_map(|entry| rights::grant(entry)) {
-            if let Some(role) = rights.role(author) {
-                team.members.insert(author, Member { role, invitation: rights.invitation_of(author, None) });
-            } else {
-                let revocations = rights.exclusions_of(author).iter().map(|it| it.entry.clone()).collect();
-                team.former.insert(author, Former { revocations });
-            }
+        let rights = Rights::of(graph);
+        for entry in graph.iter() {
+            team.apply_entry(entry, &rights);
         }
-
-        let is_setting = |it: &&Vertex| match it.action() {
-            Action::Key(_) => revocations.iter().all(|revocation| revocation.precedes(it)),
-            action => matches!(action, Action::Archive(..) | Action::Relay(_)),
-        };
-        let settings = Vec::from_iter(graph.iter().filter(is_setting).filter(|it| rights.counts(it)));
-        if let Some(Action::Relay(relay)) = setting(&settings, |it| matches!(it, Action::Relay(_))) {
-            team.relay.clone_from(relay);
-        }
-        if let Some(Action::Key(key)) = setting(&settings, |it| matches!(it, Action::Key(_))) {
-            team.current_key = Some(*key);
-        }
-        for room in &mut team.rooms {
-            let last = setting(&settings, |it| matches!(it, Action::Archive(topic, _) if *topic == room.topic));
-            room.is_archived = matches!(last, Some(Action::Archive(_, true)));
-        }
+        team.list_members(graph, &rights);
+        team.apply_settings(graph, &rights, &revocations);
         team
     }
 
-    fn take(&mut self, vertex: &Vertex, rights: &Rights<'_>) {
-        let (entry, counts) = (vertex.entry.clone(), rights.counts(vertex));
-        if counts { &mut self.log } else { &mut self.void }.push(entry.clone());
+    /// Lists everybody who was ever granted a role as a current or a former member.
+    fn list_members(&mut self, graph: &Graph, rights: &Rights<'_>) {
+        for (author, _) in graph.iter().filter_map(|entry| rights::grant(entry)) {
+            if let Some(role) = rights.role(author) {
+                self.members.insert(author, Member { role, invitation: rights.invitation_of(author, None) });
+            } else {
+                let revocations = rights.exclusions_of(author).iter().map(|vertex| vertex.entry.clone()).collect();
+                self.former.insert(author, Former { revocations });
+            }
+        }
+    }
+
+    /// Decides the relay, the current key of the mailbox, and which rooms are archived.
+    fn apply_settings(&mut self, graph: &Graph, rights: &Rights<'_>, revocations: &[&Vertex]) {
+        let is_setting = |entry: &&Vertex| match entry.action() {
+            // A removed member may know any key that does not descend from their removal.
+            Action::Key(_) => revocations.iter().all(|revocation| revocation.precedes(entry)),
+            Action::Archive(..) | Action::Relay(_) => true,
+            _ => false,
+        };
+        let settings: Vec<&Vertex> = graph.iter().filter(is_setting).filter(|entry| rights.counts(entry)).collect();
+
+        if let Some(Action::Relay(relay)) = setting(&settings, |action| matches!(action, Action::Relay(_))) {
+            self.relay.clone_from(relay);
+        }
+        if let Some(Action::Key(key)) = setting(&settings, |action| matches!(action, Action::Key(_))) {
+            self.current_key = Some(*key);
+        }
+        for room in &mut self.rooms {
+            let last = setting(&settings, |action| matches!(action, Action::Archive(topic, _) if *topic == room.topic));
+            room.is_archived = matches!(last, Some(Action::Archive(_, true)));
+        }
+    }
+
+    fn apply_entry(&mut self, vertex: &Vertex, rights: &Rights<'_>) {
+        let entry = vertex.entry.clone();
+        let counts = rights.counts(vertex);
+        if counts {
+            self.log.push(entry.clone());
+        } else {
+            self.void.push(entry.clone());
+        }
+
         match vertex.action() {
             Action::Found { label, nick, .. } => {
                 self.label.clone_from(label);
                 self.nicks.insert(entry.author(), nick.clone());
             }
-            Action::Invite { key, to } if self.invitations.get(key).is_none_or(|it| !rights.counts(&it.entry)) => {
+            Action::Invite { key, to } => {
+                let is_key_taken = self.invitations.get(key).is_some_and(|earlier| rights.counts(&earlier.entry));
+                if is_key_taken {
+                    return;
+                }
                 let is_cancelled = !rights.is_in_force(*key, vertex, None);
                 self.invitations.insert(*key, Invite { entry, to: *to, is_cancelled, used_by: BTreeSet::new() });
             }
             Action::Join(claim) if counts => {
                 self.nicks.insert(claim.member, claim.nick.clone());
-                self.invitations.entry(claim.invitation).and_modify(|it| _ = it.used_by.insert(claim.member));
+                if let Some(invitation) = self.invitations.get_mut(&claim.invitation) {
+                    invitation.used_by.insert(claim.member);
+                }
             }
-            Action::Join(claim) => _ = self.nicks.entry(claim.member).or_insert_with(|| claim.nick.clone()),
+            Action::Join(claim) => {
+                self.nicks.entry(claim.member).or_insert_with(|| claim.nick.clone());
+            }
             Action::Room(name, earlier) if counts && self.rooms.iter().all(|room| room.name != *name) => {
                 let topic = RoomId::of(name).topic();
                 self.rooms.push(TeamRoom {
