@@ -20,13 +20,15 @@ const STRANGERS: usize = 32;
 const REQUESTS: usize = 128;
 /// How many former keys of a name are remembered.
 pub(super) const FORMER: usize = 64;
+/// How many characters of a name an error repeats.
+const MAX_SHOWN: usize = 64;
 
 #[derive(Clone, Debug)]
 pub(crate) enum ContactInput {
     /// Adds the own room.
     Notes,
     /// The user addresses somebody. A nick is bound to the key from then on.
-    Address(Found, People),
+    Address(FoundPerson, People),
     /// Somebody has something to say. A new conversation begins as a request.
     Request(AuthorId, People),
     /// The history has a conversation that the account lacks.
@@ -38,10 +40,9 @@ pub(crate) enum ContactInput {
 }
 
 pub(super) fn handle(step: &mut Step<'_>, input: ContactInput) -> Result<(), PrivateError> {
-    let is_joined = matches!(input, ContactInput::Request(..) | ContactInput::Restore(..));
     match input {
         ContactInput::Notes => add_notes(step)?,
-        ContactInput::Address(Found { author, nick, .. }, people) => {
+        ContactInput::Address(FoundPerson { author, nick, .. }, people) => {
             add(step, author, Standing::Accepted, &people)?;
             if let Some(nick) = nick.filter(|nick| step.account.rooms.called(nick).is_none()) {
                 add(step, author, Standing::Accepted, &people)?.called = Some(nick);
@@ -50,20 +51,28 @@ pub(super) fn handle(step: &mut Step<'_>, input: ContactInput) -> Result<(), Pri
         ContactInput::Request(author, people) => {
             let is_by_team = step.account.rooms.with(author).is_none()
                 && step.account.teams.with(step.account.me, author).next().is_some();
-            add(step, author, if is_by_team { Standing::Accepted } else { Standing::Request }, &people)?.is_by_team |=
-                is_by_team;
+            let standing = if is_by_team { Standing::Accepted } else { Standing::Request };
+            let partner = add(step, author, standing, &people)?;
+            partner.is_by_team |= is_by_team;
             check_unblocked(&step.account.rooms, author)?;
+            step.set_room_joined(true);
         }
-        ContactInput::Restore(author, people) => _ = add(step, author, Standing::Accepted, &people)?,
+        ContactInput::Restore(author, people) => {
+            add(step, author, Standing::Accepted, &people)?;
+            step.set_room_joined(true);
+        }
         ContactInput::Allow(author, people) => allow(step, author, &people)?,
         ContactInput::Block(author, people) => {
-            add(step, author, Standing::Blocked, &people)?.standing = Standing::Blocked;
-            step.room.inspect(|room| step.account.rooms.set_joined(*room, false));
+            let partner = add(step, author, Standing::Blocked, &people)?;
+            partner.standing = Standing::Blocked;
+            step.set_room_joined(false);
         }
-        ContactInput::Trust(author, trust, people) => add(step, author, Standing::Accepted, &people)?.trust = trust,
+        ContactInput::Trust(author, trust, people) => {
+            let partner = add(step, author, Standing::Accepted, &people)?;
+            partner.trust = trust;
+        }
         ContactInput::Rebind(nick, author, seen) => rebind(step, &nick, author, &seen)?,
     }
-    step.room.filter(|_| is_joined).inspect(|room| step.account.rooms.set_joined(*room, true));
     Ok(())
 }
 
@@ -79,8 +88,10 @@ fn add_notes(step: &mut Step<'_>) -> Result<(), PrivateError> {
 }
 
 pub(super) fn allow(step: &mut Step<'_>, author: AuthorId, people: &People) -> Result<(), PrivateError> {
-    add(step, author, Standing::Accepted, people)
-        .map(|partner| (partner.standing, partner.is_by_team) = (Standing::Accepted, false))
+    let partner = add(step, author, Standing::Accepted, people)?;
+    partner.standing = Standing::Accepted;
+    partner.is_by_team = false;
+    Ok(())
 }
 
 /// Makes a contact of somebody who is to get a secret.
@@ -93,8 +104,10 @@ pub(super) fn add_invitee(step: &mut Step<'_>, author: AuthorId, seen: &Observed
 }
 
 fn check_unblocked(rooms: &Rooms, author: AuthorId) -> Result<(), PrivateError> {
-    let blocked = rooms.with(author).filter(|entry| entry.standing() == Some(Standing::Blocked));
-    blocked.map_or(Ok(()), |entry| Err(PrivateError::Blocked(entry.alias.name())))
+    match rooms.with(author) {
+        Some(entry) if entry.standing() == Some(Standing::Blocked) => Err(PrivateError::Blocked(entry.alias.name())),
+        _ => Ok(()),
+    }
 }
 
 /// Returns an author as a contact. A new one gets this standing.
@@ -112,17 +125,20 @@ fn add<'a>(
         if standing == Standing::Request && requests >= places {
             return Err(PrivateError::TooManyRequests);
         }
-        let wanted = match people.nick_in_rooms(author).and_then(|nick| Alias::of_nick(&nick)) {
-            Some(nick) if namesakes(account, author, &nick, people).is_empty() && !account.rooms.is_taken(&nick) => {
-                nick.to_string()
-            }
-            Some(nick) => format!("{nick}-{}", author.short()),
-            None => format!("dm/{}", author.short()),
-        };
+        let wanted = wanted_alias(account, author, people);
         account.rooms.add(&wanted, Entry::new(name, Membership::Left, Some(Partner::new(author, standing))));
     }
     step.room = account.rooms.with(author).map(Entry::topic);
     account.rooms.partner_mut(author).ok_or(PrivateError::Key(author))
+}
+
+/// A conversation is named after the author's nick, with digits of their key if the nick is missing or ambiguous.
+fn wanted_alias(account: &Account, author: AuthorId, people: &People) -> String {
+    let Some(nick) = people.nick_in_rooms(author).and_then(|nick| Alias::of_nick(&nick)) else {
+        return format!("dm/{}", author.short());
+    };
+    let is_unique = namesakes(account, author, &nick, people).is_empty() && !account.rooms.is_taken(&nick);
+    if is_unique { nick.to_string() } else { format!("{nick}-{}", author.short()) }
 }
 
 /// Returns the full name of the conversation with an author who is no contact yet, if there can be one.
@@ -146,8 +162,14 @@ fn holder<'a>(rooms: &'a Rooms, nick: &RoomName) -> Option<&'a Partner> {
 fn namesakes(account: &Account, author: AuthorId, nick: &Alias, people: &People) -> Vec<AuthorId> {
     let mut all = people.called_in_rooms(nick);
     all.extend(holder(&account.rooms, nick).map(|holder| holder.author));
-    let former = account.rooms.with(author).and_then(|entry| entry.partner.as_ref()).map_or(&[][..], |it| &it.former);
-    all.into_iter().filter(|other| ![author, account.me].contains(other) && !former.contains(other)).collect()
+    all.remove(&author);
+    all.remove(&account.me);
+    if let Some(entry) = account.rooms.with(author)
+        && let Some(partner) = &entry.partner
+    {
+        all.retain(|other| !partner.former.contains(other));
+    }
+    all.into_iter().collect()
 }
 
 /// Returns the other authors whom the user may mean by a name.
@@ -157,7 +179,7 @@ pub(crate) fn others_called(account: &Account, author: AuthorId, who: &str, peop
 
 /// Whom a name or a key means.
 #[derive(Clone, Debug)]
-pub(crate) struct Found {
+pub(crate) struct FoundPerson {
     pub(crate) author: AuthorId,
     /// Whether the user has asked for the own room.
     pub(crate) is_notes: bool,
@@ -168,15 +190,25 @@ pub(crate) struct Found {
 }
 
 /// Finds a person by alias, key or nick. `keys` are further authors that digits may stand for.
-pub(crate) fn look_up(account: &Account, who: &str, people: &People, keys: &[AuthorId]) -> Result<Found, PrivateError> {
-    let found = |author| Found { author, is_notes: false, nick: None, is_claimed: false };
-    let (who, nick) = (bare(who), Alias::of_nick(bare(who)));
+pub(crate) fn look_up(
+    account: &Account,
+    who: &str,
+    people: &People,
+    keys: &[AuthorId],
+) -> Result<FoundPerson, PrivateError> {
+    let found = |author| FoundPerson { author, is_notes: false, nick: None, is_claimed: false };
+    let who = bare(who);
+    let nick = Alias::of_nick(who);
     let alias = nick.as_ref().map(Alias::name).or_else(|| RoomName::direct(who).ok());
-    match alias.as_ref().and_then(|alias| holder(&account.rooms, alias)) {
-        Some(partner) if partner.author != account.me => return Ok(found(partner.author)),
-        None if !alias.is_some_and(|alias| alias.is_notes()) => {}
-        _ => return Ok(Found { is_notes: true, ..found(account.me) }),
+    if let Some(alias) = &alias {
+        if let Some(partner) = holder(&account.rooms, alias) {
+            return Ok(FoundPerson { is_notes: partner.author == account.me, ..found(partner.author) });
+        }
+        if alias.is_notes() {
+            return Ok(FoundPerson { is_notes: true, ..found(account.me) });
+        }
     }
+
     if is_key(who) {
         let contacts = account.rooms.iter().filter_map(|entry| Some(entry.partner.as_ref()?.author));
         let known = people.authors().chain(contacts).chain(keys.iter().copied()).chain(AuthorId::from_hex(who));
@@ -190,10 +222,10 @@ pub(crate) fn look_up(account: &Account, who: &str, people: &People, keys: &[Aut
     if called.len() > 1 {
         called.remove(&account.me);
     }
-    Ok(Found { nick: Some(nick), is_claimed, ..found(the_one(who, called)?) })
+    Ok(FoundPerson { nick: Some(nick), is_claimed, ..found(the_one(who, called)?) })
 }
 
-impl Found {
+impl FoundPerson {
     /// Returns the person, if they can be given an invitation or a name.
     pub(crate) fn invitable(
         &self,
@@ -202,10 +234,14 @@ impl Found {
         people: &People,
         keys: Option<&dyn Keys>,
     ) -> Result<Person, PrivateError> {
-        match account.rooms.standing_of(self.author).filter(|_| self.author != account.me) {
-            standing if self.is_claimed && standing != Some(Standing::Accepted) => return Err(unknown(who)),
-            Some(_) => check_unblocked(&account.rooms, self.author)?,
-            None => _ = new_conversation(keys, self.author, Standing::Accepted, people)?,
+        let standing = if self.author == account.me { None } else { account.rooms.standing_of(self.author) };
+        if self.is_claimed && standing != Some(Standing::Accepted) {
+            return Err(unknown(who));
+        }
+        if standing.is_some() {
+            check_unblocked(&account.rooms, self.author)?;
+        } else {
+            new_conversation(keys, self.author, Standing::Accepted, people)?;
         }
         Ok(people.person(self.author))
     }
@@ -213,8 +249,10 @@ impl Found {
 
 /// Moves a name to another key. Only aliases change: history, trust and reading position stay with their keys.
 fn rebind(step: &mut Step<'_>, nick: &str, author: AuthorId, seen: &Observed) -> Result<(), PrivateError> {
-    let (name, me) = (Alias::of_nick(bare(nick)).ok_or_else(|| unknown(nick))?, step.account.me);
-    let (holder, called) = (holder(&step.account.rooms, &name), seen.people.called_in_rooms(&name));
+    let me = step.account.me;
+    let name = Alias::of_nick(bare(nick)).ok_or_else(|| unknown(nick))?;
+    let holder = holder(&step.account.rooms, &name);
+    let called = seen.people.called_in_rooms(&name);
     if name.is_notes() || holder.is_some_and(|holder| holder.author == me) {
         return Err(PrivateError::Key(me));
     }
@@ -222,7 +260,10 @@ fn rebind(step: &mut Step<'_>, nick: &str, author: AuthorId, seen: &Observed) ->
         return Err(unknown(nick));
     }
     let has_claim = |holder: &Partner| {
-        let is_offered = seen.retirements.iter().any(|it| it.author == holder.author && it.offered.contains(&author));
+        let is_offered = seen
+            .retirements
+            .iter()
+            .any(|retirement| retirement.author == holder.author && retirement.offered.contains(&author));
         is_offered || holder.author == author || holder.former.contains(&author)
     };
     if !holder.is_some_and(has_claim) && !seen.people.called(&name).contains(&author) {
@@ -236,10 +277,13 @@ fn rebind(step: &mut Step<'_>, nick: &str, author: AuthorId, seen: &Observed) ->
     for partner in rooms.iter_mut().filter_map(|entry| entry.partner.as_mut()) {
         partner.called.take_if(|called| *called == name);
     }
-    let mut entry = step.room.and_then(|room| rooms.remove(room)).ok_or(PrivateError::Key(author))?;
+    let room = step.room.ok_or(PrivateError::Key(author))?;
+    let mut entry = rooms.remove(room).ok_or(PrivateError::Key(author))?;
     if let Some(partner) = &mut entry.partner {
         // Scripts may know the conversation by its alias so far.
-        partner.called = partner.called.take().or(Some(entry.alias.clone())).filter(|called| *called != name);
+        if partner.called.is_none() && entry.alias != name {
+            partner.called = Some(entry.alias.clone());
+        }
         partner.former = former.into_iter().collect();
     }
     displace(rooms, &name);
@@ -265,12 +309,12 @@ fn bare(who: &str) -> &str {
 }
 
 pub(crate) fn unknown(who: &str) -> PrivateError {
-    PrivateError::UnknownPerson(bare(who).chars().take(64).collect())
+    PrivateError::UnknownPerson(bare(who).chars().take(MAX_SHOWN).collect())
 }
 
 fn the_one(who: &str, mut authors: BTreeSet<AuthorId>) -> Result<AuthorId, PrivateError> {
     if authors.len() > 1 {
-        let who = who.chars().take(64).collect();
+        let who = who.chars().take(MAX_SHOWN).collect();
         return Err(PrivateError::Ambiguous { who, authors: authors.into_iter().collect() });
     }
     authors.pop_first().ok_or_else(|| unknown(who))

@@ -25,19 +25,35 @@ pub(super) const MOVED_ON_WITHOUT: &str = "I have moved on to a new room without
 
 /// Returns the bodies of the cut of one room or period. There is at least one.
 pub(crate) fn bodies(part: &Mark, tips: &[Tip]) -> Vec<Vec<u8>> {
-    let bytes = |tip: &Tip| [&tip.author.0[..], &tip.key.to_bytes(), &tip.seq.to_be_bytes()].concat();
-    let body = |tips: &[Tip]| part.iter().copied().chain(tips.iter().flat_map(bytes)).collect();
-    tips.chunks(TIPS_PER_MESSAGE).chain(tips.is_empty().then_some(tips)).map(body).collect()
+    if tips.is_empty() {
+        return vec![part.to_vec()];
+    }
+    tips.chunks(TIPS_PER_MESSAGE).map(|chunk| encode(part, chunk)).collect()
+}
+
+fn encode(part: &Mark, tips: &[Tip]) -> Vec<u8> {
+    let mut body = part.to_vec();
+    for tip in tips {
+        body.extend_from_slice(&tip.author.0);
+        body.extend_from_slice(&tip.key.to_bytes());
+        body.extend_from_slice(&tip.seq.to_be_bytes());
+    }
+    body
 }
 
 fn read(body: &[u8], part: &Mark) -> Option<Vec<Tip>> {
-    let (tips, []) = body.strip_prefix(part)?.as_chunks::<TIP_LEN>() else { return None };
-    let tip = |bytes: &[u8; TIP_LEN]| {
-        let (author, rest) = bytes.split_first_chunk()?;
-        let (key, seq) = (Key::from_bytes(rest.first_chunk()?), u64::from_be_bytes(*rest.last_chunk()?));
-        Some(Tip { author: AuthorId(*author), key, seq })
-    };
-    tips.iter().map(tip).collect()
+    let (tips, rest) = body.strip_prefix(part)?.as_chunks::<TIP_LEN>();
+    if !rest.is_empty() {
+        return None;
+    }
+    tips.iter().map(read_tip).collect()
+}
+
+fn read_tip(bytes: &[u8; TIP_LEN]) -> Option<Tip> {
+    let (author, rest) = bytes.split_first_chunk()?;
+    let key = Key::from_bytes(rest.first_chunk()?);
+    let seq = u64::from_be_bytes(*rest.last_chunk()?);
+    Some(Tip { author: AuthorId(*author), key, seq })
 }
 
 fn is_farewell(body: &[u8]) -> bool {
@@ -60,9 +76,13 @@ impl Cut {
     pub(crate) fn read(messages: &[(Key, AuthorId, &[u8])], room: &Mark, part: &Mark) -> Option<Self> {
         let (key, mover, _) = messages.iter().find(|(.., body)| read(body, room).is_some())?;
         let mut tips = BTreeMap::<_, Vec<_>>::new();
-        for tip in messages.iter().filter(|(_, author, _)| author == mover).filter_map(|it| read(it.2, part)).flatten()
-        {
-            tips.entry(tip.author).or_default().push(tip);
+        for (_, author, body) in messages {
+            if author != mover {
+                continue;
+            }
+            for tip in read(body, part).unwrap_or_default() {
+                tips.entry(tip.author).or_default().push(tip);
+            }
         }
         Some(Self { time: key.time, tips, ancestors: BTreeMap::new(), followed: BTreeMap::new() })
     }
@@ -103,9 +123,11 @@ mod tests {
     #[test]
     fn cut_bounds_who_stays_behind_and_a_follower_counts_until_they_follow() {
         let [ann, bob, eve] = [1, 2, 3].map(|byte| AuthorId([byte; 32]));
-        let (at, room) = (|ms| Key::last_of(Timestamp::from_millis(ms)), [7; 32]);
+        let at = |ms| Key::last_of(Timestamp::from_millis(ms));
+        let room = [7; 32];
         let body = |ms| bodies(&room, &[bob, eve].map(|author| Tip { author, key: at(ms), seq: 4 })).concat();
-        let (first, other) = (body(10), body(99));
+        let first = body(10);
+        let other = body(99);
         assert_eq!(first[..64], [room, bob.0].concat());
         assert!(Cut::read(&[(at(20), ann, &first[..first.len() - 1])], &room, &room).is_none());
 

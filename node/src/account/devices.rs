@@ -28,8 +28,8 @@ pub(crate) struct Devices {
     is_linked: bool,
     /// The name that the user had on the first device, without having chosen one.
     nick: Option<String>,
-    others: BTreeMap<DeviceId, Other>,
-    clones: BTreeMap<DeviceId, Other>,
+    others: BTreeMap<DeviceId, OtherDevice>,
+    clones: BTreeMap<DeviceId, OtherDevice>,
     /// What this device calls itself. It is set at each start.
     #[serde(skip)]
     pub(crate) name: String,
@@ -37,14 +37,18 @@ pub(crate) struct Devices {
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-struct Other {
+struct OtherDevice {
     name: String,
     seen_ms: Option<u64>,
     /// When the user took it off the list. It still has the key, so it is listed again if it comes back.
     unlisted_ms: Option<u64>,
 }
 
-impl Other {
+impl OtherDevice {
+    fn describe(&self, id: DeviceId, kind: DeviceKind) -> Device {
+        Device { id: Some(id), name: self.name.clone(), kind, online: false, seen_ms: self.seen_ms }
+    }
+
     fn is_listed(&self) -> bool {
         self.unlisted_ms.is_none() || self.seen_ms > self.unlisted_ms
     }
@@ -69,22 +73,32 @@ pub(crate) enum DeviceInput {
 }
 
 pub(super) fn handle(step: &mut Step<'_>, input: DeviceInput) {
-    let (id, group, now_ms) = (DeviceId(step.random()), DeviceId(step.random()), step.context.now_ms);
+    let new_id = DeviceId(step.random());
+    let new_group = DeviceId(step.random());
+    let now_ms = step.context.now_ms;
     let devices = &mut step.account.devices;
     match input {
-        DeviceInput::Identify => _ = devices.id.get_or_insert(id),
+        DeviceInput::Identify => {
+            devices.id.get_or_insert(new_id);
+        }
         DeviceInput::Grant => {
-            (devices.id, devices.group) = (devices.id.or(Some(id)), devices.group.or(Some(group)));
+            devices.id.get_or_insert(new_id);
+            devices.group.get_or_insert(new_group);
             // The new device has nothing that this one could catch up with.
             step.account.baseline = None;
         }
         DeviceInput::Met(identity) => devices.meet(&identity, now_ms),
         DeviceInput::Saw(ids) => {
-            devices.others.iter_mut().filter(|(id, _)| ids.contains(id)).for_each(|(_, it)| it.seen_ms = Some(now_ms));
+            for (id, other) in &mut devices.others {
+                if ids.contains(id) {
+                    other.seen_ms = Some(now_ms);
+                }
+            }
         }
-        DeviceInput::Accept(clone) => devices.accept(clone, id),
+        DeviceInput::Accept(clone) => devices.accept(clone, new_id),
         DeviceInput::Unlist(id) => {
-            if let (None, Some(other)) = (devices.clones.remove(&id), devices.others.get_mut(&id)) {
+            let was_clone = devices.clones.remove(&id).is_some();
+            if !was_clone && let Some(other) = devices.others.get_mut(&id) {
                 other.unlisted_ms = other.seen_ms.max(Some(now_ms));
             }
         }
@@ -104,7 +118,7 @@ impl Devices {
     }
 
     pub(crate) fn has_others(&self) -> bool {
-        self.others.values().any(Other::is_listed)
+        self.others.values().any(OtherDevice::is_listed)
     }
 
     pub(super) fn has_absent_since(&self, ms: u64) -> bool {
@@ -126,16 +140,18 @@ impl Devices {
 
     pub(crate) fn list(&self, now_ms: u64) -> Vec<Device> {
         let this = Device { id: self.id, name: self.name.clone(), kind: DeviceKind::This, online: true, seen_ms: None };
-        let others = self.others.iter().filter(|(_, it)| it.is_listed()).map(|it| (it, DeviceKind::Linked));
-        let clones = self.clones.iter().filter(|(_, it)| it.is_recent(now_ms)).map(|it| (it, DeviceKind::Clone));
-        let describe = |((id, it), kind): ((&DeviceId, &Other), _)| Device {
-            id: Some(*id),
-            name: it.name.clone(),
-            kind,
-            online: false,
-            seen_ms: it.seen_ms,
-        };
-        [this].into_iter().chain(others.chain(clones).map(describe)).collect()
+        let mut all = vec![this];
+        for (id, other) in &self.others {
+            if other.is_listed() {
+                all.push(other.describe(*id, DeviceKind::Linked));
+            }
+        }
+        for (id, clone) in &self.clones {
+            if clone.is_recent(now_ms) {
+                all.push(clone.describe(*id, DeviceKind::Clone));
+            }
+        }
+        all
     }
 
     fn meet(&mut self, Identity { id, group, name, was }: &Identity, now_ms: u64) {
@@ -145,13 +161,21 @@ impl Devices {
             Some(_) if *was == self.was => true,
             _ => group.is_some() && *group == self.group,
         };
-        let is_device = self.is_device(*id) || (is_related && self.id != Some(*id) && self.others.len() < MAX_DEVICES);
+        let can_be_added = is_related && self.id != Some(*id) && self.others.len() < MAX_DEVICES;
+        let is_device = self.is_device(*id) || can_be_added;
         self.clones.retain(|clone, known| clone != id && Some(clone) != was.as_ref() && known.is_recent(now_ms));
         if !is_device && self.clones.len() >= MAX_CLONES {
             self.clones.pop_first();
         }
-        let other = if is_device { &mut self.others } else { &mut self.clones }.entry(*id).or_default();
-        (other.name, other.seen_ms) = (short_name(name), other.unlisted_ms.map(|it| it + 1).max(Some(now_ms)));
+
+        let list = if is_device { &mut self.others } else { &mut self.clones };
+        let other = list.entry(*id).or_default();
+        other.name = short_name(name);
+        // A device that comes back is listed again, even if it was unlisted by a clock that is ahead.
+        other.seen_ms = match other.unlisted_ms {
+            Some(unlisted_ms) => Some(now_ms.max(unlisted_ms + 1)),
+            None => Some(now_ms),
+        };
     }
 
     fn accept(&mut self, id: DeviceId, new_id: DeviceId) {
@@ -163,7 +187,10 @@ impl Devices {
     }
 
     pub(super) fn values(&self) -> Values {
-        let mut values = Vec::from_iter(self.id.map(|id| (Field::Device(id), Value::Text(self.name.clone()))));
+        let mut values = Vec::new();
+        if let Some(id) = self.id {
+            values.push((Field::Device(id), Value::Text(self.name.clone())));
+        }
         for (id, other) in &self.others {
             values.push((Field::Device(*id), Value::Text(other.name.clone())));
             values.extend(other.unlisted_ms.map(|ms| (Field::Unlisted(*id), Value::Number(ms))));
@@ -178,11 +205,17 @@ impl Devices {
                 self.id = Some(*id)
             }
             (Field::Device(id), Some(Value::Text(name))) if self.id != Some(*id) && self.others.len() < MAX_DEVICES => {
-                self.others.entry(*id).or_insert_with(|| Other { name: short_name(name), ..Other::default() });
+                self.others
+                    .entry(*id)
+                    .or_insert_with(|| OtherDevice { name: short_name(name), ..OtherDevice::default() });
                 self.clones.remove(id);
             }
             (Field::Unlisted(id), Some(Value::Number(ms))) => {
-                self.others.get_mut(id).into_iter().for_each(|other| other.unlisted_ms = Some((*ms).min(u64::MAX - 1)));
+                // `meet` adds one to this time.
+                let unlisted_ms = (*ms).min(u64::MAX - 1);
+                if let Some(other) = self.others.get_mut(id) {
+                    other.unlisted_ms = Some(unlisted_ms);
+                }
             }
             _ => {}
         }

@@ -33,44 +33,75 @@ pub(crate) struct Renamed {
     pub(crate) is_taken_over: bool,
 }
 
-/// Unless the change `opens` rooms, its command does that, to return the room or the error.
+/// Returns the effects of a change. `opens` is false if the command opens its room itself, to return it or the error.
 pub(super) fn between(before: &Account, after: &Account, opens: bool, now_ms: u64) -> Vec<Effect> {
-    let (mut renamed, mut effects) = (Vec::new(), Vec::new());
-    // A newcomer to a team sees its first room first.
-    let order = Vec::from_iter(after.teams.iter().flat_map(|it| &it.team().rooms).map(|room| room.topic));
-    let mut rooms = Vec::from_iter(
-        after.rooms.iter().filter(|new| before.rooms.get(new.topic()) != Some(new) || new.departure().is_some()),
-    );
-    rooms.sort_by_cached_key(|new| order.iter().position(|room| *room == new.topic()));
-    for new in rooms {
-        let (old, alias) = (before.rooms.get(new.topic()), || new.alias.clone());
-        if let Some(old) = old.filter(|old| *old != new) {
-            if old.alias != new.alias || old.departure().is_some() != new.departure().is_some() {
-                let is_taken_over = old.alias != new.alias && after.rooms.find(&old.alias).is_some();
-                renamed.push(Renamed { from: old.alias.clone(), to: alias(), is_taken_over });
+    let mut renamed = Vec::new();
+    let mut effects = Vec::new();
+    for new in affected_rooms(before, after) {
+        let old = before.rooms.get(new.topic());
+        if let Some(old) = old
+            && old != new
+        {
+            renamed.extend(renaming(old, new, after));
+            if let Some(standing) = new.standing()
+                && old.standing() != Some(standing)
+            {
+                effects.push(Effect::Standing(new.alias.clone(), standing));
             }
-            let standing = new.standing().filter(|_| new.standing() != old.standing());
-            effects.extend(standing.map(|standing| Effect::Standing(alias(), standing)));
             effects.extend(left_relay(old, new));
         }
-        // No command opens a room that the user has skipped.
-        if !opens && (old.is_some() || new.departure().is_none()) {
+
+        // No command opens a room that the user has skipped on the way to its successor.
+        let is_skipped = old.is_none() && new.departure().is_some();
+        if !opens && !is_skipped {
             continue;
         }
-        if old.is_none() {
-            effects.extend(new.contact().filter(|it| it.standing == Standing::Request).map(Effect::Request));
+        if old.is_none()
+            && let Some(contact) = new.contact()
+            && contact.standing == Standing::Request
+        {
+            effects.push(Effect::Request(contact));
         }
-        match (old.is_some_and(|old| plan::is_open(before, old, now_ms)), plan::is_open(after, new, now_ms)) {
-            (false, true) => effects.push(Effect::Open(alias())),
-            (true, false) if new.partner.is_some() => effects.push(Effect::Close(alias())),
-            _ => {}
+        let was_open = old.is_some_and(|old| plan::is_open(before, old, now_ms));
+        let is_open = plan::is_open(after, new, now_ms);
+        if is_open && !was_open {
+            effects.push(Effect::Open(new.alias.clone()));
+        } else if was_open && !is_open && new.partner.is_some() {
+            effects.push(Effect::Close(new.alias.clone()));
         }
     }
-    (!renamed.is_empty()).then_some(Effect::Rename(renamed)).into_iter().chain(effects).collect()
+    if !renamed.is_empty() {
+        effects.insert(0, Effect::Rename(renamed));
+    }
+    effects
+}
+
+/// The rooms that have changed, and all earlier rooms, which depend on their successors.
+fn affected_rooms<'a>(before: &Account, after: &'a Account) -> Vec<&'a Entry> {
+    let has_changed = |room: &Entry| before.rooms.get(room.topic()) != Some(room);
+    let mut rooms: Vec<&Entry> =
+        after.rooms.iter().filter(|room| has_changed(room) || room.departure().is_some()).collect();
+    // A newcomer to a team sees its first room first.
+    let order: Vec<_> = after.teams.iter().flat_map(|record| &record.team().rooms).map(|room| room.topic).collect();
+    rooms.sort_by_cached_key(|room| order.iter().position(|topic| *topic == room.topic()));
+    rooms
+}
+
+fn renaming(old: &Entry, new: &Entry, after: &Account) -> Option<Renamed> {
+    let has_new_alias = old.alias != new.alias;
+    let has_moved = old.departure().is_some() != new.departure().is_some();
+    if !has_new_alias && !has_moved {
+        return None;
+    }
+    let is_taken_over = has_new_alias && after.rooms.find(&old.alias).is_some();
+    Some(Renamed { from: old.alias.clone(), to: new.alias.clone(), is_taken_over })
 }
 
 fn left_relay(old: &Entry, new: &Entry) -> Option<Effect> {
-    let left =
-        old.via.relay.clone().filter(|old| Some(relays::host(old)) != new.via.relay.as_ref().map(relays::host))?;
-    Some(Effect::LeftRelay(new.name.clone(), left))
+    let old_relay = old.via.relay.as_ref()?;
+    let new_host = new.via.relay.as_ref().map(relays::host);
+    if new_host == Some(relays::host(old_relay)) {
+        return None;
+    }
+    Some(Effect::LeftRelay(new.name.clone(), old_relay.clone()))
 }

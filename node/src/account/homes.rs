@@ -74,7 +74,9 @@ impl PublicRoom {
         match self.homes.iter_mut().find(|home| home.matches(network)) {
             Some(home) if home.subnets.len() < MAX_SUBNETS => home.subnets.extend(network.subnets.iter().cloned()),
             Some(_) => {}
-            None => _ = remember(&mut self.homes, network.clone(), MAX_NETWORKS),
+            None => {
+                remember(&mut self.homes, network.clone(), MAX_NETWORKS);
+            }
         }
     }
 
@@ -110,7 +112,8 @@ impl PublicRoom {
 fn remember<T: PartialEq>(list: &mut Vec<T>, item: T, at_most: usize) -> bool {
     let is_new = !list.contains(&item);
     if is_new {
-        list.drain(..(list.len() + 1).saturating_sub(at_most));
+        let excess = (list.len() + 1).saturating_sub(at_most);
+        list.drain(..excess);
         list.push(item);
     }
     is_new
@@ -132,7 +135,9 @@ impl PublicRooms {
         let mut after = before.clone();
         edit(&mut after);
         let has_changed = after != before;
-        self.rooms.extend((after != PublicRoom::default()).then_some((topic, after)));
+        if after != PublicRoom::default() {
+            self.rooms.insert(topic, after);
+        }
         has_changed
     }
 
@@ -142,12 +147,17 @@ impl PublicRooms {
 
     /// Notes that an author has answered at an address that the user gave, unless somebody did so before.
     pub(crate) fn note_answer(&mut self, address: &Multiaddr, author: AuthorId) -> bool {
-        self.first_at(address).is_none() && remember(&mut self.answered, (address.clone(), author), MAX_ADDRESSES)
+        if self.first_at(address).is_some() {
+            return false;
+        }
+        remember(&mut self.answered, (address.clone(), author), MAX_ADDRESSES)
     }
 
     /// Forgets who has answered at an address, which may end in a peer id.
     pub(crate) fn forget_address(&mut self, address: &Multiaddr) -> bool {
-        self.answered.extract_if(.., |(at, _)| address.starts_with(at)).count() > 0
+        let count_before = self.answered.len();
+        self.answered.retain(|(at, _)| !address.starts_with(at));
+        self.answered.len() < count_before
     }
 
     /// Takes over from the profile whose key this one's replaces.
@@ -161,11 +171,15 @@ impl Follower for PublicRooms {
     const PART: Part = Part::Homes;
 
     fn values(&self) -> Values {
-        let homes = self.rooms.iter().flat_map(|(topic, entry)| entry.homes.iter().map(move |home| (*topic, home)));
-        let field = |topic, home: &NetworkId, subnet: &String| Field::Home(topic, home.gateway.clone(), subnet.clone());
-        homes
-            .flat_map(|(topic, home)| home.subnets.iter().map(move |it| (field(topic, home, it), Value::Set)))
-            .collect()
+        let mut values = Vec::new();
+        for (topic, room) in &self.rooms {
+            for home in &room.homes {
+                for subnet in &home.subnets {
+                    values.push((Field::Home(*topic, home.gateway.clone(), subnet.clone()), Value::Set));
+                }
+            }
+        }
+        values
     }
 
     fn agreed(&mut self) -> &mut Agreed {
@@ -178,13 +192,17 @@ impl Follower for PublicRooms {
             let entry = self.rooms.entry(*topic).or_default();
             let mut behind_gateway = entry.homes.iter_mut().filter(|home| home.gateway == *gateway);
             if value.is_none() {
-                behind_gateway.for_each(|home| _ = home.subnets.remove(subnet));
+                for home in behind_gateway {
+                    home.subnets.remove(subnet);
+                }
                 entry.homes.retain(|home| !home.subnets.is_empty());
                 continue;
             }
             // The subnets behind one router are one home.
-            let mut subnets =
-                behind_gateway.find(|_| gateway.is_some()).map(|home| home.subnets.clone()).unwrap_or_default();
+            let mut subnets = match behind_gateway.next() {
+                Some(home) if gateway.is_some() => home.subnets.clone(),
+                _ => Default::default(),
+            };
             subnets.insert(subnet.clone());
             entry.add_home(&NetworkId { gateway: gateway.clone(), subnets });
         }

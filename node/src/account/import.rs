@@ -67,7 +67,8 @@ pub(crate) fn account(me: AuthorId, private: PrivateFile, devices: Devices, home
         let PrivateRoom {
             full_name, partner, dismissed, declined, invited_before, continues, followed_ms, via, ..
         } = room;
-        let new = Entry::new(full_name, if room.joined { Membership::Joined } else { Membership::Left }, partner);
+        let membership = if room.joined { Membership::Joined } else { Membership::Left };
+        let new = Entry::new(full_name, membership, partner);
         let mut entry = Entry { alias, dismissed, declined, invited_before, continues, followed_ms, via, ..new };
         if let Some(at_ms) = room.replaced_ms {
             entry.depart(at_ms, room.successor);

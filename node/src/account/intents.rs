@@ -28,11 +28,11 @@ const NAMED: usize = 20;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Intent {
     pub(crate) token: PostToken,
-    pub(crate) task: Task,
+    pub(crate) task: IntentKind,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) enum Task {
+pub(crate) enum IntentKind {
     /// Post the user's name.
     Introduce(SecretName),
     /// Post the [cut] of a room in its successor.
@@ -88,16 +88,18 @@ impl Intent {
     /// The room without which there is nothing to do.
     pub(crate) fn room(&self) -> &SecretName {
         match &self.task {
-            Task::Introduce(room) | Task::Propose(room) => room,
-            Task::InviteToTeam { room, .. } | Task::Farewell { room, .. } => room,
-            Task::Cut { successor, .. } | Task::Topic { successor, .. } => successor,
-            Task::Announce { room, .. } | Task::Invite { room, .. } | Task::Erase { room, .. } => room,
+            IntentKind::Introduce(room) | IntentKind::Propose(room) => room,
+            IntentKind::InviteToTeam { room, .. } | IntentKind::Farewell { room, .. } => room,
+            IntentKind::Cut { successor, .. } | IntentKind::Topic { successor, .. } => successor,
+            IntentKind::Announce { room, .. } | IntentKind::Invite { room, .. } | IntentKind::Erase { room, .. } => {
+                room
+            }
         }
     }
 
     pub(super) fn invitees(&self, of: Topic) -> &[AuthorId] {
         match &self.task {
-            Task::Invite { room, to, .. } if room.topic == of => to,
+            IntentKind::Invite { room, to, .. } if room.topic == of => to,
             _ => &[],
         }
     }
@@ -105,7 +107,8 @@ impl Intent {
     /// Returns the messages of an announcement, an invitation or a proposal. They follow from the account as it is now, so nobody
     /// gets a secret who was blocked or removed since the intent was made.
     pub(crate) fn posts(&self, account: &Account, seen: &Observed) -> Vec<Outgoing> {
-        let (mut posts, entry) = (Vec::new(), account.rooms.get(self.room().topic));
+        let entry = account.rooms.get(self.room().topic);
+        let mut posts = Vec::new();
         let mut post = |room: &SecretName, kind: u32, body| {
             // A token counts in one room, where an intent posts each kind once.
             let token = PostToken((u128::from_be_bytes(self.token.0) ^ u128::from(kind)).to_be_bytes());
@@ -113,16 +116,19 @@ impl Intent {
         };
         let via = |entry: &Entry| Via::new(entry.name.expose(), entry.via.relay.clone()).body();
         match (&self.task, entry) {
-            (Task::Announce { room, successor, left_out }, _) => {
+            (IntentKind::Announce { room, successor, left_out }, _) => {
                 post(room, kind::MOVED, Moved { successor: *successor, left_out: left_out.clone() }.body());
                 // Older releases show only this. They are in no room that forgets.
                 if room.expose().lifetime().is_none() {
                     post(room, kind::TEXT, farewell(room, left_out, &seen.people).into_bytes());
                 }
             }
-            (Task::Invite { room, replaces, invited, to }, Some(entry)) => {
-                let (replaces, invited) = (replaces.unwrap_or_default(), invited.clone());
-                let invitation = private::Invitation { room: room.expose().clone(), replaces, invited };
+            (IntentKind::Invite { room, replaces, invited, to }, Some(entry)) => {
+                let invitation = private::Invitation {
+                    room: room.expose().clone(),
+                    replaces: replaces.unwrap_or_default(),
+                    invited: invited.clone(),
+                };
                 let reachable = to.iter().filter(|to| members::is_reachable(account, seen, **to));
                 for conversation in reachable.filter_map(|to| account.rooms.with(*to)) {
                     // A message of its own, so that older releases still read the invitation.
@@ -130,10 +136,14 @@ impl Intent {
                         post(&conversation.name, kind::VIA, via(entry));
                     }
                     post(&conversation.name, kind::INVITATION, invitation.body());
-                    update_hint(room).into_iter().for_each(|text| post(&conversation.name, kind::TEXT, text.into()));
+                    if let Some(hint) = update_hint(room) {
+                        post(&conversation.name, kind::TEXT, hint.into());
+                    }
                 }
             }
-            (Task::InviteToTeam { room, invitation }, Some(entry)) if entry.standing() != Some(Standing::Blocked) => {
+            (IntentKind::InviteToTeam { room, invitation }, Some(entry))
+                if entry.standing() != Some(Standing::Blocked) =>
+            {
                 post(room, kind::INVITATION, teams::invitations::body(invitation));
                 let hint = format!(
                     "I invite you to the team {}. If you see no invitation, update the program.",
@@ -141,7 +151,9 @@ impl Intent {
                 );
                 post(room, kind::TEXT, hint.into());
             }
-            (Task::Propose(room), Some(entry)) if entry.via.relay.is_none() || !has_removed(account, seen, entry) => {
+            (IntentKind::Propose(room), Some(entry))
+                if entry.via.relay.is_none() || !has_removed(account, seen, entry) =>
+            {
                 post(room, kind::VIA, via(entry));
             }
             _ => {}
@@ -152,7 +164,11 @@ impl Intent {
 
 /// Whether somebody who was removed may read a room.
 pub(super) fn has_removed(account: &Account, seen: &Observed, room: &Entry) -> bool {
-    !room.is_current() || !moves::of(account, seen, &invitations::pending(account, seen), room).is_empty()
+    if !room.is_current() {
+        return true;
+    }
+    let pending = invitations::pending(account, seen);
+    !moves::of(account, seen, &pending, room).is_empty()
 }
 
 /// Takes back the unsent invitations to a room that has just got a successor. Who comes along is invited to that.
@@ -160,29 +176,32 @@ pub(super) fn withdraw_invitations(before: &Account, after: &mut Account) {
     let is_current =
         |account: &Account, room: &SecretName| account.rooms.get(room.topic).is_some_and(Entry::is_current);
     let is_outdated = |room: &SecretName| is_current(before, room) && !is_current(after, room);
-    let is_kept = |intent: &&Intent| !matches!(&intent.task, Task::Invite { room, .. } if is_outdated(room));
+    let is_kept = |intent: &&Intent| !matches!(&intent.task, IntentKind::Invite { room, .. } if is_outdated(room));
     after.intents = after.intents.iter().filter(is_kept).cloned().collect();
 }
 
 fn farewell(room: &SecretName, left_out: &[AuthorId], people: &People) -> String {
+    if room.expose().is_public() {
+        return "I have moved on to a private room, with those whom I have invited.".to_owned();
+    }
+    if left_out.is_empty() {
+        return cut::MOVED_ON.to_owned();
+    }
     let name = |author: &AuthorId| match people.person(*author).nick {
         Some(nick) if nick != author.short() => format!("{nick} ({})", author.short()),
         _ => author.short(),
     };
     let mut names: Vec<String> = left_out.iter().take(NAMED).map(name).collect();
-    names.extend((left_out.len() > NAMED).then(|| "others".to_owned()));
-    match names.join(", ").as_str() {
-        _ if room.expose().is_public() => {
-            "I have moved on to a private room, with those whom I have invited.".to_owned()
-        }
-        "" => cut::MOVED_ON.to_owned(),
-        names => format!("{}{names}, who can still read this one.", cut::MOVED_ON_WITHOUT),
+    if left_out.len() > NAMED {
+        names.push("others".to_owned());
     }
+    format!("{}{}, who can still read this one.", cut::MOVED_ON_WITHOUT, names.join(", "))
 }
 
 /// Older releases drop the invitation to a room that forgets without a word.
 fn update_hint(room: &SecretName) -> Option<String> {
-    let (label, lifetime) = (room.expose().label(), room.expose().lifetime()?);
+    let label = room.expose().label();
+    let lifetime = room.expose().lifetime()?;
     Some(format!(
         "I invite you to {label}, which keeps lines for {lifetime}. Without an invitation beside this, update the program."
     ))
@@ -190,8 +209,9 @@ fn update_hint(room: &SecretName) -> Option<String> {
 
 pub(super) fn finish(account: &mut Account, tokens: &[PostToken]) {
     let is_done = |intent: &mut Intent| tokens.contains(&intent.token) || Bug::DropsIntents.is_planted();
-    for intent in Vec::from_iter(account.intents.extract_if(.., is_done)) {
-        if let Task::Erase { room, author: None } = intent.task {
+    let finished: Vec<Intent> = account.intents.extract_if(.., is_done).collect();
+    for intent in finished {
+        if let IntentKind::Erase { room, author: None } = intent.task {
             forget(account, room.topic);
         }
     }
@@ -201,11 +221,14 @@ pub(super) fn finish(account: &mut Account, tokens: &[PostToken]) {
 fn forget(account: &mut Account, room: Topic) {
     let contact = account.rooms.get(room).and_then(Entry::contact);
     if contact.is_some_and(|contact| contact.standing == Standing::Blocked || contact.trust != Trust::Unverified) {
-        return account.rooms.set_joined(room, false);
+        account.rooms.set_joined(room, false);
+        return;
     }
     match account.rooms.get(room).and_then(|entry| entry.team) {
         Some(team) => teams::rooms::forget(account, team, room),
-        None => drop(account.rooms.remove(room)),
+        None => {
+            account.rooms.remove(room);
+        }
     }
     account.thinned.remove(&room);
     account.intents.retain(|intent| intent.room().topic != room);

@@ -5,7 +5,7 @@ use distchat_crdt::{AuthorId, Key, Topic, private, relay::RelayAddress};
 use super::{
     Account, Step,
     names::{Mark, SecretName},
-    observed::{Invite, Observed, Seen},
+    observed::{Invite, Observed, ObservedMessage},
     rooms::{Entry, Membership, Rooms},
     teams,
 };
@@ -33,18 +33,30 @@ impl Relation {
         let replaced =
             replaces.and_then(|mark| rooms.marked(&mark)).filter(|old| old.name.expose().lifetime() == name.lifetime());
         let by_mark = replaced.filter(|old| old.is_current()).map(|old| Self::Successor(old.topic()));
-        let by_name = |entry: &Entry| {
-            let old = entry.name.expose();
-            Some(match private::moves_between(old, name).or_else(|| private::may_follow(old, name).then_some(1))? {
-                ..0 => Self::Predecessor(entry.topic()),
-                0 => Self::Rival(entry.topic()),
-                1.. => Self::Successor(entry.topic()),
-            })
-        };
-        let rival = || rooms.get(replaced?.successor()?.topic).filter(|it| it.is_current()).map(Entry::topic);
-        // Two devices of the user may each have made a successor, and then both are current.
-        let exact = by_mark.filter(|_| rooms.get(room.topic).is_none());
-        exact.or_else(|| rooms.current().find_map(by_name)).or(by_mark).or_else(|| rival().map(Self::Rival))
+        // The mark comes first for a new room: if two devices have each made a successor, the name fits both.
+        if by_mark.is_some() && rooms.get(room.topic).is_none() {
+            return by_mark;
+        }
+        if let Some(by_name) = rooms.current().find_map(|current| Self::by_name(current, room)) {
+            return Some(by_name);
+        }
+        if by_mark.is_some() {
+            return by_mark;
+        }
+        let rival = rooms.get(replaced?.successor()?.topic)?;
+        if rival.is_current() { Some(Self::Rival(rival.topic())) } else { None }
+    }
+
+    fn by_name(current: &Entry, room: &SecretName) -> Option<Self> {
+        let old = current.name.expose();
+        let new = room.expose();
+        match private::moves_between(old, new) {
+            Some(..0) => Some(Self::Predecessor(current.topic())),
+            Some(0) => Some(Self::Rival(current.topic())),
+            Some(1..) => Some(Self::Successor(current.topic())),
+            None if private::may_follow(old, new) => Some(Self::Successor(current.topic())),
+            None => None,
+        }
     }
 
     /// The room whose alias the new one takes over.
@@ -76,38 +88,46 @@ pub(crate) struct Pending<'a> {
 
 /// The oldest comes first. Those to rooms that their members have moved on from are left out.
 pub(crate) fn pending<'a>(account: &'a Account, seen: &'a Observed) -> Vec<Pending<'a>> {
-    let received = seen.invitations.iter().filter(|it| it.author != account.me && !seen.is_retired(it.author));
-    let mut all = Vec::from_iter(received.filter_map(|invitation| Pending::of(&account.rooms, seen, invitation)));
+    let received = seen
+        .invitations
+        .iter()
+        .filter(|invitation| invitation.author != account.me && !seen.is_retired(invitation.author));
+    let mut all: Vec<_> = received.filter_map(|invitation| Pending::of(&account.rooms, seen, invitation)).collect();
     all.sort_by_key(|pending| pending.key);
     all
 }
 
 impl<'a> Pending<'a> {
-    fn of(rooms: &'a Rooms, seen: &Observed, invitation: &'a Seen<Invite>) -> Option<Self> {
-        let Seen { room, key, author: from, ref content } = *invitation;
+    fn of(rooms: &'a Rooms, seen: &Observed, invitation: &'a ObservedMessage<Invite>) -> Option<Self> {
+        let ObservedMessage { room, key, author: from, ref content } = *invitation;
         let conversation = rooms.get(room).filter(|entry| !entry.declined.contains(&key))?;
-        conversation.partner.as_ref().filter(|it| it.author == from && it.standing != Standing::Blocked)?;
-        let known = rooms.get(content.room.topic);
-        let has_left = known.is_some_and(|entry| {
-            entry.membership == Membership::Left && entry.invited_before.as_ref().is_some_and(|it| !it.contains(&key))
-        });
-        let is_invited_back = || abandoned_ms(rooms, &content.room).is_some_and(|at_ms| key.time.millis() > at_ms);
-        if known.is_some() && !has_left && !is_invited_back() {
+        let partner = conversation.partner.as_ref()?;
+        if partner.author != from || partner.standing == Standing::Blocked {
             return None;
         }
-        let before = |mark: &Mark| {
-            let mut skipped = seen.invitations.iter().filter(|it| it.content.room.mark == *mark);
-            skipped.find_map(|it| it.content.replaces).filter(|_| rooms.marked(mark).is_none())
-        };
-        let replaces = std::iter::successors(content.replaces, before).take(1 + MAX_SKIPPED).last();
-        let relation = Relation::of(rooms, &content.room, replaces).filter(|_| !has_left);
+
+        let known = rooms.get(content.room.topic);
+        let is_invited_after_leaving = known.is_some_and(|entry| {
+            entry.membership == Membership::Left
+                && entry.invited_before.as_ref().is_some_and(|keys| !keys.contains(&key))
+        });
+        let is_invited_back = || abandoned_ms(rooms, &content.room).is_some_and(|at_ms| key.time.millis() > at_ms);
+        if known.is_some() && !is_invited_after_leaving && !is_invited_back() {
+            return None;
+        }
+
+        let replaces = content.replaces.map(|mark| trace_back(rooms, seen, mark));
+        let relation = if is_invited_after_leaving { None } else { Relation::of(rooms, &content.room, replaces) };
         let is_outdated = match relation {
             Some(Relation::Predecessor(_)) => true,
             Some(Relation::Rival(room)) => seen.has_joined_since(invitation, room),
             Some(Relation::Successor(_)) | None => false,
         };
+        if is_outdated {
+            return None;
+        }
         let relay = relay_of(seen, invitation);
-        (!is_outdated).then_some(Self { key, from, conversation, content, replaces, relation, relay })
+        Some(Self { key, from, conversation, content, replaces, relation, relay })
     }
 
     pub(crate) fn describe(&self, account: &Account, seen: &Observed) -> Invitation {
@@ -126,19 +146,41 @@ impl<'a> Pending<'a> {
     }
 }
 
-fn relay_of(seen: &Observed, Seen { room, key, author, content }: &Seen<Invite>) -> Option<RelayAddress> {
-    seen.vias(&content.room, *room).iter().find(|via| via.author == *author && via.key < *key)?.content.relay.clone()
+/// Follows invitations back through the rooms that the user has skipped, towards a room that the account has.
+fn trace_back(rooms: &Rooms, seen: &Observed, mut mark: Mark) -> Mark {
+    for _ in 0..MAX_SKIPPED {
+        if rooms.marked(&mark).is_some() {
+            break;
+        }
+        let mut to_room = seen.invitations.iter().filter(|invitation| invitation.content.room.mark == mark);
+        let Some(before) = to_room.find_map(|invitation| invitation.content.replaces) else { break };
+        mark = before;
+    }
+    mark
+}
+
+/// The relay that the sender has last named before an invitation.
+fn relay_of(
+    seen: &Observed,
+    ObservedMessage { room, key, author, content }: &ObservedMessage<Invite>,
+) -> Option<RelayAddress> {
+    let vias = seen.vias(&content.room, *room);
+    let via = vias.iter().find(|via| via.author == *author && via.key < *key)?;
+    via.content.relay.clone()
 }
 
 pub(super) fn decline(step: &mut Step<'_>, key: Key, seen: &Observed) -> Result<(), PrivateError> {
     let pending = pending(&step.account, seen);
-    let (conversation, keys) = match pending.iter().find(|it| it.key == key) {
-        Some(one) => {
-            let same = pending.iter().filter(|it| it.from == one.from && it.content.room == one.content.room);
-            (one.conversation.topic(), same.map(|it| it.key).collect())
+    let (conversation, keys) = match pending.iter().find(|invitation| invitation.key == key) {
+        Some(declined) => {
+            let same = pending.iter().filter(|invitation| {
+                invitation.from == declined.from && invitation.content.room == declined.content.room
+            });
+            (declined.conversation.topic(), same.map(|invitation| invitation.key).collect())
         }
         None => {
-            let to_team = teams::invitations::pending(&step.account, seen).into_iter().find(|it| it.key == key);
+            let to_team =
+                teams::invitations::pending(&step.account, seen).into_iter().find(|invitation| invitation.key == key);
             (to_team.ok_or(PrivateError::NoInvitation)?.room, vec![key])
         }
     };
@@ -151,12 +193,19 @@ pub(super) fn decline(step: &mut Step<'_>, key: Key, seen: &Observed) -> Result<
 
 /// Notes which invitations to a room have come so far. Their times cannot tell, because clocks differ.
 pub(super) fn note_before_leaving(entry: &mut Entry, seen: &Observed) {
-    let before = seen.invitations.iter().filter(|it| it.content.room == entry.name).map(|it| it.key);
+    let before = seen
+        .invitations
+        .iter()
+        .filter(|invitation| invitation.content.room == entry.name)
+        .map(|invitation| invitation.key);
     entry.invited_before = entry.partner.is_none().then(|| before.collect());
 }
 
 /// Does the same for the rooms that were left on another device, or with an older release.
 pub(super) fn note_left_rooms(rooms: &mut Rooms, seen: &Observed) {
-    let is_due = |entry: &&mut Entry| entry.membership == Membership::Left && entry.invited_before.is_none();
-    rooms.iter_mut().filter(is_due).for_each(|entry| note_before_leaving(entry, seen));
+    for entry in rooms.iter_mut() {
+        if entry.membership == Membership::Left && entry.invited_before.is_none() {
+            note_before_leaving(entry, seen);
+        }
+    }
 }

@@ -85,15 +85,21 @@ pub(crate) fn apply(stored: &mut StoredState, change: &StateChange, now_ms: u64)
 /// Returns how what is kept under aliases follows their rooms. A successor keeps the marks of its alias, and the earlier room must
 /// not show who is muted either.
 pub(crate) fn after_renaming(state: &ProfileState, renamed: &[Renamed]) -> Vec<StateChange> {
-    let conversations = renamed.iter().filter(|it| it.from.is_conversation());
-    let mut changes: Vec<_> = conversations.clone().map(|it| StateChange::Forgotten(it.from.name())).collect();
+    let conversations = renamed.iter().filter(|room| room.from.is_conversation());
+    let mut changes: Vec<_> = conversations.clone().map(|room| StateChange::Forgotten(room.from.name())).collect();
     for Renamed { from, to, .. } in conversations {
-        changes.extend(state.joined.contains(from).then(|| StateChange::Joined(to.name())));
-        changes.extend(state.read(from).map(|up_to| StateChange::Read { room: to.name(), up_to }));
+        if state.joined.contains(from) {
+            changes.push(StateChange::Joined(to.name()));
+        }
+        if let Some(up_to) = state.read(from) {
+            changes.push(StateChange::Read { room: to.name(), up_to });
+        }
     }
     for Renamed { from, to, .. } in renamed {
-        let level = Some(state.notify_level(from)).filter(|level| *level != NotifyLevel::default());
-        changes.extend(level.map(|level| StateChange::Notify { room: to.name(), level }));
+        let level = state.notify_level(from);
+        if level != NotifyLevel::default() {
+            changes.push(StateChange::Notify { room: to.name(), level });
+        }
         changes.extend(state.muted(from).map(|author| StateChange::Muted { room: to.name(), author, muted: true }));
     }
     changes
@@ -110,8 +116,9 @@ pub(crate) fn inherited(mut state: ProfileState, nick: Option<String>) -> Profil
 /// Whether the user has read a line that was written after they marked its room as unread. A device of 0.5 leaves the mark there.
 fn is_read_on(field: &Field, ledger: &Ledger) -> bool {
     let (Field::Read(room) | Field::Unread(room)) = field else { return false };
-    let (mark, read) = (Field::Unread(room.clone()), ledger.get(&Field::Read(room.clone())));
-    ledger.get(&mark).is_some() && matches!(read, Some(Value::Key(read)) if Some(*read) > ledger.place(&mark))
+    let Some(Value::Key(read)) = ledger.get(&Field::Read(room.clone())) else { return false };
+    let mark = Field::Unread(room.clone());
+    ledger.get(&mark).is_some() && Some(*read) > ledger.place(&mark)
 }
 
 /// The state, while it follows the ledger.
@@ -125,10 +132,17 @@ pub(crate) struct Following<'a> {
 impl Following<'_> {
     fn name(&self, room: &RoomKey) -> Option<RoomName> {
         match room {
-            RoomKey::Public(name) => Some(name).filter(|name| name.is_public()),
-            RoomKey::Private(topic) => self.rooms.get(*topic).map(|entry| &*entry.alias),
+            RoomKey::Public(name) if name.is_public() => Some(name.clone()),
+            RoomKey::Public(_) => None,
+            RoomKey::Private(topic) => self.rooms.get(*topic).map(|entry| entry.alias.name()),
         }
-        .cloned()
+    }
+
+    /// Returns the change that puts back the present unread mark of the room that `change` is about.
+    fn restoring_mark(&self, change: &StateChange) -> Option<StateChange> {
+        let room = change.room()?;
+        let from = self.stored.state.unread_from(room)?;
+        Some(StateChange::Unread { room: room.clone(), from: Some(from) })
     }
 
     fn change(&self, field: &Field, value: Option<&Value>) -> Option<StateChange> {
@@ -172,17 +186,25 @@ impl Follower for Following<'_> {
             None => room.is_public().then(|| RoomKey::Public(room.clone())),
         };
         let state = &self.stored.state;
-        let mut values = Vec::from_iter(state.nick.clone().map(|nick| (Field::Nick, Value::Text(nick))));
-        values.extend(state.typing_off.then_some((Field::TypingOff, Value::Set)));
+        let mut values = Vec::new();
+        if let Some(nick) = &state.nick {
+            values.push((Field::Nick, Value::Text(nick.clone())));
+        }
+        if state.typing_off {
+            values.push((Field::TypingOff, Value::Set));
+        }
         values.extend(state.joined.iter().filter_map(key).map(|room| (Field::Joined(room), Value::Set)));
-        for (room, marks) in state.rooms.iter().filter_map(|(room, marks)| Some((key(room)?, marks))) {
+        for (name, marks) in &state.rooms {
+            let Some(room) = key(name) else { continue };
             values.extend(marks.muted.iter().map(|author| (Field::Muted(room.clone(), *author), Value::Set)));
             values.extend(marks.read.map(|read| (Field::Read(room.clone()), Value::Key(read))));
             values.extend(marks.inbox_read.map(|read| (Field::InboxRead(room.clone()), Value::Key(read))));
             values.extend(marks.unread_from.map(|from| (Field::Unread(room.clone()), Value::Key(from))));
             let level = LEVELS.into_iter().find(|(level, _)| *level == marks.notify);
             values.extend(level.map(|(_, value)| (Field::Notify(room.clone()), value)));
-            values.extend((marks.left_at > 0).then_some((Field::LeftAt(room), Value::Number(marks.left_at))));
+            if marks.left_at > 0 {
+                values.push((Field::LeftAt(room), Value::Number(marks.left_at)));
+            }
         }
         values
     }
@@ -193,18 +215,16 @@ impl Follower for Following<'_> {
 
     fn follow(&mut self, wanted: &Wanted<'_>, ledger: &Ledger) {
         for (field, value) in wanted {
-            if let Some(change) =
-                self.change(field, value.filter(|_| field.is_position() || !is_read_on(field, ledger)))
-            {
-                // A position is posted late, so it must not undo a mark. The device that reads on moves the mark itself.
-                let marked =
-                    change.room().filter(|_| field.is_position() && !is_read_on(field, ledger)).and_then(|room| {
-                        Some(StateChange::Unread {
-                            room: room.clone(),
-                            from: Some(self.stored.state.unread_from(room)?),
-                        })
-                    });
-                [change].into_iter().chain(marked).for_each(|change| (self.apply)(self.stored, change));
+            let is_mark_outdated = is_read_on(field, ledger);
+            let value = if is_mark_outdated && !field.is_position() { None } else { *value };
+            let Some(change) = self.change(field, value) else { continue };
+
+            // A position is posted late, so it must not undo a mark. The device that reads on moves the mark itself.
+            let keeps_mark = field.is_position() && !is_mark_outdated;
+            let mark = if keeps_mark { self.restoring_mark(&change) } else { None };
+            (self.apply)(self.stored, change);
+            if let Some(mark) = mark {
+                (self.apply)(self.stored, mark);
             }
         }
     }

@@ -12,9 +12,14 @@ use crate::model::{
 
 /// Who was invited to a room by the user, or together with them.
 pub(crate) fn invited(account: &Account, seen: &Observed, room: Topic) -> BTreeSet<AuthorId> {
-    let mut all: BTreeSet<AuthorId> = account.intents.iter().flat_map(|it| it.invitees(room)).copied().collect();
-    for invitation in seen.invitations.iter().filter(|it| it.content.room.topic == room) {
-        all.extend(account.rooms.get(invitation.room).and_then(|it| it.partner.as_ref()).map(|partner| partner.author));
+    let mut all: BTreeSet<AuthorId> =
+        account.intents.iter().flat_map(|intent| intent.invitees(room)).copied().collect();
+    for invitation in seen.invitations.iter().filter(|invitation| invitation.content.room.topic == room) {
+        if let Some(conversation) = account.rooms.get(invitation.room)
+            && let Some(partner) = &conversation.partner
+        {
+            all.insert(partner.author);
+        }
         all.extend(&invitation.content.invited);
     }
     all.remove(&account.me);
@@ -30,9 +35,14 @@ pub(super) fn all(account: &Account, seen: &Observed, room: Topic) -> BTreeSet<A
 
 /// The authors of an earlier room whom the mover has neither invited nor left out, because they had not heard of them yet.
 pub(super) fn overlooked(account: &Account, seen: &Observed, earlier: &Entry) -> Option<BTreeSet<AuthorId>> {
-    let (successor, moves) = (earlier.successor()?, Vec::from_iter(seen.moves_in(earlier.topic())));
-    let invitation = seen.invitations.iter().find(|it| it.content.room == *successor)?;
-    moves.iter().find(|it| it.content.successor == successor.mark && it.author == invitation.author)?;
+    let successor = earlier.successor()?;
+    let invitation = seen.invitations.iter().find(|invitation| invitation.content.room == *successor)?;
+    let mut moves = seen.moves_in(earlier.topic());
+    let is_from_mover =
+        moves.any(|moved| moved.content.successor == successor.mark && moved.author == invitation.author);
+    if !is_from_mover {
+        return None;
+    }
     let mut rest = &seen.people.in_room(earlier.topic()) - &all(account, seen, successor.topic);
     rest.retain(|author| is_reachable(account, seen, *author) && !is_removed(account, seen, earlier, *author));
     Some(rest)
@@ -42,20 +52,26 @@ pub(super) fn overlooked(account: &Account, seen: &Observed, earlier: &Entry) ->
 pub(super) fn is_removed(account: &Account, seen: &Observed, room: &Entry, author: AuthorId) -> bool {
     let Some(current) = account.rooms.current_after(room) else { return true };
     let earlier = account.rooms.earlier(current);
-    let mut moves = earlier.iter().flat_map(|it| seen.moves_in(it.full_name.topic));
-    moves.any(|it| it.content.left_out.contains(&author)) && !all(account, seen, current.topic()).contains(&author)
+    let mut moves = earlier.iter().flat_map(|room| seen.moves_in(room.full_name.topic));
+    let was_left_out = moves.any(|moved| moved.content.left_out.contains(&author));
+    was_left_out && !all(account, seen, current.topic()).contains(&author)
 }
 
-/// Who has come along to a room that this device knows from another one, as long as no invitation says so. `None` if the moves are
-/// not here either.
+/// Infers the members of a successor from the moves that led to it, while this device knows the successor only from
+/// another device and has no invitation to it. Returns `None` if a move has not arrived either.
 pub(super) fn presumed(account: &Account, seen: &Observed, room: Topic) -> Option<BTreeSet<AuthorId>> {
-    let (mut members, mut left_out) = (BTreeSet::new(), BTreeSet::new());
+    let mut members = BTreeSet::new();
+    let mut left_out = BTreeSet::new();
     for earlier in account.rooms.get(room).map(|room| account.rooms.earlier(room)).unwrap_or_default() {
-        let is_hearsay = account.rooms.get(earlier.full_name.topic).is_some_and(|it| it.followed_ms.is_some());
-        if !is_hearsay || seen.invitations.iter().any(|it| it.content.room == earlier.successor) {
+        let is_from_other_device =
+            account.rooms.get(earlier.full_name.topic).is_some_and(|entry| entry.followed_ms.is_some());
+        if !is_from_other_device
+            || seen.invitations.iter().any(|invitation| invitation.content.room == earlier.successor)
+        {
             break;
         }
-        let moved = seen.moves_in(earlier.full_name.topic).find(|it| it.content.successor == earlier.successor.mark)?;
+        let moved =
+            seen.moves_in(earlier.full_name.topic).find(|moved| moved.content.successor == earlier.successor.mark)?;
         left_out.extend(&moved.content.left_out);
         members.extend(all(account, seen, earlier.full_name.topic));
     }
@@ -69,10 +85,15 @@ pub(crate) fn is_reachable(account: &Account, seen: &Observed, author: AuthorId)
 
 /// Whom these moves have removed. A move does not count if it removes the user, or its own author is removed.
 pub(super) fn removed_by(moves: &[(Mark, Move)], me: AuthorId, removed: &[AuthorId]) -> BTreeSet<AuthorId> {
-    let counts = |it: &&Move| {
-        !removed.contains(&it.by.author) && !it.kept.contains(&it.by) && it.left_out.iter().all(|it| it.author != me)
-    };
-    moves.iter().map(|(_, it)| it).filter(counts).flat_map(|it| &it.left_out).map(|person| person.author).collect()
+    let mut all = BTreeSet::new();
+    for (_, moved) in moves {
+        let is_by_removed = removed.contains(&moved.by.author) || moved.kept.contains(&moved.by);
+        let removes_user = moved.left_out.iter().any(|person| person.author == me);
+        if !is_by_removed && !removes_user {
+            all.extend(moved.left_out.iter().map(|person| person.author));
+        }
+    }
+    all
 }
 
 /// Returns the members of a room, and these `others`, without those whom the user removes. Each is invited to a successor, or has
@@ -84,20 +105,36 @@ pub(crate) fn candidates(
     removed: &[AuthorId],
     others: &[AuthorId],
 ) -> BTreeMap<AuthorId, Option<Exclusion>> {
-    let moves = account.rooms.get(room).map(|it| moves::of(account, seen, &invitations::pending(account, seen), it));
+    let moves =
+        account.rooms.get(room).map(|entry| moves::of(account, seen, &invitations::pending(account, seen), entry));
     let removed_before = removed_by(&moves.unwrap_or_default(), account.me, removed);
-    let exclusion = |author: AuthorId| {
-        let is_offered = seen.retirements.iter().any(|it| it.offered.contains(&author));
-        let is_guest = seen.people.nick_in_rooms(author).is_some_and(|nick| GuestId::is_nick(nick.as_bytes()));
-        match account.rooms.standing_of(author) {
-            _ if seen.is_retired(author) => Some(Exclusion::Retired),
-            Some(Standing::Blocked) => Some(Exclusion::Blocked),
-            None | Some(Standing::Request) if is_offered => Some(Exclusion::Unconfirmed),
-            _ if is_guest => Some(Exclusion::Guest),
-            _ => (removed_before.contains(&author) && !Bug::InvitesRemoved.is_planted()).then_some(Exclusion::Removed),
-        }
-    };
     let presumed = presumed(account, seen, room).unwrap_or_default();
     let members = all(account, seen, room).into_iter().chain(presumed).chain(others.iter().copied());
-    members.filter(|author| *author != account.me && !removed.contains(author)).map(|it| (it, exclusion(it))).collect()
+    let remaining = members.filter(|author| *author != account.me && !removed.contains(author));
+    remaining.map(|author| (author, exclusion(account, seen, &removed_before, author))).collect()
+}
+
+/// Why an author is not invited to a successor, if there is a reason.
+fn exclusion(
+    account: &Account,
+    seen: &Observed,
+    removed_before: &BTreeSet<AuthorId>,
+    author: AuthorId,
+) -> Option<Exclusion> {
+    let standing = account.rooms.standing_of(author);
+    let is_offered = seen.retirements.iter().any(|retirement| retirement.offered.contains(&author));
+    let is_guest = seen.people.nick_in_rooms(author).is_some_and(|nick| GuestId::is_nick(nick.as_bytes()));
+    if seen.is_retired(author) {
+        Some(Exclusion::Retired)
+    } else if standing == Some(Standing::Blocked) {
+        Some(Exclusion::Blocked)
+    } else if is_offered && matches!(standing, None | Some(Standing::Request)) {
+        Some(Exclusion::Unconfirmed)
+    } else if is_guest {
+        Some(Exclusion::Guest)
+    } else if removed_before.contains(&author) && !Bug::InvitesRemoved.is_planted() {
+        Some(Exclusion::Removed)
+    } else {
+        None
+    }
 }

@@ -44,7 +44,7 @@ use self::{
     contacts::ContactInput,
     devices::{DeviceInput, Devices},
     effects::Effect,
-    intents::{Intent, Task},
+    intents::{Intent, IntentKind},
     names::{Label, SecretName},
     observed::Observed,
     relays::RelayInput,
@@ -167,11 +167,19 @@ struct Step<'a> {
 
 impl Account {
     pub(crate) fn new(me: AuthorId) -> Self {
-        let (rooms, teams, devices, thinned, intents, agreed, baseline) = Default::default();
-        Self { me, rooms, teams, devices, thinned, intents, agreed, baseline }
+        Self {
+            me,
+            rooms: Rooms::default(),
+            teams: Teams::default(),
+            devices: Devices::default(),
+            thinned: BTreeSet::new(),
+            intents: Vec::new(),
+            agreed: Agreed::default(),
+            baseline: None,
+        }
     }
 
-    /// Devices and intents belong to a key. Another one is left by an interrupted link, or was lost.
+    /// Drops the devices and intents if the account is that of another key, as after an interrupted link or a lost key.
     pub(crate) fn for_key(self, me: AuthorId) -> Self {
         if self.me == me {
             self
@@ -214,7 +222,9 @@ impl Step<'_> {
                     contacts::allow(self, from, &seen.people)?;
                 }
                 successors::enter(self, &room, &seen);
-                relay.into_iter().for_each(|offer| relays::accept(self, &room, offer, &seen));
+                if let Some(offer) = relay {
+                    relays::accept(self, &room, offer, &seen);
+                }
             }
             Input::Decline(key, seen) => invitations::decline(self, key, &seen)?,
             Input::Invite { room, to, seen } => successors::invite(self, room, to, &seen)?,
@@ -226,8 +236,10 @@ impl Step<'_> {
                 self.edit(room, |entry| invitations::note_before_leaving(entry, &seen));
             }
             Input::Erase(room, author) => {
-                self.account.thinned.extend(author.map(|_| RoomId::of(&room).topic()));
-                self.intend(Task::Erase { room: room.into(), author });
+                if author.is_some() {
+                    self.account.thinned.insert(RoomId::of(&room).topic());
+                }
+                self.intend(IntentKind::Erase { room: room.into(), author });
             }
             Input::Contact(input) => contacts::handle(self, input)?,
             Input::Relay(room, input) => relays::handle(self, room, input)?,
@@ -254,14 +266,23 @@ impl Step<'_> {
     }
 
     fn edit(&mut self, room: Topic, edit: impl FnOnce(&mut Entry)) {
-        self.account.rooms.get_mut(room).map(edit);
+        if let Some(entry) = self.account.rooms.get_mut(room) {
+            edit(entry);
+        }
+    }
+
+    /// Joins or leaves the room that this step has added or entered.
+    fn set_room_joined(&mut self, is_joined: bool) {
+        if let Some(room) = self.room {
+            self.account.rooms.set_joined(room, is_joined);
+        }
     }
 
     fn random<const N: usize>(&mut self) -> [u8; N] {
         std::array::from_fn(|_| (self.context.entropy)())
     }
 
-    fn intend(&mut self, task: Task) {
+    fn intend(&mut self, task: IntentKind) {
         let token = PostToken(self.random());
         self.account.intents.push(Intent { token, task });
     }

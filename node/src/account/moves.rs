@@ -9,7 +9,8 @@ use super::{
     invitations::{self, Pending, Relation},
     members,
     names::Mark,
-    observed::{Observed, Seen},
+    observed::{Observed, ObservedMessage},
+    relays,
     rooms::Entry,
 };
 use crate::model::private::Move;
@@ -18,16 +19,23 @@ use crate::model::private::Move;
 const DISMISSED: usize = 128;
 
 /// What an author says about a move, in a room or by an invitation.
-struct Claim {
+struct MoveClaim {
     key: Key,
     author: AuthorId,
     moved: Moved,
     is_rival: bool,
 }
 
+impl MoveClaim {
+    fn posted(message: &ObservedMessage<Moved>, is_rival: bool) -> Self {
+        Self { key: message.key, author: message.author, moved: message.content.clone(), is_rival }
+    }
+}
+
 /// Returns the moves that were neither followed nor dismissed, with the marks of their successors.
 pub(crate) fn open(account: &Account, seen: &Observed) -> Vec<(Mark, Move)> {
-    let (pending, mut all) = (invitations::pending(account, seen), Vec::<(Mark, Move)>::new());
+    let pending = invitations::pending(account, seen);
+    let mut all: Vec<(Mark, Move)> = Vec::new();
     for (mark, moved) in account.rooms.current().flat_map(|room| of(account, seen, &pending, room)) {
         if all.iter().all(|(other, _)| *other != mark) {
             all.push((mark, moved));
@@ -36,19 +44,42 @@ pub(crate) fn open(account: &Account, seen: &Observed) -> Vec<(Mark, Move)> {
     all
 }
 
-/// The same for one room, the oldest first.
+/// Returns the open moves of one room, the oldest first.
 pub(super) fn of(account: &Account, seen: &Observed, pending: &[Pending<'_>], room: &Entry) -> Vec<(Mark, Move)> {
-    let before: Vec<_> = account.rooms.predecessors(&room.name).flat_map(|it| seen.moves_in(it.topic())).collect();
-    let is_for_room = |it: &&Pending<'_>| it.relation.and_then(Relation::replaced) == Some(room.topic());
+    let before: Vec<_> =
+        account.rooms.predecessors(&room.name).flat_map(|predecessor| seen.moves_in(predecessor.topic())).collect();
+    let is_for_room =
+        |invitation: &&Pending<'_>| invitation.relation.and_then(Relation::replaced) == Some(room.topic());
     let pending: Vec<_> = pending.iter().filter(is_for_room).collect();
-    let mut claims = posted_claims(account, seen, room, &before);
-    for it in bypassed_removals(account, seen, room) {
-        if claims.iter().all(|claim| claim.moved.successor != it.content.successor) {
-            claims.push(Claim { key: it.key, author: it.author, moved: it.content.clone(), is_rival: true });
+    // The move by which the user has come to this room.
+    let followed =
+        before.iter().copied().filter(|moved| moved.content.successor == room.name.mark).min_by_key(|moved| moved.key);
+
+    let mut moves = Vec::new();
+    for claim in open_claims(account, seen, room, &before, &pending) {
+        let successor = claim.moved.successor;
+        let invitation = pending.iter().copied().find(|invitation| invitation.content.room.mark == successor);
+        moves.push((successor, describe(&claim, seen, room, invitation, followed)));
+    }
+    moves
+}
+
+/// `before` are the moves in the room's predecessors, and `pending` the invitations that would replace the room.
+fn open_claims(
+    account: &Account,
+    seen: &Observed,
+    room: &Entry,
+    before: &[&ObservedMessage<Moved>],
+    pending: &[&Pending<'_>],
+) -> Vec<MoveClaim> {
+    let mut claims = posted_claims(account, seen, room, before);
+    for removal in bypassed_removals(account, seen, room) {
+        if claims.iter().all(|claim| claim.moved.successor != removal.content.successor) {
+            claims.push(MoveClaim::posted(removal, true));
         }
     }
     // An invitation is a claim itself: older releases post none, and a full room takes none.
-    for invitation in &pending {
+    for invitation in pending {
         if claims.iter().all(|claim| claim.moved.successor != invitation.content.room.mark) {
             let mut claim = implied_claim(account, seen, invitation);
             // By its name, the second room that a removed member makes would be a successor.
@@ -58,80 +89,122 @@ pub(super) fn of(account: &Account, seen: &Observed, pending: &[Pending<'_>], ro
     }
     claims.retain(|claim| !room.dismissed.contains(&claim.moved.successor));
     claims.sort_by_key(|claim| claim.key);
+    claims
+}
 
-    let followed = before.iter().filter(|it| it.content.successor == room.name.mark).min_by_key(|it| it.key);
-    let describe = |Claim { key, author, moved, is_rival }| {
-        let followed = followed.filter(|_| is_rival);
-        let kept = followed.iter().flat_map(|it| &it.content.left_out).filter(|it| !moved.left_out.contains(it));
-        let invitation = pending.iter().find(|it| it.content.room.mark == moved.successor);
-        let relays = [invitation.and_then(|it| it.relay.as_ref()), room.via.relay.as_ref()];
-        let [relay, present] = relays.map(|it| Some((it?.place(), it?.key())));
-        let described = Move {
-            room: room.alias.name(),
-            by: seen.people.person(author),
-            left_out: seen.people.persons(&moved.left_out),
-            invitation: invitation.map(|it| it.key),
-            is_rival,
-            is_earlier: followed.is_some_and(|followed| key < followed.key),
-            kept: seen.people.persons(kept),
-            relay: relay.filter(|relay| Some(relay) != present.as_ref()).map(|(place, _)| place),
-        };
-        (moved.successor, described)
+fn describe(
+    claim: &MoveClaim,
+    seen: &Observed,
+    room: &Entry,
+    invitation: Option<&Pending<'_>>,
+    followed: Option<&ObservedMessage<Moved>>,
+) -> Move {
+    let mut is_earlier = false;
+    let mut kept = Vec::new();
+    if claim.is_rival
+        && let Some(followed) = followed
+    {
+        is_earlier = claim.key < followed.key;
+        let taken_back = followed.content.left_out.iter().filter(|author| !claim.moved.left_out.contains(author));
+        kept = seen.people.persons(taken_back);
+    }
+
+    let present_host = room.via.relay.as_ref().map(relays::host);
+    let new_relay = match invitation.and_then(|invitation| invitation.relay.as_ref()) {
+        Some(offered) if Some(relays::host(offered)) != present_host => Some(offered.place()),
+        _ => None,
     };
-    claims.into_iter().map(describe).collect()
+    Move {
+        room: room.alias.name(),
+        by: seen.people.person(claim.author),
+        left_out: seen.people.persons(&claim.moved.left_out),
+        invitation: invitation.map(|invitation| invitation.key),
+        is_rival: claim.is_rival,
+        is_earlier,
+        kept,
+        relay: new_relay,
+    }
 }
 
 /// Returns the moves in a room, and its rivals among the moves in its predecessors.
-fn posted_claims(account: &Account, seen: &Observed, room: &Entry, before: &[&Seen<Moved>]) -> Vec<Claim> {
-    let is_rival = |it: &Seen<Moved>| before.iter().any(|other| other.content.successor == it.content.successor);
-    let is_open = |it: &&Seen<Moved>| {
-        let known = account.rooms.marked(&it.content.successor);
-        if it.author == account.me {
-            // Another device has made it, or this one before it was restored.
-            let is_apart =
-                |known| account.rooms.current_after(known).is_some_and(|it| it.is_joined() && it.name != room.name);
-            let removes =
-                || members::all(account, seen, room.topic()).iter().any(|who| it.content.left_out.contains(who));
-            return known.map_or_else(|| !is_rival(it) || removes(), is_apart);
+fn posted_claims(
+    account: &Account,
+    seen: &Observed,
+    room: &Entry,
+    before: &[&ObservedMessage<Moved>],
+) -> Vec<MoveClaim> {
+    let mut claims = Vec::new();
+    for moved in seen.moves_in(room.topic()).chain(before.iter().copied()) {
+        let is_rival = before.iter().any(|other| other.content.successor == moved.content.successor);
+        if is_open(account, seen, room, moved, is_rival) {
+            claims.push(MoveClaim::posted(moved, is_rival));
         }
+    }
+    claims
+}
+
+/// Whether a posted move still concerns the user in this room.
+fn is_open(account: &Account, seen: &Observed, room: &Entry, moved: &ObservedMessage<Moved>, is_rival: bool) -> bool {
+    let successor = account.rooms.marked(&moved.content.successor);
+    if moved.author != account.me {
         // Whoever has switched to a rival may have come back.
-        (it.room == room.topic() || known.is_none()) && !(is_rival(it) && seen.has_joined_since(it, room.topic()))
-    };
-    let all = seen.moves_in(room.topic()).chain(before.iter().copied()).filter(is_open);
-    all.map(|it| Claim { key: it.key, author: it.author, moved: it.content.clone(), is_rival: is_rival(it) }).collect()
+        let has_come_back = is_rival && seen.has_joined_since(moved, room.topic());
+        return (moved.room == room.topic() || successor.is_none()) && !has_come_back;
+    }
+    // Another device has made the move, or this one before it was restored.
+    match successor {
+        Some(successor) => leads_elsewhere(account, successor, room),
+        None if is_rival => {
+            let members = members::all(account, seen, room.topic());
+            members.iter().any(|member| moved.content.left_out.contains(member))
+        }
+        None => true,
+    }
+}
+
+/// Whether `successor` has led to a joined room other than `room`.
+fn leads_elsewhere(account: &Account, successor: &Entry, room: &Entry) -> bool {
+    account.rooms.current_after(successor).is_some_and(|current| current.is_joined() && current.name != room.name)
 }
 
 /// Returns the moves, however far back, by which one member of this room has removed another, and which do not lead here.
-fn bypassed_removals<'a>(account: &Account, seen: &'a Observed, room: &Entry) -> Vec<&'a Seen<Moved>> {
+fn bypassed_removals<'a>(account: &Account, seen: &'a Observed, room: &Entry) -> Vec<&'a ObservedMessage<Moved>> {
     let rooms = &account.rooms;
-    let earlier = Vec::from_iter(rooms.earlier(room).iter().filter_map(|it| rooms.get(it.full_name.topic)));
-    let is_apart = |known| rooms.current_after(known).is_some_and(|it| it.is_joined() && it.name != room.name);
-    let is_open = |it: &&Seen<Moved>| {
-        let mark = &it.content.successor;
-        let is_settled = |entry: &Entry| entry.dismissed.contains(mark) || seen.has_joined_since(it, entry.topic());
-        rooms.marked(mark).is_none_or(is_apart) && !earlier.iter().copied().chain([room]).any(is_settled)
+    let earlier: Vec<&Entry> =
+        rooms.earlier(room).iter().filter_map(|earlier| rooms.get(earlier.full_name.topic)).collect();
+    let is_unsettled = |moved: &&ObservedMessage<Moved>| {
+        let mark = &moved.content.successor;
+        let is_settled = |entry: &Entry| entry.dismissed.contains(mark) || seen.has_joined_since(moved, entry.topic());
+        let is_bypassed = rooms.marked(mark).is_none_or(|successor| leads_elsewhere(account, successor, room));
+        is_bypassed && !earlier.iter().copied().chain([room]).any(is_settled)
     };
-    let removes = |it: &&Seen<Moved>| {
+    let removes_member = |moved: &&ObservedMessage<Moved>| {
         let members = members::all(account, seen, room.topic());
-        members.contains(&it.author) && it.content.left_out.iter().any(|who| members.contains(who))
+        members.contains(&moved.author) && moved.content.left_out.iter().any(|who| members.contains(who))
     };
-    earlier.iter().flat_map(|it| seen.moves_in(it.topic())).filter(is_open).filter(removes).collect()
+    earlier.iter().flat_map(|entry| seen.moves_in(entry.topic())).filter(is_unsettled).filter(removes_member).collect()
 }
 
-fn implied_claim(account: &Account, seen: &Observed, invitation: &Pending<'_>) -> Claim {
+fn implied_claim(account: &Account, seen: &Observed, invitation: &Pending<'_>) -> MoveClaim {
     let Pending { key, from, content, replaces, relation, .. } = *invitation;
-    let replaced = replaces.and_then(|mark| account.rooms.marked(&mark)).filter(|_| !content.invited.is_empty());
-    let mut left_out: Vec<AuthorId> = replaced.iter().flat_map(|entry| seen.people.in_room(entry.topic())).collect();
+    let mut left_out: Vec<AuthorId> = Vec::new();
+    if !content.invited.is_empty()
+        && let Some(mark) = replaces
+        && let Some(replaced) = account.rooms.marked(&mark)
+    {
+        left_out.extend(seen.people.in_room(replaced.topic()));
+    }
     left_out.retain(|author| *author != from && !content.invited.contains(author));
     let moved = Moved { successor: content.room.mark, left_out };
-    Claim { key, author: from, moved, is_rival: matches!(relation, Some(Relation::Rival(_))) }
+    MoveClaim { key, author: from, moved, is_rival: matches!(relation, Some(Relation::Rival(_))) }
 }
 
 pub(super) fn dismiss(step: &mut Step<'_>, room: Topic, seen: &Observed) {
     let account = &step.account;
     let Some(entry) = account.rooms.get(room) else { return };
     let marks = match entry.departure() {
-        Some(_) => Vec::from_iter(Some(entry.name.mark).filter(|mark| !entry.dismissed.contains(mark))),
+        Some(_) if entry.dismissed.contains(&entry.name.mark) => Vec::new(),
+        Some(_) => vec![entry.name.mark],
         None => of(account, seen, &invitations::pending(account, seen), entry).iter().map(|(mark, _)| *mark).collect(),
     };
     step.edit(room, |entry| {

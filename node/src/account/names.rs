@@ -14,6 +14,9 @@ use crate::model::{
     secret::Secret,
 };
 
+/// How many hexadecimal digits are enough to stand for a key.
+const MIN_KEY_DIGITS: usize = 8;
+
 /// Names a room in a message, so that only its members recognise it.
 pub(crate) type Mark = [u8; 32];
 
@@ -28,9 +31,13 @@ impl Alias {
 
     /// The alias of a conversation with somebody of this name. There is none for a name that could pass for a key.
     pub(super) fn of_nick(nick: &str) -> Option<Self> {
-        let words = nick.split(|c: char| c.is_whitespace() || c == '/').filter(|part| !part.is_empty());
-        Self::parse(&format!("dm/{}", words.collect::<Vec<_>>().join("-")))
-            .filter(|_| !is_key(nick) && !is_like_a_key(&look(nick)))
+        let words: Vec<&str> = nick
+            .split(|character: char| character.is_whitespace() || character == '/')
+            .filter(|word| !word.is_empty())
+            .collect();
+        let alias = Self::parse(&format!("dm/{}", words.join("-")))?;
+        let passes_for_key = is_key(nick) || is_like_a_key(&look(nick));
+        if passes_for_key { None } else { Some(alias) }
     }
 
     /// A full name without its secret, as `Display` writes it.
@@ -59,7 +66,7 @@ impl fmt::Display for Alias {
 
 /// Whether a text has enough digits to stand for a key.
 pub(super) fn is_key(text: &str) -> bool {
-    text.len() >= 8 && text.bytes().all(|byte| byte.is_ascii_hexdigit())
+    text.len() >= MIN_KEY_DIGITS && text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
 /// The full name of a room, which is its key, with the hashes that stand for it.
@@ -100,8 +107,11 @@ pub(crate) struct Label(pub(super) RoomName);
 impl Label {
     /// Reads a label as users give it: `team` or `p/team`.
     pub(crate) fn of(typed: &RoomName) -> Result<Self, PrivateError> {
-        let label =
-            RoomName::parse(if typed.is_private() && typed.team().is_none() { typed.label() } else { typed.as_str() });
-        label.ok().filter(|label| label.as_str() != CONVERSATION).map(Self).ok_or(PrivateError::Label)
+        let has_prefix = typed.is_private() && typed.team().is_none();
+        let text = if has_prefix { typed.label() } else { typed.as_str() };
+        match RoomName::parse(text) {
+            Ok(label) if label.as_str() != CONVERSATION => Ok(Self(label)),
+            _ => Err(PrivateError::Label),
+        }
     }
 }

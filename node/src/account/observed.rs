@@ -47,25 +47,30 @@ impl People {
         self.sightings.get(&author).into_iter().flatten()
     }
 
-    fn seen(&self, is_it: impl Fn(&Sighting) -> bool) -> BTreeSet<AuthorId> {
-        self.sightings.iter().filter(|(_, all)| all.iter().any(&is_it)).map(|(author, _)| *author).collect()
+    fn seen(&self, matches: impl Fn(&Sighting) -> bool) -> BTreeSet<AuthorId> {
+        self.sightings.iter().filter(|(_, all)| all.iter().any(&matches)).map(|(author, _)| *author).collect()
     }
 
     /// Leaves out conversations, which any stranger can begin under any name. So do the other methods that say "room".
     pub(super) fn rooms_of(&self, author: AuthorId) -> BTreeSet<Topic> {
-        self.of(author).filter(|it| !it.in_conversation).map(|it| it.room).collect()
+        self.of(author).filter(|sighting| !sighting.in_conversation).map(|sighting| sighting.room).collect()
     }
 
     pub(super) fn in_room(&self, room: Topic) -> BTreeSet<AuthorId> {
-        self.seen(|it| it.room == room)
+        self.seen(|sighting| sighting.room == room)
     }
 
     pub(crate) fn nick_in_rooms(&self, author: AuthorId) -> Option<String> {
-        self.of(author).filter(|it| !it.in_conversation && !it.nick.is_empty()).last().map(|it| it.nick.clone())
+        self.of(author)
+            .filter(|sighting| !sighting.in_conversation && !sighting.nick.is_empty())
+            .last()
+            .map(|sighting| sighting.nick.clone())
     }
 
     pub(crate) fn person(&self, author: AuthorId) -> Person {
-        let anywhere = || self.of(author).filter(|it| !it.nick.is_empty()).last().map(|it| it.nick.clone());
+        let anywhere = || {
+            self.of(author).filter(|sighting| !sighting.nick.is_empty()).last().map(|sighting| sighting.nick.clone())
+        };
         Person { author, nick: self.nick_in_rooms(author).or_else(anywhere) }
     }
 
@@ -75,11 +80,11 @@ impl People {
 
     /// Returns the authors whose name gives this alias.
     pub(super) fn called(&self, alias: &Alias) -> BTreeSet<AuthorId> {
-        self.seen(|it| Alias::of_nick(&it.nick).as_ref() == Some(alias))
+        self.seen(|sighting| Alias::of_nick(&sighting.nick).as_ref() == Some(alias))
     }
 
     pub(super) fn called_in_rooms(&self, alias: &Alias) -> BTreeSet<AuthorId> {
-        self.seen(|it| !it.in_conversation && Alias::of_nick(&it.nick).as_ref() == Some(alias))
+        self.seen(|sighting| !sighting.in_conversation && Alias::of_nick(&sighting.nick).as_ref() == Some(alias))
     }
 
     pub(super) fn public_marked(&self, mark: &Mark) -> Option<&RoomName> {
@@ -87,8 +92,9 @@ impl People {
     }
 }
 
+/// A message of the history, with its body decoded.
 #[derive(Clone, Debug)]
-pub(crate) struct Seen<T> {
+pub(crate) struct ObservedMessage<T> {
     pub(crate) room: Topic,
     pub(crate) key: Key,
     pub(crate) author: AuthorId,
@@ -107,10 +113,10 @@ pub(crate) struct Invite {
 pub(crate) struct Observed {
     pub(crate) people: People,
     /// Sent and received ones.
-    pub(super) invitations: Vec<Seen<Invite>>,
-    pub(super) team_invitations: Vec<Seen<distchat_crdt::team::Invitation>>,
-    pub(super) moves: Vec<Seen<Moved>>,
-    vias: Vec<Seen<Via>>,
+    pub(super) invitations: Vec<ObservedMessage<Invite>>,
+    pub(super) team_invitations: Vec<ObservedMessage<distchat_crdt::team::Invitation>>,
+    pub(super) moves: Vec<ObservedMessage<Moved>>,
+    vias: Vec<ObservedMessage<Via>>,
     pub(crate) retirements: Vec<Retirement>,
     /// When each author has last written their name in each private room. Whoever joins does that.
     pub(crate) named: BTreeMap<(Topic, AuthorId), Timestamp>,
@@ -119,15 +125,24 @@ pub(crate) struct Observed {
 impl Observed {
     /// Takes in a message, if it is an invitation, a move or a via.
     pub(crate) fn add(&mut self, room: Topic, key: Key, author: AuthorId, kind: u32, body: &[u8]) {
-        let to_team = (kind == kind::INVITATION).then(|| super::teams::invitations::read(body)).flatten();
-        self.team_invitations.extend(to_team.map(|content| Seen { room, key, author, content }));
         match kind {
-            kind::INVITATION => self.invitations.extend(private::Invitation::read(body).map(|it| {
-                let replaces = Some(it.replaces).filter(|mark| *mark != Mark::default());
-                Seen { room, key, author, content: Invite { room: it.room.into(), replaces, invited: it.invited } }
-            })),
-            kind::MOVED => self.moves.extend(Moved::read(body).map(|content| Seen { room, key, author, content })),
-            kind::VIA => self.vias.extend(Via::read(body).map(|content| Seen { room, key, author, content })),
+            kind::INVITATION => {
+                if let Some(content) = super::teams::invitations::read(body) {
+                    self.team_invitations.push(ObservedMessage { room, key, author, content });
+                }
+                if let Some(invitation) = private::Invitation::read(body) {
+                    let replaces =
+                        if invitation.replaces == Mark::default() { None } else { Some(invitation.replaces) };
+                    let content = Invite { room: invitation.room.into(), replaces, invited: invitation.invited };
+                    self.invitations.push(ObservedMessage { room, key, author, content });
+                }
+            }
+            kind::MOVED => {
+                self.moves.extend(Moved::read(body).map(|content| ObservedMessage { room, key, author, content }))
+            }
+            kind::VIA => {
+                self.vias.extend(Via::read(body).map(|content| ObservedMessage { room, key, author, content }))
+            }
             _ => {}
         }
     }
@@ -140,29 +155,29 @@ impl Observed {
     }
 
     pub(super) fn is_retired(&self, author: AuthorId) -> bool {
-        self.retirements.iter().any(|it| it.author == author)
+        self.retirements.iter().any(|retirement| retirement.author == author)
     }
 
-    pub(super) fn moves_in(&self, room: Topic) -> impl Iterator<Item = &Seen<Moved>> {
-        self.moves.iter().filter(move |it| it.room == room)
+    pub(super) fn moves_in(&self, room: Topic) -> impl Iterator<Item = &ObservedMessage<Moved>> {
+        self.moves.iter().filter(move |moved| moved.room == room)
     }
 
-    /// The vias about a room that were posted in `place`, the newest first. They end before that of a retired key, which a
-    /// thief may have posted: what it has replaced does not come back.
-    pub(super) fn vias(&self, about: &SecretName, place: Topic) -> Vec<&Seen<Via>> {
-        let mut all = Vec::from_iter(self.vias.iter().filter(|it| it.room == place));
-        all.sort_by_key(|it| std::cmp::Reverse(it.key));
-        let good = all.into_iter().take_while(|it| !self.is_retired(it.author));
-        good.filter(|it| it.content.room == about.mark).collect()
+    /// The messages in `place` that name a relay for a room, the newest first. The list stops at the first one by a
+    /// retired key: a thief may have posted it, and the older ones that it has replaced must not come back.
+    pub(super) fn vias(&self, about: &SecretName, place: Topic) -> Vec<&ObservedMessage<Via>> {
+        let mut all: Vec<_> = self.vias.iter().filter(|via| via.room == place).collect();
+        all.sort_by_key(|via| std::cmp::Reverse(via.key));
+        let good = all.into_iter().take_while(|via| !self.is_retired(via.author));
+        good.filter(|via| via.content.room == about.mark).collect()
     }
 
     /// The newest via in a room about itself.
-    pub(crate) fn proposal(&self, room: &SecretName) -> Option<&Seen<Via>> {
+    pub(crate) fn proposal(&self, room: &SecretName) -> Option<&ObservedMessage<Via>> {
         self.vias(room, room.topic).first().copied()
     }
 
     /// Whether the author of a rival move has joined this room afterwards, and so has given theirs up.
-    pub(super) fn has_joined_since<T>(&self, rival: &Seen<T>, room: Topic) -> bool {
+    pub(super) fn has_joined_since<T>(&self, rival: &ObservedMessage<T>, room: Topic) -> bool {
         self.named.get(&(room, rival.author)).is_some_and(|named| *named > rival.key.time)
     }
 }

@@ -18,6 +18,8 @@ const RECENT_MS: u64 = 30 * DAY_MS;
 const MAX_TOLD: usize = 1024;
 /// How many rooms with a relay get an envelope.
 const MAX_CARRIERS: usize = 8;
+/// How many rooms of one team get an envelope.
+const CARRIERS_PER_TEAM: usize = 2;
 
 pub(crate) fn is_recent(departure: &Departure, now_ms: u64) -> bool {
     now_ms.saturating_sub(departure.at_ms) <= RECENT_MS
@@ -25,14 +27,17 @@ pub(crate) fn is_recent(departure: &Departure, now_ms: u64) -> bool {
 
 /// Whether the node opens a room by itself. An earlier room is open for as long as the current one is.
 pub(crate) fn is_open(account: &Account, room: &Entry, now_ms: u64) -> bool {
-    let is_needed = |it| is_recent(it, now_ms) || account.rooms.current_after(room).is_some_and(Entry::is_joined);
-    room.is_joined() && room.standing() != Some(Standing::Blocked) && room.departure().is_none_or(is_needed)
+    if !room.is_joined() || room.standing() == Some(Standing::Blocked) {
+        return false;
+    }
+    let Some(departure) = room.departure() else { return true };
+    is_recent(departure, now_ms) || account.rooms.current_after(room).is_some_and(Entry::is_joined)
 }
 
 /// Whether a room that forgets has open periods. One lifetime after a move, all that was written before it has expired.
 pub(crate) fn has_periods(room: &Entry, now_ms: u64) -> bool {
-    let lifetime = room.name.expose().lifetime();
-    lifetime.is_some_and(|lifetime| room.departure().is_none_or(|it| now_ms <= it.at_ms + lifetime.millis()))
+    let Some(lifetime) = room.name.expose().lifetime() else { return false };
+    room.departure().is_none_or(|departure| now_ms <= departure.at_ms + lifetime.millis())
 }
 
 /// What follows from an account and the messages that it has seen.
@@ -57,42 +62,85 @@ pub(crate) struct EarlierPlan {
     awaits_device: bool,
     /// Whether the relay has yet to get the user's own move.
     pub(crate) is_undeposited: bool,
-    /// While the others may come to hear of the move: those who have.
+    /// Who has heard of the move, among those who stay behind. `None` if nobody else may enter to hear of it.
     told: Option<BTreeSet<AuthorId>>,
 }
 
 impl EarlierPlan {
     fn of(account: &Account, seen: &Observed, room: &Entry, departure: &Departure, now_ms: u64) -> Self {
         let current = account.rooms.current_after(room).map(Entry::topic);
-        let mut admitted = current.map(|current| members::all(account, seen, current)).unwrap_or_default();
-        let mut followed = current.map(|current| seen.people.in_room(current)).unwrap_or_default();
-        followed
-            .extend(seen.invitations.iter().filter(|it| Some(it.content.room.topic) == current).map(|it| it.author));
         let is_waiting = room.is_joined() && !room.dismissed.contains(&room.name.mark);
-        let mut awaited = &admitted - &followed;
-        awaited.retain(|author| is_waiting && members::is_reachable(account, seen, *author));
-        if !awaited.is_empty() {
-            // A newcomer never looks here. A member of a room before this one may pass through.
-            let rooms = account.rooms.earlier(room).into_iter().map(|it| it.full_name.topic).chain([room.topic()]);
-            awaited = &awaited & &rooms.flat_map(|room| members::all(account, seen, room)).collect();
-        }
-        admitted.insert(account.me);
-        admitted.extend(members::overlooked(account, seen, room).unwrap_or_default());
+
+        let mut admitted = BTreeSet::new();
+        let mut awaited = BTreeSet::new();
         if let Some(team) = room.team {
-            admitted = account.teams.get(team).map(|it| it.policy(account.me).admitted).unwrap_or_default();
-            awaited.clear();
+            if let Some(record) = account.teams.get(team) {
+                admitted = record.policy(account.me).admitted;
+            }
+        } else {
+            if let Some(current) = current {
+                admitted = members::all(account, seen, current);
+                if is_waiting {
+                    awaited = yet_to_follow(account, seen, room, current, &admitted);
+                }
+            }
+            admitted.insert(account.me);
+            admitted.extend(members::overlooked(account, seen, room).unwrap_or_default());
         }
-        let notice = departure.notice.as_ref().filter(|it| is_recent(departure, now_ms) && it.told.len() < MAX_TOLD);
+
+        let notice =
+            departure.notice.as_ref().filter(|notice| is_recent(departure, now_ms) && notice.told.len() < MAX_TOLD);
         let awaits_device = is_waiting && room.team.is_none() && account.devices.has_absent_since(departure.at_ms);
-        let is_undeposited = room.via.relay.is_some() && notice.is_some_and(|it| !it.is_deposited);
+        let is_undeposited = room.via.relay.is_some() && notice.is_some_and(|notice| !notice.is_deposited);
         let removed = account.teams.state(room.team).into_iter().flat_map(|team| team.former.keys());
-        let told = notice.map(|it| it.told.iter().chain(removed).copied().collect());
+        let told = notice.map(|notice| notice.told.iter().chain(removed).copied().collect());
         Self { current, admitted, awaited, awaits_device, is_undeposited, told }
     }
 
     fn uses_relay(&self) -> bool {
         self.is_undeposited || self.awaits_device || (!self.awaited.is_empty() && !Bug::StopsWaiting.is_planted())
     }
+}
+
+/// Those `invitees` of the room `current` who are still expected to come over from the earlier `room`.
+fn yet_to_follow(
+    account: &Account,
+    seen: &Observed,
+    room: &Entry,
+    current: Topic,
+    invitees: &BTreeSet<AuthorId>,
+) -> BTreeSet<AuthorId> {
+    let mut followed = seen.people.in_room(current);
+    for invitation in &seen.invitations {
+        if invitation.content.room.topic == current {
+            followed.insert(invitation.author);
+        }
+    }
+    let mut awaited = invitees - &followed;
+    awaited.retain(|author| members::is_reachable(account, seen, *author));
+    if awaited.is_empty() {
+        return awaited;
+    }
+
+    // A newcomer never looks into the earlier room. A member of a still earlier one may pass through it.
+    let mut old_members = members::all(account, seen, room.topic());
+    for earlier in account.rooms.earlier(room) {
+        old_members.extend(members::all(account, seen, earlier.full_name.topic));
+    }
+    awaited.retain(|author| old_members.contains(author));
+    awaited
+}
+
+/// The rooms that the user shares with the addressee of an envelope. Those of a team count only between its members.
+fn common_rooms(account: &Account, people: &People, to: AuthorId) -> BTreeSet<Topic> {
+    let mut common = people.rooms_of(to);
+    common.retain(|room| account.rooms.get(*room).is_none_or(|room| room.team.is_none()));
+    for record in account.teams.with(account.me, to) {
+        let rooms = &record.team().rooms;
+        let lasting = rooms.iter().filter(|room| room.name.lifetime().is_none() && !account.rooms.is_left(room.topic));
+        common.extend(lasting.map(|room| room.topic).take(CARRIERS_PER_TEAM));
+    }
+    common
 }
 
 /// The rooms that can carry an envelope, by their full names.
@@ -105,35 +153,42 @@ pub(crate) struct Carriers {
 
 impl Plan {
     pub(crate) fn of(account: &Account, seen: &Observed, now_ms: u64) -> Self {
-        let (mut plan, pending) = (Self::default(), invitations::pending(account, seen));
+        let mut plan = Self::default();
         plan.colleagues.insert(account.me);
         plan.colleagues.extend(account.teams.iter().flat_map(|team| team.policy(account.me).admitted));
-        for room in account.rooms.iter().filter(|room| room.is_current() || room.departure().is_some()) {
+
+        let pending = invitations::pending(account, seen);
+        for room in account.rooms.iter() {
             if let Some(departure) = room.departure() {
                 plan.earlier.insert(room.topic(), EarlierPlan::of(account, seen, room, departure, now_ms));
-                continue;
-            }
-            let moves = moves::of(account, seen, &pending, room);
-            for (mark, moved) in moves.iter().filter(|(_, moved)| moved.by.author == account.me) {
-                let members = members::all(account, seen, room.topic());
-                if !moved.is_rival || moved.left_out.iter().any(|it| members.contains(&it.author)) {
-                    let other = account.rooms.marked(mark).and_then(|it| account.rooms.current_after(it));
-                    plan.frozen.insert(room.topic(), other.map(|it| it.alias.name()));
-                }
-            }
-            if room.is_joined() {
-                plan.colleagues
-                    .extend(&seen.people.in_room(room.topic()) - &members::removed_by(&moves, account.me, &[]));
+            } else if room.is_current() {
+                plan.add_current(account, seen, &pending, room);
             }
         }
         plan
+    }
+
+    fn add_current(&mut self, account: &Account, seen: &Observed, pending: &[invitations::Pending<'_>], room: &Entry) {
+        let moves = moves::of(account, seen, pending, room);
+        for (mark, moved) in moves.iter().filter(|(_, moved)| moved.by.author == account.me) {
+            let members = members::all(account, seen, room.topic());
+            let removes_member = moved.left_out.iter().any(|person| members.contains(&person.author));
+            if !moved.is_rival || removes_member {
+                let other = account.rooms.marked(mark).and_then(|successor| account.rooms.current_after(successor));
+                self.frozen.insert(room.topic(), other.map(|entry| entry.alias.name()));
+            }
+        }
+        if room.is_joined() {
+            let removed = members::removed_by(&moves, account.me, &[]);
+            self.colleagues.extend(seen.people.in_room(room.topic()).difference(&removed));
+        }
     }
 
     /// The relay under which a room's tag is used now.
     pub(crate) fn relay<'a>(&self, account: &Account, room: &'a Entry) -> Option<&'a RelayAddress> {
         // A room that has just become an earlier one keeps its tag until the next plan.
         let is_used = room.is_current() || self.earlier.get(&room.topic()).is_none_or(EarlierPlan::uses_relay);
-        room.via.relay.as_ref().filter(|_| is_used && !account.thinned.contains(&room.topic()))
+        if is_used && !account.thinned.contains(&room.topic()) { room.via.relay.as_ref() } else { None }
     }
 
     /// Whether an author may be in an earlier room. `None` if that is newer than this plan. A far peer gets the move from the relay.
@@ -149,30 +204,33 @@ impl Plan {
     }
 
     pub(crate) fn carriers(&self, account: &Account, people: &People, to: AuthorId) -> Carriers {
-        let (mut common, mut carriers) = (people.rooms_of(to), Carriers::default());
-        // The rooms of a team carry envelopes only between its members, and two of them are enough.
-        common.retain(|room| account.rooms.get(*room).is_none_or(|room| room.team.is_none()));
-        for team in account.teams.with(account.me, to) {
-            let lasting =
-                team.team().rooms.iter().filter(|it| it.name.lifetime().is_none() && !account.rooms.is_left(it.topic));
-            common.extend(lasting.map(|room| room.topic).take(2));
+        let common = common_rooms(account, people, to);
+        // The earlier rooms that await the addressee, and their successors: the addressee may follow before the envelope comes.
+        let mut ahead: BTreeSet<Topic> = BTreeSet::new();
+        for (room, earlier) in &self.earlier {
+            if earlier.awaited.contains(&to) {
+                ahead.insert(*room);
+                ahead.extend(earlier.current);
+            }
         }
-        let awaiting = Vec::from_iter(self.earlier.iter().filter(|(_, it)| it.awaited.contains(&to)));
-        // They may follow before the envelope comes.
-        let ahead = awaiting.iter().flat_map(|(room, it)| it.current.into_iter().chain([**room]));
-        let ahead = &ahead.collect::<BTreeSet<_>>() - &common;
-        let mut rooms = Vec::from_iter(common.iter().chain(&ahead).filter_map(|room| account.rooms.get(*room)));
+        ahead.retain(|room| !common.contains(room));
+
+        let mut rooms: Vec<&Entry> = common.iter().chain(&ahead).filter_map(|room| account.rooms.get(*room)).collect();
         // An envelope stays in the anchor of a room that forgets, which is worth it only for an invitee.
         rooms.retain(|room| match room.departure() {
-            Some(_) => awaiting.iter().any(|(topic, _)| **topic == room.topic()),
+            Some(_) => self.earlier.get(&room.topic()).is_some_and(|earlier| earlier.awaited.contains(&to)),
             None => room.name.expose().lifetime().is_none(),
         });
         rooms.sort_by_key(|room| (ahead.contains(&room.topic()), room.is_current()));
+
+        let mut carriers = Carriers::default();
         for room in rooms.into_iter().filter(|room| room.is_joined()) {
-            match (self.relay(account, room), common.contains(&room.topic())) {
-                (Some(_), false) if carriers.relayed.is_empty() => {}
-                (Some(_), _) => carriers.relayed.push(room.name.expose().clone()),
-                (None, is_common) => carriers.others.extend(is_common.then(|| room.name.expose().clone())),
+            let is_common = common.contains(&room.topic());
+            let has_relay = self.relay(account, room).is_some();
+            if has_relay && (is_common || !carriers.relayed.is_empty()) {
+                carriers.relayed.push(room.name.expose().clone());
+            } else if is_common {
+                carriers.others.push(room.name.expose().clone());
             }
         }
         carriers.relayed.truncate(MAX_CARRIERS);
@@ -185,7 +243,7 @@ impl Plan {
         let mut all = Vec::new();
         for room in account.rooms.sorted().into_iter().filter(|room| room.departure().is_none()) {
             for earlier in account.rooms.earlier(room) {
-                let awaited = self.earlier.get(&earlier.full_name.topic).into_iter().flat_map(|it| &it.awaited);
+                let awaited = self.earlier.get(&earlier.full_name.topic).into_iter().flat_map(|plan| &plan.awaited);
                 all.push(Succession {
                     room: room.alias.name(),
                     earlier: earlier.name,

@@ -9,7 +9,7 @@ use distchat_crdt::{Key, Topic, relay::RelayAddress};
 
 use super::{
     Account, DAY_MS, Step,
-    intents::{self, Task},
+    intents::{self, IntentKind},
     names::SecretName,
     observed::Observed,
     rooms::Entry,
@@ -52,7 +52,8 @@ pub(super) fn handle(step: &mut Step<'_>, room: Topic, input: RelayInput) -> Res
         }
         RelayInput::Answer { proposal, yes, seen } => {
             let proposed = proposed(&entry, proposal, &seen)?;
-            choose(step, &entry, if yes { proposed } else { entry.via.relay.clone() }, Some(proposal));
+            let relay = if yes { proposed } else { entry.via.relay.clone() };
+            choose(step, &entry, relay, Some(proposal));
             follow_host(step, &entry, &seen);
         }
         RelayInput::Parted(relay) => step.edit(room, |entry| entry.via.former.retain(|(former, _)| *former != relay)),
@@ -62,8 +63,10 @@ pub(super) fn handle(step: &mut Step<'_>, room: Topic, input: RelayInput) -> Res
 
 /// Returns the relay of a room's newest proposal, if that has this key.
 pub(crate) fn proposed(room: &Entry, key: Key, seen: &Observed) -> Result<Option<RelayAddress>, PrivateError> {
-    let newest = seen.proposal(&room.name).filter(|it| it.key == key);
-    newest.map(|it| it.content.relay.clone()).ok_or_else(|| PrivateError::NoProposal(room.alias.name()))
+    match seen.proposal(&room.name) {
+        Some(newest) if newest.key == key => Ok(newest.content.relay.clone()),
+        _ => Err(PrivateError::NoProposal(room.alias.name())),
+    }
 }
 
 fn is_news(room: &Entry, relay: &Option<RelayAddress>, seen: &Observed) -> bool {
@@ -83,12 +86,12 @@ fn propose(step: &mut Step<'_>, room: &Entry, relay: Option<RelayAddress>, seen:
     if room.is_current() && is_news(room, &relay, seen) && !would_leak(&step.account, room, &relay, seen) {
         let former = room.via.relay.clone().map(|former| (former, step.context.now_ms));
         step.edit(room.topic(), |entry| entry.via.former.extend(former));
-        step.intend(Task::Propose(room.name.clone()));
+        step.intend(IntentKind::Propose(room.name.clone()));
     }
     choose(step, room, relay, seen.proposal(&room.name).map(|newest| newest.key));
 }
 
-/// Earlier rooms with the same relay follow. They would keep the node at a relay that the user has left.
+/// Sets a room's relay. Its earlier rooms with the same relay follow, or they would keep the node at the old one.
 fn choose(step: &mut Step<'_>, room: &Entry, relay: Option<RelayAddress>, answered: Option<Key>) {
     for earlier in step.account.rooms.earlier(room) {
         if let Some(entry) = step.account.rooms.get_mut(earlier.full_name.topic)
@@ -102,7 +105,8 @@ fn choose(step: &mut Step<'_>, room: &Entry, relay: Option<RelayAddress>, answer
         via.former
             .retain(|(former, at_ms)| Some(host(former)) != relay.as_ref().map(host) && now_ms < at_ms + FORMER_MS);
         via.former.truncate(MAX_RELAYS);
-        (via.relay, via.answered) = (relay, answered);
+        via.relay = relay;
+        via.answered = answered;
     });
 }
 
@@ -112,13 +116,21 @@ pub(crate) fn host(relay: &RelayAddress) -> ([u8; 32], String) {
 }
 
 /// A node has one link to a relay's key. So if a room follows its relay to another host, the user's other rooms there do, too.
-fn follow_host(step: &mut Step<'_>, before: &Entry, seen: &Observed) -> Option<()> {
-    let (old, new) = (before.via.relay.as_ref()?, step.account.rooms.get(before.topic())?.via.relay.clone()?);
+fn follow_host(step: &mut Step<'_>, before: &Entry, seen: &Observed) {
+    let Some(old) = &before.via.relay else { return };
+    let Some(after) = step.account.rooms.get(before.topic()) else { return };
+    let Some(new) = after.via.relay.clone() else { return };
     let has_moved = old.key() == new.key() && old.place() != new.place();
-    let is_there = |it: &&Entry| has_moved && it.is_joined() && it.via.relay.as_ref().map(host) == Some(host(old));
-    for room in Vec::from_iter(step.account.rooms.current().filter(is_there).cloned()) {
+    if !has_moved {
+        return;
+    }
+
+    let is_at_old_host = |room: &&Entry| room.is_joined() && room.via.relay.as_ref().map(host) == Some(host(old));
+    let followers: Vec<Entry> = step.account.rooms.current().filter(is_at_old_host).cloned().collect();
+    for room in followers {
         let mut message = format!("{} uses the same relay, and follows it to {}", room.alias, new.place());
-        if room.via.relay.as_ref()?.token() == new.token() {
+        let has_same_token = room.via.relay.as_ref().is_some_and(|relay| relay.token() == new.token());
+        if has_same_token {
             propose(step, &room, Some(new.clone()), seen);
         } else {
             // Whoever the new token is to shut out may be a member there.
@@ -127,47 +139,65 @@ fn follow_host(step: &mut Step<'_>, before: &Entry, seen: &Observed) -> Option<(
         }
         step.warn("host-changed", message);
     }
-    Some(())
 }
 
 /// Gives a room the relay of its invitation, unless that is outdated, or the members are known to have changed from it to the
 /// present one.
 pub(super) fn accept(step: &mut Step<'_>, room: &SecretName, offer: Offer, seen: &Observed) {
     let Some(entry) = step.account.rooms.get(room.topic).cloned() else { return };
-    let (relay, current, vias) = (Some(offer.relay), &entry.via.relay, seen.vias(room, room.topic));
-    let (newest, is_known) = (vias.first(), vias.iter().any(|it| it.content.relay == relay));
+    let relay = Some(offer.relay);
     if offer.is_outdated {
         step.edit(room.topic, |entry| entry.via.outdated = relay);
-    } else if relay != *current && !(is_known && newest.is_some_and(|it| it.content.relay == *current)) {
-        choose(step, &entry, relay, newest.map(|it| it.key).filter(|_| !is_known));
-        follow_host(step, &entry, seen);
+        return;
     }
+
+    let current = &entry.via.relay;
+    let vias = seen.vias(room, room.topic);
+    let newest = vias.first();
+    let was_proposed = vias.iter().any(|via| via.content.relay == relay);
+    let is_superseded = was_proposed && newest.is_some_and(|via| via.content.relay == *current);
+    if relay == *current || is_superseded {
+        return;
+    }
+    let answered = if was_proposed { None } else { newest.map(|via| via.key) };
+    choose(step, &entry, relay, answered);
+    follow_host(step, &entry, seen);
 }
 
 /// The newest proposal in each private room, unless it names the relay that the room has here.
 pub(crate) fn proposals(account: &Account, seen: &Observed) -> Vec<RelayProposal> {
-    let describe = |entry: &Entry| {
-        let newest =
-            seen.proposal(&entry.name).filter(|it| entry.is_joined() && it.content.relay != entry.via.relay)?;
-        let (relay, current) = (newest.content.relay.as_ref(), entry.via.relay.as_ref());
-        Some(RelayProposal {
-            room: entry.alias.name(),
-            key: newest.key,
-            by: seen.people.person(newest.author),
-            relay: relay.map(RelayAddress::place),
-            current: current.map(RelayAddress::place),
-            is_new_token: relay.map(host) == current.map(host),
-            is_declined: entry.via.answered == Some(newest.key)
-                || (relay.is_some() && relay == entry.via.outdated.as_ref()),
-        })
-    };
-    account.rooms.current().filter_map(describe).collect()
+    account.rooms.current().filter_map(|entry| proposal_in(entry, seen)).collect()
+}
+
+fn proposal_in(entry: &Entry, seen: &Observed) -> Option<RelayProposal> {
+    let newest = seen.proposal(&entry.name)?;
+    let relay = newest.content.relay.as_ref();
+    let current = entry.via.relay.as_ref();
+    if !entry.is_joined() || relay == current {
+        return None;
+    }
+    let is_outdated = relay.is_some() && relay == entry.via.outdated.as_ref();
+    Some(RelayProposal {
+        room: entry.alias.name(),
+        key: newest.key,
+        by: seen.people.person(newest.author),
+        relay: relay.map(RelayAddress::place),
+        current: current.map(RelayAddress::place),
+        is_new_token: relay.map(host) == current.map(host),
+        is_declined: entry.via.answered == Some(newest.key) || is_outdated,
+    })
 }
 
 /// The relays that rooms have left, and that are to get the proposal. It has been posted by then.
 pub(crate) fn former(account: &Account, now_ms: u64) -> Vec<(&Entry, &RelayAddress)> {
     let is_posted = |entry: &&Entry| account.intents.iter().all(|intent| *intent.room() != entry.name);
-    let all =
-        account.rooms.current().filter(is_posted).flat_map(|it| it.via.former.iter().map(move |former| (it, former)));
-    all.filter(|(_, (_, at_ms))| now_ms < at_ms + FORMER_MS).map(|(entry, (relay, _))| (entry, relay)).collect()
+    let mut all = Vec::new();
+    for entry in account.rooms.current().filter(is_posted) {
+        for (relay, left_ms) in &entry.via.former {
+            if now_ms < left_ms + FORMER_MS {
+                all.push((entry, relay));
+            }
+        }
+    }
+    all
 }

@@ -65,12 +65,12 @@ pub(crate) struct Departure {
     /// Whether the room stays in sync. It does until the user leaves it.
     pub(super) is_kept: bool,
     /// Only on the device that has made the move.
-    pub(super) notice: Option<Notice>,
+    pub(super) notice: Option<MoveNotice>,
 }
 
 /// Who has got the news of an own move.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(super) struct Notice {
+pub(super) struct MoveNotice {
     pub(super) told: BTreeSet<AuthorId>,
     pub(super) is_deposited: bool,
 }
@@ -112,20 +112,19 @@ pub(crate) struct Via {
 
 impl Entry {
     pub(super) fn new(name: SecretName, membership: Membership, partner: Option<Partner>) -> Self {
-        let (dismissed, declined, invited_before, continues, followed_ms, via, team) = Default::default();
         let alias = Alias::redacting(name.expose());
         Self {
             name,
             alias,
             membership,
             partner,
-            dismissed,
-            declined,
-            invited_before,
-            continues,
-            followed_ms,
-            via,
-            team,
+            dismissed: Vec::new(),
+            declined: Vec::new(),
+            invited_before: None,
+            continues: None,
+            followed_ms: None,
+            via: Via::default(),
+            team: None,
         }
     }
 
@@ -150,21 +149,40 @@ impl Entry {
         self.membership = Membership::Moved(Departure { at_ms, successor, is_kept, notice: None }.into());
     }
 
+    /// Begins to record who has heard of the move that this device has made.
+    pub(super) fn begin_notice(&mut self) {
+        if let Some(departure) = self.departure_mut() {
+            departure.notice = Some(MoveNotice::default());
+        }
+    }
+
     pub(super) fn note_told(&mut self, authors: Vec<AuthorId>) {
-        if let Some(notice) = self.departure_mut().and_then(|it| it.notice.as_mut()) {
+        if let Some(notice) = self.departure_mut().and_then(|departure| departure.notice.as_mut()) {
             notice.told.extend(authors);
         }
     }
 
     pub(super) fn note_deposited(&mut self) {
-        if let Some(notice) = self.departure_mut().and_then(|it| it.notice.as_mut()) {
+        if let Some(notice) = self.departure_mut().and_then(|departure| departure.notice.as_mut()) {
             notice.is_deposited = true;
+        }
+    }
+
+    /// See [`Earlier::held_ms`].
+    fn held_ms(&self, moved_ms: u64) -> u64 {
+        match self.followed_ms {
+            Some(followed_ms) => followed_ms + CATCHING_UP_MS,
+            None => moved_ms,
         }
     }
 
     /// Whether the user has not left it.
     pub(crate) fn is_joined(&self) -> bool {
-        self.departure().map_or(self.membership == Membership::Joined, |departure| departure.is_kept)
+        match &self.membership {
+            Membership::Joined => true,
+            Membership::Left => false,
+            Membership::Moved(departure) => departure.is_kept,
+        }
     }
 
     /// Whether it is a private room without a successor, and of no team.
@@ -214,7 +232,7 @@ impl Rooms {
 
     /// The entries in the order of their aliases.
     pub(crate) fn sorted(&self) -> Vec<&Entry> {
-        let mut all = Vec::from_iter(self.iter());
+        let mut all: Vec<&Entry> = self.iter().collect();
         all.sort_by_key(|entry| &entry.alias);
         all
     }
@@ -270,13 +288,19 @@ impl Rooms {
 
     /// Returns the conversation with this alias, or with whoever is called so.
     pub(super) fn called(&self, alias: &RoomName) -> Option<&Entry> {
-        let is_called = |entry: &&Entry| entry.partner.as_ref().is_some_and(|it| it.called.as_deref() == Some(alias));
+        let is_called =
+            |entry: &&Entry| entry.partner.as_ref().is_some_and(|partner| partner.called.as_deref() == Some(alias));
         self.find(alias).or_else(|| self.iter().find(is_called))
     }
 
     /// Returns what users call a room. Only a known full name changes.
     pub(crate) fn alias(&self, name: &RoomName) -> RoomName {
-        name.is_secret().then(|| self.find(name)).flatten().map_or(name, |entry| &entry.alias).clone()
+        if name.is_secret()
+            && let Some(entry) = self.find(name)
+        {
+            return entry.alias.name();
+        }
+        name.clone()
     }
 
     /// Like [`Self::alias`], for a name from the store, which never comes out with its secret.
@@ -287,19 +311,29 @@ impl Rooms {
 
     /// Returns what the store calls a room. Only a known alias changes.
     pub(crate) fn full_name(&self, name: &RoomName) -> RoomName {
-        self.find(name).map_or(name, |entry| entry.name.expose()).clone()
+        match self.find(name) {
+            Some(entry) => entry.name.expose().clone(),
+            None => name.clone(),
+        }
     }
 
     pub(crate) fn is_left(&self, room: Topic) -> bool {
-        self.get(room).map_or(self.left.contains(&room), |entry| !entry.is_joined())
+        match self.get(room) {
+            Some(entry) => !entry.is_joined(),
+            None => self.left.contains(&room),
+        }
     }
 
     pub(crate) fn set_joined(&mut self, room: Topic, is_joined: bool) {
         match self.entries.get_mut(&room).map(|entry| &mut entry.membership) {
             Some(Membership::Moved(departure)) => departure.is_kept = is_joined,
             Some(membership) => *membership = if is_joined { Membership::Joined } else { Membership::Left },
-            None if is_joined => _ = self.left.remove(&room),
-            None => _ = self.left.insert(room),
+            None if is_joined => {
+                self.left.remove(&room);
+            }
+            None => {
+                self.left.insert(room);
+            }
         }
     }
 
@@ -312,9 +346,12 @@ impl Rooms {
         let called = self.iter().filter_map(|entry| entry.partner.as_ref()?.called.as_ref());
         let taken = self.iter().map(|entry| &entry.alias).chain(called).map(|taken| taken.as_str());
         let taken: Vec<&str> = taken.chain([NOTES]).collect();
-        if taken.contains(&alias.as_str())
-            || (alias.is_private() && alias.team().is_none() && self.relabelled(alias.label()).is_some())
-        {
+        if taken.contains(&alias.as_str()) {
+            return true;
+        }
+        let is_label_of_successor =
+            alias.is_private() && alias.team().is_none() && self.relabelled(alias.label()).is_some();
+        if is_label_of_successor {
             return true;
         }
         let wanted = look(alias.as_str());
@@ -322,7 +359,9 @@ impl Rooms {
     }
 
     pub(super) fn free_alias(&self, wanted: &str) -> Option<Alias> {
-        let numbered = (2..=self.entries.len() * 2 + 2).map(|number| format!("{wanted}-{number}"));
+        // Each entry takes at most two aliases, so these numbers are enough.
+        let last_number = self.entries.len() * 2 + 2;
+        let numbered = (2..=last_number).map(|number| format!("{wanted}-{number}"));
         let mut aliases = [wanted.to_owned()].into_iter().chain(numbered).filter_map(|alias| Alias::parse(&alias));
         // The digits of a key tell two conversations apart, although `look` ignores them.
         aliases.find(|alias| if alias.is_conversation() { self.called(alias).is_none() } else { !self.is_taken(alias) })
@@ -335,7 +374,8 @@ impl Rooms {
 
     /// Adds an entry under the alias `wanted`, with a number behind it if that is taken.
     pub(super) fn add(&mut self, wanted: &str, entry: Entry) {
-        let short = format!("{}/{}", if entry.partner.is_some() { "dm" } else { "p" }, entry.topic().short());
+        let prefix = if entry.partner.is_some() { "dm" } else { "p" };
+        let short = format!("{prefix}/{}", entry.topic().short());
         let alias = self.free_alias(wanted).or_else(|| self.free_alias(&short)).unwrap_or(entry.alias);
         self.insert(Entry { alias, ..entry });
     }
@@ -368,27 +408,49 @@ impl Rooms {
     pub(super) fn current_after<'a>(&'a self, earlier: &'a Entry) -> Option<&'a Entry> {
         let chain = std::iter::successors(Some(earlier), |entry| self.get(entry.successor()?.topic));
         let last = chain.take(self.entries.len()).last()?;
-        let is_later = |it: &&Entry| private::moves_between(last.name.expose(), it.name.expose()) >= Some(0);
+        let is_later = |entry: &&Entry| private::moves_between(last.name.expose(), entry.name.expose()) >= Some(0);
         if last.departure().is_none() { Some(last) } else { self.current().find(is_later) }
     }
 
     /// Returns the rooms that have led to this one, each after its successor.
     pub(crate) fn earlier(&self, room: &Entry) -> Vec<Earlier> {
-        let (mut found, mut next) = (Vec::<Earlier>::new(), Vec::from_iter(room.partner.is_none().then_some(room)));
-        while let Some(later) = next.pop() {
-            let public = later.continues.clone().map(|(name, at_ms)| (name.clone(), name.into(), at_ms, later));
-            let private = self
-                .predecessors(&later.name)
-                .filter_map(|it| Some((it.alias.name(), it.name.clone(), it.departure()?.at_ms, it)));
-            for (name, full_name, moved_ms, entry) in private.chain(public) {
-                if found.len() < MAX_EARLIER && full_name != room.name && found.iter().all(|it| it.name != name) {
-                    let held_ms = entry.followed_ms.map_or(moved_ms, |followed| followed + CATCHING_UP_MS);
-                    next.extend(self.get(full_name.topic));
-                    found.push(Earlier { name, full_name, successor: later.name.clone(), moved_ms, held_ms });
+        if room.partner.is_some() {
+            return Vec::new();
+        }
+        let mut found: Vec<Earlier> = Vec::new();
+        let mut to_visit = vec![room];
+        while let Some(later) = to_visit.pop() {
+            for earlier in self.directly_before(later) {
+                let is_new = earlier.full_name != room.name && found.iter().all(|known| known.name != earlier.name);
+                if is_new && found.len() < MAX_EARLIER {
+                    to_visit.extend(self.get(earlier.full_name.topic));
+                    found.push(earlier);
                 }
             }
         }
         found
+    }
+
+    /// The private rooms that a room succeeds, and then the public one that it continues.
+    fn directly_before<'a>(&'a self, later: &'a Entry) -> impl Iterator<Item = Earlier> {
+        let private = self.predecessors(&later.name).filter_map(move |entry| {
+            let moved_ms = entry.departure()?.at_ms;
+            Some(Earlier {
+                name: entry.alias.name(),
+                full_name: entry.name.clone(),
+                successor: later.name.clone(),
+                moved_ms,
+                held_ms: entry.held_ms(moved_ms),
+            })
+        });
+        let public = later.continues.clone().map(|(name, moved_ms)| Earlier {
+            name: name.clone(),
+            full_name: name.into(),
+            successor: later.name.clone(),
+            moved_ms,
+            held_ms: later.held_ms(moved_ms),
+        });
+        private.chain(public)
     }
 
     /// Returns a room's last successor, or else the room itself.
@@ -404,14 +466,16 @@ impl Rooms {
 
     /// Returns the full names of the rooms that show the lines of this one.
     pub(crate) fn later(&self, room: Topic) -> Vec<RoomName> {
-        let shows = |later: &&Entry| self.earlier(later).iter().any(|it| it.full_name.topic == room);
+        let shows = |later: &&Entry| self.earlier(later).iter().any(|earlier| earlier.full_name.topic == room);
         self.iter().filter(shows).map(|entry| entry.name.expose().clone()).collect()
     }
 
     /// Returns the successor that has got this label by a move, and has taken over another alias.
     pub(crate) fn relabelled(&self, label: &str) -> Option<&Entry> {
-        let had_other = |it: &Earlier| it.name.is_private() && it.full_name.expose().label() != label;
-        let is_it = |entry: &&Entry| entry.name.expose().label() == label && self.earlier(entry).iter().any(had_other);
-        if let [entry] = Vec::from_iter(self.current().filter(is_it))[..] { Some(entry) } else { None }
+        let had_other = |earlier: &Earlier| earlier.name.is_private() && earlier.full_name.expose().label() != label;
+        let is_relabelled =
+            |entry: &&Entry| entry.name.expose().label() == label && self.earlier(entry).iter().any(had_other);
+        let found: Vec<&Entry> = self.current().filter(is_relabelled).collect();
+        if let [only] = found[..] { Some(only) } else { None }
     }
 }

@@ -11,12 +11,12 @@ use distchat_crdt::{
 
 use super::{
     Account, Step, contacts,
-    intents::Task,
+    intents::IntentKind,
     invitations::{self, Relation},
     members,
     names::{Alias, Label, Mark, SecretName},
     observed::Observed,
-    rooms::{Entry, Membership, Notice, Rooms},
+    rooms::{Entry, Membership, Rooms},
     teams,
 };
 use crate::model::{error::RoomError, private::PrivateError};
@@ -33,12 +33,13 @@ pub(super) fn create(
     lifetime: Option<Lifetime>,
     relay: Option<RelayAddress>,
 ) -> Result<(), PrivateError> {
-    let room = SecretName::from(private::name_with(&label.0, lifetime, &step.random()).ok_or(PrivateError::Label)?);
+    let name = private::name_with(&label.0, lifetime, &step.random()).ok_or(PrivateError::Label)?;
+    let room = SecretName::from(name);
     add_unrelated(step, &room, None);
-    step.intend(Task::Introduce(room.clone()));
+    step.intend(IntentKind::Introduce(room.clone()));
     if relay.is_some() {
         step.edit(room.topic, |entry| entry.via.relay = relay);
-        step.intend(Task::Propose(room));
+        step.intend(IntentKind::Propose(room));
     }
     Ok(())
 }
@@ -49,21 +50,26 @@ pub(super) fn enter(step: &mut Step<'_>, room: &SecretName, seen: &Observed) {
         step.account.rooms.remove(room.topic);
     }
     let is_new = step.account.rooms.get(room.topic).is_none();
-    skipped(&step.account, room, seen).iter().rev().for_each(|between| adopt(step, between, seen));
+    for between in skipped(&step.account, room, seen).iter().rev() {
+        adopt(step, between, seen);
+    }
     adopt(step, room, seen);
     step.account.rooms.set_joined(room.topic, true);
     if is_new && step.account.rooms.get(room.topic).is_some_and(Entry::is_current) {
-        step.intend(Task::Introduce(room.clone()));
+        step.intend(IntentKind::Introduce(room.clone()));
     }
 }
 
 /// Returns the rooms between a successor and the user's room, the latest first. They have messages, and the cuts.
 fn skipped(account: &Account, room: &SecretName, seen: &Observed) -> Vec<SecretName> {
     let mut pending = invitations::pending(account, seen);
-    pending.retain(|it| matches!(it.relation, Some(Relation::Successor(_))));
+    pending.retain(|invitation| matches!(invitation.relation, Some(Relation::Successor(_))));
     let before = |room: &SecretName| {
-        let mark = pending.iter().filter(|it| it.content.room == *room).find_map(|it| it.content.replaces)?;
-        pending.iter().map(|it| &it.content.room).find(|room| room.mark == mark).cloned()
+        let mark = pending
+            .iter()
+            .filter(|invitation| invitation.content.room == *room)
+            .find_map(|invitation| invitation.content.replaces)?;
+        pending.iter().map(|invitation| &invitation.content.room).find(|room| room.mark == mark).cloned()
     };
     std::iter::successors(before(room), before).take(pending.len()).collect()
 }
@@ -75,9 +81,12 @@ pub(super) fn adopt(step: &mut Step<'_>, room: &SecretName, seen: &Observed) {
         return;
     }
     if let Some(team) = room.expose().team_id() {
-        return teams::rooms::add(&mut step.account, team, room);
+        teams::rooms::add(&mut step.account, team, room);
+        return;
     }
-    let (replaces, now_ms) = (replaced_by(&step.account, room, seen), step.context.now_ms);
+
+    let replaces = replaced_by(&step.account, room, seen);
+    let now_ms = step.context.now_ms;
     let rooms = &mut step.account.rooms;
     match Relation::of(rooms, room, replaces) {
         None => add_unrelated(step, room, replaces.and_then(|mark| seen.people.public_marked(&mark))),
@@ -99,22 +108,28 @@ pub(super) fn adopt(step: &mut Step<'_>, room: &SecretName, seen: &Observed) {
 
 /// Returns the alias that a room has, or would take over.
 pub(crate) fn alias_for(account: &Account, room: &SecretName, seen: &Observed) -> Option<RoomName> {
-    let replaced =
-        || account.rooms.get(Relation::of(&account.rooms, room, replaced_by(account, room, seen))?.replaced()?);
-    account.rooms.get(room.topic).or_else(replaced).map(|entry| entry.alias.name())
+    if let Some(known) = account.rooms.get(room.topic) {
+        return Some(known.alias.name());
+    }
+    let relation = Relation::of(&account.rooms, room, replaced_by(account, room, seen))?;
+    let replaced = account.rooms.get(relation.replaced()?)?;
+    Some(replaced.alias.name())
 }
 
 /// Returns the room that this one continues, as a sent invitation or that room says.
 fn replaced_by(account: &Account, room: &SecretName, seen: &Observed) -> Option<Mark> {
     let pending = invitations::pending(account, seen);
-    let sent = pending.iter().filter(|it| it.content.room == *room).find_map(|it| it.replaces);
+    let mut to_room = pending.iter().filter(|invitation| invitation.content.room == *room);
+    if let Some(mark) = to_room.find_map(|invitation| invitation.replaces) {
+        return Some(mark);
+    }
+
     let may_lead_here = |old: Topic| match account.rooms.get(old) {
         Some(old) => private::may_follow(old.name.expose(), room.expose()).then_some(old.name.mark),
         None => seen.people.public.get(&old).map(|old| old.mark),
     };
-    sent.or_else(|| {
-        seen.moves.iter().filter(|it| it.content.successor == room.mark).find_map(|it| may_lead_here(it.room))
-    })
+    let mut moves_here = seen.moves.iter().filter(|moved| moved.content.successor == room.mark);
+    moves_here.find_map(|moved| may_lead_here(moved.room))
 }
 
 fn add_unrelated(step: &mut Step<'_>, room: &SecretName, public: Option<&RoomName>) {
@@ -131,26 +146,32 @@ fn succeed(rooms: &mut Rooms, old: Topic, room: &SecretName, at_ms: u64) {
 }
 
 fn announce(step: &mut Step<'_>, room: SecretName, successor: &SecretName, left_out: Vec<AuthorId>) {
-    step.edit(room.topic, |entry| entry.departure_mut().into_iter().for_each(|it| it.notice = Some(Notice::default())));
-    step.intend(Task::Announce { room, successor: successor.mark, left_out });
+    step.edit(room.topic, Entry::begin_notice);
+    step.intend(IntentKind::Announce { room, successor: successor.mark, left_out });
 }
 
 /// Follows a move of the user's own key, once one of its invitations tells the successor. The device that has made it may be off,
 /// or lost. A move after the key's retirement is a thief's.
 pub(super) fn follow_own_moves(step: &mut Step<'_>, seen: &Observed) {
-    let retired = seen.retirements.iter().find(|it| it.author == step.account.me).map(|it| it.time);
-    let mut own = Vec::from_iter(
-        seen.moves.iter().filter(|it| it.author == step.account.me && retired.is_none_or(|time| it.key.time < time)),
-    );
-    own.sort_by_key(|it| it.key);
-    for moved in own {
-        let (rooms, mark) = (&mut step.account.rooms, moved.content.successor);
-        let is_due = |it: &&Entry| it.membership == Membership::Joined && !it.dismissed.contains(&mark);
-        let Some(old) = rooms.get(moved.room).filter(is_due).filter(|_| rooms.marked(&mark).is_none()) else {
+    let me = step.account.me;
+    let mut own_moves: Vec<_> = seen.moves.iter().filter(|moved| moved.author == me).collect();
+    if let Some(retirement) = seen.retirements.iter().find(|retirement| retirement.author == me) {
+        own_moves.retain(|moved| moved.key.time < retirement.time);
+    }
+    own_moves.sort_by_key(|moved| moved.key);
+
+    for moved in own_moves {
+        let rooms = &mut step.account.rooms;
+        let Some(old) = rooms.get(moved.room) else { continue };
+        let mark = moved.content.successor;
+        let is_due =
+            old.membership == Membership::Joined && !old.dismissed.contains(&mark) && rooms.marked(&mark).is_none();
+        if !is_due {
             continue;
-        };
-        let mut named = seen.invitations.iter().map(|it| &it.content.room);
-        if let Some(room) = named.find(|it| it.mark == mark && private::may_follow(old.name.expose(), it.expose())) {
+        }
+        let mut named = seen.invitations.iter().map(|invitation| &invitation.content.room);
+        let successor = named.find(|room| room.mark == mark && private::may_follow(old.name.expose(), room.expose()));
+        if let Some(room) = successor {
             let now_ms = step.context.now_ms;
             succeed(rooms, moved.room, room, moved.key.time.millis().min(now_ms));
             step.edit(moved.room, |old| old.followed_ms = Some(now_ms));
@@ -165,17 +186,21 @@ pub(crate) fn names(
     label: &Label,
     random: [u8; SECRET_LEN],
 ) -> Result<(SecretName, SecretName), PrivateError> {
-    let [_, _, _, part @ ..] = random;
-    let (old, new) = if room.is_public() {
-        (room.clone().into(), private::name(&label.0, &random))
+    let old: SecretName = if room.is_public() { room.clone().into() } else { rooms.private(room)?.name.clone() };
+    let new = if room.is_public() {
+        private::name(&label.0, &random)
     } else {
-        let old = &rooms.private(room)?.name;
-        (old.clone(), private::successor_as(old.expose(), &label.0, &part))
+        // Three bytes of a successor's secret are derived from its predecessor.
+        let [_, _, _, random_part @ ..] = random;
+        private::successor_as(old.expose(), &label.0, &random_part)
     };
     let new = new.ok_or(PrivateError::Label)?;
     let alias = Alias::redacting(&new);
     let is_own = *alias == *room || (room.is_private() && old.expose().label() == new.label());
-    if !is_own && rooms.is_taken(&alias) { Err(PrivateError::LabelTaken(alias.name())) } else { Ok((old, new.into())) }
+    if !is_own && rooms.is_taken(&alias) {
+        return Err(PrivateError::LabelTaken(alias.name()));
+    }
+    Ok((old, new.into()))
 }
 
 pub(super) fn move_on(
@@ -185,7 +210,7 @@ pub(super) fn move_on(
     members: &[AuthorId],
     seen: &Observed,
 ) -> Result<(), PrivateError> {
-    let (random, at_ms) = (step.random(), step.context.now_ms);
+    let random = step.random();
     let (old, new) = names(&step.account.rooms, room, label, random)?;
     if members.len() > MAX_INVITED {
         return Err(PrivateError::TooManyMembers);
@@ -193,16 +218,20 @@ pub(super) fn move_on(
     if step.account.rooms.get(old.topic).is_some_and(|old| !old.is_current()) {
         return Err(RoomError::Paused { room: room.clone(), why: HAS_SUCCESSOR.to_owned() }.into());
     }
+
     let mut known = members::all(&step.account, seen, old.topic);
-    match members::presumed(&step.account, seen, old.topic) {
-        None if known.is_empty() && members.is_empty() => {
-            return Err(RoomError::Paused { room: room.clone(), why: MEMBERS_UNKNOWN.to_owned() }.into());
-        }
-        presumed => known.extend(presumed.unwrap_or_default()),
+    if let Some(presumed) = members::presumed(&step.account, seen, old.topic) {
+        known.extend(presumed);
+    } else if known.is_empty() && members.is_empty() {
+        return Err(RoomError::Paused { room: room.clone(), why: MEMBERS_UNKNOWN.to_owned() }.into());
     }
-    let invited = Vec::from_iter(members.iter().copied().filter(|author| *author != step.account.me));
-    invited.iter().try_for_each(|author| open_conversation(step, *author, seen))?;
-    let left_out = known.into_iter().filter(|it| !invited.contains(it)).collect();
+    let invited: Vec<AuthorId> = members.iter().copied().filter(|author| *author != step.account.me).collect();
+    for author in &invited {
+        open_conversation(step, *author, seen)?;
+    }
+    let left_out = known.into_iter().filter(|author| !invited.contains(author)).collect();
+
+    let at_ms = step.context.now_ms;
     step.account.rooms.set_joined(old.topic, true);
     if room.is_public() {
         add_unrelated(step, &new, Some(room));
@@ -210,21 +239,22 @@ pub(super) fn move_on(
         succeed(&mut step.account.rooms, old.topic, &new, at_ms);
     }
     step.room = Some(new.topic);
-    step.intend(Task::Introduce(new.clone()));
-    step.intend(Task::Cut { room: old.clone(), successor: new.clone(), at_ms });
+
+    step.intend(IntentKind::Introduce(new.clone()));
+    step.intend(IntentKind::Cut { room: old.clone(), successor: new.clone(), at_ms });
     announce(step, old.clone(), &new, left_out);
-    step.intend(Task::Invite { room: new.clone(), replaces: Some(old.mark), to: invited.clone(), invited });
-    step.intend(Task::Topic { room: old, successor: new.clone() });
-    // Whoever joins by the bare name is asked.
+    step.intend(IntentKind::Invite { room: new.clone(), replaces: Some(old.mark), to: invited.clone(), invited });
+    step.intend(IntentKind::Topic { room: old, successor: new.clone() });
+    // Whoever joins by the room's name alone learns of the relay from this proposal.
     if step.account.rooms.get(new.topic).is_some_and(|entry| entry.via.relay.is_some()) {
-        step.intend(Task::Propose(new));
+        step.intend(IntentKind::Propose(new));
     }
     Ok(())
 }
 
 pub(super) fn open_conversation(step: &mut Step<'_>, with: AuthorId, seen: &Observed) -> Result<(), PrivateError> {
     contacts::add_invitee(step, with, seen)?;
-    step.room.inspect(|room| step.account.rooms.set_joined(*room, true));
+    step.set_room_joined(true);
     Ok(())
 }
 
@@ -235,9 +265,13 @@ pub(super) fn invite(step: &mut Step<'_>, room: Topic, to: AuthorId, seen: &Obse
     // Older releases recognise a successor only by this.
     let private = account.rooms.predecessors(&entry.name).next().map(|old| old.name.mark);
     let public = entry.continues.as_ref().map(|(public, _)| private::Invitation::mark(public));
-    // The list has those who have yet to follow, or a removal by the newcomer would drop them.
-    let others = members::all(account, seen, room).into_iter().filter(|member| *member != to);
-    let invited = [to].into_iter().chain(others).take(if private.is_some() { MAX_INVITED } else { 0 }).collect();
-    step.intend(Task::Invite { room: entry.name.clone(), replaces: public.or(private), invited, to: vec![to] });
+    let mut invited = Vec::new();
+    if private.is_some() {
+        // The list has those who have yet to follow, or a removal by the newcomer would drop them.
+        invited.push(to);
+        invited.extend(members::all(account, seen, room).into_iter().filter(|member| *member != to));
+        invited.truncate(MAX_INVITED);
+    }
+    step.intend(IntentKind::Invite { room: entry.name.clone(), replaces: public.or(private), invited, to: vec![to] });
     Ok(())
 }

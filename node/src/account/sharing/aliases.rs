@@ -4,8 +4,9 @@
 
 use std::collections::BTreeMap;
 
-use distchat_crdt::Topic;
+use distchat_crdt::{AuthorId, Topic};
 
+use super::ACCEPTED;
 use crate::{
     account::{
         Step, contacts,
@@ -41,7 +42,8 @@ pub(super) fn decided(entry: &Entry, ledger: &Ledger) -> Vec<Alias> {
 
 /// Returns the alias that a conversation should have, if that is another one.
 fn target(entry: &Entry, wanted: &Wanted<'_>, ledger: &Ledger) -> Option<Alias> {
-    let (author, mut all) = (entry.partner.as_ref()?.author, decided(entry, ledger));
+    let author = entry.partner.as_ref()?.author;
+    let mut all = decided(entry, ledger);
     let is_wanted = |field: Field| wanted.iter().any(|(wanted, _)| **wanted == field);
     if !is_automatic(entry) && (all.contains(&entry.alias) || !is_wanted(Field::Alias(entry.topic()))) {
         return None;
@@ -55,21 +57,43 @@ fn target(entry: &Entry, wanted: &Wanted<'_>, ledger: &Ledger) -> Option<Alias> 
 
 pub(super) fn follow(step: &mut Step<'_>, wanted: &Wanted<'_>, ledger: &Ledger) {
     let rooms = &mut step.account.rooms;
-    let called = wanted.iter().filter_map(|(field, value)| match (field, value) {
-        (Field::Called(author), Some(Value::Text(text))) => Some((*author, Alias::parse(text))),
-        (Field::Called(author), _) => Some((*author, None)),
-        _ => None,
-    });
-    for (author, _) in called.clone() {
-        rooms.partner_mut(author).into_iter().for_each(|partner| partner.called = None);
-    }
-    rename(rooms, rooms.iter().filter_map(|it| Some((it.topic(), target(it, wanted, ledger)?))).collect(), ledger);
-    for (author, alias) in called {
-        if let Some(alias) = alias.filter(|it| it.is_conversation() && holder(rooms, it, ledger).is_none()) {
-            contacts::displace(rooms, &alias);
-            rooms.partner_mut(author).into_iter().for_each(|partner| partner.called = Some(alias.clone()));
+    // The further aliases are freed first, because a conversation may be renamed to one of them.
+    for (field, _) in wanted {
+        if let Field::Called(author) = field {
+            set_called(rooms, *author, None);
         }
     }
+
+    let mut targets = BTreeMap::new();
+    for entry in rooms.iter() {
+        if let Some(alias) = target(entry, wanted, ledger) {
+            targets.insert(entry.topic(), alias);
+        }
+    }
+    rename(rooms, targets, ledger);
+
+    for (field, value) in wanted {
+        if let Field::Called(author) = field
+            && let Some(Value::Text(text)) = value
+            && let Some(alias) = Alias::parse(text)
+            && alias.is_conversation()
+            && holder(rooms, &alias, ledger).is_none()
+        {
+            contacts::displace(rooms, &alias);
+            set_called(rooms, *author, Some(alias));
+        }
+    }
+    warn_of_differences(step, wanted, ledger);
+}
+
+fn set_called(rooms: &mut Rooms, author: AuthorId, called: Option<Alias>) {
+    if let Some(partner) = rooms.partner_mut(author) {
+        partner.called = called;
+    }
+}
+
+/// Warns of each alias that means one room here and another room on another device.
+fn warn_of_differences(step: &mut Step<'_>, wanted: &Wanted<'_>, ledger: &Ledger) {
     for (field, value) in wanted {
         let rooms = &step.account.rooms;
         if let (Field::Alias(room), Some(Value::Text(there))) = (field, value)
@@ -85,8 +109,9 @@ pub(super) fn follow(step: &mut Step<'_>, wanted: &Wanted<'_>, ledger: &Ledger) 
 
 /// Whether the user has done nothing about a request, on any device.
 fn is_unused(entry: &Entry, ledger: &Ledger) -> bool {
-    let is_open = |author| ledger.get(&Field::Contact(author)) != Some(&Value::Number(1));
-    is_automatic(entry) && entry.partner.as_ref().is_some_and(|it| it.called.is_none() && is_open(it.author))
+    let is_open = |author| ledger.get(&Field::Contact(author)) != Some(&Value::Number(ACCEPTED));
+    is_automatic(entry)
+        && entry.partner.as_ref().is_some_and(|partner| partner.called.is_none() && is_open(partner.author))
 }
 
 /// Returns the conversation that the user means by an alias.
@@ -96,19 +121,32 @@ fn holder<'a>(rooms: &'a Rooms, alias: &Alias, ledger: &Ledger) -> Option<&'a En
 
 /// Renames conversations together, since a rebind exchanges their aliases.
 fn rename(rooms: &mut Rooms, mut targets: BTreeMap<Topic, Alias>, ledger: &Ledger) {
-    let is_blocked = |room: &Topic, alias: &Alias, targets: &BTreeMap<Topic, Alias>| {
-        // One request does not displace another.
-        let is_request = rooms.get(*room).is_some_and(|entry| is_unused(entry, ledger));
-        let holder = if is_request { rooms.called(alias) } else { holder(rooms, alias, ledger) };
-        let stays = |it: &Entry| it.topic() != *room && (it.alias != *alias || !targets.contains_key(&it.topic()));
-        holder.is_some_and(stays) || targets.range(..room).any(|(_, other)| other == alias)
-    };
-    while let Some((&room, _)) = targets.iter().find(|(room, alias)| is_blocked(room, alias, &targets)) {
+    while let Some((&room, _)) = targets.iter().find(|(room, alias)| is_blocked(rooms, **room, alias, &targets, ledger))
+    {
         targets.remove(&room);
     }
-    let renamed = targets.into_iter().filter_map(|(room, alias)| Some(Entry { alias, ..rooms.remove(room)? }));
-    for entry in Vec::from_iter(renamed) {
+    let mut renamed = Vec::new();
+    for (room, alias) in targets {
+        if let Some(entry) = rooms.remove(room) {
+            renamed.push(Entry { alias, ..entry });
+        }
+    }
+    for entry in renamed {
         contacts::displace(rooms, &entry.alias);
         rooms.insert(entry);
     }
+}
+
+/// Whether a room cannot get an alias, because another room keeps it or gets it first.
+fn is_blocked(rooms: &Rooms, room: Topic, alias: &Alias, targets: &BTreeMap<Topic, Alias>, ledger: &Ledger) -> bool {
+    // One request does not displace another.
+    let is_request = rooms.get(room).is_some_and(|entry| is_unused(entry, ledger));
+    let holder = if is_request { rooms.called(alias) } else { holder(rooms, alias, ledger) };
+    if let Some(holder) = holder {
+        let gives_it_up = holder.alias == *alias && targets.contains_key(&holder.topic());
+        if holder.topic() != room && !gives_it_up {
+            return true;
+        }
+    }
+    targets.range(..room).any(|(_, other)| other == alias)
 }

@@ -1,15 +1,15 @@
-//! The account as decisions for the user's other devices, and as the heritage of a new key.
+//! Shares the account with the user's other devices, as decisions, and hands it over to a new key.
 //!
 //! The invariant: following a decision makes no intent, so it posts and invites nothing.
 
 mod aliases;
 mod follow;
 
-use distchat_crdt::{Topic, team::Role};
+use distchat_crdt::{AuthorId, Topic, team::Role};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Account, DAY_MS, Step,
+    Account, DAY_MS, Keys, Step,
     planted::Bug,
     rooms::{Entry, Membership, Partner},
 };
@@ -21,6 +21,11 @@ use crate::model::{
     private::{Standing, Trust},
 };
 
+/// The value of [`Field::Contact`] while the user has not answered a request.
+const UNANSWERED: u64 = 0;
+/// Its value afterwards. Whether the contact is blocked is a field of its own.
+const ACCEPTED: u64 = 1;
+/// The values of [`Field::Trust`].
 const TRUSTS: [(u64, Trust); 2] = [(1, Trust::Verified), (2, Trust::Mismatch)];
 /// A copy that has not met its original for this long has taken its place.
 const BEHIND_MS: u64 = 30 * DAY_MS;
@@ -34,20 +39,15 @@ pub(super) struct Baseline {
 
 fn values(account: &Account) -> Values {
     let mut values = account.devices.values();
-    values.extend(
-        account
-            .teams
-            .iter()
-            .filter(|it| it.has_roster())
-            .map(|it| (Field::Team(it.id()), Value::Text(it.alias.clone()))),
-    );
-    let is_notes = |entry: &Entry| entry.partner.as_ref().is_some_and(|partner| partner.author == account.me);
-    account
-        .rooms
-        .sorted()
-        .into_iter()
-        .filter(|entry| !is_notes(entry))
-        .for_each(|entry| add_values(entry, &mut values));
+    for record in account.teams.iter().filter(|record| record.has_roster()) {
+        values.push((Field::Team(record.id()), Value::Text(record.alias.clone())));
+    }
+    for entry in account.rooms.sorted() {
+        let is_notes = entry.partner.as_ref().is_some_and(|partner| partner.author == account.me);
+        if !is_notes {
+            add_values(entry, &mut values);
+        }
+    }
     values
 }
 
@@ -55,31 +55,53 @@ fn add_values(entry: &Entry, values: &mut Values) {
     let topic = entry.topic();
     // Each device gets these rooms from the roster.
     if entry.team.is_some() {
-        return values.extend((!entry.is_joined()).then_some((Field::Closed(topic), Value::Set)));
+        if !entry.is_joined() {
+            values.push((Field::Closed(topic), Value::Set));
+        }
+        return;
     }
     match &entry.partner {
         None => values.push((Field::Room(topic), Value::Name(entry.name.secret()))),
-        Some(Partner { author, standing, trust, called, former, is_by_team }) => {
-            values
-                .push((Field::Contact(*author), Value::Number((*standing != Standing::Request && !is_by_team).into())));
-            values.extend((*standing == Standing::Blocked).then_some((Field::Blocked(*author), Value::Set)));
-            let trust = TRUSTS.iter().find(|(_, known)| known == trust);
-            values.extend(trust.map(|(number, _)| (Field::Trust(*author), Value::Number(*number))));
-            values.extend(called.as_ref().map(|called| (Field::Called(*author), Value::Text(called.to_string()))));
-            values.extend(former.iter().map(|former| (Field::Former(*author, *former), Value::Set)));
-        }
+        Some(partner) => add_partner_values(partner, values),
     }
-    if let Some((departure, successor)) = entry.departure().zip(entry.successor()) {
+    if let Some(departure) = entry.departure()
+        && let Some(successor) = &departure.successor
+    {
         values.push((Field::MovedAt(topic), Value::Number(departure.at_ms)));
         values.push((Field::Replaced(topic), Value::Name(successor.secret())));
     }
-    values.extend(entry.continues.clone().map(|(room, at_ms)| (Field::Continues(topic, room), Value::Number(at_ms))));
+    if let Some((public, at_ms)) = &entry.continues {
+        values.push((Field::Continues(topic, public.clone()), Value::Number(*at_ms)));
+    }
     values.push((Field::Alias(topic), Value::Text(entry.alias.as_str().to_owned())));
-    values.extend(entry.is_joined().then_some((Field::Member(topic), Value::Set)));
-    values.extend(entry.via.relay.clone().map(|relay| (Field::Relay(topic), Value::Relay(relay))));
-    values.extend(entry.via.answered.map(|key| (Field::Answered(topic), Value::Key(key))));
+    if entry.is_joined() {
+        values.push((Field::Member(topic), Value::Set));
+    }
+    if let Some(relay) = &entry.via.relay {
+        values.push((Field::Relay(topic), Value::Relay(relay.clone())));
+    }
+    if let Some(key) = entry.via.answered {
+        values.push((Field::Answered(topic), Value::Key(key)));
+    }
     values.extend(entry.declined.iter().map(|key| (Field::Declined(topic, *key), Value::Set)));
     values.extend(entry.dismissed.iter().map(|mark| (Field::Dismissed(topic, Topic(*mark)), Value::Set)));
+}
+
+fn add_partner_values(partner: &Partner, values: &mut Values) {
+    let author = partner.author;
+    let is_unanswered = partner.standing == Standing::Request || partner.is_by_team;
+    let answer = if is_unanswered { UNANSWERED } else { ACCEPTED };
+    values.push((Field::Contact(author), Value::Number(answer)));
+    if partner.standing == Standing::Blocked {
+        values.push((Field::Blocked(author), Value::Set));
+    }
+    if let Some((number, _)) = TRUSTS.iter().find(|(_, trust)| *trust == partner.trust) {
+        values.push((Field::Trust(author), Value::Number(*number)));
+    }
+    if let Some(called) = &partner.called {
+        values.push((Field::Called(author), Value::Text(called.to_string())));
+    }
+    values.extend(partner.former.iter().map(|former| (Field::Former(author, *former), Value::Set)));
 }
 
 /// Returns the account's values, and the decisions that the user has made here since it last agreed with the ledger.
@@ -87,7 +109,11 @@ pub(crate) fn news(account: &Account, ledger: &Ledger) -> (Values, Vec<Decision>
     let values = values(account);
     let mut news = account.agreed.news(&values, ledger);
     let is_automatic = |room: Topic| account.rooms.get(room).is_some_and(aliases::is_automatic);
-    news.retain(|it| !matches!(it.field, Field::Alias(room) if is_automatic(room) && ledger.get(&it.field).is_some()));
+    // An alias that the node has chosen must not replace one that the ledger has.
+    news.retain(|decision| match decision.field {
+        Field::Alias(room) if is_automatic(room) => ledger.get(&decision.field).is_none(),
+        _ => true,
+    });
     (values, news)
 }
 
@@ -121,9 +147,12 @@ pub(super) fn note_copy(step: &mut Step<'_>) {
 
 /// On its first day, a copy asks the members of its private rooms whether the original has moved on.
 pub(crate) fn is_fresh_copy(account: &Account, now_ms: u64) -> bool {
-    account.baseline.as_ref().is_some_and(|it| now_ms < it.at_ms + DAY_MS)
-        && (account.rooms.current().any(Entry::is_joined)
-            || account.teams.iter().any(|it| it.role(account.me) >= Some(Role::Admin)))
+    let is_first_day = account.baseline.as_ref().is_some_and(|baseline| now_ms < baseline.at_ms + DAY_MS);
+    if !is_first_day {
+        return false;
+    }
+    let is_admin = account.teams.iter().any(|record| record.role(account.me) >= Some(Role::Admin));
+    is_admin || account.rooms.current().any(Entry::is_joined)
 }
 
 pub(super) fn expire_baseline(Step { account, context, .. }: &mut Step<'_>) {
@@ -133,16 +162,21 @@ pub(super) fn expire_baseline(Step { account, context, .. }: &mut Step<'_>) {
 /// Lets the ledger overrule what a copy has inherited. What the user has decided on the copy is posted as usual.
 pub(super) fn yield_to(step: &mut Step<'_>, ledger: &Ledger) {
     let Some(Baseline { values: mut inherited, .. }) = step.account.baseline.take() else { return };
-    // An original without other devices has posted no undoing. If it has the contact or the room, a missing value is one.
+    // An original without other devices posts nothing when it undoes a decision. So if the ledger has the contact or
+    // the room, a missing value means that the decision was undone.
     inherited.retain(|(field, _)| match field {
         Field::Blocked(author) | Field::Trust(author) | Field::Called(author) => {
-            ledger.get(&Field::Contact(*author)) == Some(&Value::Number(1))
+            ledger.get(&Field::Contact(*author)) == Some(&Value::Number(ACCEPTED))
         }
         Field::Relay(room) | Field::Answered(room) | Field::Member(room) => ledger.has(&Field::Alias(*room)),
         _ => ledger.has(field),
     });
     let present = values(&step.account);
-    for (field, _) in inherited.iter().filter(|it| present.contains(it) && ledger.get(&it.0).is_none()) {
+    for pair @ (field, _) in &inherited {
+        let is_undone = present.contains(pair) && ledger.get(field).is_none();
+        if !is_undone {
+            continue;
+        }
         if let Field::Blocked(author) = field
             && let Some(entry) = step.account.rooms.with(*author)
         {
@@ -157,18 +191,25 @@ pub(super) fn yield_to(step: &mut Step<'_>, ledger: &Ledger) {
 }
 
 pub(super) fn inherit(Step { account, context, .. }: &mut Step<'_>, old: &Account) {
-    let inherited = old.rooms.iter().filter_map(|entry| {
-        let Some(partner) = entry.partner.clone() else { return Some(entry.clone()) };
-        let is_known = partner.author != old.me && partner.standing != Standing::Request;
-        let name = context.keys.filter(|_| is_known)?.conversation_with(partner.author)?;
-        Some(Entry { alias: entry.alias.clone(), ..Entry::new(name, Membership::Left, Some(partner)) })
-    });
-    for entry in inherited {
+    for old_entry in old.rooms.iter() {
+        let Some(entry) = inherited_entry(old_entry, old.me, context.keys) else { continue };
         if account.rooms.get(entry.topic()).is_none() && account.rooms.find(&entry.alias).is_none() {
             account.rooms.insert(entry);
         }
     }
-    old.rooms.left_public().for_each(|room| account.rooms.set_joined(room, false));
+    for room in old.rooms.left_public() {
+        account.rooms.set_joined(room, false);
+    }
     account.thinned.extend(&old.thinned);
     account.teams.inherit(&old.teams, account.me);
+}
+
+/// A private room stays as it is. A contact gets a new conversation, because its name depends on both keys.
+fn inherited_entry(entry: &Entry, old_key: AuthorId, keys: Option<&dyn Keys>) -> Option<Entry> {
+    let Some(partner) = entry.partner.clone() else { return Some(entry.clone()) };
+    if partner.author == old_key || partner.standing == Standing::Request {
+        return None;
+    }
+    let name = keys?.conversation_with(partner.author)?;
+    Some(Entry { alias: entry.alias.clone(), ..Entry::new(name, Membership::Left, Some(partner)) })
 }

@@ -12,8 +12,8 @@ use rand::{RngExt, SeedableRng, rngs::StdRng};
 use super::{Stop, oracle};
 use crate::{
     account::{
-        Account, Context, Input, Keys, contacts::ContactInput, intents::Task, names::SecretName, observed::Observed,
-        plan::Plan, rooms::Rooms, sharing,
+        Account, Context, Input, Keys, contacts::ContactInput, intents::IntentKind, names::SecretName,
+        observed::Observed, plan::Plan, rooms::Rooms, sharing,
     },
     model::{
         devices::{decision::Decision, ledger::Ledger},
@@ -40,7 +40,9 @@ struct KeysOf(AuthorId);
 impl Keys for KeysOf {
     fn conversation_with(&self, other: AuthorId) -> Option<SecretName> {
         let pair = [self.0.min(other), self.0.max(other)];
-        private::name(&private::CONVERSATION.parse().ok()?, &std::array::from_fn(|i| pair[i % 2].0[0])).map(Into::into)
+        let label = private::CONVERSATION.parse().ok()?;
+        let secret = std::array::from_fn(|index| pair[index % 2].0[0]);
+        private::name(&label, &secret).map(Into::into)
     }
 
     fn notes(&self) -> Option<SecretName> {
@@ -62,8 +64,14 @@ pub(super) struct Disk {
 
 impl Disk {
     pub(super) fn new(account: Account) -> Self {
-        let (history, seen, tokens, unsealed, outbox) = Default::default();
-        Self { account, history, seen, tokens, unsealed, outbox }
+        Self {
+            account,
+            history: BTreeMap::new(),
+            seen: Arc::default(),
+            tokens: BTreeSet::new(),
+            unsealed: Vec::new(),
+            outbox: Vec::new(),
+        }
     }
 
     pub(super) fn messages(&self, room: Topic) -> impl Iterator<Item = &Rc<Message>> {
@@ -90,10 +98,11 @@ pub(super) struct Device {
     pub(super) plan: Plan,
     pub(super) now_ms: u64,
     /// How many more writes succeed before a crash.
-    pub(super) fuse: Option<u32>,
+    pub(super) writes_until_crash: Option<u32>,
     pub(super) writes: u64,
-    /// The writes at the last upkeep, and the rooms and the number of decisions after the last round. They spare idle work.
+    /// The number of writes at the last upkeep, which is skipped until that changes.
     kept_up: Option<u64>,
+    /// The rooms and the number of decisions after the last round, which is skipped until either changes.
     agreed: Option<(Rooms, usize)>,
     notes: SecretName,
     rng: StdRng,
@@ -101,9 +110,19 @@ pub(super) struct Device {
 
 impl Device {
     pub(super) fn new(disk: Disk, now_ms: u64, seed: u64) -> Self {
-        let (plan, fuse, writes, kept_up, agreed) = Default::default();
-        let (notes, rng) = (KeysOf(disk.account.me).notes().unwrap(), StdRng::seed_from_u64(seed));
-        Self { disk, plan, now_ms, fuse, writes, kept_up, agreed, notes, rng }
+        let notes = KeysOf(disk.account.me).notes().unwrap();
+        let rng = StdRng::seed_from_u64(seed);
+        Self {
+            disk,
+            plan: Plan::default(),
+            now_ms,
+            writes_until_crash: None,
+            writes: 0,
+            kept_up: None,
+            agreed: None,
+            notes,
+            rng,
+        }
     }
 
     pub(super) fn me(&self) -> AuthorId {
@@ -116,15 +135,20 @@ impl Device {
 
     /// Reads the account as it was saved, and resumes its work.
     pub(super) fn restart(&mut self) -> Result<(), Stop> {
-        let (mut bytes, name) = (Vec::new(), self.name().to_owned());
+        let name = self.name().to_owned();
+        let mut bytes = Vec::new();
         ciborium::into_writer(&self.disk.account, &mut bytes).unwrap();
         self.disk.account = ciborium::from_reader(&bytes[..]).unwrap();
-        (self.disk.account.devices.name, self.fuse, self.kept_up) = (name, None, None);
+        self.disk.account.devices.name = name;
+        self.writes_until_crash = None;
+        self.kept_up = None;
         self.upkeep()
     }
 
     fn write(&mut self) -> Result<(), Stop> {
-        self.fuse = self.fuse.map(|left| left.checked_sub(1).ok_or(Stop::Crash)).transpose()?;
+        if let Some(left) = &mut self.writes_until_crash {
+            *left = left.checked_sub(1).ok_or(Stop::Crash)?;
+        }
         self.writes += 1;
         Ok(())
     }
@@ -170,7 +194,9 @@ impl Device {
         match self.disk.account.rooms.with(from) {
             Some(entry) if entry.standing() == Some(Standing::Blocked) => return Ok(false),
             Some(entry) if entry.is_joined() => {}
-            _ => _ = self.commit(Input::Contact(ContactInput::Request(from, self.disk.seen.people.clone())))?,
+            _ => {
+                self.commit(Input::Contact(ContactInput::Request(from, self.disk.seen.people.clone())))?;
+            }
         }
         Ok(true)
     }
@@ -179,11 +205,13 @@ impl Device {
         if self.disk.history.get(&message.room.topic).is_some_and(|room| room.contains_key(&message.key)) {
             return Ok(());
         }
-        match &message.body {
-            Body::Envelope(to, content) if *to == self.me() && self.answer_call(message.author)? => {
+        if let Body::Envelope(to, content) = &message.body
+            && *to == self.me()
+        {
+            let is_open = self.answer_call(message.author)?;
+            if is_open {
                 self.receive(content)?;
             }
-            _ => {}
         }
         self.write()?;
         self.disk.store(message);
@@ -205,7 +233,7 @@ impl Device {
 
     fn carry_out_intents(&mut self) -> Result<(), Stop> {
         for intent in self.disk.account.intents.clone() {
-            if let Task::Introduce(room) = &intent.task {
+            if let IntentKind::Introduce(room) = &intent.task {
                 self.post_once(room, kind::NICK, vec![self.me().0[0]], intent.token.0)?;
             }
             for post in intent.posts(&self.disk.account, &self.disk.seen) {
@@ -219,7 +247,9 @@ impl Device {
     fn seal(&mut self) {
         for (to, message) in std::mem::take(&mut self.disk.unsealed) {
             let carriers = self.plan.carriers(&self.disk.account, &self.disk.seen.people, to).relayed;
-            self.disk.unsealed.extend(carriers.is_empty().then(|| (to, message.clone())));
+            if carriers.is_empty() {
+                self.disk.unsealed.push((to, message.clone()));
+            }
             for carrier in carriers {
                 let envelope = self.post(&carrier.into(), Body::Envelope(to, message.clone()));
                 self.disk.outbox.push(envelope);
@@ -243,7 +273,10 @@ impl Device {
 
     fn round(&mut self) -> Result<(), Stop> {
         let account = &self.disk.account;
-        let is_idle = self.agreed.as_ref().is_some_and(|it| it.1 == self.decisions() && it.0 == account.rooms);
+        let is_idle = self
+            .agreed
+            .as_ref()
+            .is_some_and(|(rooms, decisions)| *decisions == self.decisions() && *rooms == account.rooms);
         if is_idle || !account.devices.has_others() || account.is_behind() {
             return Ok(());
         }

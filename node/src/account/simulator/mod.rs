@@ -16,6 +16,8 @@ use std::{thread, time::Instant};
 use self::world::World;
 use super::planted::{Bug, PLANTED};
 
+const DEFAULT_SEEDS: u64 = 300;
+
 /// Why a step has ended early.
 #[derive(Debug, PartialEq)]
 enum Stop {
@@ -31,8 +33,20 @@ fn variable(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|value| value.parse().unwrap())
 }
 
-/// Runs a seed, and returns the verdict and the steps.
-type Run = fn(u64) -> (Result<(), Stop>, Vec<String>);
+/// Each pair of so many devices, once.
+fn pairs(devices: usize) -> impl Iterator<Item = (usize, usize)> {
+    (0..devices).flat_map(|at| (0..at).map(move |with| (at, with)))
+}
+
+#[derive(Debug, PartialEq)]
+struct RunReport {
+    result: Result<(), Stop>,
+    /// One line for each step.
+    trace: Vec<String>,
+}
+
+/// Runs a seed.
+type Run = fn(u64) -> RunReport;
 
 #[test]
 fn invariants_hold() {
@@ -47,21 +61,28 @@ fn invariants_of_teams_hold() {
 /// An admin who is out meets others who are out, and somebody whose join is void has a second device.
 #[test]
 fn all_devices_of_the_removed_know_it() {
-    assert_eq!([1282, 1413].map(|seed| teams::run(seed).0), [Ok(()), Ok(())]);
+    for seed in [1282, 1413] {
+        assert_eq!(teams::run(seed).result, Ok(()), "DISTCHAT_SEED={seed}");
+    }
 }
 
 fn run_seeds(run: Run) {
     if let Some(seed) = variable("DISTCHAT_SEED") {
-        let (result, trace) = run(seed);
+        let RunReport { result, trace } = run(seed);
         eprintln!("{}", trace.join("\n"));
         return result.unwrap();
     }
-    let (seeds, started) = (variable("DISTCHAT_SEEDS").unwrap_or(300), Instant::now());
+    let seeds = variable("DISTCHAT_SEEDS").unwrap_or(DEFAULT_SEEDS);
+    let started = Instant::now();
     let threads = thread::available_parallelism().map_or(1, usize::from);
-    let failure = |seed| run(seed).0.err().map(|stop| format!("DISTCHAT_SEED={seed}: {stop:?}"));
+    let failure = |seed| run(seed).result.err().map(|stop| format!("DISTCHAT_SEED={seed}: {stop:?}"));
     let failures: Vec<String> = thread::scope(|scope| {
-        let share = |first| scope.spawn(move || Vec::from_iter((first..seeds).step_by(threads).filter_map(failure)));
-        Vec::from_iter((0..threads as u64).map(share)).into_iter().flat_map(|it| it.join().unwrap()).collect()
+        let mut workers = Vec::new();
+        for first in 0..threads as u64 {
+            let share = (first..seeds).step_by(threads);
+            workers.push(scope.spawn(move || share.filter_map(failure).collect::<Vec<String>>()));
+        }
+        workers.into_iter().flat_map(|worker| worker.join().unwrap()).collect()
     });
     eprintln!("{seeds} seeds in {:.1?}", started.elapsed());
     assert!(failures.is_empty(), "{}", failures.join("\n"));
@@ -71,7 +92,7 @@ fn run_seeds(run: Run) {
 #[test]
 fn rare_seeds_hold() {
     for seed in [239, 3972, 4156, 3231, 6046, 7736, 9986] {
-        assert_eq!(World::run(seed).0, Ok(()), "DISTCHAT_SEED={seed}");
+        assert_eq!(World::run(seed).result, Ok(()), "DISTCHAT_SEED={seed}");
     }
 }
 
@@ -106,9 +127,10 @@ fn planted_bugs_of_teams_are_caught() {
 fn catch(run: Run, bugs: &[(Bug, &str)]) {
     for &(bug, expected) in bugs {
         PLANTED.set(Some(bug));
-        let is_caught = |seed: &u64| matches!(run(*seed).0, Err(Stop::Violation(it)) if it.contains(expected));
-        let seed = (0..300).find(is_caught).unwrap_or_else(|| panic!("{bug:?} was not caught"));
+        let is_caught =
+            |seed: &u64| matches!(run(*seed).result, Err(Stop::Violation(violation)) if violation.contains(expected));
+        let seed = (0..DEFAULT_SEEDS).find(is_caught).unwrap_or_else(|| panic!("{bug:?} was not caught"));
         PLANTED.set(None);
-        assert_eq!(run(seed).0, Ok(()), "DISTCHAT_SEED={seed} fails without {bug:?}, too");
+        assert_eq!(run(seed).result, Ok(()), "DISTCHAT_SEED={seed} fails without {bug:?}, too");
     }
 }

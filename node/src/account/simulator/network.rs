@@ -51,16 +51,19 @@ fn greet(device: &mut Device, peer: &mut Device) -> Result<(), Stop> {
 
 fn send(from: &mut Device, to: &mut Device, is_far: bool, oracle: &Oracle) -> Result<(), Stop> {
     from.upkeep()?;
-    let conversation = from.disk.account.rooms.with(to.me()).filter(|it| it.is_joined() && from.me() != to.me());
-    if conversation.is_some_and(|it| from.disk.messages(it.topic()).next().is_some()) {
+    let conversation = from.disk.account.rooms.with(to.me()).filter(|entry| entry.is_joined() && from.me() != to.me());
+    if conversation.is_some_and(|entry| from.disk.messages(entry.topic()).next().is_some()) {
         to.answer_call(from.me())?;
     }
     let admits = |host: &Device, room, guest: &Device| host.plan.admits(room, guest.me(), is_far) != Some(false);
-    let theirs = Vec::from_iter(open_rooms(to).map(Entry::topic).filter(|room| admits(to, *room, from)));
-    let common = open_rooms(from).map(Entry::topic).filter(|room| theirs.contains(room) && admits(from, *room, to));
-    for room in Vec::from_iter(common) {
+    let theirs: Vec<Topic> = open_rooms(to).map(Entry::topic).filter(|room| admits(to, *room, from)).collect();
+    let common: Vec<Topic> =
+        open_rooms(from).map(Entry::topic).filter(|room| theirs.contains(room) && admits(from, *room, to)).collect();
+    for room in common {
         oracle.check_admission(from, room, to.me(), is_far)?;
-        from.disk.messages(room).try_for_each(|message| to.receive(message))?;
+        for message in from.disk.messages(room) {
+            to.receive(message)?;
+        }
         if from.plan.earlier.get(&room).is_some_and(|earlier| !earlier.admitted.contains(&to.me())) {
             from.commit(Input::Told(room, vec![to.me()]))?;
         }
@@ -78,24 +81,28 @@ pub(super) struct Mailbox(BTreeMap<Topic, BTreeMap<Key, (u64, Rc<Message>)>>);
 impl Mailbox {
     pub(super) fn exchange(&mut self, device: &mut Device) -> Result<(), Stop> {
         let relayed = open_rooms(device).filter(|room| device.plan.relay(&device.disk.account, room).is_some());
-        for room in Vec::from_iter(relayed.map(Entry::topic)) {
-            let (items, now_ms) = (self.0.entry(room).or_default(), device.now_ms);
+        let relayed: Vec<Topic> = relayed.map(Entry::topic).collect();
+        for room in relayed {
+            let now_ms = device.now_ms;
+            let items = self.0.entry(room).or_default();
             items.retain(|_, (at_ms, _)| now_ms < *at_ms + RETENTION_MS);
-            items.values().try_for_each(|(_, message)| device.receive(message))?;
+            for (_, message) in items.values() {
+                device.receive(message)?;
+            }
 
-            let mut due = Vec::from_iter(device.disk.outbox.extract_if(.., |message| message.room.topic == room));
+            let mut due: Vec<_> = device.disk.outbox.extract_if(.., |message| message.room.topic == room).collect();
             let earlier = device.plan.earlier.get(&room);
             let is_renewed = |message: &&Rc<Message>| match &message.body {
                 Body::Plain(kind::NICK, _) => message.author == device.me(),
                 Body::Plain(kind::MOVED, _) => earlier.is_some(),
                 Body::Envelope(to, _) => {
-                    message.author == device.me() && earlier.is_some_and(|it| it.awaited.contains(to))
+                    message.author == device.me() && earlier.is_some_and(|plan| plan.awaited.contains(to))
                 }
                 _ => false,
             };
             due.extend(device.disk.messages(room).filter(is_renewed).cloned());
             items.extend(due.into_iter().map(|message| (message.key, (now_ms, message))));
-            if earlier.is_some_and(|it| it.is_undeposited) {
+            if earlier.is_some_and(|plan| plan.is_undeposited) {
                 device.commit(Input::Deposited(room))?;
             }
         }

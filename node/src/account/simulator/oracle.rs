@@ -24,8 +24,9 @@ fn moves_between(from: &SecretName, to: &SecretName) -> Option<i8> {
 
 /// Whether a device has a move that leaves out the outcast, in a room before this one.
 pub(super) fn knows_of_removal(device: &Device, room: &SecretName) -> bool {
-    let mut removals = device.disk.seen.moves.iter().filter(|it| it.content.left_out.contains(&OUTCAST));
-    removals.any(|it| device.disk.account.rooms.get(it.room).and_then(|old| moves_between(&old.name, room)) > Some(0))
+    let mut removals = device.disk.seen.moves.iter().filter(|moved| moved.content.left_out.contains(&OUTCAST));
+    removals
+        .any(|moved| device.disk.account.rooms.get(moved.room).and_then(|old| moves_between(&old.name, room)) > Some(0))
 }
 
 pub(super) fn check_direct_message(device: &Device, to: AuthorId, message: &Message) -> Result<(), Stop> {
@@ -75,12 +76,14 @@ impl Oracle {
         is_far: bool,
     ) -> Result<(), Stop> {
         let rooms = &host.disk.account.rooms;
-        let Some(earlier) = rooms.get(room).filter(|it| it.departure().is_some() && guest == OUTCAST && is_far) else {
+        let Some(earlier) = rooms.get(room) else { return Ok(()) };
+        if earlier.departure().is_none() || guest != OUTCAST || !is_far {
             return Ok(());
-        };
-        let is_current = |it: &&Move| rooms.get(it.successor.topic).is_some_and(Entry::is_current);
+        }
+        let is_current = |moved: &&Move| rooms.get(moved.successor.topic).is_some_and(Entry::is_current);
         let mut current = self.moves.iter().filter(is_current);
-        let is_member = current.any(|it| it.has_outcast && moves_between(&earlier.name, &it.successor).is_some());
+        let is_member =
+            current.any(|moved| moved.has_outcast && moves_between(&earlier.name, &moved.successor).is_some());
         require(is_member, || format!("{} admits the removed to {}", host.name(), earlier.alias))
     }
 
@@ -88,18 +91,21 @@ impl Oracle {
     /// the mover's devices may be in rival rooms: a member who sees the mover in their own room no longer looks in the old one.
     pub(super) fn check_invited(&self, devices: &[Device], all_have_met: bool) -> Result<(), Stop> {
         for Move { author, device, successor, .. } in &self.moves {
-            let family = Vec::from_iter(self.moves.iter().filter_map(|it| moves_between(successor, &it.successor)));
-            let has_rivals = BTreeSet::from_iter(&family).len() < family.len();
-            if !all_have_met && has_rivals && devices.iter().filter(|it| it.me() == *author).count() > 1 {
+            let distances: Vec<i8> =
+                self.moves.iter().filter_map(|other| moves_between(successor, &other.successor)).collect();
+            let distinct: BTreeSet<&i8> = distances.iter().collect();
+            let has_rivals = distinct.len() < distances.len();
+            let has_several_devices = devices.iter().filter(|device| device.me() == *author).count() > 1;
+            if !all_have_met && has_rivals && has_several_devices {
                 continue;
             }
-            let has_it = |device: &Device| {
-                let invited = device.disk.seen.invitations.iter().map(|it| &it.content.room);
-                let mut rooms = device.disk.account.rooms.iter().map(|it| &it.name).chain(invited);
+            let has_secret = |device: &Device| {
+                let invited = device.disk.seen.invitations.iter().map(|invitation| &invitation.content.room);
+                let mut rooms = device.disk.account.rooms.iter().map(|entry| &entry.name).chain(invited);
                 rooms.any(|room| moves_between(successor, room) >= Some(0))
             };
             for member in MEMBERS {
-                require(devices.iter().filter(|it| it.me() == member).any(has_it), || {
+                require(devices.iter().filter(|device| device.me() == member).any(has_secret), || {
                     format!("{} is not invited to {} of {device}", char::from(member.0[0]), successor.topic.short())
                 })?;
             }
@@ -109,12 +115,15 @@ impl Oracle {
 
     pub(super) fn check_agreement(&self, devices: &[Device]) -> Result<(), Stop> {
         let summary = |device: &Device| {
-            let describe = |it: &Entry| (it.topic().short(), it.is_current(), it.standing(), it.via.relay.is_some());
-            Vec::from_iter(device.disk.account.rooms.iter().map(describe))
+            let describe =
+                |room: &Entry| (room.topic().short(), room.is_current(), room.standing(), room.via.relay.is_some());
+            device.disk.account.rooms.iter().map(describe).collect::<Vec<_>>()
         };
         for device in devices {
-            let (name, first) = (device.name(), devices.iter().find(|it| it.me() == device.me()).unwrap());
-            let (mine, theirs) = (summary(device), summary(first));
+            let name = device.name();
+            let first = devices.iter().find(|other| other.me() == device.me()).unwrap();
+            let mine = summary(device);
+            let theirs = summary(first);
             require(mine == theirs, || format!("{name} and {} disagree: {mine:?}, {theirs:?}", first.name()))?;
             let is_blocked = device.disk.account.rooms.standing_of(OUTCAST) == Some(Standing::Blocked);
             match self.blocks.get(&device.me()) {

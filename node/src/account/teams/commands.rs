@@ -11,7 +11,7 @@ use distchat_crdt::{
     team::{self, Action, Invitation, MailboxKey, Role, Roster, TeamId, Tip},
 };
 
-use super::{Founding, Notice, Record, invitations, rooms};
+use super::{Founding, Record, RemovalNotice, invitations, rooms};
 use crate::{
     account::{Step, observed::Observed},
     model::{
@@ -50,80 +50,98 @@ pub(in crate::account) fn found(
     step: &mut Step<'_>,
     Founding { name, nick, relay, from }: Founding,
 ) -> Result<(), PrivateError> {
-    let label =
-        RoomName::parse(&name).ok().filter(|it| team::is_label(it.as_str())).ok_or(TeamError::Name)?.to_string();
+    let label = RoomName::parse(&name).map_err(|_| TeamError::Name)?;
+    if !team::is_label(label.as_str()) {
+        return Err(TeamError::Name.into());
+    }
+    let label = label.to_string();
     if step.account.teams.is_taken(&label) {
         return Err(TeamError::Taken(format!("the team {label}")).into());
     }
-    let (nonce, signer) = (step.random(), step.context.signer.ok_or(RoomError::Closed)?);
+
+    let nonce = step.random();
+    let signer = step.context.signer.ok_or(RoomError::Closed)?;
     let roster = Roster::found(signer, step.context.now_ms, label.clone(), nick, nonce).ok_or(RoomError::Clock)?;
     let id = roster.id();
     step.account.teams.check_space(id)?;
     step.account.teams.add(id, &label).adopt(roster, step.account.me);
     set_relay(step, id, relay)?;
-    rooms::create(step, id, &RoomName::parse("general").map_err(|_| PrivateError::Label)?, None, from.as_ref())
-}
 
-pub(super) fn record<'a>(step: &'a mut Step<'_>, id: TeamId) -> &'a mut Record {
-    step.account.teams.add(id, "")
+    let general = RoomName::parse("general").map_err(|_| PrivateError::Label)?;
+    rooms::create(step, id, &general, None, from.as_ref())
 }
 
 pub(super) fn run(step: &mut Step<'_>, id: TeamId, command: Command) -> Result<(), PrivateError> {
-    let me = step.account.me;
     match command {
-        Command::Change(TeamChange::Leave, _) if record(step, id).is_joining && record(step, id).role(me).is_none() => {
-            invitations::abandon(&mut step.account, id);
-            Ok(())
-        }
-        // A roster always has an owner. So the last member gives the team up only here.
-        Command::Change(TeamChange::Leave, _) if record(step, id).team().members.keys().eq([&me]) => {
-            record(step, id).notice = Some(Notice { from: me, removal: None });
-            Ok(())
-        }
+        Command::Change(TeamChange::Leave, tips) => leave(step, id, tips),
         Command::Change(TeamChange::Relay(relay), _) => set_relay(step, id, relay),
-        Command::Change(change, tips) => {
-            let room = if let TeamChange::Archive(room, _) = &change {
-                step.account.rooms.full_name(room).into()
-            } else {
-                None
-            };
-            action_of(record(step, id), me, &change, room, tips)?.map_or(Ok(()), |action| append(step, id, &action))
-        }
+        Command::Change(change, tips) => apply_change(step, id, &change, tips),
         Command::Room { label, lifetime, from } => rooms::create(step, id, &label, lifetime, from.as_ref()),
         Command::Invite { invitation, to, seen } => invitations::invite(step, invitation, to, &seen),
-        Command::Retire { heir, nick, tips } => {
-            let role = record(step, id).check_member(me)?;
-            if role == Role::Owner && record(step, id).team().role(heir).is_none() {
-                let secret = step.random();
-                let invitation = invitations::new(record(step, id), secret);
-                append(step, id, &Action::Invite { key: invitation.key(), to: Some(heir) })?;
-                append(step, id, &Action::Join(invitation.claim(heir, nick)))?;
-            }
-            if role == Role::Owner {
-                append(step, id, &Action::HandOver(heir))?;
-            }
-            append(step, id, &Action::Leave(tips))
-        }
+        Command::Retire { heir, nick, tips } => retire(step, id, heir, nick, tips),
     }
+}
+
+fn leave(step: &mut Step<'_>, id: TeamId, tips: Vec<Tip>) -> Result<(), PrivateError> {
+    let me = step.account.me;
+    let record = step.account.teams.get_or_add(id);
+    if record.is_joining && record.role(me).is_none() {
+        invitations::abandon(&mut step.account, id);
+        return Ok(());
+    }
+    let is_last_member = record.team().members.keys().eq([&me]);
+    if is_last_member {
+        // A roster always has an owner, so the last member's leave is noted only on this device.
+        record.notice = Some(RemovalNotice { from: me, removal: None });
+        return Ok(());
+    }
+    apply_change(step, id, &TeamChange::Leave, tips)
+}
+
+fn apply_change(step: &mut Step<'_>, id: TeamId, change: &TeamChange, tips: Vec<Tip>) -> Result<(), PrivateError> {
+    let room = match change {
+        TeamChange::Archive(room, _) => Some(step.account.rooms.full_name(room)),
+        _ => None,
+    };
+    let record = step.account.teams.get_or_add(id);
+    match action_of(record, step.account.me, change, room, tips)? {
+        Some(action) => append(step, id, &action),
+        None => Ok(()),
+    }
+}
+
+fn retire(step: &mut Step<'_>, id: TeamId, heir: AuthorId, nick: String, tips: Vec<Tip>) -> Result<(), PrivateError> {
+    let record = step.account.teams.get_or_add(id);
+    let role = record.check_member(step.account.me)?;
+    if role == Role::Owner {
+        if record.team().role(heir).is_none() {
+            let secret = step.random();
+            let invitation = invitations::new(step.account.teams.get_or_add(id), secret);
+            append(step, id, &Action::Invite { key: invitation.key(), to: Some(heir) })?;
+            append(step, id, &Action::Join(invitation.claim(heir, nick)))?;
+        }
+        append(step, id, &Action::HandOver(heir))?;
+    }
+    append(step, id, &Action::Leave(tips))
 }
 
 /// Fails if the user may not make a change to the members. Front ends ask before they have it confirmed.
 pub(crate) fn check(record: &Record, me: AuthorId, change: &TeamChange) -> Result<(), TeamError> {
-    let own = record.check_member(me)?;
+    let own_role = record.check_member(me)?;
     let role = |who: &AuthorId| record.team().role(*who).ok_or_else(|| TeamError::NoMember(who.short()));
     match change {
-        TeamChange::Leave if own == Role::Owner && record.team().members.len() > 1 => Err(TeamError::IsOwner),
+        TeamChange::Leave if own_role == Role::Owner && record.team().members.len() > 1 => Err(TeamError::IsOwner),
         TeamChange::Leave => Ok(()),
-        TeamChange::Role(..) if own < Role::Owner => Err(TeamError::NeedsOwner),
-        _ if own < Role::Admin => Err(TeamError::NeedsAdmin),
+        TeamChange::Role(..) if own_role < Role::Owner => Err(TeamError::NeedsOwner),
+        _ if own_role < Role::Admin => Err(TeamError::NeedsAdmin),
         TeamChange::Role(who, new) if role(who)? == Role::Owner && *new != Role::Owner => Err(TeamError::IsOwner),
         TeamChange::Remove(who) if role(who)? == Role::Owner => Err(TeamError::IsOwner),
-        TeamChange::Remove(who) if role(who)? >= own => Err(TeamError::NeedsOwner),
+        TeamChange::Remove(who) if role(who)? >= own_role => Err(TeamError::NeedsOwner),
         _ => Ok(()),
     }
 }
 
-/// Returns `None` if the team is so already. `room` is the full name of the room that the change names.
+/// Returns `None` if the change would make no difference. `room` is the full name of the room that the change names.
 fn action_of(
     record: &Record,
     me: AuthorId,
@@ -141,28 +159,29 @@ fn action_of(
         TeamChange::Role(who, Role::Admin) => Some(Action::Appoint(*who)),
         TeamChange::Role(who, _) => Some(Action::Dismiss(*who)),
         TeamChange::Cancel(key) => {
-            let invite =
-                team.invitations.get(key).filter(|it| it.used_by.is_empty()).ok_or(PrivateError::NoInvitation)?;
-            (!invite.is_cancelled).then_some(Action::Cancel(*key))
+            let invite = team.invitations.get(key).ok_or(PrivateError::NoInvitation)?;
+            if !invite.used_by.is_empty() {
+                return Err(PrivateError::NoInvitation);
+            }
+            if invite.is_cancelled { None } else { Some(Action::Cancel(*key)) }
         }
         TeamChange::Archive(alias, is_archived) => {
-            let room = team
-                .rooms
-                .iter()
-                .find(|it| Some(&it.name) == room.as_ref())
-                .ok_or_else(|| TeamError::UnknownRoom(alias.clone()))?;
-            (room.is_archived != *is_archived).then_some(Action::Archive(room.topic, *is_archived))
+            let found = team.rooms.iter().find(|candidate| Some(&candidate.name) == room.as_ref());
+            let room = found.ok_or_else(|| TeamError::UnknownRoom(alias.clone()))?;
+            if room.is_archived == *is_archived { None } else { Some(Action::Archive(room.topic, *is_archived)) }
         }
-        TeamChange::Relay(relay) => (team.relay != *relay).then(|| Action::Relay(relay.clone())),
+        TeamChange::Relay(relay) if team.relay == *relay => None,
+        TeamChange::Relay(relay) => Some(Action::Relay(relay.clone())),
     })
 }
 
-/// After a new token, members at home cannot fetch the roster that has it. So anybody can give their own device an address.
+/// An admin sets the relay for the team, and anybody else only for their own device. They need that when the relay's
+/// token is replaced: without the new token, they cannot fetch the roster that contains it.
 fn set_relay(step: &mut Step<'_>, id: TeamId, relay: Option<RelayAddress>) -> Result<(), PrivateError> {
-    let (me, now_ms) = (step.account.me, step.context.now_ms);
-    match action_of(record(step, id), me, &TeamChange::Relay(relay.clone()), None, Vec::new()) {
+    let record = step.account.teams.get_or_add(id);
+    match action_of(record, step.account.me, &TeamChange::Relay(relay.clone()), None, Vec::new()) {
         Ok(Some(action)) => {
-            record(step, id).mail.leave_for(relay.as_ref(), now_ms);
+            record.mail.leave_for(relay.as_ref(), step.context.now_ms);
             append(step, id, &action)?;
         }
         Ok(None) => {}
@@ -170,29 +189,40 @@ fn set_relay(step: &mut Step<'_>, id: TeamId, relay: Option<RelayAddress>) -> Re
             if relay.is_some() => {}
         Err(error) => return Err(error),
     }
-    record(step, id).mail.relay = relay;
+    step.account.teams.get_or_add(id).mail.relay = relay;
     Ok(())
 }
 
 /// Signs an entry, and adds a mailbox key if one is needed after it.
 pub(super) fn append(step: &mut Step<'_>, id: TeamId, action: &Action) -> Result<(), PrivateError> {
-    let (me, now_ms, signer) = (step.account.me, step.context.now_ms, step.context.signer.ok_or(RoomError::Closed)?);
-    let record = record(step, id);
+    let signer = step.context.signer.ok_or(RoomError::Closed)?;
+    let me = step.account.me;
+    let record = step.account.teams.get_or_add(id);
     if record.check_member(me)? < Role::needed_for(action) {
         return Err(TeamError::NeedsAdmin.into());
     }
-    let (mut roster, is_key) = (record.roster.clone(), matches!(action, Action::Key(_)));
+
+    let mut roster = record.roster.clone();
+    let is_key = matches!(action, Action::Key(_));
     let has_space = roster.entries().len() < MAX_CHANGES || action.is_revocation() || is_key;
-    let entry = roster.append(signer, now_ms, action).ok().filter(|_| has_space).ok_or(TeamError::TooManyChanges)?;
+    let entry = roster.append(signer, step.context.now_ms, action).map_err(|_| TeamError::TooManyChanges)?;
+    if !has_space {
+        return Err(TeamError::TooManyChanges.into());
+    }
     if roster.team().void.contains(&entry) {
         return Err(TeamError::NeedsOwner.into());
     }
     record.adopt(roster, me);
-    if !is_key && record.team().relay.is_some() && record.role(me).is_some() { add_key(step, id) } else { Ok(()) }
+
+    let may_need_key = !is_key && record.team().relay.is_some() && record.role(me).is_some();
+    if may_need_key {
+        add_key(step, id)?;
+    }
+    Ok(())
 }
 
 pub(super) fn add_key(step: &mut Step<'_>, id: TeamId) -> Result<(), PrivateError> {
-    if record(step, id).team().current_key.is_some() {
+    if step.account.teams.get_or_add(id).team().current_key.is_some() {
         return Ok(());
     }
     let key = MailboxKey(step.random());

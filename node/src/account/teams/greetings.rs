@@ -10,7 +10,7 @@ use distchat_crdt::{
     team::{Action, Claim, Entry, MAX_ENTRY, Role, TeamId},
 };
 
-use super::{Notice, Record, commands, invitations};
+use super::{Record, RemovalNotice, commands, invitations};
 use crate::{
     account::{Step, planted::Bug},
     model::team::{
@@ -26,80 +26,104 @@ pub(crate) fn opening(record: &Record) -> Greeting {
 
 /// The next greeting for a peer, after `theirs` has been taken.
 pub(crate) fn compose(record: &Record, me: AuthorId, to: AuthorId, theirs: Option<&Greeting>, now_ms: u64) -> Greeting {
-    let (roster, is_member) = (&record.roster, to == me || record.team().members.contains_key(&to));
-    let mut greeting = Greeting {
-        // From an admin, this tells the peer that it is a member. One who is out no longer knows that.
-        unaware: (is_member && (to == me || record.notice.is_none()))
-            .then(|| (record.team().removals, record.unaware.clone())),
-        removal: record.removal_of(to, me).cloned(),
-        ..opening(record)
-    };
+    let is_member = to == me || record.team().members.contains_key(&to);
+    let mut greeting = opening(record);
+    greeting.removal = record.removal_of(to, me).cloned();
+    // From an admin, `unaware` also confirms that the peer is a member. A user who is out can no longer confirm that.
+    let confirms_membership = is_member && (to == me || record.notice.is_none());
+    if confirms_membership {
+        greeting.unaware = Some((record.team().removals, record.unaware.clone()));
+    }
     let Some(theirs) = theirs else { return greeting };
 
-    let mut missing = roster.since(&theirs.heads);
-    // Somebody who gets no entries never comes to know these heads.
-    if missing.is_none() || (!is_member && theirs.heads != greeting.heads && !theirs.heads.is_empty()) {
-        greeting.have = Blob::new(roster.entries().flat_map(|it| it.id().0.into_iter().take(PREFIX)).collect());
+    let mut missing = record.roster.since(&theirs.heads);
+    // An outsider gets no entries, so it cannot tell from this node's heads what this node lacks.
+    let is_diverged_outsider = !is_member && theirs.heads != greeting.heads && !theirs.heads.is_empty();
+    if missing.is_none() || is_diverged_outsider {
+        let id_prefixes = record.roster.entries().flat_map(|entry| entry.id().0.into_iter().take(PREFIX));
+        greeting.have = Blob::new(id_prefixes.collect());
     }
-    if missing.is_none() {
-        missing = theirs.have.as_ref().map(|have| {
-            let have = BTreeSet::from_iter(have.chunks(PREFIX));
-            roster.entries().filter(|it| !have.contains(&it.id().0[..PREFIX])).collect()
-        });
+    if missing.is_none()
+        && let Some(have) = &theirs.have
+    {
+        let their_prefixes: BTreeSet<&[u8]> = have.chunks(PREFIX).collect();
+        let unlisted = record.roster.entries().filter(|entry| !their_prefixes.contains(&entry.id().0[..PREFIX]));
+        missing = Some(unlisted.collect());
     }
-    let missing = if is_member || Bug::GivesRoster.is_planted() { missing } else { Some(Vec::new()) };
+    if !is_member && !Bug::GivesRoster.is_planted() {
+        missing = Some(Vec::new());
+    }
+
     // The claim comes last: the entries may show that the user has joined already.
     let is_outside = theirs.unaware.is_none() && missing.as_ref().is_some_and(Vec::is_empty);
-    greeting.claim = record.claim.clone().filter(|_| is_outside && !theirs.heads.is_empty());
+    if is_outside && !theirs.heads.is_empty() {
+        greeting.claim = record.claim.clone();
+    }
     greeting.entries = pages(missing.unwrap_or_default()).next().unwrap_or_default();
+
     if !is_member && record.standing(me) == TeamStanding::Member {
         let claim = theirs.claim.clone().or_else(|| void_claim(record, to, theirs));
-        greeting.refusal = claim.and_then(|claim| invitations::judge(record, &claim, now_ms)?.err());
+        if let Some(claim) = claim
+            && let Some(Err(refusal)) = invitations::judge(record, &claim, now_ms)
+        {
+            greeting.refusal = Some(refusal);
+        }
     }
     greeting
 }
 
-/// Returns the claim of a peer that takes itself for a member by a void join. A second device has none to send.
+/// Finds the claim in the void join of a peer that still believes that it is a member. The peer may be a second
+/// device, which has no claim to send.
 fn void_claim(record: &Record, peer: AuthorId, theirs: &Greeting) -> Option<Claim> {
-    record.team().former.get(&peer).filter(|former| former.revocations.is_empty() && theirs.unaware.is_some())?;
+    let former = record.team().former.get(&peer)?;
+    let acts_as_member = theirs.unaware.is_some();
+    if !former.revocations.is_empty() || !acts_as_member {
+        return None;
+    }
     // Entries that are not here yet may have a later join.
-    record.roster.since(&theirs.heads)?;
+    let has_unknown_entries = record.roster.since(&theirs.heads).is_none();
+    if has_unknown_entries {
+        return None;
+    }
     record.team().void.iter().rev().find_map(|entry| match entry.action() {
         Action::Join(claim) if claim.member == peer => Some(claim.clone()),
         _ => None,
     })
 }
 
-/// Splits entries into as many as fit into a parcel.
+/// Splits entries into pages, each of which fits into a parcel.
 pub(super) fn pages<'a>(entries: impl IntoIterator<Item = &'a Entry>) -> impl Iterator<Item = Vec<Entry>> {
     let mut entries = entries.into_iter().peekable();
     std::iter::from_fn(move || {
-        let (mut page, mut bytes) = (Vec::new(), 0);
+        let mut page = Vec::new();
+        let mut bytes = 0;
         while let Some(entry) = entries.next_if(|entry| bytes + entry.bytes().len() <= MAX_ENTRY) {
             bytes += entry.bytes().len();
             page.push(entry.clone());
         }
-        (!page.is_empty()).then_some(page)
+        if page.is_empty() { None } else { Some(page) }
     })
 }
 
 /// Whether the asker has nothing to add, if it has sent `sent` for `answer`, and would send `next`.
 pub(crate) fn is_over(sent: &Greeting, answer: &Greeting, next: &Greeting) -> bool {
-    next == sent
-        || (sent.heads == answer.heads
-            && next.heads == sent.heads
-            && next.claim.is_none()
-            && next.removal == sent.removal)
+    if next == sent {
+        return true;
+    }
+    let have_same_roster = sent.heads == answer.heads && next.heads == sent.heads;
+    have_same_roster && next.claim.is_none() && next.removal == sent.removal
 }
 
+/// Takes in a peer's greeting, and lets the peer join if it has a valid claim.
 pub(super) fn take(step: &mut Step<'_>, id: TeamId, from: AuthorId, mut greeting: Greeting) {
-    let (me, now_ms, claim) = (step.account.me, step.context.now_ms, greeting.claim.take());
-    let record = commands::record(step, id);
-    let claim = claim.or_else(|| void_claim(record, from, &greeting));
-    take_news(record, me, from, greeting);
-    let claim = claim.filter(|it| it.member == from && record.team().role(from).is_none());
-    if let Some(claim) = claim.filter(|it| invitations::judge(record, it, now_ms) == Some(Ok(()))) {
-        // A node that is out or behind lets nobody in. The newcomer waits for another.
+    let record = step.account.teams.get_or_add(id);
+    let claim = greeting.claim.take().or_else(|| void_claim(record, from, &greeting));
+    take_news(record, step.account.me, from, greeting);
+
+    let Some(claim) = claim else { return };
+    let is_newcomer = claim.member == from && record.team().role(from).is_none();
+    if is_newcomer && invitations::judge(record, &claim, step.context.now_ms) == Some(Ok(())) {
+        // This fails on a node that is out or behind. The newcomer then waits for another member.
         commands::append(step, id, &Action::Join(claim)).ok();
     }
 }
@@ -111,25 +135,29 @@ fn take_news(
     Greeting { entries, unaware, removal, refusal, .. }: Greeting,
 ) {
     let mut roster = record.roster.clone();
-    let removal =
-        removal.filter(|it| roster.get(&it.id()).is_none() && it.excludes().is_some() && it.is_authentic(roster.id()));
-    // What lacks a parent comes again with that.
+    let removal = removal.filter(|entry| {
+        roster.get(&entry.id()).is_none() && entry.excludes().is_some() && entry.is_authentic(roster.id())
+    });
+    // An entry whose parent is missing is sent again later, together with the parent.
     roster.merge(entries.into_iter().chain(removal.clone())).ok();
     let team = roster.team();
 
     let is_believed = team.role(from).is_some() || record.role(me).is_none();
     if removal.is_some() {
-        let is_unplaced = removal.iter().flat_map(Entry::parents).any(|parent| roster.get(parent).is_none());
-        let notice = Notice { from, removal };
-        if is_unplaced && notice.is_believed(team, me) {
+        let lacks_parent = removal.iter().flat_map(Entry::parents).any(|parent| roster.get(parent).is_none());
+        let notice = RemovalNotice { from, removal };
+        if lacks_parent && notice.is_believed(team, me) {
             record.notice = Some(notice);
         }
     } else if refusal.is_some() && is_believed && team.role(me).is_some() {
-        record.notice.get_or_insert(Notice { from, removal: None });
+        record.notice.get_or_insert(RemovalNotice { from, removal: None });
     } else if unaware.is_some() && from != me && team.role(from) >= Some(Role::Admin) {
+        // An admin treats the user as a member, which overrules an unproven notice.
         record.notice.take_if(|notice| !notice.is_proven(team, me));
     }
-    record.refusal = refusal.filter(|_| is_believed && record.is_joining).or(record.refusal);
+    if refusal.is_some() && is_believed && record.is_joining {
+        record.refusal = refusal;
+    }
     record.adopt(roster, me);
 }
 

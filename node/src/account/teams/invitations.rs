@@ -10,8 +10,8 @@ use super::{Record, commands};
 use crate::{
     account::{
         Account, Step,
-        intents::Task,
-        observed::{Observed, Seen},
+        intents::IntentKind,
+        observed::{Observed, ObservedMessage},
         successors,
     },
     model::{
@@ -28,7 +28,8 @@ pub(in crate::account) fn body(invitation: &Invitation) -> Vec<u8> {
 }
 
 pub(in crate::account) fn read(body: &[u8]) -> Option<Invitation> {
-    Invitation::read(str::from_utf8(body.strip_prefix(&HEAD)?).ok()?)
+    let text = str::from_utf8(body.strip_prefix(&HEAD)?).ok()?;
+    Invitation::read(text)
 }
 
 pub(crate) fn new(record: &Record, secret: [u8; 15]) -> Invitation {
@@ -41,22 +42,21 @@ pub(super) fn expires_ms(invite: &Invite) -> u64 {
 
 /// Whether an invitation is from before somebody left or was removed.
 fn is_outdated(record: &Record, invite: &Invite, who: AuthorId) -> bool {
-    record
-        .team()
-        .log
-        .iter()
-        .any(|it| it.excludes() == Some(who) && !record.roster.precedes(&it.id(), &invite.entry.id()))
+    let mut removals = record.team().log.iter().filter(|entry| entry.excludes() == Some(who));
+    removals.any(|removal| !record.roster.precedes(&removal.id(), &invite.entry.id()))
 }
 
+/// The invitations that can still be used, with their keys.
 pub(crate) fn open(record: &Record, now_ms: u64) -> impl Iterator<Item = (&AuthorId, &Invite)> {
-    let is_needed = |it: &Invite| {
-        it.used_by.is_empty() && it.to.is_none_or(|to| record.team().role(to).is_none() && !is_outdated(record, it, to))
-    };
-    record
-        .team()
-        .invitations
-        .iter()
-        .filter(move |(_, it)| !it.is_cancelled && is_needed(it) && now_ms <= expires_ms(it))
+    record.team().invitations.iter().filter(move |(_, invite)| is_open(record, invite, now_ms))
+}
+
+fn is_open(record: &Record, invite: &Invite, now_ms: u64) -> bool {
+    if invite.is_cancelled || !invite.used_by.is_empty() {
+        return false;
+    }
+    let can_join = |invitee| record.team().role(invitee).is_none() && !is_outdated(record, invite, invitee);
+    invite.to.is_none_or(can_join) && now_ms <= expires_ms(invite)
 }
 
 pub(super) fn invite(
@@ -65,19 +65,21 @@ pub(super) fn invite(
     to: Option<AuthorId>,
     seen: &Observed,
 ) -> Result<(), PrivateError> {
-    let (id, now_ms) = (invitation.team, step.context.now_ms);
+    let id = invitation.team;
     commands::append(step, id, &Action::Invite { key: invitation.key(), to })?;
-    let record = commands::record(step, id);
-    if record.team().members.len() + open(record, now_ms).count() > MAX_MEMBERS {
+    let record = step.account.teams.get_or_add(id);
+    let places_taken = record.team().members.len() + open(record, step.context.now_ms).count();
+    if places_taken > MAX_MEMBERS {
         return Err(TeamError::TooManyMembers.into());
     }
     let Some(to) = to else { return Ok(()) };
     if record.team().role(to).is_some() {
-        return Err(TeamError::IsMember(seen.people.person(to).nick.unwrap_or_else(|| to.short())).into());
+        let name = seen.people.person(to).nick.unwrap_or_else(|| to.short());
+        return Err(TeamError::IsMember(name).into());
     }
     successors::open_conversation(step, to, seen)?;
     let room = step.account.rooms.with(to).ok_or(PrivateError::Key(to))?.name.clone();
-    step.intend(Task::InviteToTeam { room, invitation });
+    step.intend(IntentKind::InviteToTeam { room, invitation });
     Ok(())
 }
 
@@ -91,14 +93,20 @@ pub(in crate::account) fn accept(step: &mut Step<'_>, invitation: &Invitation, n
         Some(known) if known.used_by.contains(me) => return Err(TeamError::Refused(JoinRefusal::Outdated)),
         _ => {}
     }
-    (record.claim, record.is_joining, record.refusal) = (Some(invitation.claim(*me, nick)), true, None);
-    record.mail.relay = invitation.relay.clone().or(record.mail.relay.take());
+    record.claim = Some(invitation.claim(*me, nick));
+    record.is_joining = true;
+    record.refusal = None;
+    if let Some(relay) = &invitation.relay {
+        record.mail.relay = Some(relay.clone());
+    }
     Ok(())
 }
 
 pub(super) fn abandon(account: &mut Account, id: TeamId) {
-    let record = account.teams.add(id, "");
-    (record.claim, record.is_joining, record.refusal) = (None, false, None);
+    let record = account.teams.get_or_add(id);
+    record.claim = None;
+    record.is_joining = false;
+    record.refusal = None;
     if !record.has_roster() && account.rooms.iter().all(|room| room.team != Some(id)) {
         account.teams.0.remove(&id);
     }
@@ -108,51 +116,66 @@ pub(super) fn abandon(account: &mut Account, id: TeamId) {
 pub(super) fn judge(record: &Record, claim: &Claim, now_ms: u64) -> Option<Result<(), JoinRefusal>> {
     let team = record.team();
     let invite = team.invitations.get(&claim.invitation)?;
-    // Whoever had let them in was removed at the same time.
-    let was_in_time = team.void.iter().any(|it| matches!(it.action(), Action::Join(void) if void == claim));
-    let reasons = [
-        (!invite.used_by.is_empty(), JoinRefusal::Used),
-        (invite.is_cancelled, JoinRefusal::Cancelled),
-        (invite.to.is_some_and(|to| to != claim.member), JoinRefusal::Foreign),
-        (now_ms > expires_ms(invite) && !was_in_time, JoinRefusal::Expired),
-        (is_outdated(record, invite, claim.member), JoinRefusal::Outdated),
-        (team.members.len() >= MAX_MEMBERS, JoinRefusal::Full),
-    ];
-    Some(reasons.into_iter().find(|(applies, _)| *applies).map_or(Ok(()), |(_, refusal)| Err(refusal)))
+    // A void join shows that the claim came in time, but to a member who was being removed.
+    let was_in_time = team.void.iter().any(|entry| matches!(entry.action(), Action::Join(void) if void == claim));
+    let verdict = if !invite.used_by.is_empty() {
+        Err(JoinRefusal::Used)
+    } else if invite.is_cancelled {
+        Err(JoinRefusal::Cancelled)
+    } else if invite.to.is_some_and(|to| to != claim.member) {
+        Err(JoinRefusal::Foreign)
+    } else if now_ms > expires_ms(invite) && !was_in_time {
+        Err(JoinRefusal::Expired)
+    } else if is_outdated(record, invite, claim.member) {
+        Err(JoinRefusal::Outdated)
+    } else if team.members.len() >= MAX_MEMBERS {
+        Err(JoinRefusal::Full)
+    } else {
+        Ok(())
+    };
+    Some(verdict)
 }
 
 /// The invitations that have come in conversations, and are neither accepted nor declined: of each sender and team, the newest.
-pub(crate) fn pending<'a>(account: &Account, seen: &'a Observed) -> Vec<&'a Seen<Invitation>> {
-    let waits = |it: &&Seen<Invitation>| {
-        let is_taken = |record: &Record| {
-            let key = it.content.key();
-            record.team().invitations.contains_key(&key)
-                || record.claim.as_ref().is_some_and(|claim| claim.invitation == key)
-        };
-        let is_newer = |other: &Seen<Invitation>| {
-            (other.author, other.content.team) == (it.author, it.content.team) && other.key > it.key
-        };
-        let conversation =
-            account.rooms.with(it.author).filter(|room| room.topic() == it.room && it.author != account.me);
-        conversation.is_some_and(|room| room.standing() != Some(Standing::Blocked) && !room.declined.contains(&it.key))
-            && !seen.is_retired(it.author)
-            && !seen.team_invitations.iter().any(is_newer)
-            && !account.teams.get(it.content.team).is_some_and(is_taken)
+pub(crate) fn pending<'a>(account: &Account, seen: &'a Observed) -> Vec<&'a ObservedMessage<Invitation>> {
+    seen.team_invitations.iter().filter(|invitation| is_pending(account, seen, invitation)).collect()
+}
+
+fn is_pending(account: &Account, seen: &Observed, invitation: &ObservedMessage<Invitation>) -> bool {
+    let sender = invitation.author;
+    let Some(conversation) = account.rooms.with(sender) else { return false };
+    let is_received = conversation.topic() == invitation.room && sender != account.me;
+    let is_unwanted =
+        conversation.standing() == Some(Standing::Blocked) || conversation.declined.contains(&invitation.key);
+    if !is_received || is_unwanted || seen.is_retired(sender) {
+        return false;
+    }
+
+    let team = invitation.content.team;
+    let is_newer = |other: &ObservedMessage<Invitation>| {
+        other.author == sender && other.content.team == team && other.key > invitation.key
     };
-    seen.team_invitations.iter().filter(waits).collect()
+    if seen.team_invitations.iter().any(is_newer) {
+        return false;
+    }
+
+    let Some(record) = account.teams.get(team) else { return true };
+    let key = invitation.content.key();
+    let is_claimed = record.claim.as_ref().is_some_and(|claim| claim.invitation == key);
+    !is_claimed && !record.team().invitations.contains_key(&key)
 }
 
 pub(crate) fn describe_pending(account: &Account, seen: &Observed) -> Vec<private::Invitation> {
-    let describe = |it: &Seen<Invitation>| {
+    let describe = |invitation: &ObservedMessage<Invitation>| {
         Some(private::Invitation {
-            key: it.key,
-            via: account.rooms.get(it.room)?.alias.name(),
-            from: seen.people.person(it.author),
-            label: it.content.label.clone(),
+            key: invitation.key,
+            via: account.rooms.get(invitation.room)?.alias.name(),
+            from: seen.people.person(invitation.author),
+            label: invitation.content.label.clone(),
             replaces: None,
             invited: Vec::new(),
             lifetime: None,
-            relay: it.content.relay.as_ref().map(RelayAddress::place),
+            relay: invitation.content.relay.as_ref().map(RelayAddress::place),
             is_team: true,
         })
     };

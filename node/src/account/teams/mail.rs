@@ -46,22 +46,29 @@ pub(crate) struct Mail {
 impl Mail {
     pub(super) fn follow(&mut self, relay: &Option<RelayAddress>) {
         if self.followed != *relay {
-            (self.relay, self.followed) = (relay.clone(), relay.clone());
+            self.relay = relay.clone();
+            self.followed = relay.clone();
         }
     }
 
-    /// A node has one link to a relay's key, so it cannot tell a former host.
+    /// Remembers the present relay as the former one, unless the new one has the same key: a node has only one link
+    /// for each key, so it could not reach both.
     pub(super) fn leave_for(&mut self, new: Option<&RelayAddress>, now_ms: u64) {
-        self.former =
-            self.relay.clone().filter(|old| Some(old.key()) != new.map(RelayAddress::key)).map(|old| (old, now_ms));
+        let new_key = new.map(RelayAddress::key);
+        self.former = match &self.relay {
+            Some(old) if Some(old.key()) != new_key => Some((old.clone(), now_ms)),
+            _ => None,
+        };
     }
 
     pub(crate) fn former(&self, now_ms: u64) -> Option<&RelayAddress> {
-        self.former.as_ref().filter(|(_, at_ms)| now_ms < at_ms + RENEWAL_MS).map(|(relay, _)| relay)
+        let (relay, left_ms) = self.former.as_ref()?;
+        if now_ms < left_ms + RENEWAL_MS { Some(relay) } else { None }
     }
 
     pub(crate) fn position(&self, mailbox: u64) -> u64 {
-        if self.cursor.0 == mailbox { self.cursor.1 } else { 0 }
+        let (known_mailbox, position) = self.cursor;
+        if known_mailbox == mailbox { position } else { 0 }
     }
 }
 
@@ -81,51 +88,75 @@ pub(crate) enum MailInput {
 
 pub(super) fn handle(step: &mut Step<'_>, id: TeamId, input: MailInput) -> Result<(), PrivateError> {
     let now_ms = step.context.now_ms;
-    let Record { mail, roster, .. } = commands::record(step, id);
+    let Record { mail, roster, .. } = step.account.teams.get_or_add(id);
     match input {
         MailInput::Fetched { mailbox, position, parcels } => {
-            if std::mem::replace(&mut mail.cursor, (mailbox, position)).0 != mailbox {
+            let (known_mailbox, _) = mail.cursor;
+            if known_mailbox != mailbox {
                 mail.deposited = Default::default();
             }
-            for (from, Greeting { heads, entries, removal, unaware, time_ms, .. }) in parcels {
-                greetings::take(step, id, from, Greeting { entries, removal, ..Greeting::default() });
-                let record = commands::record(step, id);
-                unaware.iter().for_each(|unaware| greetings::note_heard(record, from, unaware));
-                if heads == *record.roster.heads() && record.team().members.contains_key(&from) {
-                    record.mail.deposited = (heads, time_ms.unwrap_or(0).min(now_ms));
-                }
+            mail.cursor = (mailbox, position);
+            for (from, parcel) in parcels {
+                take_parcel(step, id, from, parcel);
             }
         }
         MailInput::Deposited(heads) => mail.deposited = (heads, now_ms),
-        MailInput::Receipted(heads) => mail.owes_receipt &= heads != *roster.heads(),
+        MailInput::Receipted(heads) => {
+            let is_current = heads == *roster.heads();
+            if is_current {
+                mail.owes_receipt = false;
+            }
+        }
         MailInput::Parted => mail.former = None,
         MailInput::NeedKey => commands::add_key(step, id)?,
     }
     Ok(())
 }
 
+fn take_parcel(step: &mut Step<'_>, id: TeamId, from: AuthorId, parcel: Greeting) {
+    let Greeting { heads, entries, removal, unaware, time_ms, .. } = parcel;
+    greetings::take(step, id, from, Greeting { entries, removal, ..Greeting::default() });
+
+    let record = step.account.teams.get_or_add(id);
+    if let Some(unaware) = &unaware {
+        greetings::note_heard(record, from, unaware);
+    }
+    // If a member has deposited the same roster, this node need not.
+    if heads == *record.roster.heads() && record.team().members.contains_key(&from) {
+        let deposited_ms = time_ms.unwrap_or(0).min(step.context.now_ms);
+        record.mail.deposited = (heads, deposited_ms);
+    }
+}
+
 /// The relay that the user needs now. Somebody who has left stays only to say so.
 pub(crate) fn relay(record: &Record, me: AuthorId) -> Option<&RelayAddress> {
-    record.mail.relay.as_ref().filter(|_| match record.standing(me) {
+    let relay = record.mail.relay.as_ref()?;
+    let is_needed = match record.standing(me) {
         TeamStanding::Member | TeamStanding::Joining | TeamStanding::Behind => true,
         TeamStanding::Left => record.notice.is_none() && !is_deposited(record),
         TeamStanding::Removed | TeamStanding::Refused(_) => false,
-    })
+    };
+    is_needed.then_some(relay)
 }
 
 pub(crate) fn is_deposited(record: &Record) -> bool {
-    record.mail.deposited.0 == *record.roster.heads()
+    let (heads, _) = &record.mail.deposited;
+    heads == record.roster.heads()
 }
 
 pub(crate) fn is_due(record: &Record, me: AuthorId, now_ms: u64) -> bool {
-    matches!(record.standing(me), TeamStanding::Member | TeamStanding::Left)
-        && (!is_deposited(record) || now_ms.abs_diff(record.mail.deposited.1) > RENEWAL_MS)
+    let may_deposit = matches!(record.standing(me), TeamStanding::Member | TeamStanding::Left);
+    let (_, deposited_ms) = record.mail.deposited;
+    let needs_renewal = now_ms.abs_diff(deposited_ms) > RENEWAL_MS;
+    may_deposit && (!is_deposited(record) || needs_renewal)
 }
 
 /// The key for the user's messages, if there is one and they may deposit any.
 pub(crate) fn key(record: &Record, me: AuthorId) -> Option<MailboxKey> {
-    let key = if Bug::KeepsKey.is_planted() { record.team().keys.first().copied() } else { record.team().current_key };
-    key.filter(|_| record.standing(me) == TeamStanding::Member)
+    if record.standing(me) != TeamStanding::Member {
+        return None;
+    }
+    if Bug::KeepsKey.is_planted() { record.team().keys.first().copied() } else { record.team().current_key }
 }
 
 /// A greeting, and for whom it is sealed.
@@ -134,26 +165,35 @@ pub(crate) type Parcel = (Vec<AuthorId>, Greeting);
 /// The whole roster for the members, and their removal for the removed. Only the last parcel has the heads.
 pub(crate) fn parcels(record: &Record, me: AuthorId, now_ms: u64) -> Vec<Parcel> {
     let team = record.team();
-    let mut removed =
-        Vec::from_iter(team.former.keys().filter_map(|author| Some((*author, record.removal_of(*author, me)?))));
-    removed.sort_by_key(|(_, entry)| Reverse(entry.time_ms()));
-    let notices = removed
-        .into_iter()
-        .take(TOLD)
-        .map(|(to, entry)| (vec![to], Greeting { removal: Some(entry.clone()), ..Greeting::default() }));
-    let members = Vec::from_iter(team.members.keys().copied());
-    let pages = greetings::pages(record.roster.entries())
-        .map(|entries| (members.clone(), Greeting { entries, ..Greeting::default() }));
-    let mut all = Vec::from_iter(notices.chain(pages));
+    let mut removed = Vec::new();
+    for &author in team.former.keys() {
+        if let Some(removal) = record.removal_of(author, me) {
+            removed.push((author, removal));
+        }
+    }
+    removed.sort_by_key(|(_, removal)| Reverse(removal.time_ms()));
+
+    let mut all = Vec::new();
+    for (author, removal) in removed.into_iter().take(TOLD) {
+        all.push((vec![author], Greeting { removal: Some(removal.clone()), ..Greeting::default() }));
+    }
+    let members: Vec<AuthorId> = team.members.keys().copied().collect();
+    for entries in greetings::pages(record.roster.entries()) {
+        all.push((members.clone(), Greeting { entries, ..Greeting::default() }));
+    }
     if let Some((_, last)) = all.last_mut() {
-        (last.heads, last.time_ms) = (record.roster.heads().clone(), Some(now_ms));
+        last.heads = record.roster.heads().clone();
+        last.time_ms = Some(now_ms);
     }
     all
 }
 
 pub(crate) fn receipt(record: &Record, me: AuthorId) -> Option<Parcel> {
-    let team = (record.mail.owes_receipt && record.role(me).is_some()).then(|| record.team())?;
-    let mut readers = Vec::from_iter(team.members.keys().copied());
+    if !record.mail.owes_receipt || record.role(me).is_none() {
+        return None;
+    }
+    let team = record.team();
+    let mut readers: Vec<AuthorId> = team.members.keys().copied().collect();
     readers.sort_by_key(|author| Reverse(team.role(*author)));
     readers.truncate(RECEIPT_READERS);
     Some((readers, Greeting { unaware: Some((team.removals, record.unaware.clone())), ..Greeting::default() }))

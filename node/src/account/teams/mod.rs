@@ -30,6 +30,9 @@ use crate::model::{
     },
 };
 
+/// The highest number that tells apart teams with the same label, as in `acme-2`.
+const MAX_ALIAS_NUMBER: u32 = 999;
+
 /// What the account has of one team.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Record {
@@ -40,7 +43,7 @@ pub(crate) struct Record {
     pub(crate) claim: Option<Claim>,
     pub(crate) is_joining: bool,
     pub(crate) refusal: Option<JoinRefusal>,
-    notice: Option<Notice>,
+    notice: Option<RemovalNotice>,
     /// The members who are not known to have heard of the last removal.
     pub(crate) unaware: BTreeSet<AuthorId>,
     /// By room: the revocations that imported messages were written after.
@@ -51,35 +54,49 @@ pub(crate) struct Record {
 
 /// A member's word that the user is out, which the roster here cannot show: the removed get no further entries.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-struct Notice {
+struct RemovalNotice {
     from: AuthorId,
     removal: Option<Entry>,
 }
 
-impl Notice {
+impl RemovalNotice {
     fn is_believed(&self, team: &team::Team, me: AuthorId) -> bool {
         self.is_proven(team, me) || team.members.contains_key(&self.from) || team.members.is_empty()
     }
 
     fn is_proven(&self, team: &team::Team, me: AuthorId) -> bool {
-        self.removal.as_ref().is_some_and(|it| it.author() == me || team.role(it.author()) >= Some(Role::Admin))
+        let Some(removal) = &self.removal else { return false };
+        removal.author() == me || team.role(removal.author()) >= Some(Role::Admin)
+    }
+
+    /// Whether a roster that has grown replaces or refutes this notice. `has_joined`: it has a new join of the user.
+    fn is_obsolete(&self, roster: &Roster, me: AuthorId, has_joined: bool) -> bool {
+        let team = roster.team();
+        if !self.is_believed(team, me) {
+            return true;
+        }
+        if let Some(removal) = &self.removal {
+            return roster.get(&removal.id()).is_some();
+        }
+        // The user left as the last member, but there are others after all, who need an owner.
+        let is_needed_as_owner = self.from == me && team.members.len() > 1;
+        is_needed_as_owner || has_joined
     }
 }
 
 impl Record {
     fn new(id: TeamId) -> Self {
-        let (claim, is_joining, refusal, notice, unaware, awaited, forgotten, mail) = Default::default();
         Self {
             alias: id.short(),
             roster: Roster::empty(id),
-            claim,
-            is_joining,
-            refusal,
-            notice,
-            unaware,
-            awaited,
-            forgotten,
-            mail,
+            claim: None,
+            is_joining: false,
+            refusal: None,
+            notice: None,
+            unaware: BTreeSet::new(),
+            awaited: BTreeMap::new(),
+            forgotten: BTreeSet::new(),
+            mail: Mail::default(),
         }
     }
 
@@ -97,55 +114,73 @@ impl Record {
 
     /// The user's role.
     pub(crate) fn role(&self, me: AuthorId) -> Option<Role> {
-        self.team().role(me).filter(|_| self.notice.is_none())
+        if self.notice.is_some() { None } else { self.team().role(me) }
     }
 
     /// The entry by which somebody is out.
     fn removal_of(&self, author: AuthorId, me: AuthorId) -> Option<&Entry> {
-        let notice = self.notice.as_ref().filter(|_| author == me).and_then(|notice| notice.removal.as_ref());
-        notice.or_else(|| self.team().former.get(&author)?.revocations.last())
+        if author == me
+            && let Some(notice) = &self.notice
+            && let Some(removal) = &notice.removal
+        {
+            return Some(removal);
+        }
+        self.team().former.get(&author)?.revocations.last()
     }
 
     fn is_behind(&self) -> bool {
-        !self.has_roster() || !(self.awaited.is_empty() || Bug::ServesImport.is_planted())
+        let awaits_revocations = !self.awaited.is_empty() && !Bug::ServesImport.is_planted();
+        !self.has_roster() || awaits_revocations
     }
 
     pub(crate) fn standing(&self, me: AuthorId) -> TeamStanding {
-        match (self.role(me), self.removal_of(me, me).map(Entry::action)) {
-            (Some(_), _) if self.is_behind() => TeamStanding::Behind,
-            (Some(_), _) => TeamStanding::Member,
-            _ if self.is_joining => self.refusal.map_or(TeamStanding::Joining, TeamStanding::Refused),
-            (_, Some(Action::Leave(_) | Action::Retire(..))) => TeamStanding::Left,
-            // The last member has given it up, or it is inherited from a retired key.
-            (_, None)
-                if self
-                    .notice
-                    .as_ref()
-                    .map_or(self.has_roster() && !self.team().former.contains_key(&me), |it| it.from == me) =>
-            {
-                TeamStanding::Left
+        if self.role(me).is_some() {
+            if self.is_behind() { TeamStanding::Behind } else { TeamStanding::Member }
+        } else if self.is_joining {
+            match self.refusal {
+                Some(refusal) => TeamStanding::Refused(refusal),
+                None => TeamStanding::Joining,
             }
-            _ if self.has_roster() || self.notice.is_some() => TeamStanding::Removed,
-            _ => TeamStanding::Behind,
+        } else if self.has_left(me) {
+            TeamStanding::Left
+        } else if self.has_roster() || self.notice.is_some() {
+            TeamStanding::Removed
+        } else {
+            TeamStanding::Behind
+        }
+    }
+
+    /// Whether a user who has no role is out by their own choice.
+    fn has_left(&self, me: AuthorId) -> bool {
+        if let Some(removal) = self.removal_of(me, me) {
+            return matches!(removal.action(), Action::Leave(_) | Action::Retire(..));
+        }
+        match &self.notice {
+            // The last member leaves by a notice of their own.
+            Some(notice) => notice.from == me,
+            // A roster that has never had the user is inherited from their retired key.
+            None => self.has_roster() && !self.team().former.contains_key(&me),
         }
     }
 
     /// Returns the user's role, or why they can do nothing here.
     pub(crate) fn check_member(&self, me: AuthorId) -> Result<Role, TeamError> {
-        match (self.standing(me), self.role(me)) {
-            (TeamStanding::Behind, _) => Err(TeamError::Behind(self.alias.clone())),
-            (TeamStanding::Joining, _) => Err(TeamError::Waiting(self.alias.clone())),
-            (TeamStanding::Refused(refusal), _) => Err(TeamError::Refused(refusal)),
-            (_, role) => role.ok_or_else(|| TeamError::Outside(self.alias.clone())),
+        match self.standing(me) {
+            TeamStanding::Behind => Err(TeamError::Behind(self.alias.clone())),
+            TeamStanding::Joining => Err(TeamError::Waiting(self.alias.clone())),
+            TeamStanding::Refused(refusal) => Err(TeamError::Refused(refusal)),
+            _ => self.role(me).ok_or_else(|| TeamError::Outside(self.alias.clone())),
         }
     }
 
     /// Somebody who is out serves only their own devices.
     pub(crate) fn policy(&self, me: AuthorId) -> Policy {
-        let admitted = match self.role(me) {
-            _ if self.is_behind() => BTreeSet::new(),
-            Some(_) => self.team().members.keys().copied().collect(),
-            None => [me].into(),
+        let admitted = if self.is_behind() {
+            BTreeSet::new()
+        } else if self.role(me).is_some() {
+            self.team().members.keys().copied().collect()
+        } else {
+            BTreeSet::from([me])
         };
         Policy { epoch: self.epoch(), admitted, excluded: self.team().former.keys().copied().collect() }
     }
@@ -156,39 +191,41 @@ impl Record {
 
     /// The revocations that the messages of a room may have been written after.
     pub(crate) fn revocations(&self, room: Topic) -> BTreeSet<EntryId> {
-        self.team().last_revocations.iter().chain(self.awaited.get(&room).into_iter().flatten()).copied().collect()
+        let awaited = self.awaited.get(&room).into_iter().flatten();
+        self.team().last_revocations.iter().chain(awaited).copied().collect()
     }
 
     /// Takes a roster that has grown, and settles what depends on it.
     fn adopt(&mut self, roster: Roster, me: AuthorId) {
         let before = std::mem::replace(&mut self.roster, roster);
-        let (roster, team) = (&self.roster, self.roster.team());
+        let roster = &self.roster;
+        let team = roster.team();
+
         let mut has_joined = false;
         for entry in team.log.iter().filter(|entry| before.get(&entry.id()).is_none()) {
             if entry.excludes().is_some() {
-                self.unaware = team.members.keys().copied().filter(|it| *it != entry.author()).collect();
+                self.unaware = team.members.keys().copied().filter(|member| *member != entry.author()).collect();
                 self.mail.owes_receipt = entry.author() != me;
             }
             has_joined |= matches!(entry.action(), Action::Join(claim) if claim.member == me);
         }
         self.unaware.retain(|author| *author != me && team.members.contains_key(author));
         self.awaited.retain(|_, ids| ids.iter().any(|id| roster.get(id).is_none()));
-        self.notice.take_if(|notice| {
-            let is_needed = notice.from == me && notice.removal.is_none() && team.members.len() > 1;
-            is_needed
-                || !notice.is_believed(team, me)
-                || notice.removal.as_ref().map_or(has_joined, |entry| roster.get(&entry.id()).is_some())
-        });
+        self.notice.take_if(|notice| notice.is_obsolete(roster, me, has_joined));
+
         if self.role(me).is_some() {
-            self.is_joining &=
+            let awaits_invitation =
                 self.claim.as_ref().is_some_and(|claim| !team.invitations.contains_key(&claim.invitation));
+            if !awaits_invitation {
+                self.is_joining = false;
+            }
             self.mail.follow(&team.relay);
         }
     }
 
     fn merge(&mut self, entries: Vec<Entry>, me: AuthorId) {
         let mut roster = self.roster.clone();
-        // What lacks a parent comes again with that.
+        // An entry whose parent is missing is sent again later, together with the parent.
         roster.merge(entries).ok();
         self.adopt(roster, me);
     }
@@ -212,14 +249,16 @@ impl Teams {
 
     /// Finds a team as users write it: `acme`, `Acme` or `acme/`.
     pub(crate) fn find(&self, name: &str) -> Result<&Record, TeamError> {
-        let room = RoomName::parse_local(&format!("{}/x", name.trim().trim_end_matches('/')));
-        let name = room.as_ref().ok().and_then(RoomName::team).ok_or(TeamError::Name)?;
+        // The parser of room names normalises the team's name, so give it any room of that team.
+        let typed = name.trim().trim_end_matches('/');
+        let room = RoomName::parse_local(&format!("{typed}/x")).map_err(|_| TeamError::Name)?;
+        let name = room.team().ok_or(TeamError::Name)?;
         self.iter().find(|team| team.alias == name).ok_or_else(|| TeamError::Unknown(name.to_owned()))
     }
 
     /// The teams in which both the user and another author are members.
     pub(crate) fn with(&self, me: AuthorId, other: AuthorId) -> impl Iterator<Item = &Record> {
-        self.iter().filter(move |it| it.role(me).is_some() && it.team().members.contains_key(&other))
+        self.iter().filter(move |record| record.role(me).is_some() && record.team().members.contains_key(&other))
     }
 
     /// The state of a team whose roster is here.
@@ -242,11 +281,24 @@ impl Teams {
     /// Returns a team, which is added if it is new. One without a name gets this label, with a number if that is taken.
     pub(super) fn add(&mut self, id: TeamId, label: &str) -> &mut Record {
         let needs_name = team::is_label(label) && self.get(id).is_none_or(|team| team.alias == id.short());
-        let names = [label.to_owned()].into_iter().chain((2..1000).map(|number| format!("{label}-{number}")));
-        let alias = names.take_while(|_| needs_name).find(|name| !self.is_taken(name));
-        let record = self.0.entry(id).or_insert_with(|| Record::new(id));
-        alias.into_iter().for_each(|alias| record.alias = alias);
+        let alias = if needs_name { self.free_alias(label) } else { None };
+        let record = self.get_or_add(id);
+        if let Some(alias) = alias {
+            record.alias = alias;
+        }
         record
+    }
+
+    /// Returns a team, which is added without a name if it is new.
+    fn get_or_add(&mut self, id: TeamId) -> &mut Record {
+        self.0.entry(id).or_insert_with(|| Record::new(id))
+    }
+
+    fn free_alias(&self, label: &str) -> Option<String> {
+        if !self.is_taken(label) {
+            return Some(label.to_owned());
+        }
+        (2..=MAX_ALIAS_NUMBER).map(|number| format!("{label}-{number}")).find(|alias| !self.is_taken(alias))
     }
 
     /// Takes over the teams of the key that the user has given up.
@@ -302,17 +354,22 @@ pub(crate) struct Founding {
 pub(super) fn handle(step: &mut Step<'_>, id: TeamId, input: TeamInput) -> Result<(), PrivateError> {
     let me = step.account.me;
     if matches!(input, TeamInput::Recover(_)) {
-        step.account.teams.add(id, "");
+        step.account.teams.get_or_add(id);
     }
     let record = step.account.teams.0.get_mut(&id).ok_or_else(|| TeamError::Unknown(id.short()))?;
     match input {
         TeamInput::Command(command) => commands::run(step, id, command)?,
         TeamInput::Greeted(from, greeting) => greetings::take(step, id, from, Greeting { refusal: None, ..*greeting }),
         TeamInput::Answered(from, greeting, claim) => {
-            let refusal = greeting.refusal.filter(|_| claim.as_deref() == record.claim.as_ref());
+            let is_about_current_claim = claim.as_deref() == record.claim.as_ref();
+            let refusal = if is_about_current_claim { greeting.refusal } else { None };
             greetings::take(step, id, from, Greeting { refusal, ..*greeting });
         }
-        TeamInput::Heard(all) => all.iter().for_each(|(from, unaware)| greetings::note_heard(record, *from, unaware)),
+        TeamInput::Heard(all) => {
+            for (from, unaware) in &all {
+                greetings::note_heard(record, *from, unaware);
+            }
+        }
         TeamInput::Mail(input) => mail::handle(step, id, input)?,
         TeamInput::Importing(room, revocations) => {
             record.awaited.entry(room).or_default().extend(revocations);

@@ -5,7 +5,7 @@ use std::{cmp::Reverse, collections::BTreeSet};
 use distchat_crdt::{
     AuthorId, RoomName, Topic,
     relay::RelayAddress,
-    team::{Action, Entry, Member, Role},
+    team::{Action, Entry, Role},
 };
 
 use super::{Record, invitations};
@@ -21,7 +21,10 @@ use crate::{
     },
 };
 
-const LOG: usize = 50;
+/// How many events the log shows, and how many alerts.
+const MAX_EVENTS: usize = 50;
+/// How many characters of a name an error repeats.
+const MAX_SHOWN: usize = 64;
 /// For how long admins are reminded.
 const ALERT_MS: u64 = 90 * DAY_MS;
 
@@ -43,25 +46,12 @@ impl Report<'_> {
     }
 
     pub(crate) fn team(&self, online: &BTreeSet<AuthorId>, is_in_sync: bool) -> Team {
-        let (record, team, me) = (self.record, self.record.team(), self.account.me);
-        let member = |(&author, member): (&AuthorId, &Member)| TeamMember {
-            person: self.person(author),
-            role: member.role,
-            own: author == me,
-            online: author == me || online.contains(&author),
-            is_unaware: record.unaware.contains(&author),
-            came_with: came_with(record, author).map(|other| self.person(other)).collect(),
-        };
-        let mut members = Vec::from_iter(team.members.iter().filter(|_| record.role(me).is_some()).map(member));
-        members.sort_by_key(|it| (Reverse(it.role), it.person.nick.as_deref().map(str::to_lowercase)));
-        let open = invitations::open(record, self.now_ms).filter(|_| record.role(me).is_some());
-        let mut invitations = Vec::from_iter(open.map(|(id, it)| OpenInvitation {
-            id: *id,
-            by: self.person(it.entry.author()),
-            to: it.to.map(|to| self.person(to)),
-            expires_ms: invitations::expires_ms(it),
-        }));
-        invitations.sort_by_key(|it| it.expires_ms);
+        let record = self.record;
+        let team = record.team();
+        let me = self.account.me;
+        let is_member = record.role(me).is_some();
+        let members = if is_member { self.members(online) } else { Vec::new() };
+        let invitations = if is_member { self.open_invitations() } else { Vec::new() };
         Team {
             name: record.alias.clone(),
             standing: record.standing(me),
@@ -82,90 +72,146 @@ impl Report<'_> {
         }
     }
 
+    fn members(&self, online: &BTreeSet<AuthorId>) -> Vec<TeamMember> {
+        let mut members = Vec::new();
+        for (&author, member) in &self.record.team().members {
+            let own = author == self.account.me;
+            members.push(TeamMember {
+                person: self.person(author),
+                role: member.role,
+                own,
+                online: own || online.contains(&author),
+                is_unaware: self.record.unaware.contains(&author),
+                came_with: came_with(self.record, author).map(|other| self.person(other)).collect(),
+            });
+        }
+        members.sort_by_key(|member| (Reverse(member.role), member.person.nick.as_deref().map(str::to_lowercase)));
+        members
+    }
+
+    fn open_invitations(&self) -> Vec<OpenInvitation> {
+        let mut open = Vec::new();
+        for (id, invite) in invitations::open(self.record, self.now_ms) {
+            open.push(OpenInvitation {
+                id: *id,
+                by: self.person(invite.entry.author()),
+                to: invite.to.map(|to| self.person(to)),
+                expires_ms: invitations::expires_ms(invite),
+            });
+        }
+        open.sort_by_key(|invitation| invitation.expires_ms);
+        open
+    }
+
     /// The latest events, without those that an earlier state of the record has had.
     pub(crate) fn log(&self, since: Option<&Record>) -> Vec<TeamEvent> {
         fn entries(record: &Record) -> impl DoubleEndedIterator<Item = &Entry> {
             record.team().log.iter().chain(record.notice.iter().flat_map(|notice| &notice.removal))
         }
-        let known = BTreeSet::from_iter(since.into_iter().flat_map(entries).map(Entry::id));
+        let mut known = BTreeSet::new();
         // Several members may have written the same join.
         let mut claims = BTreeSet::new();
-        let mut is_first = |entry: &&Entry| match entry.action() {
-            Action::Join(claim) => claims.insert((claim.invitation, claim.member)),
-            _ => true,
-        };
-        since.into_iter().flat_map(entries).for_each(|entry| _ = is_first(&entry));
-        let new = entries(self.record).rev().filter(|entry| !known.contains(&entry.id())).filter(is_first);
-        let mut log = Vec::from_iter(new.filter_map(|entry| self.event(entry)).take(LOG));
+        for entry in since.into_iter().flat_map(entries) {
+            known.insert(entry.id());
+            if let Action::Join(claim) = entry.action() {
+                claims.insert((claim.invitation, claim.member));
+            }
+        }
+
+        let mut log = Vec::new();
+        for entry in entries(self.record).rev().filter(|entry| !known.contains(&entry.id())) {
+            if let Action::Join(claim) = entry.action() {
+                let is_new = claims.insert((claim.invitation, claim.member));
+                if !is_new {
+                    continue;
+                }
+            }
+            log.extend(self.event(entry));
+            if log.len() == MAX_EVENTS {
+                break;
+            }
+        }
         log.reverse();
         log
     }
 
     fn event(&self, entry: &Entry) -> Option<TeamEvent> {
         let role = |who: &AuthorId, role| TeamEventKind::Role(self.person(*who), role);
-        let (by, kind) = match entry.action() {
-            Action::Join(claim) => (claim.member, TeamEventKind::Joined),
-            Action::Leave(_) | Action::Retire(..) => (entry.excludes()?, TeamEventKind::Left),
-            action => (
-                entry.author(),
-                match action {
-                    Action::Found { .. } => TeamEventKind::Created,
-                    Action::Remove(who, _) => TeamEventKind::Removed(self.person(*who)),
-                    Action::Appoint(who) => role(who, Role::Admin),
-                    Action::Dismiss(who) => role(who, Role::Member),
-                    Action::HandOver(who) => role(who, Role::Owner),
-                    Action::Room(name, _) => TeamEventKind::Room(self.account.rooms.find(name)?.alias.name()),
-                    Action::Archive(room, is_archived) => TeamEventKind::Archived(self.alias(*room)?, *is_archived),
-                    Action::Relay(relay) => TeamEventKind::Relay(relay.as_ref().map(RelayAddress::place)),
-                    _ => return None,
-                },
-            ),
+        let by = match entry.action() {
+            Action::Join(claim) => claim.member,
+            Action::Leave(_) | Action::Retire(..) => entry.excludes()?,
+            _ => entry.author(),
+        };
+        let kind = match entry.action() {
+            Action::Join(_) => TeamEventKind::Joined,
+            Action::Leave(_) | Action::Retire(..) => TeamEventKind::Left,
+            Action::Found { .. } => TeamEventKind::Created,
+            Action::Remove(who, _) => TeamEventKind::Removed(self.person(*who)),
+            Action::Appoint(who) => role(who, Role::Admin),
+            Action::Dismiss(who) => role(who, Role::Member),
+            Action::HandOver(who) => role(who, Role::Owner),
+            Action::Room(name, _) => TeamEventKind::Room(self.account.rooms.find(name)?.alias.name()),
+            Action::Archive(room, is_archived) => TeamEventKind::Archived(self.alias(*room)?, *is_archived),
+            Action::Relay(relay) => TeamEventKind::Relay(relay.as_ref().map(RelayAddress::place)),
+            _ => return None,
         };
         Some(TeamEvent { time_ms: entry.time_ms(), by: self.person(by), kind })
     }
 
     pub(crate) fn alerts(&self) -> Vec<TeamEvent> {
-        let (roster, team) = (&self.record.roster, self.record.team());
+        if self.record.role(self.account.me).is_none() {
+            return Vec::new();
+        }
+        let team = self.record.team();
+        let is_recent = |entry: &Entry| self.now_ms < entry.time_ms() + ALERT_MS;
         let alert = |entry: &Entry, by, kind| TeamEvent { time_ms: entry.time_ms(), by: self.person(by), kind };
         let mut alerts = Vec::new();
-        for entry in team.void.iter().filter(|it| self.now_ms < it.time_ms() + ALERT_MS) {
+        for entry in &team.void {
             if let Action::Remove(who, _) = entry.action()
-                && team.role(*who).is_some_and(|role| role < Role::Owner)
-                && !team.log.iter().any(|it| it.excludes() == Some(*who) && !roster.precedes(&it.id(), &entry.id()))
+                && is_recent(entry)
+                && self.needs_repeating(entry, *who)
             {
                 alerts.push(alert(entry, entry.author(), TeamEventKind::RemovalUndone(self.person(*who))));
             }
         }
-        for invite in team.invitations.values().filter(|it| self.now_ms < it.entry.time_ms() + ALERT_MS) {
-            let users = Vec::from_iter(
-                invite.used_by.iter().copied().filter(|it| came_with(self.record, *it).next().is_some()),
-            );
-            alerts.extend(
-                users
-                    .windows(2)
-                    .map(|it| alert(&invite.entry, it[0], TeamEventKind::SharedInvitation(self.person(it[1])))),
-            );
+        for invite in team.invitations.values().filter(|invite| is_recent(&invite.entry)) {
+            let has_shared = |user: &AuthorId| came_with(self.record, *user).next().is_some();
+            let users: Vec<AuthorId> = invite.used_by.iter().copied().filter(has_shared).collect();
+            for pair in users.windows(2) {
+                alerts.push(alert(&invite.entry, pair[0], TeamEventKind::SharedInvitation(self.person(pair[1]))));
+            }
         }
-        alerts.truncate(if self.record.role(self.account.me).is_some() { LOG } else { 0 });
+        alerts.truncate(MAX_EVENTS);
         alerts
+    }
+
+    /// Whether the target of a void removal can still be removed, and has not been out since.
+    fn needs_repeating(&self, void_removal: &Entry, who: AuthorId) -> bool {
+        let team = self.record.team();
+        let is_removable = team.role(who).is_some_and(|role| role < Role::Owner);
+        let mut removals = team.log.iter().filter(|entry| entry.excludes() == Some(who));
+        is_removable && removals.all(|removal| self.record.roster.precedes(&removal.id(), &void_removal.id()))
     }
 
     /// Finds a member by their key, its first digits, or any name that they are known by.
     pub(crate) fn find_member(&self, who: &str) -> Result<Person, PrivateError> {
         self.record.check_member(self.account.me)?;
         let who = who.trim().trim_start_matches('@').trim_start_matches("dm/");
-        let (alias, team) = (Alias::of_nick(who), self.record.team());
+        let team = self.record.team();
+        let alias = Alias::of_nick(who);
         let called = alias.as_ref().map(|alias| self.people.called_in_rooms(alias)).unwrap_or_default();
         let fits = |author: &AuthorId| match &alias {
             _ if is_key(who) => author.to_string().starts_with(&who.to_ascii_lowercase()),
-            Some(_) => called.contains(author) || team.nicks.get(author).and_then(|it| Alias::of_nick(it)) == alias,
+            Some(_) => called.contains(author) || team.nicks.get(author).and_then(|nick| Alias::of_nick(nick)) == alias,
             None => self.person(*author).nick.as_deref() == Some(who),
         };
-        // It may be an invitation.
-        let shown = String::from_iter(who.chars().take_while(|c| *c != '~').take(64));
-        match Vec::from_iter(team.members.keys().copied().filter(fits)) {
-            authors if authors.len() > 1 => Err(PrivateError::Ambiguous { who: shown, authors }),
-            authors => Ok(self.person(*authors.first().ok_or(TeamError::NoMember(shown))?)),
+        // The user may have pasted an invitation, whose secret after the `~` must not appear in an error.
+        let shown: String = who.chars().take_while(|character| *character != '~').take(MAX_SHOWN).collect();
+        let authors: Vec<AuthorId> = team.members.keys().copied().filter(fits).collect();
+        match authors[..] {
+            [] => Err(TeamError::NoMember(shown).into()),
+            [author] => Ok(self.person(author)),
+            _ => Err(PrivateError::Ambiguous { who: shown, authors }),
         }
     }
 }
@@ -173,20 +219,25 @@ impl Report<'_> {
 /// The other members who have used the same invitation as this one.
 pub(crate) fn came_with(record: &Record, author: AuthorId) -> impl Iterator<Item = AuthorId> {
     let key_of = |author| record.team().members.get(&author)?.invitation;
-    let users =
-        key_of(author).and_then(|key| record.team().invitations.get(&key)).into_iter().flat_map(|it| &it.used_by);
+    let invite = key_of(author).and_then(|key| record.team().invitations.get(&key));
+    let users = invite.into_iter().flat_map(|invite| &invite.used_by);
     users.copied().filter(move |other| *other != author && key_of(*other) == key_of(author))
 }
 
 /// The rooms outside of teams that the user has not left, and that an author is known to be in.
 pub(crate) fn rooms_with(account: &Account, seen: &Observed, author: AuthorId) -> Vec<RoomName> {
-    let private = account
-        .rooms
-        .current()
-        .filter(|it| it.is_joined() && members::all(account, seen, it.topic()).contains(&author));
-    let public = seen.people.rooms_of(author).into_iter().filter(|room| !account.rooms.is_left(*room));
-    private
-        .map(|it| it.alias.name())
-        .chain(public.filter_map(|room| Some(seen.people.public.get(&room)?.expose().clone())))
-        .collect()
+    let mut shared = Vec::new();
+    for room in account.rooms.current() {
+        if room.is_joined() && members::all(account, seen, room.topic()).contains(&author) {
+            shared.push(room.alias.name());
+        }
+    }
+    for topic in seen.people.rooms_of(author) {
+        if let Some(public) = seen.people.public.get(&topic)
+            && !account.rooms.is_left(topic)
+        {
+            shared.push(public.expose().clone());
+        }
+    }
+    shared
 }

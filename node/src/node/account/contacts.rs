@@ -8,7 +8,7 @@ use super::Committer;
 use crate::{
     account::{
         Input,
-        contacts::{self, ContactInput, Found},
+        contacts::{self, ContactInput, FoundPerson},
         observed::People,
     },
     model::private::{Contact, PrivateError},
@@ -37,7 +37,7 @@ impl Contacts {
     }
 
     /// Finds a person, and changes nothing. Also returns the people among whom they were found.
-    pub(in crate::node) async fn look_up(&self, who: &str) -> Result<(Found, People), PrivateError> {
+    pub(in crate::node) async fn look_up(&self, who: &str) -> Result<(FoundPerson, People), PrivateError> {
         let people = self.observer.people(None).await?;
         let mut keys = self.pins.authors();
         for retirement in self.retirements.all() {

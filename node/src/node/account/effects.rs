@@ -178,7 +178,8 @@ impl Committer {
         Ok(())
     }
 
-    /// Another relay that answers replaces the mailbox by itself. A copy on another host has the same one, with other content.
+    /// Whether the room now uses a relay with another key that has answered, and so replaces the old mailbox by itself.
+    /// A copy of the old relay on another host does not: its mailbox has the same id, but other content.
     fn has_other_relay(&self, room: &SecretName, left: &RelayAddress) -> bool {
         let account = self.account.read();
         let Some(entry) = account.rooms.get(room.topic) else { return false };

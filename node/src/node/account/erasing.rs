@@ -8,7 +8,7 @@ use crate::{
     account::{
         Input,
         homes::PublicRooms,
-        intents::{Intent, Task},
+        intents::{Intent, IntentKind},
         names::SecretName,
     },
     files,
@@ -104,7 +104,7 @@ impl Eraser {
         let account = self.account.read();
         let mut result = Ok(0);
         for Intent { token, task } in &account.intents {
-            let Task::Erase { room, author } = task else { continue };
+            let IntentKind::Erase { room, author } = task else { continue };
             result = self.delete(room, *author).await;
             let end = if result.is_ok() { Input::Finished(vec![*token]) } else { Input::Abandoned(*token) };
             match Box::pin(self.account.apply(end)).await {

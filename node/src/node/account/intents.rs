@@ -8,7 +8,7 @@ use super::Resolver;
 use crate::{
     account::{
         Account, Input, cut,
-        intents::{Intent, Task},
+        intents::{Intent, IntentKind},
         names::SecretName,
         observed::Observed,
     },
@@ -69,7 +69,7 @@ impl Poster {
     pub(super) async fn post(&self, is_due: impl Fn(&Intent) -> bool) -> Result<(), RoomError> {
         let account = self.account.read();
         let mut due: Vec<&Intent> = account.intents.iter().collect();
-        due.retain(|intent| !matches!(intent.task, Task::Erase { .. }) && is_due(intent));
+        due.retain(|intent| !matches!(intent.task, IntentKind::Erase { .. }) && is_due(intent));
         if due.is_empty() {
             return Ok(());
         }
@@ -94,7 +94,7 @@ impl Poster {
     }
 
     /// Gives up a task that its room refuses, with a warning. Returns the error if the task is to be tried again.
-    fn give_up(&self, task: &Task, error: RoomError) -> Result<(), RoomError> {
+    fn give_up(&self, task: &IntentKind, error: RoomError) -> Result<(), RoomError> {
         let is_refused = matches!(error, RoomError::Paused { .. } | RoomError::TooLong { .. });
         let disk_works = self.store.disk().borrow().is_none();
         match consequence(task) {
@@ -108,15 +108,17 @@ impl Poster {
 }
 
 /// Returns the warning for a task that is given up because its room is full. An invitation never is.
-fn consequence(task: &Task) -> Option<(&'static str, &'static str)> {
+fn consequence(task: &IntentKind) -> Option<(&'static str, &'static str)> {
     Some(match task {
-        Task::Introduce(_) => ("name-unsent", "the members do not see that you have joined"),
-        Task::Cut { .. } => ("cut-unsent", "members may see different messages of the old room"),
-        Task::Announce { .. } => ("move-unmarked", "only its invitation tells the others of the new room"),
-        Task::Topic { .. } => ("topic-unsent", "the new room lacks the topic of the old one"),
-        Task::Propose(_) => ("proposal-unsent", "the members are not told of the relay"),
-        Task::Farewell { .. } => ("move-unmarked", "those outside of the team are not told where the room continues"),
-        Task::Invite { .. } | Task::InviteToTeam { .. } | Task::Erase { .. } => return None,
+        IntentKind::Introduce(_) => ("name-unsent", "the members do not see that you have joined"),
+        IntentKind::Cut { .. } => ("cut-unsent", "members may see different messages of the old room"),
+        IntentKind::Announce { .. } => ("move-unmarked", "only its invitation tells the others of the new room"),
+        IntentKind::Topic { .. } => ("topic-unsent", "the new room lacks the topic of the old one"),
+        IntentKind::Propose(_) => ("proposal-unsent", "the members are not told of the relay"),
+        IntentKind::Farewell { .. } => {
+            ("move-unmarked", "those outside of the team are not told where the room continues")
+        }
+        IntentKind::Invite { .. } | IntentKind::InviteToTeam { .. } | IntentKind::Erase { .. } => return None,
     })
 }
 
@@ -142,15 +144,15 @@ impl Batch<'_> {
     async fn post(&mut self, intent: &Intent) -> Result<(), RoomError> {
         let token = intent.token;
         match &intent.task {
-            Task::Introduce(room) => self.introduce(room, token).await,
-            Task::Cut { room, successor, at_ms } => {
+            IntentKind::Introduce(room) => self.introduce(room, token).await,
+            IntentKind::Cut { room, successor, at_ms } => {
                 let until = Timestamp::end_of_millis(at_ms + FUTURE_LIMIT_MS);
                 let bodies = self.cut(room, until).await?;
                 let successor = self.open(successor).await?;
                 successor.post_bodies(CUT, bodies, Some(token)).await.map(drop)
             }
-            Task::Topic { room, successor } => self.copy_topic(room, successor, token).await,
-            Task::Farewell { room, text } => {
+            IntentKind::Topic { room, successor } => self.copy_topic(room, successor, token).await,
+            IntentKind::Farewell { room, text } => {
                 let room = self.open(room).await?;
                 let part = room.current_part().await?;
                 part.post_body(kind::TEXT, text.clone().into(), Some(token)).await.map(drop)

@@ -83,8 +83,8 @@ impl AccountDriver {
             let message = format!("an interrupted `forget` is not finished, so repeat it: {error}");
             self.events.warn(error.code(), message);
         }
-        // They have no alias if release 0.4 has stored them, or the account was lost. A history that cannot be read is
-        // reported when a room is opened.
+        // A stored private room has no alias if release 0.4 has stored it, or the account was lost. A history that
+        // cannot be read is reported when a room is opened.
         for name in self.store.secret_rooms().await.unwrap_or_default() {
             if let Err(error) = self.resolver.resolve(&name, &[]).await {
                 tracing::warn!(room = %name, %error, "a private room has no alias");

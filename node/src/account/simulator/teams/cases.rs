@@ -29,9 +29,11 @@ pub(super) fn founder(now_ms: u64) -> Device {
 }
 
 fn invite(admin: &mut Device) -> Option<Invitation> {
-    let invitation = invitations::new(admin.record()?, *u128::from(admin.now_ms).to_le_bytes().first_chunk()?);
+    let secret = *u128::from(admin.now_ms).to_le_bytes().first_chunk()?;
+    let invitation = invitations::new(admin.record()?, secret);
     let command = Command::Invite { invitation: invitation.clone(), to: None, seen: Arc::default() };
-    admin.take(TeamInput::Command(command)).unwrap().then_some(invitation)
+    let is_taken = admin.take(TeamInput::Command(command)).unwrap();
+    is_taken.then_some(invitation)
 }
 
 fn join(person: u8, invitation: Option<Invitation>, at: &mut Device) -> Device {
@@ -45,21 +47,39 @@ fn standing(device: &Device) -> TeamStanding {
     device.record().unwrap().standing(device.me())
 }
 
+/// Makes numbered attempts until one fails, and returns how many have succeeded.
+fn count_successes(at_most: usize, mut attempt: impl FnMut(usize) -> bool) -> usize {
+    let mut count = 0;
+    while count < at_most {
+        let has_succeeded = attempt(count);
+        if !has_succeeded {
+            break;
+        }
+        count += 1;
+    }
+    count
+}
+
 #[test]
 fn limits_are_enforced_and_a_long_roster_travels() {
     let mut owner = founder(0);
-    let (mut away, last) = (join(1, invite(&mut owner), &mut owner), invite(&mut owner));
-    assert_eq!((0..MAX_MEMBERS).map_while(|_| invite(&mut owner)).count(), MAX_MEMBERS - 3);
+    let mut away = join(1, invite(&mut owner), &mut owner);
+    let last = invite(&mut owner);
+    let invited = count_successes(MAX_MEMBERS, |_| invite(&mut owner).is_some());
+    assert_eq!(invited, MAX_MEMBERS - 3);
     let room = |number| Command::Room { label: format!("r{number}").parse().unwrap(), lifetime: None, from: None };
-    assert_eq!(
-        (0..MAX_ROOMS).take_while(|it| owner.take(TeamInput::Command(room(*it))).unwrap()).count(),
-        MAX_ROOMS - 1
-    );
-    assert_eq!((0..MAX_TEAMS).take_while(|it| found(&mut owner, format!("t{it}"))).count(), MAX_TEAMS - 1);
+    let created = count_successes(MAX_ROOMS, |number| owner.take(TeamInput::Command(room(number))).unwrap());
+    assert_eq!(created, MAX_ROOMS - 1);
+    let founded = count_successes(MAX_TEAMS, |number| found(&mut owner, format!("t{number}")));
+    assert_eq!(founded, MAX_TEAMS - 1);
 
-    let (newcomer, mut mailbox) = (join(2, last, &mut owner), Mailbox::default());
-    assert_eq!((standing(&newcomer), newcomer.account.rooms.iter().count()), (TeamStanding::Member, MAX_ROOMS));
-    mailbox.exchange(&mut owner).and_then(|()| mailbox.exchange(&mut away)).unwrap();
+    let newcomer = join(2, last, &mut owner);
+    assert_eq!(standing(&newcomer), TeamStanding::Member);
+    assert_eq!(newcomer.account.rooms.iter().count(), MAX_ROOMS);
+
+    let mut mailbox = Mailbox::default();
+    mailbox.exchange(&mut owner).unwrap();
+    mailbox.exchange(&mut away).unwrap();
     assert_eq!(away.record().unwrap().roster, owner.record().unwrap().roster);
     owner.now_ms += 8 * DAY_MS;
     assert!(invite(&mut owner).is_some(), "expired invitations take no place");
@@ -68,11 +88,13 @@ fn limits_are_enforced_and_a_long_roster_travels() {
 #[test]
 fn newcomer_stays_if_the_member_who_let_them_in_was_removed() {
     let mut owner = founder(0);
-    let (invitation, mut removed) = (invite(&mut owner), join(1, invite(&mut owner), &mut owner));
+    let invitation = invite(&mut owner);
+    let mut removed = join(1, invite(&mut owner), &mut owner);
     owner.take(TeamInput::Command(Command::Change(TeamChange::Remove(removed.me()), Vec::new()))).unwrap();
     let mut newcomer = join(2, invitation, &mut removed);
     owner.now_ms += 8 * DAY_MS;
-    newcomer.greet(&mut owner, None).and_then(|()| removed.greet(&mut newcomer, None)).unwrap();
+    newcomer.greet(&mut owner, None).unwrap();
+    removed.greet(&mut newcomer, None).unwrap();
     assert_eq!(newcomer.record().unwrap().roster, owner.record().unwrap().roster);
     assert_eq!([&newcomer, &removed].map(standing), [TeamStanding::Member, TeamStanding::Removed]);
 }
@@ -80,7 +102,8 @@ fn newcomer_stays_if_the_member_who_let_them_in_was_removed() {
 #[test]
 fn copied_retirement_counts_as_a_leave_except_for_the_owner() {
     let mut owner = founder(0);
-    let [mut retired, mut copier] = [1, 2].map(|person| join(person, invite(&mut owner), &mut owner));
+    let mut retired = join(1, invite(&mut owner), &mut owner);
+    let mut copier = join(2, invite(&mut owner), &mut owner);
     let draft = Draft {
         room: RoomId([1; 32]),
         seq: 0,
@@ -91,8 +114,10 @@ fn copied_retirement_counts_as_a_leave_except_for_the_owner() {
         body: Vec::new(),
     };
     let copy = |person| TeamInput::Retired(draft.sign(&Keypair::from_seed([person; 32])).unwrap(), Vec::new());
-    assert_eq!([0, 1].map(|person| copier.take(copy(person)).unwrap()), [false, true]);
-    copier.greet(&mut owner, None).and_then(|()| retired.greet(&mut owner, None)).unwrap();
+    assert!(!copier.take(copy(0)).unwrap());
+    assert!(copier.take(copy(1)).unwrap());
+    copier.greet(&mut owner, None).unwrap();
+    retired.greet(&mut owner, None).unwrap();
     assert_eq!([&owner, &retired].map(standing), [TeamStanding::Member, TeamStanding::Left]);
 }
 
@@ -102,11 +127,12 @@ fn refusal_of_an_old_invitation_does_not_hit_a_new_one() {
 
     let owner = founder(0);
     let mut newcomer = Device::new(1, owner.team);
-    let sent = [1, 2].map(|seed| {
+    let mut sent = Vec::new();
+    for seed in [1, 2] {
         let invitation = invitations::new(owner.record().unwrap(), std::array::from_fn(|_| seed));
         newcomer.commit(Input::JoinTeam(invitation, String::new())).unwrap();
-        Greeting { claim: newcomer.record().unwrap().claim.clone(), ..Greeting::default() }
-    });
+        sent.push(Greeting { claim: newcomer.record().unwrap().claim.clone(), ..Greeting::default() });
+    }
     let answer = Greeting { refusal: Some(JoinRefusal::Used), ..Greeting::default() };
     for (sent, refusal) in sent.iter().zip([None, answer.refusal]) {
         newcomer.take(TeamInput::of(owner.me(), &answer, Some(sent))).unwrap();

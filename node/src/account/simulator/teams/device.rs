@@ -23,6 +23,8 @@ use crate::{
     model::team::greeting::Greeting,
 };
 
+const MAILBOX_ID: u64 = 1;
+
 #[derive(Clone, Debug)]
 pub(super) struct Line {
     pub(super) author: AuthorId,
@@ -44,13 +46,22 @@ pub(super) struct Device {
     pub(super) is_stubborn: bool,
     pub(super) now_ms: u64,
     /// How many more writes succeed before a crash.
-    pub(super) fuse: Option<u32>,
+    pub(super) writes_until_crash: Option<u32>,
 }
 
 impl Device {
     pub(super) fn new(person: u8, team: TeamId) -> Self {
-        let (key, (lines, outbox, is_stubborn, now_ms, fuse)) = (Keypair::from_seed([person; 32]), Default::default());
-        Self { team, account: Account::new(key.author()), key, lines, outbox, is_stubborn, now_ms, fuse }
+        let key = Keypair::from_seed([person; 32]);
+        Self {
+            team,
+            account: Account::new(key.author()),
+            key,
+            lines: Lines::new(),
+            outbox: BTreeSet::new(),
+            is_stubborn: false,
+            now_ms: 0,
+            writes_until_crash: None,
+        }
     }
 
     pub(super) fn me(&self) -> AuthorId {
@@ -69,7 +80,9 @@ impl Device {
             Context { now_ms: self.now_ms, entropy: &mut || rng.random(), keys: None, signer: Some(&self.key) };
         let Ok(change) = self.account.handle(input, context) else { return Ok(false) };
         if change.account != self.account {
-            self.fuse = self.fuse.map(|left| left.checked_sub(1).ok_or(Stop::Crash)).transpose()?;
+            if let Some(left) = &mut self.writes_until_crash {
+                *left = left.checked_sub(1).ok_or(Stop::Crash)?;
+            }
             self.account = change.account;
         }
         Ok(true)
@@ -82,7 +95,8 @@ impl Device {
     pub(super) fn restart(&mut self) {
         let mut bytes = Vec::new();
         ciborium::into_writer(&self.account, &mut bytes).unwrap();
-        (self.account, self.fuse) = (ciborium::from_reader(&bytes[..]).unwrap(), None);
+        self.account = ciborium::from_reader(&bytes[..]).unwrap();
+        self.writes_until_crash = None;
     }
 
     fn answer(&mut self, from: AuthorId, greeting: &Greeting, sent: Option<&Greeting>) -> Result<Greeting, Stop> {
@@ -92,16 +106,22 @@ impl Device {
 
     /// Greets a peer for at most so many turns, and sends it the lines if it has confirmed.
     pub(super) fn greet(&mut self, peer: &mut Self, turns: Option<usize>) -> Result<(), Stop> {
-        let Some(mut sent) = self.record().filter(|_| peer.record().is_some()).map(greetings::opening) else {
+        let Some(record) = self.record() else { return Ok(()) };
+        if peer.record().is_none() {
             return Ok(());
-        };
+        }
+        let mut sent = greetings::opening(record);
         for turn in 1.. {
             let answer = Greeting { claim: None, ..peer.answer(self.me(), &sent, None)? };
             if turns == Some(0) {
                 break;
             }
             let next = self.answer(peer.me(), &answer, Some(&sent))?;
-            self.take(TeamInput::Heard(Vec::from_iter(answer.unaware.clone().map(|it| (peer.me(), it)))))?;
+            let heard = match &answer.unaware {
+                Some(unaware) => vec![(peer.me(), unaware.clone())],
+                None => Vec::new(),
+            };
+            self.take(TeamInput::Heard(heard))?;
             self.send_lines(peer, &answer);
             peer.send_lines(self, &sent);
             if greetings::is_over(&sent, &answer, &next) || turns == Some(turn) {
@@ -110,36 +130,56 @@ impl Device {
             require(turn < 10, || "greetings do not end".to_owned())?;
             sent = next;
         }
-        peer.commit(Input::Review(Arc::default())).and(self.commit(Input::Review(Arc::default()))).map(drop)
+        // Each reviews its account, even if the other crashes.
+        let peer_review = peer.commit(Input::Review(Arc::default()));
+        let own_review = self.commit(Input::Review(Arc::default()));
+        peer_review.and(own_review).map(drop)
     }
 
     fn send_lines(&self, peer: &mut Self, theirs: &Greeting) {
         let policy = self.record().unwrap().policy(self.me());
         let lies = peer.is_stubborn && policy.excluded.contains(&peer.me());
-        if theirs.epoch.is_some_and(|epoch| policy.admits(peer.me(), if lies { policy.epoch } else { epoch })) {
+        let Some(epoch) = theirs.epoch else { return };
+        let confirmed = if lies { policy.epoch } else { epoch };
+        if policy.admits(peer.me(), confirmed) {
             peer.lines.extend(self.lines.clone());
         }
     }
 }
 
-/// Each item comes with the time of its deposit.
+struct DepositedParcel {
+    at_ms: u64,
+    from: AuthorId,
+    readers: Vec<AuthorId>,
+    greeting: Greeting,
+}
+
+struct DepositedLine {
+    at_ms: u64,
+    key: MailboxKey,
+    number: usize,
+    line: Line,
+}
+
 #[derive(Default)]
 pub(super) struct Mailbox {
-    parcels: Vec<(u64, AuthorId, mail::Parcel)>,
-    lines: Vec<(u64, MailboxKey, usize, Line)>,
+    parcels: Vec<DepositedParcel>,
+    lines: Vec<DepositedLine>,
 }
 
 impl Mailbox {
     pub(super) fn exchange(&mut self, device: &mut Device) -> Result<(), Stop> {
-        let (me, now_ms) = (device.me(), device.now_ms);
-        let Some(record) = device.record().filter(|it| device.is_stubborn || mail::relay(it, me).is_some()) else {
+        let me = device.me();
+        let now_ms = device.now_ms;
+        let Some(record) = device.record().filter(|record| device.is_stubborn || mail::relay(record, me).is_some())
+        else {
             return Ok(());
         };
-        let new = self.parcels.iter().skip(record.mail.position(1) as usize);
-        let readable = new.filter(|(at_ms, _, (readers, _))| now_ms < at_ms + RETENTION_MS && readers.contains(&me));
-        let parcels = readable.map(|(_, from, (_, greeting))| (*from, greeting.clone())).collect();
+        let new = self.parcels.iter().skip(record.mail.position(MAILBOX_ID) as usize);
+        let readable = new.filter(|parcel| now_ms < parcel.at_ms + RETENTION_MS && parcel.readers.contains(&me));
+        let parcels = readable.map(|parcel| (parcel.from, parcel.greeting.clone())).collect();
         device.take(TeamInput::Mail(MailInput::Fetched {
-            mailbox: 1,
+            mailbox: MAILBOX_ID,
             position: self.parcels.len() as u64,
             parcels,
         }))?;
@@ -148,18 +188,20 @@ impl Mailbox {
         }
 
         let record = device.record().unwrap().clone();
-        let opened = self
-            .lines
-            .iter()
-            .filter(|(at_ms, key, ..)| now_ms < at_ms + RETENTION_MS && record.team().keys.contains(key));
-        device.lines.extend(opened.map(|(.., number, line)| (*number, line.clone())));
+        for item in &self.lines {
+            if now_ms < item.at_ms + RETENTION_MS && record.team().keys.contains(&item.key) {
+                device.lines.insert(item.number, item.line.clone());
+            }
+        }
         if let Some(key) = mail::key(&record, me) {
-            self.lines.extend(
-                std::mem::take(&mut device.outbox).into_iter().map(|it| (now_ms, key, it, device.lines[&it].clone())),
-            );
+            for number in std::mem::take(&mut device.outbox) {
+                self.lines.push(DepositedLine { at_ms: now_ms, key, number, line: device.lines[&number].clone() });
+            }
         }
         if mail::is_due(&record, me, now_ms) {
-            self.parcels.extend(mail::parcels(&record, me, now_ms).into_iter().map(|parcel| (now_ms, me, parcel)));
+            for (readers, greeting) in mail::parcels(&record, me, now_ms) {
+                self.parcels.push(DepositedParcel { at_ms: now_ms, from: me, readers, greeting });
+            }
             device.take(TeamInput::Mail(MailInput::Deposited(record.roster.heads().clone())))?;
         }
         Ok(())

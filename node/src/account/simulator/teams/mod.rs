@@ -11,12 +11,12 @@ use std::{collections::BTreeSet, sync::Arc};
 use distchat_crdt::{
     AuthorId,
     relay::{RelayAddress, Token},
-    team::{Action as Entry, EntryId, Invitation, Role, Roster},
+    team::{Action, EntryId, Invitation, Role, Roster},
 };
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 
 use self::device::{Device, Line, Mailbox};
-use super::{Stop, require};
+use super::{RunReport, Stop, pairs, require};
 use crate::{
     account::{
         DAY_MS, Input,
@@ -28,10 +28,12 @@ use crate::{
 const PEOPLE: usize = 6;
 const MAX_DEVICES: usize = 9;
 const STEPS: usize = 70;
+/// Within so many rounds in which everybody meets everybody, nothing may change any more.
+const MAX_ROUNDS: usize = 10;
 
 /// The numbers are those of devices.
 #[derive(Clone, Copy, Debug)]
-enum Action {
+enum UserAction {
     Meet {
         with: usize,
         turns: Option<usize>,
@@ -73,35 +75,57 @@ fn relay() -> Option<RelayAddress> {
     RelayAddress::new("relay.example.org", 7652, [9; 32], Token([7; 15]))
 }
 
-pub(super) fn run(seed: u64) -> (Result<(), Stop>, Vec<String>) {
+pub(super) fn run(seed: u64) -> RunReport {
     let founder = cases::founder(20_000 * DAY_MS + seed);
-    let (whole, now_ms) = (founder.record().unwrap().roster.clone(), founder.now_ms);
-    let devices =
-        [founder].into_iter().chain((1..PEOPLE as u8).map(|person| Device::new(person, whole.id()))).collect();
-    let (backups, mailbox, invitation, voided, trace) = Default::default();
-    let mut world =
-        World { devices, backups, mailbox, invitation, whole, voided, now_ms, rng: StdRng::seed_from_u64(seed), trace };
-    (world.play(), world.trace)
+    let whole = founder.record().unwrap().roster.clone();
+    let now_ms = founder.now_ms;
+    let mut devices = vec![founder];
+    devices.extend((1..PEOPLE as u8).map(|person| Device::new(person, whole.id())));
+    let mut world = World {
+        devices,
+        backups: Vec::new(),
+        mailbox: Mailbox::default(),
+        invitation: None,
+        whole,
+        voided: BTreeSet::new(),
+        now_ms,
+        rng: StdRng::seed_from_u64(seed),
+        trace: Vec::new(),
+    };
+    let result = world.play();
+    RunReport { result, trace: world.trace }
+}
+
+/// A device's standing and the length of its roster, for the trace.
+fn describe(device: &Device) -> String {
+    match device.record() {
+        Some(record) => format!("{:?}{}", record.standing(device.me()), record.roster.entries().len()),
+        None => "-".to_owned(),
+    }
 }
 
 impl World {
     fn play(&mut self) -> Result<(), Stop> {
         for newcomer in 1..PEOPLE - 1 {
-            self.step(0, Action::Invite(newcomer))?;
-            self.step(newcomer, Action::Meet { with: 0, turns: None })?;
+            self.step(0, UserAction::Invite(newcomer))?;
+            self.step(newcomer, UserAction::Meet { with: 0, turns: None })?;
             self.devices[newcomer].is_stubborn = self.rng.random();
         }
-        self.step(0, Action::Role(1, Role::Admin))?;
-        (0..PEOPLE).try_for_each(|at| self.step(at, Action::Mail))?;
-        (0..STEPS).try_for_each(|_| self.random_step())?;
+        self.step(0, UserAction::Role(1, Role::Admin))?;
+        for at in 0..PEOPLE {
+            self.step(at, UserAction::Mail)?;
+        }
+        for _ in 0..STEPS {
+            self.random_step()?;
+        }
 
-        let all = 0..self.devices.len();
-        for _ in 0..10 {
-            let summary =
-                |world: &Self| Vec::from_iter(world.devices.iter().map(|it| (it.account.clone(), it.lines.len())));
+        let summary = |world: &Self| -> Vec<_> {
+            world.devices.iter().map(|device| (device.account.clone(), device.lines.len())).collect()
+        };
+        for _ in 0..MAX_ROUNDS {
             let before = summary(self);
-            for (at, with) in all.clone().flat_map(|at| (0..at).map(move |with| (at, with))) {
-                self.step(at, Action::Meet { with, turns: None })?;
+            for (at, with) in pairs(self.devices.len()) {
+                self.step(at, UserAction::Meet { with, turns: None })?;
             }
             if before == summary(self) {
                 return self.check_agreement();
@@ -111,64 +135,77 @@ impl World {
     }
 
     fn random_step(&mut self) -> Result<(), Stop> {
-        let [at, other] = [(); 2].map(|()| self.rng.random_range(0..self.devices.len()));
+        let at = self.rng.random_range(0..self.devices.len());
+        let other = self.rng.random_range(0..self.devices.len());
+        // The remainders favour the first devices, which begin as owner and admin.
         let (at, action) = match self.rng.random_range(0..100) {
-            0..28 => (
-                at,
-                Action::Meet { with: other, turns: self.rng.random_bool(0.3).then(|| self.rng.random_range(0..3)) },
-            ),
-            28..42 => (at, Action::Mail),
-            42..50 => (at, Action::Write),
-            50..59 => (at % 2, Action::Write),
-            59..64 => (at, Action::Import { from: other % 2 }),
-            64..69 => (at % 3, Action::Invite(other)),
-            69..71 => (at, Action::Reuse),
-            71..78 => (at % 3, Action::Remove(other)),
-            78..84 => (
-                at % 2,
-                Action::Role(other, [Role::Member, Role::Admin, Role::Admin, Role::Owner][self.rng.random_range(0..4)]),
-            ),
-            84 => (at, Action::Leave),
-            85..87 => (at, Action::Room),
-            87..89 => (at, Action::Link),
-            89..91 => (at, Action::BackUp),
-            91..93 => (at, Action::Restore),
-            93..98 => (at, Action::Import { from: other }),
-            _ => (at, Action::Wait { days: [1, 8, 40, 365][self.rng.random_range(0..4)] }),
+            0..28 => {
+                let turns = if self.rng.random_bool(0.3) { Some(self.rng.random_range(0..3)) } else { None };
+                (at, UserAction::Meet { with: other, turns })
+            }
+            28..42 => (at, UserAction::Mail),
+            42..50 => (at, UserAction::Write),
+            50..59 => (at % 2, UserAction::Write),
+            59..64 => (at, UserAction::Import { from: other % 2 }),
+            64..69 => (at % 3, UserAction::Invite(other)),
+            69..71 => (at, UserAction::Reuse),
+            71..78 => (at % 3, UserAction::Remove(other)),
+            78..84 => {
+                let role = [Role::Member, Role::Admin, Role::Admin, Role::Owner][self.rng.random_range(0..4)];
+                (at % 2, UserAction::Role(other, role))
+            }
+            84 => (at, UserAction::Leave),
+            85..87 => (at, UserAction::Room),
+            87..89 => (at, UserAction::Link),
+            89..91 => (at, UserAction::BackUp),
+            91..93 => (at, UserAction::Restore),
+            93..98 => (at, UserAction::Import { from: other }),
+            _ => (at, UserAction::Wait { days: [1, 8, 40, 365][self.rng.random_range(0..4)] }),
         };
         for device in [at, other] {
-            self.devices[device].fuse = self.rng.random_bool(0.1).then(|| self.rng.random_range(0..3));
+            let may_crash = self.rng.random_bool(0.1);
+            self.devices[device].writes_until_crash = if may_crash { Some(self.rng.random_range(0..3)) } else { None };
         }
         self.step(at, action)
     }
 
-    fn step(&mut self, at: usize, action: Action) -> Result<(), Stop> {
+    fn step(&mut self, at: usize, action: UserAction) -> Result<(), Stop> {
         self.now_ms += 60_000;
-        self.devices.iter_mut().for_each(|device| device.now_ms = self.now_ms);
+        for device in &mut self.devices {
+            device.now_ms = self.now_ms;
+        }
         let result = self.act(at, action);
-        self.devices.iter_mut().filter(|device| device.fuse.is_some()).for_each(Device::restart);
-        let state = |it: &Device| {
-            it.record().map_or("-".to_owned(), |record| {
-                format!("{:?}{}", record.standing(it.me()), record.roster.entries().len())
-            })
-        };
-        self.trace
-            .push(format!("{at}: {action:?} {result:?} {}", Vec::from_iter(self.devices.iter().map(state)).join(" ")));
-        result.or_else(|stop| if stop == Stop::Crash { Ok(()) } else { Err(stop) }).and_then(|()| self.check_secrecy())
+        for device in &mut self.devices {
+            if device.writes_until_crash.is_some() {
+                device.restart();
+            }
+        }
+
+        let states: Vec<String> = self.devices.iter().map(describe).collect();
+        self.trace.push(format!("{at}: {action:?} {result:?} {}", states.join(" ")));
+        match result {
+            Ok(()) | Err(Stop::Crash) => self.check_secrecy(),
+            Err(violation) => Err(violation),
+        }
     }
 
-    fn act(&mut self, at: usize, action: Action) -> Result<(), Stop> {
-        let (me, team, has_place) = (self.devices[at].me(), self.whole.id(), self.devices.len() < MAX_DEVICES);
-        if let (Action::Reuse, Some(invitation)) = (action, self.invitation.clone()) {
+    fn act(&mut self, at: usize, action: UserAction) -> Result<(), Stop> {
+        if matches!(action, UserAction::Reuse)
+            && let Some(invitation) = self.invitation.clone()
+        {
             return self.devices[at].commit(Input::JoinTeam(invitation, String::new())).map(drop);
         }
-        let (Some(record), room) = (self.devices[at].record().cloned(), self.whole.team().rooms[0].topic) else {
-            return Ok(());
-        };
+        let Some(record) = self.devices[at].record().cloned() else { return Ok(()) };
+
+        let me = self.devices[at].me();
+        let team = self.whole.id();
+        let room = self.whole.team().rooms[0].topic;
+        let has_place = self.devices.len() < MAX_DEVICES;
         let change = |change| TeamInput::Command(Command::Change(change, Vec::new()));
-        let (people, device) = (Vec::from_iter(self.devices.iter().map(Device::me)), &mut self.devices[at]);
+        let people: Vec<AuthorId> = self.devices.iter().map(Device::me).collect();
+        let device = &mut self.devices[at];
         match action {
-            Action::Meet { with, turns } => {
+            UserAction::Meet { with, turns } => {
                 if let Ok([one, other]) = self.devices.get_disjoint_mut([at, with]) {
                     one.greet(other, turns)?;
                     if turns.is_none() {
@@ -176,8 +213,8 @@ impl World {
                     }
                 }
             }
-            Action::Mail => self.mailbox.exchange(device)?,
-            Action::Write
+            UserAction::Mail => self.mailbox.exchange(device)?,
+            UserAction::Write
                 if device.account.rooms.get(room).is_some() && rooms::refusal(&device.account, room).is_none() =>
             {
                 let after =
@@ -185,45 +222,47 @@ impl World {
                 device.lines.insert(self.trace.len(), Line { author: me, after });
                 device.outbox.insert(self.trace.len());
             }
-            Action::Invite(newcomer) => {
+            UserAction::Invite(newcomer) => {
                 let invitation = invitations::new(&record, self.rng.random());
-                if device.take(TeamInput::Command(Command::Invite {
-                    invitation: invitation.clone(),
-                    to: None,
-                    seen: Arc::default(),
-                }))? {
+                let command = Command::Invite { invitation: invitation.clone(), to: None, seen: Arc::default() };
+                let is_taken = device.take(TeamInput::Command(command))?;
+                if is_taken {
                     self.invitation = Some(invitation);
-                    self.act(newcomer, Action::Reuse)?;
+                    self.act(newcomer, UserAction::Reuse)?;
                 }
             }
-            Action::Remove(who) => _ = device.take(change(TeamChange::Remove(people[who])))?,
-            Action::Role(who, role) => _ = device.take(change(TeamChange::Role(people[who], role)))?,
-            Action::Leave => _ = device.take(change(TeamChange::Leave))?,
-            Action::Room => {
-                _ = device.take(TeamInput::Command(Command::Room {
-                    label: "dev".parse().unwrap(),
-                    lifetime: None,
-                    from: None,
-                }))?
+            UserAction::Remove(who) => {
+                device.take(change(TeamChange::Remove(people[who])))?;
             }
-            Action::Link if has_place && at < PEOPLE => {
+            UserAction::Role(who, role) => {
+                device.take(change(TeamChange::Role(people[who], role)))?;
+            }
+            UserAction::Leave => {
+                device.take(change(TeamChange::Leave))?;
+            }
+            UserAction::Room => {
+                let command = Command::Room { label: "dev".parse().unwrap(), lifetime: None, from: None };
+                device.take(TeamInput::Command(command))?;
+            }
+            UserAction::Link if has_place && at < PEOPLE => {
                 let mut linked = Device::new(at as u8, team);
                 linked.account.teams.add(team, "acme");
                 self.devices.push(linked);
             }
-            Action::BackUp => self.backups.push(device.clone()),
-            Action::Restore if has_place => self.devices.extend(self.backups.pop()),
-            Action::Import { from } => {
+            UserAction::BackUp => self.backups.push(device.clone()),
+            UserAction::Restore if has_place => self.devices.extend(self.backups.pop()),
+            UserAction::Import { from } => {
                 // An honest member gives an export only to another.
                 if let Some(source) =
-                    self.devices[from].record().filter(|it| it.policy(people[from]).admitted.contains(&me))
+                    self.devices[from].record().filter(|source| source.policy(people[from]).admitted.contains(&me))
                 {
-                    let (revocations, lines) = (source.revocations(room), self.devices[from].lines.clone());
+                    let revocations = source.revocations(room);
+                    let lines = self.devices[from].lines.clone();
                     self.devices[at].take(TeamInput::Importing(room, revocations))?;
                     self.devices[at].lines.extend(lines);
                 }
             }
-            Action::Wait { days } => self.now_ms += days * DAY_MS,
+            UserAction::Wait { days } => self.now_ms += days * DAY_MS,
             _ => {}
         }
         Ok(())
@@ -252,28 +291,29 @@ impl World {
     /// Whether somebody has used an invitation that was made after their removal.
     fn is_back(&self, who: AuthorId, removal: &EntryId) -> bool {
         let is_later = |key| self.whole.precedes(removal, &self.whole.team().invitations[key].entry.id());
-        self.whole
-            .entries()
-            .any(|it| matches!(it.action(), Entry::Join(claim) if claim.member == who && is_later(&claim.invitation)))
+        self.whole.entries().any(
+            |entry| matches!(entry.action(), Action::Join(claim) if claim.member == who && is_later(&claim.invitation)),
+        )
     }
 
     /// After everybody has met everybody, the members have the same roster, rooms and lines, and the others know that they are out.
     fn check_agreement(&self) -> Result<(), Stop> {
-        let owner =
-            self.devices.iter().find(|it| it.record().and_then(|record| record.role(it.me())) == Some(Role::Owner));
+        let owner = self
+            .devices
+            .iter()
+            .find(|device| device.record().and_then(|record| record.role(device.me())) == Some(Role::Owner));
         let owner = owner.ok_or(Stop::Violation("there is no owner".to_owned()))?;
         let roster = &owner.record().unwrap().roster;
-        for (at, device, record) in self.devices.iter().enumerate().filter_map(|(at, it)| Some((at, it, it.record()?)))
-        {
-            let (standing, is_member) = (record.standing(device.me()), roster.team().role(device.me()).is_some());
+        for (at, device) in self.devices.iter().enumerate() {
+            let Some(record) = device.record() else { continue };
+            let standing = record.standing(device.me());
+            let is_member = roster.team().role(device.me()).is_some();
             require((standing == TeamStanding::Member) == is_member, || format!("{at} takes itself for {standing:?}"))?;
             if is_member {
-                require(record.roster == *roster && device.lines.keys().eq(owner.lines.keys()), || {
-                    format!("{at} and the owner disagree")
-                })?;
-                require(roster.team().rooms.iter().all(|it| device.account.rooms.get(it.topic).is_some()), || {
-                    format!("{at} lacks a room")
-                })?;
+                let agrees = record.roster == *roster && device.lines.keys().eq(owner.lines.keys());
+                require(agrees, || format!("{at} and the owner disagree"))?;
+                let has_rooms = roster.team().rooms.iter().all(|room| device.account.rooms.get(room.topic).is_some());
+                require(has_rooms, || format!("{at} lacks a room"))?;
                 require(record.unaware.is_empty(), || format!("{at} still waits for a member to hear of a removal"))?;
             }
         }
