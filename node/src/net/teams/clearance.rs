@@ -21,16 +21,17 @@ use tokio::{
 
 use crate::model::team::greeting::Policy;
 
-/// How long a member has to confirm, and how long the removed stay connected to be told.
+/// How long a member has to confirm a new epoch.
 const CONFIRMING: Duration = Duration::from_secs(2);
+/// How long a removed member stays connected, so that it can be told of its removal.
 const TELLING: Duration = Duration::from_millis(150);
 const POLL: Duration = Duration::from_millis(50);
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Clearances(watch::Sender<State>);
+pub(crate) struct Clearances(watch::Sender<ClearanceTable>);
 
 #[derive(Debug, Default)]
-struct State {
+struct ClearanceTable {
     policies: BTreeMap<TeamId, Policy>,
     /// When each peer has connected. What it has confirmed before does not count.
     sessions: BTreeMap<PeerId, Instant>,
@@ -39,33 +40,52 @@ struct State {
     stale: BTreeMap<(TeamId, PeerId), Option<Instant>>,
 }
 
+impl ClearanceTable {
+    fn expel_overdue(&mut self, expel: &impl Fn(PeerId) -> bool) {
+        for ((_, peer), deadline) in &mut self.stale {
+            let is_overdue = deadline.is_some_and(|deadline| deadline <= Instant::now());
+            if is_overdue {
+                let was_expelled = expel(*peer);
+                if was_expelled {
+                    *deadline = None;
+                }
+            }
+        }
+    }
+}
+
 impl Clearances {
     /// This must precede anything else that follows from a new roster.
     pub(crate) fn set_policies(&self, new: BTreeMap<TeamId, Policy>) {
-        self.0.send_if_modified(|State { policies, inside, stale, .. }| {
+        self.0.send_if_modified(|ClearanceTable { policies, inside, stale, .. }| {
             for (key @ (team, _), (author, epoch)) in &*inside {
-                match new.get(team) {
-                    Some(policy) if policy.admits(*author, *epoch) => _ = stale.remove(key),
-                    policy => {
-                        let is_excluded = policy.is_some_and(|it| it.excluded.contains(author));
-                        stale
-                            .entry(*key)
-                            .or_insert(Some(Instant::now() + if is_excluded { TELLING } else { CONFIRMING }));
-                    }
+                let policy = new.get(team);
+                if policy.is_some_and(|policy| policy.admits(*author, *epoch)) {
+                    stale.remove(key);
+                    continue;
                 }
+                let is_excluded = policy.is_some_and(|policy| policy.excluded.contains(author));
+                let grace_period = if is_excluded { TELLING } else { CONFIRMING };
+                stale.entry(*key).or_insert(Some(Instant::now() + grace_period));
             }
-            std::mem::replace(policies, new) != *policies
+            let has_changed = *policies != new;
+            *policies = new;
+            has_changed
         });
     }
 
     /// Notes that a peer enforces an epoch. Returns whether it has come inside by that.
     pub(crate) fn confirm(&self, team: TeamId, peer: PeerId, author: AuthorId, epoch: Epoch) -> bool {
         let mut is_new = false;
-        self.0.send_if_modified(|State { policies, sessions, inside, stale }| {
+        self.0.send_if_modified(|ClearanceTable { policies, sessions, inside, stale }| {
             let is_admitted =
-                sessions.contains_key(&peer) && policies.get(&team).is_some_and(|it| it.admits(author, epoch));
-            is_new = is_admitted && inside.insert((team, peer), (author, epoch)).is_none();
-            is_admitted && stale.remove(&(team, peer)).is_some()
+                sessions.contains_key(&peer) && policies.get(&team).is_some_and(|policy| policy.admits(author, epoch));
+            if !is_admitted {
+                return false;
+            }
+            is_new = inside.insert((team, peer), (author, epoch)).is_none();
+            // Those who wait need waking only if the peer was stale.
+            stale.remove(&(team, peer)).is_some()
         });
         is_new
     }
@@ -75,7 +95,9 @@ impl Clearances {
     }
 
     pub(crate) fn authors_inside(&self, team: TeamId) -> BTreeSet<AuthorId> {
-        self.0.borrow().inside.iter().filter(|(key, _)| key.0 == team).map(|(_, (author, _))| *author).collect()
+        let table = self.0.borrow();
+        let in_team = table.inside.iter().filter(|((id, _), _)| *id == team);
+        in_team.map(|(_, (author, _))| *author).collect()
     }
 
     pub(crate) fn is_inside(&self, team: TeamId, peer: PeerId) -> bool {
@@ -88,18 +110,19 @@ impl Clearances {
 
     /// Whether no peer is stale, in one team or in any.
     pub(crate) fn is_settled(&self, team: Option<TeamId>) -> bool {
-        !self.0.borrow().stale.keys().any(|key| team.is_none_or(|team| key.0 == team))
+        let table = self.0.borrow();
+        match team {
+            Some(team) => table.stale.keys().all(|(id, _)| *id != team),
+            None => table.stale.is_empty(),
+        }
     }
 
-    /// Waits until that is so. `expel` gets the peers whose time is over, and returns false to be called again. Cancel safe.
+    /// Waits until no peer is stale. `expel` gets each overdue peer, and returns false to be called again. Cancel safe.
     pub(in crate::net) async fn settle(&self, team: Option<TeamId>, expel: impl Fn(PeerId) -> bool) {
         let mut changes = self.0.subscribe();
         while !self.is_settled(team) {
-            self.0.send_if_modified(|state| {
-                state
-                    .stale
-                    .iter_mut()
-                    .for_each(|((_, peer), due)| _ = due.take_if(|due| *due <= Instant::now() && expel(*peer)));
+            self.0.send_if_modified(|table| {
+                table.expel_overdue(&expel);
                 false
             });
             // Either way it is time to look again.
@@ -108,14 +131,16 @@ impl Clearances {
     }
 
     pub(in crate::net) fn connected(&self, peer: PeerId) {
-        self.0.send_modify(|state| _ = state.sessions.entry(peer).or_insert_with(Instant::now));
+        self.0.send_modify(|table| {
+            table.sessions.entry(peer).or_insert_with(Instant::now);
+        });
     }
 
     pub(in crate::net) fn retain(&self, is_connected: impl Fn(&PeerId) -> bool) {
-        self.0.send_modify(|state| {
-            state.sessions.retain(|peer, _| is_connected(peer));
-            state.inside.retain(|(_, peer), _| is_connected(peer));
-            state.stale.retain(|(_, peer), _| is_connected(peer));
+        self.0.send_modify(|table| {
+            table.sessions.retain(|peer, _| is_connected(peer));
+            table.inside.retain(|(_, peer), _| is_connected(peer));
+            table.stale.retain(|(_, peer), _| is_connected(peer));
         });
     }
 }
@@ -133,10 +158,13 @@ mod tests {
 
     #[tokio::test]
     async fn rooms_wait_until_each_peer_has_confirmed_or_is_gone() {
-        let (all, peers) = (Clearances::default(), [(); 3].map(|()| PeerId::random()));
+        let all = Clearances::default();
+        let peers = [PeerId::random(), PeerId::random(), PeerId::random()];
         let confirm =
             |who: u8, epoch| all.confirm(TEAM, peers[usize::from(who)], AuthorId([who; 32]), Epoch([epoch; 32]));
-        peers.iter().for_each(|peer| all.connected(*peer));
+        for peer in peers {
+            all.connected(peer);
+        }
         all.set_policies(policy(1, &[0, 1, 2], &[]));
         assert!(!confirm(0, 9), "another epoch");
         assert!(confirm(0, 1) && confirm(1, 1) && confirm(2, 1) && all.is_settled(None));

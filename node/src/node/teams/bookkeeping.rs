@@ -99,7 +99,7 @@ impl Bookkeeper {
         Ok(())
     }
 
-    /// Takes the keys that were retired out of the roster. That of the owner stays until it has handed over.
+    /// Takes retired keys out of the roster. The owner's key stays until the owner has handed over the team.
     pub(super) async fn copy_retirements(&self, team: &Record) -> Result<(), RoomError> {
         let me = self.account.me();
         for retirement in self.retirements.all() {
@@ -116,7 +116,7 @@ impl Bookkeeper {
         Ok(())
     }
 
-    /// Finds a valid retirement that a team may see. A message has the id of its room, which is the key of a private one.
+    /// Finds a valid retirement that a team may see. A message contains its room's id, which gives access to a private room.
     async fn harmless_retirement(&self, team: TeamId, author: AuthorId) -> Result<Option<Message>, RoomError> {
         let mut harmless_rooms = Vec::new();
         for (name, _) in self.store.rooms().await? {

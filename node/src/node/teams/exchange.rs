@@ -16,7 +16,7 @@ use tokio::{
     time::{Instant, sleep, sleep_until, timeout},
 };
 
-use super::links::{LinkId, Links, Progress, Version};
+use super::links::{GreetingStatus, LinkId, Links, Version};
 use crate::{
     account::{
         Input,
@@ -206,15 +206,15 @@ impl Exchange {
     }
 
     async fn ask(&self, id: LinkId, session: Instant, author: Option<AuthorId>) -> Option<Confirmed> {
-        let Some((progress, confirmed)) = self.take_turns(id, author).await else {
-            self.links.finish(id, session, Progress::Failed(Instant::now()));
+        let Some((status, confirmed)) = self.take_turns(id, author).await else {
+            self.links.finish(id, session, GreetingStatus::Failed(Instant::now()));
             return None;
         };
-        self.links.finish(id, session, progress);
+        self.links.finish(id, session, status);
         confirmed
     }
 
-    async fn take_turns(&self, id: LinkId, author: Option<AuthorId>) -> Option<(Progress, Option<Confirmed>)> {
+    async fn take_turns(&self, id: LinkId, author: Option<AuthorId>) -> Option<(GreetingStatus, Option<Confirmed>)> {
         let (team, peer) = id;
         let me = self.account.me();
         let mut record = self.record(team)?;
@@ -226,7 +226,7 @@ impl Exchange {
         for _ in 0..MAX_TURNS {
             let answer = self.network.greet(peer, self.frame(id, sent.clone())).await?;
             let Some(answer) = answer.filter(|answer| self.is_about(id, answer)) else {
-                return Some((Progress::Foreign, None));
+                return Some((GreetingStatus::Foreign, None));
             };
             let (mut after, mut next) = self.take(id, &answer, Some(&sent)).await?;
             if next.claim.is_some() && turn_to_claim.is_none() {
@@ -237,7 +237,7 @@ impl Exchange {
             if greetings::is_over(&sent, &answer.greeting, &next) {
                 let version = Version::of(&record, me, Some(answer.author));
                 let confirmed = self.confirmed(&after, peer, &answer);
-                return Some((Progress::Told(version.into()), confirmed));
+                return Some((GreetingStatus::Told(version.into()), confirmed));
             }
             record = after;
             sent = next;
@@ -284,8 +284,8 @@ impl Exchange {
         })
     }
 
-    /// Whether somebody has spoken since the start who would know of a removal: the relay, the owner, or two members. A single
-    /// one may be the removed.
+    /// Whether this node has heard, since its start, from somebody who would know of a removal: the relay, the owner,
+    /// or two members. One member is not enough, because that one may have been removed.
     pub(super) fn has_heard(&self, team: &Record) -> bool {
         let level = self.links.level_with(team);
         let has_owner = level.iter().any(|author| team.team().role(*author) == Some(Role::Owner));

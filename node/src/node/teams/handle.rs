@@ -376,7 +376,7 @@ impl Teams {
         Ok(nick.unwrap_or_default())
     }
 
-    /// Any name is that of a public room, so a typo would bring nothing along.
+    /// Refuses a public room without messages. Any name is a valid public room, so a typo would otherwise go unnoticed.
     async fn check_source(&self, from: Option<&RoomName>) -> Result<(), PrivateError> {
         let Some(public) = from.filter(|from| from.is_public()) else { return Ok(()) };
         let stored = self.stored.list().await?;

@@ -21,8 +21,9 @@ use crate::{
     },
 };
 
-/// The pause after a failed greeting. It doubles up to the longest.
-const RETRY: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(10));
+/// The pause after a failed greeting doubles from the first to the longest.
+const FIRST_PAUSE: Duration = Duration::from_millis(100);
+const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 
 pub(super) type LinkId = (TeamId, PeerId);
 
@@ -38,38 +39,40 @@ pub(super) struct Version {
 
 impl Version {
     pub(super) fn of(team: &Record, me: AuthorId, to: Option<AuthorId>) -> Self {
-        let unaware = if to.and_then(|to| team.team().role(to)) >= Some(Role::Admin) { team.unaware.len() } else { 0 };
+        let is_to_admin = to.is_some_and(|to| team.team().role(to) >= Some(Role::Admin));
+        let unaware = if is_to_admin { team.unaware.len() } else { 0 };
         Self { heads: team.roster.heads().clone(), standing: team.standing(me), claim: team.claim.clone(), unaware }
     }
 }
 
 #[derive(Default)]
-pub(super) enum Progress {
+pub(super) enum GreetingStatus {
     #[default]
     New,
     Greeting,
     Told(Box<Version>),
-    /// It does not have the team, and greets first once it does.
+    /// The peer does not have the team. It sends the first greeting once it does.
     Foreign,
     Failed(Instant),
 }
 
 #[derive(Default)]
-struct Link {
+struct PeerLink {
     session: Option<Instant>,
-    progress: Progress,
+    status: GreetingStatus,
     pause: Duration,
     author: Option<AuthorId>,
-    /// Whether it has had all entries of this node, as of its last greeting: then these were the heads here.
-    has: BTreeSet<EntryId>,
+    /// The heads of this node's roster when the peer last had all of its entries.
+    delivered_heads: BTreeSet<EntryId>,
+    /// The heads in the peer's last request.
     heads: BTreeSet<EntryId>,
-    /// Whether it is to be greeted again, although nothing has changed here.
+    /// Whether the peer is to be greeted again, although nothing has changed here.
     is_due: bool,
 }
 
 #[derive(Default)]
-struct State {
-    links: BTreeMap<LinkId, Link>,
+struct LinkTable {
+    links: BTreeMap<LinkId, PeerLink>,
     /// The last heads that any member is known to have got.
     delivered: BTreeMap<TeamId, BTreeSet<EntryId>>,
     /// What members have said, until the account has it.
@@ -77,7 +80,7 @@ struct State {
 }
 
 #[derive(Default)]
-pub(super) struct Links(Mutex<State>);
+pub(super) struct Links(Mutex<LinkTable>);
 
 impl Links {
     pub(super) fn clear(&self) {
@@ -90,53 +93,81 @@ impl Links {
         account: &Account,
         sessions: &BTreeMap<PeerId, Instant>,
     ) -> (Vec<(LinkId, Option<AuthorId>)>, Option<Instant>) {
-        let (links, mut due, mut retries) = (&mut self.state().links, Vec::new(), Vec::new());
-        links.retain(|(team, peer), link| {
+        let mut state = self.state();
+        state.links.retain(|(team, peer), link| {
             account.teams.get(*team).is_some() && sessions.get(peer) == link.session.as_ref()
         });
-        for (team, (&peer, &session)) in account.teams.iter().flat_map(|team| sessions.iter().map(move |it| (team, it)))
-        {
-            let link =
-                links.entry((team.id(), peer)).or_insert_with(|| Link { session: Some(session), ..Link::default() });
-            match &link.progress {
-                Progress::Greeting => {}
-                Progress::Foreign if !link.is_due => {}
-                Progress::Told(version) if !link.is_due && **version == Version::of(team, account.me, link.author) => {}
-                Progress::Failed(at) if *at + link.pause > Instant::now() => retries.push(*at + link.pause),
-                _ => {
-                    (link.progress, link.is_due) = (Progress::Greeting, false);
-                    due.push(((team.id(), peer), link.author));
+
+        let mut due = Vec::new();
+        let mut retries = Vec::new();
+        for team in account.teams.iter() {
+            for (&peer, &session) in sessions {
+                let id = (team.id(), peer);
+                let link =
+                    state.links.entry(id).or_insert_with(|| PeerLink { session: Some(session), ..PeerLink::default() });
+                let needs_greeting = match &link.status {
+                    GreetingStatus::New => true,
+                    GreetingStatus::Greeting => false,
+                    GreetingStatus::Foreign => link.is_due,
+                    GreetingStatus::Told(version) => {
+                        link.is_due || **version != Version::of(team, account.me, link.author)
+                    }
+                    GreetingStatus::Failed(failed_at) => {
+                        let retry_at = *failed_at + link.pause;
+                        if retry_at > Instant::now() {
+                            retries.push(retry_at);
+                            continue;
+                        }
+                        true
+                    }
+                };
+                if needs_greeting {
+                    link.status = GreetingStatus::Greeting;
+                    link.is_due = false;
+                    due.push((id, link.author));
                 }
             }
         }
         (due, retries.into_iter().min())
     }
 
-    pub(super) fn finish(&self, id: LinkId, session: Instant, progress: Progress) {
-        if let Some(link) = self.state().links.get_mut(&id).filter(|link| link.session == Some(session)) {
-            let has_failed = matches!(progress, Progress::Failed(_));
-            link.pause = if has_failed { (2 * link.pause).clamp(RETRY.0, RETRY.1) } else { Duration::ZERO };
-            // Its own greeting may have overtaken its answer.
-            link.is_due |= link.author.take_if(|_| matches!(progress, Progress::Foreign)).is_some();
-            link.progress = progress;
+    pub(super) fn finish(&self, id: LinkId, session: Instant, status: GreetingStatus) {
+        let mut state = self.state();
+        let Some(link) = state.links.get_mut(&id) else { return };
+        if link.session != Some(session) {
+            return;
         }
+        let has_failed = matches!(status, GreetingStatus::Failed(_));
+        link.pause = if has_failed { (2 * link.pause).clamp(FIRST_PAUSE, LONGEST_PAUSE) } else { Duration::ZERO };
+        // The peer may have got the team since it answered, and its own greeting may have overtaken that answer.
+        if matches!(status, GreetingStatus::Foreign) && link.author.is_some() {
+            link.author = None;
+            link.is_due = true;
+        }
+        link.status = status;
     }
 
     /// Notes a greeting that the account has taken.
     pub(super) fn note(&self, team: &Record, peer: PeerId, author: AuthorId, greeting: &Greeting) {
-        let (mut state, heads) = (self.state(), team.roster.heads());
-        // A member that has taken the user's leave adds entries that the user never gets.
-        let has_all = greeting.heads == *heads || greeting.removal.as_ref().is_some_and(|it| heads.contains(&it.id()));
+        let mut state = self.state();
+        let heads = team.roster.heads();
+        // A member that knows that the user has left adds entries that the user never gets, so its heads differ.
+        let has_all =
+            greeting.heads == *heads || greeting.removal.as_ref().is_some_and(|removal| heads.contains(&removal.id()));
         if team.team().members.contains_key(&author) {
-            state.delivered.extend(has_all.then(|| (team.id(), heads.clone())));
-            if let Some(unaware) = greeting.unaware.clone().filter(|_| !team.unaware.is_empty()) {
-                state.heard.entry(team.id()).or_default().insert(author, unaware);
+            if has_all {
+                state.delivered.insert(team.id(), heads.clone());
+            }
+            if let Some(unaware) = &greeting.unaware
+                && !team.unaware.is_empty()
+            {
+                state.heard.entry(team.id()).or_default().insert(author, unaware.clone());
             }
         }
         if let Some(link) = state.links.get_mut(&(team.id(), peer)) {
             link.author = Some(author);
             if has_all {
-                link.has.clone_from(heads);
+                link.delivered_heads.clone_from(heads);
             }
         }
     }
@@ -144,8 +175,9 @@ impl Links {
     /// Notes that a peer has greeted first. It may have got the team only now, or the invitation of which the user has a claim.
     pub(super) fn note_asked(&self, id: LinkId, greeting: &Greeting, has_claim: bool) {
         if let Some(link) = self.state().links.get_mut(&id) {
-            let has_news = std::mem::replace(&mut link.heads, greeting.heads.clone()) != greeting.heads;
-            link.is_due |= matches!(link.progress, Progress::Foreign) || (has_news && has_claim);
+            let has_news = link.heads != greeting.heads;
+            link.heads.clone_from(&greeting.heads);
+            link.is_due |= matches!(link.status, GreetingStatus::Foreign) || (has_news && has_claim);
         }
     }
 
@@ -154,7 +186,8 @@ impl Links {
     }
 
     pub(super) fn take_heard(&self) -> Vec<(TeamId, Vec<(AuthorId, Unaware)>)> {
-        std::mem::take(&mut self.state().heard).into_iter().map(|(team, all)| (team, Vec::from_iter(all))).collect()
+        let heard = std::mem::take(&mut self.state().heard);
+        heard.into_iter().map(|(team, by_author)| (team, by_author.into_iter().collect())).collect()
     }
 
     /// The connected members who have the same roster.
@@ -169,9 +202,18 @@ impl Links {
 
     fn members(&self, team: &Record, is_level: bool) -> BTreeSet<AuthorId> {
         let state = self.state();
-        let links =
-            state.links.iter().filter(|(id, link)| id.0 == team.id() && (link.has == *team.roster.heads()) == is_level);
-        links.filter_map(|(_, link)| link.author).filter(|author| team.team().members.contains_key(author)).collect()
+        let mut members = BTreeSet::new();
+        for ((team_id, _), link) in &state.links {
+            if *team_id != team.id() {
+                continue;
+            }
+            let Some(author) = link.author else { continue };
+            let has_same_roster = link.delivered_heads == *team.roster.heads();
+            if has_same_roster == is_level && team.team().members.contains_key(&author) {
+                members.insert(author);
+            }
+        }
+        members
     }
 
     pub(super) fn is_delivered(&self, team: &Record) -> bool {
@@ -179,7 +221,7 @@ impl Links {
     }
 
     // The state is consistent at any time, so a poisoned lock can be used.
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, LinkTable> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -55,7 +55,10 @@ impl TipReader {
                     };
                     let chain = Tip::chain(part.topic, author);
                     if !is_whole {
-                        let time = held.map_or(now, |(time, _)| time.max(now));
+                        let time = match held {
+                            Some((time, _)) => time.max(now),
+                            None => now,
+                        };
                         tips.push(Tip { chain, time, seq: u64::MAX });
                     } else if let Some((time, seq)) = held {
                         tips.push(Tip { chain, time, seq });
