@@ -59,24 +59,29 @@ pub async fn run(node: &Client, action: Action) -> Result<DeviceReport, Problem>
         Action::List => DeviceReport::List(node.devices().await?),
         Action::Accept(digits) => {
             let (id, name) = find(node, &digits, &[DeviceKind::Clone]).await?.ok_or(DeviceError::NoSuchClone)?;
-            node.accept_clone(id).await.map(|()| DeviceReport::Accepted { name })?
+            node.accept_clone(id).await?;
+            DeviceReport::Accepted { name }
         }
         Action::Forget(digits) => {
             let found = find(node, &digits, &[DeviceKind::Linked, DeviceKind::Clone]).await?;
             let (id, name) = found.ok_or(DeviceError::NoSuchDevice)?;
-            node.forget_device(id).await.map(|()| DeviceReport::Forgotten { name })?
+            node.forget_device(id).await?;
+            DeviceReport::Forgotten { name }
         }
         Action::Link => match node.link_state().await? {
             Some(LinkState::Asking { name, host }) => DeviceReport::Asking { name, host },
             _ => DeviceReport::Code(node.offer_link().await?),
         },
-        Action::Answer(allow) => node.answer_link(allow).await.map(|()| DeviceReport::Answered(allow))?,
+        Action::Answer(allow) => {
+            node.answer_link(allow).await?;
+            DeviceReport::Answered(allow)
+        }
     })
 }
 
 /// Returns the id and the name of the device whose id begins with these digits.
 async fn find(node: &Client, digits: &str, kinds: &[DeviceKind]) -> Result<Option<(DeviceId, String)>, Problem> {
-    let is_it = |id: &DeviceId| digits.len() >= 4 && id.to_string().starts_with(&digits.to_ascii_lowercase());
+    let is_meant = |id: &DeviceId| digits.len() >= 4 && id.to_string().starts_with(&digits.to_ascii_lowercase());
     let mut devices = node.devices().await?.into_iter().filter(|device| kinds.contains(&device.kind));
-    Ok(devices.find_map(|device| Some((device.id.filter(is_it)?, device.name))))
+    Ok(devices.find_map(|device| Some((device.id.filter(is_meant)?, device.name))))
 }

@@ -40,10 +40,12 @@ impl DeviceReport {
     pub fn text(&self, run: &str, clock: &Clock) -> (Vec<String>, Option<String>) {
         let (rows, notice) = match self {
             Self::List(devices) => {
-                let clone = devices.iter().find(|device| device.kind == DeviceKind::Clone);
-                let warning = clone.map(|clone| format!("{}; {}", clone.clone_warning(), clone.clone_remedy()));
-                let hint = (devices.len() == 1).then(|| format!("`{run}link` adds another device"));
-                (devices.iter().map(|device| row(device, clock)).collect(), warning.or(hint))
+                let notice = match devices.iter().find(|device| device.kind == DeviceKind::Clone) {
+                    Some(clone) => Some(format!("{}; {}", clone.clone_warning(), clone.clone_remedy())),
+                    None if devices.len() == 1 => Some(format!("`{run}link` adds another device")),
+                    None => None,
+                };
+                (devices.iter().map(|device| row(device, clock)).collect(), notice)
             }
             Self::Code(code) => {
                 let then = if run == "/" { "; here, `/link` then shows who asks" } else { "" };
@@ -83,7 +85,10 @@ impl DeviceReport {
     }
 
     pub fn json(&self) -> Value {
-        let device = |Device { id, name, kind, online, seen_ms, .. }: &Device| json!({"id": id, "name": name, "kind": kind, "online": online, "seen": seen_ms.map(clock::rfc3339)});
+        let device = |device: &Device| {
+            let seen = device.seen_ms.map(clock::rfc3339);
+            json!({"id": device.id, "name": device.name, "kind": device.kind, "online": device.online, "seen": seen})
+        };
         match self {
             Self::List(devices) => {
                 json!({"event": "devices", "devices": devices.iter().map(device).collect::<Value>()})

@@ -112,7 +112,10 @@ async fn deposit(run: &mut Run, room: &Room, last: Key) -> Result<bool, Problem>
         run.notice(format!("the relay does not have it yet; {when}")).await;
         return Ok(false);
     }
-    let Some(first) = relays.first().filter(|_| is_sealed) else { return Ok(false) };
+    if !is_sealed {
+        return Ok(false);
+    }
+    let Some(first) = relays.first() else { return Ok(false) };
     let deposited = RelayReport::Deposited { room: name.clone(), relay: first.relay.clone() };
     run.tell(Report::Private(Private::Relay(deposited))).await;
     if let Some(message) = relays.iter().find_map(RoomRelay::clock_warning) {

@@ -20,8 +20,11 @@ pub async fn list(node: &Client, at_most: usize) -> Result<Inbox, Problem> {
             break;
         }
     }
-    let (invitations, mut requests) = (node.invitations().await?, node.contacts().await?);
-    requests.retain(|it| it.standing == Standing::Request && invitations.iter().all(|sent| sent.via != it.room));
+    let invitations = node.invitations().await?;
+    let mut requests = node.contacts().await?;
+    requests.retain(|contact| {
+        contact.standing == Standing::Request && invitations.iter().all(|sent| sent.via != contact.room)
+    });
     Ok(Inbox { items, invitations, requests })
 }
 
@@ -59,7 +62,10 @@ pub(super) async fn thread(run: &mut Run, id: Option<String>) -> Result<(), Prob
 /// Returns a thread with at least the replies from a place on.
 pub async fn thread_back_to(room: &Room, key: Key, place: Key) -> Result<Thread, Problem> {
     let mut thread = room.thread(key, None, LOOK_BACK).await?;
-    while let Some(first) = thread.replies.first().filter(|first| thread.earlier > 0 && first.key > place) {
+    while thread.earlier > 0
+        && let Some(first) = thread.replies.first()
+        && first.key > place
+    {
         let page = room.thread(key, Some(first.key), LOOK_BACK).await?;
         thread.earlier = if page.replies.is_empty() { 0 } else { page.earlier };
         thread.replies.splice(..0, page.replies);
@@ -88,18 +94,24 @@ pub(super) async fn notify(run: &mut Run, level: Option<NotifyLevel>) -> Result<
 
 /// Finds the line whose id begins with these digits, or else the newest recent one that fits.
 async fn find(room: &Room, id: Option<&str>, what: &str, fits: fn(&Line) -> bool) -> Result<Key, Problem> {
-    let is_it = |line: &&Line| match id {
+    let is_meant = |line: &&Line| match id {
         Some(id) => line.key.id.to_string().starts_with(id),
         None => fits(line) && !line.future && !line.muted,
     };
     let mut page = room.lines(Page::Newest(LOOK_BACK)).await?;
     loop {
-        match (page.iter().rfind(is_it), id.and(page.first())) {
-            (Some(line), _) => return Ok(line.key),
-            (None, Some(first)) => page = room.lines(Page::Before(first.key, LOOK_BACK)).await?,
-            (None, None) => break,
+        if let Some(line) = page.iter().rfind(is_meant) {
+            return Ok(line.key);
+        }
+        match page.first() {
+            // Older pages are searched only for an id.
+            Some(first) if id.is_some() => page = room.lines(Page::Before(first.key, LOOK_BACK)).await?,
+            _ => break,
         }
     }
-    let what = id.map_or_else(|| format!("recent {what}"), |id| format!("message with the id {id}"));
+    let what = match id {
+        Some(id) => format!("message with the id {id}"),
+        None => format!("recent {what}"),
+    };
     Err(Problem::new("nothing-to-answer", format!("{} has no {what}", room.name())))
 }

@@ -142,7 +142,10 @@ async fn find_when_indexed(run: &mut Run, query: &Query, newest: usize) -> Resul
     let mut last_progress = Instant::now();
     loop {
         let found = node.find(query.clone(), newest).await?;
-        let Some(indexing) = found.indexing.filter(|_| waits) else { return Ok(found) };
+        if !waits {
+            return Ok(found);
+        }
+        let Some(indexing) = found.indexing else { return Ok(found) };
         if indexing.done != done {
             done = indexing.done;
             last_progress = Instant::now();

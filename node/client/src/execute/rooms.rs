@@ -19,7 +19,7 @@ pub(super) async fn join(run: &mut Run, typed: RoomName) -> Result<(), Problem> 
     let already_open = node.room_info(&name);
     // Opening a conversation sends nothing, not even a name.
     let takes_nick = already_open.is_none() && !name.is_conversation();
-    let nick = run.context.nick.clone().filter(|_| takes_nick);
+    let nick = if takes_nick { run.context.nick.clone() } else { None };
     if let Err(problem) = run.enter(&name, nick.as_deref()).await {
         if node.room(&name).is_none() {
             run.outcome.closed = Some(name);
@@ -84,7 +84,7 @@ pub(super) async fn new_room_here(run: &mut Run) -> Result<(), Problem> {
 
 pub(super) async fn leave(run: &mut Run, named: Option<RoomName>) -> Result<(), Problem> {
     let node = run.node();
-    let name = named.map_or_else(|| run.current(), Ok)?;
+    let name = run.named_or_current(named)?;
     let is_current = run.context.current.as_ref() == Some(&name);
     match node.leave_room(name.clone()).await {
         // Another program has left it, or it has not been opened yet.
@@ -154,12 +154,12 @@ pub(super) async fn fingerprint(run: &mut Run) -> Result<(), Problem> {
 }
 
 pub(super) async fn crash(run: &mut Run, named: Option<RoomName>) -> Result<(), Problem> {
-    let name = named.map_or_else(|| run.current(), Ok)?;
+    let name = run.named_or_current(named)?;
     run.open_room(&name)?.crash().await
 }
 
 pub(super) async fn restart(run: &mut Run, named: Option<RoomName>) -> Result<(), Problem> {
-    let name = named.map_or_else(|| run.current(), Ok)?;
+    let name = run.named_or_current(named)?;
     run.open_room(&name)?.restart().await
 }
 

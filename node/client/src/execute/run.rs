@@ -38,6 +38,13 @@ impl Run {
         self.context.current.clone().ok_or_else(Problem::no_room)
     }
 
+    pub(super) fn named_or_current(&self, named: Option<RoomName>) -> Result<RoomName, Problem> {
+        match named {
+            Some(name) => Ok(name),
+            None => self.current(),
+        }
+    }
+
     /// Returns the current room, which must be open.
     pub(super) fn room(&self) -> Result<Room, Problem> {
         self.open_room(&self.current()?)
@@ -67,8 +74,10 @@ impl Run {
     pub(super) async fn tell(&mut self, report: Report) {
         let report = self.counted_for_reader(report).await;
         match &self.stream {
-            // If nobody listens any more, a change is finished all the same.
-            Some(stream) => _ = stream.send(report).await,
+            Some(stream) => {
+                // If nobody listens any more, a change is finished all the same.
+                let _ = stream.send(report).await;
+            }
             None => self.outcome.reports.push(report),
         }
     }

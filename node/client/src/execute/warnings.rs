@@ -83,7 +83,10 @@ async fn unopened_namesake(node: &Client, room: &RoomName) -> Option<String> {
         }
     }
     let conversations: Vec<String> = conversations.into_iter().collect();
-    (!conversations.is_empty()).then(|| format!("a direct message goes to {}", conversations.join(" or ")))
+    if conversations.is_empty() {
+        return None;
+    }
+    Some(format!("a direct message goes to {}", conversations.join(" or ")))
 }
 
 /// Warns of a text with an invitation or a relay's address, unless it goes to one person.

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use distchat_node::{AuthorId, HeldPeer, HomeError, PrivateError, RoomName};
 
 use self::report::HomeReport;
+use super::private::MIN_KEY_DIGITS;
 use super::rpc::{Client, Problem};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,7 +47,10 @@ impl Action {
 pub async fn run(node: &Client, current: Option<&RoomName>, action: Action) -> Result<HomeReport, Problem> {
     let room = || current.cloned().ok_or_else(Problem::no_room);
     Ok(match action {
-        Action::Guard(on) => node.set_home_guard(on).await.map(|()| HomeReport::Guard(on))?,
+        Action::Guard(on) => {
+            node.set_home_guard(on).await?;
+            HomeReport::Guard(on)
+        }
         Action::Add { .. } => HomeReport::Added(node.add_home(room()?).await?),
         Action::List => list(node, room()?).await?,
         Action::Drop(number) => {
@@ -60,7 +64,9 @@ pub async fn run(node: &Client, current: Option<&RoomName>, action: Action) -> R
             HomeReport::Dropped { room: homes.room, home }
         }
         Action::Admit(who) => {
-            let (room, author) = (room()?, find(&held_in(node, &room()?).await?, &who)?);
+            let room = room()?;
+            let held = held_in(node, &room).await?;
+            let author = find(&held, &who)?;
             node.admit_author(room.clone(), author).await?;
             HomeReport::Admitted { room, author }
         }
@@ -68,7 +74,8 @@ pub async fn run(node: &Client, current: Option<&RoomName>, action: Action) -> R
 }
 
 async fn list(node: &Client, room: RoomName) -> Result<HomeReport, Problem> {
-    let (held, guard) = (held_in(node, &room).await?, node.home_guard().await?);
+    let held = held_in(node, &room).await?;
+    let guard = node.home_guard().await?;
     Ok(HomeReport::List { homes: node.homes(room).await?, held, guard })
 }
 
@@ -79,16 +86,18 @@ pub(crate) async fn held_in(node: &Client, room: &RoomName) -> Result<Vec<HeldPe
 /// Returns the author with this whole key, or the held one with this name or these first digits of a key.
 fn find(held: &[HeldPeer], who: &str) -> Result<AuthorId, Problem> {
     let wanted = who.trim_start_matches('@').to_lowercase();
-    let is_it = |peer: &&HeldPeer| {
-        wanted.len() >= 8 && peer.person.author.to_string().starts_with(&wanted)
-            || peer.person.nick.as_ref().is_some_and(|nick| nick.to_lowercase() == wanted)
+    let is_meant = |peer: &&HeldPeer| {
+        let has_key = wanted.len() >= MIN_KEY_DIGITS && peer.person.author.to_string().starts_with(&wanted);
+        has_key || peer.person.nick.as_ref().is_some_and(|nick| nick.to_lowercase() == wanted)
     };
-    let fitting = held.iter().filter(is_it).map(|peer| peer.person.author).chain(AuthorId::from_hex(&wanted));
-    match Vec::from_iter(fitting.collect::<BTreeSet<_>>()) {
-        authors if authors.len() > 1 => Err(PrivateError::Ambiguous { who: who.to_owned(), authors }.into()),
-        authors => authors.first().copied().ok_or_else(|| {
-            let advice = "give a key from the list of `here`, or the whole one that `distchat id` prints there";
-            Problem::new("unknown-person", format!("nobody of that name or key is waiting for your approval: {advice}"))
-        }),
+    let mut fitting: BTreeSet<AuthorId> = held.iter().filter(is_meant).map(|peer| peer.person.author).collect();
+    fitting.extend(AuthorId::from_hex(&wanted));
+    if fitting.len() > 1 {
+        let authors = fitting.into_iter().collect();
+        return Err(PrivateError::Ambiguous { who: who.to_owned(), authors }.into());
     }
+    fitting.first().copied().ok_or_else(|| {
+        let advice = "give a key from the list of `here`, or the whole one that `distchat id` prints there";
+        Problem::new("unknown-person", format!("nobody of that name or key is waiting for your approval: {advice}"))
+    })
 }

@@ -56,7 +56,8 @@ impl HomeReport {
 
     pub fn json(&self) -> Value {
         let held = |HeldPeer { room, person, address, network, .. }: &HeldPeer| {
-            let (author, nick) = (person.author, &person.nick);
+            let author = person.author;
+            let nick = &person.nick;
             json!({"event": "held", "room": room, "author": author, "nick": nick, "address": address, "network": network})
         };
         match self {
@@ -94,7 +95,8 @@ fn held(peer: &HeldPeer) -> String {
 
 /// Says how a held peer is let in.
 pub fn remedy(peer: &HeldPeer, run: &str) -> String {
-    let (room, key) = (&peer.room, peer.person.author.short());
+    let room = &peer.room;
+    let key = peer.person.author.short();
     let (admit, here) = match run {
         "/" => (format!("in {room}, `/admit {key}`"), "/here".to_owned()),
         _ => (format!("`{run}here {room} --admit {key}`"), format!("{run}here {room}")),

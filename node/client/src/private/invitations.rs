@@ -3,21 +3,22 @@
 use distchat_node::{Contact, Invitation, PrivateError, RoomName, Secret, Standing};
 
 use super::report::Private;
-use super::{allow, is_key, requests};
+use super::{MIN_KEY_DIGITS, allow, is_key, requests};
 use crate::rpc::{Client, Problem};
 
 /// Accepts what `which` selects. Of one person's invitations, that is the newest.
 async fn accept(node: &Client, current: Option<&RoomName>, which: Option<&Secret<String>>) -> Result<Private, Problem> {
     let (mut invitations, requests) = select(node, current, which).await?;
     // In a room that was moved, the user means its successor.
-    let is_successor = |it: &Invitation| it.replaces.is_some() && it.replaces.as_ref() == current;
+    let is_successor =
+        |invitation: &Invitation| invitation.replaces.is_some() && invitation.replaces.as_ref() == current;
     if invitations.iter().any(is_successor) {
         invitations.retain(is_successor);
     }
     match (invitations.last(), &requests[..]) {
         (Some(newest), _) if invitations.iter().all(|other| other.via == newest.via) => {
             // Successors are accepted in their order, so that each takes over from the one before.
-            let successor = invitations.iter().find(|it| it.label == newest.label && it.replaces.is_some());
+            let successor = invitations.iter().find(|other| other.label == newest.label && other.replaces.is_some());
             node.accept_invitation(successor.unwrap_or(newest).key).await.map(Private::Joined)
         }
         (None, [request]) => allow(node, request.author).await,
@@ -42,7 +43,7 @@ pub(crate) async fn accept_several(
     which: Option<&Secret<String>>,
 ) -> Result<Vec<Private>, Problem> {
     let word = which.map_or("", |which| which.expose().trim());
-    let joined = match accept_undisputed(node, |it| word == super::ALL || replaces(it, word)).await {
+    let joined = match accept_undisputed(node, |invitation| word == super::ALL || replaces(invitation, word)).await {
         Err(problem) if problem.code == "node-too-old" && word != super::ALL => Vec::new(),
         joined => joined?,
     };
@@ -67,18 +68,28 @@ pub(crate) async fn is_any_meant(node: &Client, current: Option<&RoomName>, whic
 /// Accepts the oldest first. It leaves the invitations of strangers and of unconfirmed new keys, and those between which the user has
 /// to choose.
 async fn accept_undisputed(node: &Client, is_meant: impl Fn(&Invitation) -> bool) -> Result<Vec<RoomName>, Problem> {
-    let (mut joined, mut failure, contacts) = (Vec::new(), None, node.contacts().await?);
-    for key in Vec::from_iter(node.invitations().await?.iter().filter(|it| is_meant(it)).map(|it| it.key)) {
-        let (invitations, moves) = (node.invitations().await?, node.moves().await?);
-        let Some(invitation) = invitations.iter().find(|it| it.key == key) else { continue };
+    let contacts = node.contacts().await?;
+    let mut meant = node.invitations().await?;
+    meant.retain(is_meant);
+
+    let mut joined = Vec::new();
+    let mut failure = None;
+    for Invitation { key, .. } in meant {
+        // Accepting one invitation may change the others, so they are read again.
+        let invitations = node.invitations().await?;
+        let moves = node.moves().await?;
+        let Some(invitation) = invitations.iter().find(|invitation| invitation.key == key) else { continue };
         let mut moves = moves.iter().filter(|moved| Some(&moved.room) == invitation.replaces.as_ref());
         let is_disputed = moves.any(|moved| match moved.invitation {
             Some(own) if own == key => moved.is_rival,
             _ => !moved.is_rival && moved.left_out.contains(&invitation.from),
         });
-        let is_known = contacts.iter().any(|it| it.room == invitation.via && it.standing == Standing::Accepted);
-        let is_offered = node.retirements().await?.iter().any(|it| it.offered.contains(&invitation.from.author));
-        if !is_disputed && (is_known || (invitation.replaces.is_some() && !is_offered)) {
+        let is_known =
+            contacts.iter().any(|contact| contact.room == invitation.via && contact.standing == Standing::Accepted);
+        let is_offered =
+            node.retirements().await?.iter().any(|retirement| retirement.offered.contains(&invitation.from.author));
+        let is_trusted = is_known || (invitation.replaces.is_some() && !is_offered);
+        if is_trusted && !is_disputed {
             match node.accept_invitation(key).await {
                 Ok(room) if joined.contains(&room) => {}
                 Ok(room) => joined.push(room),
@@ -122,16 +133,17 @@ async fn select(
     current: Option<&RoomName>,
     which: Option<&Secret<String>>,
 ) -> Result<(Vec<Invitation>, Vec<Contact>), Problem> {
-    let (mut invitations, mut requests) = (node.invitations().await?, requests(node).await?);
+    let mut invitations = node.invitations().await?;
+    let mut requests = requests(node).await?;
     let from = match which.map(|which| which.expose().trim()) {
         None => current.filter(|room| room.is_conversation()).cloned(),
-        Some(which) if invitations.iter().any(|it| replaces(it, which)) => {
-            invitations.retain(|it| replaces(it, which));
+        Some(which) if invitations.iter().any(|invitation| replaces(invitation, which)) => {
+            invitations.retain(|invitation| replaces(invitation, which));
             requests.clear();
             None
         }
-        Some(which) if invitations.iter().any(|it| is_called(it, which)) => {
-            invitations.retain(|it| is_called(it, which));
+        Some(which) if invitations.iter().any(|invitation| is_called(invitation, which)) => {
+            invitations.retain(|invitation| is_called(invitation, which));
             requests.clear();
             None
         }
@@ -142,7 +154,7 @@ async fn select(
         }
         Some(which) => Some(match (sender(node, which).await, which.rsplit_once(' ')) {
             (Err(_), Some((who, label))) => {
-                invitations.retain(|it| is_called(it, label));
+                invitations.retain(|invitation| is_called(invitation, label));
                 requests.clear();
                 sender(node, who).await?
             }
@@ -161,7 +173,7 @@ fn replaces(invitation: &Invitation, alias: &str) -> bool {
 }
 
 fn is_called(invitation: &Invitation, word: &str) -> bool {
-    let has_id = word.len() >= 8 && invitation.key.id.to_string().starts_with(&word.to_ascii_lowercase());
+    let has_id = word.len() >= MIN_KEY_DIGITS && invitation.key.id.to_string().starts_with(&word.to_ascii_lowercase());
     has_id || RoomName::parse_local(word).is_ok_and(|name| !name.is_conversation() && name.label() == invitation.label)
 }
 
@@ -177,20 +189,27 @@ async fn sender(node: &Client, who: &str) -> Result<RoomName, Problem> {
     }
 }
 
-/// A released node makes a contact of whomever it looks up, so this goes by its lists.
+/// Finds the sender in the lists of a node of an older release, which would make a contact of anybody whom it looked up.
 async fn released_sender(node: &Client, who: &str) -> Result<RoomName, Problem> {
     let name = who.trim_start_matches('@').trim_start_matches("dm/").replace(' ', "-").to_lowercase();
-    let (mut contacts, invitations) = (node.contacts().await?, node.invitations().await?);
+    let mut contacts = node.contacts().await?;
+    let invitations = node.invitations().await?;
     if let Some(contact) = contacts.iter().find(|contact| contact.room.label() == name) {
         return Ok(contact.room.clone());
     }
-    let has_nick =
-        |it: &&Invitation| it.from.nick.as_ref().is_some_and(|it| it.replace(' ', "-").to_lowercase() == name);
-    let called: Vec<_> = invitations.iter().filter(has_nick).map(|it| it.from.author).collect();
-    contacts.retain(|it| called.contains(&it.author) || (is_key(&name) && it.author.to_string().starts_with(&name)));
+    let has_nick = |invitation: &&Invitation| {
+        invitation.from.nick.as_ref().is_some_and(|nick| nick.replace(' ', "-").to_lowercase() == name)
+    };
+    let called: Vec<_> = invitations.iter().filter(has_nick).map(|invitation| invitation.from.author).collect();
+    contacts.retain(|contact| {
+        called.contains(&contact.author) || (is_key(&name) && contact.author.to_string().starts_with(&name))
+    });
     match &contacts[..] {
         [] => Err(PrivateError::Invitation.into()),
         [contact] => Ok(contact.room.clone()),
-        _ => Err(PrivateError::Ambiguous { who: name, authors: contacts.iter().map(|it| it.author).collect() }.into()),
+        _ => {
+            let authors = contacts.iter().map(|contact| contact.author).collect();
+            Err(PrivateError::Ambiguous { who: name, authors }.into())
+        }
     }
 }

@@ -15,7 +15,7 @@ pub enum Invitees {
 }
 
 /// What a typed text means.
-enum Reading {
+enum Interpretation {
     Certain(Vec<String>),
     /// Each word is somebody's name, but together they may be the name of somebody who is not known.
     Words(Vec<Person>),
@@ -32,9 +32,10 @@ pub(crate) async fn resolve(node: &Client, invitees: Invitees) -> Result<Vec<Inv
     let names = match invitees {
         Invitees::Listed(names) => names,
         Invitees::Typed(text) => match read(node, &text).await? {
-            Reading::Certain(names) => names,
-            Reading::Words(_) => {
-                let (unknown, commas) = (PrivateError::UnknownPerson(text.clone()), parts(&text).join(", "));
+            Interpretation::Certain(names) => names,
+            Interpretation::Words(_) => {
+                let unknown = PrivateError::UnknownPerson(text.clone());
+                let commas = parts(&text).join(", ");
                 let why = format!("{unknown}; for several people, write `/invite {commas}`");
                 return Err(refusal(Problem::new(unknown.code(), why)));
             }
@@ -69,11 +70,12 @@ pub(super) async fn invite(node: &Client, room: &RoomName, invitees: Vec<Invitee
 
 /// Returns the people whom the words of a text name, if it is in doubt whether these are meant.
 pub(crate) async fn in_doubt(node: &Client, text: &str) -> Option<Vec<Person>> {
-    if let Ok(Reading::Words(people)) = read(node, text).await { Some(people) } else { None }
+    if let Ok(Interpretation::Words(people)) = read(node, text).await { Some(people) } else { None }
 }
 
-async fn read(node: &Client, text: &str) -> Result<Reading, Problem> {
-    let (parts, whole) = (parts(text), Reading::Certain(vec![text.to_owned()]));
+async fn read(node: &Client, text: &str) -> Result<Interpretation, Problem> {
+    let parts = parts(text);
+    let whole = Interpretation::Certain(vec![text.to_owned()]);
     if parts.is_empty() || parts == [text] {
         return Ok(whole);
     }
@@ -81,23 +83,25 @@ async fn read(node: &Client, text: &str) -> Result<Reading, Problem> {
     for part in &parts {
         found.push(node.find_person(part.clone()).await);
     }
-    let is_unknown = |found: &Result<Person, Problem>| found.as_ref().is_err_and(|it| it.code == "unknown-person");
+    let is_unknown =
+        |found: &Result<Person, Problem>| found.as_ref().is_err_and(|problem| problem.code == "unknown-person");
     let is_marked = |part: &String| part.starts_with('@') || is_key(part);
     match node.find_person(text.to_owned()).await {
-        // A released node takes one name.
+        // A node of an older release takes only one name.
         Err(problem) if problem.code == "node-too-old" && !text.contains(',') => Ok(whole),
         Err(problem) if problem.code == "node-too-old" => Err(refusal(problem)),
         Err(problem) if problem.code == "unknown-person" => {
             if text.contains(',') || parts[1..].iter().all(is_marked) {
-                return Ok(Reading::Certain(parts));
+                return Ok(Interpretation::Certain(parts));
             }
-            found.into_iter().collect::<Result<_, _>>().map(Reading::Words).map_err(refusal)
+            found.into_iter().collect::<Result<_, _>>().map(Interpretation::Words).map_err(refusal)
         }
         _ if found.iter().any(is_unknown) => Ok(whole),
         Err(problem) => Err(refusal(problem)),
         Ok(one) => {
             let marked: Vec<String> = parts.iter().map(|part| format!("@{}", part.replace(' ', "-"))).collect();
-            let (each, key) = (marked.join(" "), one.author.short());
+            let each = marked.join(" ");
+            let key = one.author.short();
             let why = format!(
                 "this may mean {}, or {}: write `/invite {key}`, or `/invite {each}`",
                 person(&one),

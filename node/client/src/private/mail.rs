@@ -27,7 +27,7 @@ pub(super) fn decoded(text: &str) -> impl Iterator<Item = (char, Range<usize>)> 
     let all = std::iter::from_fn(move || {
         let rest = text.get(at..)?;
         let first = rest.chars().next()?;
-        let escaped = first.is_ascii_punctuation().then(|| escaped_char(rest).or_else(|| markup(rest))).flatten();
+        let escaped = if first.is_ascii_punctuation() { escaped_char(rest).or_else(|| markup(rest)) } else { None };
         let (c, length) = escaped.unwrap_or((first, first.len_utf8()));
         at += length;
         Some((c, at - length..at))
@@ -45,9 +45,12 @@ pub(super) fn originals(text: &str) -> Vec<String> {
     for text in [unquoted, unwrapped] {
         let plain = text.replace(['‘', '’'], "'").replace(['“', '”'], "\"").replace('…', "...");
         let dashed = ["-", "--"].map(|dash| plain.replace(|c| is_dash(c) && c != '-', dash));
-        all.extend([text].into_iter().chain(dashed));
+        all.push(text);
+        all.extend(dashed);
     }
-    all.iter_mut().for_each(|text| text.retain(|c| !c.is_whitespace() && !is_invisible(c)));
+    for original in &mut all {
+        original.retain(|c| !c.is_whitespace() && !is_invisible(c));
+    }
     all.dedup();
     all
 }
@@ -59,7 +62,8 @@ fn markup(text: &str) -> Option<(char, usize)> {
 
 /// Decodes the percent-encoded character that a text begins with, and returns its length there.
 fn escaped_char(text: &str) -> Option<(char, usize)> {
-    let (mut bytes, mut rest) = ([0; 4], text);
+    let mut bytes = [0; 4];
+    let mut rest = text;
     for count in 1..=bytes.len() {
         (bytes[count - 1], rest) = escaped_byte(rest)?;
         if let Ok(decoded) = str::from_utf8(&bytes[..count]) {

@@ -23,6 +23,8 @@ use super::rpc::{Client, Problem};
 
 /// What selects all invitations.
 pub const ALL: &str = "--all";
+/// How many digits of a key or an invitation's id a user must give at least.
+pub(crate) const MIN_KEY_DIGITS: usize = 8;
 /// For how long a chat that starts reminds its user of an invitation.
 const REMINDED_MS: u64 = 30 * 24 * 60 * 60 * 1000;
 
@@ -94,7 +96,8 @@ async fn allow(node: &Client, author: AuthorId) -> Result<Private, Problem> {
 }
 
 pub(crate) async fn rebind(node: &Client, name: String, key: String) -> Result<Private, Problem> {
-    let (contacts, label) = (node.contacts().await?, RoomName::direct(&name.replace(' ', "-")).ok());
+    let contacts = node.contacts().await?;
+    let label = RoomName::direct(&name.replace(' ', "-")).ok();
     let old = contacts.iter().find(|contact| Some(&contact.room) == label.as_ref());
     if let Some(old) = old.filter(|old| report::nick(old) != old.room.label()) {
         let command = format!("rebind {} {}", report::nick(old), old.author.short());
@@ -110,51 +113,60 @@ pub(crate) async fn rebind(node: &Client, name: String, key: String) -> Result<P
         ));
     };
     let contact = node.rebind(name, new.author).await?;
-    let was = contacts.iter().find(|it| it.author == new.author).unwrap_or(&contact).room.clone();
-    let is_old = |it: &Contact| it.author != new.author && old.is_some_and(|old| old.author == it.author);
+    let was = contacts.iter().find(|known| known.author == new.author).unwrap_or(&contact).room.clone();
+    let is_old = |known: &Contact| known.author != new.author && old.is_some_and(|old| old.author == known.author);
     let old = node.contacts().await?.into_iter().find(is_old).map(|old| old.room);
     Ok(Private::Rebound { contact, was, old })
 }
 
 /// Whether a text has enough digits to stand for a key.
 fn is_key(text: &str) -> bool {
-    text.len() >= 8 && text.bytes().all(|byte| byte.is_ascii_hexdigit())
+    text.len() >= MIN_KEY_DIGITS && text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
 /// Returns what a user who has joined a room, or has invited to one, should know. `run` is what stands before a command's name.
 pub(crate) async fn after_joining(node: &Client, reports: &[Private], run: &str) -> Vec<String> {
-    let joined = reports.iter().find_map(|report| if let Private::Joined(room) = report { Some(room) } else { None });
-    if let Some(Private::Invitation { room, .. } | Private::InvitationSent { room, .. }) =
-        reports.iter().find(|it| matches!(it, Private::Invitation { .. } | Private::InvitationSent { .. }))
-    {
-        return Vec::from_iter(
-            roll::earlier_messages(node, room).await.map(|it| format!("a newcomer does not get {it}")),
-        );
+    for report in reports {
+        if let Private::Invitation { room, .. } | Private::InvitationSent { room, .. } = report {
+            return match roll::earlier_messages(node, room).await {
+                Some(earlier) => vec![format!("a newcomer does not get {earlier}")],
+                None => Vec::new(),
+            };
+        }
     }
+    let joined = reports.iter().find_map(|report| if let Private::Joined(room) = report { Some(room) } else { None });
     let Some(room) = joined else { return Vec::new() };
-    let others =
-        node.invitations().await.unwrap_or_default().into_iter().rfind(|it| it.replaces.is_some() || is_recent(it));
-    let other = others.and_then(|other| Private::Invited(other.into()).text(run).1);
+    let other_invitation = node.invitations().await.unwrap_or_default().into_iter().rfind(needs_reminder);
+
+    let mut notices = Vec::new();
     let lifetime = node.full_name(room).await.ok().and_then(|name| name.lifetime());
-    let forgets = lifetime.map(|lifetime| {
-        format!("messages and files in {room} disappear after {lifetime}; members can still make copies")
-    });
-    forgets
-        .into_iter()
-        .chain(alias_warning(node, room).await)
-        .chain(other.map(|text| format!("still waiting: {text}")))
-        .collect()
+    if let Some(lifetime) = lifetime {
+        notices.push(format!("messages and files in {room} disappear after {lifetime}; members can still make copies"));
+    }
+    notices.extend(alias_warning(node, room).await);
+    if let Some(invitation) = other_invitation
+        && let (_rows, Some(text)) = Private::Invited(invitation.into()).text(run)
+    {
+        notices.push(format!("still waiting: {text}"));
+    }
+    notices
 }
 
-fn is_recent(invitation: &Invitation) -> bool {
-    invitation.key.time.millis() + REMINDED_MS > clock::now_millis()
+/// Whether an invitation is to a successor, or is recent.
+fn needs_reminder(invitation: &Invitation) -> bool {
+    invitation.replaces.is_some() || invitation.key.time.millis() + REMINDED_MS > clock::now_millis()
 }
 
 /// Says so if a room that was joined has not got its label's alias, so that writing there goes elsewhere.
 async fn alias_warning(node: &Client, room: &RoomName) -> Option<String> {
     // A full name shows itself as the alias of its label.
     let usual = node.full_name(room).await.ok()?.to_string();
-    (usual != room.as_str() && node.room(&RoomName::parse_local(&usual).ok()?).is_some()).then(|| {
+    if usual == room.as_str() {
+        return None;
+    }
+    let usual_alias = RoomName::parse_local(&usual).ok()?;
+    let is_taken = node.room(&usual_alias).is_some();
+    is_taken.then(|| {
         format!("{room} is not {usual}, which stays as it is, with its members; if it is no longer in use, leave it")
     })
 }
@@ -169,22 +181,30 @@ pub(crate) async fn catch_up(node: &Client, room: &RoomName, alone: Duration) ->
 pub async fn retired(node: &Client) -> Vec<(Contact, Vec<AuthorId>)> {
     let retirements = node.retirements().await.unwrap_or_default();
     let contacts = if retirements.is_empty() { Vec::new() } else { node.contacts().await.unwrap_or_default() };
-    let offered = |contact: &Contact| Some(retirements.iter().find(|it| it.author == contact.author)?.offered.clone());
-    contacts.into_iter().filter_map(|contact| offered(&contact).map(|offered| (contact, offered))).collect()
+    let mut retired = Vec::new();
+    for contact in contacts {
+        if let Some(retirement) = retirements.iter().find(|retirement| retirement.author == contact.author) {
+            retired.push((contact, retirement.offered.clone()));
+        }
+    }
+    retired
 }
 
 /// Returns a retired key that can read an open private room.
 pub(crate) async fn retired_reader(node: &Client, room: &RoomName) -> Option<AuthorId> {
-    let retirements = node.retirements().await.ok().filter(|all| room.is_private() && !all.is_empty())?;
-    node.room_info(room)?;
+    let retirements = node.retirements().await.ok()?;
+    if !room.is_private() || retirements.is_empty() || node.room_info(room).is_none() {
+        return None;
+    }
     let members = node.visit_room(room).await.ok()?.members(MEMBERS).await.ok()?;
     let others = members.iter().filter(|member| !member.own);
-    others.map(|member| member.author).find(|author| retirements.iter().any(|it| it.author == *author))
+    others.map(|member| member.author).find(|author| retirements.iter().any(|retirement| retirement.author == *author))
 }
 
 /// Says that the user's own key is retired, if it is.
 pub(crate) async fn own_retirement(node: &Client) -> Option<String> {
-    let retirement = node.retirements().await.ok()?.into_iter().find(|it| it.author == node.author())?;
+    let retirement =
+        node.retirements().await.ok()?.into_iter().find(|retirement| retirement.author == node.author())?;
     let offered: Vec<String> = retirement.offered.iter().map(AuthorId::short).collect();
     Some(format!("your key was replaced by {}: you can no longer write from this profile", offered.join(" or ")))
 }
@@ -192,7 +212,8 @@ pub(crate) async fn own_retirement(node: &Client) -> Option<String> {
 /// Returns the requests. One under the name of another contact has that as its namesake.
 pub async fn requests(node: &Client) -> Result<Vec<Contact>, Problem> {
     let contacts = node.contacts().await?;
-    let mut requests: Vec<Contact> = contacts.iter().filter(|it| it.standing == Standing::Request).cloned().collect();
+    let mut requests: Vec<Contact> =
+        contacts.iter().filter(|contact| contact.standing == Standing::Request).cloned().collect();
     for request in &mut requests {
         let is_namesake =
             |other: &&Contact| other.author != request.author && other.room.label() == report::nick(request);
@@ -204,10 +225,9 @@ pub async fn requests(node: &Client) -> Result<Vec<Contact>, Problem> {
 /// Returns the requests, moves, proposals and recent invitations that wait for the user. A node of release 0.4 has none.
 pub async fn waiting(node: &Client) -> Vec<Private> {
     let requests = requests(node).await.unwrap_or_default().into_iter().map(Private::Request);
-    let invitations =
-        node.invitations().await.unwrap_or_default().into_iter().filter(|it| it.replaces.is_some() || is_recent(it));
+    let invitations = node.invitations().await.unwrap_or_default().into_iter().filter(needs_reminder);
     let moves = node.moves().await.unwrap_or_default().into_iter().map(|moved| Private::MovedOn(moved.into()));
-    let proposals = via::open_proposals(node).await.into_iter().map(|it| RelayReport::Proposed(it.into()));
+    let proposals = via::open_proposals(node).await.into_iter().map(|proposal| RelayReport::Proposed(proposal.into()));
     requests
         .chain(moves)
         .chain(roll::awaited(node).await)

@@ -20,7 +20,10 @@ impl Moving {
     /// Parses what follows `/move`.
     pub fn parse(text: &str) -> Result<Self, String> {
         let mut words: Vec<&str> = text.split([' ', '\t', ',']).filter(|word| !word.is_empty()).collect();
-        let confirmed = words.len() > 1 && words.pop_if(|last| *last == "yes").is_some();
+        let confirmed = words.len() > 1 && words.last() == Some(&"yes");
+        if confirmed {
+            words.pop();
+        }
         let names = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
         let (label, with, without) = match &words[..] {
             [label] if !["with", "without"].contains(label) => (label, None, Vec::new()),

@@ -124,7 +124,9 @@ impl Private {
                 [row(contact)].into_iter().chain(groups.chunks(4).map(|groups| groups.join(" "))).collect()
             }
             Self::Contacts { contacts, invitations } => {
-                let listed = |it: &Invitation| format!("{} (id {})", invited(it, wording), it.key.id.short());
+                let listed = |invitation: &Invitation| {
+                    format!("{} (id {})", invited(invitation, wording), invitation.key.id.short())
+                };
                 contacts.iter().map(row).chain(invitations.iter().map(listed)).collect()
             }
             Self::Remaining { room, members } => {
@@ -162,9 +164,13 @@ impl Private {
                 format!("the invitation to {} is declined; {} is not told", invitation.label, person(&invitation.from))
             }
             Self::Request(contact) => {
-                let (word, doubt) = (word(&contact.room), namesakes(contact));
-                let hint = (!doubt.is_empty()).then(|| rebind_hint(run, nick(contact), &contact.author.short()));
-                let hint = hint.unwrap_or_default();
+                let word = word(&contact.room);
+                let doubt = namesakes(contact);
+                let hint = if doubt.is_empty() {
+                    String::new()
+                } else {
+                    rebind_hint(run, nick(contact), &contact.author.short())
+                };
                 let choices = format!("answer there, `{run}accept {word}` or `{run}block {word}`");
                 format!("{} writes to you for the first time{doubt}: {choices}{hint}", who(contact))
             }
@@ -177,7 +183,8 @@ impl Private {
                 format!("this goes to {}, {}{}{hint}", who(contact), trust(contact.trust), namesakes(contact))
             }
             Self::Rebound { contact, old, .. } => {
-                let (name, key) = (word(&contact.room), contact.author.short());
+                let name = word(&contact.room);
+                let key = contact.author.short();
                 let old = old.as_ref().map(|old| format!("; your earlier messages are in {old}")).unwrap_or_default();
                 format!(
                     "you now use {name}'s new key {key}, {}: `{run}verify {name}` checks that it is theirs{old}",
@@ -243,32 +250,21 @@ impl Private {
         let members = |members: &[Member]| -> Value {
             members.iter().map(|member| json!({"author": member.author, "nick": member.nick})).collect()
         };
-        let invitation =
-            |Invitation { key, via, from, label, replaces, invited, lifetime, relay, is_team, .. }: &Invitation| {
-                let mut object = json!({"id": key.id, "via": via, "from": from, "label": label, "replaces": replaces, "invited": invited});
-                if let Some((fields, relay)) = object.as_object_mut().zip(relay.as_ref()) {
-                    fields.insert("relay".to_owned(), json!(relay));
-                }
-                if *is_team {
-                    object["team"] = true.into();
-                }
-                with_lifetime(object, *lifetime)
-            };
         let (event, mut object) = match self {
             Self::Joined(room) => ("joined", json!({"room": room})),
             Self::Invitation { room, text, lifetime } => {
                 ("invitation", with_lifetime(json!({"room": room, "invitation": text}), *lifetime))
             }
             Self::InvitationSent { room, to } => ("invitation_sent", json!({"room": room, "to": to.author})),
-            Self::Invited(invited) => ("invited", invitation(invited)),
+            Self::Invited(invited) => ("invited", invitation_json(invited)),
             Self::Request(contact) => ("request", json!(contact)),
             Self::Contact(contact) => ("contact", json!(contact)),
-            Self::Declined(declined) => ("declined", invitation(declined)),
+            Self::Declined(declined) => ("declined", invitation_json(declined)),
             Self::Doubt { contact, .. } => ("doubt", json!(contact)),
             Self::Rebound { contact, was, old } => ("rebound", json!({"contact": contact, "was": was, "old": old})),
             Self::Code { contact, code } => ("code", json!({"contact": contact, "code": code})),
             Self::Contacts { contacts, invitations } => {
-                let invitations: Value = invitations.iter().map(invitation).collect();
+                let invitations: Value = invitations.iter().map(invitation_json).collect();
                 ("contacts", json!({"contacts": contacts, "invitations": invitations}))
             }
             Self::Retired { contact, offered } => ("retired", json!({"contact": contact, "offered": offered})),
@@ -289,8 +285,11 @@ impl Private {
             }
             Self::Relay(relay) => relay.json(),
             Self::Excluded(all) => {
-                let row = |(it, reason): &(Member, _)| json!({"author": it.author, "nick": it.nick, "reason": reason});
-                ("excluded", json!({"members": all.iter().map(row).collect::<Value>()}))
+                let mut rows = Vec::new();
+                for (member, reason) in all {
+                    rows.push(json!({"author": member.author, "nick": member.nick, "reason": reason}));
+                }
+                ("excluded", json!({"members": rows}))
             }
             Self::Awaited(succession) => ("awaited", json!(succession)),
             Self::Dismissed(room) | Self::Unawaited(room) => ("dismissed", json!({"room": room})),
@@ -300,7 +299,9 @@ impl Private {
             }
             Self::Undelivered(room) => ("undelivered", json!({"room": room})),
         };
-        object.as_object_mut().map(|object| object.insert("event".to_owned(), event.into()));
+        if let Some(fields) = object.as_object_mut() {
+            fields.insert("event".to_owned(), event.into());
+        }
         object
     }
 }
@@ -316,9 +317,22 @@ fn excluded((member, exclusion): &(Member, Exclusion)) -> String {
     format!("{} because {why}", named(member.author, Some(&member.nick)))
 }
 
+fn invitation_json(invitation: &Invitation) -> Value {
+    let Invitation { key, via, from, label, replaces, invited, lifetime, relay, is_team, .. } = invitation;
+    let mut object =
+        json!({"id": key.id, "via": via, "from": from, "label": label, "replaces": replaces, "invited": invited});
+    if let Some(relay) = relay {
+        object["relay"] = json!(relay);
+    }
+    if *is_team {
+        object["team"] = true.into();
+    }
+    with_lifetime(object, *lifetime)
+}
+
 fn with_lifetime(mut object: Value, lifetime: Option<Lifetime>) -> Value {
-    if let Some((fields, lifetime)) = object.as_object_mut().zip(lifetime) {
-        fields.insert("lifetime".to_owned(), json!(lifetime));
+    if let Some(lifetime) = lifetime {
+        object["lifetime"] = json!(lifetime);
     }
     object
 }
@@ -355,7 +369,10 @@ fn who(contact: &Contact) -> String {
 
 fn named(author: AuthorId, nick: Option<&String>) -> String {
     let key = author.short();
-    nick.filter(|nick| **nick != key).map_or(key.clone(), |nick| format!("{} ({key})", name(nick)))
+    match nick {
+        Some(nick) if *nick != key => format!("{} ({key})", name(nick)),
+        _ => key,
+    }
 }
 
 /// Names a member, with the number of their messages.
@@ -388,8 +405,10 @@ pub(crate) fn moved_on_briefly(moved: &Move) -> String {
 
 /// Says who has moved on, and who reads what the user writes.
 pub fn moved_on(moved: &Move) -> String {
-    let (by, room) = (person(&moved.by), &moved.room);
-    let (removed, via) = (list(moved.left_out.iter().map(person)), through(moved.relay.as_deref()));
+    let by = person(&moved.by);
+    let room = &moved.room;
+    let removed = list(moved.left_out.iter().map(person));
+    let via = through(moved.relay.as_deref());
     let without = match (moved.is_rival, moved.left_out.is_empty()) {
         (false, true) => return format!("{by} moved {room} to a new room{via}"),
         (false, false) => {
@@ -439,7 +458,10 @@ pub fn after_move(moved: &Move, run: &str) -> String {
 
 fn list(names: impl ExactSizeIterator<Item = String>) -> String {
     let more = names.len().saturating_sub(NAMED);
-    let names: Vec<String> = names.take(NAMED).chain((more > 0).then(|| format!("{more} more"))).collect();
+    let mut names: Vec<String> = names.take(NAMED).collect();
+    if more > 0 {
+        names.push(format!("{more} more"));
+    }
     if names.is_empty() { "nobody".to_owned() } else { names.join(", ") }
 }
 

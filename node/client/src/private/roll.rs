@@ -2,6 +2,7 @@
 
 use distchat_node::{AuthorId, Exclusion, Member, PrivateError, RoomName};
 
+use super::MIN_KEY_DIGITS;
 use super::report::Private;
 use crate::rpc::{Client, MEMBERS, Problem};
 
@@ -34,9 +35,17 @@ impl Roll {
 
     /// Only those with these names or keys. Naming somebody overrules another member's removal.
     pub async fn with(node: &Client, room: &RoomName, names: &[String]) -> Result<Self, Problem> {
-        let (chosen, all) = (find(node, room, names).await?, node.candidates(room, &[], &[]).await?);
+        let chosen = find(node, room, names).await?;
+        let all = node.candidates(room, &[], &[]).await?;
         let named = all.into_iter().filter(|(member, _)| chosen.contains(&member.author));
-        Ok(named.map(|(member, exclusion)| (member, exclusion.filter(|it| *it != Exclusion::Removed))).collect())
+        let mut roll = Self::default();
+        for (member, exclusion) in named {
+            match exclusion {
+                None | Some(Exclusion::Removed) => roll.members.push(member),
+                Some(exclusion) => roll.excluded.push((member, exclusion)),
+            }
+        }
+        Ok(roll)
     }
 
     pub fn authors(&self) -> Vec<AuthorId> {
@@ -60,7 +69,8 @@ impl Roll {
 
 async fn find(node: &Client, room: &RoomName, names: &[String]) -> Result<Vec<AuthorId>, Problem> {
     node.open_room(room).await?;
-    let members = Vec::from_iter(node.candidates(room, &[], &[]).await?.into_iter().map(|(member, _)| member));
+    let candidates = node.candidates(room, &[], &[]).await?;
+    let members: Vec<Member> = candidates.into_iter().map(|(member, _)| member).collect();
     let mut authors = Vec::new();
     for who in names {
         match pick(room, &members, who) {
@@ -87,26 +97,28 @@ async fn was_member(node: &Client, room: &RoomName, who: &str) -> bool {
 /// Returns the rooms whose messages this one shows. A node of an older release cannot say.
 pub(crate) async fn earlier_rooms(node: &Client, room: &RoomName) -> Vec<RoomName> {
     let all = if room.is_private() { node.successions().await.unwrap_or_default() } else { Vec::new() };
-    all.into_iter().filter(|it| it.room == *room).map(|it| it.earlier).collect()
+    all.into_iter().filter(|succession| succession.room == *room).map(|succession| succession.earlier).collect()
 }
 
 /// Names the messages that a room shows from its earlier rooms, if it has any.
 pub async fn earlier_messages(node: &Client, room: &RoomName) -> Option<String> {
-    let names = Vec::from_iter(earlier_rooms(node, room).await.iter().map(RoomName::to_string));
-    (!names.is_empty())
-        .then(|| format!("the messages from before {room} became a new room, which are in {}", names.join(", ")))
+    let names: Vec<String> = earlier_rooms(node, room).await.iter().map(RoomName::to_string).collect();
+    if names.is_empty() {
+        return None;
+    }
+    Some(format!("the messages from before {room} became a new room, which are in {}", names.join(", ")))
 }
 
 /// Returns a report for each earlier room with members who have not followed.
 pub(crate) async fn awaited(node: &Client) -> Vec<Private> {
     let all = node.successions().await.unwrap_or_default();
-    all.into_iter().filter(|it| !it.awaited.is_empty()).map(Private::Awaited).collect()
+    all.into_iter().filter(|succession| !succession.awaited.is_empty()).map(Private::Awaited).collect()
 }
 
 /// Returns the one of these members who has this name or key.
 pub fn pick(room: &RoomName, members: &[Member], who: &str) -> Result<AuthorId, Problem> {
     let wanted = who.trim_start_matches('@').to_lowercase();
-    let by_key = |member: &&Member| wanted.len() >= 8 && member.author.to_string().starts_with(&wanted);
+    let by_key = |member: &&Member| wanted.len() >= MIN_KEY_DIGITS && member.author.to_string().starts_with(&wanted);
     let by_nick = |member: &&Member| member.nick.to_lowercase().replace(' ', "-") == wanted.replace(' ', "-");
     let mut authors: Vec<AuthorId> = members.iter().filter(by_key).map(|member| member.author).collect();
     if authors.is_empty() {

@@ -19,7 +19,7 @@ const GROWTH: usize = 16;
 
 /// An invitation in a text.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Found {
+pub struct InvitationMatch {
     /// The room's full name, unless there is a typo.
     pub room: Option<RoomName>,
     /// Where the secret part stands.
@@ -27,7 +27,7 @@ pub struct Found {
 }
 
 /// Finds the first invitation whose checksum holds, or else the first with a typo.
-pub fn find(text: &str) -> Option<Found> {
+pub fn find(text: &str) -> Option<InvitationMatch> {
     all(text).min_by_key(|found| found.room.is_none())
 }
 
@@ -46,48 +46,69 @@ pub fn has_token(text: &str) -> bool {
     RelayAddress::secret_in(text).is_some()
 }
 
-fn all(text: &str) -> impl Iterator<Item = Found> {
+fn all(text: &str) -> impl Iterator<Item = InvitationMatch> {
     let separators = mail::decoded(text).filter(|(c, _)| is_tilde(*c) || is_dash(*c) || "_`^".contains(*c));
-    let separated = separators.filter_map(|(separator, at)| {
-        let (before, after) = (text.get(..at.start)?, text.get(at.end..)?);
-        if is_tilde(separator)
-            && before.get(before.len().saturating_sub(5)..).is_some_and(|end| end.eq_ignore_ascii_case("~team"))
-        {
-            // It is to a team. A line break may follow its first digits.
-            let digits =
-                after.char_indices().filter(|(_, c)| !c.is_whitespace()).take_while(|(_, c)| c.is_ascii_alphanumeric());
-            if let Some((last, _)) =
-                digits.take(TEAM_DIGITS).skip(DIGITS).last().filter(|_| whole(before, after, DIGITS).is_none())
-            {
-                return Some(Found { room: None, digits: at.end..at.end + last + 1 });
-            }
-        }
-        // Behind a character in place of the `~`, only the checksum tells an invitation. Prose has more gaps, and is not tried.
-        let (room, length) = match whole(before, after, if is_tilde(separator) { DIGITS } else { 2 }) {
-            Some((room, length)) => (Some(room), length),
-            // Markup may be a part of a public room's name.
-            None if is_tilde(separator) && !text.get(at.start..)?.starts_with(['&', '=']) => (None, mangled(after)?),
-            None => return None,
-        };
-        Some(Found { room, digits: at.end..at.end + length })
-    });
-    let mut all: Vec<Found> = separated.chain(without_tilde(text)).collect();
+    let separated = separators.filter_map(|(separator, at)| around_separator(text, separator, at));
+    let mut all: Vec<InvitationMatch> = separated.chain(without_tilde(text)).collect();
     all.sort_by_key(|found| found.digits.start);
     all.into_iter()
 }
 
+/// Reads the invitation whose label ends, and whose digits begin, at this separator.
+fn around_separator(text: &str, separator: char, at: Range<usize>) -> Option<InvitationMatch> {
+    let before = text.get(..at.start)?;
+    let after = text.get(at.end..)?;
+    if is_tilde(separator)
+        && let Some(length) = team_digits(before, after)
+        && whole(before, after, DIGITS).is_none()
+    {
+        return Some(InvitationMatch { room: None, digits: at.end..at.end + length });
+    }
+    // Behind a character in place of the `~`, only the checksum tells an invitation. Prose has more gaps, and is not tried.
+    let gaps = if is_tilde(separator) { DIGITS } else { 2 };
+    let (room, length) = match whole(before, after, gaps) {
+        Some((room, length)) => (Some(room), length),
+        // Markup may be a part of a public room's name.
+        None if is_tilde(separator) && !text.get(at.start..)?.starts_with(['&', '=']) => (None, mangled(after)?),
+        None => return None,
+    };
+    Some(InvitationMatch { room, digits: at.end..at.end + length })
+}
+
+/// Returns the length of the digits behind `~team~`, if there are more of them than a room's invitation has.
+fn team_digits(before: &str, after: &str) -> Option<usize> {
+    const MARK: &str = "~team";
+    let end = before.get(before.len().saturating_sub(MARK.len())..)?;
+    if !end.eq_ignore_ascii_case(MARK) {
+        return None;
+    }
+    // A line break may follow the first digits.
+    let digits =
+        after.char_indices().filter(|(_, c)| !c.is_whitespace()).take_while(|(_, c)| c.is_ascii_alphanumeric());
+    let (last, _) = digits.take(TEAM_DIGITS).skip(DIGITS).last()?;
+    Some(last + 1)
+}
+
 /// Finds the invitations that have lost their `~`, by the checksum of the digits at the end of a word.
-fn without_tilde(text: &str) -> impl Iterator<Item = Found> {
+fn without_tilde(text: &str) -> Vec<InvitationMatch> {
+    let mut found = Vec::new();
     let mut length = 0;
-    text.char_indices().chain([(text.len(), ' ')]).filter_map(move |(end, c)| {
+    for (end, c) in text.char_indices().chain([(text.len(), ' ')]) {
         if is_digit(c) {
             length += 1;
-            return None;
+            continue;
         }
-        let start = (std::mem::take(&mut length) >= DIGITS).then(|| end - DIGITS)?;
-        let (room, _) = whole(text.get(..start)?, text.get(start..end)?, 0)?;
-        Some(Found { room: Some(room), digits: start..end })
-    })
+        if length >= DIGITS {
+            found.extend(with_digits_at(text, end - DIGITS..end));
+        }
+        length = 0;
+    }
+    found
+}
+
+fn with_digits_at(text: &str, digits: Range<usize>) -> Option<InvitationMatch> {
+    let (room, _) = whole(text.get(..digits.start)?, text.get(digits.clone())?, 0)?;
+    Some(InvitationMatch { room: Some(room), digits })
 }
 
 /// Whether a text has the part after the `~` alone, which is what a double click selects.
@@ -100,9 +121,13 @@ pub(crate) fn has_digits(text: &str) -> bool {
 
 /// Returns a text without the secrets in it.
 pub fn hide(text: &str) -> String {
-    let (mut hidden, mut done) = (String::new(), 0);
-    for Found { digits, .. } in all(text) {
-        hidden.extend(text.get(done..digits.start).into_iter().flat_map(|between| [between, "…"]));
+    let mut hidden = String::new();
+    let mut done = 0;
+    for InvitationMatch { digits, .. } in all(text) {
+        if let Some(between) = text.get(done..digits.start) {
+            hidden.push_str(between);
+            hidden.push('…');
+        }
         done = done.max(digits.end);
     }
     hidden += text.get(done..).unwrap_or_default();
@@ -128,6 +153,7 @@ pub async fn check_room(node: &Client, name: &RoomName) -> Result<(), Problem> {
     Err(Problem::new("bad-invitation", format!("no room was opened: {why}")))
 }
 
+/// Whether this is a digit of base 32, in which secrets are written.
 fn is_digit(c: char) -> bool {
     c.is_ascii_alphabetic() || ('2'..='7').contains(&c)
 }
@@ -138,7 +164,9 @@ fn has_numeral(word: &str) -> bool {
 
 /// Reads an invitation whose checksum holds, with at most so many gaps between its digits. Returns their length, too.
 fn whole(before: &str, after: &str, mut gaps: usize) -> Option<(RoomName, usize)> {
-    let (mut digits, mut length, mut is_in_gap) = (String::new(), 0, false);
+    let mut digits = String::new();
+    let mut length = 0;
+    let mut is_in_gap = false;
     for (c, at) in mail::decoded(after).take(GROWTH * DIGITS) {
         if digits.len() == DIGITS || is_tilde(c) || c.is_alphanumeric() && !is_digit(c) {
             break;
@@ -155,14 +183,19 @@ fn whole(before: &str, after: &str, mut gaps: usize) -> Option<(RoomName, usize)
         return None;
     }
     let start = before.char_indices().rev().nth(GROWTH * LABEL).map_or(0, |(at, _)| at);
-    mail::originals(before.get(start..)?).iter().find_map(|before| {
+    for original in mail::originals(before.get(start..)?) {
         let mut name = format!("~{digits}");
         // Only the checksum tells where the label begins. An accent may be a character of its own.
-        before.chars().rev().take(2 * LABEL).find_map(|c| {
+        for c in original.chars().rev().take(2 * LABEL) {
             name.insert(0, c);
-            RoomName::parse(&name).ok().filter(RoomName::is_secret).map(|room| (room, length))
-        })
-    })
+            if let Ok(room) = RoomName::parse(&name)
+                && room.is_secret()
+            {
+                return Some((room, length));
+            }
+        }
+    }
+    None
 }
 
 /// Returns the length of what looks like digits with a typo, in one or two pieces, or like their first half.
@@ -211,7 +244,8 @@ mod tests {
     #[test]
     fn invitation_is_found_among_other_characters() {
         let room = invitation();
-        let (whole, (start, end)) = (room.as_str(), room.as_str().split_at(17));
+        let whole = room.as_str();
+        let (start, end) = whole.split_at(17);
         for text in [
             format!("{whole}."),
             whole.replace('~', "-"),

@@ -20,12 +20,17 @@ const WORDS: usize = 16;
 
 /// Returns the question who is meant, if a name goes on into the text of a direct message.
 pub async fn check(node: &Client, current: Option<&RoomName>, to: &RoomName, text: &str) -> Option<Question> {
-    let (people, first) = (people(node, current).await, to.label());
-    let (mut question, mut meanings) = (Question::new("direct message", ""), Vec::new());
-    let (mut name, mut rest, mut is_longer) = (first.to_owned(), text, false);
+    let people = people(node, current).await;
+    let first = to.label();
+    let mut question = Question::new("direct message", "");
+    let mut meanings = Vec::new();
+    let mut name = first.to_owned();
+    let mut rest = text;
+    let mut is_longer = false;
     for _ in 0..WORDS {
         for (author, shown) in people.get(&name).into_iter().flatten() {
-            let (to, who) = (RoomName::direct(&author.to_string()).ok()?, format!("{shown} ({})", author.short()));
+            let to = RoomName::direct(&author.to_string()).ok()?;
+            let who = format!("{shown} ({})", author.short());
             question = match rest {
                 "" => question.answer(format!("open your direct messages with {who}"), Command::Join(to)),
                 text => {
@@ -41,7 +46,8 @@ pub async fn check(node: &Client, current: Option<&RoomName>, to: &RoomName, tex
         if word.is_empty() {
             break;
         }
-        (name, rest) = (format!("{name}-{}", word.trim_end_matches([':', ',']).to_lowercase()), after.trim_start());
+        name = format!("{name}-{}", word.trim_end_matches([':', ',']).to_lowercase());
+        rest = after.trim_start();
     }
     question.text =
         format!("This may be meant for {}. A key in place of the name leaves no doubt.", meanings.join(" or "));

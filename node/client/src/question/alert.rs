@@ -52,17 +52,22 @@ impl Alert {
     }
 
     pub fn question(&self) -> Question {
-        let question = Question { room: self.room.clone(), ..Question::new(self.title, &*self.text) };
-        self.answers.iter().fold(question, |question, (label, line)| match slash::read(line.clone()) {
-            Typed::Command(command) => question.answer_first(label, command),
-            _ => question,
-        })
+        let mut question = Question { room: self.room.clone(), ..Question::new(self.title, &*self.text) };
+        for (label, line) in &self.answers {
+            if let Typed::Command(command) = slash::read(line.clone()) {
+                question = question.answer_first(label, command);
+            }
+        }
+        question
     }
 
     /// Returns the question about a line, if this alert is about a room that others have moved on from.
     pub fn check(&self, line: &str, command: &Command, room: &RoomName) -> Option<Question> {
-        (self.title == MOVED && self.room.as_ref() == Some(room) && command.is_for_readers())
-            .then(|| self.question().answer("stay in this room and go ahead anyway", command.clone()).holding(line))
+        let has_moved = self.title == MOVED && self.room.as_ref() == Some(room);
+        if !has_moved || !command.is_for_readers() {
+            return None;
+        }
+        Some(self.question().answer("stay in this room and go ahead anyway", command.clone()).holding(line))
     }
 }
 
@@ -84,7 +89,9 @@ pub async fn all(node: &Client, current: Option<&RoomName>) -> Vec<Alert> {
         alerts.extend(private::retired_reader(node, room).await.map(|key| read_by_retired(room, key)));
     }
     alerts.extend(via::open_proposals(node).await.iter().map(proposed_relay));
-    alerts.extend((node.home_guard().await == Ok(HomeGuard::Undecided)).then(undecided));
+    if node.home_guard().await == Ok(HomeGuard::Undecided) {
+        alerts.push(undecided());
+    }
     if let Ok(Some(LinkState::Asking { name, host })) = node.link_state().await {
         alerts.push(link(&name, &host));
     }
@@ -125,7 +132,9 @@ pub(crate) async fn before_adding_home(node: &Client, room: &RoomName) -> Result
 
 fn before_admitting(room: &RoomName, peers: &[HeldPeer]) -> Question {
     let mut names: Vec<String> = peers.iter().take(NAMED).map(who).collect();
-    names.extend((peers.len() > NAMED).then(|| format!("{} more", peers.len() - NAMED)));
+    if peers.len() > NAMED {
+        names.push(format!("{} more", peers.len() - NAMED));
+    }
     let text = format!("Waiting for your approval: {}.\n{}", names.join(", "), merging(room));
     let mut question = Question::new("let them in?", text).about(room);
     for peer in peers.iter().take(NAMED) {
@@ -167,8 +176,8 @@ fn of_held(room: &RoomName, peers: &[HeldPeer]) -> Alert {
     }
     answers.push((format!("let them read all of {room}…"), "/here".to_owned()));
     let count = if peers.len() == 1 { "1 person is".to_owned() } else { format!("{} people are", peers.len()) };
-    let (summary, is_new) =
-        (format!("{count} waiting for your approval to join {room}"), peers.iter().any(|peer| peer.is_new));
+    let summary = format!("{count} waiting for your approval to join {room}");
+    let is_new = peers.iter().any(|peer| peer.is_new);
     Alert { title: HELD, room: Some(room.clone()), summary, text, hint: "/here", answers, is_new }
 }
 
@@ -216,7 +225,8 @@ fn proposed_relay(proposal: &RelayProposal) -> Alert {
 fn link(name: &str, host: &str) -> Alert {
     let answers = [("refuse", "/link no"), ("link this device", "/link yes")];
     let answers = answers.map(|(label, line)| (format!("{label} ({line})"), line.to_owned())).into();
-    let (summary, text) = (format!("{name} asks to be linked"), asking(name, host));
+    let summary = format!("{name} asks to be linked");
+    let text = asking(name, host);
     Alert { title: LINK, room: None, summary, text, hint: "/link yes or no", answers, is_new: true }
 }
 
@@ -245,7 +255,7 @@ fn retirement(contact: &Contact, offered: &[AuthorId]) -> Alert {
         summary: format!("this person has replaced their key{rivals}"),
         text: format!("{}.", retired(contact, offered)),
         hint: "/contacts",
-        answers: offered.iter().filter(|_| name == contact.room.label()).map(rebind).collect(),
+        answers: if name == contact.room.label() { offered.iter().map(rebind).collect() } else { Vec::new() },
         is_new: false,
     }
 }
@@ -267,7 +277,8 @@ fn read_by_retired(room: &RoomName, key: AuthorId) -> Alert {
 }
 
 fn kept_out(room: &RoomName, text: String) -> Alert {
-    let (room, summary) = (Some(room.clone()), "others here have not let you into their room".to_owned());
+    let room = Some(room.clone());
+    let summary = "others here have not let you into their room".to_owned();
     Alert { title: "waiting for approval", room, summary, text, hint: "ask them", answers: Vec::new(), is_new: false }
 }
 

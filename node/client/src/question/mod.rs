@@ -123,13 +123,13 @@ pub async fn about_line(
     command: Option<&Command>,
     room: Option<&RoomName>,
 ) -> Option<Question> {
-    let open = || Vec::from_iter(node.rooms().into_iter().map(|info| info.name));
     if let Some(question) = typed::check(line, command, room) {
         return Some(question);
     }
     let command = command?;
     if matches!(command, Command::Join(_)) {
-        return switch::check_join(line, command, &open());
+        let open: Vec<RoomName> = node.rooms().into_iter().map(|info| info.name).collect();
+        return switch::check_join(line, command, &open);
     }
     let room = room.filter(|room| room.is_private())?;
     about_moved_room(node, line, command, room).await

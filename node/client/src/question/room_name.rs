@@ -17,16 +17,21 @@ pub fn suggest(text: &str) -> Option<String> {
     }
     let hyphenated = |part: &str| {
         let words = part.trim().trim_matches(['"', '“', '”']).trim_start_matches('#').split_whitespace();
-        Vec::from_iter(words.filter(|word| *word != "-")).join("-")
+        words.filter(|word| *word != "-").collect::<Vec<_>>().join("-")
     };
-    let name = RoomName::parse_local(&Vec::from_iter(text.split('/').map(hyphenated)).join("/")).ok()?;
-    (RoomName::parse_local(&text).ok().as_ref() != Some(&name)).then(|| name.as_str().to_owned())
+    let parts: Vec<String> = text.split('/').map(hyphenated).collect();
+    let name = RoomName::parse_local(&parts.join("/")).ok()?;
+    let is_unchanged = RoomName::parse_local(&text).is_ok_and(|typed| typed == name);
+    if is_unchanged { None } else { Some(name.as_str().to_owned()) }
 }
 
 /// Returns the suggestion for a command that names a room or a new team, and the line with that name.
 pub(crate) fn corrected(line: &str) -> Option<(String, String)> {
-    let words = Vec::from_iter(line.split_whitespace());
-    let slash = Slash::named(words.first().filter(|_| line.starts_with('/'))?)?;
+    if !line.starts_with('/') {
+        return None;
+    }
+    let words: Vec<&str> = line.split_whitespace().collect();
+    let slash = Slash::named(words.first()?)?;
     let (start, keywords): (usize, &[&str]) = match (slash.name(), *words.get(1)?) {
         ("/team", "create" | "room" | "archive") => (2, &[]),
         ("/private", _) => (1, &["keep", "via"]),

@@ -24,7 +24,8 @@ pub enum Input {
 pub fn is_attempt(line: &str, current: Option<&RoomName>, input: Input) -> bool {
     let Some(rest) = line.strip_prefix('/').map(slash::spaced) else { return false };
     let mut words = rest.split_whitespace().map(str::to_lowercase);
-    let (name, target) = (format!("/{}", words.next().unwrap_or_default()), words.next().unwrap_or_default());
+    let name = format!("/{}", words.next().unwrap_or_default());
+    let target = words.next().unwrap_or_default();
     let meant = || ["/join", "/private", "/accept", "/msg", "/remove"].into_iter().find(|meant| is_typo(&name, meant));
     let is_elsewhere =
         |target: &str| current.is_none_or(|room| room.as_str() != target && !is_typo(target, room.as_str()));
@@ -67,7 +68,10 @@ pub(crate) fn namesake_warning(room: &RoomName, alias: &RoomName) -> String {
 /// Returns the question about a `/join` of a new public room that is named like an open private one.
 pub fn check_join(line: &str, command: &Command, open: &[RoomName]) -> Option<Question> {
     let Command::Join(room) = command else { return None };
-    let alias = namesake(room, open).filter(|_| !open.contains(room))?.clone();
+    if open.contains(room) {
+        return None;
+    }
+    let alias = namesake(room, open)?.clone();
     let question = Question::new("public room", namesake_warning(room, &alias)).holding(line);
     Some(
         question.answer(format!("go to {alias}"), Command::Join(alias)).answer("open the public room", command.clone()),
@@ -77,9 +81,10 @@ pub fn check_join(line: &str, command: &Command, open: &[RoomName]) -> Option<Qu
 /// Whether two letters are swapped, or one is missing or extra. Names that differ otherwise are often those of siblings,
 /// such as `team1` and `team2`.
 fn is_typo(typed: &str, meant: &str) -> bool {
-    let (typed, meant): (Vec<char>, Vec<char>) = (typed.chars().collect(), meant.chars().collect());
+    let typed: Vec<char> = typed.chars().collect();
+    let meant: Vec<char> = meant.chars().collect();
     let same = typed.iter().zip(&meant).take_while(|(one, other)| one == other).count();
-    match (typed.split_at(same).1, meant.split_at(same).1) {
+    match (&typed[same..], &meant[same..]) {
         ([a, b, rest @ ..], [c, d, other @ ..]) if (a, b, rest) == (d, c, other) => a.is_alphabetic(),
         ([extra, rest @ ..], other) | (other, [extra, rest @ ..]) if rest == other => extra.is_alphabetic(),
         _ => false,

@@ -16,8 +16,8 @@ pub fn check(line: &str, command: Option<&Command>, room: Option<&RoomName>) -> 
         .or_else(|| garbled_command(line, command?))
         .or_else(|| later_command(line, command?))
         .or_else(|| later_lines(command?))?;
-    Some(match (command.filter(|command| is_published(command)), room) {
-        (Some(command), Some(room)) => {
+    Some(match (command, room) {
+        (Some(command), Some(room)) if is_published(command) => {
             question.answer(format!("send it anyway, to {}", audience(room)), command.clone()).holding(line)
         }
         _ => question.holding(line),
@@ -35,7 +35,9 @@ pub fn warning(line: &str, command: &Command, room: &RoomName) -> Option<String>
             audience(room)
         ));
     }
-    secret::find(line).filter(|_| is_published(command))?;
+    if secret::find(line).is_none() || !is_published(command) {
+        return None;
+    }
     Some(format!(
         "this message has an invitation in it, and goes to {}; `/accept` joins with an invitation",
         audience(room)
@@ -57,17 +59,24 @@ fn invitation(line: &str, command: Option<&Command>) -> Option<Question> {
     {
         return None;
     }
-    if let Ok(Some(team)) = crate::private::via::invitation::to_team(line).map(|it| it.map(|it| it.label)) {
+    if let Ok(Some(invitation)) = crate::private::via::invitation::to_team(line) {
+        let team = invitation.label;
         let text =
             format!("This is an invitation to the team {team}. The first person who uses it can read all its rooms.");
         let accept = Command::Private(Action::Accept(Some(line.to_owned().into())));
         return Some(Question::new("invitation", text).answer(format!("accept it, and join {team}"), accept));
     }
-    let has_digits = || command.is_some_and(is_published) && secret::has_digits(line);
-    let room = secret::find(line).map(|found| found.room).or_else(|| has_digits().then_some(None))?;
+    let would_publish = command.is_some_and(is_published);
+    let room = match secret::find(line) {
+        Some(found) => found.room,
+        None if would_publish && secret::has_digits(line) => None,
+        None => return None,
+    };
     let Some(room) = room else {
-        // The command has its own error.
-        command.filter(|command| is_published(command))?;
+        if !would_publish {
+            // The command has its own error.
+            return None;
+        }
         let text = "This looks like a part of an invitation, or one with a typo. Whoever repairs it can read its room.";
         return Some(Question::new("invitation", format!("{text}\nTo join, copy it again, and give it to /accept.")));
     };
@@ -102,7 +111,7 @@ fn garbled_command(line: &str, command: &Command) -> Option<Question> {
     (is_private && matches!(command, Command::Post(Post::Text { .. }))).then(|| Question::new("not a command", text))
 }
 
-/// A command is a text behind a space, and in a reply. So is `join p/team`, without its slash.
+/// Asks about a command that was read as text, because it follows a space, is in a reply, or lacks its slash.
 fn stray_command(command: &Command) -> Option<Question> {
     let text = match command {
         Command::Post(Post::Text { text }) if text.starts_with("join ") => format!("/{text}"),
@@ -110,14 +119,14 @@ fn stray_command(command: &Command) -> Option<Question> {
         Command::Post(Post::Reply { text, .. }) => text.clone(),
         _ => return None,
     };
-    let (title, label, meant) = private_command(&text)?;
+    let PrivateCommand { title, label, meant } = private_command(&text)?;
     let text = "A command has its slash at the very start of a line. This would be posted in the room.";
     Some(Question::new(title, text).answer(label, meant))
 }
 
 /// Unsent lines come back as one draft, in which only the first is read as a command.
 fn later_command(line: &str, command: &Command) -> Option<Question> {
-    let (title, ..) = line.lines().skip(1).find_map(private_command)?;
+    let title = line.lines().skip(1).find_map(private_command)?.title;
     let fate = match command {
         Command::Private(Action::Message { to, .. }) => format!("go to {to}"),
         command if is_published(command) => "be posted in the room".to_owned(),
@@ -130,23 +139,31 @@ fn later_command(line: &str, command: &Command) -> Option<Question> {
 /// In such a draft, the lines behind a `/msg` may be meant for the room.
 fn later_lines(command: &Command) -> Option<Question> {
     let Command::Private(Action::Message { to, text }) = command else { return None };
-    text.trim().contains('\n').then(|| {
-        Question::new("direct message", format!("All these lines would go to {to}, and none to this room."))
-            .answer(format!("send them all to {to}"), command.clone())
-    })
+    if !text.trim().contains('\n') {
+        return None;
+    }
+    let question = Question::new("direct message", format!("All these lines would go to {to}, and none to this room."));
+    Some(question.answer(format!("send them all to {to}"), command.clone()))
 }
 
 pub(super) fn is_private_command(line: &str) -> bool {
     private_command(line).is_some()
 }
 
-/// Reads a command that keeps a text out of this room. Returns a question's title and answer with it.
-fn private_command(line: &str) -> Option<(&'static str, String, Command)> {
+/// A command that keeps a text out of the current room, with the words for a question about it.
+struct PrivateCommand {
+    title: &'static str,
+    /// The label of the answer that runs the command.
+    label: String,
+    meant: Command,
+}
+
+fn private_command(line: &str) -> Option<PrivateCommand> {
     let Typed::Command(meant) = slash::read(line.trim_start().to_owned()) else { return None };
     let (title, label) = match &meant {
         Command::Private(Action::Message { .. }) => ("direct message", "send it as a direct message".to_owned()),
         Command::Join(room) if room.is_alias() => ("another room", format!("go to {room}")),
         _ => return None,
     };
-    Some((title, label, meant))
+    Some(PrivateCommand { title, label, meant })
 }

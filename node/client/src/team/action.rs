@@ -135,24 +135,31 @@ pub enum Action {
 
 #[derive(Parser)]
 #[command(name = "/team", no_binary_name = true, disable_help_flag = true, disable_help_subcommand = true)]
-struct Typed {
+struct TeamCommandLine {
     #[command(subcommand)]
     action: Option<Action>,
+}
+
+/// Returns the first paragraph of clap's error in one line, with the list of commands.
+fn explain(error: &clap::Error) -> String {
+    let error = error.to_string();
+    let paragraph = error.trim_start_matches("error:").split("\n\n").next().unwrap_or_default();
+    let cause: Vec<&str> = paragraph.split_whitespace().collect();
+    let grammar = <TeamCommandLine as clap::CommandFactory>::command();
+    let commands: Vec<&str> = grammar.get_subcommands().map(clap::Command::get_name).collect();
+    secret::hide(&format!("{}; the commands are {}", cause.join(" "), commands.join(", ")))
 }
 
 impl Action {
     /// Reads what follows `/team`.
     pub fn parse(text: &str) -> Result<Self, String> {
         // Phones make a dash of two hyphens.
-        let words = text
-            .split_whitespace()
-            .map(|word| word.strip_prefix(['–', '—']).map_or(word.to_owned(), |it| format!("--{it}")));
-        Typed::try_parse_from(words).map(|typed| typed.action.unwrap_or(Self::List)).map_err(|error| {
-            let (error, typed) = (error.to_string(), <Typed as clap::CommandFactory>::command());
-            let cause = error.trim_start_matches("error:").split("\n\n").next().unwrap_or_default().split_whitespace();
-            let commands = Vec::from_iter(typed.get_subcommands().map(clap::Command::get_name)).join(", ");
-            secret::hide(&format!("{}; the commands are {commands}", Vec::from_iter(cause).join(" ")))
-        })
+        let words = text.split_whitespace().map(|word| match word.strip_prefix(['–', '—']) {
+            Some(option) => format!("--{option}"),
+            None => word.to_owned(),
+        });
+        let parsed = TeamCommandLine::try_parse_from(words).map_err(|error| explain(&error))?;
+        Ok(parsed.action.unwrap_or(Self::List))
     }
 
     /// The existing team that it is about.

@@ -10,7 +10,7 @@ use distchat_node::{OpenInvitation, Person, RelayAddress, Role, RoomName, Secret
 
 pub use self::{action::Action, report::TeamReport};
 use super::{
-    private::via,
+    private::{MIN_KEY_DIGITS, via},
     rpc::{Client, Problem},
 };
 
@@ -46,7 +46,8 @@ pub async fn run(node: &Client, action: Action) -> Result<Done, Problem> {
         Action::Log { team } => TeamReport::Log(node.team(team).await?),
         Action::Invite { team, who } if who.is_empty() => {
             let text = node.invite_to_team(team.clone(), None).await?;
-            TeamReport::Invitation { team, id: Invitation::read(text.expose()).map(|it| it.key()), text }
+            let id = Invitation::read(text.expose()).map(|invitation| invitation.key());
+            TeamReport::Invitation { team, id, text }
         }
         Action::Invite { team, who } => return invite(node, team, &who).await.map(Done::Reported),
         Action::Cancel { team, which } => return cancel(node, team, which.expose()).await.map(Done::Reported),
@@ -72,8 +73,8 @@ pub async fn run(node: &Client, action: Action) -> Result<Done, Problem> {
         }
         Action::Via { team, address: None } => TeamReport::Relay(node.team(team).await?),
         Action::Via { team, address: Some(text) } => {
-            let relay =
-                (!["off", "none"].contains(&&*text.expose().to_lowercase())).then(|| address(&text)).transpose()?;
+            let is_off = matches!(text.expose().to_lowercase().as_str(), "off" | "none");
+            let relay = if is_off { None } else { Some(address(&text)?) };
             let before = node.team(team.clone()).await?;
             let text = match relay.as_ref().map(RelayAddress::place) {
                 None => format!("{team} uses no relay"),
@@ -126,11 +127,12 @@ async fn find_invitees(node: &Client, team: &str, who: &[String]) -> Result<Vec<
 }
 
 async fn cancel(node: &Client, team: String, which: &str) -> Result<Vec<TeamReport>, Problem> {
-    let (key, word) = (Invitation::read(which).map(|it| it.key()), which.trim().trim_start_matches('@').to_lowercase());
-    let is_meant = |it: &OpenInvitation| {
-        Some(it.id) == key
-            || (word.len() >= 8 && it.id.to_string().starts_with(&word))
-            || it.to.as_ref().is_some_and(|to| report::name(to).to_lowercase() == word)
+    let key = Invitation::read(which).map(|invitation| invitation.key());
+    let word = which.trim().trim_start_matches('@').to_lowercase();
+    let is_meant = |invitation: &OpenInvitation| {
+        Some(invitation.id) == key
+            || (word.len() >= MIN_KEY_DIGITS && invitation.id.to_string().starts_with(&word))
+            || invitation.to.as_ref().is_some_and(|to| report::name(to).to_lowercase() == word)
     };
     let mut reports = Vec::new();
     for open in node.team(team.clone()).await?.invitations.into_iter().filter(is_meant) {
@@ -145,18 +147,17 @@ async fn cancel(node: &Client, team: String, which: &str) -> Result<Vec<TeamRepo
 }
 
 async fn remove(node: &Client, team: String, who: Vec<String>) -> Result<Vec<TeamReport>, Problem> {
-    let (before, mut reports) = (node.team(team).await?, Vec::new());
-    for who in who {
-        node.change_team(
-            before.name.clone(),
-            TeamChange::Remove(node.team_member(before.name.clone(), who).await?.author),
-        )
-        .await?;
+    let before = node.team(team).await?;
+    for name in who {
+        let author = node.team_member(before.name.clone(), name).await?.author;
+        node.change_team(before.name.clone(), TeamChange::Remove(author)).await?;
     }
+
     let all = node.teams().await?;
+    let mut reports = Vec::new();
     for person in before.members.into_iter().map(|member| member.person) {
-        let shared = all.iter().filter(|team| team.members.iter().any(|it| it.person.author == person.author));
-        let teams = Vec::from_iter(shared.map(|team| team.name.clone()));
+        let shared = all.iter().filter(|team| team.members.iter().any(|member| member.person.author == person.author));
+        let teams: Vec<String> = shared.map(|team| team.name.clone()).collect();
         if !teams.contains(&before.name) {
             reports.push(TeamReport::Removed {
                 team: before.name.clone(),

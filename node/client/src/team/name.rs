@@ -18,7 +18,8 @@ pub(super) fn check(name: &str) -> Result<(), Problem> {
         None if name.chars().count() > MAX_LABEL => format!("has at most {MAX_LABEL} characters"),
         None => format!("cannot be {name}, which is reserved"),
     };
-    let offer = Vec::from_iter(name.split(is_stray).filter(|part| !["", "-"].contains(part))).join("-").to_lowercase();
+    let parts: Vec<&str> = name.split(is_stray).filter(|part| !["", "-"].contains(part)).collect();
+    let offer = parts.join("-").to_lowercase();
     let advice = if is_valid(&offer) { format!("try {offer}") } else { "choose another".to_owned() };
     Err(Problem::new("bad-label", format!("a team's name {cause}: {advice}")))
 }

@@ -59,20 +59,20 @@ impl TeamReport {
             Self::List(teams) => (teams.iter().flat_map(overview).collect(), None),
             Self::Members(team) if team.role.is_none() => notice(format!("{}: {}", team.name, standing(team))),
             Self::Members(team) => {
-                let alerts = Vec::from_iter(team.alerts.iter().map(TeamEvent::to_string));
+                let alerts: Vec<String> = team.alerts.iter().map(TeamEvent::to_string).collect();
                 (team.members.iter().map(member).collect(), (!alerts.is_empty()).then(|| alerts.join(". ")))
             }
             Self::Invitations(team) if team.invitations.is_empty() => {
                 notice(format!("{} has no open invitation", team.name))
             }
-            Self::Invitations(team) => (team.invitations.iter().map(|it| invitation(it, clock)).collect(), None),
+            Self::Invitations(team) => (team.invitations.iter().map(|open| invitation(open, clock)).collect(), None),
             Self::Log(team) => {
                 (team.log.iter().map(|event| format!("{}  {event}", clock.date_time(event.time_ms))).collect(), None)
             }
             Self::Relay(Team { name, relay: None, .. }) => {
                 notice(format!("{name} has no relay; `{run}team via {name} ADDRESS` sets one"))
             }
-            Self::Relay(team) => (Vec::from_iter(team.relay.clone()), None),
+            Self::Relay(Team { relay: Some(relay), .. }) => (vec![relay.clone()], None),
             Self::Invitation { team, id, text } => {
                 let cancel =
                     id.map(|id| format!("; `{run}team cancel {team} {}` ends it", id.short())).unwrap_or_default();
@@ -87,9 +87,8 @@ impl TeamReport {
                 notice(format!("{} ({}) is invited to {team}", name(to), to.author.short()))
             }
             Self::Removed { team, person, rooms, teams } => {
-                let shared = Vec::from_iter(
-                    rooms.iter().map(RoomName::to_string).chain(teams.iter().map(|it| format!("the team {it}"))),
-                );
+                let mut shared: Vec<String> = rooms.iter().map(RoomName::to_string).collect();
+                shared.extend(teams.iter().map(|other| format!("the team {other}")));
                 let still = if shared.is_empty() {
                     String::new()
                 } else {
@@ -104,20 +103,19 @@ impl TeamReport {
     }
 
     pub fn json(&self) -> Value {
-        let events = |all: &[TeamEvent]| Value::from_iter(all.iter().map(event_json));
+        let events = |all: &[TeamEvent]| all.iter().map(event_json).collect::<Value>();
         match self {
             Self::List(teams) => {
-                let team = |it: &Team| json!({"team": it.name, "standing": it.standing, "role": it.role, "rooms": it.rooms, "archived": it.archived, "relay": it.relay});
-                json!({"event": "teams", "teams": Value::from_iter(teams.iter().map(team))})
+                let teams: Value = teams.iter().map(team_json).collect();
+                json!({"event": "teams", "teams": teams})
             }
             Self::Members(team) => {
-                let member = |it: &TeamMember| json!({"author": it.person.author, "nick": it.person.nick, "role": it.role, "online": it.online, "unaware": it.is_unaware});
-                let members = Value::from_iter(team.members.iter().map(member));
+                let members: Value = team.members.iter().map(member_json).collect();
                 json!({"event": "team_members", "team": team.name, "standing": team.standing, "members": members, "alerts": events(&team.alerts)})
             }
             Self::Invitations(team) => {
-                let open = |it: &OpenInvitation| json!({"id": it.id, "by": it.by, "to": it.to, "expires": clock::rfc3339(it.expires_ms)});
-                json!({"event": "team_invitations", "team": team.name, "invitations": Value::from_iter(team.invitations.iter().map(open))})
+                let invitations: Value = team.invitations.iter().map(invitation_json).collect();
+                json!({"event": "team_invitations", "team": team.name, "invitations": invitations})
             }
             Self::Log(team) => json!({"event": "team_log", "team": team.name, "log": events(&team.log)}),
             Self::Relay(team) => json!({"event": "team_relay", "team": team.name, "relay": team.relay}),
@@ -137,6 +135,20 @@ impl TeamReport {
     }
 }
 
+fn team_json(team: &Team) -> Value {
+    let Team { name, standing, role, rooms, archived, relay, .. } = team;
+    json!({"team": name, "standing": standing, "role": role, "rooms": rooms, "archived": archived, "relay": relay})
+}
+
+fn member_json(member: &TeamMember) -> Value {
+    let TeamMember { person, role, online, is_unaware, .. } = member;
+    json!({"author": person.author, "nick": person.nick, "role": role, "online": online, "unaware": is_unaware})
+}
+
+fn invitation_json(open: &OpenInvitation) -> Value {
+    json!({"id": open.id, "by": open.by, "to": open.to, "expires": clock::rfc3339(open.expires_ms)})
+}
+
 fn event_json(event: &TeamEvent) -> Value {
     json!({"time": clock::rfc3339(event.time_ms), "by": event.by, "kind": event.kind, "message": event.to_string()})
 }
@@ -146,7 +158,7 @@ pub fn name(person: &Person) -> String {
 }
 
 pub(crate) fn names<'a>(people: impl IntoIterator<Item = &'a Person>) -> String {
-    Vec::from_iter(people.into_iter().map(name)).join(", ")
+    people.into_iter().map(name).collect::<Vec<_>>().join(", ")
 }
 
 pub fn role(role: Role) -> &'static str {
@@ -178,16 +190,19 @@ fn overview(team: &Team) -> impl Iterator<Item = String> {
 }
 
 fn member(member: &TeamMember) -> String {
-    let notes = [
-        (member.own, ", you"),
-        (member.online && !member.own, ", online"),
-        (member.is_unaware, ", has not yet heard of the last removal"),
-    ];
-    let notes = String::from_iter(notes.into_iter().filter_map(|(is, note)| is.then_some(note)));
+    let mut notes = String::new();
+    if member.own {
+        notes += ", you";
+    } else if member.online {
+        notes += ", online";
+    }
+    if member.is_unaware {
+        notes += ", has not yet heard of the last removal";
+    }
     format!("{}  {}  ({}{notes})", member.person.author.short(), name(&member.person), role(member.role))
 }
 
-fn invitation(it: &OpenInvitation, clock: &Clock) -> String {
-    let to = it.to.as_ref().map_or("whoever has it".to_owned(), name);
-    format!("{}  for {to}, by {}, until {}", it.id.short(), name(&it.by), clock.date_time(it.expires_ms))
+fn invitation(open: &OpenInvitation, clock: &Clock) -> String {
+    let to = open.to.as_ref().map_or("whoever has it".to_owned(), name);
+    format!("{}  for {to}, by {}, until {}", open.id.short(), name(&open.by), clock.date_time(open.expires_ms))
 }

@@ -18,13 +18,14 @@ fn has_company(team: &Team) -> bool {
 
 /// Returns the team once it is in sync, or the time is up.
 pub async fn wait(node: &Client, name: &str, patience: Duration) -> Result<Team, Problem> {
-    let (until, has_devices) = (Instant::now() + patience, node.devices().await?.len() > 1);
+    let until = Instant::now() + patience;
+    let has_devices = node.devices().await?.len() > 1;
     loop {
         let team = node.team(name.to_owned()).await?;
         let is_alone = team.members.len() == 1 && team.relay.is_none() && !has_devices;
         let is_out = matches!(team.standing, TeamStanding::Removed | TeamStanding::Refused(_));
-        if (team.is_in_sync && team.standing != TeamStanding::Joining) || is_alone || is_out || Instant::now() >= until
-        {
+        let is_up_to_date = team.is_in_sync && team.standing != TeamStanding::Joining;
+        if is_up_to_date || is_alone || is_out || Instant::now() >= until {
             return Ok(team);
         }
         sleep(POLL).await;
@@ -46,11 +47,15 @@ pub async fn catch_up(node: &Client, name: &str, patience: Duration) -> Result<b
 
 /// Waits until the team's rooms have what the connected members have, or nothing has arrived for a while. Returns whether they do.
 pub async fn rooms(node: &Client, name: &str, patience: Duration) -> Result<bool, Problem> {
-    let (mut held, mut since) = (0, Instant::now());
+    let mut held = 0;
+    let mut since = Instant::now();
     loop {
         let team = node.team(name.to_owned()).await?;
-        let rooms = Vec::from_iter(node.rooms().into_iter().filter(|room| room.name.team() == Some(&team.name)));
-        if std::mem::replace(&mut held, rooms.iter().map(|room| room.messages).sum::<u64>()) != held {
+        let mut rooms = node.rooms();
+        rooms.retain(|room| room.name.team() == Some(&team.name));
+        let messages: u64 = rooms.iter().map(|room| room.messages).sum();
+        if messages != held {
+            held = messages;
             since = Instant::now();
         }
         let is_done = rooms.iter().all(|room| room.sync == SyncState::InSync);
@@ -63,16 +68,19 @@ pub async fn rooms(node: &Client, name: &str, patience: Duration) -> Result<bool
 
 /// Gives the members time to get a change, and says what follows if they have not.
 pub async fn spread(node: &Client, action: &Action, patience: Duration) -> Result<Option<TeamReport>, Problem> {
-    let Some(name) = action.team().filter(|_| action.is_change()) else { return Ok(None) };
+    if !action.is_change() {
+        return Ok(None);
+    }
+    let Some(name) = action.team() else { return Ok(None) };
     let team = match node.team(name.to_owned()).await {
         // The user has given up an invitation.
         Err(problem) if problem.code == "no-such-team" => return Ok(None),
         team => team?,
     };
+    let has_just_left =
+        team.log.last().is_some_and(|event| event.kind == TeamEventKind::Left && event.by.author == node.author());
     // The last member has nobody to tell.
-    if team.role.is_none()
-        && team.log.last().is_none_or(|it| it.kind != TeamEventKind::Left || it.by.author != node.author())
-    {
+    if team.role.is_none() && !has_just_left {
         return Ok(None);
     }
     let is_heard = has_company(&team) || team.relay.is_some() || team.role.is_none();

@@ -39,27 +39,30 @@ pub(crate) fn is_whole(text: &str) -> bool {
 
 /// Returns the invitation to a team in a text, if one is meant.
 pub fn to_team(text: &str) -> Result<Option<Invitation>, Problem> {
-    let read = |text: &String| {
-        text.to_ascii_lowercase().match_indices(TEAM).find_map(|(at, _)| {
-            let end = at + TEAM.len() + secret::TEAM_DIGITS;
-            // Only the checksum tells where the label begins.
-            let mut starts = text.get(..at)?.char_indices().rev().take(2 * secret::LABEL);
-            let invitation = starts.find_map(|(start, _)| Invitation::read(text.get(start..end)?))?;
-            let rest = text.get(end..)?;
-            let relay = leading(rest);
-            (relay.is_some() || !has_trace(rest)).then_some(Invitation { relay, ..invitation })
-        })
-    };
     let originals = mail::originals(text);
-    let (found, is_private) = (originals.iter().find_map(read), secret::find(text).is_some_and(|it| it.room.is_some()));
+    let found = originals.iter().find_map(|original| find_team_invitation(original));
+    let is_private = secret::find(text).is_some_and(|found| found.room.is_some());
     // A public room may have such a name.
-    let is_meant =
-        text.chars().count() > distchat_crdt::MAX_ROOM_NAME && originals.iter().any(|it| Invitation::is_meant(it));
+    let is_meant = text.chars().count() > distchat_crdt::MAX_ROOM_NAME
+        && originals.iter().any(|original| Invitation::is_meant(original));
     if found.is_none() && is_meant && !is_private {
         Err(distchat_node::TeamError::Invitation.into())
     } else {
         Ok(found)
     }
+}
+
+fn find_team_invitation(text: &str) -> Option<Invitation> {
+    text.to_ascii_lowercase().match_indices(TEAM).find_map(|(at, _)| {
+        let end = at + TEAM.len() + secret::TEAM_DIGITS;
+        // Only the checksum tells where the label begins.
+        let mut starts = text.get(..at)?.char_indices().rev().take(2 * secret::LABEL);
+        let invitation = starts.find_map(|(start, _)| Invitation::read(text.get(start..end)?))?;
+        let rest = text.get(end..)?;
+        let relay = leading(rest);
+        let is_relay_damaged = relay.is_none() && has_trace(rest);
+        if is_relay_damaged { None } else { Some(Invitation { relay, ..invitation }) }
+    })
 }
 
 /// Returns the relay that a text names in the invitation to `room`. A mail may have that several times, some of them cut off.
@@ -89,6 +92,7 @@ fn leading(text: &str) -> Option<RelayAddress> {
     })
 }
 
+/// Whether the text behind an invitation has what may be a part of a relay's address.
 fn has_trace(rest: &str) -> bool {
     // Behind a space, the `@` begins a mention.
     let has_at = !rest.starts_with(" @") && mail::originals(rest).iter().any(|rest| rest.starts_with('@'));

@@ -19,7 +19,10 @@ pub async fn of(node: &Client, room: &RoomName) -> Vec<RoomRelay> {
     for relay in relays {
         let Some(room) = node.room(&relay.room) else { continue };
         let members = room.members(MEMBERS).await.unwrap_or_default();
-        common.extend(members.iter().any(|member| !member.own && Some(member.author) == partner).then_some(relay));
+        let has_partner = members.iter().any(|member| !member.own && Some(member.author) == partner);
+        if has_partner {
+            common.push(relay);
+        }
     }
     common
 }

@@ -43,8 +43,11 @@ impl Via {
         let proposal = node.relay_proposals().await?.into_iter().find(|proposal| proposal.room == room);
         let reports = match self {
             Self::Show => {
-                let state = state(node, room).await;
-                [state].into_iter().chain(proposal.map(|it| RelayReport::Proposed(it.into()))).collect()
+                let mut reports = vec![state(node, room).await];
+                if let Some(proposal) = proposal {
+                    reports.push(RelayReport::Proposed(proposal.into()));
+                }
+                reports
             }
             Self::Set(relay) => {
                 node.open_room(&room).await?.set_relay(relay.map(|relay| *relay)).await?;

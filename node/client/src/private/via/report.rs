@@ -44,10 +44,12 @@ impl RelayReport {
                  invitation again (`{run}invite`)"
             ),
             Self::Proposed(proposal) => {
-                let (what, via) = (proposed(proposal), format!("{run}via {}", proposal.room));
-                let choices = match proposal.is_declined {
-                    true => format!("You have said no; `{via} yes` still agrees"),
-                    false => format!("`{via} yes` agrees, `{via} no` changes nothing"),
+                let what = proposed(proposal);
+                let via = format!("{run}via {}", proposal.room);
+                let choices = if proposal.is_declined {
+                    format!("You have said no; `{via} yes` still agrees")
+                } else {
+                    format!("`{via} yes` agrees, `{via} no` changes nothing")
                 };
                 format!("{what}. {}. {choices}", consequence(proposal))
             }
@@ -87,7 +89,8 @@ impl RelayReport {
     }
 }
 
-pub fn state(all @ RoomRelay { room, relay, state, problem, peers, .. }: &RoomRelay) -> String {
+pub fn state(room_relay: &RoomRelay) -> String {
+    let RoomRelay { room, relay, state, problem, peers, .. } = room_relay;
     let how = match (state, problem) {
         (_, Some(problem)) => return format!("{room} has a problem with its relay: {problem}"),
         (RelayState::Connected, _) if *peers == 0 => "connected, but no other computer in this room is".to_owned(),
@@ -96,13 +99,14 @@ pub fn state(all @ RoomRelay { room, relay, state, problem, peers, .. }: &RoomRe
         (RelayState::Connecting, _) => "still connecting".to_owned(),
         _ => "not connected".to_owned(),
     };
-    let clock = all.clock_warning().map(|warning| format!(". But {warning}")).unwrap_or_default();
+    let clock = room_relay.clock_warning().map(|warning| format!(". But {warning}")).unwrap_or_default();
     format!("{room} uses the relay {relay}: {how}{clock}")
 }
 
 /// Says who proposes what.
 pub fn proposed(proposal: &RelayProposal) -> String {
-    let (by, room) = (person(&proposal.by), &proposal.room);
+    let by = person(&proposal.by);
+    let room = &proposal.room;
     match (&proposal.relay, &proposal.current) {
         (None, _) => format!("{by} has stopped using a relay for {room}"),
         (Some(relay), _) if proposal.is_new_token => format!("{by} has a new address for {relay}, the relay of {room}"),
