@@ -7,6 +7,9 @@ use libp2p::multiaddr::Protocol;
 
 const EXAMPLES: &str =
     "an address looks like 192.168.1.20, nas.local:4001, [fd00::5]:4001 or /ip4/192.168.1.20/tcp/4001";
+/// The limits of DNS for a host name and for each of its labels, in bytes.
+const MAX_HOST_NAME: usize = 253;
+const MAX_LABEL: usize = 63;
 
 /// Parses a multiaddr, or a host with an optional TCP port.
 pub fn remote(text: &str) -> Result<Multiaddr, String> {
@@ -45,16 +48,20 @@ fn parse(text: &str, default_host: Option<IpAddr>) -> Result<Multiaddr, String> 
 fn host(text: &str) -> Result<Protocol<'_>, String> {
     let bare = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text);
     // The interface of a link-local address need not be known.
-    let bare = bare.split_once('%').filter(|(ip, _)| ip.contains(':')).map_or(bare, |(ip, _)| ip);
+    let bare = match bare.split_once('%') {
+        Some((ip, _interface)) if ip.contains(':') => ip,
+        _ => bare,
+    };
     if let Ok(ip) = bare.parse::<IpAddr>() {
         return Ok(ip.into());
     }
     let name = text.strip_suffix('.').unwrap_or(text);
-    let is_label =
-        |label: &str| (1..64).contains(&label.len()) && label.chars().all(|c| c.is_alphanumeric() || "-_".contains(c));
+    let is_label = |label: &str| {
+        (1..=MAX_LABEL).contains(&label.len()) && label.chars().all(|c| c.is_alphanumeric() || "-_".contains(c))
+    };
     // A name that ends in digits is a mistyped IP address.
     let is_number = name.rsplit('.').next().is_some_and(|last| last.bytes().all(|byte| byte.is_ascii_digit()));
-    if name.len() > 253 || is_number || !name.split('.').all(is_label) {
+    if name.len() > MAX_HOST_NAME || is_number || !name.split('.').all(is_label) {
         return Err(format!("`{text}` is neither an IP address nor a host name"));
     }
     Ok(Protocol::Dns(text.into()))

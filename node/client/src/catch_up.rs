@@ -29,12 +29,16 @@ pub async fn wait(node: &Client, name: &RoomName, alone: Duration) -> Result<(),
     }
     let has_mail = relays.iter().any(|relay| relay.is_fetched);
     // The relay knows whether anybody is to be expected from elsewhere.
-    let alone = if has_mail && relays.iter().all(|relay| relay.peers == 0) { alone.min(DISCOVERY) } else { alone };
-    let (mut state, mut since) = (SyncState::Alone, Instant::now());
+    let is_nobody_at_relay = has_mail && relays.iter().all(|relay| relay.peers == 0);
+    let alone = if is_nobody_at_relay { alone.min(DISCOVERY) } else { alone };
+
+    let mut state = SyncState::Alone;
+    let mut since = Instant::now();
     loop {
         let info = node.room_info(name);
-        let now = info.as_ref().map_or(SyncState::Alone, |info| info.sync);
-        if std::mem::replace(&mut state, now) != now {
+        let current = info.as_ref().map_or(SyncState::Alone, |info| info.sync);
+        if current != state {
+            state = current;
             since = Instant::now();
         }
         let why = match state {

@@ -39,25 +39,29 @@ fn system_zone() -> TimeZone {
         jiff::tz::reset_system_time_zone_cache();
         (Instant::now(), TimeZone::system())
     };
-    known.get_or_insert_with(read).1.clone()
+    let (_since, zone) = known.get_or_insert_with(read);
+    zone.clone()
 }
 
 /// Formats times in the user's time zone.
 #[derive(Clone, Debug)]
-pub struct Clock(fn() -> TimeZone);
+pub struct Clock {
+    time_zone: fn() -> TimeZone,
+}
 
 impl Clock {
     pub fn local() -> Self {
-        Self(system_zone)
+        Self { time_zone: system_zone }
     }
 
     pub fn utc() -> Self {
-        Self(|| TimeZone::UTC)
+        Self { time_zone: || TimeZone::UTC }
     }
 
     /// Hours and minutes.
     pub fn time(&self, millis: u64) -> String {
-        let time = self.0().to_datetime(timestamp(millis));
+        let zone = (self.time_zone)();
+        let time = zone.to_datetime(timestamp(millis));
         format!("{:02}:{:02}", time.hour(), time.minute())
     }
 
@@ -68,7 +72,8 @@ impl Clock {
 
     /// Returns the day, to find out whether two times are on the same one.
     pub fn date(&self, millis: u64) -> Date {
-        timestamp(millis).to_zoned(self.0()).date()
+        let zone = (self.time_zone)();
+        timestamp(millis).to_zoned(zone).date()
     }
 }
 
@@ -79,14 +84,18 @@ pub fn day(date: Date) -> String {
 
 /// Returns a duration in words, rounded.
 pub fn about(millis: u64) -> String {
+    const MINUTE: u64 = 60;
+    const HOUR: u64 = 60 * MINUTE;
+    const DAY: u64 = 24 * HOUR;
+    const YEAR: u64 = 365 * DAY;
+
     let seconds = millis / 1000;
-    match seconds {
-        0..120 => count(seconds, "second"),
-        120..7_200 => count(seconds / 60, "minute"),
-        7_200..172_800 => count(seconds / 3_600, "hour"),
-        172_800..63_072_000 => count(seconds / 86_400, "day"),
-        _ => count(seconds / 31_536_000, "year"),
+    for (length, unit) in [(YEAR, "year"), (DAY, "day"), (HOUR, "hour"), (MINUTE, "minute")] {
+        if seconds >= 2 * length {
+            return count(seconds / length, unit);
+        }
     }
+    count(seconds, "second")
 }
 
 #[cfg(test)]

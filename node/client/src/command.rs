@@ -167,7 +167,7 @@ impl From<team::Action> for Command {
 }
 
 impl Command {
-    /// Whether this gives the current room's readers something new, or new company.
+    /// Whether this shows something new to the readers of the current room, or changes who they are.
     pub fn is_for_readers(&self) -> bool {
         match self {
             Self::Post(Post::Retraction { .. } | Post::Reaction { .. }) => false,

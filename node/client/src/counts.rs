@@ -41,10 +41,9 @@ pub(crate) async fn recount(node: &Client, report: &Report) -> Option<Report> {
             for usage in &mut rooms {
                 let lines = by_author(node, &usage.room).await?;
                 usage.messages = lines.values().sum();
-                usage
-                    .authors
-                    .iter_mut()
-                    .for_each(|it| it.messages = lines.get(&it.person.author).copied().unwrap_or(0));
+                for author in &mut usage.authors {
+                    author.messages = lines.get(&author.person.author).copied().unwrap_or(0);
+                }
             }
             Some(Report::Usage(rooms))
         }
@@ -58,7 +57,9 @@ pub async fn in_room(node: &Client, room: &RoomName) -> Option<u64> {
 
 pub(crate) async fn of_members(node: &Client, room: &RoomName, members: &mut [Member]) {
     let Some(lines) = by_author(node, room).await else { return };
-    members.iter_mut().for_each(|member| member.messages = lines.get(&member.author).copied().unwrap_or(0));
+    for member in members {
+        member.messages = lines.get(&member.author).copied().unwrap_or(0);
+    }
 }
 
 async fn by_author(node: &Client, room: &RoomName) -> Option<BTreeMap<AuthorId, u64>> {

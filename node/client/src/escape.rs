@@ -24,7 +24,7 @@ const MARKS: usize = 6;
 const JOINERS: usize = 3;
 
 /// Whether a character controls the display or is invisible, taken by itself.
-fn hidden(c: char) -> bool {
+fn is_hidden(c: char) -> bool {
     if c.is_ascii() {
         return c.is_ascii_control();
     }
@@ -54,17 +54,22 @@ fn is_mark(c: char) -> bool {
 fn is_plain(text: &str) -> bool {
     // Without an early exit, the compiler tests many bytes at once.
     let is_printable_ascii = text.bytes().fold(true, |all, byte| all & matches!(byte, b' '..=b'~'));
-    is_printable_ascii || !text.chars().any(hidden) && !has_excess_marks(text)
+    is_printable_ascii || !text.chars().any(is_hidden) && !has_excess_marks(text)
 }
 
 /// Whether any character of the text has more marks than it may have.
 fn has_excess_marks(text: &str) -> bool {
+    if text.is_ascii() {
+        return false;
+    }
     let mut marks = 0;
-    !text.is_ascii()
-        && text.chars().any(|c| {
-            marks = if is_mark(c) { marks + 1 } else { 0 };
-            marks > MARKS
-        })
+    for c in text.chars() {
+        marks = if is_mark(c) { marks + 1 } else { 0 };
+        if marks > MARKS {
+            return true;
+        }
+    }
+    false
 }
 
 fn is_skin(c: char) -> bool {
@@ -90,7 +95,7 @@ fn is_spelling(before: Option<char>, c: char, after: Option<char>) -> bool {
     if PrependedConcatenationMark::for_char(c) {
         return after.is_some_and(char::is_numeric);
     }
-    let Some(before) = before.filter(|before| !before.is_ascii() && !hidden(*before)) else { return false };
+    let Some(before) = before.filter(|before| !before.is_ascii() && !is_hidden(*before)) else { return false };
     match c {
         ZERO_WIDTH_JOINER | ZERO_WIDTH_NON_JOINER => {
             JoiningType::for_char(before) != JoiningType::NonJoining
@@ -124,13 +129,15 @@ pub fn visible(text: &str) -> Cow<'_, str> {
     // A name or a message must not vanish altogether.
     let drops = !text.chars().all(is_harmless);
     let mut shown = String::with_capacity(text.len() + 16);
-    let (mut before, mut marks, mut joiners) = (None, 0, 0);
+    let mut before = None;
+    let mut marks = 0;
+    let mut joiners = 0;
     let mut rest = text.chars();
     while let Some(c) = rest.next() {
         let after = rest.clone().next();
-        let stays = !hidden(c)
-            || (joiners < JOINERS || c != ZERO_WIDTH_JOINER) && joins_emoji(before, c, after)
-            || is_spelling(before, c, after);
+        let is_excess_joiner = c == ZERO_WIDTH_JOINER && joiners >= JOINERS;
+        let stays =
+            !is_hidden(c) || (!is_excess_joiner && joins_emoji(before, c, after)) || is_spelling(before, c, after);
         if !stays && drops && is_harmless(c) {
             continue;
         }
@@ -138,11 +145,13 @@ pub fn visible(text: &str) -> Cow<'_, str> {
             marks += 1;
             if marks <= MARKS {
                 shown.push(c);
+                before = Some(c);
+            } else {
+                before = None;
             }
-            before = Some(c).filter(|_| marks <= MARKS);
             continue;
         }
-        if !(stays && hidden(c)) {
+        if !(stays && is_hidden(c)) {
             count_marks(&mut shown, std::mem::take(&mut marks));
         }
         if c == ZERO_WIDTH_JOINER {
@@ -150,14 +159,13 @@ pub fn visible(text: &str) -> Cow<'_, str> {
         } else if before != Some(ZERO_WIDTH_JOINER) && !is_skin(c) {
             joiners = 0;
         }
-        // Nothing may join on to a replaced character. Otherwise invisible characters in a row could justify each other.
-        before = Some(c).filter(|_| stays);
-        match u32::from(c) {
-            _ if stays => shown.push(c),
-            code @ 0..=0x1f => shown.push(char::from_u32(0x2400 + code).unwrap_or('\u{fffd}')),
-            0x7f => shown.push('␡'),
-            // Writing to a string cannot fail.
-            code => _ = write!(shown, "\\u{{{code:x}}}"),
+        if stays {
+            shown.push(c);
+            before = Some(c);
+        } else {
+            push_replacement(&mut shown, c);
+            // Nothing may join on to a replaced character. Otherwise invisible characters in a row could justify each other.
+            before = None;
         }
         if c == BLACK_FLAG
             && let Some(tags) = region_tags(rest.as_str())
@@ -168,6 +176,20 @@ pub fn visible(text: &str) -> Cow<'_, str> {
     }
     count_marks(&mut shown, marks);
     Cow::Owned(shown)
+}
+
+/// Appends a visible stand-in for a hidden character.
+fn push_replacement(shown: &mut String, c: char) {
+    /// Where Unicode's pictures of the control characters begin.
+    const CONTROL_PICTURES: u32 = 0x2400;
+    match u32::from(c) {
+        code @ 0..=0x1f => shown.push(char::from_u32(CONTROL_PICTURES + code).unwrap_or(char::REPLACEMENT_CHARACTER)),
+        0x7f => shown.push('␡'),
+        code => {
+            // Writing to a string cannot fail.
+            let _ = write!(shown, "\\u{{{code:x}}}");
+        }
+    }
 }
 
 /// Says how many of a character's marks were left out, if any.
@@ -189,14 +211,15 @@ pub fn visible_start(text: &str, most: usize) -> String {
 /// Finds the characters that a text must not contain unescaped: hidden ones, and marks beyond the limit. Must see all
 /// characters in order.
 #[derive(Default)]
-struct Hidden {
+struct EscapeScanner {
     marks: usize,
 }
 
-impl Hidden {
-    fn is(&mut self, c: char) -> bool {
+impl EscapeScanner {
+    /// Takes the next character. Returns whether it must be escaped.
+    fn advance(&mut self, c: char) -> bool {
         self.marks = if is_mark(c) { self.marks + 1 } else { 0 };
-        hidden(c) || self.marks > MARKS
+        is_hidden(c) || self.marks > MARKS
     }
 }
 
@@ -207,9 +230,10 @@ pub fn json(text: String) -> String {
         return text;
     }
     let mut escaped = String::with_capacity(text.len() + 16);
-    let mut found = Hidden::default();
+    let mut scanner = EscapeScanner::default();
     for c in text.chars() {
-        if found.is(c) {
+        let must_escape = scanner.advance(c);
+        if must_escape {
             for unit in c.encode_utf16(&mut [0; 2]) {
                 // Writing to a string cannot fail.
                 let _ = write!(escaped, "\\u{unit:04x}");
@@ -225,13 +249,18 @@ pub fn json(text: String) -> String {
 pub fn toml(text: &str) -> String {
     let mut quoted = String::with_capacity(text.len() + 2);
     quoted.push('"');
-    let mut found = Hidden::default();
+    let mut scanner = EscapeScanner::default();
     for c in text.chars() {
-        match c {
-            '"' | '\\' => quoted.extend(['\\', c]),
+        if matches!(c, '"' | '\\') {
+            quoted.extend(['\\', c]);
+            continue;
+        }
+        let must_escape = scanner.advance(c);
+        if must_escape {
             // Writing to a string cannot fail.
-            c if found.is(c) => _ = write!(quoted, "\\U{:08x}", u32::from(c)),
-            c => quoted.push(c),
+            let _ = write!(quoted, "\\U{:08x}", u32::from(c));
+        } else {
+            quoted.push(c);
         }
     }
     quoted.push('"');
@@ -281,7 +310,7 @@ mod tests {
             ),
         ] {
             assert_eq!(visible(input), expect, "{input:?}");
-            assert!(!visible(input).chars().any(hidden), "{input:?}");
+            assert!(!visible(input).chars().any(is_hidden), "{input:?}");
         }
     }
 
@@ -289,7 +318,7 @@ mod tests {
     fn every_control_and_format_character_is_caught() {
         for c in (0..=0x10_ffff).filter_map(char::from_u32) {
             if c.is_control() || c.general_category() == GeneralCategory::Format {
-                assert!(hidden(c), "{c:?}");
+                assert!(is_hidden(c), "{c:?}");
                 assert!(!visible(&c.to_string()).contains(c), "{c:?}");
             }
         }

@@ -337,7 +337,9 @@ pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
         }
         Report::Line { room, line } => Object::Message(message(room, line)),
         Report::Revised { room, revision: Revision { key, to, author, text, deleted, .. } } => {
-            let (id, author, time) = (to.id, *author, time(*key));
+            let id = to.id;
+            let author = *author;
+            let time = time(*key);
             if *deleted {
                 Object::Deleted { room, id, author, time }
             } else {
@@ -394,10 +396,10 @@ pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
         Report::Addresses(addresses) => Object::Addresses { addresses },
         Report::Counters(counters) => Object::Counters(counters),
         Report::Inbox(report::Inbox { items, invitations, requests }) => {
-            let messages = items.iter().map(|it| InboxObject {
-                message: message(&it.room, &it.line),
-                concern: it.line.concern,
-                unread: it.unread,
+            let messages = items.iter().map(|item| InboxObject {
+                message: message(&item.room, &item.line),
+                concern: item.line.concern,
+                unread: item.unread,
             });
             Object::Inbox { messages: messages.collect(), invitations: invitations.len(), requests: requests.len() }
         }

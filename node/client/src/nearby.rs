@@ -25,28 +25,36 @@ const SUGGESTED: usize = 3;
 const LONG_ALONE: Duration = Duration::from_secs(20);
 pub const DOCTOR: &str = "nobody found yet; if others are here, run `distchat doctor`";
 
-/// Since when a chat has waited for its first peer. `None` once it has had one: the network works then.
-pub struct Solitude(Option<Instant>);
+/// Notices that a chat has waited long for its first peer.
+pub struct Solitude {
+    /// `None` once the chat has had a peer, which shows that the network works.
+    alone_since: Option<Instant>,
+}
 
 impl Solitude {
     pub fn begin() -> Self {
-        Self(Some(Instant::now()))
+        Self { alone_since: Some(Instant::now()) }
     }
 
     /// Whether it is time to suggest the doctor. Call it every few seconds. A node without a network expects nobody.
     pub fn is_long(&mut self, node: &Client) -> bool {
-        self.0 = self.0.filter(|_| node.peers().is_empty());
+        let Some(since) = self.alone_since else { return false };
+        if !node.peers().is_empty() {
+            self.alone_since = None;
+            return false;
+        }
         let is_outward = |address: &Multiaddr| Prober::destination(address).is_some_and(|(ip, _)| !ip.is_loopback());
-        self.0.is_some_and(|since| since.elapsed() >= LONG_ALONE) && node.listeners().iter().any(is_outward)
+        since.elapsed() >= LONG_ALONE && node.listeners().iter().any(is_outward)
     }
 
     /// Waits until [`Self::is_long`], or returns `None` when a peer comes or a relay serves the node.
     pub async fn wait(mut self, node: Client) -> Option<&'static str> {
         while !self.is_long(&node) {
-            self.0?;
+            // Give up once a peer has come.
+            self.alone_since?;
             tokio::time::sleep(INTERVAL).await;
         }
-        (!mailbox::is_served(&node).await).then_some(DOCTOR)
+        if mailbox::is_served(&node).await { None } else { Some(DOCTOR) }
     }
 }
 
@@ -84,10 +92,13 @@ fn recognised(node: &Client, seen: Vec<Seen>, names: impl Iterator<Item = RoomNa
         return Vec::new();
     }
     let guesses: BTreeMap<String, RoomName> = names.map(|name| (RoomId::of(&name).topic().short(), name)).collect();
-    let named = seen
-        .into_iter()
-        .filter_map(|room| Some((room.name.or_else(|| guesses.get(&room.topic).cloned())?, room.peers)));
-    let mut rooms: Vec<_> = named.filter(|(name, _)| node.room(name).is_none()).collect();
+    let mut rooms = Vec::new();
+    for room in seen {
+        let Some(name) = room.name.or_else(|| guesses.get(&room.topic).cloned()) else { continue };
+        if node.room(&name).is_none() {
+            rooms.push((name, room.peers));
+        }
+    }
     rooms.sort_by_key(|(_, peers)| std::cmp::Reverse(*peers));
     rooms
 }
@@ -95,21 +106,31 @@ fn recognised(node: &Client, seen: Vec<Seen>, names: impl Iterator<Item = RoomNa
 /// Says so if the user is alone in a public room, although peers have been in one of its name for a while. These hold this
 /// node back.
 pub async fn kept_out(node: &Client, room: &RoomName) -> Option<String> {
-    let is_kept_out = async || {
-        // A room that was thinned out is paused, and has no network.
-        let info = node.room_info(room).filter(|info| info.state != distchat_node::RoomState::Paused);
-        info.filter(|info| info.peers == 0 && !room.is_alias() && !node.peers().is_empty())?;
-        let seen = node.seen_rooms(SEEN).await.ok()?.into_iter().find(|seen| seen.name.as_ref() == Some(room))?;
-        (seen.peers > homes::held_in(node, room).await.ok()?.len()).then_some(())
-    };
-    is_kept_out().await?;
+    if !is_kept_out(node, room).await {
+        return None;
+    }
     tokio::time::sleep(INTERVAL).await;
-    is_kept_out().await?;
+    if !is_kept_out(node, room).await {
+        return None;
+    }
     let key = node.author().short();
     Some(format!(
         "others here are in a room called {room}, and you need their approval to join: ask one of them to type \
          `/admit {key}`"
     ))
+}
+
+/// Whether the user is alone in a public room, while more peers are in one of its name than this node holds back.
+async fn is_kept_out(node: &Client, room: &RoomName) -> bool {
+    // A room that was thinned out is paused, and has no network.
+    let is_alone =
+        node.room_info(room).is_some_and(|info| info.state != distchat_node::RoomState::Paused && info.peers == 0);
+    if !is_alone || room.is_alias() || node.peers().is_empty() {
+        return false;
+    }
+    let Ok(seen_rooms) = node.seen_rooms(SEEN).await else { return false };
+    let Some(seen) = seen_rooms.into_iter().find(|seen| seen.name.as_ref() == Some(room)) else { return false };
+    homes::held_in(node, room).await.is_ok_and(|held| seen.peers > held.len())
 }
 
 /// Says where the others are, unless there is no such room.
@@ -128,7 +149,9 @@ fn guesses(own: &str) -> impl Iterator<Item = RoomName> {
         let after = rest.as_str();
         names.push(format!("{before}{after}"));
         names.extend(ALPHABET.chars().flat_map(|c| [format!("{before}{c}{from}"), format!("{before}{c}{after}")]));
-        names.extend(here.zip(rest.next()).map(|(here, next)| format!("{before}{next}{here}{}", rest.as_str())));
+        if let (Some(here), Some(next)) = (here, rest.next()) {
+            names.push(format!("{before}{next}{here}{}", rest.as_str()));
+        }
     }
     names.into_iter().filter_map(|name| RoomName::parse(&name).ok())
 }

@@ -39,7 +39,7 @@ pub enum Finished {
     Transfer(Vec<Report>),
 }
 
-enum Turn {
+enum QueuedJob {
     Post { number: u64, room: RoomName, post: Post },
     Command { from: Option<RoomName>, command: Command },
 }
@@ -52,7 +52,7 @@ pub struct Outbox {
     policy: Policy,
     /// The name that a script has chosen.
     nick: Option<String>,
-    waiting: VecDeque<Turn>,
+    waiting: VecDeque<QueuedJob>,
     /// Either posts, or one command.
     running: FuturesOrdered<BoxFuture<'static, Vec<Finished>>>,
     /// What is done, and not yet returned.
@@ -69,15 +69,14 @@ pub struct Outbox {
 
 impl Outbox {
     pub fn new(node: Client, policy: Policy) -> Self {
-        let (waiting, running, finished) = Default::default();
         Self {
             node,
             opens_rooms: false,
             policy,
             nick: None,
-            waiting,
-            running,
-            finished,
+            waiting: VecDeque::new(),
+            running: FuturesOrdered::new(),
+            finished: VecDeque::new(),
             posts: 0,
             commands: 0,
             command_runs: false,
@@ -98,12 +97,12 @@ impl Outbox {
 
     /// Adds a post. The caller must check [`Self::is_full`] first. It starts in [`Self::next`], together with its neighbours.
     pub fn post(&mut self, number: u64, room: RoomName, post: Post) {
-        self.waiting.push_back(Turn::Post { number, room, post });
+        self.waiting.push_back(QueuedJob::Post { number, room, post });
     }
 
     pub fn command(&mut self, from: Option<RoomName>, command: Command) {
         self.commands += 1;
-        self.waiting.push_back(Turn::Command { from, command });
+        self.waiting.push_back(QueuedJob::Command { from, command });
         self.start_due();
     }
 
@@ -127,15 +126,14 @@ impl Outbox {
     /// Gives other nodes this long to get the messages and small files that were sent.
     pub fn linger(&self, time: Duration) -> BoxFuture<'static, ()> {
         let files = tokio::time::timeout(time, self.transfers.handed_over(&self.node));
-        futures::future::join(session::linger(self.node.clone(), time, session::Keeper::MemberOrRelay), files)
-            .map(drop)
-            .boxed()
+        let messages = session::linger(self.node.clone(), time, session::Keeper::MemberOrRelay);
+        futures::future::join(messages, files).map(drop).boxed()
     }
 
     /// Drops what has not been started.
     pub fn discard_waiting(&mut self) {
         self.waiting.clear();
-        self.commands = usize::from(self.command_runs);
+        self.commands = if self.command_runs { 1 } else { 0 };
     }
 
     /// Waits until the oldest post or command is done. Returns `None` if there is none. Cancel safe.
@@ -151,44 +149,56 @@ impl Outbox {
             };
         }
         let mut finished = self.finished.pop_front()?;
-        self.posts -= usize::from(matches!(finished, Finished::Post { .. }));
+        if matches!(finished, Finished::Post { .. }) {
+            self.posts -= 1;
+        }
         if let Finished::Command { from, outcome } = &mut finished {
             if let Some(action) = outcome.transfer.take() {
                 self.transfers.takes_name = self.policy.is_person();
                 self.transfers.start(&self.node, from.clone(), action);
             }
-            self.nick = outcome.nick.take().or(self.nick.take());
-            (self.commands, self.command_runs) = (self.commands - 1, false);
+            if let Some(nick) = outcome.nick.take() {
+                self.nick = Some(nick);
+            }
+            self.commands -= 1;
+            self.command_runs = false;
         }
         Some(finished)
     }
 
     fn start_due(&mut self) {
-        self.slow_post_runs &= !self.is_idle();
+        if self.is_idle() {
+            self.slow_post_runs = false;
+        }
         while !self.command_runs && !self.slow_post_runs {
             let is_idle = self.is_idle();
-            let is_due = |turn: &mut Turn| match turn {
-                Turn::Post { post, .. } if !post.is_revision() => self.posts < WINDOW,
-                Turn::Post { .. } | Turn::Command { .. } => is_idle,
+            let is_due = |job: &mut QueuedJob| match job {
+                QueuedJob::Post { post, .. } if !post.is_revision() => self.posts < WINDOW,
+                QueuedJob::Post { .. } | QueuedJob::Command { .. } => is_idle,
             };
             match self.waiting.pop_front_if(is_due) {
-                Some(Turn::Post { number, room, post }) => self.start_posts(number, room, post),
-                Some(Turn::Command { from, command }) => {
-                    // The user means the file, which has no line yet.
-                    if matches!(command, Command::Post(Post::Retraction { .. }))
-                        && from.as_ref().is_some_and(|room| self.transfers.cancel_share(room))
-                    {
-                        let reports = vec![Report::Notice("the share is cancelled; no message was deleted".to_owned())];
-                        let outcome = Outcome { reports, current: from.clone(), ..Outcome::default() };
-                        return self.start_command(from, std::future::ready(outcome));
-                    }
-                    let mut context = Context::new(self.node.clone(), from.clone(), self.policy);
-                    context.nick.clone_from(&self.nick);
-                    self.start_command(from, execute::execute(context, command));
-                }
+                Some(QueuedJob::Post { number, room, post }) => self.start_posts(number, room, post),
+                Some(QueuedJob::Command { from, command }) => self.start_queued_command(from, command),
                 None => return,
             }
         }
+    }
+
+    fn start_queued_command(&mut self, from: Option<RoomName>, command: Command) {
+        // While a file is being shared, `/delete` means that file, which has no line yet.
+        if matches!(command, Command::Post(Post::Retraction { .. }))
+            && let Some(room) = &from
+        {
+            let was_cancelled = self.transfers.cancel_share(room);
+            if was_cancelled {
+                let reports = vec![Report::Notice("the share is cancelled; no message was deleted".to_owned())];
+                let outcome = Outcome { reports, current: from.clone(), ..Outcome::default() };
+                return self.start_command(from, std::future::ready(outcome));
+            }
+        }
+        let mut context = Context::new(self.node.clone(), from.clone(), self.policy);
+        context.nick.clone_from(&self.nick);
+        self.start_command(from, execute::execute(context, command));
     }
 
     fn start_command(&mut self, from: Option<RoomName>, running: impl Future<Output = Outcome> + Send + 'static) {
@@ -200,18 +210,21 @@ impl Outbox {
     fn start_posts(&mut self, number: u64, room: RoomName, post: Post) {
         let takes_name = self.policy.is_person() && profile::may_lack_name(&self.node, &room);
         self.slow_post_runs = post.is_revision() || takes_name;
-        let most =
-            if is_short_text(&post) && self.node.capabilities().tokens { BATCH.min(WINDOW - self.posts) } else { 1 };
+        let can_batch = is_short_text(&post) && self.node.capabilities().tokens;
+        let most = if can_batch { BATCH.min(WINDOW - self.posts) } else { 1 };
         let mut posts = vec![(number, post)];
-        let fits =
-            |turn: &mut Turn| matches!(turn, Turn::Post { room: its, post, .. } if *its == room && is_short_text(post));
+        let fits = |job: &mut QueuedJob| match job {
+            QueuedJob::Post { room: destination, post, .. } => *destination == room && is_short_text(post),
+            QueuedJob::Command { .. } => false,
+        };
         while posts.len() < most
-            && let Some(Turn::Post { number, post, .. }) = self.waiting.pop_front_if(fits)
+            && let Some(QueuedJob::Post { number, post, .. }) = self.waiting.pop_front_if(fits)
         {
             posts.push((number, post));
         }
         self.posts += posts.len();
-        let (node, opens_rooms) = (self.node.clone(), self.opens_rooms);
+        let node = self.node.clone();
+        let opens_rooms = self.opens_rooms;
         let posting = async move {
             // Only the node knows for certain whether the room is open.
             let must_open = opens_rooms && node.room(&room).is_none();
@@ -224,7 +237,10 @@ impl Outbox {
             };
             let mut lines = posted.map(Vec::into_iter);
             let finished = posts.into_iter().map(|(number, post)| {
-                let result = lines.as_mut().map(Iterator::next).map_err(|problem| problem.clone());
+                let result = match &mut lines {
+                    Ok(lines) => Ok(lines.next()),
+                    Err(problem) => Err(problem.clone()),
+                };
                 Finished::Post { number, room: room.clone(), post, result }
             });
             finished.collect()

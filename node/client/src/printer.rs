@@ -39,10 +39,11 @@ impl Printer {
     /// Tells the user something.
     pub fn say(&mut self, report: &Report) {
         let lines = match &mut self.view {
-            View::Json { all_events } => {
-                let optional = all_events.then(|| json::optional(report)).flatten();
-                optional.map_or_else(|| json::render(report), |line| vec![line])
-            }
+            View::Json { all_events: false } => json::render(report),
+            View::Json { all_events: true } => match json::optional(report) {
+                Some(line) => vec![line],
+                None => json::render(report),
+            },
             View::Text(view) => view.render(report),
         };
         self.push(lines);

@@ -10,6 +10,8 @@ use super::rpc::{Client, Problem, Room};
 /// Among how many members, and how many of the newest lines, a name is looked up.
 const MEMBERS: usize = 1_000;
 const LINES: usize = 200;
+/// How many digits of a key a user must give at least.
+const MIN_KEY_DIGITS: usize = 4;
 
 /// Turns the signs of typing on or off, and says how they are.
 pub async fn set_typing(node: &Client, on: Option<bool>) -> Result<Report, Problem> {
@@ -45,7 +47,9 @@ pub(crate) async fn set_nick(
     };
     let mut problems = Vec::new();
     for room in rooms.iter().filter(|info| !is_silent(info)).filter_map(|info| node.room(&info.name)) {
-        problems.extend(room.post(Post::Nick { nick: nick.into() }).await.err().map(Report::from));
+        if let Err(problem) = room.post(Post::Nick { nick: nick.into() }).await {
+            problems.push(Report::from(problem));
+        }
     }
     Ok(problems)
 }
@@ -74,7 +78,10 @@ pub fn may_lack_name(node: &Client, room: &RoomName) -> bool {
 /// everybody at once.
 pub async fn take_login_name(room: &Room) -> Result<(), Problem> {
     let node = room.client();
-    let Some(login) = login_name().filter(|_| may_lack_name(node, room.name())) else { return Ok(()) };
+    let Some(login) = login_name() else { return Ok(()) };
+    if !may_lack_name(node, room.name()) {
+        return Ok(());
+    }
     // The room's summary may lag behind, so this asks its task.
     let is_nameless = room.members(1).await?.iter().any(|member| member.own && is_nameless(member));
     if is_nameless && node.profile_state().await?.nick.is_none() {
@@ -108,7 +115,8 @@ pub(crate) async fn open_as(node: &Client, name: &RoomName, nick: Option<&str>) 
 
 /// Mutes or unmutes somebody in a room. Without `who`, lists those who are muted.
 pub async fn mute(room: &Room, who: Option<&str>, muted: bool) -> Result<Report, Problem> {
-    let (node, members) = (room.client(), room.members(MEMBERS).await?);
+    let node = room.client();
+    let members = room.members(MEMBERS).await?;
     let state = node.profile_state().await?;
     let Some(who) = who else {
         let nick = |author| members.iter().find(|member| member.author == author).map_or("", |member| &member.nick);
@@ -119,11 +127,11 @@ pub async fn mute(room: &Room, who: Option<&str>, muted: bool) -> Result<Report,
     let mut found = called(&members, who);
     if found.is_empty() {
         // They may have changed their name since.
-        found.extend(
-            room.lines(Page::Newest(LINES)).await?.iter().filter(|line| line.nick == who).map(|line| line.author),
-        );
+        let recent = room.lines(Page::Newest(LINES)).await?;
+        found.extend(recent.iter().filter(|line| line.nick == who).map(|line| line.author));
     }
-    let notice = match Vec::from_iter(found)[..] {
+    let authors: Vec<AuthorId> = found.into_iter().collect();
+    let notice = match authors[..] {
         [] => return Err(Problem::new("unknown-person", format!("nobody here is called {who}; /who lists everybody"))),
         [author] if author == node.author() => "that is you".to_owned(),
         [author] if state.is_muted(room.name(), author) == muted => "that changes nothing".to_owned(),
@@ -144,12 +152,13 @@ pub async fn mute(room: &Room, who: Option<&str>, muted: bool) -> Result<Report,
 
 /// Returns the members with this name, or else those whose key begins with these digits.
 fn called(members: &[Member], who: &str) -> BTreeSet<AuthorId> {
-    let (is_name, digits) = (members.iter().any(|member| member.nick == who), who.to_ascii_lowercase());
-    let fits = |member: &&Member| match is_name {
-        true => member.nick == who,
-        false => digits.len() >= 4 && member.author.to_string().starts_with(&digits),
-    };
-    members.iter().filter(fits).map(|member| member.author).collect()
+    let by_name: BTreeSet<AuthorId> =
+        members.iter().filter(|member| member.nick == who).map(|member| member.author).collect();
+    if !by_name.is_empty() || who.len() < MIN_KEY_DIGITS {
+        return by_name;
+    }
+    let digits = who.to_ascii_lowercase();
+    members.iter().map(|member| member.author).filter(|author| author.to_string().starts_with(&digits)).collect()
 }
 
 #[cfg(test)]
@@ -205,7 +214,8 @@ mod tests {
             room.post_as(GuestId(guest), Post::text("hello"), None).await.unwrap();
         }
         let [twin, _, renamed, _] = &room.lines(Page::Newest(4)).await.unwrap()[..] else { panic!() };
-        let (twin, renamed) = (twin.author.short(), renamed.author.short());
+        let twin = twin.author.short();
+        let renamed = renamed.author.short();
         for (who, muted, expect) in [
             (None, true, "muted here: nobody"),
             (Some("eve"), true, "nobody here is called eve"),

@@ -224,11 +224,16 @@ pub fn clock_off(offset_ms: i64) -> String {
 
 /// Returns the notice about lines that are dated in the future, given oldest first, and `more` behind them. It is escaped.
 pub fn future<'a>(lines: impl IntoIterator<Item = &'a Line>, more: u64, now_ms: u64) -> Option<String> {
+    const NAMED: usize = 3;
+    const NICK_CHARS: usize = 16;
+
     let lines: Vec<&Line> = lines.into_iter().collect();
     let ahead = lines.first()?.key.time.millis().saturating_sub(now_ms);
     let nicks: BTreeSet<&str> = lines.iter().map(|line| &*line.nick).collect();
-    let mut from: Vec<String> = nicks.iter().take(3).map(|nick| visible_start(nick, 16)).collect();
-    from.extend((nicks.len() > 3).then(|| format!("{} more", nicks.len() - 3)));
+    let mut from: Vec<String> = nicks.iter().take(NAMED).map(|nick| visible_start(nick, NICK_CHARS)).collect();
+    if nicks.len() > NAMED {
+        from.push(format!("{} more", nicks.len() - NAMED));
+    }
     let count = lines.len() as u64 + more;
     let messages = if count == 1 { "1 message".to_owned() } else { format!("{count} messages") };
     Some(format!("{messages} dated in the future, from {}: shown in {}", from.join(", "), clock::about(ahead)))
@@ -246,7 +251,8 @@ pub(crate) fn lagged(missed: u64) -> String {
 
 /// Says what an author has done to the topic.
 pub fn topic(topic: &RoomTopic) -> String {
-    topic
-        .current()
-        .map_or("removed the topic".to_owned(), |text| format!("set the topic: {}", visible_start(text, 200)))
+    match topic.current() {
+        Some(text) => format!("set the topic: {}", visible_start(text, 200)),
+        None => "removed the topic".to_owned(),
+    }
 }

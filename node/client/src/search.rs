@@ -1,5 +1,6 @@
 //! The argument of `/search`: words, and filters such as `in:general`, `from:ana`, `since:1d` and `until:today`.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use distchat_node::{AuthorId, Found, GUEST_MARK, Key, Member, Page, Query, RoomName, SearchError};
@@ -9,7 +10,7 @@ use super::units::Moment;
 
 /// How many messages are found at once.
 const FOUND: usize = 200;
-/// Phones make curly ones of those that are typed.
+/// The quotation marks around a filter's value. Phones turn straight ones into curly ones.
 const QUOTES: [char; 4] = ['"', '“', '”', '„'];
 /// Among how many members of a room a name is looked up, and in how many rooms.
 const MEMBERS: usize = 1_000;
@@ -27,7 +28,8 @@ pub struct Results {
 
 /// Returns the newest hits for a script, to which a filter that matches nothing is no error.
 pub async fn run(node: &Client, text: &str) -> Result<Found, Problem> {
-    Ok(everywhere(node, text, None).await?.0.found)
+    let (results, _unknown_filter) = everywhere(node, text, None).await?;
+    Ok(results.found)
 }
 
 /// Returns the hits before a place, for a person. One that the current room shows counts as in that room, so that a reply does
@@ -61,7 +63,8 @@ pub async fn page_within(room: &Room, me: AuthorId, text: &str, before: Option<K
     if query == Query::default() {
         return Err(SearchError::Empty.into());
     }
-    (query.rooms, query.before) = (vec![room.name().clone()], before);
+    query.rooms = vec![room.name().clone()];
+    query.before = before;
     let authors = match &query.author {
         None => vec![None],
         Some(who) if who.eq_ignore_ascii_case("me") => vec![Some(me.to_string())],
@@ -69,7 +72,10 @@ pub async fn page_within(room: &Room, me: AuthorId, text: &str, before: Option<K
         Some(who) => called(&room.members(MEMBERS).await?, who),
     };
     let results = by_authors(room.client(), &query, authors).await?;
-    foreign_filter(text, &results).map_or(Ok(results), |why| Err(Problem::new("usage", why)))
+    match foreign_filter(text, &results) {
+        Some(why) => Err(Problem::new("usage", why)),
+        None => Ok(results),
+    }
 }
 
 /// Returns where a line has the words of a search, in bytes.
@@ -77,16 +83,19 @@ pub fn matches(search: &str, line: &str) -> Vec<Range<usize>> {
     query(search).map(|query| query.matches(line)).unwrap_or_default()
 }
 
-/// Also says which filter names nothing that this profile knows.
+/// Searches all rooms. Also returns a complaint about the first filter that names an unknown room or person.
 async fn everywhere(node: &Client, text: &str, before: Option<Key>) -> Result<(Results, Option<String>), Problem> {
-    let (mut query, mut unknown) = (query(text).map_err(|why| Problem::new("usage", why))?, None);
+    let mut query = query(text).map_err(|why| Problem::new("usage", why))?;
+    let mut unknown = None;
     query.before = before;
     for typed in std::mem::take(&mut query.rooms) {
         let room = node.resolve(&typed, Vec::new()).await?;
-        let stored = Vec::from_iter(node.stored_rooms().await?.into_iter().map(|it| it.name));
+        let stored: Vec<RoomName> = node.stored_rooms().await?.into_iter().map(|stored| stored.name).collect();
         if !stored.contains(&room) {
-            let meant = Vec::from_iter(stored.into_iter().filter(|name| is_short_for(&typed, name)));
-            unknown = unknown.or(meant.is_empty().then(|| format!("in:{typed}: you have no room of this name")));
+            let meant: Vec<RoomName> = stored.into_iter().filter(|name| is_short_for(&typed, name)).collect();
+            if meant.is_empty() && unknown.is_none() {
+                unknown = Some(format!("in:{typed}: you have no room of this name"));
+            }
             query.rooms.extend(meant);
         }
         query.rooms.push(room);
@@ -96,12 +105,12 @@ async fn everywhere(node: &Client, text: &str, before: Option<Key>) -> Result<(R
         Some(who) if who.eq_ignore_ascii_case("me") => vec![Some(node.author().to_string()), Some(who.clone())],
         Some(who) => {
             let authors = authors(node, who).await?;
-            unknown = unknown.or(authors.is_empty().then(|| format!("from:{who}: nobody has this name")));
-            // A guest counts only if their namesake has written nothing of the kind.
-            if authors.len() > 1
-                && authors.contains(&query.author)
-                && !node.find(query.clone(), 1).await?.hits.is_empty()
-            {
+            if authors.is_empty() && unknown.is_none() {
+                unknown = Some(format!("from:{who}: nobody has this name"));
+            }
+            // A guest's messages are searched only if the member with the same name has no hit.
+            let has_namesake = authors.len() > 1 && authors.contains(&query.author);
+            if has_namesake && !node.find(query.clone(), 1).await?.hits.is_empty() {
                 vec![query.author.clone()]
             } else {
                 authors
@@ -113,7 +122,8 @@ async fn everywhere(node: &Client, text: &str, before: Option<Key>) -> Result<(R
 
 /// Whether a user means a room by its name as lists show it: with a `#`, or without its team.
 fn is_short_for(typed: &RoomName, room: &RoomName) -> bool {
-    let (typed, room) = (typed.as_str(), room.as_str());
+    let typed = typed.as_str();
+    let room = room.as_str();
     match typed.strip_prefix('@') {
         Some(person) => room.strip_prefix("dm/") == Some(person),
         None => room.rsplit('/').next() == Some(typed.trim_start_matches('#')),
@@ -128,31 +138,40 @@ async fn authors(node: &Client, who: &str) -> Result<Vec<Option<String>>, Proble
         let mut query = Query::default();
         query.author = Some(name);
         let written = node.find(query.clone(), 1).await?;
-        found.extend((!written.hits.is_empty() || written.indexing.is_some()).then_some(query.author));
+        let may_have_written = !written.hits.is_empty() || written.indexing.is_some();
+        if may_have_written {
+            found.push(query.author);
+        }
     }
+    if !found.is_empty() {
+        return Ok(found);
+    }
+
     let mut members = Vec::new();
-    for room in node.rooms().iter().filter(|_| found.is_empty()).filter_map(|info| node.room(&info.name)).take(ROOMS) {
+    for room in node.rooms().iter().filter_map(|info| node.room(&info.name)).take(ROOMS) {
         // A room that cannot answer now must not stop a search in the others.
         members.extend(room.members(MEMBERS).await.unwrap_or_default());
     }
-    found.extend(called(&members, who));
-    Ok(found)
+    Ok(called(&members, who))
 }
 
 /// Returns the keys of the members who have this name, or else have it as a first or last name.
 fn called(members: &[Member], who: &str) -> Vec<Option<String>> {
     let is_exact = members.iter().any(|member| is_called(member, who));
-    let has_word = |member: &Member| member.nick.to_lowercase().split_whitespace().any(|it| it == who.to_lowercase());
+    let has_word =
+        |member: &Member| member.nick.to_lowercase().split_whitespace().any(|word| word == who.to_lowercase());
     let meant = members.iter().filter(|member| if is_exact { is_called(member, who) } else { has_word(member) });
-    std::collections::BTreeSet::from_iter(meant.map(|member| Some(member.author.to_string()))).into_iter().collect()
+    let keys: BTreeSet<String> = meant.map(|member| member.author.to_string()).collect();
+    keys.into_iter().map(Some).collect()
 }
 
 async fn by_authors(node: &Client, query: &Query, authors: Vec<Option<String>>) -> Result<Results, Problem> {
-    let (mut found, mut query) = (Found { hits: Vec::new(), indexing: None }, query.clone());
+    let mut found = Found { hits: Vec::new(), indexing: None };
+    let mut query = query.clone();
     for author in authors {
         query.author = author;
         let Found { hits, indexing } = node.find(query.clone(), FOUND + 1).await?;
-        // A released node ignores `before`.
+        // A node of an older release ignores `before`.
         found.hits.extend(hits.into_iter().filter(|hit| query.before.is_none_or(|before| hit.message.key < before)));
         found.hits.sort_by_key(|hit| std::cmp::Reverse(hit.message.key));
         found.hits.dedup_by_key(|hit| hit.message.key);
@@ -166,8 +185,10 @@ async fn by_authors(node: &Client, query: &Query, authors: Vec<Option<String>>) 
 
 /// Explains a search without hits that has a filter of another chat.
 fn foreign_filter(text: &str, results: &Results) -> Option<String> {
-    let mut pairs =
-        text.split_whitespace().filter_map(|word| word.split_once(':')).filter(|_| results.found.hits.is_empty());
+    if !results.found.hits.is_empty() {
+        return None;
+    }
+    let mut pairs = text.split_whitespace().filter_map(|word| word.split_once(':'));
     let (name, _) = pairs.find(|(name, value)| !value.is_empty() && FOREIGN.contains(&&*name.to_lowercase()))?;
     Some(format!("{name}: is an unknown filter; there are in:, from:, since: and until:"))
 }
@@ -180,17 +201,12 @@ fn is_called(member: &Member, who: &str) -> bool {
 }
 
 fn query(text: &str) -> Result<Query, String> {
-    let (mut query, mut words) = (Query::default(), Vec::new());
+    let mut query = Query::default();
+    let mut words = Vec::new();
     let mut rest = text.split_whitespace();
     while let Some(word) = rest.next() {
         let moment = |when: String| Moment::parse(&when).map(Moment::millis).map_err(|why| format!("{word}: {why}"));
-        let mut unquoted = |start: &str, what: &str| {
-            let mut value = start.trim_start_matches(QUOTES).to_owned();
-            while start.starts_with(QUOTES) && !value.ends_with(QUOTES) {
-                value = format!("{value} {}", rest.next().ok_or(format!("the {what} lacks its closing quote"))?);
-            }
-            Ok::<_, String>(value.trim_matches(QUOTES).trim().to_owned())
-        };
+        let mut unquoted = |start: &str, what: &str| read_value(start, &mut rest, what);
         match word.split_once(':').filter(|(_, value)| !value.is_empty()) {
             Some(("in", room)) => {
                 let room = room.strip_prefix('#').filter(|name| name.contains('/')).unwrap_or(room);
@@ -205,6 +221,16 @@ fn query(text: &str) -> Result<Query, String> {
     }
     query.words = words.join(" ");
     Ok(query)
+}
+
+/// Reads the value of a filter. If `start` opens a quotation, takes words from `rest` until one closes it.
+fn read_value(start: &str, rest: &mut std::str::SplitWhitespace<'_>, what: &str) -> Result<String, String> {
+    let mut value = start.trim_start_matches(QUOTES).to_owned();
+    while start.starts_with(QUOTES) && !value.ends_with(QUOTES) {
+        let word = rest.next().ok_or_else(|| format!("the {what} lacks its closing quote"))?;
+        value = format!("{value} {word}");
+    }
+    Ok(value.trim_matches(QUOTES).trim().to_owned())
 }
 
 #[cfg(test)]

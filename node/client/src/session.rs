@@ -69,10 +69,13 @@ pub async fn open(node: Client, rooms: Vec<RoomName>, nick: Option<String>, is_p
         let mut rooms = node.rooms();
         // A name is a message that stays in the room for good, so it should not be repeated.
         rooms.retain(|room| room.nick.as_ref() != Some(&nick));
-        outcome
-            .reports
-            .extend(profile::set_nick(&node, rooms, &nick, is_person).await.unwrap_or_else(|why| vec![why.into()]));
-        outcome.nick = Some(nick).filter(|_| !is_person);
+        match profile::set_nick(&node, rooms, &nick, is_person).await {
+            Ok(failed_rooms) => outcome.reports.extend(failed_rooms),
+            Err(problem) => outcome.reports.push(problem.into()),
+        }
+        if !is_person {
+            outcome.nick = Some(nick);
+        }
     }
     outcome
 }
@@ -140,11 +143,13 @@ async fn is_kept(node: &Client, keeper: Keeper) -> bool {
 pub async fn is_delivered(node: &Client, rooms: Vec<RoomInfo>) -> bool {
     let mut all = true;
     // One by one, each room would wake a thread. Through a socket, so many at once would hold up other requests.
-    for some in rooms.chunks(if node.attached_to().is_none() { ASKED_AT_ONCE } else { 1 }) {
-        let some: Vec<_> = some.iter().filter_map(|info| node.room(&info.name)).collect();
-        let asking: Vec<_> = some.iter().map(|room| room.delivered()).collect();
+    let batch_size = if node.attached_to().is_none() { ASKED_AT_ONCE } else { 1 };
+    for batch in rooms.chunks(batch_size) {
+        let open: Vec<_> = batch.iter().filter_map(|info| node.room(&info.name)).collect();
+        let asking: Vec<_> = open.iter().map(|room| room.delivered()).collect();
+        let answers = futures::future::join_all(asking).await;
         // A room that cannot answer now may come back.
-        all &= futures::future::join_all(asking).await.into_iter().all(|answer| answer.unwrap_or(false));
+        all &= answers.into_iter().all(|answer| answer.unwrap_or(false));
     }
     all
 }

@@ -41,16 +41,12 @@ const fn slash(usage: &'static str, help: &'static str, parse: Parser) -> Slash 
 pub const COMMANDS: &[Slash] = &[
     slash("/join ROOM", "open a room, or switch to it if it is open", |arg| {
         let text = arg.given("the name of a room")?;
-        Ok(
-            if via::invitation::names_relay(text)
-                || via::invitation::to_team(text) != Ok(None)
-                || room(text)?.is_secret()
-            {
-                Command::Private(Action::Accept(Some(arg.text.to_owned().into())))
-            } else {
-                Command::Join(room(text)?)
-            },
-        )
+        let is_invitation =
+            via::invitation::names_relay(text) || via::invitation::to_team(text) != Ok(None) || room(text)?.is_secret();
+        if is_invitation {
+            return Ok(Command::Private(Action::Accept(Some(arg.text.to_owned().into()))));
+        }
+        Ok(Command::Join(room(text)?))
     }),
     slash("/leave [ROOM]", "leave a room; its history is kept", |arg| {
         arg.optional().map(room).transpose().map(Command::Leave)
@@ -111,9 +107,10 @@ pub const COMMANDS: &[Slash] = &[
         Ok(Command::File(files::Action::Cancel(arg.optional().map(Into::into))))
     }),
     slash("/files", "list the files of the room", |arg| arg.none(Command::File(files::Action::List))),
-    slash("/topic [TEXT]", "show or set the room's topic; `/topic -` removes it", |arg| {
-        let set = |text: &str| Command::Post(Post::Topic { text: if text == "-" { "" } else { text }.into() });
-        Ok(arg.optional().map_or(Command::Topic, set))
+    slash("/topic [TEXT]", "show or set the room's topic; `/topic -` removes it", |arg| match arg.text {
+        "" => Ok(Command::Topic),
+        "-" => Ok(Command::Post(Post::Topic { text: String::new() })),
+        text => Ok(Command::Post(Post::Topic { text: text.into() })),
     }),
     slash("/search WORDS", "find messages; narrow by in: from: since: until:", |arg| {
         Ok(Command::Search(arg.given("words")?.into()))
@@ -144,7 +141,10 @@ pub const COMMANDS: &[Slash] = &[
     }),
     slash("/remove WHO", "remove somebody: shows who stays; add `yes` to do it", |arg| {
         let mut who: Vec<String> = arg.given("a name or a key")?.split_whitespace().map(Into::into).collect();
-        let confirmed = who.len() > 1 && who.pop_if(|last| last == "yes").is_some();
+        let confirmed = who.len() > 1 && who.last().is_some_and(|last| last == "yes");
+        if confirmed {
+            who.pop();
+        }
         Ok(Command::Private(Action::Remove { who, confirmed }))
     }),
     slash("/move LABEL", "move to a new private room; add with or without WHO", |arg| {
@@ -311,11 +311,20 @@ fn room(text: &str) -> Result<RoomName, String> {
     RoomName::parse_local(text).map_err(|error| error.to_string())
 }
 
+/// Splits a text into words, so that `--keep=7d` reads like `--keep 7d`.
+fn option_words(text: &str) -> Vec<&str> {
+    text.split(|c: char| c.is_whitespace() || c == '=').filter(|word| !word.is_empty()).collect()
+}
+
+/// Whether a word is this option, with or without hyphens. Phones turn two hyphens into a dash.
+fn is_option(word: &str, name: &str) -> bool {
+    word.trim_start_matches(['-', '–', '—']).eq_ignore_ascii_case(name)
+}
+
 /// Takes `--via ADDRESS` out of a text.
 fn without_relay(text: &str) -> Result<(String, Option<Box<RelayAddress>>), String> {
-    let mut words: Vec<&str> =
-        text.split(|c: char| c.is_whitespace() || c == '=').filter(|word| !word.is_empty()).collect();
-    let is_via = |word: &&str| word.trim_start_matches(['-', '–', '—']).eq_ignore_ascii_case("via");
+    let mut words = option_words(text);
+    let is_via = |word: &&str| is_option(word, "via");
     // A room may be called `via`.
     let Some(at) = words.iter().rposition(is_via).filter(|at| *at > 0 || !text.starts_with(['v', 'V'])) else {
         return Ok((text.to_owned(), None));
@@ -325,11 +334,10 @@ fn without_relay(text: &str) -> Result<(String, Option<Box<RelayAddress>>), Stri
     Ok((words.join(" "), Some(relay)))
 }
 
-/// Reads `LABEL --keep TIME`, in either order. Phones make a dash of two hyphens.
+/// Reads `LABEL --keep TIME`, in either order.
 fn label_and_lifetime(text: &str) -> Result<(&str, Option<Lifetime>), String> {
-    let words: Vec<&str> =
-        text.split(|c: char| c.is_whitespace() || c == '=').filter(|word| !word.is_empty()).collect();
-    let is_keep = |word: &&str| word.trim_start_matches(['-', '–', '—']).eq_ignore_ascii_case("keep");
+    let words = option_words(text);
+    let is_keep = |word: &&str| is_option(word, "keep");
     let (label, time) = match &words[..] {
         [label, keep, time @ ..] if is_keep(keep) => (*label, time),
         [keep, time @ .., label] if is_keep(keep) && !time.is_empty() => (*label, time),
@@ -381,10 +389,15 @@ pub fn read(line: String) -> Typed {
     }
     let rest = &*spaced(rest);
     let word = rest.split(char::is_whitespace).next().unwrap_or_default();
-    if word.contains(|c: char| !c.is_ascii_alphabetic() && c != '?') || word.is_empty() && !rest.trim().is_empty() {
+    let is_path = word.contains(|c: char| !c.is_ascii_alphabetic() && c != '?');
+    let is_slash_before_text = word.is_empty() && !rest.trim().is_empty();
+    if is_path || is_slash_before_text {
         return Typed::Text(line);
     }
-    parse(rest).map_or_else(Typed::Wrong, Typed::Command)
+    match parse(rest) {
+        Ok(command) => Typed::Command(command),
+        Err(problem) => Typed::Wrong(problem),
+    }
 }
 
 /// Puts back the space that `joinp/team` lacks. Without it, the line would pass for a path.

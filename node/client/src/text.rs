@@ -14,12 +14,14 @@ pub use self::wording::Wording;
 use std::collections::{BTreeSet, HashMap};
 
 use distchat_node::{
-    AuthorId, ByteSize, Event, FarPeer, Imported, Key, Line, Member, Page, PeerId, PeerInfo, RoomName, RoomState,
+    AuthorId, ByteSize, Counters, Event, FarPeer, Found, Imported, Key, Line, Member, Page, PeerId, PeerInfo, RoomName,
+    RoomState,
 };
 
-use self::fold::{Future, Shown, name};
+use self::fold::{FutureLines, RecentlyShown, name};
 use super::clock::{self, Clock};
 use super::report::{self, BackupReport, OutputLine, Report, Row};
+use super::rpc::Judged;
 use super::slash::COMMANDS;
 use crate::escape::visible;
 
@@ -39,8 +41,8 @@ pub struct TextView {
     peers: HashMap<PeerId, AuthorId>,
     /// The open public rooms. Lines of other rooms always name theirs.
     rooms: BTreeSet<RoomName>,
-    future: Future,
-    shown: Shown,
+    future: FutureLines,
+    shown: RecentlyShown,
     /// The number of missing messages that was reported last.
     missing: HashMap<RoomName, u64>,
     /// The earlier room in which the last line of a history was written.
@@ -57,8 +59,8 @@ impl TextView {
             nicks: HashMap::new(),
             peers: HashMap::new(),
             rooms: BTreeSet::new(),
-            future: Future::default(),
-            shown: Shown::default(),
+            future: FutureLines::default(),
+            shown: RecentlyShown::default(),
             missing: HashMap::new(),
             earlier: None,
         }
@@ -101,11 +103,13 @@ impl TextView {
                 lines.push(OutputLine::Data(self.dated(line)));
             }
             Report::Revised { room, revision } if is_recent(revision.key) => {
-                let (who, time) = (self.who(revision.author), self.clock.time(revision.to.time.millis()));
-                lines.push(notice(&match &revision.text {
-                    _ if revision.deleted => format!("{room}: {who} deleted their message of {time}"),
-                    text => format!("{room}: {who} edited their message of {time}: {text}"),
-                }));
+                let who = self.who(revision.author);
+                let time = self.clock.time(revision.to.time.millis());
+                if revision.deleted {
+                    lines.push(notice(&format!("{room}: {who} deleted their message of {time}")));
+                } else {
+                    lines.push(notice(&format!("{room}: {who} edited their message of {time}: {}", revision.text)));
+                }
             }
             Report::Revised { .. } => {}
             Report::Private(private) => lines.extend(with_notice(private.text_in(self.run, self.wording))),
@@ -120,7 +124,7 @@ impl TextView {
                 lines.extend(rooms.iter().map(|row| OutputLine::Data(self::row(row, self.wording))))
             }
             Report::Imported { file, tally, rooms } => {
-                lines.extend(rooms.iter().map(|(room, it)| OutputLine::Data(imported(room, it, self.wording))));
+                lines.extend(rooms.iter().map(|(room, counts)| OutputLine::Data(imported(room, counts, self.wording))));
                 if tally.damaged > 0 {
                     let places = count(tally.damaged, "place");
                     lines.push(notice(&format!("{file}: {places} cannot be read; the rest was imported")));
@@ -135,28 +139,21 @@ impl TextView {
                 lines.push(notice(&format!("{room}: {} written{to}", count(*messages, "message"))));
             }
             Report::BackedUp(BackupReport { file, profile, bytes, files, .. }) => {
-                let (size, files) = (ByteSize(*bytes), count(*files, "shared file"));
+                let size = ByteSize(*bytes);
+                let files = count(*files, "shared file");
                 lines.push(data(&format!("profile {profile} is saved in {file}: {size}, with {files}")));
             }
             Report::Restored { backup: BackupReport { profile, files, .. }, author, directory } => {
-                let (author, place, files) = (author.short(), directory.display(), count(*files, "shared file"));
+                let author = author.short();
+                let place = directory.display();
+                let files = count(*files, "shared file");
                 let what = self.wording.pick("your backup".to_owned(), format!("profile {profile} of author {author}"));
                 lines.push(data(&format!("{what} is restored in {place}, with {files}")));
             }
             Report::Damaged { problems } => {
                 lines.extend(problems.iter().map(|wrong| error(&wrong.message)));
             }
-            Report::Judged(judged) => {
-                let plain = if judged.problems.is_empty() { "all messages are intact" } else { "problems were found" };
-                let released = format!("{} of {} valid", judged.fine, Wording::Released.messages(judged.messages));
-                let verdict = self.wording.pick(plain, &released);
-                let (room, print) = (visible(judged.room.as_str()), judged.fingerprint.grouped());
-                lines.push(OutputLine::Data(format!("{room}: {verdict}, fingerprint {print}")));
-                lines.extend(judged.problems.iter().map(|wrong| error(&format!("{room}: {}", wrong.message))));
-                if judged.untold > 0 {
-                    lines.push(error(&format!("{room}: {}", count(judged.untold, "more problem"))));
-                }
-            }
+            Report::Judged(judged) => self.verification(judged, &mut lines),
             Report::Web { url, guest_url, phone_url } => {
                 lines.push(OutputLine::Data(format!("your page: {url}")));
                 lines.extend(guest_url.iter().map(|url| OutputLine::Data(format!("for guests: {url}"))));
@@ -167,7 +164,8 @@ impl TextView {
             // It becomes a progress bar.
             Report::Indexing { .. } => {}
             Report::OnDisks { receipt, .. } => {
-                let (on, of) = (receipt.on.len(), receipt.of);
+                let on = receipt.on.len();
+                let of = receipt.of;
                 lines.push(notice(&format!("{on} of {of} other members have it on disk")));
             }
             Report::Id { author, profile, directory, process } => {
@@ -179,28 +177,35 @@ impl TextView {
                 lines.extend(process.map(|process| OutputLine::Data(format!("process    {process}"))));
             }
             Report::Lines { room, page: Page::Pinned, lines: pinned } => {
-                lines.extend(pinned.is_empty().then(|| notice(&format!("{room} has no pinned messages"))));
-                // `unpin --id` takes these digits.
-                lines.extend(
-                    pinned.iter().map(|line| OutputLine::Data(format!("{} {}", line.key.id.short(), self.dated(line)))),
-                );
+                if pinned.is_empty() {
+                    lines.push(notice(&format!("{room} has no pinned messages")));
+                }
+                for line in pinned {
+                    // `unpin --id` takes these digits.
+                    let id = line.key.id.short();
+                    lines.push(OutputLine::Data(format!("{id} {}", self.dated(line))));
+                }
             }
             Report::Lines { room, lines: asked, .. } => self.history(room, asked, &mut lines),
             Report::Fingerprint { room, info } => {
-                let (room, held, missing) =
-                    (visible(room.as_str()), self.wording.messages(info.messages), info.missing);
-                let (full, start) = (info.fingerprint, info.fingerprint.grouped());
+                let room = visible(room.as_str());
+                let held = self.wording.messages(info.messages);
+                let missing = info.missing;
+                let full = info.fingerprint;
+                let start = info.fingerprint.grouped();
                 lines
                     .push(OutputLine::Data(format!("{room}: {held}, {missing} missing, fingerprint {start} ({full})")));
             }
             Report::Peers { peers, nicks, listen, far } => {
-                nicks.iter().for_each(|(author, nick)| self.remember(*author, nick));
+                for (author, nick) in nicks {
+                    self.remember(*author, nick);
+                }
                 lines.extend(peers.iter().map(|peer| data(&self.peer(peer, far))));
                 if peers.is_empty() {
                     lines.push(notice("nobody is connected"));
                 }
                 if self.wording == Wording::Plain {
-                    // A notice could overtake the people.
+                    // This is data, because a notice goes to stderr and could appear before the list of peers.
                     lines.extend(network::own_addresses(listen).as_deref().map(data));
                 } else {
                     lines.extend(listen.iter().map(|address| notice(&format!("your address: {address}"))));
@@ -208,40 +213,17 @@ impl TextView {
             }
             Report::Addresses(addresses) if addresses.is_empty() => lines.push(notice("no address is remembered")),
             Report::Addresses(addresses) => lines.extend(addresses.iter().map(|known| {
-                let (worked, expires) = (self.clock.date(known.worked_ms), self.clock.date(known.expires_ms));
+                let worked = self.clock.date(known.worked_ms);
+                let expires = self.clock.date(known.expires_ms);
                 data(&format!("{}  worked {worked}, expires {expires}", known.address))
             })),
-            Report::Counters(counters) => {
-                let named = serde_json::to_value(counters).unwrap_or_default();
-                let counted = named.as_object().into_iter().flatten().filter(|(_, count)| **count != 0);
-                let before = lines.len();
-                lines.extend(counted.map(|(name, count)| OutputLine::Data(format!("{name:18} {count}"))));
-                if lines.len() == before {
-                    lines.push(notice("all counters are zero"));
-                }
-            }
+            Report::Counters(counters) => Self::counters(counters, &mut lines),
             Report::Inbox(listed) => lines.extend(inbox::rows(self, listed)),
             Report::InboxRead => lines.push(notice("all messages in your inbox are marked as read")),
             Report::Thread { thread, .. } => lines.extend(inbox::thread(self, thread)),
             Report::Unread { room, .. } => lines.push(notice(&format!("{room} is marked as unread"))),
             Report::Notify { room, level } => lines.push(notice(&inbox::level(room, *level))),
-            Report::Found(found) => {
-                // As in the transcript, the newest last.
-                for hit in found.hits.iter().rev() {
-                    let (room, when) = (visible(hit.room.as_str()), self.clock.date_time(hit.message.time.millis()));
-                    let (nick, key) = (name(&hit.message.nick), hit.message.author.short());
-                    let who = if nick == key { format!("<{key}>") } else { format!("<{nick} {key}>") };
-                    let line = Line::from(hit.message.clone());
-                    let (who, text) = (with_bot(&line, who), visible(line.text()));
-                    lines.push(OutputLine::Data(format!("{room} [{when}] {who} {text}")));
-                }
-                if let Some(indexing) = found.indexing {
-                    let (done, of) = (indexing.done, indexing.of);
-                    lines.push(notice(&format!("there may be more: search is still being prepared ({done} of {of})")));
-                } else if found.hits.is_empty() {
-                    lines.push(notice("nothing was found"));
-                }
-            }
+            Report::Found(found) => self.search_hits(found, &mut lines),
             Report::Members { members, .. } => {
                 let mut members: Vec<&Member> = members.iter().collect();
                 members.sort_by_key(|member| (!member.online, member.nick.to_lowercase(), member.author));
@@ -259,17 +241,11 @@ impl TextView {
             }
             Report::Gone => lines.push(notice("the other distchat on this computer has stopped; reconnecting")),
             Report::Back => lines.push(notice("reconnected")),
-            Report::Missing { room, missing } => {
-                let before = self.missing.insert(room.clone(), *missing).unwrap_or(0);
-                if *missing == before {
-                } else if *missing == 0 {
-                    lines.push(notice(&format!("{room}: nothing is missing any more")));
-                } else {
-                    lines.push(notice(&format!("{room}: {} still missing", count(*missing, "message"))));
-                }
-            }
+            Report::Missing { room, missing } => self.missing_count(room, *missing, &mut lines),
             Report::Help => {
-                lines.extend(COMMANDS.iter().map(|it| data(&format!("  {:16} {}", it.usage, self.wording.help(it)))));
+                lines.extend(
+                    COMMANDS.iter().map(|slash| data(&format!("  {:16} {}", slash.usage, self.wording.help(slash)))),
+                );
                 lines.push(data("  Anything else is a message; // at its start stands for a slash."));
             }
             Report::Question(question) => lines.extend(question.text.lines().map(notice)),
@@ -279,14 +255,72 @@ impl TextView {
         lines
     }
 
+    fn verification(&self, judged: &Judged, lines: &mut Vec<OutputLine>) {
+        let plain = if judged.problems.is_empty() { "all messages are intact" } else { "problems were found" };
+        let released = format!("{} of {} valid", judged.fine, Wording::Released.messages(judged.messages));
+        let verdict = self.wording.pick(plain, &released);
+        let room = visible(judged.room.as_str());
+        let print = judged.fingerprint.grouped();
+        lines.push(OutputLine::Data(format!("{room}: {verdict}, fingerprint {print}")));
+        lines.extend(judged.problems.iter().map(|wrong| error(&format!("{room}: {}", wrong.message))));
+        if judged.untold > 0 {
+            lines.push(error(&format!("{room}: {}", count(judged.untold, "more problem"))));
+        }
+    }
+
+    fn counters(counters: &Counters, lines: &mut Vec<OutputLine>) {
+        let named = serde_json::to_value(counters).unwrap_or_default();
+        let counted = named.as_object().into_iter().flatten().filter(|(_, count)| **count != 0);
+        let before = lines.len();
+        lines.extend(counted.map(|(name, count)| OutputLine::Data(format!("{name:18} {count}"))));
+        if lines.len() == before {
+            lines.push(notice("all counters are zero"));
+        }
+    }
+
+    fn search_hits(&self, found: &Found, lines: &mut Vec<OutputLine>) {
+        // As in the transcript, the newest last.
+        for hit in found.hits.iter().rev() {
+            let room = visible(hit.room.as_str());
+            let when = self.clock.date_time(hit.message.time.millis());
+            let nick = name(&hit.message.nick);
+            let key = hit.message.author.short();
+            let who = if nick == key { format!("<{key}>") } else { format!("<{nick} {key}>") };
+            let line = Line::from(hit.message.clone());
+            let who = with_bot(&line, who);
+            let text = visible(line.text());
+            lines.push(OutputLine::Data(format!("{room} [{when}] {who} {text}")));
+        }
+        if let Some(indexing) = found.indexing {
+            let done = indexing.done;
+            let of = indexing.of;
+            lines.push(notice(&format!("there may be more: search is still being prepared ({done} of {of})")));
+        } else if found.hits.is_empty() {
+            lines.push(notice("nothing was found"));
+        }
+    }
+
+    /// Says how many messages are missing, if that number has changed.
+    fn missing_count(&mut self, room: &RoomName, missing: u64, lines: &mut Vec<OutputLine>) {
+        let before = self.missing.insert(room.clone(), missing).unwrap_or(0);
+        if missing == before {
+            return;
+        }
+        if missing == 0 {
+            lines.push(notice(&format!("{room}: nothing is missing any more")));
+        } else {
+            lines.push(notice(&format!("{room}: {} still missing", count(missing, "message"))));
+        }
+    }
+
     fn event(&mut self, event: &Event, lines: &mut Vec<OutputLine>) {
         match event {
             Event::Room { room, state, .. } => self.room_event(room, state, lines),
             Event::Peer { peer_id, author, connected: true, .. } => {
                 // A peer that has not proven who it is may not even be a node of ours.
-                if let Some(author) = author
-                    && self.peers.insert(*peer_id, *author).is_none()
-                {
+                let Some(author) = author else { return };
+                let is_new = self.peers.insert(*peer_id, *author).is_none();
+                if is_new {
                     lines.push(notice(&format!("{} connected", self.who(*author))));
                 }
             }
@@ -313,8 +347,10 @@ impl TextView {
             | Event::Synced { received: 0, sent: 0, .. } => {}
             Event::Synced { room, .. } if room.is_conversation() => {}
             Event::Synced { room, peer_id, .. } => {
-                let who =
-                    self.peers.get(peer_id).map_or_else(|| format!("computer {peer_id}"), |author| self.who(*author));
+                let who = match self.peers.get(peer_id) {
+                    Some(author) => self.who(*author),
+                    None => format!("computer {peer_id}"),
+                };
                 lines.push(notice(&format!("{room}: synced with {who}")));
             }
             Event::ClockOff { offset_ms } => {
@@ -332,11 +368,14 @@ impl TextView {
         match state {
             RoomState::Open if room.is_alias() => {}
             RoomState::Open => {
-                let what = if self.rooms.insert(room.clone()) { "is open" } else { "is no longer paused" };
+                let is_new = self.rooms.insert(room.clone());
+                let what = if is_new { "is open" } else { "is no longer paused" };
                 lines.push(notice(&format!("{room} {what}")));
             }
             RoomState::Restarted => {
-                self.rooms.extend(Some(room.clone()).filter(|room| !room.is_alias()));
+                if !room.is_alias() {
+                    self.rooms.insert(room.clone());
+                }
                 lines.push(notice(&format!("{room} was restarted after a crash; nothing was lost")));
             }
             RoomState::Paused => {
@@ -360,29 +399,32 @@ impl TextView {
         }
         let mut before = None;
         for line in asked {
-            if self.is_due(room, line) {
+            self.remember(line.author, &line.nick);
+            if Self::is_due(line) {
                 let after = line.earlier.as_ref();
-                lines.extend(divider(std::mem::replace(&mut before, after), after).map(|text| notice(&text)));
+                lines.extend(divider(before, after).map(|text| notice(&text)));
+                before = after;
                 // The user asked for it, so it is shown again.
                 self.shown.insert(line.key.id);
                 lines.push(self.timed(room, line));
+            } else {
+                self.future.hold(room, line);
             }
         }
     }
 
     fn added(&mut self, room: &RoomName, line: &Line, lines: &mut Vec<OutputLine>) {
-        if self.is_due(room, line) {
+        self.remember(line.author, &line.nick);
+        if Self::is_due(line) {
             self.future.release(room, line.key);
             self.show_once(room, line, lines);
+        } else {
+            self.future.hold(room, line);
         }
     }
 
     /// Whether to show a line now. Otherwise it is held until its time comes.
-    fn is_due(&mut self, room: &RoomName, line: &Line) -> bool {
-        self.remember(line.author, &line.nick);
-        if line.future && !line.own {
-            self.future.hold(room, line);
-        }
+    fn is_due(line: &Line) -> bool {
         !line.future || line.own
     }
 

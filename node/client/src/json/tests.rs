@@ -36,7 +36,8 @@ fn events_have_the_documented_fields() {
         json!({"event": "receipt", "room": "general", "author": author(7).to_string(),
                    "through": through.id.to_string()}),
     );
-    let (messages, fingerprint) = (9, fingerprint(3));
+    let messages = 9;
+    let fingerprint = fingerprint(3);
     for (state, word) in [
         (RoomState::Open, "open"),
         (RoomState::Restarted, "restarted"),

@@ -7,7 +7,7 @@ use distchat_node::{is_unspaced, links};
 
 use super::{Block, SpanStyle};
 
-/// The markers and their styles. Two underscores are none, because of `__init__`.
+/// The markers and their styles. Two underscores are not a marker, because of `__init__`.
 const MARKERS: [(&str, &[SpanStyle]); 6] = [
     ("*", &[SpanStyle::Bold]),
     ("**", &[SpanStyle::Bold]),
@@ -45,8 +45,9 @@ pub(super) fn push_line(block: &mut Block, line: &str) {
                 continue;
             }
         };
-        let styles = [SpanStyle::Strike, SpanStyle::Bold, SpanStyle::Italic].into_iter();
-        block.push(text, styles.filter(|style| open.iter().any(|it| it.contains(style))).chain(innermost).collect());
+        let all_styles = [SpanStyle::Strike, SpanStyle::Bold, SpanStyle::Italic].into_iter();
+        let open_styles = all_styles.filter(|style| open.iter().any(|styles| styles.contains(style)));
+        block.push(text, open_styles.chain(innermost).collect());
     }
 }
 
@@ -62,9 +63,13 @@ fn all_links(line: &str) -> Vec<std::ops::Range<usize>> {
     let is_start =
         |at: &usize| line.split_at_checked(*at).is_some_and(|(before, rest)| is_free(before) && has_domain(rest));
     // Each gets a scheme, so that it ends where any link would.
-    let (mut completed, mut inserted, mut from) = (String::new(), Vec::new(), 0);
+    let mut completed = String::new();
+    let mut inserted = Vec::new();
+    let mut from = 0;
     for at in lower.match_indices("www.").map(|(at, _)| at).filter(is_start) {
-        completed.extend(line.get(std::mem::replace(&mut from, at)..at).into_iter().chain([SCHEME]));
+        completed.extend(line.get(from..at));
+        completed.push_str(SCHEME);
+        from = at;
         inserted.push(completed.len());
     }
     completed.extend(line.get(from..));
@@ -73,8 +78,9 @@ fn all_links(line: &str) -> Vec<std::ops::Range<usize>> {
 }
 
 fn tokens(line: &str) -> Vec<Token<'_>> {
-    let (mut tokens, mut links) = (Vec::new(), all_links(line).into_iter().peekable());
-    // For one and for two backticks, whether the rest of the line is known to close none.
+    let mut tokens = Vec::new();
+    let mut links = all_links(line).into_iter().peekable();
+    // For one and for two backticks, whether a search for the closing run has failed. That search is not repeated.
     let mut is_unclosed = [false; 2];
     let mut at = 0;
     while let Some((before, rest)) = line.split_at_checked(at)
@@ -91,14 +97,18 @@ fn tokens(line: &str) -> Vec<Token<'_>> {
             let ticks = run();
             // Some type a backtick for an apostrophe.
             let is_free = !before.ends_with(is_in_word);
-            let code = is_unclosed.get_mut(ticks.len() - 1).filter(|known| is_free && !**known).and_then(|known| {
-                let code = code(rest.get(ticks.len()..)?, ticks.len());
-                *known = code.is_none();
-                code
-            });
-            code.map_or((Token::Text(ticks, None), ticks.len()), |code| {
-                (Token::Text(code, Some(SpanStyle::Code)), code.len() + 2 * ticks.len())
-            })
+            let mut enclosed = None;
+            if is_free
+                && let Some(known_unclosed) = is_unclosed.get_mut(ticks.len() - 1)
+                && !*known_unclosed
+            {
+                enclosed = code(rest.trim_start_matches('`'), ticks.len());
+                *known_unclosed = enclosed.is_none();
+            }
+            match enclosed {
+                Some(code) => (Token::Text(code, Some(SpanStyle::Code)), code.len() + 2 * ticks.len()),
+                None => (Token::Text(ticks, None), ticks.len()),
+            }
         } else {
             let text = start(links.peek().map_or(rest.len(), |link| link.start - at));
             let length = text.find(|c| c == '`' || SIGNS.contains(&c)).unwrap_or(text.len());
@@ -130,28 +140,35 @@ fn pair(tokens: &mut [Token<'_>]) {
     // The places of the runs that may open a pair: at most one of each marker.
     let mut open: Vec<(usize, &str)> = Vec::new();
     // The places of the last tokens with a word and with a blank.
-    let (mut word, mut blank) = (0, 0);
+    let mut word = 0;
+    let mut blank = 0;
     for at in 0..tokens.len() {
         let run = match tokens[at] {
             Token::Run(run) => run,
             Token::Text(text, style) => {
-                word = if style.is_some() || text.contains(is_content) { at } else { word };
-                blank = if text.contains(char::is_whitespace) { at } else { blank };
+                if style.is_some() || text.contains(is_content) {
+                    word = at;
+                }
+                if text.contains(char::is_whitespace) {
+                    blank = at;
+                }
                 continue;
             }
             Token::Open(_) | Token::Close => continue,
         };
         let styles = MARKERS.iter().find(|(marker, _)| *marker == run).map(|(_, styles)| *styles);
-        let around = Around::new(tokens, at);
+        let around = Neighbours::new(tokens, at);
         let partner = open.iter().position(|(start, marker)| *marker == run && *start < word);
         // `_ana_: hi` is for somebody of that name.
         let is_address = run == "_" && at == 2 && blank == 0 && ":,".contains(around.after);
-        match (styles.filter(|_| !is_address), partner) {
-            (Some(styles), Some(partner)) if around.closes() => {
-                (tokens[open[partner].0], tokens[at]) = (Token::Open(styles), Token::Close);
+        match (styles, partner) {
+            (Some(styles), Some(partner)) if !is_address && around.closes() => {
+                let (start, _marker) = open[partner];
+                tokens[start] = Token::Open(styles);
+                tokens[at] = Token::Close;
                 open.truncate(partner);
             }
-            (Some(_), _) if around.opens(run) => {
+            (Some(_), _) if !is_address && around.opens(run) => {
                 open.retain(|(_, marker)| *marker != run);
                 open.push((at, run));
             }
@@ -162,7 +179,7 @@ fn pair(tokens: &mut [Token<'_>]) {
 }
 
 /// The characters beside a run, without the runs next to it. The line's ends count as blanks, code and links as letters.
-struct Around {
+struct Neighbours {
     before: char,
     after: char,
     second_after: char,
@@ -170,9 +187,10 @@ struct Around {
     follows_option: bool,
 }
 
-impl Around {
+impl Neighbours {
     fn new(tokens: &[Token<'_>], at: usize) -> Self {
-        // Beyond as many runs as there are signs, it is an ornament.
+        // Returns the nearest text. A row of more runs than there are signs is decoration, and counts as `/`, beside which
+        // no marker opens or closes.
         fn nearest<'a, 't: 'a>(mut tokens: impl Iterator<Item = &'a Token<'t>>) -> &'t str {
             for _ in SIGNS {
                 match tokens.next() {

@@ -74,10 +74,9 @@ impl Block {
 
 /// Returns the blocks of a text, or `None` if it is shown as it is.
 pub fn parse(text: &str) -> Option<Vec<Block>> {
-    // One dash or number alone is hardly a list, and the dashes of a diff are none.
-    let has_list = text.lines().filter_map(|line| item(line.strip_prefix("> ").unwrap_or(line))).nth(1).is_some()
-        && !text.lines().any(|line| line.starts_with("+ ") || line.starts_with("@@ "));
-    let (mut blocks, mut rest) = (Vec::new(), text);
+    let has_list = has_list(text);
+    let mut blocks = Vec::new();
+    let mut rest = text;
     while let Some((before, code, after)) = fenced(rest) {
         push_lines(&mut blocks, before.strip_suffix('\n').unwrap_or(before), has_list);
         blocks.push(code_block(code));
@@ -88,7 +87,14 @@ pub fn parse(text: &str) -> Option<Vec<Block>> {
         block.kind == BlockKind::Text && !block.quoted && block.spans.iter().all(|span| span.styles.is_empty())
     };
     let parts: usize = blocks.iter().map(|block| 1 + block.spans.len()).sum();
-    (parts <= MAX_PARTS && !blocks.iter().all(is_plain)).then_some(blocks)
+    if parts > MAX_PARTS || blocks.iter().all(is_plain) { None } else { Some(blocks) }
+}
+
+/// Whether a text has at least two list items, and is not a diff, whose removed lines look like items.
+fn has_list(text: &str) -> bool {
+    let mut items = text.lines().filter_map(|line| item(line.strip_prefix("> ").unwrap_or(line)));
+    let has_several_items = items.nth(1).is_some();
+    has_several_items && !text.lines().any(|line| line.starts_with("+ ") || line.starts_with("@@ "))
 }
 
 /// Splits a text into what stands before, within and after its first pair of fences.
@@ -101,7 +107,7 @@ fn fenced(text: &str) -> Option<(&str, &str, &str)> {
 fn code_block(code: &str) -> Block {
     let is_language =
         |word: &str| word.len() <= 16 && word.chars().all(|c| c.is_ascii_alphanumeric() || "+-#".contains(c));
-    // Who closes the fence on the code's last line has begun the code on the first.
+    // The first line names a language only if the closing fence has a line of its own. Otherwise it is code.
     let (label, code) = match code.split_once('\n') {
         Some((first, rest)) if first.is_empty() || is_language(first) && rest.ends_with('\n') => (first, rest),
         _ => ("", code),
@@ -110,13 +116,23 @@ fn code_block(code: &str) -> Block {
 }
 
 fn push_lines(blocks: &mut Vec<Block>, text: &str, has_list: bool) {
-    for line in text.split('\n').filter(|_| !text.is_empty()) {
+    if text.is_empty() {
+        return;
+    }
+    for line in text.split('\n') {
         let in_quote = blocks.last().is_some_and(|last| last.quoted);
-        // Without a word, it may be a face.
-        let quote = line.strip_prefix("> ").filter(|quote| in_quote || quote.contains(char::is_alphanumeric));
-        let quote = quote.or((in_quote && line == ">").then_some(""));
-        let (quoted, line) = (quote.is_some(), quote.unwrap_or(line));
-        let (block, line) = item(line).filter(|_| has_list).unwrap_or_else(|| (Block::plain(""), line));
+        let quote = match line.strip_prefix("> ") {
+            // A line without a word, such as `> <`, may be an emoticon.
+            Some(quote) if in_quote || quote.contains(char::is_alphanumeric) => Some(quote),
+            None if in_quote && line == ">" => Some(""),
+            _ => None,
+        };
+        let quoted = quote.is_some();
+        let line = quote.unwrap_or(line);
+        let (block, line) = match item(line) {
+            Some(item) if has_list => item,
+            _ => (Block::plain(""), line),
+        };
         match blocks.last_mut() {
             Some(last) if [last.kind, block.kind] == [BlockKind::Text; 2] && last.quoted == quoted => {
                 last.push("\n", Vec::new());

@@ -10,7 +10,8 @@ fn shown(text: &str) -> String {
     };
     let block = |Block { kind, quoted, label, depth, spans }: &Block| {
         let kind = if *kind == BlockKind::Text { String::new() } else { format!("{kind:?}({label})") };
-        let (quote, spans) = (if *quoted { "Quote:" } else { "" }, spans.iter().map(span).collect::<String>());
+        let quote = if *quoted { "Quote:" } else { "" };
+        let spans = spans.iter().map(span).collect::<String>();
         format!("{quote}{}{kind}{spans}", "+".repeat(*depth))
     };
     parse(text).map_or("plain".to_owned(), |blocks| blocks.iter().map(block).collect::<Vec<_>>().join("|"))
@@ -78,7 +79,7 @@ proptest! {
     #[test]
     fn only_markers_are_left_out(text in r"([*_~`>\-•.) \n\ta1é字]|```|\n> |\n- |\n1\. | \*|\* |https://x\.org/){0,40}") {
         let Some(blocks) = parse(&text) else { return Ok(()) };
-        let texts = blocks.iter().flat_map(|block| [&block.label].into_iter().chain(block.spans.iter().map(|it| &it.text)));
+        let texts = blocks.iter().flat_map(|block| [&block.label].into_iter().chain(block.spans.iter().map(|span| &span.text)));
         let kept: String = texts.map(String::as_str).collect();
         let mut typed = text.chars();
         prop_assert!(kept.chars().all(|c| typed.any(|other| other == c)), "{kept:?}");

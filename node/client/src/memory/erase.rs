@@ -16,10 +16,14 @@ pub fn has_written(line: &str, text: &str) -> bool {
 
 /// Removes texts from the memory in `directory`.
 pub async fn erase(directory: PathBuf, texts: Vec<String>) -> Result<(), String> {
-    let is_it = move |line: &str| texts.iter().any(|text| has_written(line, text));
+    let is_erased = move |line: &str| texts.iter().any(|text| has_written(line, text));
     let erase = move |memory: &mut Memory| {
-        memory.typed.retain(|line| !is_it(line));
-        memory.rooms.values_mut().filter(|room| is_it(&room.draft)).for_each(|room| room.draft.clear());
+        memory.typed.retain(|line| !is_erased(line));
+        for room in memory.rooms.values_mut() {
+            if is_erased(&room.draft) {
+                room.draft.clear();
+            }
+        }
     };
     edit(directory, erase).await
 }

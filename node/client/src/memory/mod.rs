@@ -22,7 +22,7 @@ const FILE: &str = "chat.cbor";
 /// The lock file. A chat holds its lock while it changes the memory.
 const LOCK: &str = "chat.lock";
 /// The maximum size of the file in bytes. A larger one was not written by this program.
-const MOST: u64 = 16 << 20;
+const MAX_FILE_BYTES: u64 = 16 << 20;
 
 /// What the chat remembers.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -39,21 +39,24 @@ pub struct Memory {
 /// What this chat has last written to the file, and whether the last attempt failed. What is missing is written the
 /// next time.
 #[derive(Clone, Debug)]
-pub struct Kept(Arc<Mutex<Memory>>, Arc<AtomicBool>);
+pub struct Kept {
+    last_written: Arc<Mutex<Memory>>,
+    has_failed: Arc<AtomicBool>,
+}
 
 impl Kept {
     pub fn new(memory: Memory) -> Self {
-        Self(Arc::new(Mutex::new(memory)), Arc::default())
+        Self { last_written: Arc::new(Mutex::new(memory)), has_failed: Arc::default() }
     }
 
     /// Whether the last attempt to write failed.
     pub fn is_behind(&self) -> bool {
-        self.1.load(Ordering::Relaxed)
+        self.has_failed.load(Ordering::Relaxed)
     }
 
     /// Returns the lines that another program has erased from the file. Blocks.
     pub fn erased(&self, directory: &Path) -> Vec<String> {
-        let kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let kept = self.last_written.lock().unwrap_or_else(PoisonError::into_inner);
         let Ok(file) = Memory::read(directory) else { return Vec::new() };
         kept.typed.iter().filter(|line| !file.typed.contains(line)).cloned().collect()
     }
@@ -64,13 +67,13 @@ impl Kept {
     /// If this fails, but only if it did not fail the last time, too: the user is told once.
     pub fn write(&self, memory: &Memory, directory: &Path) -> Result<(), String> {
         // A poisoned value can be used: it changes only after everything that may fail.
-        let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut kept = self.last_written.lock().unwrap_or_else(PoisonError::into_inner);
         let written = memory.write(&kept, directory);
         if written.is_ok() {
             kept.clone_from(memory);
         }
-        let told = self.1.swap(written.is_err(), Ordering::Relaxed);
-        if told { Ok(()) } else { written }
+        let had_failed = self.has_failed.swap(written.is_err(), Ordering::Relaxed);
+        if had_failed { Ok(()) } else { written }
     }
 }
 
@@ -96,7 +99,7 @@ impl Memory {
         let path = directory.join(FILE);
         let read = || {
             let file = std::fs::File::open(&path)?;
-            if file.metadata()?.len() > MOST {
+            if file.metadata()?.len() > MAX_FILE_BYTES {
                 return Err(ErrorKind::FileTooLarge.into());
             }
             ciborium::from_reader(std::io::BufReader::new(file))
@@ -112,8 +115,9 @@ impl Memory {
 
     /// Release 0.4 knows a private room by its full name, which must not be shown.
     fn with_aliases(mut self) -> Self {
-        let alias = |name: String| {
-            RoomName::parse(&name).ok().filter(RoomName::is_secret).map_or(name, |name| name.to_string())
+        let alias = |name: String| match RoomName::parse(&name) {
+            Ok(room) if room.is_secret() => room.to_string(),
+            _ => name,
         };
         self.rooms = self.rooms.into_iter().map(|(name, room)| (alias(name), room)).collect();
         self.current = self.current.map(alias);
@@ -124,27 +128,33 @@ impl Memory {
     /// Blocks, also while another chat writes.
     pub fn write(&self, before: &Self, directory: &Path) -> Result<(), String> {
         let path = directory.join(FILE);
-        let temporary = directory.join(format!("{FILE}.tmp"));
-        let write = || {
-            let lock = create_private(&directory.join(LOCK))?;
-            lock.lock()?;
+        self.merge_into_file(before, directory)
+            .map_err(|error| format!("{} cannot be written: {error}", path.display()))
+    }
+
+    fn merge_into_file(&self, before: &Self, directory: &Path) -> std::io::Result<()> {
+        let lock = create_private(&directory.join(LOCK))?;
+        lock.lock()?;
+        let memory = match Self::read(directory) {
+            Ok(kept) => self.changed_since(before, kept),
             // If the file cannot be read, the user was told when the chat began. Everything known here replaces it.
-            let memory = Self::read(directory).map_or_else(|_| self.clone(), |kept| self.changed_since(before, kept));
-            let mut bytes = Vec::new();
-            ciborium::into_writer(&memory, &mut bytes).map_err(|error| std::io::Error::other(error.to_string()))?;
-            let written = create_private(&temporary).and_then(|mut file| {
-                file.write_all(&bytes)?;
-                file.sync_all()?;
-                std::fs::rename(&temporary, &path)
-            });
-            if written.is_err() {
-                // An incomplete file is useless, and takes space on a disk that may be full. If it stays, the next
-                // attempt overwrites it.
-                let _ = std::fs::remove_file(&temporary);
-            }
-            written
+            Err(_) => self.clone(),
         };
-        write().map_err(|error| format!("{} cannot be written: {error}", path.display()))
+        let mut bytes = Vec::new();
+        ciborium::into_writer(&memory, &mut bytes).map_err(|error| std::io::Error::other(error.to_string()))?;
+
+        let temporary = directory.join(format!("{FILE}.tmp"));
+        let written = create_private(&temporary).and_then(|mut file| {
+            file.write_all(&bytes)?;
+            file.sync_all()?;
+            std::fs::rename(&temporary, directory.join(FILE))
+        });
+        if written.is_err() {
+            // An incomplete file is useless, and takes space on a disk that may be full. If it stays, the next
+            // attempt overwrites it.
+            let _ = std::fs::remove_file(&temporary);
+        }
+        written
     }
 
     /// Returns `kept`, with the changes made here since `before`.
@@ -179,9 +189,12 @@ impl Memory {
 /// Returns the lines typed since `before`: those of `now` that follow the old ones, of which the first may have been
 /// dropped.
 fn typed_since<'a>(now: &'a [String], before: &[String]) -> &'a [String] {
-    let still_there =
-        (0..=before.len()).find_map(|forgotten| before.get(forgotten..).filter(|rest| now.starts_with(rest)));
-    now.get(still_there.map_or(0, <[String]>::len)..).unwrap_or_default()
+    for forgotten in 0..before.len() {
+        if let Some(new_lines) = now.strip_prefix(&before[forgotten..]) {
+            return new_lines;
+        }
+    }
+    now
 }
 
 fn create_private(path: &PathBuf) -> std::io::Result<std::fs::File> {

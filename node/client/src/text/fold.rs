@@ -15,25 +15,27 @@ const REMEMBERED: usize = 1024;
 
 /// Future-dated messages: anybody can write them, so they are hidden until their time comes, and only counted.
 #[derive(Debug, Default)]
-pub(crate) struct Future {
-    rooms: BTreeMap<RoomName, Held>,
+pub(crate) struct FutureLines {
+    rooms: BTreeMap<RoomName, HiddenLines>,
 }
 
 #[derive(Debug, Default)]
-struct Held {
+struct HiddenLines {
     messages: BTreeMap<Key, Line>,
     /// How many messages were dropped beyond [`HELD`].
     more: u64,
-    /// Whether messages were hidden since the last [`Future::news`].
+    /// Whether messages were hidden since the last [`FutureLines::news`].
     news: bool,
 }
 
-impl Future {
+impl FutureLines {
     /// Hides a message.
     pub(crate) fn hold(&mut self, room: &RoomName, message: &Line) {
         let held = self.rooms.entry(room.clone()).or_default();
-        held.news |= held.messages.insert(message.key, message.clone()).is_none();
-        if held.messages.len() > HELD && held.messages.pop_last().is_some() {
+        let is_new = held.messages.insert(message.key, message.clone()).is_none();
+        held.news |= is_new;
+        if held.messages.len() > HELD {
+            held.messages.pop_last();
             held.more = held.more.saturating_add(1);
         }
     }
@@ -73,13 +75,15 @@ impl Future {
     pub(crate) fn news(&mut self) -> Vec<String> {
         let mut lines = Vec::new();
         for (room, held) in &mut self.rooms {
-            if !std::mem::take(&mut held.news) {
+            if !held.news {
                 continue;
             }
+            held.news = false;
             let count = u64::try_from(held.messages.len()).unwrap_or(u64::MAX).saturating_add(held.more);
             let mut by = BTreeMap::new();
             for message in held.messages.values() {
-                by.entry(message.author).or_insert((&message.nick, 0_usize)).1 += 1;
+                let (_nick, written) = by.entry(message.author).or_insert((&message.nick, 0_usize));
+                *written += 1;
             }
             let mut by: Vec<_> = by.into_iter().collect();
             by.sort_by_key(|(_, (_, count))| std::cmp::Reverse(*count));
@@ -113,12 +117,12 @@ pub(crate) fn name(nick: &str) -> String {
 /// The messages shown last. A message may be shown before its event arrives: in a history that the user asked for, or
 /// because its time has come.
 #[derive(Debug, Default)]
-pub(crate) struct Shown {
+pub(crate) struct RecentlyShown {
     order: VecDeque<MessageId>,
     set: HashSet<MessageId>,
 }
 
-impl Shown {
+impl RecentlyShown {
     /// Remembers a message. Returns whether it is new.
     pub(crate) fn insert(&mut self, id: MessageId) -> bool {
         if !self.set.insert(id) {
@@ -142,7 +146,7 @@ mod tests {
     #[test]
     fn future_dated_messages_are_counted_and_released() {
         let room = room_name("general");
-        let mut future = Future::default();
+        let mut future = FutureLines::default();
         for n in 1..=3 {
             future.hold(&room, &line(n, "mallory\u{202e}", "spam"));
         }
@@ -164,7 +168,7 @@ mod tests {
 
     #[test]
     fn one_future_dated_message_is_reported_in_the_singular() {
-        let mut future = Future::default();
+        let mut future = FutureLines::default();
         future.hold(&room_name("r"), &line(1, "ann", "x"));
         assert_eq!(
             future.news(),
@@ -175,7 +179,7 @@ mod tests {
     #[test]
     fn future_dated_messages_are_bounded() {
         let room = room_name("general");
-        let mut future = Future::default();
+        let mut future = FutureLines::default();
         for n in 0..HELD as u64 + 10 {
             let mut message = line(1, "ann", "x");
             message.key.time = distchat_node::Timestamp::from_millis(NOON + n);
@@ -190,7 +194,7 @@ mod tests {
 
     #[test]
     fn shown_messages_are_remembered_for_a_while() {
-        let mut shown = Shown::default();
+        let mut shown = RecentlyShown::default();
         let id = |n: usize| {
             let mut id = [0; 32];
             id[..8].copy_from_slice(&n.to_be_bytes());

@@ -12,7 +12,7 @@ pub const TRUNCATED: &str = "this thread is too long to show in full; the room h
 
 pub(super) fn rows(view: &TextView, inbox: &Inbox) -> Vec<OutputLine> {
     let waiting = inbox.invitations.iter().map(invitation).chain(inbox.requests.iter().map(request));
-    let mut rows = Vec::from_iter(waiting.map(|text| data(&format!("● {text}: /accept"))));
+    let mut rows: Vec<OutputLine> = waiting.map(|text| data(&format!("● {text}: /accept"))).collect();
     for item @ InboxItem { room, line, .. } in &inbox.items {
         rows.push(OutputLine::Data(format!("{} {} {}", mark(item), visible(room.as_str()), with_id(view, line))));
     }
@@ -22,7 +22,10 @@ pub(super) fn rows(view: &TextView, inbox: &Inbox) -> Vec<OutputLine> {
 pub(super) fn thread(view: &TextView, thread: &Thread) -> Vec<OutputLine> {
     let row = |line| OutputLine::Data(with_id(view, line));
     let mut rows = vec![thread.root.as_ref().map_or_else(|| notice(NO_ROOT), row)];
-    rows.extend(thread.replies.iter().map(row).chain(thread.truncated.then(|| notice(TRUNCATED))));
+    rows.extend(thread.replies.iter().map(row));
+    if thread.truncated {
+        rows.push(notice(TRUNCATED));
+    }
     rows
 }
 

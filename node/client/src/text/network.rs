@@ -39,8 +39,11 @@ pub(super) fn own_addresses(listen: &[Multiaddr]) -> Option<String> {
     };
     let rank = |address: &Multiaddr| (ip(address).is_some_and(|ip| ip.is_loopback()), tcp(address).is_none());
     let best = listen.iter().map(rank).min()?;
-    let short = |address: &Multiaddr| tcp(address).map_or_else(|| address.to_string(), |it| it.to_string());
-    let shown = Vec::from_iter(listen.iter().filter(|address| rank(address) == best).map(short));
+    let short = |address: &Multiaddr| match tcp(address) {
+        Some(socket) => socket.to_string(),
+        None => address.to_string(),
+    };
+    let shown: Vec<String> = listen.iter().filter(|address| rank(address) == best).map(short).collect();
     Some(format!("your address: {}", shown.join(" or ")))
 }
 

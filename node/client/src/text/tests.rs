@@ -35,7 +35,8 @@ fn a_message_is_a_line() {
     assert_eq!(shown(&mut view, room("general", RoomState::Open)), ["| * general is open"]);
     assert_eq!(arrives(&mut view, "general", message(1, "ann", "hello")), ["[22:13] <ann> hello"]);
     let mut shared = message(2, "ann", "hi");
-    (shared.nick_shared, shared.late) = (true, true);
+    shared.nick_shared = true;
+    shared.late = true;
     assert_eq!(arrives(&mut view, "general", shared), ["[22:13] <ann 07070707> hi"]);
     shown(&mut view, room("rust", RoomState::Open));
     assert_eq!(arrives(&mut view, "rust", message(3, "ann", "two")), ["rust [22:13] <ann> two"]);
@@ -86,7 +87,8 @@ fn future_dated_messages_are_folded_until_due() {
     spam.future = false;
     assert!(arrives(&mut view, "general", spam).is_empty(), "shown once");
     let mut own = message(6, "me", "sent ahead of time");
-    (own.future, own.own) = (true, true);
+    own.future = true;
+    own.own = true;
     assert_eq!(arrives(&mut view, "general", own), ["[22:13] <me> sent ahead of time"]);
 }
 
@@ -120,7 +122,9 @@ fn peer_arrivals_and_departures_are_shown() {
     assert!(shown(&mut view, event(Some(author(7)), true)).is_empty());
     arrives(&mut view, "general", message(1, "ann", "x"));
     let synced = |received, sent| {
-        let (room, peer_id, fingerprint) = (room_name("general"), peer_id(1), fingerprint(3));
+        let room = room_name("general");
+        let peer_id = peer_id(1);
+        let fingerprint = fingerprint(3);
         Report::Event(Event::Synced { room, peer_id, received, sent, fingerprint })
     };
     assert!(shown(&mut view, synced(0, 0)).is_empty());
@@ -157,7 +161,8 @@ fn answers_go_to_stdout() {
         ["  general: 9 messages, 2 peers, open", "> rust: 9 messages, 2 peers, failed"]
     );
     assert!(shown(&mut view, Report::Help).iter().any(|line| line.contains("/history [N]")));
-    let (peers, listen) = (Vec::new(), vec!["/ip4/127.0.0.1/tcp/1".parse().unwrap()]);
+    let peers = Vec::new();
+    let listen = vec!["/ip4/127.0.0.1/tcp/1".parse().unwrap()];
     assert_eq!(
         shown(&mut view, Report::Peers { peers, nicks: BTreeMap::new(), listen, far: Vec::new() }),
         ["| * nobody is connected", "| * your address: /ip4/127.0.0.1/tcp/1"]

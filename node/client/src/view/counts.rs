@@ -17,6 +17,8 @@ const ROUND: usize = 16;
 const GATHER: Duration = Duration::from_millis(200);
 /// A round that takes longer than this is followed by a pause, so that the rooms keep most of their time.
 const SLOW_ROUND: Duration = Duration::from_millis(5);
+/// How many times longer the pause is than the time by which a round was too slow.
+const PAUSE_FACTOR: u32 = 9;
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
 /// What is unread in a room.
@@ -110,7 +112,7 @@ impl Counts {
     fn end_round(&mut self) {
         let excess = self.round_began.elapsed().saturating_sub(SLOW_ROUND);
         let shortest = if self.has_backlog { Duration::ZERO } else { GATHER };
-        self.next_round = Instant::now() + (9 * excess).clamp(shortest, LONGEST_PAUSE);
+        self.next_round = Instant::now() + (PAUSE_FACTOR * excess).clamp(shortest, LONGEST_PAUSE);
     }
 }
 

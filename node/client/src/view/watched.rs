@@ -6,13 +6,13 @@ use futures::future::BoxFuture;
 /// Reads a value when it may have changed, one read at a time.
 pub struct Watched<T> {
     read: Box<dyn Fn() -> BoxFuture<'static, Option<T>> + Send>,
-    reading: Option<Reading<T>>,
+    reading: Option<PendingRead<T>>,
     /// Whether another read must begin, and whether its result is reported in any case.
     due: Option<Reason>,
     last: Option<T>,
 }
 
-struct Reading<T> {
+struct PendingRead<T> {
     reason: Reason,
     result: BoxFuture<'static, Option<T>>,
 }
@@ -47,8 +47,10 @@ impl<T: Clone + PartialEq> Watched<T> {
     /// Waits until there is a value to report. Cancel safe.
     pub async fn changed(&mut self) -> T {
         loop {
-            if self.reading.is_none() {
-                self.reading = self.due.take().map(|reason| Reading { reason, result: (self.read)() });
+            if self.reading.is_none()
+                && let Some(reason) = self.due.take()
+            {
+                self.reading = Some(PendingRead { reason, result: (self.read)() });
             }
             let Some(reading) = &mut self.reading else { return std::future::pending().await };
             let result = reading.result.as_mut().await;
