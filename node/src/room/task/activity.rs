@@ -9,6 +9,8 @@ const SLEEP_AFTER_USE: Duration = if cfg!(test) { Duration::from_millis(3) } els
 /// How long a room stays awake after anything else, such as a caller that has only read it, or another peer that was
 /// found to hold the same messages.
 const SLEEP_AFTER_READ: Duration = if cfg!(test) { Duration::from_millis(2) } else { Duration::from_secs(3) };
+/// The same while too many rooms are awake, as a divisor.
+const CROWDED_DIVISOR: u32 = 16;
 
 pub(super) struct Activity {
     stored: Option<Instant>,
@@ -36,8 +38,13 @@ impl Activity {
 
     /// When the room falls asleep. That is sooner if too many rooms are awake.
     pub(super) fn sleeps_at(&self, crowded: bool, delivered: bool) -> Instant {
-        let looked = self.heard + if crowded { SLEEP_AFTER_READ / 16 } else { SLEEP_AFTER_READ };
-        let used = self.stored.max(self.watched.filter(|_| !delivered));
-        used.map_or(looked, |used| looked.max(used + SLEEP_AFTER_USE))
+        let idle_time = if crowded { SLEEP_AFTER_READ / CROWDED_DIVISOR } else { SLEEP_AFTER_READ };
+        let earliest = self.heard + idle_time;
+        // A caller that waits for a delivery keeps the room awake for as long as a new message does.
+        let last_used = if delivered { self.stored } else { self.stored.max(self.watched) };
+        match last_used {
+            Some(used) => earliest.max(used + SLEEP_AFTER_USE),
+            None => earliest,
+        }
     }
 }

@@ -14,7 +14,9 @@ impl Task {
         let Some(commit) = self.slot.to_announce() else { return Ok(()) };
         self.report(&commit).await?;
         for message in &commit.commit.messages {
-            if self.of_guests.remove(&message.key()) {
+            // The replica gossips only what it has signed itself.
+            let is_by_guest = self.posts.note_stored(message.key());
+            if is_by_guest {
                 self.publish(message.bytes());
             }
         }
@@ -42,10 +44,12 @@ impl Task {
     async fn report(&mut self, commit: &Unannounced) -> Result<(), RoomFailure> {
         let reader = Reader::new(&self.slot, &self.shared, self.horizon());
         Box::pin(self.feed.announce(&reader, commit)).await?;
-        // A user with several devices knows that.
-        let is_news = |author: &&_| **author != self.shared.signer.author() || !self.shared.own_peers.are_several();
-        for author in commit.forked.iter().filter(is_news) {
-            self.shared.events.emit(Event::Forked { room: self.slot.name.clone(), author: *author });
+        for &author in &commit.forked {
+            // A user with several devices knows that their key is used in several places.
+            let is_expected = author == self.shared.signer.author() && self.shared.own_peers.are_several();
+            if !is_expected {
+                self.shared.events.emit(Event::Forked { room: self.slot.name.clone(), author });
+            }
         }
         self.slot.announced(self.feed.view.newest_shown);
         Ok(())

@@ -2,11 +2,120 @@
 //!
 //! The invariant: no answer that depends on a commit is given before that commit is on disk.
 
-use std::collections::VecDeque;
+use std::{
+    collections::{BTreeSet, VecDeque},
+    sync::{Arc, atomic::Ordering},
+};
 
+use distchat_crdt::{
+    AuthorId, Commit, Message, Room,
+    sync::{Imported, Ticket},
+};
 use tokio::sync::watch;
 
-use crate::{room::slot::Reply, store::StoreError};
+use super::{Task, tickets::Waiter};
+use crate::{
+    model::{error::RoomError, kinds::Role},
+    room::{
+        RoomFailure,
+        slot::{Poster, Reply},
+    },
+    store::{CommitJob, StoreError},
+};
+
+impl Task {
+    /// Hands a commit to the store, which answers the waiting callers itself. So a message on disk is acknowledged even
+    /// if this task crashes meanwhile. If a caller gets no answer, its message was never handed over.
+    pub(super) async fn commit(
+        &mut self,
+        number: u64,
+        commit: Commit,
+        posters: &mut Vec<Option<Poster>>,
+        is_posted_here: bool,
+    ) -> Result<(), RoomFailure> {
+        let own = self.shared.signer.author();
+        let is_own = is_posted_here && commit.messages.first().is_some_and(|first| first.author() == own);
+        let arrived_ms = self.shared.now().wall_ms;
+        self.activity.stored();
+        let commit = Arc::new(commit);
+        self.pause.add_size(&commit.messages, own);
+
+        let posted_count = commit.messages.len().min(posters.len());
+        let posters: Vec<Option<Poster>> = posters.drain(..posted_count).collect();
+        let posts = posters.iter().zip(&commit.messages);
+        let tokens = posts.filter_map(|(poster, message)| Some((poster.as_ref()?.token?, message.key()))).collect();
+        let callers = Callers { posters, importer: self.commits.importer.take() };
+
+        let frontier = self.frontier;
+        let forked = self.commits.note_forks(&commit);
+        let unannounced = self.slot.committing(commit.clone(), arrived_ms, frontier, forked);
+        let tell_task = self.commits.submit(number);
+        let slot = self.slot.clone();
+        // The store's thread calls this when the transaction has ended.
+        let done = move |result: Result<(), StoreError>| {
+            let durable = result.is_ok();
+            unannounced.durable.store(durable, Ordering::Release);
+            tell_task(&result);
+            let messages = &unannounced.commit.messages;
+            if durable && is_own {
+                slot.add_own_posts(messages);
+            }
+            let result = result.map_err(|error| slot.refused(error));
+            callers.answer(&result, messages);
+        };
+
+        let room = self.slot.number;
+        // A new name alone is not worth an envelope.
+        let is_outgoing = is_own
+            && self.slot.access.partner().is_some_and(|partner| partner != own)
+            && commit.messages.iter().any(|message| !matches!(Role::of(message.kind()), Role::Name));
+        let job = CommitJob { room, own, commit, arrived_ms, frontier, is_outgoing, tokens, done: Box::new(done) };
+        self.slot.store.submit(job).await.map_err(|closed| RoomFailure::Store(closed.into()))
+    }
+
+    /// Arranges that the caller of an import is answered once its messages are on disk.
+    pub(super) fn answer_import(&mut self, ticket: Ticket, imported: Imported) {
+        let Some(Waiter::Import(reply)) = self.tickets.redeem(ticket) else { return };
+        if imported.new > 0 {
+            if let Some(gate) = self.shared.network.home_gate() {
+                gate.imported(self.slot.id.topic());
+            }
+            // The store itself answers, so that messages on disk are reported as new even if this task crashes.
+            self.commits.importer = Some(Importer { imported, reply });
+        } else {
+            // The known messages may still be on their way to the disk.
+            self.commits.defer(reply, imported);
+            self.commits.release(self.commits.written().through);
+        }
+    }
+}
+
+/// Those who wait for one commit.
+struct Callers {
+    /// In the order of the commit's messages. Each poster stands at the last of its messages.
+    posters: Vec<Option<Poster>>,
+    importer: Option<Importer>,
+}
+
+struct Importer {
+    imported: Imported,
+    reply: Reply<Imported>,
+}
+
+impl Callers {
+    /// Answers each caller that still waits.
+    fn answer(self, result: &Result<(), RoomError>, messages: &[Message]) {
+        if let Some(Importer { imported, reply }) = self.importer {
+            reply.send(result.clone().map(|()| imported)).ok();
+        }
+        for (index, poster) in self.posters.into_iter().enumerate() {
+            let Some(Poster { count, reply, .. }) = poster else { continue };
+            let end = index + 1;
+            let posted = messages.get(end.saturating_sub(count)..end).unwrap_or_default();
+            reply.send(result.clone().map(|()| posted.to_vec())).ok();
+        }
+    }
+}
 
 /// How far the store has come.
 #[derive(Clone, Debug, Default)]
@@ -24,9 +133,30 @@ pub(super) struct Commits {
     written: watch::Sender<Written>,
     /// Answers that are given once the commit with this number is on disk.
     deferred: VecDeque<(u64, Answer)>,
+    /// The caller of an import whose new messages are in the next commit.
+    importer: Option<Importer>,
+    /// The authors whose keys are known to be used in two places. Users hear of each only once.
+    forked: BTreeSet<AuthorId>,
 }
 
 impl Commits {
+    pub(super) fn new(room: &Room) -> Self {
+        let forked = room.authors().iter().filter(|(_, log)| log.is_forked()).map(|(author, _)| *author).collect();
+        Self { forked, ..Self::default() }
+    }
+
+    /// Remembers the forks in a commit. Returns the authors of those that are new.
+    fn note_forks(&mut self, commit: &Commit) -> Vec<AuthorId> {
+        let mut newly_forked = Vec::new();
+        for (author, log) in &commit.authors {
+            if log.is_forked() && !self.forked.contains(author) {
+                self.forked.insert(*author);
+                newly_forked.push(*author);
+            }
+        }
+        newly_forked
+    }
+
     pub(super) fn last(&self) -> u64 {
         self.last
     }
@@ -40,7 +170,7 @@ impl Commits {
     }
 
     /// Notes that a commit is handed to the store. Returns what the store must call with the result.
-    pub(super) fn submit(&mut self, number: u64) -> impl FnOnce(&Result<(), StoreError>) + use<> {
+    fn submit(&mut self, number: u64) -> impl FnOnce(&Result<(), StoreError>) + use<> {
         self.last = number;
         let written = self.written.clone();
         move |result| {
@@ -53,8 +183,11 @@ impl Commits {
 
     /// Answers a caller once [`Self::release`] reaches the last commit so far.
     pub(super) fn defer<T: Send + Sync + 'static>(&mut self, reply: Reply<T>, answer: T) {
-        // The caller may have stopped waiting.
-        self.deferred.push_back((self.last, Box::new(move || drop(reply.send(Ok(answer))))));
+        let send_answer = move || {
+            // The caller may have stopped waiting.
+            reply.send(Ok(answer)).ok();
+        };
+        self.deferred.push_back((self.last, Box::new(send_answer)));
     }
 
     /// Gives the answers that waited for commits up to this one.

@@ -8,7 +8,7 @@ use distchat_crdt::{
 };
 use libp2p::PeerId;
 
-use super::{Task, peer_of, perform::peer_id};
+use super::{Task, peer_of, peers::peer_id};
 use crate::{model::private::Standing, room::RoomFailure};
 
 /// The id of an offer that replaces gossip. The replica numbers its own requests from 1, so it ignores the answer.
@@ -19,9 +19,15 @@ impl Task {
     /// only if they have `asked`, so that merely opening it makes no request.
     pub(super) async fn greet(&mut self, asked: bool) -> Result<(), RoomFailure> {
         let access = &self.slot.access;
-        let Some(partner) = access.partner().filter(|_| access.standing() != Standing::Blocked) else { return Ok(()) };
+        let Some(partner) = access.partner() else { return Ok(()) };
+        if access.standing() == Standing::Blocked {
+            return Ok(());
+        }
+
         let mut peers = self.shared.own_peers.devices();
-        if !access.is_own_room() && !self.is_cut_off(&partner) && (asked || !self.replica.room().index().is_empty()) {
+        let may_greet_partner = !access.is_own_room() && !self.is_cut_off(&partner);
+        let has_messages = !self.replica.room().index().is_empty();
+        if may_greet_partner && (asked || has_messages) {
             peers.extend(self.shared.pins.peers_of(partner));
         }
         for peer in peers {
@@ -50,16 +56,22 @@ impl Task {
 
     /// Returns why a request to enter is refused. Knowing the room is not enough, because an export reveals that.
     pub(super) fn refusal(&self, peer: &PeerId, request: &Request) -> Option<Response> {
-        let (Request::Enter(enter), access) = (request, &self.slot.access) else { return None };
-        let is_own = access.partner().is_some() && enter.author == self.shared.signer.author();
-        Some(Response::Refused(match access.admits(&enter.author) {
-            false => Refusal::Denied,
-            // If it turns out to be a device, this side enters.
-            true if is_own && !self.shared.own_peers.is_device(peer) => Refusal::Unknown,
-            true if self.is_cut_off(&enter.author) => Refusal::Unknown,
-            true if access.standing() == Standing::Blocked => Refusal::Busy,
-            true => return None,
-        }))
+        let Request::Enter(enter) = request else { return None };
+        let access = &self.slot.access;
+        if !access.admits(&enter.author) {
+            return Some(Response::Refused(Refusal::Denied));
+        }
+
+        let has_own_key = access.partner().is_some() && enter.author == self.shared.signer.author();
+        // If such a peer turns out to be one of the user's devices, this node enters there.
+        let may_be_clone = has_own_key && !self.shared.own_peers.is_device(peer);
+        if may_be_clone || self.is_cut_off(&enter.author) {
+            return Some(Response::Refused(Refusal::Unknown));
+        }
+        if access.standing() == Standing::Blocked {
+            return Some(Response::Refused(Refusal::Busy));
+        }
+        None
     }
 
     /// See [`crate::Room::delivered`].
@@ -72,15 +84,22 @@ impl Task {
     }
 
     pub(super) fn note_entered(&self, peer: PeerId, author: AuthorId) {
-        let (network, handle) = (&self.shared.network, self.slot.handle());
-        if self.slot.access.partner().is_none() {
-            network.home_gate().inspect(|gate| gate.entered(&peer, self.slot.id.topic(), author));
-            (self.slot.name.is_private() && self.slot.access.team().is_none())
-                .then(|| self.shared.observed.notify_one());
-            return network.entered(handle, peer, author);
+        let network = &self.shared.network;
+        let handle = self.slot.handle();
+        if self.slot.access.partner().is_some() {
+            let is_accepted = self.slot.access.standing() == Standing::Accepted;
+            network.entered_directly(handle, peer, is_accepted.then_some(author));
+            self.shared.mail.notify_one();
+            return;
         }
-        network.entered_directly(handle, peer, (self.slot.access.standing() == Standing::Accepted).then_some(author));
-        self.shared.mail.notify_one();
+
+        if let Some(gate) = network.home_gate() {
+            gate.entered(&peer, self.slot.id.topic(), author);
+        }
+        if self.slot.name.is_private() && self.slot.access.team().is_none() {
+            self.shared.observed.notify_one();
+        }
+        network.entered(handle, peer, author);
     }
 
     /// Sends own messages that are on disk to the others.

@@ -7,6 +7,13 @@ use distchat_crdt::AuthorId;
 use super::Task;
 use crate::{model::event::Member, room::lines::team::Membership};
 
+/// As much of a [`Member`] as is needed to rank it.
+struct Candidate {
+    author: AuthorId,
+    messages: u64,
+    forked: bool,
+}
+
 impl Task {
     /// The authors who have written here or are here now, at most `at_most`, in the order of [`crate::room::Room::members`].
     pub(super) fn members(&self, at_most: usize) -> Vec<Member> {
@@ -19,6 +26,7 @@ impl Task {
         let guests = guests.filter(|guest| room.authors().contains_key(guest));
         let here: BTreeSet<AuthorId> =
             self.replica.peers().map(|(_, author)| author).chain(behind_peers).chain(guests).chain([own]).collect();
+
         let mut announced: BTreeMap<AuthorId, &[u8]> =
             present.iter().map(|member| (member.author, &*member.nick)).collect();
         let own_nick = self.own_nick();
@@ -28,24 +36,9 @@ impl Task {
             announced.entry(partner).or_insert(nick.as_bytes());
         }
         let mut announced = self.feed.view.announced(&announced);
-        let silent =
-            here.iter().filter(|author| !room.authors().contains_key(author)).map(|author| (*author, 0, false));
-        let authors = room.authors().iter().map(|(author, log)| (*author, log.count(), log.is_forked()));
-        let membership = Membership::of(&self.slot, &self.shared);
-        let mut all: Vec<(AuthorId, u64, bool)> = authors
-            .chain(silent)
-            .filter(|(author, ..)| self.slot.access.admits(author) && (*author == own || membership.has(*author)))
-            .collect();
-        let rank = |(author, messages, _): &(AuthorId, u64, bool)| {
-            (std::cmp::Reverse((*author == own, here.contains(author), *messages)), *author)
-        };
-        if all.len() > at_most {
-            // A peer can make up any number of authors, so not all of them are sorted.
-            all.select_nth_unstable_by_key(at_most, rank);
-            all.truncate(at_most);
-        }
-        all.sort_unstable_by_key(rank);
-        let member = |(author, messages, forked)| {
+
+        let mut members = Vec::new();
+        for Candidate { author, messages, forked } in self.rank_authors(&here, at_most) {
             let (mut nick, nick_shared) = announced.remove(&author).unwrap_or_else(|| self.feed.view.nick_now(&author));
             if author == own
                 && let Some(known) = &own_nick
@@ -53,9 +46,42 @@ impl Task {
                 known.clone_into(&mut nick);
             }
             let missing = room.missing_by(&author);
-            let (online, own) = (here.contains(&author), author == own);
-            Member { author, nick, nick_shared, online, own, forked, messages, missing }
+            let online = here.contains(&author);
+            members.push(Member { author, nick, nick_shared, online, own: author == own, forked, messages, missing });
+        }
+        members
+    }
+
+    /// Returns the first `at_most` of the authors who have written in the room or are `here`.
+    fn rank_authors(&self, here: &BTreeSet<AuthorId>, at_most: usize) -> Vec<Candidate> {
+        let room = self.replica.room();
+        let own = self.shared.signer.author();
+        let writers = room.authors().iter().map(|(author, log)| Candidate {
+            author: *author,
+            messages: log.count(),
+            forked: log.is_forked(),
+        });
+        let silent = here.iter().filter(|author| !room.authors().contains_key(author)).map(|author| Candidate {
+            author: *author,
+            messages: 0,
+            forked: false,
+        });
+        let membership = Membership::of(&self.slot, &self.shared);
+        let is_listed =
+            |author: AuthorId| self.slot.access.admits(&author) && (author == own || membership.has(author));
+        let mut all: Vec<Candidate> = writers.chain(silent).filter(|candidate| is_listed(candidate.author)).collect();
+
+        let rank = |candidate: &Candidate| {
+            let is_own = candidate.author == own;
+            let is_online = here.contains(&candidate.author);
+            (std::cmp::Reverse((is_own, is_online, candidate.messages)), candidate.author)
         };
-        all.into_iter().map(member).collect()
+        if all.len() > at_most {
+            // A peer can make up any number of authors, so not all of them are sorted.
+            all.select_nth_unstable_by_key(at_most, rank);
+            all.truncate(at_most);
+        }
+        all.sort_unstable_by_key(rank);
+        all
     }
 }

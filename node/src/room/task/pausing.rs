@@ -1,27 +1,57 @@
 //! Decides whether a room is paused, and why: see [`crate::room::pausing`].
 
 use distchat_crdt::{AuthorId, Message, sync::Input};
+use tokio::sync::watch;
 
 use super::Task;
 use crate::{
     model::{error::RoomError, event::Event, private::Standing},
     room::{RoomFailure, access::REQUEST_LIMIT, posting::OVERHEAD},
+    store::StoreError,
 };
 
-/// How many bytes of messages a room holds, including those on their way to the disk.
-#[derive(Default)]
-pub(super) struct Size {
-    pub(super) all: u64,
-    /// Those of this node's author. They are read once the room is nearly full.
-    own: Option<u64>,
+/// Whether a room accepts new messages, and what that depends on: the disk, and the room's size.
+pub(super) struct Pause {
+    is_paused: bool,
+    /// Why the disk cannot be written to, if it cannot.
+    disk: watch::Receiver<Option<StoreError>>,
+    /// How many bytes of messages the room holds, including those on their way to the disk.
+    bytes: u64,
+    /// How many of these this node's author wrote. That is read once the room is nearly full.
+    own_bytes: Option<u64>,
 }
 
-impl Size {
-    pub(super) fn add(&mut self, messages: &[Message], own: AuthorId) {
+impl Pause {
+    pub(super) fn new(disk: watch::Receiver<Option<StoreError>>) -> Self {
+        Self { is_paused: false, disk, bytes: 0, own_bytes: None }
+    }
+
+    pub(super) fn is_paused(&self) -> bool {
+        self.is_paused
+    }
+
+    pub(super) fn disk_works(&self) -> bool {
+        self.disk.borrow().is_none()
+    }
+
+    /// Waits until the disk fails or recovers. Cancel safe.
+    pub(super) async fn disk_changed(&mut self) {
+        self.disk.changed().await.ok();
+    }
+
+    pub(super) fn set_size(&mut self, bytes: u64) {
+        self.bytes = bytes;
+    }
+
+    pub(super) fn add_size(&mut self, messages: &[Message], own: AuthorId) {
         for message in messages {
             let bytes = message.bytes().len() as u64;
-            self.all += bytes;
-            self.own.iter_mut().filter(|_| message.author() == own).for_each(|own| *own += bytes);
+            self.bytes += bytes;
+            if let Some(own_bytes) = &mut self.own_bytes
+                && message.author() == own
+            {
+                *own_bytes += bytes;
+            }
         }
     }
 }
@@ -29,9 +59,9 @@ impl Size {
 impl Task {
     /// Checks whether the room must pause or can go on. If that has changed, tells the replica and the users.
     pub(super) async fn update_pause(&mut self) -> Result<(), RoomFailure> {
-        let paused = self.is_full() || self.disk.borrow().is_some();
-        if paused != self.paused {
-            self.paused = paused;
+        let paused = self.is_full() || !self.pause.disk_works();
+        if paused != self.pause.is_paused {
+            self.pause.is_paused = paused;
             let outputs = self.replica.handle(self.shared.now(), Input::Pause(paused));
             self.perform(outputs, Vec::new()).await?;
             if self.is_full()
@@ -42,7 +72,8 @@ impl Task {
                 self.shared.events.emit(Event::Warning { code: "room-limit".into(), message: why.to_string() });
             }
         }
-        if self.slot.set_paused(paused) {
+        let state_has_changed = self.slot.set_paused(paused);
+        if state_has_changed {
             self.show_status();
             self.shared.events.emit(self.slot.event());
         }
@@ -51,44 +82,56 @@ impl Task {
 
     /// Whether the room is paused only until the disk works again.
     pub(super) fn awaits_disk(&self) -> bool {
-        self.paused && !self.is_full()
+        self.pause.is_paused && !self.is_full()
     }
 
     fn is_full(&self) -> bool {
-        self.size.all >= self.shared.room_limit || self.is_full_request() || self.slot.access.is_thinned
+        self.pause.bytes >= self.shared.room_limit || self.is_full_request() || self.slot.access.is_thinned
     }
 
     fn is_full_request(&self) -> bool {
-        self.size.all >= REQUEST_LIMIT && self.slot.access.standing() == Standing::Request
+        self.pause.bytes >= REQUEST_LIMIT && self.slot.access.standing() == Standing::Request
     }
 
     /// Returns why the user must not add these bodies, if they would take the last tenth of a room from its other authors.
     pub(super) async fn why_crowding(&mut self, bodies: &[Vec<u8>]) -> Result<Option<RoomError>, RoomFailure> {
         let weight = |body: &Vec<u8>| (body.len() + OVERHEAD) as u64;
-        let (limit, own) = (self.shared.room_limit, self.shared.signer.author());
-        let waiting: u64 = self.to_post.iter().map(|((_, body), _)| weight(body)).sum();
-        let (before, new) = (self.size.all + waiting, bodies.iter().map(weight).sum::<u64>());
-        if (before < limit - limit / 10 && before + new < limit)
-            || self.replica.room().authors().keys().all(|it| *it == own)
-        {
+        let queued: u64 = self.posts.bodies().map(weight).sum();
+        let new: u64 = bodies.iter().map(weight).sum();
+        let size_before = self.pause.bytes + queued;
+        let size_after = size_before + new;
+        let limit = self.shared.room_limit;
+        let has_space = size_before < limit - limit / 10 && size_after < limit;
+        if has_space {
             return Ok(None);
         }
-        if self.size.own.is_none() {
+        let own = self.shared.signer.author();
+        let is_only_author = self.replica.room().authors().keys().all(|author| *author == own);
+        if is_only_author {
+            return Ok(None);
+        }
+
+        if self.pause.own_bytes.is_none() {
             self.slot.store.settle().await?;
             let shares = self.slot.store.shares(self.slot.number).await?;
-            self.size.own = Some(shares.iter().filter(|(author, ..)| *author == own).map(|(.., bytes)| bytes).sum());
+            let own_shares = shares.iter().filter(|(author, ..)| *author == own);
+            self.pause.own_bytes = Some(own_shares.map(|(.., bytes)| bytes).sum());
+        }
+        let own_after = self.pause.own_bytes.unwrap_or(0) + queued + new;
+        if 2 * own_after <= size_after {
+            return Ok(None);
         }
         let why = format!(
             "you have written more than half of it, and the last tenth of its {} is left to the others; `move` \
              continues in a new room, and a room made with `private --keep` does not fill up",
             in_units(limit)
         );
-        Ok((2 * (self.size.own.unwrap_or(0) + waiting + new) > before + new).then(|| self.slot.paused(why)))
+        Ok(Some(self.slot.paused(why)))
     }
 
     /// Why the room is paused, if it is.
     pub(super) fn why_paused(&self) -> Option<RoomError> {
-        if !self.paused {
+        if !self.pause.is_paused {
             return None;
         }
         if self.slot.access.is_thinned {
@@ -97,12 +140,8 @@ impl Task {
             return Some(self.slot.paused(why.into()));
         }
         if self.is_full_request() {
-            return Some(
-                self.slot.paused(
-                    "it is waiting for your approval, and has reached the limit for a request; `accept` lets more in"
-                        .into(),
-                ),
-            );
+            let why = "it is waiting for your approval, and has reached the limit for a request; `accept` lets more in";
+            return Some(self.slot.paused(why.into()));
         }
         if self.is_full() {
             let limit = in_units(self.shared.room_limit);
@@ -113,20 +152,22 @@ impl Task {
             );
             return Some(self.slot.paused(why));
         }
-        let failing = self.disk.borrow().clone();
+        let failing = self.pause.disk.borrow().clone();
         failing.map(|error| self.slot.refused(error))
     }
 }
 
 /// A number of bytes in the largest unit in which it is whole.
 fn in_units(bytes: u64) -> String {
-    let units = ["bytes", "KiB", "MiB", "GiB"];
-    let whole = |step: &u32| {
-        let counted = bytes >> (10 * step);
-        counted > 0 && counted.is_multiple_of(1 << 10)
-    };
-    let steps = (0..3).take_while(whole).count();
-    format!("{} {}", bytes >> (10 * steps), units.get(steps).unwrap_or(&"bytes"))
+    let mut count = bytes;
+    for unit in ["bytes", "KiB", "MiB"] {
+        let is_whole_in_next_unit = count > 0 && count.is_multiple_of(1024);
+        if !is_whole_in_next_unit {
+            return format!("{count} {unit}");
+        }
+        count /= 1024;
+    }
+    format!("{count} GiB")
 }
 
 #[cfg(test)]

@@ -1,0 +1,159 @@
+//! How a room's task starts, falls asleep and stops.
+
+use std::{
+    collections::{BTreeSet, VecDeque},
+    sync::Arc,
+};
+
+use distchat_crdt::{
+    Key, Room,
+    sync::{Peer, Replica, ReplicaConfig},
+};
+use futures::stream::FuturesUnordered;
+use tokio::{sync::watch, time::Instant};
+
+use super::{
+    Task,
+    activity::Activity,
+    commits::{Commits, Written},
+    pausing::Pause,
+    peer_of,
+    posts::PostQueue,
+    status::Introduction,
+    tickets::Tickets,
+};
+use crate::{
+    room::{
+        RoomFailure, Shared,
+        lines::{feed::Feed, view::View},
+        own_posts::OwnPosts,
+        sleep::{Asleep, Resumed},
+        slot::{Command, Mailbox, Slot},
+    },
+    store::{Frontier, Loaded},
+};
+
+impl Task {
+    /// Creates a task from what the store holds. `view` has the authors' names.
+    pub(in crate::room) fn new(slot: Arc<Slot>, shared: Arc<Shared>, loaded: Loaded, mut view: View) -> Self {
+        let Loaded { index, snapshot, frontier: interrupted_at, .. } = loaded;
+        let pause = Pause::new(slot.store.disk());
+        let author = shared.signer.author();
+        let room = Room::restore_indexed(slot.id, author, shared.verifier.clone(), index, snapshot);
+        let commits = Commits::new(&room);
+        let mut replica = new_replica(room, &slot, &shared);
+
+        // Peers may have disconnected while the room slept.
+        let mut resumed = slot.sleep_state().resumed().unwrap_or_default();
+        let connected: BTreeSet<Peer> = shared.network.peers().iter().map(|(peer, _)| peer_of(peer)).collect();
+        resumed.clocks.keep(|peer| connected.contains(peer));
+        resumed.synced.retain(|peer, _| connected.contains(peer));
+        replica.remember_clocks(resumed.clocks);
+
+        let horizon = Key::last_of(replica.clock(shared.now()).horizon);
+        view.newest_shown = replica.room().index().last_to(&horizon).unwrap_or(Key::MIN);
+        let stored_frontier = match interrupted_at {
+            Some(key) => Frontier { key, unfinished: true },
+            None => Frontier { key: view.newest_shown, unfinished: false },
+        };
+        Self {
+            slot,
+            shared,
+            posts: PostQueue::default(),
+            replica,
+            commits,
+            feed: Feed { view, last_target: None },
+            tickets: Tickets::default(),
+            reads: FuturesUnordered::new(),
+            synced: resumed.synced,
+            frontier: resumed.frontier.unwrap_or(stored_frontier),
+            introduction: Introduction::default(),
+            pause,
+            activity: Activity::new(),
+        }
+    }
+
+    /// Takes over from the previous task, meets the connected peers, and handles the commands that came during loading.
+    pub(super) async fn start(&mut self, early_commands: VecDeque<Command>) -> Result<(), RoomFailure> {
+        let bytes = self.slot.store.size(self.slot.number).await.map_err(RoomFailure::Loading)?;
+        self.pause.set_size(bytes);
+        self.feed.last_target = self.slot.store.last_target(self.slot.number).await.map_err(RoomFailure::Loading)?;
+        self.announce_left_over().await?;
+
+        for (peer, _) in self.shared.network.peers() {
+            self.peer_up(&peer).await?;
+        }
+        self.show_status();
+        let is_first_start = self.slot.opened();
+        if is_first_start {
+            self.shared.events.emit(self.slot.event());
+        }
+
+        self.update_pause().await?;
+        for command in early_commands {
+            self.command(command).await?;
+        }
+        self.post_queued().await?;
+        self.show_status();
+        Ok(())
+    }
+
+    /// When the room falls asleep, unless something happens before.
+    pub(super) fn sleeps_at(&self) -> Option<Instant> {
+        let nobody_waits = self.tickets.nobody_waits()
+            && self.commits.nobody_waits()
+            && self.reads.is_empty()
+            && self.posts.is_empty();
+        let may_sleep = nobody_waits && self.shared.wakes.are_many_awake() && self.replica.is_settled();
+        if !may_sleep {
+            return None;
+        }
+        Some(self.activity.sleeps_at(self.shared.wakes.are_too_many_awake(), self.is_delivered()))
+    }
+
+    /// Puts the room to sleep until something is put into its mailbox. Returns `false` if something is in it already.
+    pub(super) fn fall_asleep(&self, mailbox: &Mailbox) -> bool {
+        let clocks = self.replica.clocks().clone();
+        let resumed = Resumed { clocks, synced: self.synced.clone(), frontier: Some(self.frontier) };
+        let asleep =
+            Asleep { awaits_disk: self.awaits_disk(), ..Asleep::of(self.replica.room(), self.is_delivered(), resumed) };
+        let sleeps = self.slot.sleep_state().fall_asleep(mailbox, asleep);
+        if sleeps && self.pause.disk_works() {
+            // The disk may have recovered after this task last looked, but before the room fell asleep.
+            self.slot.disk_works(&self.shared.events);
+        }
+        sleeps
+    }
+
+    /// Handles the commands given before the end, and waits until all messages are on disk.
+    pub(super) async fn finish(
+        mut self,
+        mailbox: &mut Mailbox,
+        store_progress: &mut watch::Receiver<Written>,
+    ) -> Result<(), RoomFailure> {
+        while let Ok(command) = mailbox.commands.try_recv() {
+            self.command(*command).await?;
+        }
+        self.post_queued().await?;
+
+        let last = self.commits.last();
+        let settled = store_progress.wait_for(|written| written.through >= last || written.failed.is_some()).await;
+        let settled = settled.map(|written| written.clone()).unwrap_or_default();
+        self.written(&settled).await
+    }
+}
+
+/// Creates a replica that goes on collecting receipts for what earlier tasks have posted.
+fn new_replica(room: Room, slot: &Slot, shared: &Shared) -> Replica {
+    let OwnPosts { messages: said, confirmed } = slot.own_posts();
+    let config = ReplicaConfig {
+        me: peer_of(&shared.network.peer_id()),
+        handle: slot.handle(),
+        signer: shared.signer.clone(),
+        seed: rand::random(),
+        said,
+    };
+    let mut replica = Replica::new(room, config, shared.now());
+    replica.remember_receipts(confirmed);
+    replica
+}

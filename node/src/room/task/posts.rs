@@ -1,0 +1,120 @@
+//! The posts of users and guests: checking them, and queueing them so that many make one commit.
+
+use std::collections::{BTreeSet, HashSet};
+
+use distchat_crdt::{Key, Message, sync::Input};
+
+use super::Task;
+use crate::{
+    model::{
+        kinds::{self, Role},
+        post::{MAX_TOKENS, Post, PostToken},
+    },
+    room::{RoomFailure, slot::Poster},
+};
+
+/// A post as [`Input::Say`] takes it.
+type KindAndBody = (u32, Vec<u8>);
+
+#[derive(Default)]
+pub(super) struct PostQueue {
+    queued: Vec<QueuedPost>,
+    /// The tokens that may have been used here. They are read for the first post that has one.
+    tokens: Option<HashSet<PostToken>>,
+    /// The messages of guests that are on their way to the disk.
+    of_guests: BTreeSet<Key>,
+}
+
+struct QueuedPost {
+    kind: u32,
+    body: Vec<u8>,
+    /// The caller that waits for this post to be on disk. A caller with several posts waits for the last one.
+    poster: Option<Poster>,
+}
+
+impl PostQueue {
+    pub(super) fn len(&self) -> usize {
+        self.queued.len()
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.queued.is_empty()
+    }
+
+    pub(super) fn bodies(&self) -> impl Iterator<Item = &Vec<u8>> {
+        self.queued.iter().map(|post| &post.body)
+    }
+
+    fn push(&mut self, kind: u32, bodies: Vec<Vec<u8>>, poster: Poster) {
+        self.queued.extend(bodies.into_iter().map(|body| QueuedPost { kind, body, poster: None }));
+        if let Some(last) = self.queued.last_mut() {
+            last.poster = Some(poster);
+        }
+    }
+
+    /// Empties the queue. Returns the posts, and who waits for each.
+    pub(super) fn take(&mut self) -> (Vec<KindAndBody>, Vec<Option<Poster>>) {
+        let queued = std::mem::take(&mut self.queued);
+        queued.into_iter().map(|post| ((post.kind, post.body), post.poster)).unzip()
+    }
+
+    /// Notes that a message is on disk. Returns whether a guest of this node wrote it.
+    pub(super) fn note_stored(&mut self, key: Key) -> bool {
+        self.of_guests.remove(&key)
+    }
+}
+
+impl Task {
+    /// Queues a caller's posts, behind the user's display name if the room lacks it.
+    pub(super) fn queue_posts(&mut self, kind: u32, bodies: Vec<Vec<u8>>, poster: Poster) {
+        let named_ms = self.shared.state.read().named_ms;
+        let name_may_be_new = self.introduction.note_choice(named_ms);
+        let posts_name = matches!(Role::of(kind), Role::Name);
+        if name_may_be_new && !posts_name {
+            self.queue_own_nick();
+        }
+        self.posts.push(kind, bodies, poster);
+    }
+
+    fn queue_own_nick(&mut self) {
+        let Some(nick) = self.own_nick() else { return };
+        let is_posted = self.feed.view.own_nick().is_some_and(|(_, posted)| posted == nick);
+        if is_posted {
+            return;
+        }
+        if let Ok((kind, body)) = kinds::encode(&Post::Nick { nick }) {
+            self.posts.queued.push(QueuedPost { kind, body, poster: None });
+        }
+    }
+
+    /// Notes a token. Returns the messages that were posted with it before, if there are any.
+    pub(super) async fn posted_with(
+        &mut self,
+        token: PostToken,
+        count: usize,
+    ) -> Result<Option<Vec<Message>>, RoomFailure> {
+        // The store keeps only the newest tokens, so reading them again bounds the set.
+        let must_read = self.posts.tokens.as_ref().is_none_or(|tokens| tokens.len() > 2 * MAX_TOKENS);
+        if must_read {
+            self.post_queued().await?;
+            self.posts.tokens = Some(self.slot.store.tokens(self.slot.number).await?);
+        }
+        let is_new = self.posts.tokens.get_or_insert_default().insert(token);
+        if is_new {
+            return Ok(None);
+        }
+
+        // The first attempt may still be on its way to the disk, or was refused.
+        self.post_queued().await?;
+        let messages = self.slot.store.posted_with(self.slot.number, token, count).await?;
+        if messages.is_empty() { Ok(None) } else { Ok(Some(messages)) }
+    }
+
+    /// Merges a guest's message like an import. It is published once it is on disk.
+    pub(super) async fn take_from_guest(&mut self, message: &Message, poster: Poster) -> Result<(), RoomFailure> {
+        self.posts.of_guests.insert(message.key());
+        let import = Input::Import { ticket: self.tickets.next(), messages: vec![message.bytes().to_vec()] };
+        let outputs = self.replica.handle(self.shared.now(), import);
+        self.perform(outputs, vec![Some(poster)]).await
+    }
+}

@@ -1,0 +1,190 @@
+//! What a room reports besides its messages: its status, the user's name, peers, receipts and wrong clocks.
+
+use std::sync::PoisonError;
+
+use distchat_crdt::{
+    AuthorId, Fingerprint, Key,
+    clock::{Clock, Now},
+    sync::{Input, Peer, SyncState},
+};
+
+use super::{Task, peers::peer_id};
+use crate::{
+    model::event::Event,
+    room::slot::{RoomPeer, Status},
+    store::Frontier,
+};
+
+/// Among how many members the name of a peer with a wrong clock is looked for.
+const MAX_NAMED: usize = 1_000;
+
+/// What this task has done so far to make the user's display name known.
+#[derive(Default)]
+pub(super) struct Introduction {
+    /// When the user chose their name, as of this task's last post.
+    named_ms: Option<u64>,
+    /// The name in this node's member record, once this task has set it.
+    announced: Option<Option<String>>,
+}
+
+impl Introduction {
+    /// Notes when the user last chose a name. Returns whether that choice is new to this task.
+    pub(super) fn note_choice(&mut self, named_ms: u64) -> bool {
+        let previous = self.named_ms.replace(named_ms);
+        previous != Some(named_ms)
+    }
+}
+
+/// How the messages in an input have reached this node.
+pub(super) enum Arrival {
+    Gossip,
+    AntiEntropy,
+    Import,
+}
+
+impl Arrival {
+    pub(super) fn of(input: &Input) -> Self {
+        match input {
+            Input::Frame { .. } => Self::Gossip,
+            Input::Import { .. } => Self::Import,
+            _ => Self::AntiEntropy,
+        }
+    }
+}
+
+impl Task {
+    /// Updates the status that the rest of the node sees.
+    pub(super) fn show_status(&mut self) {
+        let now = self.shared.now();
+        let peers = self.replica.peers().filter_map(|(peer, author)| {
+            Some(RoomPeer { peer: peer_id(peer)?, author, clock_offset_ms: self.replica.clock_offset_ms(now, peer) })
+        });
+        let peers = peers.collect();
+        let own_nick = self.own_nick();
+        self.announce_nick(&own_nick);
+
+        let Clock { horizon, off_ms: clock_off_ms, .. } = self.replica.clock(now);
+        let horizon_ms = i64::try_from(i128::from(horizon.millis()) - i128::from(now.wall_ms)).unwrap_or(0);
+        let room = self.replica.room();
+        self.slot.status.send_replace(Status {
+            messages: room.index().len(),
+            fingerprint: room.fingerprint(),
+            sync: self.replica.sync_state(),
+            missing: room.missing(),
+            horizon_ms,
+            clock_off_ms,
+            own_nick,
+            peers,
+        });
+        self.warn_of_clocks(now);
+    }
+
+    /// Puts the user's name into this node's member record, unless it is there already.
+    fn announce_nick(&mut self, own_nick: &Option<String>) {
+        let has_member_record = self.slot.access.partner().is_none() && !self.slot.access.is_thinned;
+        let has_changed = self.introduction.announced.as_ref() != Some(own_nick);
+        if has_member_record && has_changed {
+            self.introduction.announced = Some(own_nick.clone());
+            let nick = own_nick.as_deref().unwrap_or_default();
+            self.shared.network.introduce(self.slot.handle(), self.slot.id, self.shared.signer.clone(), nick);
+        }
+    }
+
+    /// Adds to the statistics the messages that the room has gained since it held `held_before`.
+    pub(super) fn count_arrivals(&self, arrival: Arrival, held_before: u64) {
+        let new = self.replica.room().index().len() - held_before;
+        if new == 0 {
+            return;
+        }
+        match arrival {
+            Arrival::Gossip => self.slot.statistics.send_modify(|counts| counts.by_gossip += new),
+            Arrival::AntiEntropy => self.slot.statistics.send_modify(|counts| counts.by_anti_entropy += new),
+            Arrival::Import => {}
+        }
+    }
+
+    /// Ends a catch-up, and reports that a peer holds the same messages.
+    pub(super) fn report_synced(&mut self, peer: &Peer, received: u64, sent: u64, mut fingerprint: Fingerprint) {
+        self.caught_up();
+        let previous = self.synced.insert(peer.clone(), fingerprint);
+        // Sync rounds never end, so users are only told what is new.
+        let is_news = received + sent > 0 || previous != Some(fingerprint);
+        if !is_news {
+            return;
+        }
+        let Some(peer_id) = peer_id(peer) else { return };
+
+        // Users see all periods of a room that forgets as one room.
+        if self.slot.access.lineage.lifetime.is_some() {
+            self.show_status();
+            let whole = self.slot.anchor().as_ref().unwrap_or(&self.slot).info();
+            if received + sent == 0 && whole.sync != SyncState::InSync {
+                return;
+            }
+            fingerprint = whole.fingerprint;
+        }
+        self.shared.events.emit(Event::Synced { room: self.slot.name.clone(), peer_id, received, sent, fingerprint });
+    }
+
+    /// Marks the room as caught up. The messages on disk have been shown. Those still on their way to the disk keep the
+    /// frontier that they arrived with.
+    pub(super) fn caught_up(&mut self) {
+        self.frontier = Frontier { key: self.feed.view.newest_shown, unfinished: false };
+    }
+
+    /// Reports that another author has on disk what was written here, up to and including one message.
+    pub(super) fn report_receipt(&self, author: AuthorId, through: Key) {
+        self.slot.confirmed(author, through);
+        if author == self.shared.signer.author() && !self.slot.access.is_own_room() {
+            // The peer's author is this node's own, at another place or in an earlier process. That does not mean that
+            // anybody else has the messages.
+            return;
+        }
+        self.slot.note_receipt();
+        self.shared.events.emit(Event::Receipt { room: self.slot.name.clone(), author, through });
+    }
+
+    /// Reports who the author at a peer is, unless another room has done so.
+    pub(super) fn report_entered(&self, peer: &Peer, author: AuthorId) {
+        let Some(peer_id) = peer_id(peer) else { return };
+        let connected = self.shared.network.peers().into_iter().find(|(id, _)| *id == peer_id);
+        let Some((_, address)) = connected else { return };
+        let is_news = self.shared.first_proof(peer_id, author);
+        if is_news {
+            self.shared.events.emit(Event::Peer { peer_id, author: Some(author), connected: true, address });
+        }
+    }
+
+    /// Tells users when this computer's clock turns out to be off, or a peer's.
+    fn warn_of_clocks(&self, now: Now) {
+        let off_ms = self.replica.clock(now).off_ms;
+        let mut warnings = self.shared.clock_warnings.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_news = warnings.is_news(now, off_ms);
+        if let Some(offset_ms) = off_ms {
+            if is_news {
+                self.shared.events.emit(Event::ClockOff { offset_ms });
+            }
+            // A wrong clock cannot judge those of peers.
+            return;
+        }
+
+        for peer in self.replica.clocks().left_out(now) {
+            let Some((_, author)) = self.replica.peers().find(|(other, _)| *other == peer) else { continue };
+            if let Some(name) = warnings.peer_news(now, author, || self.nick_of_online(author)) {
+                let is_behind = self.replica.clock_offset_ms(now, peer).is_some_and(i64::is_negative);
+                let how = if is_behind { "behind" } else { "ahead" };
+                let message =
+                    format!("the clock of {name} is {how}, and is ignored; it should be set on that computer");
+                self.shared.events.emit(Event::Warning { code: "peer-clock-off".into(), message });
+            }
+        }
+    }
+
+    /// The list of members begins with those who are online, so only its start is searched.
+    fn nick_of_online(&self, author: AuthorId) -> String {
+        match self.members(MAX_NAMED).into_iter().find(|member| member.author == author) {
+            Some(member) => member.nick,
+            None => author.short(),
+        }
+    }
+}
