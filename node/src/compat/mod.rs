@@ -36,8 +36,8 @@ impl From<&Line> for Message {
             Body::File(_) | Body::Unknown { .. } => line.body.to_string(),
             body => body.text().to_owned(),
         };
-        let (id, time, nick) = (key.id, key.time, line.nick.clone());
-        Self { id, key, author, nick, nick_shared, seq, time, form, text, own, late, delay, future }
+        let nick = line.nick.clone();
+        Self { id: key.id, key, author, nick, nick_shared, seq, time: key.time, form, text, own, late, delay, future }
     }
 }
 
@@ -77,6 +77,6 @@ impl Member {
 impl RoomTopic {
     /// Returns the topic, unless it was removed.
     pub fn current(&self) -> Option<&str> {
-        Some(&*self.text).filter(|text| !text.is_empty())
+        if self.text.is_empty() { None } else { Some(&*self.text) }
     }
 }

@@ -69,7 +69,8 @@ impl Room {
 
     /// Returns the current reactions to these messages, grouped by message, in the order given.
     pub async fn reactions(&self, to: &[Key]) -> Result<Vec<Reaction>, RoomError> {
-        let (slot, keys) = (self.slot(), to.iter().copied().collect());
+        let slot = self.slot();
+        let keys = to.iter().copied().collect();
         let found = match self.lifetime() {
             Some(_) => self.span().await?.about(kind::REACTION, &keys).await?,
             None => self.store()?.about(slot.number, kind::REACTION, keys, self.info().horizon).await?,
@@ -91,7 +92,8 @@ impl Room {
     }
 
     async fn post_line(&self, post: Post) -> Result<Message, RoomError> {
-        Ok((&self.own_line(&self.post_message(&post, None).await?)).into())
+        let message = self.post_message(&post, None).await?;
+        Ok(Message::from(&self.own_line(&message)))
     }
 
     async fn read_messages(&self, page: Page) -> Result<Vec<Message>, RoomError> {

@@ -43,22 +43,20 @@ pub(crate) struct Access {
 
 impl Access {
     pub(crate) fn new(name: RoomName, full_name: Secret<RoomName>) -> Self {
-        let standing = Standing::Accepted.into();
-        let (pair, is_replaced, is_thinned, period, anchor, nick, partner_nick, has_notes) = Default::default();
         let lineage = Lineage::new(full_name.clone(), Vec::new()).into();
         Self {
             name,
             full_name,
-            pair,
-            standing,
-            is_replaced,
-            is_thinned,
+            pair: None,
+            standing: Mutex::new(Standing::Accepted),
+            is_replaced: false,
+            is_thinned: false,
             lineage,
-            period,
-            anchor,
-            nick,
-            partner_nick,
-            has_notes,
+            period: None,
+            anchor: Weak::new(),
+            nick: None,
+            partner_nick: None,
+            has_notes: AtomicBool::new(false),
         }
     }
 
@@ -68,12 +66,11 @@ impl Access {
 
     pub(crate) fn of_period(anchor: &Arc<Slot>, period: Period) -> Self {
         let Self { name, full_name, is_replaced, lineage, .. } = &anchor.access;
-        let (is_replaced, lineage, anchor) = (*is_replaced, lineage.clone(), Arc::downgrade(anchor));
         Self {
-            is_replaced,
-            lineage,
+            is_replaced: *is_replaced,
+            lineage: lineage.clone(),
             period: Some(period),
-            anchor,
+            anchor: Arc::downgrade(anchor),
             ..Self::new(name.clone(), period.name(full_name.expose()).into())
         }
     }
@@ -83,9 +80,9 @@ impl Access {
         self.lineage.lifetime.is_some() && self.period.is_none()
     }
 
-    /// The team that decides who is here. One that has brought this room along does so as for any earlier room.
+    /// The team whose roster decides who may enter. A room with a successor has none: it is guarded like any earlier room.
     pub(crate) fn team(&self) -> Option<distchat_crdt::team::TeamId> {
-        self.lineage.team.filter(|_| !self.is_replaced)
+        if self.is_replaced { None } else { self.lineage.team }
     }
 
     /// The place up to which no line is shown.
@@ -138,6 +135,9 @@ impl Access {
         if self.is_replaced {
             return Some(HAS_SUCCESSOR);
         }
-        (self.standing() == Standing::Blocked).then_some("you have blocked this person; `unblock` undoes that")
+        if self.standing() == Standing::Blocked {
+            return Some("you have blocked this person; `unblock` undoes that");
+        }
+        None
     }
 }

@@ -52,10 +52,16 @@ impl ClockWarnings {
         if self.peers.len() < MAX_TOLD {
             self.peers.entry(author).or_insert(Some(now.mono));
         }
-        let noticed = self.peers.get_mut(&author).filter(|noticed| noticed.is_some())?;
-        let (nick, key) = (nick(), author.short());
-        noticed.take_if(|since| nick != key || now.mono >= *since + NAME_WAIT)?;
-        Some(if nick == key { key } else { format!("{nick} ({key})") })
+        let noticed = self.peers.get_mut(&author)?;
+        let noticed_at = (*noticed)?;
+        let nick = nick();
+        let key = author.short();
+        let has_name = nick != key;
+        if !has_name && now.mono < noticed_at + NAME_WAIT {
+            return None;
+        }
+        *noticed = None;
+        Some(if has_name { format!("{nick} ({key})") } else { key })
     }
 }
 
@@ -129,12 +135,11 @@ mod tests {
         computer.hear(0, b"slow", 100 - 10 * MINUTE);
         assert_eq!(computer.run(), [0; 0]);
         // However often a peer sets its clock, this ends.
-        let told: Vec<i64> = (1..100)
-            .flat_map(|hours| {
-                computer.hear(0, b"slow", -60 * hours * MINUTE);
-                computer.run()
-            })
-            .collect();
+        let mut told = Vec::new();
+        for hours in 1..100 {
+            computer.hear(0, b"slow", -60 * hours * MINUTE);
+            told.extend(computer.run());
+        }
         assert_eq!(told.len(), MAX_TOLD - 2, "{told:?}");
         // But not for ever: this computer's clock may have become wrong as well.
         computer.turns += DAY.as_secs();

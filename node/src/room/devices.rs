@@ -33,7 +33,7 @@ pub(crate) enum Readiness {
 #[derive(Debug, Default)]
 pub(crate) struct OwnPeers {
     pub(crate) readiness: watch::Sender<Readiness>,
-    /// Held by the first of the posts that wait for that, so that they keep their order.
+    /// Held by the first of the posts that wait for the other devices, so that these posts keep their order.
     pub(super) posting: tokio::sync::Mutex<()>,
     peers: Mutex<BTreeMap<PeerId, OwnPeer>>,
     are_several: AtomicBool,
@@ -52,7 +52,13 @@ impl OwnPeers {
 
     /// Changes the readiness if it is `from`, and returns whether it was.
     pub(crate) fn advance(&self, from: Readiness, to: Readiness) -> bool {
-        self.readiness.send_if_modified(|it| *it == from && std::mem::replace(it, to) == from)
+        self.readiness.send_if_modified(|readiness| {
+            if *readiness != from {
+                return false;
+            }
+            *readiness = to;
+            true
+        })
     }
 
     pub(crate) fn all(&self) -> BTreeMap<PeerId, OwnPeer> {
@@ -67,10 +73,13 @@ impl OwnPeers {
         self.lock().get(peer).is_some_and(|own| own.is_device)
     }
 
-    /// Returns whether that is new.
+    /// Remembers a peer with the user's key. Returns whether the peer is new, or has changed.
     pub(crate) fn note(&self, peer: PeerId, own: OwnPeer) -> bool {
-        own.is_device.then(|| self.advance(Readiness::Unanswered, Readiness::Ready));
-        self.lock().insert(peer, own) != Some(own)
+        if own.is_device {
+            self.advance(Readiness::Unanswered, Readiness::Ready);
+        }
+        let previous = self.lock().insert(peer, own);
+        previous != Some(own)
     }
 
     pub(crate) fn gone(&self, peer: &PeerId) {

@@ -17,6 +17,8 @@ use crate::{
 
 /// How many bytes of messages are exported or imported in one call, at most.
 pub const MAX_CARRY_PAGE: usize = MAX_PAGE;
+/// The fixed time of the note that names a team's revocations in an export.
+const REVOCATIONS_TIME: Timestamp = Timestamp(1);
 
 #[derive(Debug, Error)]
 enum ExportError {
@@ -46,12 +48,15 @@ impl ExportPage {
     /// How many messages of the room it has. The export of a team's room may begin with one more, which names the team's
     /// removals. [`Room::import`] needs that, and neither stores nor counts it.
     pub fn count(&self) -> usize {
-        self.messages.len() - usize::from(self.messages.first().is_some_and(|first| as_revocations(first).is_some()))
+        match self.messages.as_slice() {
+            [first, rest @ ..] if as_revocations(first).is_some() => rest.len(),
+            all => all.len(),
+        }
     }
 }
 
 fn as_revocations(bytes: &[u8]) -> Option<Message> {
-    Message::decode(bytes).ok().filter(|it| (it.kind(), it.time()) == (REVOCATIONS, Timestamp(1)))
+    Message::decode(bytes).ok().filter(|message| message.kind() == REVOCATIONS && message.time() == REVOCATIONS_TIME)
 }
 
 impl Room {
@@ -97,13 +102,17 @@ impl Room {
         if self.lifetime().is_some() {
             return Err(ExportError::RoomForgets { room: self.name().clone() }.into());
         }
-        let space = max_bytes
-            .min(MAX_CARRY_PAGE)
-            .saturating_sub(self.slot.access.team().map_or(0, |_| distchat_crdt::MAX_MESSAGE));
+
+        // The export of a team's room may begin with a note that names the team's revocations.
+        let is_of_team = self.slot.access.team().is_some();
+        let space_for_note = if is_of_team { distchat_crdt::MAX_MESSAGE } else { 0 };
+        let space = max_bytes.min(MAX_CARRY_PAGE).saturating_sub(space_for_note);
         let mut page = self.export_slot(before, space).await?;
-        // A member may have posted a message that looks like the note, to stop whoever imports it.
-        page.messages.retain(|bytes| self.slot.access.team().is_none() || as_revocations(bytes).is_none());
-        // It is made after the page was read, so that it is at least as new.
+        if is_of_team {
+            // A member may have posted a message that looks like the note, to stop whoever imports it.
+            page.messages.retain(|bytes| as_revocations(bytes).is_none());
+        }
+        // The note is made after the page was read, so that it is at least as new as the page.
         if before.is_none() && !page.messages.is_empty() {
             page.messages.splice(..0, self.revocations()?);
         }
@@ -113,18 +122,18 @@ impl Room {
     /// Returns a message that keeps a node with an older roster from passing an export on to the removed.
     fn revocations(&self) -> Result<Option<Vec<u8>>, ExportError> {
         let account = self.shared.account();
-        let known = self
-            .slot
-            .access
-            .team()
-            .and_then(|team| account.teams.get(team))
-            .map(|it| it.revocations(self.slot.id.topic()));
-        let Some(known) = known.filter(|known| !known.is_empty()) else { return Ok(None) };
+        let Some(team_id) = self.slot.access.team() else { return Ok(None) };
+        let Some(team) = account.teams.get(team_id) else { return Ok(None) };
+        let known = team.revocations(self.slot.id.topic());
+        if known.is_empty() {
+            return Ok(None);
+        }
+
         let body = known.iter().flat_map(|id| id.0).collect();
         let draft = Draft {
             room: self.slot.id,
             seq: 0,
-            time: Timestamp(1),
+            time: REVOCATIONS_TIME,
             prev: None,
             seen: Vec::new(),
             kind: REVOCATIONS,
@@ -134,14 +143,18 @@ impl Room {
         Ok(Some(message.bytes().to_vec()))
     }
 
-    /// Takes that message out of an import, and has the account note it.
+    /// Takes the notes about revocations out of an import, and passes them to the account.
     async fn note_revocations(&self, messages: &mut Vec<Vec<u8>>) -> Result<(), RoomError> {
-        let Some((team, node)) = self.slot.access.team().zip(self.shared.overlay()) else { return Ok(()) };
-        let notes = Vec::from_iter(messages.extract_if(.., |bytes| as_revocations(bytes).is_some()));
-        for note in
-            notes.iter().filter_map(|bytes| as_revocations(bytes)).filter(|it| self.shared.verifier.verify_one(it))
-        {
-            let ids = note.body().as_chunks().0.iter().copied().map(EntryId).collect();
+        let Some(team) = self.slot.access.team() else { return Ok(()) };
+        let Some(node) = self.shared.overlay() else { return Ok(()) };
+        let notes: Vec<Vec<u8>> = messages.extract_if(.., |bytes| as_revocations(bytes).is_some()).collect();
+        for bytes in &notes {
+            let Some(note) = as_revocations(bytes) else { continue };
+            if !self.shared.verifier.verify_one(&note) {
+                continue;
+            }
+            let (ids, _) = note.body().as_chunks();
+            let ids = ids.iter().copied().map(EntryId).collect();
             node.note(Input::Team(team, TeamInput::Importing(self.slot.id.topic(), ids))).await?;
         }
         Ok(())

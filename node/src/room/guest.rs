@@ -42,7 +42,7 @@ impl GuestTips {
 }
 
 impl Shared {
-    /// Ed25519 signatures are deterministic, and this one never leaves the node.
+    /// Derives a guest's key from a signature. Ed25519 signatures are deterministic, and this one never leaves the node.
     pub(crate) fn guest_key(&self, GuestId(number): GuestId) -> Keypair {
         let secret = self.signer.sign(&[b"distchat/1/guest\0".as_slice(), &number.to_be_bytes()].concat());
         let mut seed = [0; 32];

@@ -18,6 +18,9 @@ use crate::{
     store::{PeriodId, RoomNo, Store, StoreError},
 };
 
+/// How far before and after a given time a message is looked for.
+const NEAR_MS: u64 = 1000;
+
 #[derive(Debug)]
 pub(crate) struct Lineage {
     pub(crate) full_name: Secret<RoomName>,
@@ -79,7 +82,8 @@ impl Part {
 
 impl Lineage {
     pub(crate) fn new(full_name: Secret<RoomName>, earlier: Vec<Earlier>) -> Self {
-        let (topic, lifetime) = (RoomId::of(full_name.expose()).topic(), private::lifetime(full_name.expose()));
+        let topic = RoomId::of(full_name.expose()).topic();
+        let lifetime = private::lifetime(full_name.expose());
         Self {
             team: full_name.expose().team_id(),
             full_name,
@@ -115,7 +119,7 @@ impl Lineage {
     pub(crate) async fn parts(&self, shared: &Shared, now_ms: u64) -> Result<Vec<Part>, StoreError> {
         let mut parts = Vec::new();
         for (name, earlier) in self.rooms() {
-            let part = |(store, number), topic, period| Part {
+            let part = |store, number, topic, period| Part {
                 store,
                 number,
                 topic,
@@ -124,15 +128,18 @@ impl Lineage {
                 cut: None,
             };
             let Some(lifetime) = private::lifetime(name) else {
-                let stored = shared.store.find_room(name).await?.map(|number| (shared.store.clone(), number));
-                parts.extend(stored.map(|stored| part(stored, RoomId::of(name).topic(), None)));
+                if let Some(number) = shared.store.find_room(name).await? {
+                    parts.push(part(shared.store.clone(), number, RoomId::of(name).topic(), None));
+                }
                 continue;
             };
             for period in lifetime.periods_at(now_ms) {
-                let stored = shared.periods.get(name, period).await?;
-                parts.extend(stored.map(|stored| part(stored, PeriodId::of(name, period).topic, Some(period))));
+                if let Some((store, number)) = shared.periods.get(name, period).await? {
+                    parts.push(part(store, number, PeriodId::of(name, period).topic, Some(period)));
+                }
             }
         }
+
         let cuts = Box::pin(Cuts::read(&shared.store, &self.earlier)).await?;
         for Part { store, number, period, earlier, cut, .. } in &mut parts {
             if let Some(earlier) = earlier {
@@ -149,8 +156,8 @@ impl super::Slot {
         if !self.access.lineage.is_plain() {
             return Box::pin(self.access.lineage.parts(shared, crate::util::time::now_ms())).await;
         }
-        let (store, number, topic) = (self.store.clone(), self.number, self.access.lineage.topic);
-        Ok(vec![Part { store, number, topic, period: None, earlier: None, cut: None }])
+        let topic = self.access.lineage.topic;
+        Ok(vec![Part { store: self.store.clone(), number: self.number, topic, period: None, earlier: None, cut: None }])
     }
 }
 
@@ -167,9 +174,14 @@ impl super::Room {
     /// As for [`Self::lines`].
     pub async fn key_of(&self, id: MessageId, near: Option<Timestamp>) -> Result<Option<Key>, RoomError> {
         self.usable()?;
-        let times = near.map(|time| time.millis()).map_or((Timestamp(0), Timestamp::MAX), |ms| {
-            (Timestamp::from_millis(ms.saturating_sub(1000)), Timestamp::end_of_millis(ms.saturating_add(1000)))
-        });
+        let times = match near {
+            Some(time) => {
+                let earliest = Timestamp::from_millis(time.millis().saturating_sub(NEAR_MS));
+                let latest = Timestamp::end_of_millis(time.millis().saturating_add(NEAR_MS));
+                (earliest, latest)
+            }
+            None => (Timestamp(0), Timestamp::MAX),
+        };
         for part in self.slot.parts(&self.shared).await? {
             if let Some(key) = part.store.key_of(part.number, id, times).await? {
                 return Ok(Some(key));
@@ -180,7 +192,8 @@ impl super::Room {
 
     /// Returns when this device joined the room, an earlier one, or its team. What was written before is history.
     pub(crate) async fn joined_ms(&self) -> Result<u64, StoreError> {
-        let (lineage, account) = (&self.slot.access.lineage, self.shared.account());
+        let lineage = &self.slot.access.lineage;
+        let account = self.shared.account();
         let of_team = account.rooms.iter().filter(|room| room.team.is_some() && room.team == lineage.team);
         let names =
             lineage.rooms().map(|(name, _)| name).chain(of_team.map(|room| room.name.expose())).cloned().collect();

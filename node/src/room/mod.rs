@@ -98,7 +98,7 @@ impl Room {
         &self.slot
     }
 
-    /// Has a conversation enter at the other author's peers. `asked`: one of them wants that.
+    /// Makes a conversation contact the other author's peers. `asked` says that one of these peers has requested that.
     pub(crate) async fn greet(&self, asked: bool) -> Result<(), RoomError> {
         self.call(|reply| Command::Greet { asked, reply }).await
     }
@@ -127,7 +127,11 @@ impl Room {
     pub async fn fingerprint(&self) -> Result<FingerprintInfo, RoomError> {
         let ask = |room: Self| async move { room.call(|reply| Command::Fingerprint { reply }).await };
         let own = ask(self.clone()).await?;
-        Ok(if self.slot.access.is_anchor() { periods::fingerprint(own, &self.ask_periods(ask).await?) } else { own })
+        if !self.slot.access.is_anchor() {
+            return Ok(own);
+        }
+        let of_periods = self.ask_periods(ask).await?;
+        Ok(periods::fingerprint(own, &of_periods))
     }
 
     /// Whether another author has confirmed that they have on disk every message written here since the node started. For
@@ -146,7 +150,8 @@ impl Room {
             room.call(|reply| Command::Delivered { reply }).await
         };
         let own = ask(self.clone()).await?;
-        Ok(!self.ask_periods(ask).await?.contains(&false) && own)
+        let of_periods = self.ask_periods(ask).await?;
+        Ok(own && of_periods.iter().all(|is_delivered| *is_delivered))
     }
 
     /// Returns which other authors have confirmed that they have a message on disk.
@@ -171,7 +176,11 @@ impl Room {
         let ask = |room: Self| async move { room.call(|reply| Command::Receipts { of: of.to_vec(), reply }).await };
         let mut receipts = ask(self.clone()).await?;
         for period in self.ask_periods(ask).await? {
-            receipts.iter_mut().zip(period).for_each(|(receipt, found)| *receipt = receipt.take().or(found));
+            for (receipt, found) in receipts.iter_mut().zip(period) {
+                if receipt.is_none() {
+                    *receipt = found;
+                }
+            }
         }
         Ok(receipts)
     }

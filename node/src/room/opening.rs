@@ -2,7 +2,7 @@
 
 use std::{collections::VecDeque, sync::Arc};
 
-use distchat_crdt::{Key, Room, RoomName, clock::Clocks};
+use distchat_crdt::{AuthorId, Key, Room, RoomName, clock::Clocks};
 
 use super::{
     failure::RoomFailure,
@@ -26,10 +26,9 @@ const ASIDE: usize = 256;
 /// Reads the summary of a room that is to sleep until something happens in it.
 pub(crate) async fn glance(slot: &Slot, shared: &Shared) -> Result<Asleep, StoreError> {
     let own = shared.signer.author();
-    let withheld = slot.store.withheld(slot.number).await?;
-    let view = View::without(withheld, own, slot.store.nicks(slot.number).await?, Key::MIN);
+    let view = read_view(slot, own).await?;
     let Loaded { index, snapshot, mended, .. } = slot.store.load(slot.number, own).await?;
-    tell(&slot.name, mended.as_ref(), shared);
+    warn_of_repair(&slot.name, mended.as_ref(), shared);
     let room = Room::restore_indexed(slot.id, own, shared.verifier.clone(), index, snapshot);
     slot.status.send_modify(|status| {
         status.messages = room.index().len();
@@ -53,15 +52,16 @@ pub(super) async fn open(
     if slot.take_suspicion() {
         quarantine::withhold_crashing(&slot, &shared).await?;
     }
+
     let own = shared.signer.author();
-    let withheld = slot.store.withheld(slot.number).await?;
-    let mut view = View::without(withheld, own, slot.store.nicks(slot.number).await?, Key::MIN);
+    let mut view = read_view(&slot, own).await?;
     if let Some(partner) = slot.access.partner().filter(|partner| *partner != own) {
         view.bind(partner, slot.name.label());
     }
     view.vouched = Box::pin(Vouched::load(&slot, &shared)).await?;
     let own_nick = shared.own_nick(&slot, &view);
     slot.status.send_modify(|status| status.own_nick = own_nick);
+
     let mut aside = VecDeque::new();
     let load = slot.store.load(slot.number, own);
     tokio::pin!(load);
@@ -79,12 +79,18 @@ pub(super) async fn open(
             },
         }
     };
-    tell(&slot.name, loaded.mended.as_ref(), &shared);
+    warn_of_repair(&slot.name, loaded.mended.as_ref(), &shared);
     Ok((Task::new(slot.clone(), shared.clone(), loaded, view), aside))
 }
 
+async fn read_view(slot: &Slot, own: AuthorId) -> Result<View, StoreError> {
+    let withheld = slot.store.withheld(slot.number).await?;
+    let nicks = slot.store.nicks(slot.number).await?;
+    Ok(View::without(withheld, own, nicks, Key::MIN))
+}
+
 /// Warns users if damaged data was repaired while the room was loaded.
-fn tell(room: &RoomName, mended: Option<&Mended>, shared: &Shared) {
+fn warn_of_repair(room: &RoomName, mended: Option<&Mended>, shared: &Shared) {
     if let Some(mended) = mended {
         shared.events.emit(Event::Warning { code: "history-mended".into(), message: mended_warning(room, mended) });
     }

@@ -23,7 +23,8 @@ impl Slot {
     /// Pauses the room or lets it go on. Returns whether that changed its state.
     pub(crate) fn set_paused(&self, paused: bool) -> bool {
         self.state.send_if_modified(|state| {
-            let news = paused != (*state == RoomState::Paused);
+            let was_paused = *state == RoomState::Paused;
+            let news = paused != was_paused;
             if news {
                 *state = if paused { RoomState::Paused } else { RoomState::Open };
             }
@@ -34,7 +35,12 @@ impl Slot {
     /// Lets the room go on if it sleeps and was paused until the disk works again. Waking it for this would cost more
     /// than it is worth: thousands may have paused.
     pub(crate) fn disk_works(&self, events: &EventHub) {
-        if self.sleep_state().disk_works() && self.set_paused(false) {
+        let slept_paused = self.sleep_state().disk_works();
+        if !slept_paused {
+            return;
+        }
+        let state_has_changed = self.set_paused(false);
+        if state_has_changed {
             events.emit(self.event());
         }
     }

@@ -44,41 +44,52 @@ pub(super) struct Series {
 impl Slot {
     /// The open periods, the oldest first.
     pub(crate) fn periods(&self) -> Vec<Arc<Self>> {
-        self.series.iter().flat_map(|series| Vec::from_iter(series.periods.borrow().values().cloned())).collect()
+        let Some(series) = &self.series else { return Vec::new() };
+        series.periods.borrow().values().cloned().collect()
     }
 
     /// Adds a period that was opened, or takes away one that is to be closed.
     pub(crate) fn set_period(&self, period: Period, slot: Option<Arc<Self>>) {
         if let Some(series) = &self.series {
-            series.periods.send_modify(|periods| match slot {
-                Some(slot) => drop(periods.insert(period, slot)),
-                None => drop(periods.remove(&period)),
+            series.periods.send_modify(|periods| {
+                if let Some(slot) = slot {
+                    periods.insert(period, slot);
+                } else {
+                    periods.remove(&period);
+                }
             });
         }
     }
 
     /// Notes whether the room begins no further periods.
     pub(crate) fn set_ending(&self, is_ending: bool) {
-        self.series.iter().for_each(|series| series.is_ending.store(is_ending, Ordering::Relaxed));
+        if let Some(series) = &self.series {
+            series.is_ending.store(is_ending, Ordering::Relaxed);
+        }
     }
 
     fn is_ending(&self) -> bool {
-        self.series.iter().any(|series| series.is_ending.load(Ordering::Relaxed))
+        self.series.as_ref().is_some_and(|series| series.is_ending.load(Ordering::Relaxed))
     }
 
     /// Adds the periods to the anchor's summary.
     pub(super) fn with_periods(&self, mut whole: RoomInfo) -> RoomInfo {
-        let (periods, mut prints) = (self.periods(), vec![whole.fingerprint]);
+        let periods = self.periods();
         let current = self.access.lineage.lifetime.map(|lifetime| lifetime.period_at(now_ms()));
         let is_opening = !self.is_ending() && periods.iter().all(|slot| slot.access.period != current);
         if whole.sync == SyncState::InSync && is_opening {
             whole.sync = SyncState::Comparing;
         }
+
+        let mut fingerprints = vec![whole.fingerprint];
         for slot in periods {
             let part = slot.info();
-            (whole.messages, whole.missing) = (whole.messages + part.messages, whole.missing + part.missing);
-            whole.sync = both(whole.sync, part.sync);
-            prints.extend((part.messages > 0).then_some(part.fingerprint));
+            whole.messages += part.messages;
+            whole.missing += part.missing;
+            whole.sync = combine_sync(whole.sync, part.sync);
+            if part.messages > 0 {
+                fingerprints.push(part.fingerprint);
+            }
             if slot.access.period == current {
                 whole.nick = part.nick.or(whole.nick);
                 if matches!(part.state, RoomState::Paused | RoomState::Failed) && whole.state != RoomState::Left {
@@ -86,12 +97,12 @@ impl Slot {
                 }
             }
         }
-        RoomInfo { fingerprint: Period::fingerprint(prints), ..whole }
+        RoomInfo { fingerprint: Period::fingerprint(fingerprints), ..whole }
     }
 }
 
 /// How far a room is in sync if one more period counts.
-fn both(whole: SyncState, period: SyncState) -> SyncState {
+fn combine_sync(whole: SyncState, period: SyncState) -> SyncState {
     use SyncState::{Alone, CatchingUp, Comparing, InSync};
     match (whole, period) {
         (CatchingUp { held, of }, CatchingUp { held: more, of: of_more }) => {
@@ -133,8 +144,8 @@ pub(super) fn fingerprint(anchor: FingerprintInfo, periods: &[FingerprintInfo]) 
     let all = || [&anchor].into_iter().chain(periods.iter().filter(|period| period.messages > 0));
     let fingerprint = Period::fingerprint(all().map(|part| part.fingerprint));
     FingerprintInfo {
-        messages: all().map(|it| it.messages).sum(),
-        missing: all().map(|it| it.missing).sum(),
+        messages: all().map(|part| part.messages).sum(),
+        missing: all().map(|part| part.missing).sum(),
         fingerprint,
     }
 }
@@ -147,10 +158,13 @@ pub(super) fn members(anchor: Vec<Member>, periods: Vec<Vec<Member>>, at_most: u
             all.insert(member.author, member);
             continue;
         };
-        (known.messages, known.missing) = (known.messages + member.messages, known.missing + member.missing);
-        (known.online, known.forked) = (known.online || member.online, known.forked || member.forked);
+        known.messages += member.messages;
+        known.missing += member.missing;
+        known.online |= member.online;
+        known.forked |= member.forked;
         if member.messages > 0 && member.nick != known.nick && !known.own {
-            (known.nick, known.nick_shared) = (member.nick, member.nick_shared);
+            known.nick = member.nick;
+            known.nick_shared = member.nick_shared;
         }
     }
     let mut all: Vec<Member> = all.into_values().collect();

@@ -102,7 +102,8 @@ impl Room {
 
     /// Shows a line that was just posted here.
     pub(crate) fn own_line(&self, message: &Message) -> Line {
-        let (key, author) = (message.key(), message.author());
+        let key = message.key();
+        let author = message.author();
         let (body, quote) = kinds::decode(message.kind(), key, author, message.body());
         let nick = self.slot.status.borrow().own_nick.clone().unwrap_or_else(|| author.short());
         Line { quote, own: true, ..Line::new(key, author, nick, message.seq(), body) }
@@ -110,18 +111,31 @@ impl Room {
 
     pub(crate) async fn post_message(&self, post: &Post, token: Option<PostToken>) -> Result<Message, RoomError> {
         let (kind, body) = kinds::encode(post)?;
-        // No member would ever get a retraction by somebody who is out of the team.
-        let is_out = |team| {
-            self.shared.account().teams.get(team).is_none_or(|it| it.role(self.shared.signer.author()).is_none())
-        };
-        if kind != kind::NICK && (kind != kind::RETRACTION || self.slot.access.team().is_some_and(is_out)) {
+        if self.needs_write_access(kind) {
             self.check_writable()?;
         }
-        let message = self.only(self.post_for_user(kind, vec![body.clone()], token).await?)?;
-        same_post(message, kind, &body)
+        let messages = self.post_for_user(kind, vec![body.clone()], token).await?;
+        same_post(self.only(messages)?, kind, &body)
     }
 
-    /// Posts in the part of the room where it belongs. This does not wait for other devices: that wait needs the intents to end.
+    /// A user who must not write here can still change their name, and take a line back.
+    fn needs_write_access(&self, kind: u32) -> bool {
+        match kind {
+            kind::NICK => false,
+            // No member would ever get a retraction by somebody who is out of the team.
+            kind::RETRACTION => self.is_out_of_team(),
+            _ => true,
+        }
+    }
+
+    fn is_out_of_team(&self) -> bool {
+        let Some(team_id) = self.slot.access.team() else { return false };
+        let account = self.shared.account();
+        account.teams.get(team_id).is_none_or(|team| team.role(self.shared.signer.author()).is_none())
+    }
+
+    /// Posts in the part of the room where the post belongs. Intents post this way. They must not wait for the user's
+    /// other devices, because that wait ends only once the intents are done.
     pub(crate) async fn post_in_part(
         &self,
         kind: u32,
@@ -140,7 +154,8 @@ impl Room {
         bodies: Vec<Vec<u8>>,
         token: Option<PostToken>,
     ) -> Result<Vec<Message>, RoomError> {
-        let (mut posting, own_peers) = (pin!(self.post_in_part(kind, bodies, token)), &self.shared.own_peers);
+        let mut posting = pin!(self.post_in_part(kind, bodies, token));
+        let own_peers = &self.shared.own_peers;
         if self.name().is_private() && own_peers.may_have_moved() {
             let _turn = unconstrained(own_peers.posting.lock()).await;
             if ![kind::NICK, kind::RETRACTION].contains(&kind) {
@@ -157,17 +172,14 @@ impl Room {
     /// Like [`Room::check_writable`], once the user's other devices have had their time.
     pub(crate) async fn await_writable(&self) -> Result<(), RoomError> {
         let account = self.shared.account();
-        let may_remove = account
-            .teams
-            .state(self.slot.access.team())
-            .is_none_or(|it| it.role(account.me) >= Some(distchat_crdt::team::Role::Admin));
+        let team = account.teams.state(self.slot.access.team());
+        let may_remove = team.is_none_or(|team| team.role(account.me) >= Some(distchat_crdt::team::Role::Admin));
         if self.name().is_private() && may_remove {
             self.shared.await_devices().await;
             let is_replaced = || self.shared.plan().earlier.contains_key(&self.slot.access.lineage.topic);
             if self.shared.own_peers.may_have_moved() && !self.slot.access.is_replaced && is_replaced() {
-                return Err(self
-                    .slot
-                    .paused("it has just become a new room; send this again to reach the new one".to_owned()));
+                let why = "it has just become a new room; send this again to reach the new one";
+                return Err(self.slot.paused(why.to_owned()));
             }
         }
         self.check_writable()
@@ -188,7 +200,10 @@ impl Room {
             }
             _ => self.slot.access.refusal(),
         };
-        refusal.map_or(Ok(()), |why| Err(self.slot.paused(why.to_owned())))
+        match refusal {
+            Some(why) => Err(self.slot.paused(why.to_owned())),
+            None => Ok(()),
+        }
     }
 
     pub(crate) fn check_length(&self, body: &[u8]) -> Result<(), RoomError> {
@@ -223,12 +238,16 @@ impl Room {
         token: Option<PostToken>,
         is_users: bool,
     ) -> Result<Vec<Message>, RoomError> {
-        bodies.iter().try_for_each(|body| self.check_length(body))?;
+        for body in &bodies {
+            self.check_length(body)?;
+        }
         let count = bodies.len();
         if count == 0 {
             return Ok(Vec::new());
         }
-        self.slot.access.has_notes.fetch_or(![kind::DECISION, kind::NICK].contains(&kind), Ordering::Relaxed);
+
+        let is_note = ![kind::DECISION, kind::NICK].contains(&kind);
+        self.slot.access.has_notes.fetch_or(is_note, Ordering::Relaxed);
         let is_users = is_users && ![kind::NICK, kind::RETRACTION].contains(&kind);
         let post =
             |reply| Command::Post { kind, bodies: bodies.clone(), is_users, poster: Poster { count, token, reply } };

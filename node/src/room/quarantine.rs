@@ -47,7 +47,7 @@ pub(super) async fn withhold_crashing(slot: &Slot, shared: &Shared) -> Result<()
 
 /// Returns the key of a message that panics when it is processed.
 fn crashes(room: &RoomName, own: AuthorId, message: &Message) -> Option<Key> {
-    let withhold_crashing = || {
+    let display = || {
         let mut view = View::new(own, Vec::new(), Key::MIN);
         let stored = StoredMessage {
             key: message.key(),
@@ -60,5 +60,6 @@ fn crashes(room: &RoomName, own: AuthorId, message: &Message) -> Option<Key> {
         };
         (feed::update_of(room, &mut view, message), view.stored(&stored, Timestamp::MAX))
     };
-    catch_unwind(AssertUnwindSafe(withhold_crashing)).is_err().then(|| message.key())
+    let has_panicked = catch_unwind(AssertUnwindSafe(display)).is_err();
+    if has_panicked { Some(message.key()) } else { None }
 }

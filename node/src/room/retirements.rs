@@ -18,8 +18,10 @@ const MAX_RETIRED: usize = 4096;
 const MAX_CLAIMS: usize = 8;
 
 fn read(message: &Message, verifier: &dyn Verifier) -> Option<Retired> {
-    (message.kind() == kind::RETIRED)
-        .then(|| Retired::read(&message.room(), message.author(), message.body(), verifier))?
+    if message.kind() != kind::RETIRED {
+        return None;
+    }
+    Retired::read(&message.room(), message.author(), message.body(), verifier)
 }
 
 /// The retired keys of all rooms.
@@ -30,23 +32,28 @@ impl Retirements {
     pub(crate) fn of(messages: &[Message], verifier: &dyn Verifier) -> Self {
         let all = Self::default();
         for message in messages {
-            read(message, verifier).and_then(|claim| all.add(message, claim.successor));
+            if let Some(claim) = read(message, verifier) {
+                all.add(message, claim.successor);
+            }
         }
         all
     }
 
     /// Returns the retirement if the offered key is new.
     fn add(&self, message: &Message, successor: AuthorId) -> Option<Retirement> {
-        let (mut all, author) = (self.0.write().unwrap_or_else(PoisonError::into_inner), message.author());
+        let mut all = self.0.write().unwrap_or_else(PoisonError::into_inner);
+        let author = message.author();
         if all.len() >= MAX_RETIRED && !all.contains_key(&author) {
             tracing::warn!(%author, "too many keys are retired: this one is marked only in its room");
             return None;
         }
         let known = all.entry(author).or_insert(Retirement { author, time: message.time(), offered: Vec::new() });
         known.time = known.time.min(message.time());
-        let is_new = !known.offered.contains(&successor) && known.offered.len() < MAX_CLAIMS;
-        known.offered.extend(is_new.then_some(successor));
-        is_new.then(|| known.clone())
+        if known.offered.contains(&successor) || known.offered.len() >= MAX_CLAIMS {
+            return None;
+        }
+        known.offered.push(successor);
+        Some(known.clone())
     }
 
     pub(crate) fn all(&self) -> Vec<Retirement> {
@@ -73,7 +80,8 @@ pub(super) struct Vouched(BTreeMap<AuthorId, BTreeMap<Key, Arc<BTreeSet<Key>>>>)
 
 impl Vouched {
     pub(super) async fn load(slot: &Slot, shared: &Shared) -> Result<Self, StoreError> {
-        let (mut vouched, claims) = (Self::default(), slot.store.retirements(Some(slot.number)).await?);
+        let claims = slot.store.retirements(Some(slot.number)).await?;
+        let mut vouched = Self::default();
         vouched.take(slot, shared, &claims.iter().collect::<Vec<_>>()).await?;
         Ok(vouched)
     }
@@ -95,7 +103,8 @@ impl Vouched {
         if claims.len() >= MAX_CLAIMS {
             return Ok(false);
         }
-        claims.insert(claim.key(), store.ancestry(room, claim.author(), tips, Arc::default()).await?.into());
+        let ancestors = store.ancestry(room, claim.author(), tips, Arc::default()).await?;
+        claims.insert(claim.key(), ancestors.into());
         Ok(true)
     }
 
@@ -117,7 +126,8 @@ impl Vouched {
         // A history arrives newest first, so the ancestors come after the claim.
         for (author, claims) in &mut self.0 {
             for good in claims.values_mut() {
-                let arrived = messages.iter().filter(|it| it.author() == *author && good.contains(&it.key()));
+                let arrived =
+                    messages.iter().filter(|message| message.author() == *author && good.contains(&message.key()));
                 let arrived: Vec<Key> = arrived.map(|message| message.key()).collect();
                 if !arrived.is_empty() {
                     let found = slot.store.ancestry(slot.number, *author, arrived, good.clone()).await?;
@@ -138,7 +148,7 @@ impl Vouched {
     }
 }
 
-/// In other rooms, the line that comes with a first claim tells enough.
+/// Warns of a retired key. Outside a conversation, another person's first claim needs no warning: a line comes with it.
 fn warn(slot: &Slot, shared: &Shared, Retirement { author, offered, .. }: &Retirement) {
     let keys = offered.iter().map(AuthorId::short).collect::<Vec<_>>().join(" and ");
     let key = author.short();

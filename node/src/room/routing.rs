@@ -38,7 +38,13 @@ pub(super) struct Routing {
     /// Whether the anchor is known to have the user's name.
     is_named: bool,
     /// The tokens of all parts, as of the first post in this period. Each part's task knows its newer ones.
-    tokens: Option<(Option<Period>, HashMap<PostToken, Topic>)>,
+    tokens: Option<TokenIndex>,
+}
+
+struct TokenIndex {
+    read_in: Option<Period>,
+    /// The part in which each token was used.
+    parts: HashMap<PostToken, Topic>,
 }
 
 impl Room {
@@ -51,7 +57,7 @@ impl Room {
     ) -> Result<Vec<Message>, RoomError> {
         let mut routing = unconstrained(series.routing.lock()).await;
         if kind == kind::NICK && self.slot.access.is_anchor() && self.check_writable().is_err() {
-            // It may have no present period.
+            // A room in which the user must not write may have no period for the present time.
             return self.post_bodies(kind, bodies, token).await;
         }
         if let Some(token) = token
@@ -61,9 +67,10 @@ impl Room {
         }
         let role = Role::of(kind);
         let target = bodies.first().and_then(|body| body.first_chunk()).map(Key::from_bytes);
-        let part = match target.filter(|_| role.has_target() && !role.is_line()) {
-            Some(target) => self.part_for(target, role).await?,
-            None => self.current_part().await?,
+        let belongs_with_target = role.has_target() && !role.is_line();
+        let part = match target {
+            Some(target) if belongs_with_target => self.part_for(target, role).await?,
+            _ => self.current_part().await?,
         };
         if self.slot.access.is_anchor() {
             self.name_in_anchor(kind, &bodies, &mut routing).await?;
@@ -80,7 +87,8 @@ impl Room {
 
     /// Returns the part for something new.
     pub(crate) async fn current_part(&self) -> Result<Self, RoomError> {
-        let (Some(lifetime), Some(series)) = (self.lifetime(), &self.slot.series) else { return Ok(self.clone()) };
+        let Some(lifetime) = self.lifetime() else { return Ok(self.clone()) };
+        let Some(series) = &self.slot.series else { return Ok(self.clone()) };
         self.usable()?;
         if self.is_clock_off(series, lifetime).await {
             let why = "this computer's clock differs too much from those of the others for disappearing messages: set the \
@@ -94,9 +102,15 @@ impl Room {
         self.shared.periods.due.notify_one();
         let mut periods = series.periods.subscribe();
         let opened = tokio::time::timeout(OPENING, periods.wait_for(|periods| current(periods).is_some())).await;
-        let slot = opened.ok().and_then(Result::ok).and_then(|periods| current(&periods));
-        let why = "its history for the present time cannot be opened; check that the disk has space";
-        slot.map(|slot| self.part(slot)).ok_or_else(|| self.slot.paused(why.to_owned()))
+        let slot = match opened {
+            Ok(Ok(periods)) => current(&periods),
+            _ => None,
+        };
+        let Some(slot) = slot else {
+            let why = "its history for the present time cannot be opened; check that the disk has space";
+            return Err(self.slot.paused(why.to_owned()));
+        };
+        Ok(self.part(slot))
     }
 
     /// Whether this node's clock differs from its peers' by more than a quarter of a period.
@@ -104,15 +118,21 @@ impl Room {
         let is_off_in = |slot: &Slot| {
             let status = slot.status.borrow();
             let is_far = |off_ms: i64| off_ms.unsigned_abs() > lifetime.period_ms() / 4;
-            (!status.peers.is_empty()).then(|| status.clock_off_ms.is_some_and(is_far))
+            // A room without peers cannot tell.
+            if status.peers.is_empty() { None } else { Some(status.clock_off_ms.is_some_and(is_far)) }
         };
         // A period that was just opened has heard the peers' clocks last.
-        let is_off =
-            || is_off_in(&self.slot) == Some(true) && self.slot.periods().iter().all(|it| is_off_in(it) != Some(false));
+        let is_off = || {
+            is_off_in(&self.slot) == Some(true)
+                && self.slot.periods().iter().all(|period| is_off_in(period) != Some(false))
+        };
+
         let now = self.shared.now();
         let boot_ms = now.wall_ms.wrapping_sub(u64::try_from(now.mono.as_millis()).unwrap_or(0));
-        if series.boot_ms.swap(boot_ms, Ordering::Relaxed).abs_diff(boot_ms) > CLOCK_SET_MS {
-            // What the tasks have last said of the clock may be from before it was set. A task that fails says so to the post.
+        let previous_boot_ms = series.boot_ms.swap(boot_ms, Ordering::Relaxed);
+        let was_clock_set = previous_boot_ms.abs_diff(boot_ms) > CLOCK_SET_MS;
+        if was_clock_set {
+            // The tasks may have judged the clock before it was set. Errors are ignored here: the post itself will get them.
             self.shared.periods.due.notify_one();
             let _ = tokio::join!(self.catch_up(), self.ask_periods(async |period| period.catch_up().await));
             let until = Instant::now() + HEARING;
@@ -145,7 +165,7 @@ impl Room {
         routing: &mut Routing,
     ) -> Result<Option<Vec<Message>>, RoomError> {
         let current = self.lifetime().map(|lifetime| lifetime.period_at(now_ms()));
-        if routing.tokens.as_ref().is_none_or(|(read_in, _)| *read_in != current) {
+        if routing.tokens.as_ref().is_none_or(|index| index.read_in != current) {
             let mut tokens = HashMap::new();
             for part in self.slot.parts(&self.shared).await? {
                 let found = match part.store.tokens(part.number).await {
@@ -155,25 +175,28 @@ impl Room {
                 };
                 tokens.extend(found.into_iter().map(|token| (token, part.topic)));
             }
-            routing.tokens = Some((current, tokens));
+            routing.tokens = Some(TokenIndex { read_in: current, parts: tokens });
         }
-        let Some(topic) = routing.tokens.as_ref().and_then(|(_, tokens)| tokens.get(&token)) else { return Ok(None) };
+
+        let Some(topic) = routing.tokens.as_ref().and_then(|index| index.parts.get(&token)) else { return Ok(None) };
         let parts = self.slot.parts(&self.shared).await?;
         let Some(part) = parts.iter().find(|part| part.topic == *topic) else { return Ok(None) };
-        Ok(Some(part.store.posted_with(part.number, token, count).await?).filter(|posted| !posted.is_empty()))
+        let posted = part.store.posted_with(part.number, token, count).await?;
+        if posted.is_empty() { Ok(None) } else { Ok(Some(posted)) }
     }
 
     fn open_period(&self, period: Period) -> Option<Self> {
         self.slot.periods().into_iter().find(|slot| slot.access.period == Some(period)).map(|slot| self.part(slot))
     }
 
-    /// Whoever writes stays a member when their lines have expired, and so is invited to a successor.
+    /// Posts the user's name in the anchor, so that they stay a member after their lines expire, and are invited to a successor.
     async fn name_in_anchor(&self, kind: u32, bodies: &[Vec<u8>], routing: &mut Routing) -> Result<(), RoomError> {
         let own = self.shared.signer.author();
         if kind == kind::NICK {
             self.post_bodies(kind, bodies.to_vec(), None).await?;
         } else if !routing.is_named && !self.slot.store.has_author(self.slot.number, own).await? {
-            self.post_body(kind::NICK, self.info().nick.unwrap_or_else(|| own.short()).into_bytes(), None).await?;
+            let nick = self.info().nick.unwrap_or_else(|| own.short());
+            self.post_body(kind::NICK, nick.into_bytes(), None).await?;
         }
         routing.is_named = true;
         Ok(())

@@ -101,10 +101,12 @@ impl Shared {
     /// See [`crate::Node::await_devices`].
     pub(crate) async fn await_devices(&self) {
         if self.own_peers.is_waiting() {
-            // The sender is a part of this.
-            let _ = self.own_peers.readiness.subscribe().wait_for(|it| *it != Readiness::Waiting).await;
+            let mut readiness = self.own_peers.readiness.subscribe();
+            // This cannot fail, because `self` holds the sender.
+            let _ = readiness.wait_for(|readiness| *readiness != Readiness::Waiting).await;
         }
-        if self.own_peers.advance(Readiness::Unanswered, Readiness::Ready) {
+        let must_warn = self.own_peers.advance(Readiness::Unanswered, Readiness::Ready);
+        if must_warn {
             let cause = if self.own_peers.are_several() {
                 "none of your other devices has answered (`devices` lists them): if you have removed somebody there lately"
             } else {
@@ -117,15 +119,18 @@ impl Shared {
     }
 
     pub(crate) fn check_unretired(&self, room: &RoomName) -> Result<(), RoomError> {
+        if !self.retirements.has(&self.signer.author()) {
+            return Ok(());
+        }
         let why =
             "your key was replaced; write from the profile with the new key, or link a new profile (--name) to that";
-        let refusal = || RoomError::Paused { room: room.clone(), why: why.to_owned() };
-        if self.retirements.has(&self.signer.author()) { Err(refusal()) } else { Ok(()) }
+        Err(RoomError::Paused { room: room.clone(), why: why.to_owned() })
     }
 
     /// Notes that a peer has proved who its author is. Returns whether that is new.
     pub(super) fn first_proof(&self, peer: libp2p::PeerId, author: AuthorId) -> bool {
-        self.proven.lock().unwrap_or_else(PoisonError::into_inner).insert(peer, author) != Some(author)
+        let previous = self.proven.lock().unwrap_or_else(PoisonError::into_inner).insert(peer, author);
+        previous != Some(author)
     }
 
     /// Forgets a disconnected peer. Returns its author, if that was proven.
@@ -139,18 +144,23 @@ impl Shared {
         let anchor = slot.anchor();
         let inherited = anchor.as_ref().and_then(|anchor| anchor.status.borrow().own_nick.clone());
         let is_introduced = slot.is_introduced() || anchor.is_some_and(|anchor| anchor.is_introduced());
-        let (stored, posted) = (self.state.read(), view.own_nick());
-        let nick = match &stored.configured_nick {
-            Some(configured) => Some(configured).filter(|_| !is_introduced),
-            None => {
-                stored.state.nick.as_ref().filter(|_| posted.is_none_or(|(at, _)| at.time.millis() < stored.named_ms))
-            }
+
+        let stored = self.state.read();
+        let posted = view.own_nick();
+        let is_chosen_since_post = posted.is_none_or(|(key, _)| key.time.millis() < stored.named_ms);
+        let chosen = match &stored.configured_nick {
+            Some(configured) if !is_introduced => Some(configured.as_str()),
+            None if is_chosen_since_post => stored.state.nick.as_deref(),
+            _ => None,
         };
-        let nick = nick.map(String::as_str).or(posted.map(|(_, nick)| nick));
-        nick.or(inherited.as_deref())
-            .or(slot.access.nick.as_deref())
-            .or(self.default_nick.as_deref())
-            .map(str::to_owned)
+        let by_priority = [
+            chosen,
+            posted.map(|(_, nick)| nick),
+            inherited.as_deref(),
+            slot.access.nick.as_deref(),
+            self.default_nick.as_deref(),
+        ];
+        by_priority.into_iter().flatten().next().map(str::to_owned)
     }
 
     pub(super) fn overlay(&self) -> Option<Arc<dyn Overlay>> {

@@ -83,11 +83,11 @@ pub(crate) struct SleepState {
     room: RoomId,
     slot: Weak<Slot>,
     wakes: Arc<Wakes>,
-    phase: Mutex<Phase>,
+    phase: Mutex<SleepPhase>,
 }
 
 #[derive(Debug)]
-enum Phase {
+enum SleepPhase {
     /// The room is being opened. This includes a look into the mailbox, so the bell need not wake it.
     Opening,
     Awake(Option<Resumed>),
@@ -98,18 +98,18 @@ enum Phase {
 
 impl SleepState {
     pub(super) fn new(me: &PeerId, room: RoomId, slot: Weak<Slot>, wakes: Arc<Wakes>) -> Self {
-        Self { me: peer_of(me), room, slot, wakes, phase: Mutex::new(Phase::Opening) }
+        Self { me: peer_of(me), room, slot, wakes, phase: Mutex::new(SleepPhase::Opening) }
     }
 
     /// Locks the phase. The lock is held only briefly, and never while something can panic. So the data is consistent
     /// even if the lock is poisoned.
-    fn phase(&self) -> MutexGuard<'_, Phase> {
+    fn phase(&self) -> MutexGuard<'_, SleepPhase> {
         self.phase.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Marks the room as awake, because it is about to get its first task.
     pub(super) fn awake(&self) {
-        *self.phase() = Phase::Awake(None);
+        *self.phase() = SleepPhase::Awake(None);
     }
 
     /// Puts the room to sleep. Returns `false` if something is in its mailbox.
@@ -117,55 +117,55 @@ impl SleepState {
         let mut phase = self.phase();
         let empty = mailbox.is_empty();
         if empty {
-            *phase = Phase::Asleep(asleep);
+            *phase = SleepPhase::Asleep(asleep);
         }
         empty
     }
 
     /// Marks the room as left. Nothing put into its mailbox from now on has any effect.
     pub(super) fn close(&self) {
-        *self.phase() = Phase::Closed;
+        *self.phase() = SleepPhase::Closed;
     }
 
     pub(super) fn is_closed(&self) -> bool {
-        matches!(*self.phase(), Phase::Closed)
+        matches!(*self.phase(), SleepPhase::Closed)
     }
 
     /// Whether the room is asleep, and some peer has confirmed that it has everything written here since the start.
     pub(super) fn sleeps_delivered(&self) -> bool {
-        matches!(&*self.phase(), Phase::Asleep(Asleep { delivered: true, .. }))
+        matches!(&*self.phase(), SleepPhase::Asleep(Asleep { delivered: true, .. }))
     }
 
     /// Notes that the disk works again. Returns whether the room is asleep and was paused until then. A room that is
     /// awake watches the disk itself.
     pub(super) fn disk_works(&self) -> bool {
         match &mut *self.phase() {
-            Phase::Asleep(asleep) => std::mem::take(&mut asleep.awaits_disk),
-            Phase::Opening | Phase::Awake(_) | Phase::Closed => false,
+            SleepPhase::Asleep(asleep) => std::mem::take(&mut asleep.awaits_disk),
+            SleepPhase::Opening | SleepPhase::Awake(_) | SleepPhase::Closed => false,
         }
     }
 
     /// Takes what the previous task passed on, if it put the room to sleep.
     pub(super) fn resumed(&self) -> Option<Resumed> {
         match &mut *self.phase() {
-            Phase::Awake(resumed) => resumed.take(),
-            Phase::Opening | Phase::Asleep(_) | Phase::Closed => None,
+            SleepPhase::Awake(resumed) => resumed.take(),
+            SleepPhase::Opening | SleepPhase::Asleep(_) | SleepPhase::Closed => None,
         }
     }
 }
 
 impl Doorbell for SleepState {
     fn is_awake(&self) -> bool {
-        matches!(*self.phase(), Phase::Awake(_))
+        matches!(*self.phase(), SleepPhase::Awake(_))
     }
 
     fn ring(&self) -> bool {
         let mut phase = self.phase();
         match &mut *phase {
-            Phase::Opening => false,
-            Phase::Awake(_) | Phase::Closed => true,
-            Phase::Asleep(asleep) => {
-                *phase = Phase::Awake(Some(std::mem::take(&mut asleep.resumed)));
+            SleepPhase::Opening => false,
+            SleepPhase::Awake(_) | SleepPhase::Closed => true,
+            SleepPhase::Asleep(asleep) => {
+                *phase = SleepPhase::Awake(Some(std::mem::take(&mut asleep.resumed)));
                 // If the slot is gone, there is no room to wake.
                 if let Some(slot) = self.slot.upgrade() {
                     self.wakes.add(slot);
@@ -177,18 +177,23 @@ impl Doorbell for SleepState {
 
     fn answer(&self, asker: &PeerId, request: &Request) -> Option<Response> {
         let phase = self.phase();
-        let Phase::Asleep(asleep) = &*phase else { return None };
+        let SleepPhase::Asleep(asleep) = &*phase else { return None };
         match request {
             Request::Hello(hello) => {
                 let [room] = &*hello.rooms else { return None };
-                let same = (room.count, room.root) == (asleep.count, asleep.root) && room.upper >= asleep.newest;
+                let holds_same = room.count == asleep.count && room.root == asleep.root && room.upper >= asleep.newest;
+                if !holds_same {
+                    return None;
+                }
                 let rooms = List::cut(vec![RoomGreeting::Equal(0)]);
-                same.then(|| Response::Hello(Greeting { clock: now_ms(), rooms }))
+                Some(Response::Hello(Greeting { clock: now_ms(), rooms }))
             }
             // Topics are no secret. A peer that knows the topic, but cannot prove that it knows the room, is refused
             // without waking the room.
-            Request::Enter(enter) => (enter.proof != proof(&self.room, &peer_of(asker), &self.me))
-                .then_some(Response::Refused(Refusal::Denied)),
+            Request::Enter(enter) => {
+                let knows_room = enter.proof == proof(&self.room, &peer_of(asker), &self.me);
+                if knows_room { None } else { Some(Response::Refused(Refusal::Denied)) }
+            }
             _ => None,
         }
     }
@@ -295,21 +300,15 @@ mod tests {
     }
 
     async fn slot(wakes: &Arc<Wakes>) -> (PeerId, Arc<Slot>) {
-        let (me, name) = (PeerId::random(), RoomName::parse("general").unwrap());
+        let me = PeerId::random();
+        let name = RoomName::parse("general").unwrap();
         let store = Store::open(None).unwrap();
         let number: RoomNo = store.room(&name).await.unwrap();
         store.close().await;
-        (
-            me,
-            Slot::new(
-                crate::room::Access::new(name.clone(), name.into()),
-                (store, number),
-                CancellationToken::new(),
-                &me,
-                wakes.clone(),
-                OwnPosts::default(),
-            ),
-        )
+        let access = crate::room::Access::new(name.clone(), name.into());
+        let slot =
+            Slot::new(access, (store, number), CancellationToken::new(), &me, wakes.clone(), OwnPosts::default());
+        (me, slot)
     }
 
     fn asleep(count: u64, newest: u64) -> Asleep {
@@ -348,7 +347,8 @@ mod tests {
             // Does what the supervisor and the room's tasks do in turn: empties the mailbox, and puts the room to
             // sleep.
             let taking = scope.spawn(|| {
-                let (mut taken, mut last) = (0, false);
+                let mut taken = 0;
+                let mut is_last_round = false;
                 loop {
                     for slot in wakes.take() {
                         let mut mailbox = slot.mailbox.try_lock().expect("one task at a time");
@@ -361,13 +361,16 @@ mod tests {
                             }
                         }
                     }
-                    if std::mem::replace(&mut last, given.load(Ordering::SeqCst)) {
+                    if is_last_round {
                         return taken;
                     }
+                    is_last_round = given.load(Ordering::SeqCst);
                 }
             });
             let givers: Vec<_> = (0..GIVERS).map(|_| scope.spawn(|| give(&slot.inbox(), EACH))).collect();
-            givers.into_iter().for_each(|giver| giver.join().unwrap());
+            for giver in givers {
+                giver.join().unwrap();
+            }
             given.store(true, Ordering::SeqCst);
             taking.join().unwrap()
         });
@@ -379,13 +382,15 @@ mod tests {
     async fn sleeping_room_answers_only_unchanged_state() {
         let wakes = Arc::new(Wakes::default());
         let (me, slot) = slot(&wakes).await;
-        let (sleep_state, asker) = (slot.sleep_state(), PeerId::random());
+        let sleep_state = slot.sleep_state();
+        let asker = PeerId::random();
         let hello = |upper, count, root| {
             let room = RoomHello { handle: 1, upper: Timestamp(upper), count, root: Fingerprint([root; 32]) };
             sleep_state.answer(&asker, &Request::Hello(Hello { clock: 5, rooms: List::cut(vec![room]) }))
         };
         let enter = |proof| {
-            let (topic, author) = (slot.id.topic(), distchat_crdt::AuthorId([1; 32]));
+            let topic = slot.id.topic();
+            let author = distchat_crdt::AuthorId([1; 32]);
             let signature = distchat_crdt::Signature([2; 64]);
             sleep_state.answer(&asker, &Request::Enter(Enter { topic, handle: 3, proof, author, signature }))
         };

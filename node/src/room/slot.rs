@@ -96,7 +96,7 @@ pub(crate) struct Slot {
     suspect: AtomicBool,
     /// The message that caused the crashes was found, so they do not count any more.
     pardoned: AtomicBool,
-    kept: Mutex<Kept>,
+    handover: Mutex<Handover>,
 }
 
 pub(crate) struct Mailbox {
@@ -106,7 +106,7 @@ pub(crate) struct Mailbox {
 }
 
 /// What a restarted task needs to know from the one before it.
-struct Kept {
+struct Handover {
     /// The commits that were not reported to users yet, oldest first.
     unannounced: VecDeque<Arc<Unannounced>>,
     /// The newest message shown to users. `None` until the room is loaded for the first time.
@@ -206,11 +206,12 @@ impl Slot {
             peers: Vec::new(),
         };
         let id = RoomId::of(access.full_name.expose());
+        let has_several_parts = !access.lineage.is_plain() && access.period.is_none();
         Arc::new_cyclic(|slot| Self {
             id,
             sleep_state: Arc::new(SleepState::new(me, id, slot.clone(), wakes)),
             name: access.name.clone(),
-            series: (!access.lineage.is_plain() && access.period.is_none()).then(Box::default),
+            series: has_several_parts.then(Box::default),
             // Users hear of a period's room, and not of the period.
             opened: AtomicBool::new(access.period.is_some()),
             access,
@@ -232,7 +233,7 @@ impl Slot {
             handle: AtomicU32::new(0),
             suspect: AtomicBool::new(false),
             pardoned: AtomicBool::new(false),
-            kept: Mutex::new(Kept { unannounced: VecDeque::new(), newest_shown: None, own_posts }),
+            handover: Mutex::new(Handover { unannounced: VecDeque::new(), newest_shown: None, own_posts }),
         })
     }
 
@@ -253,9 +254,9 @@ impl Slot {
         .await
     }
 
-    /// Has a line reported as changed, by something that is no message.
+    /// Asks the task to report a line as changed, when the cause is not a new message.
     pub(crate) fn line_changed(&self, key: Key) {
-        // Such a line is not settled, so front ends also read it again by themselves.
+        // If the mailbox is full, front ends still see the change, because they poll lines that are not settled.
         if self.commands.try_send(Box::new(Command::Changed(key))).is_ok() {
             self.sleep_state.ring();
         }
@@ -266,7 +267,7 @@ impl Slot {
         Inbox::new(self.inputs.clone(), self.sleep_state.clone())
     }
 
-    /// The bell that wakes the room when something is in its mailbox.
+    /// Whether the room is asleep or awake.
     pub(super) fn sleep_state(&self) -> &SleepState {
         &self.sleep_state
     }
@@ -328,18 +329,28 @@ impl Slot {
     /// Joins the network. If the network's task has ended for good, the room does without, like all others. Users have
     /// been told that.
     pub(crate) async fn join(&self, network: &Network) {
-        let joined = match self.access.partner() {
-            _ if self.access.is_thinned => Ok(NO_HANDLE),
-            Some(_) => network.join_directly(self.id.topic(), self.inbox()).await,
-            None if self.access.is_replaced => network.join_guarded(&self.id, Guard::Earlier, self.inbox()).await,
-            None if self.name.is_alias() => match self.access.team() {
-                Some(team) => network.join_guarded(&self.id, Guard::Team(team), self.inbox()).await,
-                None => network.join(&self.id, self.inbox()).await,
-            },
-            None => network.join_guarded(&self.id, Guard::Public, self.inbox()).await,
+        let joined = if self.access.is_thinned {
+            Ok(NO_HANDLE)
+        } else if self.access.partner().is_some() {
+            network.join_directly(self.id.topic(), self.inbox()).await
+        } else if let Some(guard) = self.guard() {
+            network.join_guarded(&self.id, guard, self.inbox()).await
+        } else {
+            network.join(&self.id, self.inbox()).await
         };
         if let Ok(handle) = joined {
             self.handle.store(handle, Ordering::Relaxed);
+        }
+    }
+
+    /// What decides who may enter. A private room outside a team needs only its secret.
+    fn guard(&self) -> Option<Guard> {
+        if self.access.is_replaced {
+            Some(Guard::Earlier)
+        } else if self.name.is_alias() {
+            self.access.team().map(Guard::Team)
+        } else {
+            Some(Guard::Public)
         }
     }
 
@@ -369,7 +380,10 @@ impl Slot {
 
     /// The event that reports the room's current state to users.
     pub(crate) fn event(&self) -> event::Event {
-        let info = self.anchor().map_or_else(|| self.info(), |anchor| anchor.info());
+        let info = match self.anchor() {
+            Some(anchor) => anchor.info(),
+            None => self.info(),
+        };
         event::Event::Room {
             room: info.name,
             messages: info.messages,
@@ -380,7 +394,9 @@ impl Slot {
 
     /// Wakes those who wait for a receipt.
     pub(super) fn note_receipt(&self) {
-        self.anchor().as_deref().unwrap_or(self).receipts.send_modify(|receipts| *receipts += 1);
+        let anchor = self.anchor();
+        let whole_room = anchor.as_deref().unwrap_or(self);
+        whole_room.receipts.send_modify(|receipts| *receipts += 1);
     }
 
     pub(crate) fn set_state(&self, state: RoomState) {
@@ -390,14 +406,18 @@ impl Slot {
                 status.sync = SyncState::Alone;
             });
         }
-        self.statistics.send_modify(|so_far| so_far.restarts += u64::from(state == RoomState::Restarted));
+        self.statistics.send_modify(|counts| {
+            if state == RoomState::Restarted {
+                counts.restarts += 1;
+            }
+        });
         self.state.send_replace(state);
     }
 
     /// Whether this node's author has written here since the node started. Its display name is on disk then, because it
     /// comes before the first message, in the same commit or an earlier one.
     pub(crate) fn is_introduced(&self) -> bool {
-        !self.kept().own_posts.is_empty()
+        !self.handover().own_posts.is_empty()
     }
 
     /// Notes that a message may cause the crashes.
@@ -425,28 +445,28 @@ impl Slot {
 
     /// Locks what is kept for the next task. The lock is held only briefly, and never while something can panic. So the
     /// data is consistent even if the lock is poisoned.
-    fn kept(&self) -> MutexGuard<'_, Kept> {
-        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
+    fn handover(&self) -> MutexGuard<'_, Handover> {
+        self.handover.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Remembers messages written here that are on disk, so that a later task can collect receipts for them.
     pub(crate) fn add_own_posts(&self, messages: &[Message]) {
-        self.kept().own_posts.add(messages);
+        self.handover().own_posts.add(messages);
     }
 
     /// Remembers that an author's node has everything written here up to this message.
     pub(super) fn confirmed(&self, author: AuthorId, through: Key) {
-        self.kept().own_posts.confirmed.insert(author, through);
+        self.handover().own_posts.confirmed.insert(author, through);
     }
 
     /// What was written here since the node started.
     pub(super) fn own_posts(&self) -> OwnPosts {
-        self.kept().own_posts.clone()
+        self.handover().own_posts.clone()
     }
 
     /// Takes what was written here since the node started, because the room was left.
     pub(crate) fn take_own_posts(&self) -> OwnPosts {
-        std::mem::take(&mut self.kept().own_posts)
+        std::mem::take(&mut self.handover().own_posts)
     }
 
     /// Remembers that a commit is on its way to the disk.
@@ -459,31 +479,31 @@ impl Slot {
     ) -> Arc<Unannounced> {
         let durable = AtomicBool::new(false);
         let unannounced = Arc::new(Unannounced { commit, arrived_ms, frontier, forked, durable });
-        self.kept().unannounced.push_back(unannounced.clone());
+        self.handover().unannounced.push_back(unannounced.clone());
         unannounced
     }
 
     /// The oldest commit that was not reported to users yet.
     pub(super) fn to_announce(&self) -> Option<Arc<Unannounced>> {
-        self.kept().unannounced.front().cloned()
+        self.handover().unannounced.front().cloned()
     }
 
     /// Forgets the commits that did not get to the disk. Must only be called when none is on its way any more.
     pub(super) fn forget_failed(&self) {
-        self.kept().unannounced.retain(|commit| commit.durable.load(Ordering::Acquire));
+        self.handover().unannounced.retain(|commit| commit.durable.load(Ordering::Acquire));
     }
 
     /// Notes that the oldest commit was reported to users.
     pub(super) fn announced(&self, newest_shown: Key) {
-        let mut kept = self.kept();
-        kept.unannounced.pop_front();
-        kept.newest_shown = Some(newest_shown);
+        let mut handover = self.handover();
+        handover.unannounced.pop_front();
+        handover.newest_shown = Some(newest_shown);
     }
 
     /// The newest message that users were shown. For the first task this is `stored`, the newest in the store. Later
     /// ones may find newer messages there, which a crashed task has not reported.
     pub(super) fn newest_shown(&self, stored: Key) -> Key {
-        *self.kept().newest_shown.get_or_insert(stored)
+        *self.handover().newest_shown.get_or_insert(stored)
     }
 
     /// Empties the mailbox. Callers that wait for an answer learn that there will be none.

@@ -40,8 +40,12 @@ mod tests {
     fn check(failures: &[u64], expect: &[u64]) {
         let start = Instant::now();
         let mut backoff = Backoff::default();
-        let pauses = failures.iter().map(|at| backoff.failed(start + Duration::from_secs(*at)).as_secs());
-        assert_eq!(pauses.collect::<Vec<_>>(), expect, "{failures:?}");
+        let mut pauses = Vec::new();
+        for second in failures {
+            let pause = backoff.failed(start + Duration::from_secs(*second));
+            pauses.push(pause.as_secs());
+        }
+        assert_eq!(pauses, expect, "{failures:?}");
     }
 
     #[test]

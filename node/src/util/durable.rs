@@ -35,7 +35,10 @@ pub(crate) fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
     file.sync_all()?;
     drop(file);
     fs::rename(temporary, path)?;
-    path.parent().map_or(Ok(()), sync_dir)
+    match path.parent() {
+        Some(directory) => sync_dir(directory),
+        None => Ok(()),
+    }
 }
 
 /// Removes a file, if it exists.

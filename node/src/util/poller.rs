@@ -20,10 +20,10 @@ type Check = Box<dyn FnMut() -> bool + Send>;
 
 /// A handle to the thread, which runs only while somebody waits.
 #[derive(Clone, Default)]
-pub(crate) struct Poller(Arc<Mutex<State>>);
+pub(crate) struct Poller(Arc<Mutex<Schedule>>);
 
 #[derive(Default)]
-struct State {
+struct Schedule {
     /// The checks that the thread takes over in its next round.
     added: Vec<Check>,
     is_running: bool,
@@ -41,28 +41,40 @@ impl Poller {
     pub(crate) async fn until<T: Send + 'static>(&self, mut check: impl FnMut() -> Option<T> + Send + 'static) -> T {
         let (sender, found) = oneshot::channel();
         let mut sender = Some(sender);
-        self.state().added.push(Box::new(move || {
-            let Some(waiting) = sender.take().filter(|waiting| !waiting.is_closed()) else { return false };
-            match catch_unwind(AssertUnwindSafe(&mut check)).transpose() {
-                // This fails if the caller has just stopped waiting.
-                Some(result) => drop(waiting.send(result)),
-                None => sender = Some(waiting),
+        self.schedule().added.push(Box::new(move || {
+            let Some(waiting) = sender.take() else { return false };
+            if waiting.is_closed() {
+                return false;
             }
-            sender.is_some()
+            match catch_unwind(AssertUnwindSafe(&mut check)).transpose() {
+                Some(result) => {
+                    // This fails if the caller has just stopped waiting.
+                    waiting.send(result).ok();
+                    false
+                }
+                None => {
+                    sender = Some(waiting);
+                    true
+                }
+            }
         }));
         while let Err(error) = self.start() {
             tracing::warn!(%error, "changes of files and interfaces are not noticed until a thread can be started");
             tokio::time::sleep(10 * PERIOD).await;
         }
-        found.await.unwrap_or_else(|closed| Err(Box::new(closed))).unwrap_or_else(|panic| resume_unwind(panic))
+        match found.await {
+            Ok(Ok(value)) => value,
+            Ok(Err(panic)) => resume_unwind(panic),
+            Err(closed) => resume_unwind(Box::new(closed)),
+        }
     }
 
     fn start(&self) -> std::io::Result<()> {
-        let mut state = self.state();
-        if !state.is_running {
+        let mut schedule = self.schedule();
+        if !schedule.is_running {
             let poller = self.clone();
             thread::Builder::new().name("poller".to_owned()).spawn(move || poller.run())?;
-            state.is_running = true;
+            schedule.is_running = true;
         }
         Ok(())
     }
@@ -71,18 +83,18 @@ impl Poller {
         let mut checks = Vec::new();
         loop {
             thread::sleep(PERIOD);
-            let mut state = self.state();
-            checks.append(&mut state.added);
+            let mut schedule = self.schedule();
+            checks.append(&mut schedule.added);
             if checks.is_empty() {
-                state.is_running = false;
+                schedule.is_running = false;
                 return;
             }
-            drop(state);
+            drop(schedule);
             checks.retain_mut(|check| check());
         }
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn schedule(&self) -> MutexGuard<'_, Schedule> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -95,7 +107,8 @@ mod tests {
 
     #[tokio::test]
     async fn panic_reaches_its_caller_and_other_checks_go_on() {
-        let (poller, mut calls) = (Poller::default(), 0);
+        let poller = Poller::default();
+        let mut calls = 0;
         let panicking = AssertUnwindSafe(poller.until::<()>(|| panic!("as the test wants"))).catch_unwind();
         let counting = poller.until(move || {
             calls += 1;

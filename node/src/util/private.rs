@@ -46,12 +46,14 @@ pub(crate) enum Refused {
 /// corrected. Returns warnings about that, and about anything else that the user should know. Blocks.
 pub(crate) fn directory(dir: &Path) -> Result<Vec<String>, Refused> {
     create_dir(dir).map_err(|error| Refused::Io(dir.to_owned(), error))?;
-    let mut told = Vec::from_iter(system::way(dir)?);
-    if system::close(dir, 0o700).map_err(|error| Refused::Io(dir.to_owned(), error))? {
-        told.push(format!("other users had access to {}: it is now private", dir.display()));
+    let mut warnings = Vec::new();
+    warnings.extend(system::check_path(dir)?);
+    let was_open = system::close(dir, 0o700).map_err(|error| Refused::Io(dir.to_owned(), error))?;
+    if was_open {
+        warnings.push(format!("other users had access to {}: it is now private", dir.display()));
     }
-    told.extend(system::entries(dir)?);
-    Ok(told)
+    warnings.extend(system::entries(dir)?);
+    Ok(warnings)
 }
 
 /// Whether there is such a directory, and nothing in it can come from anybody but its user and root. Changes nothing.

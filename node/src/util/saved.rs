@@ -61,11 +61,14 @@ impl<T: Clone + Default + Serialize + DeserializeOwned + Send + 'static> Saved<T
     /// Reads a file of a profile. If that fails, begins with the default, and returns a warning that ends in `lost`. Blocks.
     pub(crate) fn load(directory: Option<&Path>, file: &str, lost: &str) -> (Self, Option<String>) {
         let path = directory.map(|directory| directory.join(file));
-        let (value, warning) = match path.as_deref().map(|path| (path, read(path))) {
-            Some((_, Ok(value))) => (value, None),
-            Some((path, Err(error))) => (T::default(), Some(set_aside(path, &error, lost))),
-            None => (T::default(), None),
-        };
+        let mut value = T::default();
+        let mut warning = None;
+        if let Some(path) = &path {
+            match read(path) {
+                Ok(stored) => value = stored,
+                Err(error) => warning = Some(set_aside(path, &error, lost)),
+            }
+        }
         (Self { value: watch::Sender::new(value), due: watch::Sender::default(), path }, warning)
     }
 
@@ -95,13 +98,19 @@ impl<T: Clone + Default + Serialize + DeserializeOwned + Send + 'static> Saved<T
 
     fn save_within(&self, delay: Duration) {
         let at = Instant::now() + delay;
-        self.due.send_modify(|due| *due = Some(due.map_or(at, |due| due.min(at))));
+        self.due.send_modify(|due| {
+            if due.is_none_or(|planned| at < planned) {
+                *due = Some(at);
+            }
+        });
     }
 
     /// Writes the changes until `stop`, and then the last ones. Passes the first of consecutive failures to `warn`.
     pub(crate) async fn save(&self, stop: &CancellationToken, warn: impl Fn(String)) {
         let Some(path) = &self.path else { return };
-        let (mut due, mut is_failing, mut is_last) = (self.due.subscribe(), false, false);
+        let mut due = self.due.subscribe();
+        let mut is_failing = false;
+        let mut is_last = false;
         while !is_last {
             let at = *due.borrow_and_update();
             is_last = tokio::select! {
@@ -110,12 +119,16 @@ impl<T: Clone + Default + Serialize + DeserializeOwned + Send + 'static> Saved<T
                 () = sleep_until(at.unwrap_or_else(Instant::now)), if at.is_some() => false,
                 _ = due.changed() => continue,
             };
-            if self.due.send_replace(None).is_none() {
+            let was_due = self.due.send_replace(None);
+            if was_due.is_none() {
                 continue;
             }
-            let (file, value) = (path.clone(), self.read().clone());
+
+            let file = path.clone();
+            let value = self.read().clone();
             let written = spawn_blocking(move || write(&file, &value)).await.unwrap_or_else(|error| Err(error.into()));
-            let was_failing = std::mem::replace(&mut is_failing, written.is_err());
+            let was_failing = is_failing;
+            is_failing = written.is_err();
             if let Err(error) = written {
                 self.save_within(RETRY);
                 if !was_failing {
@@ -154,8 +167,12 @@ mod tests {
     async fn delayed_change_is_written_when_it_is_due() {
         let directory = tempfile::tempdir().unwrap();
         let (saved, _) = Saved::<u8>::load(Some(directory.path()), "file", "lost");
-        let (start, delay) = (Instant::now(), Duration::from_millis(200));
-        saved.edit_within(delay, |value| std::mem::replace(value, 7) != 7);
+        let start = Instant::now();
+        let delay = Duration::from_millis(200);
+        saved.edit_within(delay, |value| {
+            *value = 7;
+            true
+        });
         let stop = CancellationToken::new();
         let check = async {
             while read::<u8>(&directory.path().join("file")).unwrap() != 7 {

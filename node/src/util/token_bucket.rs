@@ -2,7 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-const NANOS: u128 = 1_000_000_000;
+const NANOS_PER_SECOND: u128 = 1_000_000_000;
+const MICROS_PER_SECOND: u64 = 1_000_000;
+/// The resolution of a timer.
+const MIN_WAIT: Duration = Duration::from_millis(1);
 
 /// A rate limit: `burst` tokens at once, and `per_second` after that.
 #[derive(Clone, Copy, Debug)]
@@ -41,14 +44,17 @@ impl TokenBucket {
     /// Returns how many tokens are left.
     pub(crate) fn left(&mut self, now: Instant) -> i64 {
         let per_second = u128::from(self.rate.per_second);
-        let gained = now.saturating_duration_since(self.filled).as_nanos() * per_second / NANOS;
+        let gained = now.saturating_duration_since(self.filled).as_nanos() * per_second / NANOS_PER_SECOND;
         match i64::try_from(gained) {
             Ok(tokens) if tokens < self.burst() - self.left => {
                 self.left += tokens;
                 // The time towards the next token is kept, so that frequent calls lose nothing.
-                self.filled += Duration::from_nanos((gained * NANOS).div_ceil(per_second) as u64);
+                self.filled += Duration::from_nanos((gained * NANOS_PER_SECOND).div_ceil(per_second) as u64);
             }
-            _ => (self.left, self.filled) = (self.left.max(self.burst()), now.max(self.filled)),
+            _ => {
+                self.left = self.left.max(self.burst());
+                self.filled = now.max(self.filled);
+            }
         }
         self.left
     }
@@ -59,9 +65,11 @@ impl TokenBucket {
 
     /// Takes one token. Returns false if none is left.
     pub(crate) fn take(&mut self, now: Instant) -> bool {
-        let some = self.left(now) > 0;
-        self.left -= i64::from(some);
-        some
+        let has_token = self.left(now) > 0;
+        if has_token {
+            self.left -= 1;
+        }
+        has_token
     }
 
     /// Takes tokens even if there are too few. The debt is limited to a burst, so that one cost does not block for long.
@@ -77,7 +85,8 @@ impl TokenBucket {
     /// How long to wait until a token is left, at least a timer's millisecond. `None` if one is left now.
     pub(crate) fn wait(&mut self, now: Instant) -> Option<Duration> {
         let debt = u64::try_from(-self.left(now)).ok()?;
-        Some(Duration::from_micros((debt * 1_000_000).div_ceil(self.rate.per_second).max(1000)))
+        let micros = (debt * MICROS_PER_SECOND).div_ceil(self.rate.per_second);
+        Some(Duration::from_micros(micros).max(MIN_WAIT))
     }
 }
 

@@ -29,12 +29,17 @@ pub(super) async fn fold(
     let linked = lines.iter().filter(|line| line.quote.is_some() || targets.contains(&line.key)).map(threads::link);
     let forest = Forest::new(linked, threads::COUNTED);
     let forest = threads::walk(slot, shared, horizon, forest).await?;
-    let nick = view.map_or_else(|| slot.info().nick, |view| shared.own_nick(slot, view)).unwrap_or_default();
-    let names = match lines.iter().any(|line| line.text().contains('@')) {
-        true => names(reader, view, &nick).await?,
-        false => Names::default(),
+
+    let nick = match view {
+        Some(view) => shared.own_nick(slot, view),
+        None => slot.info().nick,
     };
-    let (author, level) = (shared.signer.author(), shared.state.read().state.notify_level(&slot.name));
+    let nick = nick.unwrap_or_default();
+    let may_have_mentions = lines.iter().any(|line| line.text().contains('@'));
+    let names = if may_have_mentions { names(reader, view, &nick).await? } else { Names::default() };
+
+    let author = shared.signer.author();
+    let level = shared.state.read().state.notify_level(&slot.name);
     let user = Recipient { author, nick: &nick, in_conversation: slot.name.is_conversation(), level };
     let written = forest.first_lines(author);
     for line in lines {
@@ -43,7 +48,9 @@ pub(super) async fn fold(
             Some(_) => line.thread = Some(forest.root(line.key)),
             None => line.replies = forest.replies(line.key).count() as u32,
         }
-        user.judge(line, line.thread.and_then(|root| written.get(&root)).is_some_and(|own| *own < line.key));
+        let first_own_in_thread = line.thread.and_then(|root| written.get(&root));
+        let follows_own_line = first_own_in_thread.is_some_and(|own| *own < line.key);
+        user.judge(line, follows_own_line);
     }
     Ok(())
 }
@@ -54,18 +61,33 @@ async fn names(
     view: Option<&View>,
     own_nick: &str,
 ) -> Result<Names, StoreError> {
-    let (account, anchor) = (shared.account(), slot.anchor());
+    let account = shared.account();
+    let anchor = slot.anchor();
     let room = anchor.as_deref().unwrap_or(slot);
-    let mut nicks = BTreeMap::from_iter(slot.access.partner().zip(slot.access.partner_nick.clone()));
-    nicks.extend(account.teams.state(slot.access.team()).into_iter().flat_map(|team| team.nicks.clone()));
-    let present = shared.network.present(room.handle()).into_iter().filter(|it| !it.nick.is_empty());
-    nicks.extend(present.map(|it| (it.author, shown_nick(&it.nick, &it.author))));
+
+    let mut nicks = BTreeMap::new();
+    if let Some(partner) = slot.access.partner()
+        && let Some(nick) = &slot.access.partner_nick
+    {
+        nicks.insert(partner, nick.clone());
+    }
+    if let Some(team) = account.teams.state(slot.access.team()) {
+        nicks.extend(team.nicks.clone());
+    }
+    for member in shared.network.present(room.handle()) {
+        if !member.nick.is_empty() {
+            nicks.insert(member.author, shown_nick(&member.nick, &member.author));
+        }
+    }
     if anchor.is_some() || view.is_none() {
         let stored = room.store.nicks(room.number).await?;
         nicks.extend(stored.into_iter().map(|(author, _, nick)| (author, shown_nick(&nick, &author))));
     }
-    nicks.extend(view.into_iter().flat_map(View::current_names));
+    if let Some(view) = view {
+        nicks.extend(view.current_names());
+    }
     nicks.insert(shared.signer.author(), own_nick.to_owned());
+
     let membership = Membership::of(slot, shared);
     nicks.retain(|author, _| membership.has(*author) && !shared.retirements.has(author));
     Ok(Names::of(nicks.iter().map(|(author, nick)| (*author, &**nick))))

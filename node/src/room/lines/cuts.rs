@@ -25,8 +25,9 @@ pub(in crate::room) struct Ancestries(Mutex<BTreeMap<(Mark, AuthorId), Ancestry>
 
 #[derive(Clone, Debug)]
 struct Ancestry {
-    /// The tips, and how many messages of the author were here.
-    of: (Vec<Key>, u64),
+    tips: Vec<Key>,
+    /// How many messages of the author were here when `keys` was computed.
+    count: u64,
     keys: Arc<BTreeSet<Key>>,
 }
 
@@ -43,8 +44,9 @@ impl Cuts {
     pub(in crate::room) async fn read(store: &Store, earlier: &[Earlier]) -> Result<Self, StoreError> {
         let mut cuts = Self::default();
         for Earlier { successor, .. } in earlier {
-            let next = earlier.iter().find(|it| it.full_name == *successor);
-            let mut followed = next.and_then(|it| cuts.followed.get(&it.successor.topic)).cloned().unwrap_or_default();
+            let next = earlier.iter().find(|room| room.full_name == *successor);
+            let followed_later = next.and_then(|room| cuts.followed.get(&room.successor.topic));
+            let mut followed = followed_later.cloned().unwrap_or_default();
             let named = store.named(Some(successor.expose().clone())).await?;
             followed.extend(named.into_iter().map(|(_, author, times)| (author, *times.start())));
             cuts.followed.insert(successor.topic, followed);
@@ -61,22 +63,35 @@ impl Cuts {
         (store, number): (&Store, RoomNo),
         Ancestries(known): &Ancestries,
     ) -> Result<Option<Cut>, StoreError> {
-        let part = period.map_or(full_name.mark, |period| Invitation::mark(&period.name(full_name.expose())));
-        let messages = self.messages.get(&successor.topic).map_or(&[][..], Vec::as_slice);
-        let messages = Vec::from_iter(messages.iter().map(|it| (it.key(), it.author(), it.body())));
+        let part = match period {
+            Some(period) => Invitation::mark(&period.name(full_name.expose())),
+            None => full_name.mark,
+        };
+        let messages = self.messages.get(&successor.topic).into_iter().flatten();
+        let messages: Vec<_> = messages.map(|message| (message.key(), message.author(), message.body())).collect();
         let Some(mut cut) = Cut::read(&messages, &full_name.mark, &part) else { return Ok(None) };
-        cut.followed = self.followed.get(&successor.topic).filter(|_| name.is_private()).cloned().unwrap_or_default();
+        cut.followed = match self.followed.get(&successor.topic) {
+            Some(followed) if name.is_private() => followed.clone(),
+            _ => BTreeMap::new(),
+        };
+
         let known = || known.lock().unwrap_or_else(PoisonError::into_inner);
-        // All that a follower wrote before the move counts, on any branch.
         for (author, count) in store.forked(number).await? {
-            let Some(tips) = cut.tips.get(&author).filter(|_| !cut.followed.contains_key(&author)) else { continue };
-            let of = (Vec::from_iter(tips.iter().map(|tip| tip.key)), count);
-            let cached = known().get(&(part, author)).filter(|it| it.of == of).map(|it| it.keys.clone());
+            // All that a follower wrote before the move counts, on any branch.
+            if cut.followed.contains_key(&author) {
+                continue;
+            }
+            let Some(tips) = cut.tips.get(&author) else { continue };
+            let tips: Vec<Key> = tips.iter().map(|tip| tip.key).collect();
+            let cached = match known().get(&(part, author)) {
+                Some(ancestry) if ancestry.tips == tips && ancestry.count == count => Some(ancestry.keys.clone()),
+                _ => None,
+            };
             let keys = match cached {
                 Some(keys) => keys,
-                None => store.ancestry(number, author, of.0.clone(), Arc::default()).await?.into(),
+                None => store.ancestry(number, author, tips.clone(), Arc::default()).await?.into(),
             };
-            known().insert((part, author), Ancestry { of, keys: keys.clone() });
+            known().insert((part, author), Ancestry { tips, count, keys: keys.clone() });
             cut.ancestors.insert(author, keys);
         }
         Ok(Some(cut))

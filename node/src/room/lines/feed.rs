@@ -4,18 +4,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_crdt::{Key, Message, RoomName, kind};
 
-use super::{Detail, reader::Reader, view::View};
+use super::{Detail, reader::Reader, team::Membership, view::View};
 use crate::{
     model::{
         event::{Event, Reaction, RoomTopic},
         kinds::{self, Role},
         limits::{EMOJI_BYTES, text_start},
         line::{Body, Change, Line, Page},
-        post::Record,
+        post::{Record, Revision},
         text::bot::BotName,
         update::Update,
     },
-    room::{FileChange, slot::Unannounced},
+    room::{FileChange, Slot, slot::Unannounced},
     store::StoreError,
 };
 
@@ -29,6 +29,24 @@ pub(in crate::room) struct Feed {
     pub(in crate::room) last_target: Option<Key>,
 }
 
+/// What one commit means for users and services. All of it is gathered before any of it is sent.
+#[derive(Default)]
+struct CommitReport {
+    /// The new lines.
+    lines: Vec<Line>,
+    /// The updates for the new messages, in the transcript's order. `None` stands for the next of `lines`.
+    updates: Vec<Option<Update>>,
+    revisions: Vec<Revision>,
+    /// The older lines that have changed.
+    changes: Vec<Change>,
+    /// The first lines of the threads that have grown.
+    roots: Vec<Change>,
+    has_deletion: bool,
+    /// Whether somebody who is not in the room's team wrote one of the messages.
+    has_non_member: bool,
+    retires_key: bool,
+}
+
 impl Feed {
     /// Reports the messages of a commit that is on disk, all or none. If one of them crashes the task, the next task finds
     /// the commit again, and nothing is reported twice.
@@ -38,42 +56,21 @@ impl Feed {
         commit: &Unannounced,
     ) -> Result<(), StoreError> {
         let Reader { slot, shared, horizon, .. } = *reader;
-        let is_shown =
-            |message: &&Message| slot.access.admits(&message.author()) && !self.view.is_withheld(&message.key());
-        let mut messages: Vec<&Message> = commit.commit.messages.iter().filter(is_shown).collect();
-        if slot.access.lineage.lifetime.is_some() {
-            // Only periods have lines, and the oldest one holds some that have expired.
-            let expired = slot.access.expired_through();
-            let is_content =
-                |message: &Message| !matches!(Role::of(message.kind()), Role::Name | Role::Mail | Role::Retirement);
-            let place = |message: &Message| match Role::of(message.kind()).is_line() {
-                true => message.key(),
-                false => kinds::target(message).unwrap_or(message.key()),
-            };
-            messages.retain(|message| !is_content(message) || place(message) > expired);
-        }
-        // In the order of acceptance, a voucher comes before what it vouches for. Users read the transcript's order.
-        messages.sort_unstable_by_key(|message| message.key());
-        let targets = |wanted: fn(Role) -> bool| -> BTreeSet<Key> {
-            let chosen = messages.iter().filter(|message| wanted(Role::of(message.kind())));
-            chosen.filter_map(|message| kinds::target(message)).collect()
-        };
+        let messages = self.shown_messages(slot, commit);
         let is_new = |key: &Key| messages.binary_search_by_key(key, |message| message.key()).is_ok();
-        self.last_target = self.last_target.max(targets(Role::has_target).pop_last());
+        self.last_target = self.last_target.max(targets(&messages, Role::has_target).pop_last());
         let retires_key = self.view.vouched.take(slot, shared, &messages).await?;
-        // The cut, and whoever follows, change which lines of earlier rooms are shown.
-        let moves_cut = |it: &&Message| it.kind() == kinds::CUT || (it.kind() == kind::NICK && it.seq() == 0);
-        let has_new_cut = !slot.access.lineage.earlier.is_empty() && messages.iter().any(moves_cut);
-        // Bots act on what is reported, and front ends notify. What a non-member writes is only there to be read.
-        let membership = super::team::Membership::of(slot, shared);
+        let membership = Membership::of(slot, shared);
         let has_non_member = messages.iter().any(|message| !membership.has(message.author()));
-        let changes_many =
-            has_non_member || retires_key || has_new_cut || renames_lines(commit, self.view.newest_shown);
+        let changes_many = has_non_member
+            || retires_key
+            || moves_cut(slot, &messages)
+            || renames_lines(commit, self.view.newest_shown);
 
-        // `None` stands for the next of the lines.
-        let (mut lines, mut updates) = (Vec::new(), Vec::new());
+        let mut report = CommitReport { has_non_member, retires_key, ..CommitReport::default() };
         let is_read = shared.events.has_readers();
         for message in &messages {
+            // A non-member's message can be read, but is not reported, so that no bot acts on it and nobody is notified.
             if has_non_member && !membership.has(message.author()) && message.kind() != kind::NICK {
                 continue;
             }
@@ -81,92 +78,56 @@ impl Feed {
                 // No service follows plain texts.
                 self.view.passed(message.key(), horizon);
             } else if Role::of(message.kind()).is_line() {
-                lines.push(self.view.arrived(message, commit, horizon));
-                updates.push(None);
-            } else {
-                updates.extend(update_of(&slot.name, &mut self.view, message).map(Some));
+                report.lines.push(self.view.arrived(message, commit, horizon));
+                report.updates.push(None);
+            } else if let Some(update) = update_of(&slot.name, &mut self.view, message) {
+                report.updates.push(Some(update));
             }
         }
-        // A message may arrive before its target.
-        let awaited: BTreeSet<Key> =
-            lines.iter().map(|line| line.key).take_while(|key| Some(*key) <= self.last_target).collect();
-        let revised = &targets(Role::is_revision) | &awaited;
-        let mut revisions = reader.revise(&self.view, &mut lines, revised.clone()).await?;
-        let has_deletion = revisions.iter().any(|it| it.deleted && (is_new(&it.key) || is_new(&it.to)));
-        revisions.retain(|revision| (is_new(&revision.key) || is_new(&revision.to)) && membership.has(revision.author));
 
-        let (mut changes, mut roots) = (Vec::new(), Vec::new());
+        // An edit or a reaction may have arrived before the line that it is about.
+        let awaited: BTreeSet<Key> =
+            report.lines.iter().map(|line| line.key).take_while(|key| Some(*key) <= self.last_target).collect();
+        let revised = &targets(&messages, Role::is_revision) | &awaited;
+        report.revisions = reader.revise(&self.view, &mut report.lines, revised.clone()).await?;
+        report.revisions.retain(|revision| is_new(&revision.key) || is_new(&revision.to));
+        report.has_deletion = report.revisions.iter().any(|revision| revision.deleted);
+        report.revisions.retain(|revision| membership.has(revision.author));
+
         if shared.events.has_subscribers() {
-            reader.complete(&self.view, &mut lines, &awaited).await?;
-            let mut changed = targets(|role| role.has_target() && !role.is_line());
-            changed.extend(reader.about(kind::REPLY, &revised).await?.into_values().flatten().map(|reply| reply.key));
-            if !revised.is_empty()
-                && slot.access.period.is_some()
-                && let Some(span) = reader.span().await?
-            {
-                // As for quotes: see `Reader::complete`.
-                changed.extend(Box::pin(span.replies(&revised)).await.unwrap_or_default());
-            }
+            reader.complete(&self.view, &mut report.lines, &awaited).await?;
+            let mut changed = targets(&messages, |role| role.has_target() && !role.is_line());
+            add_replies(reader, &revised, &mut changed).await?;
             changed.retain(|key| !is_new(key));
-            changes = if changes_many { vec![Change::Reload] } else { self.changes(reader, changed).await? };
+            report.changes = if changes_many { vec![Change::Reload] } else { self.changes(reader, changed).await? };
+
             // A long catch-up only says how its newest threads have grown.
-            let grown = BTreeSet::from_iter(lines.iter().filter_map(|line| line.thread).filter(|root| !is_new(root)));
-            roots = Box::pin(self.changes(reader, grown.into_iter().rev().take(MAX_CHANGED).collect())).await?;
+            let grown: BTreeSet<Key> =
+                report.lines.iter().filter_map(|line| line.thread).filter(|root| !is_new(root)).collect();
+            let newest_grown = grown.into_iter().rev().take(MAX_CHANGED).collect();
+            report.roots = Box::pin(self.changes(reader, newest_grown)).await?;
         }
 
         // From here on nothing can panic.
-        if has_deletion {
-            shared.changed_files.mark(slot.id.topic(), FileChange::Any);
-        } else if has_non_member || lines.iter().any(|line| matches!(line.body, Body::File(_))) {
-            shared.changed_files.mark(slot.id.topic(), FileChange::Shared);
-        }
-        if slot.access.partner().is_some()
-            || messages.iter().any(|message| matches!(Role::of(message.kind()), Role::Mail))
-        {
-            shared.mail.notify_one();
-        }
-        if slot.name.is_private() && messages.iter().any(|message| message.author() == shared.signer.author()) {
-            shared.relay_work.notify_one();
-        }
-        let is_observed = |it: &&Message| {
-            matches!(it.kind(), kind::INVITATION | kind::MOVED | kind::VIA | kind::NICK) || it.seq() == 0
-        };
-        if retires_key || (slot.name.is_alias() && slot.access.team().is_none() && messages.iter().any(is_observed)) {
-            shared.observed.notify_one();
-        }
-        if slot.access.is_own_room() {
-            shared.own_peers.decided.notify_one();
-        }
-        let id = slot.anchor().map_or(slot.id, |anchor| anchor.id);
-        if has_deletion || (slot.access.is_replaced && !(lines.is_empty() && targets(Role::has_target).is_empty())) {
-            for successor in shared.overlay().map(|overlay| overlay.successors(id.topic())).unwrap_or_default() {
-                if has_deletion {
-                    shared.changed_files.mark(successor.id.topic(), FileChange::Any);
-                }
-                shared.events.emit(Update::Line { room: successor.name.clone(), change: Change::Reload });
-            }
-        }
-        let is_by_bot = |message: &Message| BotName::is_in(message.kind(), message.body());
-        if messages.iter().any(|message| message.author() != shared.signer.author() || is_by_bot(message)) {
-            shared.arrived.mark(id.topic(), ());
-        }
-        let posted = messages.iter().filter(|message| Role::of(message.kind()).is_line() && !is_by_bot(message));
-        shared.presence.have_written(&id, posted.map(|message| message.author()));
-        let of_line = |change| Update::Line { room: slot.name.clone(), change };
-        let mut added = lines.into_iter().map(|line| of_line(Change::Added(line.into())));
-        updates
-            .into_iter()
-            .filter_map(|update| update.or_else(|| added.next()))
-            .chain(revisions.into_iter().map(|revision| Update::Revised { room: slot.name.clone(), revision }))
-            .chain(changes.into_iter().map(of_line))
-            .chain(roots.into_iter().filter_map(|change| match change {
-                Change::Changed(root) => {
-                    Some(Update::Thread { room: slot.name.clone(), root: Line::clone(&root).into() })
-                }
-                _ => None,
-            }))
-            .for_each(|update| shared.events.emit(update));
+        report.wake_services(reader, &messages);
+        report.tell_whole_room(reader, &messages);
+        report.emit(reader);
         Ok(())
+    }
+
+    /// Returns the messages of a commit that users may see, in the transcript's order.
+    fn shown_messages<'a>(&self, slot: &Slot, commit: &'a Unannounced) -> Vec<&'a Message> {
+        let is_shown =
+            |message: &&Message| slot.access.admits(&message.author()) && !self.view.is_withheld(&message.key());
+        let mut messages: Vec<&Message> = commit.commit.messages.iter().filter(is_shown).collect();
+        if slot.access.lineage.lifetime.is_some() {
+            // Only periods have lines, and the oldest one holds some that have expired.
+            let expired = slot.access.expired_through();
+            messages.retain(|message| !has_expired(message, expired));
+        }
+        // In the order of acceptance, a voucher comes before what it vouches for. Users read the transcript's order.
+        messages.sort_unstable_by_key(|message| message.key());
+        messages
     }
 
     /// Reads lines that have changed.
@@ -190,42 +151,175 @@ impl Feed {
             };
             lines = all;
         }
-        lines.iter().for_each(|line| _ = keys.remove(&line.key));
-        Ok(lines
-            .into_iter()
-            .map(|line| Change::Changed(line.into()))
-            .chain(keys.into_iter().map(Change::Removed))
-            .collect())
+        for line in &lines {
+            keys.remove(&line.key);
+        }
+        let changed = lines.into_iter().map(|line| Change::Changed(line.into()));
+        let removed = keys.into_iter().map(Change::Removed);
+        Ok(changed.chain(removed).collect())
     }
+}
+
+impl CommitReport {
+    /// Wakes each service that may have work because of these messages.
+    fn wake_services(&self, reader: &Reader<'_>, messages: &[&Message]) {
+        let Reader { slot, shared, .. } = *reader;
+        if self.has_deletion {
+            shared.changed_files.mark(slot.id.topic(), FileChange::Any);
+        } else if self.has_non_member || self.lines.iter().any(|line| matches!(line.body, Body::File(_))) {
+            shared.changed_files.mark(slot.id.topic(), FileChange::Shared);
+        }
+        if slot.access.partner().is_some()
+            || messages.iter().any(|message| matches!(Role::of(message.kind()), Role::Mail))
+        {
+            shared.mail.notify_one();
+        }
+        if slot.name.is_private() && messages.iter().any(|message| message.author() == shared.signer.author()) {
+            shared.relay_work.notify_one();
+        }
+
+        let may_change_plan = |message: &&Message| {
+            matches!(message.kind(), kind::INVITATION | kind::MOVED | kind::VIA | kind::NICK) || message.seq() == 0
+        };
+        let is_observed = slot.name.is_alias() && slot.access.team().is_none();
+        if self.retires_key || (is_observed && messages.iter().any(may_change_plan)) {
+            shared.observed.notify_one();
+        }
+        if slot.access.is_own_room() {
+            shared.own_peers.decided.notify_one();
+        }
+    }
+
+    /// Tells those who know a room with periods only by its anchor: its successors, the inbox, and the list of typists.
+    fn tell_whole_room(&self, reader: &Reader<'_>, messages: &[&Message]) {
+        let Reader { slot, shared, .. } = *reader;
+        let id = match slot.anchor() {
+            Some(anchor) => anchor.id,
+            None => slot.id,
+        };
+        let changes_lines = || !self.lines.is_empty() || !targets(messages, Role::has_target).is_empty();
+        if self.has_deletion || (slot.access.is_replaced && changes_lines()) {
+            for successor in shared.overlay().map(|overlay| overlay.successors(id.topic())).unwrap_or_default() {
+                if self.has_deletion {
+                    shared.changed_files.mark(successor.id.topic(), FileChange::Any);
+                }
+                shared.events.emit(Update::Line { room: successor.name.clone(), change: Change::Reload });
+            }
+        }
+
+        let is_by_bot = |message: &Message| BotName::is_in(message.kind(), message.body());
+        if messages.iter().any(|message| message.author() != shared.signer.author() || is_by_bot(message)) {
+            shared.arrived.mark(id.topic(), ());
+        }
+        let posted = messages.iter().filter(|message| Role::of(message.kind()).is_line() && !is_by_bot(message));
+        shared.presence.have_written(&id, posted.map(|message| message.author()));
+    }
+
+    /// Sends the updates to subscribers.
+    fn emit(self, reader: &Reader<'_>) {
+        let events = &reader.shared.events;
+        let room = &reader.slot.name;
+        let mut lines = self.lines.into_iter();
+        for update in self.updates {
+            if let Some(update) = update {
+                events.emit(update);
+            } else if let Some(line) = lines.next() {
+                events.emit(Update::Line { room: room.clone(), change: Change::Added(line.into()) });
+            }
+        }
+        for revision in self.revisions {
+            events.emit(Update::Revised { room: room.clone(), revision });
+        }
+        for change in self.changes {
+            events.emit(Update::Line { room: room.clone(), change });
+        }
+        for change in self.roots {
+            if let Change::Changed(root) = change {
+                events.emit(Update::Thread { room: room.clone(), root: Line::clone(&root).into() });
+            }
+        }
+    }
+}
+
+/// Returns the keys that the messages with a wanted role are about.
+fn targets(messages: &[&Message], wanted: fn(Role) -> bool) -> BTreeSet<Key> {
+    let chosen = messages.iter().filter(|message| wanted(Role::of(message.kind())));
+    chosen.filter_map(|message| kinds::target(message)).collect()
+}
+
+/// Adds to `changed` the replies that quote one of the `revised` lines.
+async fn add_replies(
+    reader: &Reader<'_>,
+    revised: &BTreeSet<Key>,
+    changed: &mut BTreeSet<Key>,
+) -> Result<(), StoreError> {
+    let replies = reader.about(kind::REPLY, revised).await?;
+    changed.extend(replies.into_values().flatten().map(|reply| reply.key));
+    if !revised.is_empty()
+        && reader.slot.access.period.is_some()
+        && let Some(span) = reader.span().await?
+    {
+        // Another period may be erased during this read, which must not fail the report.
+        changed.extend(Box::pin(span.replies(revised)).await.unwrap_or_default());
+    }
+    Ok(())
+}
+
+/// A message about a line expires with that line. Names, mail and retirements do not expire.
+fn has_expired(message: &Message, expired_through: Key) -> bool {
+    let role = Role::of(message.kind());
+    if matches!(role, Role::Name | Role::Mail | Role::Retirement) {
+        return false;
+    }
+    let place = if role.is_line() { message.key() } else { kinds::target(message).unwrap_or(message.key()) };
+    place <= expired_through
+}
+
+/// Whether messages change which lines of earlier rooms are shown. A cut does, and so does a member who follows.
+fn moves_cut(slot: &Slot, messages: &[&Message]) -> bool {
+    let is_first_name = |message: &Message| message.kind() == kind::NICK && message.seq() == 0;
+    let has_earlier_rooms = !slot.access.lineage.earlier.is_empty();
+    has_earlier_rooms && messages.iter().any(|message| message.kind() == kinds::CUT || is_first_name(message))
 }
 
 /// Whether a commit has a name that arrives after messages that were posted under it.
 fn renames_lines(Unannounced { commit, .. }: &Unannounced, newest_shown: Key) -> bool {
     let is_old_name =
         |message: &&Message| message.key() < newest_shown && matches!(Role::of(message.kind()), Role::Name);
-    let first: BTreeMap<_, _> =
+    let seq_of_name: BTreeMap<_, _> =
         commit.messages.iter().filter(is_old_name).map(|name| (name.author(), name.seq())).collect();
-    commit.authors.iter().any(|(author, log)| {
-        first.get(author).is_some_and(|named| {
-            let new = commit.messages.iter().filter(|message| message.author() == *author && message.seq() > *named);
-            let held: u64 = log.ranges().map(|(from, to)| to.saturating_sub(from.saturating_sub(1).max(*named))).sum();
-            held > new.count() as u64
-        })
-    })
+    for (author, log) in &commit.authors {
+        let Some(named) = seq_of_name.get(author) else { continue };
+        // Of the author's messages after the name, those that are not in this commit have been shown already.
+        let new = commit.messages.iter().filter(|message| message.author() == *author && message.seq() > *named);
+        let held: u64 = log.ranges().map(|(from, to)| to.saturating_sub(from.saturating_sub(1).max(*named))).sum();
+        if held > new.count() as u64 {
+            return true;
+        }
+    }
+    false
 }
 
 /// Takes in a message that is no line. Returns what users are told of it, if anything.
 pub(in crate::room) fn update_of(room: &RoomName, view: &mut View, message: &Message) -> Option<Update> {
-    let (room, key, author, body) = (room.clone(), message.key(), message.author(), message.body());
+    let room = room.clone();
+    let key = message.key();
+    let author = message.author();
+    let body = message.body();
     Some(match Role::of(message.kind()) {
-        Role::Name => Event::Named { room, author, from: key, nick: view.renamed(author, key, body) }.into(),
+        Role::Name => {
+            let nick = view.renamed(author, key, body);
+            Event::Named { room, author, from: key, nick }.into()
+        }
         Role::Topic => {
-            Event::Topic { room, topic: RoomTopic { key, author, text: str::from_utf8(body).ok()?.into() } }.into()
+            let text = str::from_utf8(body).ok()?;
+            Event::Topic { room, topic: RoomTopic { key, author, text: text.into() } }.into()
         }
         Role::Record(kind) => Update::Record { room, record: Record { key, author, kind, body: body.to_vec() } },
         _ if message.kind() == kind::REACTION => {
             let (to, emoji) = body.split_first_chunk()?;
-            let (to, emoji) = (Key::from_bytes(to), text_start(emoji, EMOJI_BYTES)?.to_owned());
+            let to = Key::from_bytes(to);
+            let emoji = text_start(emoji, EMOJI_BYTES)?.to_owned();
             Event::Reacted { room, reaction: Reaction { key, author, to, emoji } }.into()
         }
         _ => return None,

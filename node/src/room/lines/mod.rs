@@ -76,7 +76,8 @@ impl Room {
     /// # Errors
     /// If the room has failed or was left, or the history cannot be read.
     pub async fn lines(&self, page: Page) -> Result<Vec<Line>, RoomError> {
-        self.with_delivery(&page, self.read_parts(&page, Detail::Full, true).await?).await
+        let lines = self.read_parts(&page, Detail::Full, true).await?;
+        self.with_delivery(&page, lines).await
     }
 
     /// Like [`Room::lines`], without those of earlier rooms.
@@ -84,21 +85,22 @@ impl Room {
     /// # Errors
     /// As for [`Room::lines`].
     pub async fn lines_since_move(&self, page: Page) -> Result<Vec<Line>, RoomError> {
-        self.with_delivery(&page, self.read_lines(&page, Detail::Full).await?).await
+        let lines = self.read_lines(&page, Detail::Full).await?;
+        self.with_delivery(&page, lines).await
     }
 
     async fn with_delivery(&self, page: &Page, mut lines: Vec<Line>) -> Result<Vec<Line>, RoomError> {
         let own: Vec<Key> = lines.iter().filter(|line| line.own).map(|line| line.key).collect();
         if matches!(page, Page::These(_)) && !own.is_empty() {
-            let (receipts, mut carried) = (self.receipts(&own).await?, self.carried().await?);
+            let receipts = self.receipts(&own).await?;
+            let mut carried = self.carried().await?;
             carried.extend(self.deposited(&own).await?);
             for (line, receipt) in lines.iter_mut().filter(|line| line.own).zip(receipts) {
                 line.delivery = Some(match receipt {
                     Some(Receipt { on, .. }) if on.is_empty() && carried.contains(&line.key) => Delivery::Carried,
-                    Some(Receipt { on, of, said_before }) if !(on.is_empty() && said_before) => {
-                        Delivery::Stored { on: on.len(), of }
-                    }
-                    _ => Delivery::Unknown,
+                    Some(Receipt { on, said_before: true, .. }) if on.is_empty() => Delivery::Unknown,
+                    Some(Receipt { on, of, .. }) => Delivery::Stored { on: on.len(), of },
+                    None => Delivery::Unknown,
                 });
             }
         }
@@ -110,14 +112,19 @@ impl Room {
     /// To show a room, subscribe first and then read its [lines](Room::lines), so that none is missed. A line may then come
     /// both ways: its key tells.
     pub fn subscribe(&self) -> Subscription<Change> {
-        let (slot, name) = (self.slot.clone(), self.name().clone());
+        let slot = self.slot.clone();
+        let name = self.name().clone();
         let is_open = move || *slot.state.borrow() != RoomState::Left;
-        let updates = self.shared.events.subscribe_to_lines().take(if is_open() { usize::MAX } else { 0 });
+        let updates = self.shared.events.subscribe_to_lines();
+        // The stream of a room that was left already ends at once.
+        let updates = updates.take(if is_open() { usize::MAX } else { 0 });
+        // `None` ends the stream, and `Some(None)` skips an update.
         let changes = updates.scan((), move |(), update| {
             ready(match update {
                 Update::Line { room, change } if room == name => Some(Some(change)),
                 Update::Event(Event::Room { room, state: RoomState::Left, .. }) if room == name && !is_open() => None,
-                Update::Event(Event::Lagged { .. }) => is_open().then_some(Some(Change::Reload)),
+                Update::Event(Event::Lagged { .. }) if is_open() => Some(Some(Change::Reload)),
+                Update::Event(Event::Lagged { .. }) => None,
                 _ => Some(None),
             })
         });
@@ -129,12 +136,13 @@ impl Room {
     /// # Errors
     /// As for [`Room::lines`].
     pub async fn topic(&self) -> Result<Option<RoomTopic>, RoomError> {
-        let (horizon, mut topics) = (self.info().horizon, Vec::new());
+        let horizon = self.info().horizon;
+        let mut topics = Vec::new();
         for slot in self.holders()? {
-            let topic = slot.store.topic(slot.number, horizon).await?;
-            topics.extend(
-                topic.filter(|topic| slot.access.admits(&topic.author) && topic.key > slot.access.expired_through()),
-            );
+            let Some(topic) = slot.store.topic(slot.number, horizon).await? else { continue };
+            if slot.access.admits(&topic.author) && topic.key > slot.access.expired_through() {
+                topics.push(topic);
+            }
         }
         Ok(topics.into_iter().max_by_key(|topic| topic.key))
     }
@@ -147,12 +155,18 @@ impl Room {
     pub async fn records(&self, kind: u16, after: Key, oldest: usize) -> Result<Vec<Record>, RoomError> {
         let mut stored = Vec::new();
         for slot in self.holders()? {
-            let (membership, enough) = (team::Membership::of(&slot, &self.shared), stored.len().saturating_add(oldest));
+            let membership = team::Membership::of(&slot, &self.shared);
+            let enough = stored.len().saturating_add(oldest);
             let mut next = Some(after.max(slot.access.expired_through()));
-            while let Some(after) = next.filter(|_| stored.len() < enough) {
+            while let Some(after) = next
+                && stored.len() < enough
+            {
                 let page = slot.store.of_kind(slot.number, kinds::record(kind), after, oldest).await?;
-                next = page.last().filter(|_| page.len() == oldest).map(|last| last.key);
-                stored.extend(page.into_iter().filter(|it| membership.vouches_for(it.author, it.key, it.seq)));
+                let may_have_more = page.len() == oldest;
+                next = if may_have_more { page.last().map(|last| last.key) } else { None };
+                stored.extend(
+                    page.into_iter().filter(|record| membership.vouches_for(record.author, record.key, record.seq)),
+                );
             }
         }
         stored.sort_by_key(|stored| stored.key);
@@ -190,6 +204,7 @@ impl Room {
             let span = self.span().await?;
             let span = if with_earlier { span } else { span.own() };
             match Box::pin(span.page(page, detail, own.clone())).await {
+                // A period was erased during the read, so the remaining ones are read again.
                 Err(_) if span.is_outdated() => {}
                 lines => return Ok(lines?),
             }
@@ -209,10 +224,14 @@ impl Room {
 
     /// Those of these own messages that the room's relay has.
     async fn deposited(&self, own: &[Key]) -> Result<Vec<Key>, RoomError> {
-        let mut keys = if self.name().is_private() { own.to_vec() } else { return Ok(Vec::new()) };
+        if !self.name().is_private() {
+            return Ok(Vec::new());
+        }
+        let mut keys = own.to_vec();
         for slot in self.holders()? {
-            let mut are_deposited = slot.store.are_deposited(slot.number, keys.clone()).await?.into_iter();
-            keys.retain(|_| are_deposited.next() == Some(true));
+            let are_deposited = slot.store.are_deposited(slot.number, keys.clone()).await?;
+            let answers = keys.into_iter().zip(are_deposited);
+            keys = answers.filter(|(_, is_deposited)| *is_deposited).map(|(key, _)| key).collect();
         }
         Ok(keys)
     }

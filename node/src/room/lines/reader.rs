@@ -108,18 +108,22 @@ impl<'a> Reader<'a> {
             return Ok(BTreeMap::new());
         }
         let mut found = self.slot.store.about(self.slot.number, kind, keys.clone(), self.horizon).await?;
-        found.values_mut().for_each(|all| all.retain(|each| self.slot.access.admits(&each.author)));
+        for annotations in found.values_mut() {
+            annotations.retain(|annotation| self.slot.access.admits(&annotation.author));
+        }
         Ok(found)
     }
 }
 
-/// Also marks what a retired key has written.
+/// Applies edits and retractions to the lines, and marks those that the thief of a retired key may have written.
 pub(super) fn fold_revisions(shared: &Shared, view: &View, lines: &mut [Line], revisions: &BTreeMap<Key, Revision>) {
     for line in lines {
         let revision = revisions.get(&line.key);
-        revision.into_iter().for_each(|revision| kinds::fold_revision(line, revision));
-        let mut written = [line.key].into_iter().chain(revision.map(|revision| revision.key));
-        line.retired = written.any(|key| view.vouched.doubts(&shared.retirements, &line.author, key));
+        if let Some(revision) = revision {
+            kinds::fold_revision(line, revision);
+        }
+        let is_doubted = |key: Key| view.vouched.doubts(&shared.retirements, &line.author, key);
+        line.retired = is_doubted(line.key) || revision.is_some_and(|revision| is_doubted(revision.key));
     }
 }
 
@@ -129,7 +133,9 @@ pub(super) fn fold_annotations(
     found: &BTreeMap<Key, Vec<Annotation>>,
 ) {
     for line in lines {
-        found.get(&line.key).into_iter().for_each(|annotations| fold(line, annotations));
+        if let Some(annotations) = found.get(&line.key) {
+            fold(line, annotations);
+        }
     }
 }
 
@@ -140,7 +146,9 @@ pub(super) fn quoted_keys(lines: &[Line]) -> Vec<Key> {
 /// Adds the quoted lines, which are in order, and what the node knows.
 pub(super) fn fold_quotes(slot: &Slot, shared: &Shared, lines: &mut [Line], mut quoted: Vec<Line>) {
     if let Some(overlay) = shared.overlay() {
-        lines.iter_mut().chain(&mut quoted).for_each(|line| overlay.apply(slot, line));
+        for line in lines.iter_mut().chain(&mut quoted) {
+            overlay.apply(slot, line);
+        }
     }
     for quote in lines.iter_mut().filter_map(|line| line.quote.as_mut()) {
         let at = quoted.binary_search_by_key(&quote.key, |line| line.key).ok();

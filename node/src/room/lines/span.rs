@@ -33,9 +33,10 @@ pub(crate) struct Span<'a> {
 
 impl<'a> Span<'a> {
     pub(crate) async fn of(slot: &'a Slot, shared: &'a Shared, horizon: Timestamp) -> Result<Self, StoreError> {
-        let (lineage, now_ms) = (&slot.access.lineage, now_ms());
-        let (parts, number) =
-            (lineage.parts(shared, now_ms).await?, shared.store.find_room(lineage.full_name.expose()).await?);
+        let lineage = &slot.access.lineage;
+        let now_ms = now_ms();
+        let parts = lineage.parts(shared, now_ms).await?;
+        let number = shared.store.find_room(lineage.full_name.expose()).await?;
         Ok(Self { slot, shared, horizon, now_ms, parts, number })
     }
 
@@ -67,7 +68,7 @@ impl<'a> Span<'a> {
         lines.retain(|line| line.pinned || *page != Page::Pinned);
         lines.extend(own);
         lines.sort_by_key(|line| line.key);
-        Ok(cut(page, lines))
+        Ok(trim_to_page(page, lines))
     }
 
     /// Returns these lines of the other parts, with only their edits.
@@ -91,12 +92,15 @@ impl<'a> Span<'a> {
         for part in &self.parts {
             let selection = match (selection, &part.earlier) {
                 (Selection::Before(key, count), Some(_)) => {
-                    Selection::Before(key.iter().copied().chain([part.last_place()]).min(), *count)
+                    let last = part.last_place();
+                    let before = key.unwrap_or(last).min(last);
+                    Selection::Before(Some(before), *count)
                 }
                 _ => selection.clone(),
             };
             let mut stored = part.store.files(part.number, selection, self.horizon).await?;
-            let shown = self.select(part, &Page::These(stored.iter().map(|stored| stored.file.key).collect())).await?;
+            let keys = stored.iter().map(|stored| stored.file.key).collect();
+            let shown = self.select(part, &Page::These(keys)).await?;
             stored.retain(|stored| shown.binary_search_by_key(&stored.file.key, |line| line.key).is_ok());
             files.extend(stored.into_iter().map(|stored| (part, stored)));
         }
@@ -111,15 +115,19 @@ impl<'a> Span<'a> {
         keys: &BTreeSet<Key>,
     ) -> Result<BTreeMap<Key, Vec<Annotation>>, StoreError> {
         let mut found = BTreeMap::<Key, Vec<Annotation>>::new();
-        for part in self.parts.iter().filter(|_| !keys.is_empty()) {
+        if keys.is_empty() {
+            return Ok(found);
+        }
+        for part in &self.parts {
             for (target, all) in part.store.about(part.number, kind, keys.clone(), part.horizon(self.horizon)).await? {
-                found
-                    .entry(target)
-                    .or_default()
-                    .extend(all.into_iter().filter(|it| part.counts(it.author, it.key, it.seq)));
+                let counted =
+                    all.into_iter().filter(|annotation| part.counts(annotation.author, annotation.key, annotation.seq));
+                found.entry(target).or_default().extend(counted);
             }
         }
-        found.values_mut().for_each(|all| all.sort_by_key(|each| each.key));
+        for annotations in found.values_mut() {
+            annotations.sort_by_key(|annotation| annotation.key);
+        }
         Ok(found)
     }
 
@@ -136,7 +144,8 @@ impl<'a> Span<'a> {
         }
         let stored = found.iter().flat_map(|(_, stored)| stored).map(|stored| stored.key);
         let keys: BTreeSet<Key> = stored.chain(others.iter().map(|line| line.key)).collect();
-        let keys = cut(page, Vec::from_iter(keys));
+        let keys: Vec<Key> = trim_to_page(page, keys.into_iter().collect());
+
         let mut lines = Vec::new();
         for (part, mut stored) in found {
             stored.retain(|stored| keys.binary_search(&stored.key).is_ok());
@@ -158,13 +167,17 @@ impl<'a> Span<'a> {
             Page::After(key, count) => (Some(Page::After(key.max(expired), count)), count),
             Page::These(_) | Page::Pinned => (Some(page.clone()), usize::MAX),
         };
-        let (mut shown, mut members) = (Vec::new(), BTreeMap::new());
-        while let Some(page) = next.take().filter(|_| shown.len() < count) {
+
+        let mut shown = Vec::new();
+        let mut members = BTreeMap::new();
+        while shown.len() < count {
+            let Some(page) = next.take() else { break };
             let mut stored = part.store.lines(part.number, page.clone(), self.horizon).await?;
             stored.retain(|line| expired < line.key && line.key <= last);
-            next = match (page, stored.first().zip(stored.last()).filter(|_| stored.len() == count)) {
-                (Page::Before(..), Some((first, _))) => Some(Page::Before(first.key, count)),
-                (Page::After(..), Some((_, last))) => Some(Page::After(last.key, count)),
+            let may_have_more = stored.len() == count;
+            next = match page {
+                Page::Before(..) if may_have_more => stored.first().map(|oldest| Page::Before(oldest.key, count)),
+                Page::After(..) if may_have_more => stored.last().map(|newest| Page::After(newest.key, count)),
                 _ => None,
             };
             for line in stored {
@@ -187,28 +200,36 @@ impl<'a> Span<'a> {
         if let Some(cut) = &part.cut {
             return Ok(cut.shows(line.author, line.key, line.seq, &line.body));
         }
-        let Some(earlier) = part.earlier.as_ref().filter(|earlier| line.arrived_ms > earlier.moved_ms) else {
+        let Some(earlier) = &part.earlier else { return Ok(true) };
+        if line.arrived_ms <= earlier.moved_ms {
             return Ok(true);
-        };
-        let Some(number) = self.number.filter(|_| line.key.time.millis() <= earlier.moved_ms) else { return Ok(false) };
+        }
+        if line.key.time.millis() > earlier.moved_ms {
+            return Ok(false);
+        }
+        let Some(number) = self.number else { return Ok(false) };
         if line.arrived_ms <= earlier.held_ms {
             return Ok(true);
         }
-        let is_member = match members.get(&line.author) {
-            Some(known) => *known,
-            None => self.shared.store.has_author(number, line.author).await?,
-        };
-        Ok(*members.entry(line.author).or_insert(is_member))
+
+        if let Some(is_member) = members.get(&line.author) {
+            return Ok(*is_member);
+        }
+        let is_member = self.shared.store.has_author(number, line.author).await?;
+        members.insert(line.author, is_member);
+        Ok(is_member)
     }
 
     async fn fold(&self, part: &Part, stored: &[StoredMessage]) -> Result<Vec<Line>, StoreError> {
         let Part { store, number, .. } = part;
         let mut nicks = store.nicks(*number).await?;
         // Somebody may take the name of a member who has not written in this period.
-        if let Some(room) = self.number.filter(|_| part.period.is_some() && part.earlier.is_none()) {
+        let is_own_period = part.period.is_some() && part.earlier.is_none();
+        if is_own_period && let Some(room) = self.number {
             nicks.extend(self.shared.store.nicks(room).await?);
         }
-        let mut view = View::without(store.withheld(*number).await?, self.shared.signer.author(), nicks, Key::MIN);
+        let withheld = store.withheld(*number).await?;
+        let mut view = View::without(withheld, self.shared.signer.author(), nicks, Key::MIN);
         if stored.iter().any(|line| self.shared.retirements.has(&line.author)) {
             view.vouched = Vouched::read(store, *number, self.shared).await?;
         }
@@ -249,13 +270,16 @@ impl<'a> Span<'a> {
 /// Returns [`Part::counts`] for the store's thread.
 fn within(part: &Part) -> impl Fn(&Annotation<&[u8]>) -> bool + Send + Sync + 'static {
     let cut = part.cut.clone();
-    move |it| cut.as_ref().is_none_or(|cut| cut.counts(it.author, it.key, it.seq))
+    move |annotation| cut.as_ref().is_none_or(|cut| cut.counts(annotation.author, annotation.key, annotation.seq))
 }
 
 /// Keeps as many of sorted items as a page asks for.
-fn cut<T>(page: &Page, mut items: Vec<T>) -> Vec<T> {
+fn trim_to_page<T>(page: &Page, mut items: Vec<T>) -> Vec<T> {
     match *page {
-        Page::Newest(count) | Page::Before(_, count) => drop(items.drain(..items.len().saturating_sub(count))),
+        Page::Newest(count) | Page::Before(_, count) => {
+            let excess = items.len().saturating_sub(count);
+            items.drain(..excess);
+        }
         Page::After(_, count) => items.truncate(count),
         Page::These(_) | Page::Pinned => {}
     }

@@ -35,7 +35,7 @@ impl Membership {
         self.account.teams.state(self.team).is_none_or(|team| team.vouches_for(self.room, author, key.time, seq))
     }
 
-    /// In an earlier room, the cut says what counts.
+    /// Marks the lines of non-members, and those written after a removal. In an earlier room, the cut decides the latter.
     pub(super) fn mark(&self, lines: &mut [Line]) {
         for line in lines {
             line.non_member = !self.has(line.author);
@@ -52,7 +52,8 @@ impl Membership {
                 team.nicks.iter().any(|(other, same)| *same == nick && *other != author && self.has(*other));
             match members.iter_mut().find(|member| member.author == author) {
                 Some(member) if member.nick == author.short() => {
-                    (member.nick, member.nick_shared) = (nick, nick_shared)
+                    member.nick = nick;
+                    member.nick_shared = nick_shared;
                 }
                 Some(_) => {}
                 None => members.push(Member {
@@ -73,8 +74,10 @@ impl Membership {
 
 /// Returns [`Membership::vouches_for`] for the store's threads, with the roster of the moment of each call.
 pub(crate) fn filter(slot: &Slot, shared: &Shared) -> Option<Filter> {
-    let (team, room, account) = (slot.access.team()?, slot.id.topic(), shared.account.clone());
+    let team = slot.access.team()?;
+    let room = slot.id.topic();
+    let account = shared.account.clone();
     Some(Arc::new(move |author, time, seq| {
-        account.borrow().teams.state(Some(team)).is_none_or(|it| it.vouches_for(room, author, time, seq))
+        account.borrow().teams.state(Some(team)).is_none_or(|roster| roster.vouches_for(room, author, time, seq))
     }))
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use distchat_crdt::{Key, Timestamp};
+use distchat_crdt::{AuthorId, Key, Timestamp};
 
 use crate::{
     model::{
@@ -24,7 +24,15 @@ const SHOWN: usize = 10_000;
 
 /// Returns a line as a [`Forest`] takes it.
 pub(super) fn link(line: &Line) -> (Key, Key) {
-    (line.key, line.quote.as_ref().map_or(line.key, |quote| quote.key))
+    match &line.quote {
+        Some(quote) => (line.key, quote.key),
+        None => (line.key, line.key),
+    }
+}
+
+enum Direction {
+    ToRoots,
+    ToReplies,
 }
 
 /// Finds the roots and the replies of a forest.
@@ -39,23 +47,18 @@ pub(super) async fn walk(
     }
     let parts = slot.parts(shared).await?;
     let pair = slot.access.partner().map(|partner| [partner, shared.signer.author()]);
-    for is_down in [false, true] {
+    for direction in [Direction::ToRoots, Direction::ToReplies] {
         // Each round crosses at least one border between parts.
         for _ in &parts {
             let before = forest.clone();
             for part in &parts {
-                let (Part { store, number, period, .. }, owned) = (part, part.clone());
-                let (expired, last) = (part.expired_through(now_ms()), part.last_place().min(Key::last_of(horizon)));
-                let shown: Shown = Arc::new(move |author, key, seq| {
-                    let is_admitted = pair.is_none_or(|pair| pair.contains(&author));
-                    expired < key && key <= last && is_admitted && owned.counts(author, key, seq)
-                });
-                let grown = match is_down {
-                    false => store.find_roots(*number, shown, forest.clone()).await,
-                    true => store.find_replies(*number, shown, forest.clone()).await,
+                let shown = shown_in(part.clone(), pair, horizon);
+                let grown = match direction {
+                    Direction::ToRoots => part.store.find_roots(part.number, shown, forest.clone()).await,
+                    Direction::ToReplies => part.store.find_replies(part.number, shown, forest.clone()).await,
                 };
-                // A period may be erased meanwhile.
-                if grown.is_ok() || period.is_none() {
+                // An error of a period is ignored, because the period may have been erased meanwhile.
+                if grown.is_ok() || part.period.is_none() {
                     forest = grown?;
                 }
             }
@@ -67,18 +70,33 @@ pub(super) async fn walk(
     Ok(forest)
 }
 
+/// Returns a test for whether a part shows a message. `pair` has the two authors of a conversation.
+fn shown_in(part: Part, pair: Option<[AuthorId; 2]>, horizon: Timestamp) -> Shown {
+    let expired = part.expired_through(now_ms());
+    let last = part.last_place().min(Key::last_of(horizon));
+    Arc::new(move |author, key, seq| {
+        let is_admitted = pair.is_none_or(|pair| pair.contains(&author));
+        expired < key && key <= last && is_admitted && part.counts(author, key, seq)
+    })
+}
+
 impl Room {
     /// Returns the thread that a line begins or belongs to, with its `newest` replies, or the newest ones `before` a place.
     ///
     /// # Errors
     /// As for [`Room::lines`].
     pub async fn thread(&self, of: Key, before: Option<Key>, newest: usize) -> Result<Thread, RoomError> {
-        let start =
-            self.read_parts(&Page::These(vec![of]), super::Detail::Bare, true).await?.first().map_or((of, of), link);
+        let found = self.read_parts(&Page::These(vec![of]), super::Detail::Bare, true).await?;
+        let start = match found.first() {
+            Some(line) => link(line),
+            None => (of, of),
+        };
         let forest = Forest::new([start], SHOWN + 1);
         let forest = Box::pin(walk(&self.slot, &self.shared, self.info().horizon, forest)).await?;
         let key = forest.root(of);
-        let keys = Vec::from_iter(forest.replies(key).take_while(|reply| before.is_none_or(|before| *reply < before)));
+
+        let keys: Vec<Key> =
+            forest.replies(key).take_while(|reply| before.is_none_or(|before| *reply < before)).collect();
         let earlier = keys.len().saturating_sub(newest);
         let mut replies = self.lines_at(keys.into_iter().skip(earlier).chain([key]).collect()).await?;
         let root = replies.extract_if(.., |line| line.key == key).next();

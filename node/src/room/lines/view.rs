@@ -33,7 +33,7 @@ pub(crate) const CRASHES: &str = "crashes whoever looks";
 pub(crate) const CRASHES_OTHERS: &str = "crashes others who look";
 
 /// The parts of a message that are needed to show it.
-struct Raw<'a> {
+struct RawLine<'a> {
     key: Key,
     author: AuthorId,
     seq: u64,
@@ -87,8 +87,15 @@ impl View {
         nicks: Vec<(AuthorId, Key, Vec<u8>)>,
         newest_shown: Key,
     ) -> Self {
-        let (names, users, bound, vouched) = Default::default();
-        let mut view = Self { own, names, users, withheld, bound, newest_shown, vouched };
+        let mut view = Self {
+            own,
+            names: BTreeMap::new(),
+            users: BTreeMap::new(),
+            withheld,
+            bound: None,
+            newest_shown,
+            vouched: Vouched::default(),
+        };
         for (author, key, body) in nicks {
             if !view.withheld.contains(&key) {
                 view.names.entry(author).or_default().insert(key, Name::new(&body, &author));
@@ -102,7 +109,8 @@ impl View {
         view
     }
 
-    /// Has every other name of this author shown with their key: it may be that of somebody in another room.
+    /// Sets the name by which the user knows this author. Any other name is shown with the author's key, because it may
+    /// belong to somebody in another room.
     pub(in crate::room) fn bind(&mut self, author: AuthorId, nick: &str) {
         self.bound = Some((author, look(nick)));
     }
@@ -148,7 +156,9 @@ impl View {
         let unwritten = nicks.iter().filter(|(author, _)| !self.names.contains_key(author));
         let names: Vec<(AuthorId, Name)> = unwritten.map(|(author, nick)| (*author, Name::new(nick, author))).collect();
         let mut users: BTreeMap<&str, usize> = BTreeMap::new();
-        names.iter().for_each(|(_, name)| *users.entry(&name.look).or_default() += 1);
+        for (_, name) in &names {
+            *users.entry(&name.look).or_default() += 1;
+        }
         let is_shared = |author, name: &Name| users.get(&*name.look) > Some(&1) || self.is_shared(author, name);
         names.iter().map(|(author, name)| (*author, (name.nick.clone(), is_shared(author, name)))).collect()
     }
@@ -168,14 +178,21 @@ impl View {
 
     /// Whether this name of the author may be mistaken for another author's.
     fn is_shared(&self, author: &AuthorId, name: &Name) -> bool {
-        self.users.get(&name.look).is_some_and(|users| users.iter().any(|user| user != author))
-            || (is_like_a_key(&name.look) && name.nick != author.short())
-            || (self.bound.as_ref().is_some_and(|(bound, look)| bound == author && *look != name.look)
-                && name.nick != author.short())
+        let is_used_by_another =
+            self.users.get(&name.look).is_some_and(|users| users.iter().any(|user| user != author));
+        if is_used_by_another {
+            return true;
+        }
+        let differs_from_bound = self.bound.as_ref().is_some_and(|(bound, look)| bound == author && *look != name.look);
+        let is_suspicious = is_like_a_key(&name.look) || differs_from_bound;
+        is_suspicious && name.nick != author.short()
     }
 
     pub(super) fn current_names(&self) -> impl Iterator<Item = (AuthorId, String)> {
-        self.names.iter().filter_map(|(author, names)| Some((*author, names.last_key_value()?.1.nick.clone())))
+        self.names.iter().filter_map(|(author, names)| {
+            let (_, newest) = names.last_key_value()?;
+            Some((*author, newest.nick.clone()))
+        })
     }
 
     /// The last name that this node's author has posted, with its key.
@@ -194,9 +211,17 @@ impl View {
         commit: &Unannounced,
         horizon: Timestamp,
     ) -> Line {
-        let (key, author, kind, body) = (message.key(), message.author(), message.kind(), message.body());
+        let key = message.key();
         let delay = (key < commit.frontier.key).then(|| delay(key, commit.arrived_ms));
-        let mut shown = self.show(Raw { key, author, seq: message.seq(), kind, body, delay }, horizon);
+        let raw = RawLine {
+            key,
+            author: message.author(),
+            seq: message.seq(),
+            kind: message.kind(),
+            body: message.body(),
+            delay,
+        };
+        let mut shown = self.show(raw, horizon);
         shown.late = !shown.future && key < self.newest_shown;
         self.passed(key, horizon);
         shown
@@ -213,17 +238,22 @@ impl View {
     pub(in crate::room) fn stored(&self, message: &StoredMessage, horizon: Timestamp) -> Line {
         let StoredMessage { key, author, seq, kind, arrived_ms, late, ref body } = *message;
         let delay = late.then(|| delay(key, arrived_ms));
-        let (kind, body) = if self.withheld.contains(&key) { (kind::TEXT, WITHHELD) } else { (kind, &body[..]) };
-        self.show(Raw { key, author, seq, kind, body, delay }, horizon)
+        let mut raw = RawLine { key, author, seq, kind, body, delay };
+        if self.withheld.contains(&key) {
+            raw.kind = kind::TEXT;
+            raw.body = WITHHELD;
+        }
+        self.show(raw, horizon)
     }
 
-    fn show(&self, raw: Raw<'_>, horizon: Timestamp) -> Line {
-        let Raw { key, author, seq, kind, body, delay } = raw;
+    fn show(&self, raw: RawLine<'_>, horizon: Timestamp) -> Line {
+        let RawLine { key, author, seq, kind, body, delay } = raw;
         #[cfg(test)]
         assert!(body != CRASHES.as_bytes() && (body != CRASHES_OTHERS.as_bytes() || author == self.own));
         let (nick, nick_shared) = self.nick(&author, &key);
         let (body, quote) = kinds::decode(kind, key, author, body);
-        let (own, future) = (author == self.own, key.time > horizon);
+        let own = author == self.own;
+        let future = key.time > horizon;
         Line { nick_shared, quote, own, delay, future, ..Line::new(key, author, nick, seq, body) }
     }
 }
@@ -266,8 +296,8 @@ mod tests {
         View::new(A, nicks, Key::MIN)
     }
 
-    fn raw(time: u64, author: AuthorId, body: &[u8]) -> Raw<'_> {
-        Raw { key: key(time), author, seq: 0, kind: kind::TEXT, body, delay: None }
+    fn raw(time: u64, author: AuthorId, body: &[u8]) -> RawLine<'_> {
+        RawLine { key: key(time), author, seq: 0, kind: kind::TEXT, body, delay: None }
     }
 
     #[test]

@@ -32,17 +32,19 @@ struct Lease {
 
 impl Lease {
     fn activity(&self, now: Instant) -> Activity {
-        match (self.typing > Some(now), self.online > Some(now)) {
-            (true, _) => Activity::Typing,
-            (false, true) => Activity::Online,
-            (false, false) => Activity::Away,
+        if self.typing > Some(now) {
+            Activity::Typing
+        } else if self.online > Some(now) {
+            Activity::Online
+        } else {
+            Activity::Away
         }
     }
 }
 
 /// This node's author, or one of its guests.
 #[derive(Debug)]
-struct Own {
+struct LocalAuthor {
     guest: Option<Guest>,
     lease: Lease,
     /// What peers were told last.
@@ -60,7 +62,7 @@ pub(super) enum Report {
 
 #[derive(Debug, Default)]
 pub(super) struct Board {
-    own: BTreeMap<AuthorId, Own>,
+    own: BTreeMap<AuthorId, LocalAuthor>,
     heard: BTreeMap<PeerId, BTreeMap<AuthorId, Lease>>,
     /// The peers that have had all own signs, and when all are sent again.
     told: BTreeSet<PeerId>,
@@ -79,10 +81,13 @@ impl Board {
         if self.own.len() >= MAX_SIGNS && !self.own.contains_key(&author) {
             return matches!(report, Report::Typing(false) | Report::Online(false));
         }
-        let new = || Own { guest: guest(), lease: Lease::default(), told: Activity::Away, is_renewed: false };
+        let new = || LocalAuthor { guest: guest(), lease: Lease::default(), told: Activity::Away, is_renewed: false };
         let own = self.own.entry(author).or_insert_with(new);
         match report {
-            Report::Typing(typing) => (own.lease.typing, own.is_renewed) = (typing.then(|| now + OWN_TYPING), typing),
+            Report::Typing(typing) => {
+                own.lease.typing = typing.then(|| now + OWN_TYPING);
+                own.is_renewed = typing;
+            }
             Report::Online(true) => own.lease.online = Some(now + OWN_ONLINE),
             Report::Online(false) => own.lease = Lease::default(),
         }
@@ -100,33 +105,49 @@ impl Board {
         let online = (guest.is_some() && *activity != Activity::Away).then(|| now + HEARD_ONLINE);
         let typing = (*activity == Activity::Typing).then(|| now + HEARD_TYPING);
         let fits = authors.len() < MAX_SIGNS || authors.contains_key(&author);
-        authors.extend(fits.then_some((author, Lease { online, typing })));
+        if fits {
+            authors.insert(author, Lease { online, typing });
+        }
         fits
     }
 
     /// Ends the typing of a peer's author or guest, whose line has arrived.
     pub(super) fn has_written(&mut self, author: &AuthorId) {
-        self.heard.values_mut().filter_map(|authors| authors.get_mut(author)).for_each(|lease| lease.typing = None);
+        for authors in self.heard.values_mut() {
+            if let Some(lease) = authors.get_mut(author) {
+                lease.typing = None;
+            }
+        }
     }
 
     /// Forgets what has ended, and returns what must be sent to whom. `peers` are those in the room.
     pub(super) fn step(&mut self, now: Instant, peers: BTreeSet<PeerId>) -> [(Vec<PeerId>, Vec<Sign>); 2] {
-        self.heard.retain(|peer, authors| {
+        for authors in self.heard.values_mut() {
             authors.retain(|_, lease| lease.activity(now) != Activity::Away);
-            peers.contains(peer) && !authors.is_empty()
-        });
-        if self.repeat.is_none_or(|repeat| repeat <= now) {
-            (self.told, self.repeat) = (BTreeSet::new(), Some(now + REPEAT));
         }
-        let (mut changed, mut all) = (Vec::new(), Vec::new());
-        self.own.retain(|_, own| {
+        self.heard.retain(|peer, authors| peers.contains(peer) && !authors.is_empty());
+        if self.repeat.is_none_or(|repeat| repeat <= now) {
+            self.told.clear();
+            self.repeat = Some(now + REPEAT);
+        }
+
+        let mut changed = Vec::new();
+        let mut all = Vec::new();
+        for own in self.own.values_mut() {
             let activity = own.lease.activity(now);
-            let is_news =
-                (std::mem::replace(&mut own.told, activity) != activity) | std::mem::take(&mut own.is_renewed);
-            changed.extend(is_news.then(|| (activity, own.guest.clone())));
-            all.extend((is_news || activity != Activity::Away).then(|| (activity, own.guest.clone())));
-            activity != Activity::Away
-        });
+            let is_news = own.told != activity || own.is_renewed;
+            own.told = activity;
+            own.is_renewed = false;
+            if is_news {
+                changed.push((activity, own.guest.clone()));
+            }
+            if is_news || activity != Activity::Away {
+                all.push((activity, own.guest.clone()));
+            }
+        }
+        self.own.retain(|_, own| own.told != Activity::Away);
+
+        // A peer that has had all signs needs only the changes.
         let (old, new) = peers.iter().partition(|peer| self.told.contains(*peer));
         self.told = peers;
         [(old, changed), (new, all)]

@@ -1,6 +1,6 @@
 //! Who is typing, and which guests are online.
 //!
-//! Only a room in which there is such a thing has a [`Board`]. One task serves them all, and has no timer while there is
+//! Only a room with a typist or a guest has a [`Board`]. One task serves all boards, and has no timer while there is
 //! none. The rooms' own tasks take no part, so a sign wakes no room and reaches no disk.
 
 mod board;
@@ -36,29 +36,31 @@ const MAX_TYPISTS: usize = 64;
 
 #[derive(Default)]
 pub(crate) struct Presence {
-    rooms: Mutex<BTreeMap<RoomId, Active>>,
+    rooms: Mutex<BTreeMap<RoomId, ActiveRoom>>,
     changed: Notify,
 }
 
 /// A room with a board, and what users were last told of it.
-struct Active {
+struct ActiveRoom {
     slot: Arc<Slot>,
     board: Board,
-    shown: (Vec<Typist>, BTreeSet<AuthorId>),
+    shown_typists: Vec<Typist>,
+    shown_guests: BTreeSet<AuthorId>,
     shown_at: Instant,
 }
 
 impl Presence {
     /// Leases end by themselves, so a poisoned lock is used all the same.
-    fn rooms(&self) -> MutexGuard<'_, BTreeMap<RoomId, Active>> {
+    fn rooms(&self) -> MutexGuard<'_, BTreeMap<RoomId, ActiveRoom>> {
         self.rooms.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn edit<T>(&self, slot: &Arc<Slot>, edit: impl FnOnce(&mut Board) -> T) -> T {
-        let new = || Active {
+        let new = || ActiveRoom {
             slot: slot.clone(),
             board: Board::default(),
-            shown: Default::default(),
+            shown_typists: Vec::new(),
+            shown_guests: BTreeSet::new(),
             shown_at: Instant::now(),
         };
         let mut rooms = self.rooms();
@@ -77,7 +79,9 @@ impl Presence {
     /// Notes that lines of these authors have arrived.
     pub(super) fn have_written(&self, room: &RoomId, authors: impl Iterator<Item = AuthorId>) {
         if let Some(active) = self.rooms().get_mut(room) {
-            authors.for_each(|author| active.board.has_written(&author));
+            for author in authors {
+                active.board.has_written(&author);
+            }
             self.changed.notify_one();
         }
     }
@@ -90,19 +94,27 @@ fn has_signs(slot: &Slot) -> bool {
 
 /// Takes in peers' signs, sends own ones, and tells users. Runs until it is dropped. `slot_of` finds a room by its handle.
 pub(crate) async fn run(shared: &Shared, mut heard: mpsc::Receiver<Heard>, slot_of: impl Fn(u32) -> Option<Arc<Slot>>) {
-    let (mut last, mut due) = (Instant::now(), None);
+    let mut last = Instant::now();
+    let mut due = None;
     loop {
         tokio::select! {
             biased;
             () = sleep_until(due.unwrap_or(last)), if due.is_some() => {
                 last = Instant::now();
                 let mut rooms = shared.presence.rooms();
-                rooms.retain(|_, active| active.step(shared, last));
-                due = (!rooms.is_empty()).then(|| last + REVIEW);
+                for active in rooms.values_mut() {
+                    active.step(shared, last);
+                }
+                rooms.retain(|_, active| !active.board.is_empty());
+                due = if rooms.is_empty() { None } else { Some(last + REVIEW) };
             }
             () = shared.presence.changed.notified() => due = Some(last + GATHER),
             Some(heard) = heard.recv() => {
-                if slot_of(heard.handle).and_then(|slot| hear(shared, &slot, &heard)).is_none() {
+                let all_taken = match slot_of(heard.handle) {
+                    Some(slot) => hear(shared, &slot, &heard),
+                    None => false,
+                };
+                if !all_taken {
                     shared.network.signs_dropped();
                 }
             }
@@ -110,30 +122,41 @@ pub(crate) async fn run(shared: &Shared, mut heard: mpsc::Receiver<Heard>, slot_
     }
 }
 
-/// Returns `None` at the first sign that is refused.
-fn hear(shared: &Shared, slot: &Arc<Slot>, Heard { peer, signs, .. }: &Heard) -> Option<()> {
-    let sender = slot.status.borrow().peers.iter().find(|known| known.peer == *peer)?.author;
+/// Takes in a peer's signs. Stops and returns `false` at the first one that is refused.
+fn hear(shared: &Shared, slot: &Arc<Slot>, Heard { peer, signs, .. }: &Heard) -> bool {
+    let sender = slot.status.borrow().peers.iter().find(|known| known.peer == *peer).map(|known| known.author);
+    let Some(sender) = sender else { return false };
     let heard: usize = shared.presence.rooms().values().map(|active| active.board.heard()).sum();
     if !has_signs(slot) || !slot.access.admits(&sender) {
-        return None;
+        return false;
     }
+
     for sign in signs.iter() {
-        let author = sign.1.as_ref().map_or(sender, |guest| guest.0);
-        if !shared.presence.edit(slot, |board| board.knows(peer, &author)) {
+        let (_, guest) = sign;
+        let author = match guest {
+            Some(guest) => guest.0,
+            None => sender,
+        };
+        let is_known = shared.presence.edit(slot, |board| board.knows(peer, &author));
+        if !is_known {
             let is_hosted = |guest: &Guest| slot.name.is_public() && guest.is_of(&*shared.verifier, &slot.id, peer);
-            if heard >= MAX_HEARD || !sign.1.as_ref().is_none_or(is_hosted) {
-                return None;
+            let may_add = heard < MAX_HEARD && guest.as_ref().is_none_or(is_hosted);
+            if !may_add {
+                return false;
             }
         }
-        shared.presence.edit(slot, |board| board.hear(Instant::now(), *peer, author, sign)).then_some(())?;
+        let fits = shared.presence.edit(slot, |board| board.hear(Instant::now(), *peer, author, sign));
+        if !fits {
+            return false;
+        }
     }
-    Some(())
+    true
 }
 
-impl Active {
-    /// Tells peers and users what has changed. Returns whether the board is still needed.
-    fn step(&mut self, shared: &Shared, now: Instant) -> bool {
-        let (own, room) = (shared.signer.author(), &self.slot.name);
+impl ActiveRoom {
+    /// Tells peers and users what has changed.
+    fn step(&mut self, shared: &Shared, now: Instant) {
+        let own = shared.signer.author();
         if !has_signs(&self.slot) {
             self.board = Board::default();
         }
@@ -147,16 +170,20 @@ impl Active {
                 shared.network.send_signs(self.slot.handle(), peers, List::cut(signs));
             }
         }
+
+        let room = &self.slot.name;
         let is_hidden = |author| is_off || author == own || shared.state.read().state.is_muted(room, author);
         let typing = self.board.typing(now).into_iter().take(MAX_TYPISTS);
         let typing: Vec<_> = typing.map(|author| Typist { author, hidden: is_hidden(author) }).collect();
         let is_due = !typing.is_empty() && now >= self.shown_at + Typist::RENEWAL;
-        let current = (typing, self.board.guests(now));
-        if is_due || current != self.shown {
-            shared.events.emit(Update::Presence { room: room.clone(), typing: current.0.clone() });
-            (self.shown, self.shown_at) = (current, now);
+        let guests = self.board.guests(now);
+        let has_changed = typing != self.shown_typists || guests != self.shown_guests;
+        if is_due || has_changed {
+            shared.events.emit(Update::Presence { room: room.clone(), typing: typing.clone() });
+            self.shown_typists = typing;
+            self.shown_guests = guests;
+            self.shown_at = now;
         }
-        !self.board.is_empty()
     }
 }
 
@@ -199,6 +226,6 @@ impl Room {
     fn report(&self, author: AuthorId, report: Report, guest: impl FnOnce() -> Option<Guest>) -> Result<(), RoomError> {
         self.usable()?;
         let fits = self.shared.presence.edit(&self.slot, |board| board.report(Instant::now(), author, report, guest));
-        fits.then_some(()).ok_or_else(|| self.slot.paused("too many guests are online to list one more".to_owned()))
+        if fits { Ok(()) } else { Err(self.slot.paused("too many guests are online to list one more".to_owned())) }
     }
 }

@@ -30,7 +30,7 @@ fn sent(board: &mut Board, now: Instant, peers: &[u8]) -> Vec<(u8, Activity)> {
     let mut sent = Vec::new();
     for (to, signs) in board.step(now, peers.iter().map(|seed| peer(*seed)).collect()) {
         for seed in peers.iter().filter(|seed| to.contains(&peer(**seed))) {
-            sent.extend(signs.iter().map(|sign| (*seed, sign.0)));
+            sent.extend(signs.iter().map(|(activity, _)| (*seed, *activity)));
         }
     }
     sent
@@ -59,7 +59,8 @@ fn guest_is_valid_only_from_its_host_in_its_room() {
 
 #[test]
 fn typing_is_sent_once_for_each_report_and_ends_by_itself() {
-    let (mut board, start) = (Board::default(), Instant::now());
+    let mut board = Board::default();
+    let start = Instant::now();
     board.report(start, ANN, Report::Typing(false), || None);
     assert!(sent(&mut board, start, &[1]).is_empty() && board.is_empty());
     for second in [0, 3] {
@@ -73,7 +74,8 @@ fn typing_is_sent_once_for_each_report_and_ends_by_itself() {
 
 #[test]
 fn guest_is_told_to_new_peers_and_repeated_until_its_front_end_is_silent() {
-    let (mut board, start) = (Board::default(), Instant::now());
+    let mut board = Board::default();
+    let start = Instant::now();
     board.report(start, ANN, Report::Online(true), || Some(guest()));
     assert_eq!(sent(&mut board, start, &[1]), [(1, Activity::Online)]);
     assert_eq!(sent(&mut board, after(start, 1), &[1, 2]), [(2, Activity::Online)]);
@@ -85,7 +87,9 @@ fn guest_is_told_to_new_peers_and_repeated_until_its_front_end_is_silent() {
 
 #[test]
 fn heard_signs_end_with_a_line_with_their_peer_and_by_themselves() {
-    let (mut board, start, sign) = (Board::default(), Instant::now(), (Activity::Typing, Some(guest())));
+    let mut board = Board::default();
+    let start = Instant::now();
+    let sign = (Activity::Typing, Some(guest()));
     let counts = |board: &Board, second| [Board::typing, Board::guests].map(|of| of(board, after(start, second)).len());
     board.hear(start, peer(1), ANN, &sign);
     assert_eq!([7, 8, 45].map(|second| counts(&board, second)), [[1, 1], [0, 1], [0, 0]]);
@@ -96,7 +100,9 @@ fn heard_signs_end_with_a_line_with_their_peer_and_by_themselves() {
 
 #[test]
 fn board_is_bounded() {
-    let (mut board, now, host) = (Board::default(), Instant::now(), peer(1));
+    let mut board = Board::default();
+    let now = Instant::now();
+    let host = peer(1);
     for number in 0..=MAX_SIGNS {
         let mut author = ANN;
         author.0[..8].copy_from_slice(&(number as u64).to_be_bytes());

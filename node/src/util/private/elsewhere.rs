@@ -1,10 +1,10 @@
-//! Where a directory inherits what is right for a user's own files.
+//! The checks on systems other than Unix, where a directory inherits permissions that suit a user's own files.
 
 use std::{fs::OpenOptions, io, path::Path};
 
 use super::{Refused, Unsafe};
 
-pub(super) fn way(dir: &Path) -> Result<Option<String>, Refused> {
+pub(super) fn check_path(dir: &Path) -> Result<Option<String>, Refused> {
     if dir.is_dir() {
         return Ok(None);
     }

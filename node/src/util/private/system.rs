@@ -1,4 +1,4 @@
-//! The same on Unix, where owners and permissions say who can do what.
+//! The checks on Unix, where owners and permissions say who can do what.
 
 use std::{
     collections::VecDeque,
@@ -29,7 +29,7 @@ fn lstat(path: &Path) -> Result<Metadata, Refused> {
 }
 
 /// This user.
-fn own() -> u32 {
+fn own_uid() -> u32 {
     geteuid().as_raw()
 }
 
@@ -38,15 +38,37 @@ fn is_trusted(metadata: &Metadata, user: u32) -> bool {
     metadata.uid() == user || metadata.uid() == 0
 }
 
-/// Walks to the directory as the kernel does, and looks at whatever could lead elsewhere. Says what its user should know.
-pub(super) fn way(dir: &Path) -> Result<Option<String>, Refused> {
-    way_of(dir, own())
+/// Checks that no other user can make the path to the directory lead elsewhere. May return a warning for the user.
+pub(super) fn check_path(dir: &Path) -> Result<Option<String>, Refused> {
+    check_path_of(dir, own_uid())
 }
 
-fn way_of(dir: &Path, user: u32) -> Result<Option<String>, Refused> {
+fn check_path_of(dir: &Path, user: u32) -> Result<Option<String>, Refused> {
+    let at = resolve(dir, user)?;
+    let metadata = lstat(&at)?;
+    if !metadata.is_dir() {
+        return refuse(&at, "it is not a directory");
+    }
+    if metadata.uid() != user {
+        return refuse(&at, "it belongs to another user");
+    }
+
+    let Some(parent) = at.parent() else { return Ok(None) };
+    check_parent(parent, user)?;
+    let Some(group) = writing_group(&lstat(parent)?) else { return Ok(None) };
+    let parent = parent.display();
+    Ok(Some(format!(
+        "members of the group {group} can replace files in {parent}: if you are not its only member, run \
+         `chmod g-w {parent}`"
+    )))
+}
+
+/// Follows the path as the kernel does, and checks each directory and symbolic link on it. Returns where it leads.
+fn resolve(dir: &Path, user: u32) -> Result<PathBuf, Refused> {
     let absolute = std::path::absolute(dir).map_err(|error| Refused::Io(dir.to_owned(), error))?;
     let mut ahead: VecDeque<OsString> = parts(&absolute);
-    let (mut at, mut links) = (PathBuf::from("/"), 0);
+    let mut at = PathBuf::from("/");
+    let mut links = 0;
     while let Some(part) = ahead.pop_front() {
         if part == ".." {
             at.pop();
@@ -62,7 +84,7 @@ fn way_of(dir: &Path, user: u32) -> Result<Option<String>, Refused> {
             if !is_trusted(&metadata, user) {
                 return refuse(&next, "it is a symbolic link that another user created");
             }
-            above(&at, user)?;
+            check_parent(&at, user)?;
             let target = fs::read_link(&next).map_err(|error| Refused::Io(next.clone(), error))?;
             if target.is_absolute() {
                 at = PathBuf::from("/");
@@ -72,32 +94,20 @@ fn way_of(dir: &Path, user: u32) -> Result<Option<String>, Refused> {
             ahead = behind;
             continue;
         }
-        open_to_all(&at)?;
+        check_not_world_writable(&at)?;
         at = next;
     }
-    let metadata = lstat(&at)?;
-    if !metadata.is_dir() {
-        return refuse(&at, "it is not a directory");
-    }
-    if metadata.uid() != user {
-        return refuse(&at, "it belongs to another user");
-    }
-    let Some(parent) = at.parent() else { return Ok(None) };
-    above(parent, user)?;
-    Ok(group(&lstat(parent)?).map(|group| {
-        let parent = parent.display();
-        format!(
-            "members of the group {group} can replace files in {parent}: if you are not its only member, run \
-                 `chmod g-w {parent}`"
-        )
-    }))
+    Ok(at)
 }
 
-/// The group that can write there, if it is not one of this user alone by the usual numbers.
-fn group(metadata: &Metadata) -> Option<u32> {
+/// The group that can write to a directory. Root's group, and the one with this user's number, usually have one member,
+/// and do not count.
+fn writing_group(metadata: &Metadata) -> Option<u32> {
     let sticky = metadata.mode() & STICKY != 0;
     let writes = metadata.mode() & GROUP_WRITES != 0 && !sticky;
-    Some(metadata.gid()).filter(|group| writes && *group != 0 && *group != geteuid().as_raw())
+    let group = metadata.gid();
+    let is_shared = group != 0 && group != own_uid();
+    if writes && is_shared { Some(group) } else { None }
 }
 
 fn parts(path: &Path) -> VecDeque<OsString> {
@@ -108,15 +118,15 @@ fn parts(path: &Path) -> VecDeque<OsString> {
     path.components().filter_map(name).collect()
 }
 
-/// What is in this directory is another's only by root's hand.
-fn above(dir: &Path, user: u32) -> Result<(), Refused> {
+/// Fails if anybody but the user and root could replace the entries of this directory.
+fn check_parent(dir: &Path, user: u32) -> Result<(), Refused> {
     if !is_trusted(&lstat(dir)?, user) {
         return refuse(dir, "it belongs to another user, who could replace anything in it");
     }
-    open_to_all(dir)
+    check_not_world_writable(dir)
 }
 
-fn open_to_all(dir: &Path) -> Result<(), Refused> {
+fn check_not_world_writable(dir: &Path) -> Result<(), Refused> {
     if lstat(dir)?.mode() & (EVERYBODY_WRITES | STICKY) == EVERYBODY_WRITES {
         return refuse(dir, "everybody can write to it; fix that with `chmod o-w`");
     }
@@ -135,15 +145,17 @@ pub(super) fn close(path: &Path, mode: u32) -> io::Result<bool> {
 /// Whether there is a directory to which only its user and root can write, on a way and with contents that are theirs.
 pub(super) fn is_closed(dir: &Path) -> bool {
     let Ok(metadata) = fs::metadata(dir) else { return false };
-    let user = if own() == 0 { metadata.uid() } else { own() };
-    metadata.mode() & (GROUP_WRITES | EVERYBODY_WRITES) == 0 && way_of(dir, user).is_ok() && contents(dir, user).is_ok()
+    let user = if own_uid() == 0 { metadata.uid() } else { own_uid() };
+    metadata.mode() & (GROUP_WRITES | EVERYBODY_WRITES) == 0
+        && check_path_of(dir, user).is_ok()
+        && contents(dir, user).is_ok()
 }
 
 /// Looks at what is in the directory, and takes others' permissions away from its files.
 pub(super) fn entries(dir: &Path) -> Result<Vec<String>, Refused> {
     let mut opened = Vec::new();
-    for (path, metadata) in contents(dir, own())? {
-        if metadata.is_file() && metadata.uid() == own() {
+    for (path, metadata) in contents(dir, own_uid())? {
+        if metadata.is_file() && metadata.uid() == own_uid() {
             match close(&path, metadata.mode() & 0o700) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                 Ok(true) => opened.push(path),

@@ -77,7 +77,9 @@ fn directory_writable_by_others_is_refused() {
 #[test]
 fn own_link_is_followed_unless_in_an_open_directory() {
     let temp = tempfile::tempdir().unwrap();
-    let (real, links, open) = (temp.path().join("real"), temp.path().join("links"), temp.path().join("open"));
+    let real = temp.path().join("real");
+    let links = temp.path().join("links");
+    let open = temp.path().join("open");
     directory(&real.join("profile")).unwrap();
     for dir in [&links, &open] {
         fs::create_dir(dir).unwrap();
@@ -96,7 +98,8 @@ fn own_link_is_followed_unless_in_an_open_directory() {
 #[test]
 fn escaping_link_or_special_file_is_refused_and_left() {
     let temp = tempfile::tempdir().unwrap();
-    let (dir, secret) = (temp.path().join("profile"), temp.path().join("secret"));
+    let dir = temp.path().join("profile");
+    let secret = temp.path().join("secret");
     directory(&dir).unwrap();
     fs::write(&secret, "secret").unwrap();
     set_mode(&secret, 0o644);
@@ -141,7 +144,8 @@ fn directory_of_another_user_is_refused() {
 #[ignore = "needs root"]
 fn path_that_others_could_plant_is_not_trusted() {
     let temp = tempfile::tempdir().unwrap();
-    let (dir, elsewhere) = (temp.path().join("data/profile"), temp.path().join("elsewhere"));
+    let dir = temp.path().join("data/profile");
+    let elsewhere = temp.path().join("elsewhere");
     assert!(!is_closed(&dir), "there is none");
     for dir in [&dir, &elsewhere] {
         directory(dir).unwrap();
