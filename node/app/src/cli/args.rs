@@ -30,6 +30,9 @@ use super::{help, hints};
 /// notices.
 const LOG: &str = "off,distchat=warn,distchat_node=warn,distchat_node::supervisor=off,distchat_crdt=warn";
 
+/// The longest name of a profile, in characters.
+pub(super) const MAX_PROFILE_NAME: usize = 64;
+
 /// A group chat for your local network that needs no server.
 ///
 /// Computers find each other, connect directly, and keep the whole history of their rooms. Without a command, distchat
@@ -224,21 +227,26 @@ pub(crate) fn parse(line: &[OsString]) -> Result<ArgMatches, Refusal> {
 /// room called `dinner`. Pass only what was typed: in the environment and in the file, the option is meant for the chat.
 pub(crate) fn check_room(typed: &ArgMatches) -> Result<(), Refusal> {
     let is_typed = typed.value_source("rooms") == Some(ValueSource::CommandLine);
-    let room = typed.get_one::<RoomName>("rooms").filter(|_| is_typed);
-    let why = match room.zip(typed.subcommand()) {
-        Some((room, (name, command))) if matches!(command.try_contains_id("target"), Ok(true)) => {
-            format!("the room comes first, without --room: distchat {name} {room} ...")
-        }
-        _ => return Ok(()),
-    };
-    Err(Refusal::Wrong(why))
+    if is_typed
+        && let Some(room) = typed.get_one::<RoomName>("rooms")
+        && let Some((name, command)) = typed.subcommand()
+        && matches!(command.try_contains_id("target"), Ok(true))
+    {
+        return Err(Refusal::Wrong(format!("the room comes first, without --room: distchat {name} {room} ...")));
+    }
+    Ok(())
 }
 
 /// Returns the options that were parsed.
 pub(crate) fn of(matches: &ArgMatches) -> Result<Args, Refusal> {
     let mut args = Args::from_arg_matches(matches).map_err(|error| Refusal::Wrong(in_one_line(&error)))?;
     let mut seen = std::collections::HashSet::new();
-    args.rooms.retain(|room| seen.insert(room.clone()));
+    for room in std::mem::take(&mut args.rooms) {
+        let is_new = seen.insert(room.clone());
+        if is_new {
+            args.rooms.push(room);
+        }
+    }
     Ok(args)
 }
 
@@ -259,19 +267,20 @@ pub(crate) fn in_one_line(error: &clap::Error) -> String {
         }
         _ => "",
     };
-    let typed = error.get(clap::error::ContextKind::InvalidValue).filter(|_| text.contains("U+0020"));
-    let offer = typed
-        .and_then(|it| room_name::suggest(&it.to_string()))
-        .map(|name| format!("; try {name}"))
-        .unwrap_or_default();
+    let is_about_space = text.contains("U+0020");
+    let suggestion = match error.get(clap::error::ContextKind::InvalidValue) {
+        Some(typed) if is_about_space => room_name::suggest(&typed.to_string()),
+        _ => None,
+    };
+    let offer = suggestion.map(|name| format!("; try {name}")).unwrap_or_default();
     format!("{text}{room}{offer} (see distchat --help)")
 }
 
 /// Checks a profile's name, which becomes the name of a directory.
 fn profile(text: &str) -> Result<String, String> {
     let length = text.chars().count();
-    if length == 0 || length > 64 {
-        return Err(format!("a profile name must have 1 to 64 characters, and this one has {length}"));
+    if length == 0 || length > MAX_PROFILE_NAME {
+        return Err(format!("a profile name must have 1 to {MAX_PROFILE_NAME} characters, and this one has {length}"));
     }
     let allowed = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
     match text.chars().find(|c| !allowed(*c)) {
@@ -298,8 +307,9 @@ impl Args {
     /// Replaces the names of private rooms and conversations by those under which the node reports them.
     pub(super) async fn resolve_rooms(&mut self, node: &Client) -> Result<(), Problem> {
         let uses_rooms = self.rooms_are_typed || matches!(self.verb, None | Some(Verb::Daemon | Verb::Web(_)));
-        let rooms = self.rooms.iter_mut().filter(|_| uses_rooms);
-        for room in rooms.chain(self.verb.as_mut().and_then(Verb::target_mut)) {
+        let mut rooms: Vec<&mut RoomName> = if uses_rooms { self.rooms.iter_mut().collect() } else { Vec::new() };
+        rooms.extend(self.verb.as_mut().and_then(Verb::target_mut));
+        for room in rooms {
             secret::check_room(node, room).await?;
             mailbox::look_for(node, room).await;
             if let Some(team) = room.team()
@@ -334,7 +344,7 @@ impl Args {
         ];
         let idle: Vec<&str> = given.iter().filter(|(_, given)| *given).map(|(option, _)| *option).collect();
         let but = if idle.is_empty() { String::new() } else { format!(", which ignores {}", idle.join(" and ")) };
-        let nick = self.nick.as_deref().filter(|_| self.nick_is_new);
+        let nick = if self.nick_is_new { self.nick.as_deref() } else { None };
         let other = if self.name == "bob" { "ana" } else { "bob" };
         let second_window =
             format!("this is a second window of the same person{but}; `--name {other}` starts a second person");

@@ -29,7 +29,10 @@ pub(super) fn explain(parser: clap::Command, line: &[OsString], error: &clap::Er
             Some("share needs a room and then a file, such as: distchat share general plan.pdf".to_owned())
         }
         (ErrorKind::ValueValidation, Some(("share", _))) => {
-            error.get(ContextKind::InvalidArg).filter(|arg| arg.to_string() == "<ROOM>")?;
+            let argument = error.get(ContextKind::InvalidArg)?.to_string();
+            if argument != "<ROOM>" {
+                return None;
+            }
             Some(format!("the room comes before the file: {}", super::args::in_one_line(error)))
         }
         _ => None,

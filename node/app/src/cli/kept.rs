@@ -25,8 +25,12 @@ pub(super) fn for_login(args: &Args, mut options: Vec<String>) -> Result<Vec<Str
 
 /// Like [`for_login`], for a program that inherits the environment. The usual file must not replace an installed `--config`.
 pub(super) fn for_now(args: &Args, options: Vec<String>) -> Result<Vec<String>, Failure> {
-    let is_named = args.config.is_some() || std::env::var_os("DISTCHAT_CONFIG").is_some_and(|it| !it.is_empty());
-    Ok(for_login(args, options)?.into_iter().filter(|option| is_named || key(option) != "--config").collect())
+    let is_named = args.config.is_some() || std::env::var_os("DISTCHAT_CONFIG").is_some_and(|path| !path.is_empty());
+    let mut options = for_login(args, options)?;
+    if !is_named {
+        options.retain(|option| key(option) != "--config");
+    }
+    Ok(options)
 }
 
 /// A given option replaces all installed values of it.
@@ -36,7 +40,10 @@ pub(super) fn merge(mut installed: Vec<String>, given: Vec<String>) -> Vec<Strin
 }
 
 pub(super) fn key(option: &str) -> &str {
-    option.split_once('=').map_or(option, |(key, _)| key)
+    match option.split_once('=') {
+        Some((key, _)) => key,
+        None => option,
+    }
 }
 
 fn absolute(path: &Path) -> Result<PathBuf, Failure> {

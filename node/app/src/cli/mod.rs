@@ -94,7 +94,10 @@ fn try_main() -> Result<(), Failure> {
     if let Some(notice) = home::expand_all(&mut args) {
         let _ = writeln!(std::io::stderr(), "* {}", visible(&notice));
     }
-    service::background::run(&args).unwrap_or_else(|| execute(args.clone()).map_err(|it| service::explain(it, &args)))
+    if let Some(result) = service::background::run(&args) {
+        return result;
+    }
+    execute(args.clone()).map_err(|failure| service::explain(failure, &args))
 }
 
 /// Runs a chat or a command on a runtime of its own.
@@ -131,7 +134,7 @@ async fn start(
     args: &Args,
     mode: Mode,
     diagnostics: Diagnostics,
-    mut logs: Option<mpsc::Receiver<String>>,
+    logs: Option<mpsc::Receiver<String>>,
 ) -> Result<(), Failure> {
     let mut signals = Signals::listen(mode == Mode::Terminal)
         .map_err(|error| Failure::unexpected(format!("the program cannot listen for signals: {error}")))?;
@@ -147,8 +150,8 @@ async fn start(
             () = signals.recv() => verb.interrupted(),
         };
     }
-    let view = || if args.json { View::Json { all_events: args.all_events } } else { View::text(args.verb.is_none()) };
-    let printer = || Output::start().map(|stdout| Printer::to(stdout, view(), diagnostics.clone())).map_err(no_threads);
+    let printer =
+        || Output::start().map(|stdout| Printer::to(stdout, view(args), diagnostics.clone())).map_err(no_threads);
     let control = service::Control::new(args, &diagnostics);
     match args.verb.clone() {
         Some(Verb::Relay(relay)) => return Box::pin(relay.run(&config(args), args.json, signals, &diagnostics)).await,
@@ -168,48 +171,72 @@ async fn start(
         }
         _ => {}
     }
+    Box::pin(start_with_node(args, mode, signals, diagnostics, logs)).await
+}
+
+/// Opens the profile's node, and runs a chat or a command on it.
+async fn start_with_node(
+    args: &Args,
+    mode: Mode,
+    mut signals: Signals,
+    diagnostics: Diagnostics,
+    logs: Option<mpsc::Receiver<String>>,
+) -> Result<(), Failure> {
+    let interrupted = || match &args.verb {
+        Some(verb) => verb.interrupted(),
+        None => Ok(()),
+    };
     let front_end = args.verb.as_ref().map_or(FrontEnd::Chat, Verb::front_end);
     let mut prepared = args.clone();
     if let Some(Verb::Link(link)) = &mut prepared.verb {
+        let control = service::Control::new(args, &diagnostics);
         tokio::select! {
             fetched = link.fetch_key(config(args), &control) => fetched?,
-            () = signals.recv() => return args.verb.as_ref().map_or(Ok(()), Verb::interrupted),
+            () = signals.recv() => return interrupted(),
         }
     }
+
     // This runs in a task of its own, since it may wait for the disk, and a signal must end the program at once.
     let starting = tokio::spawn(open(prepared, front_end));
     let client = tokio::select! {
         client = starting => client,
-        () = signals.recv() => return args.verb.as_ref().map_or(Ok(()), Verb::interrupted),
+        () = signals.recv() => return interrupted(),
     };
     let failure = match client {
         Ok(Ok((client, args))) if mode == Mode::Terminal => {
-            let (session, theme, mouse, notify) = (args.session(&client), args.theme, !args.no_mouse, args.notify);
-            let chat = Box::pin(distchat_tui::run(
-                client.clone(),
-                distchat_tui::Options { session, theme, mouse, notify },
-                signals,
-                logs,
-            ));
+            let options = distchat_tui::Options {
+                session: args.session(&client),
+                theme: args.theme,
+                mouse: !args.no_mouse,
+                notify: args.notify,
+            };
+            let chat = Box::pin(distchat_tui::run(client.clone(), options, signals, logs));
             return notify::beside(client, args.notifications(), chat).await;
         }
-        Ok(Ok((client, args))) => return Box::pin(serve(client, &args, view(), signals, diagnostics)).await,
+        Ok(Ok((client, args))) => return Box::pin(serve(client, &args, view(&args), signals, diagnostics)).await,
         Ok(Err(failure)) => failure,
         Err(error) => Failure::unexpected(format!("starting failed: {error}; this is a bug in distchat")),
     };
     // Log lines that were meant for the chat may explain the failure.
-    while let Some(line) = logs.as_mut().and_then(|logs| logs.try_recv().ok()) {
-        let _ = std::io::stderr().lock().write_all(line.as_bytes());
+    if let Some(mut logs) = logs {
+        while let Ok(line) = logs.try_recv() {
+            let _ = std::io::stderr().lock().write_all(line.as_bytes());
+        }
     }
     Err(failure)
+}
+
+fn view(args: &Args) -> View {
+    if args.json { View::Json { all_events: args.all_events } } else { View::text(args.verb.is_none()) }
 }
 
 /// Uses the node that runs for this profile, or starts one. A daemon always starts its own.
 /// Returns the options with the node's names for their rooms.
 async fn open(mut args: Args, front_end: FrontEnd) -> Result<(Client, Args), Failure> {
-    // Nothing of a thief must arrive before the last good messages are named.
-    let config = builder(&args).offline(matches!(args.verb, Some(Verb::Retire(_))));
-    let config = config.defer_rooms(matches!(&args.verb, Some(Verb::History(it)) if !it.syncs()));
+    // `retire` stays offline, so that no message of a thief arrives before it has listed the last genuine ones.
+    let is_retiring = matches!(args.verb, Some(Verb::Retire(_)));
+    let only_reads = matches!(&args.verb, Some(Verb::History(history)) if !history.syncs());
+    let config = builder(&args).offline(is_retiring).defer_rooms(only_reads);
     let gives_way = match &args.verb {
         Some(Verb::Tail(tail)) => tail.follow,
         Some(Verb::Web(web)) => web.is_background,
@@ -282,10 +309,12 @@ async fn serve(
 async fn show_warnings(events: Option<Events>, verb: &Verb, diagnostics: &Diagnostics) -> Infallible {
     if let Some(mut events) = events {
         while let Some(notification) = events.next().await {
-            if let Notification::Update(Update::Event(Event::Warning { code, message, .. })) = notification
-                && !(code == "invitation-refused" && verb.reports_relay())
-                && !(code.starts_with("relay-") && verb.reports_relay())
-            {
+            let Notification::Update(Update::Event(Event::Warning { code, message, .. })) = notification else {
+                continue;
+            };
+            let is_about_relay = code == "invitation-refused" || code.starts_with("relay-");
+            let is_reported_by_command = is_about_relay && verb.reports_relay();
+            if !is_reported_by_command {
                 diagnostics.say(&format!("* {}", visible(&message)));
             }
         }
@@ -295,10 +324,12 @@ async fn show_warnings(events: Option<Events>, verb: &Verb, diagnostics: &Diagno
 
 /// Returns all settings of the node.
 fn builder(args: &Args) -> Builder {
-    let guard = match args.home_networks {
-        _ if args.any_network || args.no_mdns => HomeGuard::Off,
-        true => HomeGuard::On,
-        false => HomeGuard::Undecided,
+    let guard = if args.any_network || args.no_mdns {
+        HomeGuard::Off
+    } else if args.home_networks {
+        HomeGuard::On
+    } else {
+        HomeGuard::Undecided
     };
     let builder = Builder::from(config(args)).conversations(true).envelopes(!args.no_envelopes).home_guard(guard);
     builder.file_quota(args.file_quota).fetch_files_up_to(if args.keep_files { u64::MAX } else { AUTO_FETCH })

@@ -21,9 +21,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use clap::parser::ValueSource;
-use clap::{Arg, ArgAction, Command};
+use clap::{Arg, ArgAction, ArgMatches, Command};
 
-use self::file::Place;
+use self::file::ConfigFile;
 use super::args::{self, Args, Refusal};
 use super::home;
 
@@ -39,7 +39,7 @@ type Env<'a> = &'a dyn Fn(&str) -> Option<OsString>;
 #[derive(Debug)]
 pub(crate) struct Settings {
     pub(crate) args: Args,
-    file: Place,
+    file: ConfigFile,
     options: Vec<Setting>,
 }
 
@@ -50,13 +50,13 @@ struct Setting {
     help: String,
     /// Empty if the option is not set.
     values: Vec<OsString>,
-    kind: Kind,
-    source: Source,
+    kind: ValueKind,
+    source: SettingSource,
 }
 
 /// How an option's values are written down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Kind {
+enum ValueKind {
     Bool,
     Number,
     Text,
@@ -65,7 +65,7 @@ enum Kind {
 
 /// Where an option was found.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Source {
+enum SettingSource {
     Flag,
     /// In this variable.
     Environment(String),
@@ -85,23 +85,21 @@ pub(crate) fn load(
     let flags = args::parse(&line)?;
     args::check_room(&flags)?;
     let command = args::command();
-    let named = flags.get_one::<PathBuf>(CONFIG).cloned().or_else(|| in_env(env, CONFIG).map(|(_, path)| path.into()));
-    let (file, entries) =
-        file::find(named.map(|path| home::expand(&path).filter(|_| !path.exists()).unwrap_or(path)), env, read)
-            .map_err(Refusal::Wrong)?;
+    let (file, entries) = file::find(named_file(&flags, env), env, read).map_err(Refusal::Wrong)?;
     check::file(&command, file.path.as_deref(), &entries).map_err(Refusal::Wrong)?;
 
     let mut sources = HashMap::new();
     let mut added = Vec::new();
     for (key, arg) in options(&command) {
         if flags.value_source(arg.get_id().as_str()) == Some(ValueSource::CommandLine) {
-            sources.insert(key, Source::Flag);
+            sources.insert(key, SettingSource::Flag);
             continue;
         }
         let mut values = from_env(&command, env, key, arg).map_err(Refusal::Wrong)?;
         if values.is_none() {
             let entry = entries.iter().find(|entry| entry.key == key);
-            values = entry.map(|entry| (Source::File(entry.line), entry.value.texts().map(OsString::from).collect()));
+            values =
+                entry.map(|entry| (SettingSource::File(entry.line), entry.value.texts().map(OsString::from).collect()));
         }
         if let Some((source, values)) = values.filter(|(_, values)| !values.is_empty()) {
             sources.insert(key, source);
@@ -112,39 +110,54 @@ pub(crate) fn load(
     let first = line.len().min(1);
     line.splice(first..first, added);
     let matches = args::parse(&line)?;
-    let setting = |(key, arg): (&str, &Arg)| {
-        let id = arg.get_id().as_str();
-        let values: Vec<OsString> = matches.get_raw(id).into_iter().flatten().map(OsStr::to_owned).collect();
-        let kind = Kind::of(arg);
-        let otherwise = if values.is_empty() { Source::Unset } else { Source::Default };
-        Setting {
-            key: key.to_owned(),
-            help: arg.get_help().map(ToString::to_string).unwrap_or_default(),
-            source: sources.get(key).cloned().unwrap_or(otherwise),
-            values: match matches.try_get_one::<bool>(id) {
-                // Normalize the value: there are many ways to write it, and a bare flag has no text at all.
-                Ok(Some(value)) if kind == Kind::Bool => vec![value.to_string().into()],
-                _ => values,
-            },
-            kind,
-        }
-    };
-    let options: Vec<Setting> = options(&command).map(setting).collect();
-    let given = options.iter().filter(|it| matches!(it.source, Source::Flag | Source::Environment(_)));
-    let mut given: Vec<_> =
-        given.flat_map(|it| it.values.iter().map(|value| (it.key.clone(), value.clone()))).collect();
+    let options: Vec<Setting> =
+        options(&command).map(|(key, arg)| Setting::new(key, arg, &matches, sources.get(key))).collect();
+
+    let mut given = given_for_this_run(&options);
     // A program that starts at login lacks the shell's variables, and would look elsewhere.
     let is_chosen = flags.contains_id(CONFIG) || in_env(env, CONFIG).is_some() || env("XDG_CONFIG_HOME").is_some();
-    given.extend(file.path.clone().filter(|_| file.found && is_chosen).map(|path| (CONFIG.to_owned(), path.into())));
-    let nick_is_new = matches!(sources.get("nick"), Some(Source::Flag | Source::Environment(_)));
+    if is_chosen
+        && file.found
+        && let Some(path) = &file.path
+    {
+        given.push((CONFIG.to_owned(), path.clone().into()));
+    }
+
+    let nick_is_new = matches!(sources.get("nick"), Some(SettingSource::Flag | SettingSource::Environment(_)));
     let rooms_are_given = sources.contains_key("room");
     let notify_is_given = sources.contains_key("notify");
-    let rooms_are_typed = sources.get("room") == Some(&Source::Flag);
+    let rooms_are_typed = sources.get("room") == Some(&SettingSource::Flag);
     Ok(Settings {
         args: Args { nick_is_new, notify_is_given, rooms_are_given, rooms_are_typed, given, ..args::of(&matches)? },
         file,
         options,
     })
+}
+
+/// Returns the configuration file that a flag or a variable names.
+fn named_file(flags: &ArgMatches, env: Env<'_>) -> Option<PathBuf> {
+    let path = match flags.get_one::<PathBuf>(CONFIG) {
+        Some(path) => path.clone(),
+        None => {
+            let (_, value) = in_env(env, CONFIG)?;
+            PathBuf::from(value)
+        }
+    };
+    match home::expand(&path) {
+        Some(expanded) if !path.exists() => Some(expanded),
+        _ => Some(path),
+    }
+}
+
+/// Returns the options from flags and the environment, with one pair for each value.
+fn given_for_this_run(options: &[Setting]) -> Vec<(String, OsString)> {
+    let mut given = Vec::new();
+    for option in options {
+        if matches!(option.source, SettingSource::Flag | SettingSource::Environment(_)) {
+            given.extend(option.values.iter().map(|value| (option.key.clone(), value.clone())));
+        }
+    }
+    given
 }
 
 /// Returns the options that can be given in every way, with their names.
@@ -153,7 +166,28 @@ fn options(command: &Command) -> impl Iterator<Item = (&str, &Arg)> {
     named.filter(|(key, arg)| *key != CONFIG && matches!(arg.get_action(), ArgAction::Set | ArgAction::Append))
 }
 
-impl Kind {
+impl Setting {
+    /// `source` is `None` for an option that was not given in any way.
+    fn new(key: &str, arg: &Arg, matches: &ArgMatches, source: Option<&SettingSource>) -> Self {
+        let id = arg.get_id().as_str();
+        let written: Vec<OsString> = matches.get_raw(id).into_iter().flatten().map(OsStr::to_owned).collect();
+        let source = match source {
+            Some(source) => source.clone(),
+            None if written.is_empty() => SettingSource::Unset,
+            None => SettingSource::Default,
+        };
+        let kind = ValueKind::of(arg);
+        let values = match matches.try_get_one::<bool>(id) {
+            // Normalize the value: there are many ways to write it, and a bare flag has no text at all.
+            Ok(Some(value)) if kind == ValueKind::Bool => vec![OsString::from(value.to_string())],
+            _ => written,
+        };
+        let help = arg.get_help().map(ToString::to_string).unwrap_or_default();
+        Self { key: key.to_owned(), help, values, kind, source }
+    }
+}
+
+impl ValueKind {
     fn of(arg: &Arg) -> Self {
         let default = arg.get_default_values().first().and_then(|value| value.to_str());
         if matches!(arg.get_action(), ArgAction::Append) {
@@ -185,10 +219,15 @@ fn in_env(env: Env<'_>, key: &str) -> Option<(String, OsString)> {
     Some((variable, value))
 }
 
-fn from_env(command: &Command, env: Env<'_>, key: &str, arg: &Arg) -> Result<Option<(Source, Vec<OsString>)>, String> {
+fn from_env(
+    command: &Command,
+    env: Env<'_>,
+    key: &str,
+    arg: &Arg,
+) -> Result<Option<(SettingSource, Vec<OsString>)>, String> {
     let Some((variable, value)) = in_env(env, key) else { return Ok(None) };
     let values = match value.to_str() {
-        Some(text) if Kind::of(arg) == Kind::List => {
+        Some(text) if ValueKind::of(arg) == ValueKind::List => {
             // A room with a comma in its name has to be given as a flag or in the file.
             let words = text.split(|c: char| c == ',' || c.is_whitespace());
             words.filter(|word| !word.is_empty()).map(OsString::from).collect()
@@ -200,5 +239,8 @@ fn from_env(command: &Command, env: Env<'_>, key: &str, arg: &Arg) -> Result<Opt
         check::value(command, key, value, &variable).map_err(|reason| format!("environment: {reason}"))?;
     }
     // Nothing but commas counts as unset.
-    Ok(Some((Source::Environment(variable), values)).filter(|(_, values)| !values.is_empty()))
+    if values.is_empty() {
+        return Ok(None);
+    }
+    Ok(Some((SettingSource::Environment(variable), values)))
 }

@@ -18,6 +18,9 @@ pub(crate) struct Addresses {
 
 impl Addresses {
     pub(super) fn command(&self) -> Command {
-        self.forget.clone().map_or(Command::Addresses, Command::ForgetAddress)
+        match &self.forget {
+            Some(address) => Command::ForgetAddress(address.clone()),
+            None => Command::Addresses,
+        }
     }
 }

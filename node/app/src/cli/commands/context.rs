@@ -13,7 +13,7 @@ use distchat_client::stdio::output::Closed;
 use distchat_node::RoomName;
 use tokio::sync::mpsc;
 
-use super::progress::Progress;
+use super::progress::ProgressDisplay;
 use crate::cli::args::Args;
 use crate::cli::terminal::answers::Answers;
 
@@ -43,7 +43,10 @@ impl Context {
     /// Carries out a command in a room, and fails if that room could not catch up.
     pub(super) async fn run(&mut self, room: Option<&RoomName>, command: Command) -> Result<(), Failure> {
         let outcome = self.execute(self.start(room), command).await?;
-        outcome.behind.map_or(Ok(()), |problem| Err(problem.into()))
+        match outcome.behind {
+            Some(problem) => Err(problem.into()),
+            None => Ok(()),
+        }
     }
 
     /// Returns what a command in this room starts from.
@@ -59,7 +62,7 @@ impl Context {
         loop {
             let (sender, reports) = mpsc::channel(REPORTS);
             let printing = Box::pin(self.print(reports, command.only_prints()));
-            // Only a failure to print cancels the command. After the command's own, its reports are still printed.
+            // Only a failure to print cancels the command. If the command itself fails, its reports are still printed.
             let running = async { Ok(execute::stream(start.clone(), command, sender).await) };
             let (result, question) = tokio::try_join!(Box::pin(running), printing)?;
             let outcome = result?;
@@ -82,7 +85,7 @@ impl Context {
         let mut question = None;
         while let Some(report) = reports.recv().await {
             if let Report::Indexing { done, of } = report {
-                progress.get_or_insert_with(|| Progress::new("indexing", of)).set(done, of);
+                progress.get_or_insert_with(|| ProgressDisplay::new("indexing", of)).set(done, of);
                 continue;
             }
             progress = None;
@@ -227,7 +230,7 @@ mod tests {
         }
     }
 
-    /// Returns a command, and a desk whose output nobody reads.
+    /// Returns a command, and a context whose output nobody reads.
     async fn unread(line: &str) -> (Context, crate::cli::commands::Verb) {
         let line = line.split(' ').map(OsString::from).collect::<Vec<_>>();
         let args = args::of(&args::parse(&line).unwrap()).unwrap();
@@ -256,14 +259,8 @@ mod tests {
     #[tokio::test]
     async fn verify_finishes_with_closed_stdout() {
         let (mut context, verb) = unread("distchat --json verify").await;
-        context
-            .client
-            .open_room(&room_name("general"))
-            .await
-            .unwrap()
-            .post(distchat_node::Post::text("hello"))
-            .await
-            .unwrap();
+        let room = context.client.open_room(&room_name("general")).await.unwrap();
+        room.post(distchat_node::Post::text("hello")).await.unwrap();
         verb.run(&mut context).await.unwrap();
         context.client.shutdown().await;
     }

@@ -37,7 +37,7 @@ async fn serve(context: &mut Context, mut events: Events) -> Result<(), Failure>
     if let Some(failure) = outcome.failure {
         return Err(Failure::unexpected(failure));
     }
-    // No update reports those that came before the start, or during it.
+    // No update reports the invitations and moves that came before or during the start.
     for waiting in private::waiting(&context.client).await {
         if matches!(waiting, Private::Invited(_) | Private::MovedOn(_) | Private::Relay(_)) {
             context.say(&Report::Private(waiting)).await?;
@@ -45,21 +45,25 @@ async fn serve(context: &mut Context, mut events: Events) -> Result<(), Failure>
     }
     while let Some(notification) = events.next().await {
         let Notification::Update(update) = notification else { continue };
-        let is_news = matches!(
-            update,
-            Update::Request(_)
-                | Update::Invited(_)
-                | Update::Held(_)
-                | Update::Moved(_)
-                | Update::Team { .. }
-                | Update::RelayProposed(_)
-                | Update::Event(
-                    Event::Room { .. } | Event::ClockOff { .. } | Event::Forked { .. } | Event::Warning { .. }
-                )
-        );
-        if is_news && let Some(report) = Report::of(update) {
+        if is_news(&update)
+            && let Some(report) = Report::of(update)
+        {
             context.say(&report).await?;
         }
     }
     Ok(())
+}
+
+/// Whether the person who runs the daemon should hear of an update.
+fn is_news(update: &Update) -> bool {
+    matches!(
+        update,
+        Update::Request(_)
+            | Update::Invited(_)
+            | Update::Held(_)
+            | Update::Moved(_)
+            | Update::Team { .. }
+            | Update::RelayProposed(_)
+            | Update::Event(Event::Room { .. } | Event::ClockOff { .. } | Event::Forked { .. } | Event::Warning { .. })
+    )
 }

@@ -17,7 +17,7 @@ use distchat_node::RoomName;
 use distchat_node::bundle::Writer;
 
 use super::Context;
-use super::progress::Progress;
+use super::progress::ProgressDisplay;
 
 /// Save a room to a file, for example to carry it on a USB stick.
 ///
@@ -90,7 +90,8 @@ impl Export {
         }
         context.run(Some(&self.target), Command::Visit).await?;
         let room = Room::new(context.client.clone(), self.target.clone());
-        let (path, is_private) = (self.output.clone(), self.target.is_alias());
+        let path = self.output.clone();
+        let is_private = self.target.is_alias();
         let full_name = context.client.full_name(&self.target).await?;
         if is_private {
             let more =
@@ -111,7 +112,10 @@ impl Export {
         if context.printer.is_text() {
             messages = counts::in_room(&context.client, &self.target).await.unwrap_or(messages);
         }
-        self.blocking(move || part.map_or(Ok(()), PartFile::finish)).await?;
+        if let Some(part) = part {
+            self.blocking(move || part.finish()).await?;
+        }
+
         // In JSON this report would go to stdout, where the bundle is.
         let file = self.output.as_ref().map(|path| path.display().to_string());
         if file.is_some() || !context.args.json {
@@ -123,13 +127,14 @@ impl Export {
     /// Writes all pages, and returns the number of messages.
     async fn write(&self, room: &Room, full_name: RoomName, to: Box<dyn Write + Send>) -> Result<u64, Failure> {
         let of = room.fingerprint().await?.messages;
-        let progress = Progress::new(self.target.as_str(), of);
-        let (mut writer, mut before) = (Writer::new(BufWriter::new(to), full_name), None);
+        let progress = ProgressDisplay::new(self.target.as_str(), of);
+        let mut writer = Writer::new(BufWriter::new(to), full_name);
+        let mut before = None;
         let mut messages = 0;
         loop {
             let page = room.export(before).await?;
             let page = distchat_node::ExportPage {
-                messages: page.messages.into_iter().map(|it| it.0).collect(),
+                messages: page.messages.into_iter().map(|bytes| bytes.0).collect(),
                 next: page.next,
             };
             messages += page.count() as u64;

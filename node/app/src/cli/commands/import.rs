@@ -15,7 +15,7 @@ use distchat_node::{Imported, RoomName};
 use tokio::sync::mpsc;
 
 use super::Context;
-use super::progress::Progress;
+use super::progress::ProgressDisplay;
 
 /// How many pages may wait to be imported.
 const QUEUE: usize = 4;
@@ -34,7 +34,7 @@ pub(crate) struct Import {
 }
 
 /// Messages of one room.
-struct Page {
+struct ImportPage {
     room: RoomName,
     messages: Vec<Vec<u8>>,
 }
@@ -47,24 +47,8 @@ impl Import {
         for path in &self.files {
             files.push(import_file(context, path).await?);
         }
-        // A message may be vouched for by one that comes later, perhaps in another file. So try again while that brings
-        // anything new.
-        let mut again = true;
-        while again && files.iter().any(|(_, rooms)| rooms.values().any(|imported| imported.unvouched > 0)) {
-            again = false;
-            for (path, (_, rooms)) in self.files.iter().zip(&mut files) {
-                if path.as_os_str() == "-" || rooms.values().all(|imported| imported.unvouched == 0) {
-                    continue;
-                }
-                for (room, more) in import_file(context, path).await?.1 {
-                    let imported = rooms.entry(room).or_default();
-                    again |= more.new > 0;
-                    // The file's other messages are known by now.
-                    imported.new += more.new;
-                    imported.unvouched = imported.unvouched.saturating_sub(more.new);
-                }
-            }
-        }
+        self.retry_unvouched(context, &mut files).await?;
+
         let mut fine = true;
         for (path, (tally, rooms)) in self.files.iter().zip(files) {
             let file = path.display().to_string();
@@ -77,6 +61,31 @@ impl Import {
         }
         if fine { Ok(()) } else { Err(Failure::damaged()) }
     }
+
+    /// A message may be vouched for by one that comes later, perhaps in another file. So this imports the files again, for as
+    /// long as that brings anything new.
+    async fn retry_unvouched(&self, context: &mut Context, files: &mut [(Tally, Rooms)]) -> Result<(), Failure> {
+        let mut has_progressed = true;
+        while has_progressed {
+            has_progressed = false;
+            for (path, (_, rooms)) in self.files.iter().zip(files.iter_mut()) {
+                let is_stdin = path.as_os_str() == "-";
+                let is_complete = rooms.values().all(|imported| imported.unvouched == 0);
+                if is_stdin || is_complete {
+                    continue;
+                }
+                let (_, retried) = import_file(context, path).await?;
+                for (room, more) in retried {
+                    let imported = rooms.entry(room).or_default();
+                    has_progressed |= more.new > 0;
+                    // The file's other messages are known by now.
+                    imported.new += more.new;
+                    imported.unvouched = imported.unvouched.saturating_sub(more.new);
+                }
+            }
+        }
+        Ok(())
+    }
 }
 
 /// Imports a file.
@@ -84,24 +93,29 @@ async fn import_file(context: &mut Context, path: &Path) -> Result<(Tally, Rooms
     let (pages, mut receiver) = mpsc::channel(QUEUE);
     let reading = path.to_owned();
     let reader = tokio::task::spawn_blocking(move || read(&reading, &pages));
-    let progress = Progress::new(&path.display().to_string(), 0);
-    let (mut rooms, mut opened, mut done) = (Rooms::new(), BTreeMap::<RoomName, Room>::new(), 0);
-    while let Some(Page { room: name, messages }) = receiver.recv().await {
+    let progress = ProgressDisplay::new(&path.display().to_string(), 0);
+    let mut rooms = Rooms::new();
+    let mut opened = BTreeMap::<RoomName, Room>::new();
+    let mut done = 0;
+    while let Some(ImportPage { room: name, messages }) = receiver.recv().await {
         let room = match opened.get(&name) {
             Some(room) => room.clone(),
             None => {
                 // The other author of a conversation may be known only from its messages.
-                let authors: BTreeSet<_> =
-                    messages.iter().filter(|_| name.is_secret()).filter_map(|bytes| author_of(bytes)).collect();
-                let alias = context.client.resolve(&name, Vec::from_iter(authors)).await?;
+                let mut authors = BTreeSet::new();
+                if name.is_secret() {
+                    authors.extend(messages.iter().filter_map(|bytes| author_of(bytes)));
+                }
+                let authors: Vec<_> = authors.into_iter().collect();
+                let alias = context.client.resolve(&name, authors).await?;
                 let room = context.client.open_room(&alias).await?;
                 opened.insert(name, room.clone());
                 room
             }
         };
         done += messages.len() as u64;
-        *rooms.entry(room.name().clone()).or_default() +=
-            room.import(messages.into_iter().map(Bytes).collect()).await?;
+        let imported = room.import(messages.into_iter().map(Bytes).collect()).await?;
+        *rooms.entry(room.name().clone()).or_default() += imported;
         progress.set(done, done);
     }
     match reader.await {
@@ -115,7 +129,7 @@ async fn import_file(context: &mut Context, path: &Path) -> Result<(Tally, Rooms
 }
 
 /// Reads a file, in pages of one room each. Blocks.
-fn read(path: &Path, pages: &mpsc::Sender<Page>) -> std::io::Result<Tally> {
+fn read(path: &Path, pages: &mpsc::Sender<ImportPage>) -> std::io::Result<Tally> {
     let file: Box<dyn Read> =
         if path.as_os_str() == "-" { Box::new(std::io::stdin()) } else { Box::new(File::open(path)?) };
     let max_gap = if path.is_file() { u64::MAX } else { MAX_GAP };
@@ -133,40 +147,67 @@ impl<R: Read> Read for Limited<'_, R> {
         let read = self.source.read(buffer)?;
         let why =
             || std::io::Error::new(ErrorKind::FileTooLarge, format!("{} MiB of it hold no message", MAX_GAP >> 20));
-        self.left.set(self.left.get().checked_sub(read as u64).ok_or_else(why)?);
+        let left = self.left.get().checked_sub(read as u64).ok_or_else(why)?;
+        self.left.set(left);
         Ok(read)
     }
 }
 
-fn read_pages(source: impl Read, max_gap: u64, pages: &mpsc::Sender<Page>) -> std::io::Result<Tally> {
+fn read_pages(source: impl Read, max_gap: u64, pages: &mpsc::Sender<ImportPage>) -> std::io::Result<Tally> {
     let left = Cell::new(max_gap);
     let mut reader = Reader::new(Limited { source, left: &left });
-    let (mut page, mut of, mut size) = (Vec::new(), None::<RoomName>, 0);
-    let flush = |page: &mut Vec<Vec<u8>>, of: &Option<RoomName>| {
-        let messages = std::mem::take(page);
-        match of {
+    let mut pager = Pager { pages, room: None, messages: Vec::new(), size: 0 };
+    loop {
+        let part = match reader.next_part() {
+            Ok(Some(part)) => part,
+            Ok(None) => break,
+            Err(error) => {
+                // What was read before a failure is imported.
+                pager.flush()?;
+                return Err(error);
+            }
+        };
+        left.set(max_gap);
+        let Part::Messages { room, messages } = part else { continue };
+        for message in messages {
+            pager.push(&room, message)?;
+        }
+    }
+    pager.flush()?;
+    Ok(*reader.tally())
+}
+
+/// Collects messages, and sends them as a page when the room changes or the page is full. Blocks.
+struct Pager<'a> {
+    pages: &'a mpsc::Sender<ImportPage>,
+    room: Option<RoomName>,
+    messages: Vec<Vec<u8>>,
+    size: usize,
+}
+
+impl Pager<'_> {
+    fn push(&mut self, room: &RoomName, message: Vec<u8>) -> std::io::Result<()> {
+        let length = listed_len(&message);
+        if self.room.as_ref() != Some(room) || self.size + length > IMPORT_PAGE {
+            self.flush()?;
+            self.room = Some(room.clone());
+        }
+        self.size += length;
+        self.messages.push(message);
+        Ok(())
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        let messages = std::mem::take(&mut self.messages);
+        self.size = 0;
+        match &self.room {
             Some(room) if !messages.is_empty() => {
-                let sent = pages.blocking_send(Page { room: room.clone(), messages });
+                let sent = self.pages.blocking_send(ImportPage { room: room.clone(), messages });
                 sent.map_err(|_| std::io::Error::other("nobody takes it in"))
             }
             _ => Ok(()),
         }
-    };
-    // What was read before a failure is imported.
-    while let Some(part) = reader.next_part().or_else(|error| flush(&mut page, &of).and(Err(error)))? {
-        left.set(max_gap);
-        let Part::Messages { room, messages } = part else { continue };
-        for message in messages {
-            if of.as_ref() != Some(&room) || size + listed_len(&message) > IMPORT_PAGE {
-                flush(&mut page, &of)?;
-                (of, size) = (Some(room.clone()), 0);
-            }
-            size += listed_len(&message);
-            page.push(message);
-        }
     }
-    flush(&mut page, &of)?;
-    Ok(*reader.tally())
 }
 
 #[cfg(test)]
@@ -182,13 +223,16 @@ mod tests {
             let count = (1 << 20) / length;
             let mut bundle = Writer::new(Vec::new(), room_name("crafted"));
             let message = vec![7; length];
-            (0..count).for_each(|_| bundle.push(&message).unwrap());
+            for _ in 0..count {
+                bundle.push(&message).unwrap();
+            }
             let bundle = bundle.finish().unwrap();
 
             let (pages, mut receiver) = mpsc::channel(QUEUE);
             let reader = std::thread::spawn(move || read_pages(&*bundle, MAX_GAP, &pages).unwrap());
-            let (mut read, mut lengths) = (0, Vec::new());
-            while let Some(Page { messages, .. }) = receiver.blocking_recv() {
+            let mut read = 0;
+            let mut lengths = Vec::new();
+            while let Some(ImportPage { messages, .. }) = receiver.blocking_recv() {
                 read += messages.len();
                 let texts: Vec<String> = messages.iter().map(|message| data_encoding::BASE64.encode(message)).collect();
                 lengths.push(serde_json::to_string(&texts).unwrap().len());

@@ -86,5 +86,5 @@ impl Selector {
 
 fn id(text: &str) -> Result<String, String> {
     let is_id = (8..=64).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-    is_id.then(|| text.to_ascii_lowercase()).ok_or_else(|| "an id has 8 to 64 hex digits".to_owned())
+    if is_id { Ok(text.to_ascii_lowercase()) } else { Err("an id has 8 to 64 hex digits".to_owned()) }
 }

@@ -170,9 +170,11 @@ impl Verb {
 
     /// Returns the rooms that the user has named for this command.
     fn named_rooms(&self, context: &Context) -> Vec<RoomName> {
-        let (args, mut rooms) = (&context.args, Vec::new());
+        let args = &context.args;
+        let mut rooms = Vec::new();
         rooms.extend(self.clone().target_mut().cloned());
-        if args.rooms_are_typed || args.rooms_are_given && matches!(self, Self::Daemon | Self::Web(_)) {
+        let opens_given_rooms = args.rooms_are_given && matches!(self, Self::Daemon | Self::Web(_));
+        if args.rooms_are_typed || opens_given_rooms {
             rooms.extend(args.rooms.iter().cloned());
         }
         rooms
@@ -188,7 +190,7 @@ impl Verb {
         };
         context.warn_of_rooms(self.named_rooms(context), asks).await?;
         let room = self.clone().target_mut().cloned();
-        let written_room = room.as_ref().filter(|_| self.writes());
+        let written_room = if self.writes() { room.as_ref() } else { None };
         if written_room.is_some_and(|room| room.is_private() && room.team().is_none()) {
             // Another device may have given the alias to a new room. A node of an older release does not wait.
             let _ = context.client.await_devices().await;
@@ -256,6 +258,7 @@ impl Verb {
             }
             Self::Id => context.run(None, Command::Identity).await,
             Self::Daemon => daemon::run(context).await,
+            // These need no node, and have run before one would be opened.
             Self::Backup(_) | Self::Restore(_) | Self::Relay(_) | Self::Lab(_) => Ok(()),
             Self::Config | Self::Completions(_) | Self::Doctor(_) | Self::Man(_) => Ok(()),
             Self::Open(_) | Self::Service(_) => Ok(()),

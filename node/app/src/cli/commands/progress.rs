@@ -8,11 +8,13 @@ use distchat_client::escape;
 use distchat_client::files::report::pace;
 use indicatif::{HumanCount, ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
 
+const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
+
 /// A progress bar that disappears when it is dropped. It is hidden if stderr is not a terminal.
 #[derive(Debug)]
-pub(super) struct Progress(ProgressBar);
+pub(super) struct ProgressDisplay(ProgressBar);
 
-impl Progress {
+impl ProgressDisplay {
     /// Creates a bar for `of` messages. The number may turn out to be wrong.
     pub(super) fn new(what: &str, of: u64) -> Self {
         Self::styled(what, of, "{msg} {bar:30} {human_pos} of {human_len}, {rate}/s")
@@ -40,14 +42,15 @@ impl Progress {
             let _ = write!(text, "{}", HumanCount(state.per_sec() as u64));
         };
         let pace = |state: &ProgressState, text: &mut dyn Write| {
-            let _ = text.write_str(&pace(state.len().unwrap_or(0).saturating_sub(state.pos()), state.per_sec() as u64));
+            let remaining = state.len().unwrap_or(0).saturating_sub(state.pos());
+            let _ = text.write_str(&pace(remaining, state.per_sec() as u64));
         };
         if let Ok(style) = ProgressStyle::with_template(template) {
             bar.set_style(style.with_key("rate", rate).with_key("pace", pace));
         }
         // This may be the name of a file, which somebody else may have chosen.
         bar.set_message(escape::visible(what).into_owned());
-        bar.enable_steady_tick(Duration::from_millis(200));
+        bar.enable_steady_tick(REDRAW_INTERVAL);
         Self(bar)
     }
 
@@ -66,7 +69,7 @@ impl Progress {
     }
 }
 
-impl Drop for Progress {
+impl Drop for ProgressDisplay {
     fn drop(&mut self) {
         self.0.finish_and_clear();
     }
@@ -78,7 +81,7 @@ mod tests {
 
     #[test]
     fn progress_bar_escapes_file_names() {
-        let progress = Progress::new("a\u{1b}[2J\u{202e}b.bundle", 1);
+        let progress = ProgressDisplay::new("a\u{1b}[2J\u{202e}b.bundle", 1);
         assert_eq!(progress.0.message(), "a␛[2J\\u{202e}b.bundle");
     }
 }

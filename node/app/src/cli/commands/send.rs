@@ -86,12 +86,17 @@ async fn report(context: &mut Context, room: &RoomName, said: Option<Message>) -
 async fn send_lines(context: &mut Context, room: &RoomName, skipped: &mut u64) -> Result<Option<Key>, Failure> {
     let mut stdin = stdin(ENDLESS)?;
     let mut outbox = Outbox::new(context.client.clone(), context.policy);
-    let (mut reading, mut number, mut last, mut failure) = (true, 0, None, None);
+    let mut reading = true;
+    let mut number = 0;
+    let mut last = None;
+    let mut failure = None;
     loop {
         tokio::select! {
             biased;
             input = stdin.next(), if reading && !outbox.is_full() => {
-                number += u64::from(input != Some(Input::Replaced));
+                if input != Some(Input::Replaced) {
+                    number += 1;
+                }
                 match input.map(within_limit) {
                     None => reading = false,
                     Some(Input::Line(line)) if line.is_empty() => {}
@@ -101,7 +106,8 @@ async fn send_lines(context: &mut Context, room: &RoomName, skipped: &mut u64) -
                     }
                     Some(Input::Replaced) => {
                         if let Err(error) = warn_of_replaced(context).await {
-                            (reading, failure) = (false, Some(error));
+                            reading = false;
+                            failure = Some(error);
                         }
                     }
                     Some(Input::TooLong(length)) => {
@@ -111,9 +117,13 @@ async fn send_lines(context: &mut Context, room: &RoomName, skipped: &mut u64) -
                     }
                     Some(Input::Endless(limit)) => {
                         let why = format!("line {number} has more than {limit} bytes, so the rest of the input is not read");
-                        (reading, failure) = (false, Some(Failure::usage(why)));
+                        reading = false;
+                        failure = Some(Failure::usage(why));
                     }
-                    Some(Input::Broken(why)) => (reading, failure) = (false, Some(Failure::unexpected(why))),
+                    Some(Input::Broken(why)) => {
+                        reading = false;
+                        failure = Some(Failure::unexpected(why));
+                    }
                 }
             },
             Some(Finished::Post { number, result, .. }) = outbox.next() => match result {
@@ -130,14 +140,24 @@ async fn send_lines(context: &mut Context, room: &RoomName, skipped: &mut u64) -
                     failure.get_or_insert(problem.into());
                 }
             },
-            else => return failure.map_or(Ok(last), Err),
+            else => break,
         }
+    }
+    match failure {
+        Some(failure) => Err(failure),
+        None => Ok(last),
     }
 }
 
 fn token(text: &str) -> Result<PostToken, &'static str> {
-    let is_valid = matches!(text.len(), 32 | 64) && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-    text.get(..32).filter(|_| is_valid).ok_or("a token has 32 hex digits, or is a message's id")?.to_owned().try_into()
+    const TOKEN_DIGITS: usize = 32;
+    const ID_DIGITS: usize = 64;
+
+    let is_valid = matches!(text.len(), TOKEN_DIGITS | ID_DIGITS) && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    match text.get(..TOKEN_DIGITS) {
+        Some(digits) if is_valid => digits.to_owned().try_into(),
+        _ => Err("a token has 32 hex digits, or is a message's id"),
+    }
 }
 
 /// Stdin lets lines pass that are a little longer than a message.
@@ -155,7 +175,8 @@ async fn warn_of_replaced(context: &mut Context) -> Result<(), Failure> {
 
 /// Reads all of stdin as one message.
 async fn read_all(context: &mut Context) -> Result<String, Failure> {
-    let (mut stdin, mut text) = (stdin(LONGEST)?, String::new());
+    let mut stdin = stdin(LONGEST)?;
+    let mut text = String::new();
     while let Some(input) = stdin.next().await {
         match within_limit(input) {
             Input::Line(line) if text.len() + line.len() > MAX_BODY => {

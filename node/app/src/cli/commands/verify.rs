@@ -9,7 +9,7 @@ use distchat_client::rpc::Step;
 use distchat_node::Trust;
 
 use super::Context;
-use super::progress::Progress;
+use super::progress::ProgressDisplay;
 
 /// Check who a person is, or check your history for damage
 ///
@@ -33,7 +33,8 @@ impl Verify {
 }
 
 async fn histories(context: &mut Context) -> Result<(), Failure> {
-    let (mut fine, mut progress) = (true, None);
+    let mut fine = true;
+    let mut progress = None;
     while let Some(step) = context.client.verify_step().await? {
         match step {
             Step::Store { problems } => {
@@ -41,7 +42,7 @@ async fn histories(context: &mut Context) -> Result<(), Failure> {
                 context.mention(&Report::Damaged { problems }).await?;
             }
             Step::Progress { room, done, of } => {
-                progress.get_or_insert_with(|| Progress::new(room.as_str(), of)).set(done, of);
+                progress.get_or_insert_with(|| ProgressDisplay::new(room.as_str(), of)).set(done, of);
             }
             Step::Room(judged) => {
                 progress = None;

@@ -1,6 +1,8 @@
 //! Lays out paragraphs and lists for a terminal. The texts are ASCII, so a byte is a column.
 
 const WIDTH: usize = 80;
+/// In a list, a longer term gets a line of its own.
+const WIDEST_TERM: usize = 20;
 
 /// A term, and what it means.
 pub(super) type Row = (String, String);
@@ -43,7 +45,7 @@ pub(super) fn section(heading: &str, body: &str) -> String {
 
 /// Returns a list of commands, options or codes as a section.
 pub(super) fn list(heading: &str, rows: &[Row]) -> String {
-    section(heading, &columns(rows, 20))
+    section(heading, &columns(rows, WIDEST_TERM))
 }
 
 pub(super) fn row(&(term, meaning): &(&str, &str)) -> Row {

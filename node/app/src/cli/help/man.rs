@@ -5,21 +5,27 @@ use std::io::{self, Write};
 use clap::Command;
 use clap_mangen::Man;
 
-use super::{page::Page, topics};
+use super::{page::HelpPage, topics};
 
 /// Returns the manual page of the command `name`, or else of the program.
 pub(in crate::cli) fn text(mut parser: Command, name: Option<&str>) -> String {
-    let program = Page::program(parser.clone());
+    let program = HelpPage::program(parser.clone());
     parser.build();
-    let command = name.and_then(|name| parser.find_subcommand(name).zip(program.command(name)));
-    let (parser, page) = command.unwrap_or((&parser, &program));
+    let (parser, page) = if let Some(name) = name
+        && let Some(command) = parser.find_subcommand(name)
+        && let Some(page) = program.command(name)
+    {
+        (command, page)
+    } else {
+        (&parser, &program)
+    };
     let mut text = Vec::new();
     // Writing to memory does not fail.
     let _ = render(&Man::new(parser.clone().override_usage(&page.usage)), page, &mut text);
     String::from_utf8_lossy(&text).into_owned()
 }
 
-fn render(man: &Man, page: &Page, out: &mut dyn Write) -> io::Result<()> {
+fn render(man: &Man, page: &HelpPage, out: &mut dyn Write) -> io::Result<()> {
     man.render_title(out)?;
     man.render_name_section(out)?;
     man.render_synopsis_section(out)?;
@@ -43,7 +49,11 @@ fn verbatim(heading: &str, text: &str, out: &mut dyn Write) -> io::Result<()> {
     writeln!(out, ".SH {heading}\n.nf\n.in 0")?;
     // roff would otherwise print typographic characters, which a shell does not understand.
     let escapes = [('\\', r"\e"), ('-', r"\-"), ('\'', r"\(aq"), ('`', r"\(ga"), ('~', r"\(ti")];
-    for line in escapes.iter().fold(text.to_owned(), |text, (from, to)| text.replace(*from, to)).lines() {
+    let mut escaped = text.to_owned();
+    for (from, to) in escapes {
+        escaped = escaped.replace(from, to);
+    }
+    for line in escaped.lines() {
         writeln!(out, r"\&{line}")?;
     }
     writeln!(out, ".in\n.fi")

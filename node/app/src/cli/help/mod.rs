@@ -16,15 +16,15 @@ mod topics;
 use clap::Command;
 
 pub(super) use self::page::GLOBAL;
-use self::page::Page;
+use self::page::HelpPage;
 
 /// Returns the parser with its help pages. It lays out all of them, so call it only when help was asked for.
 pub(super) fn with_pages(parser: Command) -> Command {
-    let page = Page::program(parser.clone());
+    let page = HelpPage::program(parser.clone());
     attach(parser, &page).before_help(overview::text(&page))
 }
 
-fn attach(parser: Command, page: &Page) -> Command {
+fn attach(parser: Command, page: &HelpPage) -> Command {
     let parser = parser.mut_subcommands(|parser| match page.command(parser.get_name()) {
         Some(page) => attach(parser, page),
         None => parser,

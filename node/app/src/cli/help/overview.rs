@@ -1,6 +1,6 @@
 //! `distchat -h`: all commands on one page, grouped by task.
 
-use super::{layout::section, page::Page};
+use super::{layout::section, page::HelpPage};
 
 /// The commands for one task.
 struct Group {
@@ -50,11 +50,12 @@ pub(super) fn names() -> impl Iterator<Item = &'static str> {
     GROUPS.iter().flat_map(|group| group.everyday.iter().chain(group.others)).copied()
 }
 
-pub(super) fn text(program: &Page) -> String {
+pub(super) fn text(program: &HelpPage) -> String {
     let group = |group: &Group| {
         let everyday = group.everyday.iter().filter_map(|name| program.command(name));
-        let lines = String::from_iter(everyday.map(|command| format!("  {:10}{}\n", command.name, command.summary)));
+        let lines: String = everyday.map(|command| format!("  {:10}{}\n", command.name, command.summary)).collect();
         section(group.task, &format!("{lines}  More commands: {}\n", group.others.join(", ")))
     };
-    format!("{}\n\n{USAGE}\n{}\n{MORE}\n", program.summary, String::from_iter(GROUPS.iter().map(group)))
+    let groups: String = GROUPS.iter().map(group).collect();
+    format!("{}\n\n{USAGE}\n{groups}\n{MORE}\n", program.summary)
 }

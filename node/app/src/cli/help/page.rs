@@ -7,9 +7,11 @@ use super::{examples, overview, topics};
 
 /// The heading of the options that do not belong to a single command.
 pub(in crate::cli) const GLOBAL: &str = "Options for the chat and all commands";
+/// A longer example gets a line of its own.
+const WIDEST_EXAMPLE: usize = 44;
 
 /// What there is to say about a command, or about the whole program.
-pub(super) struct Page {
+pub(super) struct HelpPage {
     pub(super) name: String,
     /// What is typed after `distchat`, such as `team create`. Empty for the program.
     pub(super) path: String,
@@ -17,13 +19,13 @@ pub(super) struct Page {
     pub(super) description: String,
     pub(super) usage: String,
     pub(super) examples: Vec<Row>,
-    pub(super) commands: Vec<Page>,
+    pub(super) commands: Vec<HelpPage>,
     pub(super) arguments: Vec<Row>,
     pub(super) options: Vec<Row>,
     pub(super) global_options: Vec<Row>,
 }
 
-impl Page {
+impl HelpPage {
     /// Returns the program's page, which contains those of all commands.
     pub(super) fn program(mut parser: Command) -> Self {
         parser.build();
@@ -35,11 +37,14 @@ impl Page {
     }
 
     fn new(parser: &mut Command, path: String) -> Self {
-        let commands = parser.get_subcommands_mut().filter(|it| it.get_name() != "help" && !it.is_hide_set());
-        let commands = Vec::from_iter(commands.map(|command| {
-            let path = format!("{path} {}", command.get_name());
-            Self::new(command, path.trim_start().to_owned())
-        }));
+        let mut commands = Vec::new();
+        for command in parser.get_subcommands_mut() {
+            if command.get_name() != "help" && !command.is_hide_set() {
+                let path = format!("{path} {}", command.get_name());
+                commands.push(Self::new(command, path.trim_start().to_owned()));
+            }
+        }
+
         let usage = parser.render_usage().to_string().trim_start_matches("Usage: ").to_owned();
         let summary = parser.get_about().map(ToString::to_string).unwrap_or_default();
         let rows = |wanted: fn(&Arg) -> bool| {
@@ -73,7 +78,7 @@ impl Page {
     /// Returns the text of `-h`. It has the global options that matter everywhere, and those that the page mentions.
     pub(super) fn short(&self) -> String {
         let text = self.own_text();
-        let words = Vec::from_iter(text.split([' ', '\n', ',', '.', ';']).chain(["--name", "--json"]));
+        let words: Vec<_> = text.split([' ', '\n', ',', '.', ';']).chain(["--name", "--json"]).collect();
         let mut global = self.global_options.clone();
         global.retain(|(term, _)| term.split(' ').next().is_some_and(|flag| words.contains(&flag)));
         format!("{text}{}\n`distchat {} --help` lists all options.\n", list(GLOBAL, &global), self.path)
@@ -87,7 +92,8 @@ impl Page {
 
     /// Returns the page without the global options.
     pub(super) fn own_text(&self) -> String {
-        let commands = Vec::from_iter(self.commands.iter().map(|it| (it.name.clone(), it.summary.clone())));
+        let commands: Vec<_> =
+            self.commands.iter().map(|command| (command.name.clone(), command.summary.clone())).collect();
         [
             paragraphs(&self.description),
             format!("\nUsage: {}\n", self.usage),
@@ -100,7 +106,7 @@ impl Page {
     }
 
     pub(super) fn examples_text(&self) -> String {
-        layout::columns(&self.examples, 44)
+        layout::columns(&self.examples, WIDEST_EXAMPLE)
     }
 }
 
@@ -116,12 +122,12 @@ fn term(arg: &Arg) -> String {
 /// Returns an argument's description, with its choices and its default.
 fn meaning(arg: &Arg) -> String {
     let mut text = arg.get_long_help().or(arg.get_help()).map(ToString::to_string).unwrap_or_default();
-    let choices = Vec::from_iter(arg.get_possible_values().iter().map(|value| value.get_name().to_owned()));
+    let choices: Vec<_> = arg.get_possible_values().iter().map(|value| value.get_name().to_owned()).collect();
     if !choices.is_empty() && !arg.is_hide_possible_values_set() {
         text += &format!(" (one of: {})", choices.join(", "));
     }
     let shows_default = arg.get_action().takes_values() && !arg.is_hide_default_value_set();
-    if let Some(default) = arg.get_default_values().first().filter(|_| shows_default) {
+    if shows_default && let Some(default) = arg.get_default_values().first() {
         text += &format!(" (default: {})", default.to_string_lossy());
     }
     text

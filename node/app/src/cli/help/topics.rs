@@ -77,5 +77,6 @@ pub(super) const EXIT_CODES: &[(&str, &str)] = &[
 
 /// Returns the text, with the path of the file on this system.
 pub(super) fn text() -> String {
-    TOPICS.replace("{file}", USUAL) + &list("Exit codes", &Vec::from_iter(EXIT_CODES.iter().map(row)))
+    let codes: Vec<_> = EXIT_CODES.iter().map(row).collect();
+    TOPICS.replace("{file}", USUAL) + &list("Exit codes", &codes)
 }

@@ -6,20 +6,20 @@ use std::path::Path;
 use clap::Command;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
-use super::file::{Entry, Value};
-use super::{CONFIG, Kind, args, flag, options};
+use super::file::{ConfigEntry, Value};
+use super::{CONFIG, ValueKind, args, flag, options};
 
 /// Checks every line of the file, even those that a stronger source replaces.
-pub(super) fn file(command: &Command, path: Option<&Path>, entries: &[Entry]) -> Result<(), String> {
+pub(super) fn file(command: &Command, path: Option<&Path>, entries: &[ConfigEntry]) -> Result<(), String> {
     let path = path.map(|path| path.display().to_string()).unwrap_or_default();
-    for Entry { key, line, value } in entries {
+    for ConfigEntry { key, line, value } in entries {
         let at = |line: usize, reason: String| format!("{path}, line {line}: {reason}");
         let arg = options(command).find(|(name, _)| name == key).map(|(_, arg)| arg);
         let arg = arg.ok_or_else(|| at(*line, unknown(command, key)))?;
-        let kind = Kind::of(arg);
+        let kind = ValueKind::of(arg);
         let listed = [(*line, value.clone())];
         let values = match value {
-            Value::List(_) if kind != Kind::List => Err(format!("`{key}` takes one value, not a list")),
+            Value::List(_) if kind != ValueKind::List => Err(format!("`{key}` takes one value, not a list")),
             Value::List(values) if values.is_empty() && !arg.get_default_values().is_empty() => {
                 Err(format!("`{key}` cannot be empty; remove this line to use the default"))
             }
@@ -28,7 +28,7 @@ pub(super) fn file(command: &Command, path: Option<&Path>, entries: &[Entry]) ->
         };
         for (line, value) in values.map_err(|reason| at(*line, reason))? {
             let reason = match value {
-                Value::Bool(value) if kind != Kind::Bool => Err(format!("`{key}` cannot be {value}")),
+                Value::Bool(value) if kind != ValueKind::Bool => Err(format!("`{key}` cannot be {value}")),
                 Value::Other(what) => Err(format!("`{key}` cannot be {what}")),
                 Value::List(_) => Err(format!("`{key}` cannot contain a list")),
                 Value::Bool(_) | Value::Text(_) => {

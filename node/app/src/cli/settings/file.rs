@@ -23,7 +23,7 @@ pub(crate) fn read(path: &Path) -> io::Result<Vec<u8>> {
 
 /// The configuration file.
 #[derive(Debug)]
-pub(super) struct Place {
+pub(super) struct ConfigFile {
     /// `None` without a home directory.
     pub(super) path: Option<PathBuf>,
     pub(super) found: bool,
@@ -34,18 +34,18 @@ pub(super) fn find(
     named: Option<PathBuf>,
     env: Env<'_>,
     read: impl Fn(&Path) -> io::Result<Vec<u8>>,
-) -> Result<(Place, Vec<Entry>), String> {
+) -> Result<(ConfigFile, Vec<ConfigEntry>), String> {
     let must_be_there = named.is_some();
     let Some(path) = named.or_else(|| usual_place(env)) else {
-        return Ok((Place { path: None, found: false }, Vec::new()));
+        return Ok((ConfigFile { path: None, found: false }, Vec::new()));
     };
     match read(&path) {
         Ok(bytes) => {
             let entries = parse(&path, &bytes)?;
-            Ok((Place { path: Some(path), found: true }, entries))
+            Ok((ConfigFile { path: Some(path), found: true }, entries))
         }
         Err(error) if error.kind() == io::ErrorKind::NotFound && !must_be_there => {
-            Ok((Place { path: Some(path), found: false }, Vec::new()))
+            Ok((ConfigFile { path: Some(path), found: false }, Vec::new()))
         }
         Err(error) => Err(format!("the configuration file {} cannot be read: {error}", path.display())),
     }
@@ -91,7 +91,7 @@ impl Value {
 
 /// A key and its value.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Entry {
+pub(super) struct ConfigEntry {
     pub(super) key: String,
     /// Lines are counted from 1.
     pub(super) line: usize,
@@ -99,7 +99,7 @@ pub(super) struct Entry {
 }
 
 /// Parses the file into entries, from top to bottom. If it is not TOML, the error says where, in one line.
-fn parse(path: &Path, bytes: &[u8]) -> Result<Vec<Entry>, String> {
+fn parse(path: &Path, bytes: &[u8]) -> Result<Vec<ConfigEntry>, String> {
     let path = path.display();
     if bytes.len() as u64 > MOST_BYTES {
         return Err(format!("{path} is larger than {MOST_BYTES} bytes, too large for a configuration file"));
@@ -108,22 +108,12 @@ fn parse(path: &Path, bytes: &[u8]) -> Result<Vec<Entry>, String> {
         let before = bytes.get(..error.valid_up_to()).unwrap_or_default();
         format!("{path}, line {}: this is not UTF-8", newlines(before) + 1)
     })?;
-    let table = DeTable::parse(text).map_err(|error| {
-        let at = error.span().map_or(text.len(), |span| span.start);
-        let before = text.get(..at).unwrap_or(text);
-        let number = newlines(before.as_bytes());
-        if let Some((column, c, what)) = text.lines().nth(number).and_then(lookalike) {
-            return format!("{path}, line {}, column {column}: U+{:04X} is {what}", number + 1, u32::from(c));
-        }
-        let column = before.chars().rev().take_while(|c| *c != '\n').count() + 1;
-        let message = error.message().lines().collect::<Vec<_>>().join(", ");
-        format!("{path}, line {}, column {column}: {message}", newlines(before.as_bytes()) + 1)
-    })?;
+    let table = DeTable::parse(text).map_err(|error| format!("{path}, {}", syntax_error(text, &error)))?;
     let line = |span: Range<usize>| newlines(text.as_bytes().get(..span.start).unwrap_or_default()) + 1;
-    let mut entries: Vec<Entry> = table
+    let mut entries: Vec<ConfigEntry> = table
         .get_ref()
         .iter()
-        .map(|(key, value)| Entry {
+        .map(|(key, value)| ConfigEntry {
             key: key.get_ref().to_string(),
             line: line(key.span()),
             value: convert(value.get_ref(), &line),
@@ -134,20 +124,39 @@ fn parse(path: &Path, bytes: &[u8]) -> Result<Vec<Entry>, String> {
     Ok(entries)
 }
 
-/// Finds a character in an invalid line that a web page or a word processor may have put there. Returns its column, too.
-fn lookalike(line: &str) -> Option<(usize, char, &'static str)> {
-    let mut quoted = false;
-    line.trim_start_matches('\u{feff}').chars().zip(1..).find_map(|(c, column)| {
-        quoted ^= c == '"' || c == '\'';
+/// Says where the text stops being TOML, and why.
+fn syntax_error(text: &str, error: &toml::de::Error) -> String {
+    let at = error.span().map_or(text.len(), |span| span.start);
+    let before = text.get(..at).unwrap_or(text);
+    let lines_before = newlines(before.as_bytes());
+    let line = lines_before + 1;
+    if let Some(reason) = text.lines().nth(lines_before).and_then(lookalike) {
+        return format!("line {line}, {reason}");
+    }
+    let column = before.chars().rev().take_while(|c| *c != '\n').count() + 1;
+    let message = error.message().lines().collect::<Vec<_>>().join(", ");
+    format!("line {line}, column {column}: {message}")
+}
+
+/// Describes a character in an invalid line that a web page or a word processor may have put there.
+fn lookalike(line: &str) -> Option<String> {
+    let mut is_quoted = false;
+    for (index, c) in line.trim_start_matches('\u{feff}').chars().enumerate() {
+        if c == '"' || c == '\'' {
+            is_quoted = !is_quoted;
+        }
+        if is_quoted || c.is_ascii() {
+            continue;
+        }
         let what = match c {
-            _ if quoted || c.is_ascii() => return None,
             _ if c.is_whitespace() => "a no-break space or a similar one: type an ordinary space instead",
             '“' | '”' | '„' | '‘' | '’' => "a typographic quotation mark: type \" instead",
             _ if c.general_category() == GeneralCategory::Format => "an invisible character: delete it",
-            _ => return None,
+            _ => continue,
         };
-        Some((column, c, what))
-    })
+        return Some(format!("column {}: U+{:04X} is {what}", index + 1, u32::from(c)));
+    }
+    None
 }
 
 fn convert(value: &DeValue<'_>, line: &dyn Fn(Range<usize>) -> usize) -> Value {

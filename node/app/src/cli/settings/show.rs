@@ -8,13 +8,13 @@ use distchat_client::private::secret;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::{Kind, Setting, Settings, Source};
+use super::{Setting, SettingSource, Settings, ValueKind};
 
 impl Settings {
     /// Returns what `distchat config` prints. Only the flag `--json` selects JSON: with `json = true` in the file, the
     /// user can still see what the file could contain.
     pub(crate) fn show(&self) -> String {
-        let typed = self.options.iter().any(|option| option.key == "json" && option.source == Source::Flag);
+        let typed = self.options.iter().any(|option| option.key == "json" && option.source == SettingSource::Flag);
         if typed && self.args.json { self.json() } else { self.toml() }
     }
 
@@ -48,24 +48,24 @@ impl Setting {
     pub(super) fn toml(&self) -> String {
         let key = &self.key;
         let source = match &self.source {
-            Source::Flag => "flag".to_owned(),
-            Source::Environment(variable) => format!("environment: {variable}"),
-            Source::File(line) => format!("file, line {line}"),
-            Source::Default => "default".to_owned(),
-            Source::Unset => return format!("# {key} is not set"),
+            SettingSource::Flag => "flag".to_owned(),
+            SettingSource::Environment(variable) => format!("environment: {variable}"),
+            SettingSource::File(line) => format!("file, line {line}"),
+            SettingSource::Default => "default".to_owned(),
+            SettingSource::Unset => return format!("# {key} is not set"),
         };
         let source = if self.has_secret() { format!("{source}; an invitation is left out") } else { source };
         let value = |value: &OsString| {
             let text = self.shown(value);
             match self.kind {
-                Kind::Bool => text,
-                Kind::Number if super::file::is_number(&text) => text,
+                ValueKind::Bool => text,
+                ValueKind::Number if super::file::is_number(&text) => text,
                 _ => escape::toml(&text),
             }
         };
         let values: Vec<String> = self.values.iter().map(value).collect();
-        let values = if self.kind == Kind::List { format!("[{}]", values.join(", ")) } else { values.concat() };
-        if self.source == Source::Default {
+        let values = if self.kind == ValueKind::List { format!("[{}]", values.join(", ")) } else { values.concat() };
+        if self.source == SettingSource::Default {
             // It is commented out, because a later version may have a better default.
             format!("# {key} = {values}  # {source}")
         } else if self.is_unicode() {
@@ -79,22 +79,30 @@ impl Setting {
         let value = |value: &OsString| {
             let text = self.shown(value);
             let plain = match self.kind {
-                Kind::Bool | Kind::Number => serde_json::from_str(&text).ok(),
-                Kind::Text | Kind::List => None,
+                ValueKind::Bool | ValueKind::Number => serde_json::from_str(&text).ok(),
+                ValueKind::Text | ValueKind::List => None,
             };
             plain.unwrap_or_else(|| Value::from(text))
         };
-        let (source, variable, line) = match &self.source {
-            Source::Flag => (Some("flag"), None, None),
-            Source::Environment(variable) => (Some("environment"), Some(variable.as_str()), None),
-            Source::File(line) => (Some("file"), None, Some(*line)),
-            Source::Default => (Some("default"), None, None),
-            Source::Unset => (None, None, None),
+        let source = match &self.source {
+            SettingSource::Flag => Some("flag"),
+            SettingSource::Environment(_) => Some("environment"),
+            SettingSource::File(_) => Some("file"),
+            SettingSource::Default => Some("default"),
+            SettingSource::Unset => None,
+        };
+        let variable = match &self.source {
+            SettingSource::Environment(variable) => Some(variable.as_str()),
+            _ => None,
+        };
+        let line = match self.source {
+            SettingSource::File(line) => Some(line),
+            _ => None,
         };
         ShownOption {
             option: &self.key,
             value: match self.kind {
-                Kind::List => self.values.iter().map(value).collect(),
+                ValueKind::List => self.values.iter().map(value).collect(),
                 _ => self.values.first().map_or(Value::Null, value),
             },
             source,
@@ -108,9 +116,12 @@ impl Setting {
     /// Returns a value without its secret. An invitation becomes an alias, which is never the name of a public room.
     fn shown(&self, value: &OsString) -> String {
         let text = value.to_string_lossy();
-        match secret::find(&text).filter(|_| self.key == "room") {
-            Some(found) => found.room.map_or_else(|| "p/unknown".to_owned(), |room| room.to_string()),
-            None => secret::hide(&text),
+        match secret::find(&text) {
+            Some(found) if self.key == "room" => match found.room {
+                Some(room) => room.to_string(),
+                None => "p/unknown".to_owned(),
+            },
+            _ => secret::hide(&text),
         }
     }
 

@@ -258,7 +258,7 @@ fn shown_settings_round_trip_as_a_config_file() {
     let second = loaded("config", "", Some(&text)).unwrap();
     for (a, b) in first.options.iter().zip(&second.options) {
         assert_eq!((&a.key, &a.values), (&b.key, &b.values));
-        let expect = if matches!(a.source, Source::Unset | Source::Default) { 0 } else { 1 };
+        let expect = if matches!(a.source, SettingSource::Unset | SettingSource::Default) { 0 } else { 1 };
         assert_eq!(text.lines().filter(|line| line.starts_with(&format!("{} = ", a.key))).count(), expect, "{text}");
     }
     assert!(loaded("config", "", None).unwrap().show().starts_with(&format!("# {} (does not exist)\n\n", usual())));

@@ -80,7 +80,7 @@ impl Answers {
 }
 
 /// What was typed while a question waited.
-enum Typed {
+enum Keystrokes {
     Nothing,
     /// Keys without Enter. They are discarded.
     #[cfg_attr(not(unix), expect(dead_code, reason = "only Unix sees single keys"))]
@@ -100,14 +100,14 @@ async fn ask_in_time(prompt: &str, fallback: &str, mut say: impl FnMut(&str)) ->
     } else {
         say(&format!("{prompt} [y/N]"));
     }
-    let typed = tokio::task::spawn_blocking(|| terminal::typed_within(PATIENCE)).await.unwrap_or(Typed::Nothing);
+    let typed = tokio::task::spawn_blocking(|| terminal::typed_within(PATIENCE)).await.unwrap_or(Keystrokes::Nothing);
     match typed {
-        Typed::Nothing => {
+        Keystrokes::Nothing => {
             say(&format!("no key was pressed for {seconds} seconds, so {fallback}"));
             return None;
         }
-        Typed::Unfinished => say(&format!("take your time, and type the answer again: {prompt} [y/N]")),
-        Typed::Line => {}
+        Keystrokes::Unfinished => say(&format!("take your time, and type the answer again: {prompt} [y/N]")),
+        Keystrokes::Line => {}
     }
     Some(read_from_terminal().await)
 }
@@ -140,7 +140,7 @@ mod terminal {
 
     use distchat_client::stdio::input::wait_for_stdin;
 
-    use super::Typed;
+    use super::Keystrokes;
 
     pub(super) const SEES_KEYS: bool = true;
 
@@ -150,16 +150,16 @@ mod terminal {
     }
 
     /// Blocks.
-    pub(super) fn typed_within(time: Duration) -> Typed {
+    pub(super) fn typed_within(time: Duration) -> Keystrokes {
         if wait_for_stdin(Some(time)) {
-            return Typed::Line;
+            return Keystrokes::Line;
         }
         let had_keys = discard_unfinished_line().unwrap_or(false);
-        if had_keys { Typed::Unfinished } else { Typed::Nothing }
+        if had_keys { Keystrokes::Unfinished } else { Keystrokes::Nothing }
     }
 
-    /// Returns whether there was one. The terminal shows it only with line editing off, and after that, Backspace could not
-    /// erase a `y` any more.
+    /// Discards the keys typed without Enter, and returns whether there were any. The terminal counts them only with line
+    /// editing off. After that, Backspace could not erase a `y` any more, so they cannot be kept.
     fn discard_unfinished_line() -> rustix::io::Result<bool> {
         let editing = tcgetattr(stdin())?;
         let mut unedited = editing.clone();
@@ -180,7 +180,7 @@ mod terminal {
         false
     }
 
-    pub(super) fn typed_within(_time: std::time::Duration) -> super::Typed {
-        super::Typed::Line
+    pub(super) fn typed_within(_time: std::time::Duration) -> super::Keystrokes {
+        super::Keystrokes::Line
     }
 }

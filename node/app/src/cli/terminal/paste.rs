@@ -54,5 +54,6 @@ pub(crate) async fn read(
             Err(_) => None,
         };
     }
-    Ok(Some(text.trim().to_owned()).filter(|text| !text.is_empty()))
+    let text = text.trim();
+    if text.is_empty() { Ok(None) } else { Ok(Some(text.to_owned())) }
 }

@@ -25,7 +25,7 @@ const TRAILER: u64 = 2048;
 const BUNDLE: &[u8] = b"\x89dchat\r\n";
 const BUFFER: usize = 256 << 10;
 
-/// Is told how many more bytes are done. An error ends the work.
+/// A callback that receives the number of bytes done since its last call. An error ends the work.
 pub(super) type Advance<'a> = &'a dyn Fn(u64) -> io::Result<()>;
 
 /// What a backup says about itself.
@@ -59,7 +59,8 @@ impl<'a, T> Hashed<'a, T> {
 
     fn count(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.hash.update(bytes);
-        (self.advance)(bytes.len() as u64).map(|()| bytes.len())
+        (self.advance)(bytes.len() as u64)?;
+        Ok(bytes.len())
     }
 
     /// Returns the content of the checksum's entry.
@@ -102,13 +103,15 @@ fn append_text(archive: &mut tar::Builder<impl Write>, name: &str, text: &str) -
 }
 
 /// Writes a backup.
-pub(super) struct Writer<'a>(tar::Builder<Hashed<'a, BufWriter<File>>>);
+pub(super) struct Writer<'a> {
+    archive: tar::Builder<Hashed<'a, BufWriter<File>>>,
+}
 
 impl<'a> Writer<'a> {
     pub(super) fn new(file: File, label: &Label, advance: Advance<'a>) -> io::Result<Self> {
         let mut archive = tar::Builder::new(Hashed::new(BufWriter::with_capacity(BUFFER, file), advance));
         append_text(&mut archive, LABEL, &(serde_json::to_string(label)? + "\n"))?;
-        Ok(Self(archive))
+        Ok(Self { archive })
     }
 
     /// Adds a file under its path within the profile.
@@ -116,22 +119,24 @@ impl<'a> Writer<'a> {
         let metadata = file.metadata()?;
         let mut content = BufReader::with_capacity(BUFFER, file).take(metadata.len());
         let mut header = header(metadata.len(), metadata.modified()?);
-        self.0.append_data(&mut header, Path::new(FOLDER).join(name), &mut content)?;
+        self.archive.append_data(&mut header, Path::new(FOLDER).join(name), &mut content)?;
         if content.limit() > 0 { Err(io::Error::other("it has changed while it was read")) } else { Ok(()) }
     }
 
     /// Ends the backup, and makes it durable.
     pub(super) fn finish(mut self) -> io::Result<File> {
-        let checksum = self.0.get_ref().checksum();
-        append_text(&mut self.0, CHECKSUM, &checksum)?;
-        let file = self.0.into_inner()?.stream.into_inner()?;
-        file.sync_all().map(|()| file)
+        let checksum = self.archive.get_ref().checksum();
+        append_text(&mut self.archive, CHECKSUM, &checksum)?;
+        let hashed = self.archive.into_inner()?;
+        let file = hashed.stream.into_inner()?;
+        file.sync_all()?;
+        Ok(file)
     }
 }
 
 /// Why a backup was not unpacked.
 #[derive(Debug)]
-pub(super) enum Refused {
+pub(super) enum UnpackError {
     /// The file is something else.
     Foreign,
     /// The file is what `distchat export` writes.
@@ -145,74 +150,90 @@ pub(super) enum Refused {
 }
 
 /// An error that is not the system's comes from the archive's bytes.
-fn unread(error: io::Error) -> Refused {
-    if error.raw_os_error().is_some() { Refused::Unreadable(error) } else { Refused::Damaged }
+fn unread(error: io::Error) -> UnpackError {
+    if error.raw_os_error().is_some() { UnpackError::Unreadable(error) } else { UnpackError::Damaged }
 }
 
 /// Reads the label of a backup in a format that this program knows.
-pub(super) fn label(mut file: &File) -> Result<Label, Refused> {
+pub(super) fn label(mut file: &File) -> Result<Label, UnpackError> {
     let mut start = Vec::new();
-    file.take(MAX_LABEL).read_to_end(&mut start).and_then(|_| file.rewind()).map_err(Refused::Unreadable)?;
+    file.take(MAX_LABEL).read_to_end(&mut start).map_err(UnpackError::Unreadable)?;
+    file.rewind().map_err(UnpackError::Unreadable)?;
     if !start.starts_with(LABEL.as_bytes()) {
         let is_bundle = start.starts_with(BUNDLE);
-        return Err(if is_bundle { Refused::Bundle } else { Refused::Foreign });
+        return Err(if is_bundle { UnpackError::Bundle } else { UnpackError::Foreign });
     }
     let mut archive = tar::Archive::new(&start[..]);
     let first = archive.entries().ok().and_then(|mut entries| entries.next()?.ok());
-    let label: serde_json::Value = first.and_then(|text| serde_json::from_reader(text).ok()).ok_or(Refused::Damaged)?;
+    let label: serde_json::Value =
+        first.and_then(|text| serde_json::from_reader(text).ok()).ok_or(UnpackError::Damaged)?;
     match label["format"].as_u64() {
-        Some(format) if format > FORMAT => Err(Refused::Newer(format)),
-        _ => serde_json::from_value(label).map_err(|_| Refused::Damaged),
+        Some(format) if format > FORMAT => Err(UnpackError::Newer(format)),
+        _ => serde_json::from_value(label).map_err(|_| UnpackError::Damaged),
     }
 }
 
 /// Returns the start of one of the profile's files, unchecked, if it can be found.
 pub(super) fn peek(file: &File, name: &str) -> Option<String> {
-    let (mut archive, path) = (tar::Archive::new(file), Path::new(FOLDER).join(name));
+    let mut archive = tar::Archive::new(file);
+    let path = Path::new(FOLDER).join(name);
     let mut entries = archive.entries_with_seek().ok()?.map_while(Result::ok);
     let entry = entries.find(|entry| entry.path().is_ok_and(|found| found == path))?;
     io::read_to_string(entry.take(MAX_LABEL)).ok()
 }
 
 /// Unpacks the profile's files into a new folder, durably. They count only if this succeeds.
-pub(super) fn unpack(file: &File, into: &Path, advance: Advance<'_>) -> Result<(), Refused> {
-    let length = file.metadata().map_err(Refused::Unreadable)?.len().checked_sub(TRAILER).ok_or(Refused::Damaged)?;
-    owner_only::folder().create(into).map_err(Refused::Unwritable)?;
-    let (mut read, mut is_label) = (Hashed::new(BufReader::with_capacity(BUFFER, file).take(length), advance), true);
+pub(super) fn unpack(file: &File, into: &Path, advance: Advance<'_>) -> Result<(), UnpackError> {
+    let metadata = file.metadata().map_err(UnpackError::Unreadable)?;
+    let length = metadata.len().checked_sub(TRAILER).ok_or(UnpackError::Damaged)?;
+    owner_only::folder().create(into).map_err(UnpackError::Unwritable)?;
+    let mut read = Hashed::new(BufReader::with_capacity(BUFFER, file).take(length), advance);
+    let mut is_label = true;
     untar::for_each(&mut read, unread, |entry| {
-        if std::mem::take(&mut is_label) {
+        if is_label {
+            is_label = false;
             return Ok(());
         }
-        let name = entry.path().map_err(unread)?;
-        let name = name.strip_prefix(FOLDER).ok().filter(|name| is_inside(name));
-        let name = name.filter(|_| entry.header().entry_type().is_file()).map(PathBuf::from).ok_or(Refused::Damaged)?;
+        let path = entry.path().map_err(unread)?;
+        let name = path.strip_prefix(FOLDER).map(PathBuf::from).map_err(|_| UnpackError::Damaged)?;
+        if !is_inside(&name) || !entry.header().entry_type().is_file() {
+            return Err(UnpackError::Damaged);
+        }
         unpack_file(entry, into, &name)
     })?;
+
     let mut expected = tar::Builder::new(Vec::new());
     append_text(&mut expected, CHECKSUM, &read.checksum()).map_err(unread)?;
     let mut trailer = Vec::new();
     read.stream.into_inner().take(TRAILER + 1).read_to_end(&mut trailer).map_err(unread)?;
-    if trailer == expected.into_inner().map_err(unread)? { Ok(()) } else { Err(Refused::Damaged) }
+    if trailer == expected.into_inner().map_err(unread)? { Ok(()) } else { Err(UnpackError::Damaged) }
 }
 
 fn is_inside(name: &Path) -> bool {
     name.file_name().is_some() && name.components().all(|part| matches!(part, Component::Normal(_)))
 }
 
-fn unpack_file(entry: &mut tar::Entry<'_, impl Read>, into: &Path, name: &Path) -> Result<(), Refused> {
+fn unpack_file(entry: &mut tar::Entry<'_, impl Read>, into: &Path, name: &Path) -> Result<(), UnpackError> {
     let path = into.join(name);
     let folder = path.parent().unwrap_or(into);
     let created = owner_only::folder().recursive(true).create(folder);
     let mut file = match created.and_then(|()| owner_only::file().write(true).create_new(true).open(&path)) {
-        Err(error) if error.kind() == ErrorKind::AlreadyExists => return Err(Refused::Damaged),
-        created => created.map_err(Refused::Unwritable)?,
+        Err(error) if error.kind() == ErrorKind::AlreadyExists => return Err(UnpackError::Damaged),
+        created => created.map_err(UnpackError::Unwritable)?,
     };
     let mut buffer = vec![0; BUFFER];
     while let read @ 1.. = entry.read(&mut buffer).map_err(unread)? {
-        file.write_all(&buffer[..read]).map_err(Refused::Unwritable)?;
+        file.write_all(&buffer[..read]).map_err(UnpackError::Unwritable)?;
     }
     // The time of a fetched file decides when it is evicted.
-    let modified = UNIX_EPOCH.checked_add(Duration::from_secs(entry.header().mtime().map_err(unread)?));
-    file.set_modified(modified.ok_or(Refused::Damaged)?).and_then(|()| file.sync_all()).map_err(Refused::Unwritable)?;
-    path.ancestors().take(name.components().count()).try_for_each(sync_name).map_err(Refused::Unwritable)
+    let seconds = entry.header().mtime().map_err(unread)?;
+    let modified = UNIX_EPOCH.checked_add(Duration::from_secs(seconds)).ok_or(UnpackError::Damaged)?;
+    file.set_modified(modified).map_err(UnpackError::Unwritable)?;
+    file.sync_all().map_err(UnpackError::Unwritable)?;
+
+    let depth = name.components().count();
+    for created in path.ancestors().take(depth) {
+        sync_name(created).map_err(UnpackError::Unwritable)?;
+    }
+    Ok(())
 }

@@ -22,7 +22,7 @@ use distchat_node::Config;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) use self::{restore::Restore, save::Backup};
-use super::progress::Progress;
+use super::progress::ProgressDisplay;
 
 const KEY: &str = "key";
 const HISTORY: &str = "history.sqlite3";
@@ -39,8 +39,10 @@ pub(crate) struct Job {
 impl Job {
     /// Whether a backup has this profile's key, or `None` if either cannot be read. Blocks.
     fn owns(&self, backup: &Path) -> Option<bool> {
-        let file = File::open(backup).ok().filter(|file| archive::label(file).is_ok())?;
-        let (theirs, own) = (archive::peek(&file, KEY)?, fs::read_to_string(self.directory.join(KEY)).ok()?);
+        let file = File::open(backup).ok()?;
+        archive::label(&file).ok()?;
+        let theirs = archive::peek(&file, KEY)?;
+        let own = fs::read_to_string(self.directory.join(KEY)).ok()?;
         Some(theirs.trim().eq_ignore_ascii_case(own.trim()))
     }
 
@@ -53,21 +55,24 @@ impl Job {
     ) -> Result<(), Failure> {
         let directory = config.directory().map_err(|error| Failure::usage(error.to_string()))?;
         let directory = directory.ok_or_else(|| Failure::usage("with --memory, no profile is on disk".to_owned()))?;
-        let (stop, mut reports) = (CancellationToken::new(), Vec::new());
+        let stop = CancellationToken::new();
         let job = Self { profile: config.profile, directory, stop: stop.clone() };
-        let insisted = async {
+        let second_signal = async {
             signals.recv().await;
             stop.cancel();
             signals.recv().await;
         };
+        let mut reports = Vec::new();
         let result = tokio::select! {
             result = command(job, &mut reports) => result,
-            () = insisted => Err(interrupted()),
+            () = second_signal => Err(interrupted()),
         };
         if result.is_err() && stop.is_cancelled() {
             return Err(interrupted());
         }
-        reports.iter().for_each(|report| printer.say(report));
+        for report in &reports {
+            printer.say(report);
+        }
         match printer.stdout.finish().await {
             Err(Closed::ByReader) => result,
             printed => result.and(printed.map_err(Failure::from)),
@@ -80,18 +85,18 @@ impl Job {
     }
 
     /// Fails once a signal has come.
-    fn goes_on(&self) -> io::Result<()> {
+    fn check_not_interrupted(&self) -> io::Result<()> {
         // Not `ErrorKind::Interrupted`, after which readers and writers try again.
         if self.stop.is_cancelled() { Err(io::Error::other("interrupted")) } else { Ok(()) }
     }
 
     /// Returns an [`archive::Advance`] that moves a progress bar, and fails once a signal has come.
-    fn advance(&self, progress: Progress) -> impl Fn(u64) -> io::Result<()> {
+    fn advance(&self, progress: ProgressDisplay) -> impl Fn(u64) -> io::Result<()> {
         let done = Cell::new(0);
         move |bytes| {
             done.set(done.get() + bytes);
             progress.advance(done.get());
-            self.goes_on()
+            self.check_not_interrupted()
         }
     }
 }

@@ -13,11 +13,11 @@ use distchat_client::text::Wording;
 use distchat_node::{AuthorId, Config, Node};
 use tokio::task::block_in_place;
 
-use super::archive::{self, Label, Refused};
+use super::archive::{self, Label, UnpackError};
 use super::scratch::Scratch;
 use super::{FILES, Job, KEY, blocking, interrupted};
 use crate::cli::commands::service::{Control, report};
-use crate::cli::commands::{devices::aside::Consent, export::sync_name, progress::Progress};
+use crate::cli::commands::{devices::aside::SetAsideConsent, export::sync_name, progress::ProgressDisplay};
 
 /// The folders in the scratch folder: the profile, and the copy of it that is verified.
 const UNPACKED: &str = "profile";
@@ -53,28 +53,33 @@ impl Restore {
                  Use only one of the two, or others are told that you write from two places",
             );
         }
-        let consent = match block_in_place(|| is_taken(&job)) {
-            true => Some(job.until_signal(Consent::ask(control, "restore", self.set_aside, USAGE)).await?),
-            false => None,
+        let consent = if block_in_place(|| is_taken(&job)) {
+            let asking = SetAsideConsent::ask(control, "restore", self.set_aside, USAGE);
+            Some(job.until_signal(asking).await?)
+        } else {
+            None
         };
+
         let (job, unpacked) = blocking(move || self.unpack(&job, opened).map(|unpacked| (job, unpacked))).await?;
         let (scratch, backup) = unpacked;
         let restoring = async {
-            let verdict = verify(&job, scratch.path()).await?;
-            take_place(&job, &scratch, consent).await.map(|()| verdict)
+            let trial = verify(&job, scratch.path()).await?;
+            take_place(&job, &scratch, consent).await.map(|()| trial)
         };
         let restored = restoring.await;
         block_in_place(|| drop(scratch));
 
-        let (Verdict { author, problems, rooms, is_fine }, directory) = (restored?, job.directory);
+        let TrialResult { author, problems, rooms, is_fine } = restored?;
+        let directory = job.directory;
         let is_for_person = !control.args.json && Wording::of_stdout() == Wording::Plain;
         let warning = advice(control, &backup.time, is_for_person);
         reports.push(Report::Damaged { problems });
         let is_intact = |room: &Report| matches!(room, Report::Judged(judged) if judged.problems.is_empty());
         reports.extend(rooms.into_iter().filter(|room| !(is_for_person && is_intact(room))));
-        reports.extend(distchat_client::hooks::names_in(&directory).await.map(|hooks| {
-            Report::Notice(format!("the backup's webhooks work again, also those that you have removed since: {hooks}"))
-        }));
+        if let Some(hooks) = distchat_client::hooks::names_in(&directory).await {
+            let notice = format!("the backup's webhooks work again, also those that you have removed since: {hooks}");
+            reports.push(Report::Notice(notice));
+        }
         reports.push(Report::Restored { backup, author, directory });
         reports.push(Report::Notice(warning));
         if is_fine {
@@ -85,54 +90,60 @@ impl Restore {
         Err(Failure { message: message.to_owned(), code: DAMAGED })
     }
 
-    /// Blocks.
-    fn open(&self) -> Result<(File, Label), Refused> {
-        if !self.file.metadata().map_err(Refused::Unreadable)?.is_file() {
-            return Err(Refused::Foreign);
+    /// Opens the backup, and reads its label. Blocks.
+    fn open(&self) -> Result<(File, Label), UnpackError> {
+        if !self.file.metadata().map_err(UnpackError::Unreadable)?.is_file() {
+            return Err(UnpackError::Foreign);
         }
-        let file = File::open(&self.file).map_err(Refused::Unreadable)?;
+        let file = File::open(&self.file).map_err(UnpackError::Unreadable)?;
         archive::label(&file).map(|label| (file, label))
     }
 
-    /// Blocks.
+    /// Unpacks the backup into a scratch folder, with a second copy to verify. Blocks.
     fn unpack(&self, job: &Job, (file, label): (File, Label)) -> Result<(Scratch, BackupReport), Failure> {
         let refused = |why| self.refused(job, why);
-        let metadata = file.metadata().map_err(Refused::Unreadable).map_err(refused)?;
+        let metadata = file.metadata().map_err(UnpackError::Unreadable).map_err(refused)?;
         let data_dir = job.directory.parent().unwrap_or(Path::new("."));
-        let created = owner_only::folder().recursive(true).create(data_dir);
-        let scratch = created.and_then(|()| Scratch::beside(&job.directory)).map_err(|error| unwritten(job, &error))?;
-        let advance = job.advance(Progress::bytes("unpacking", Some(metadata.len())));
+        owner_only::folder().recursive(true).create(data_dir).map_err(|error| unwritten(job, &error))?;
+        let scratch = Scratch::beside(&job.directory).map_err(|error| unwritten(job, &error))?;
+
+        let advance = job.advance(ProgressDisplay::bytes("unpacking", Some(metadata.len())));
         let unpacked = scratch.path().join(UNPACKED);
         archive::unpack(&file, &unpacked, &advance).map_err(refused)?;
         if !unpacked.join(KEY).is_file() {
-            return Err(refused(Refused::Damaged));
+            return Err(refused(UnpackError::Damaged));
         }
         copy_for_trial(&unpacked, &scratch.path().join(TRIAL)).map_err(|error| unwritten(job, &error))?;
-        let marked = owner_only::file().write(true).create(true).open(unpacked.join(RESTORED));
-        marked.and_then(|_| sync_name(&unpacked.join(RESTORED))).map_err(|error| unwritten(job, &error))?;
+        let marker = unpacked.join(RESTORED);
+        owner_only::file().write(true).create(true).open(&marker).map_err(|error| unwritten(job, &error))?;
+        sync_name(&marker).map_err(|error| unwritten(job, &error))?;
+
         let rooms = fs::read_dir(unpacked.join(FILES)).into_iter().flatten().flatten();
         let files = rooms.filter_map(|room| fs::read_dir(room.path()).ok()).flatten().count() as u64;
-        let (file, bytes) = (self.file.display().to_string(), metadata.len());
+        let file = self.file.display().to_string();
+        let bytes = metadata.len();
         Ok((scratch, BackupReport { file, profile: job.profile.clone(), time: label.time, bytes, files }))
     }
 
-    fn refused(&self, job: &Job, why: Refused) -> Failure {
+    fn refused(&self, job: &Job, why: UnpackError) -> Failure {
         let file = self.file.display();
         match why {
-            Refused::Foreign => Failure::usage(format!("{file} is not a file that `distchat backup` wrote")),
-            Refused::Bundle => Failure::usage(format!("{file} is an exported room: read it with `distchat import`")),
-            Refused::Newer(format) => Failure::usage(format!(
+            UnpackError::Foreign => Failure::usage(format!("{file} is not a file that `distchat backup` wrote")),
+            UnpackError::Bundle => {
+                Failure::usage(format!("{file} is an exported room: read it with `distchat import`"))
+            }
+            UnpackError::Newer(format) => Failure::usage(format!(
                 "{file} is a backup of format {format}: restore it with the newer version that wrote it"
             )),
-            Refused::Damaged => {
+            UnpackError::Damaged => {
                 let message = format!(
                     "{file} is cut off or altered, so nothing was restored: use another copy, or take what is left out of \
                      it with `tar`"
                 );
                 Failure { message, code: DAMAGED }
             }
-            Refused::Unreadable(error) => Failure::usage(format!("{file} cannot be read: {error}")),
-            Refused::Unwritable(error) => unwritten(job, &error),
+            UnpackError::Unreadable(error) => Failure::usage(format!("{file} cannot be read: {error}")),
+            UnpackError::Unwritable(error) => unwritten(job, &error),
         }
     }
 }
@@ -145,7 +156,7 @@ fn unwritten(job: &Job, error: &io::Error) -> Failure {
 fn advice(control: &Control<'_>, time: &str, is_for_person: bool) -> String {
     let open = report::command("open", control.args);
     let icon = if report::is_second_profile(control.args) { " (the icon opens another profile)" } else { "" };
-    let local = time.parse::<jiff::Timestamp>().ok().filter(|_| is_for_person);
+    let local = if is_for_person { time.parse::<jiff::Timestamp>().ok() } else { None };
     let local = local.map(|time| time.to_zoned(jiff::tz::TimeZone::system()).strftime("%Y-%m-%d %H:%M").to_string());
     format!(
         "open the chat with {open}{icon}. The backup lacks what you wrote, blocked or joined after {}. Let the newer \
@@ -174,7 +185,7 @@ fn copy_for_trial(profile: &Path, trial: &Path) -> io::Result<()> {
 }
 
 /// What a node says about a profile.
-struct Verdict {
+struct TrialResult {
     author: AuthorId,
     problems: Vec<Wrong>,
     rooms: Vec<Report>,
@@ -183,7 +194,7 @@ struct Verdict {
 
 /// Has a node without a network open and verify the trial copy. A node migrates what it opens, and the restored profile
 /// must still open in the release that made it.
-async fn verify(job: &Job, scratch: &Path) -> Result<Verdict, Failure> {
+async fn verify(job: &Job, scratch: &Path) -> Result<TrialResult, Failure> {
     let reword = |text: String| text.replace(&*scratch.join(TRIAL).to_string_lossy(), &job.directory.to_string_lossy());
     let config =
         Config { profile: TRIAL.to_owned(), data_dir: Some(scratch.to_owned()), offline: true, ..Config::default() };
@@ -196,50 +207,54 @@ async fn verify(job: &Job, scratch: &Path) -> Result<Verdict, Failure> {
         Wrong { code: "profile".to_owned(), message, id: None }
     };
     let problems: Vec<Wrong> = node.warnings().iter().map(wrong).collect();
-    let mut verdict = Verdict { author: node.author(), is_fine: problems.is_empty(), problems, rooms: Vec::new() };
-    let judged = judge(job, &node, &mut verdict).await;
+    let mut trial = TrialResult { author: node.author(), is_fine: problems.is_empty(), problems, rooms: Vec::new() };
+    let judged = judge(job, &node, &mut trial).await;
     node.shutdown().await;
-    judged.map(|()| verdict)
+    judged.map(|()| trial)
 }
 
-async fn judge(job: &Job, node: &Node, verdict: &mut Verdict) -> Result<(), Failure> {
+async fn judge(job: &Job, node: &Node, trial: &mut TrialResult) -> Result<(), Failure> {
     let failed = |error| Failure::unexpected(format!("nothing was restored, because verifying failed: {error}"));
-    let (mut verification, mut progress) = (node.verify().await.map_err(failed)?, None);
+    let mut verification = node.verify().await.map_err(failed)?;
+    let mut progress = None;
     while let Some(step) = verification.step().await.map_err(failed)? {
-        job.goes_on().map_err(|_| interrupted())?;
+        job.check_not_interrupted().map_err(|_| interrupted())?;
         match Step::from(step) {
             Step::Store { problems } => {
-                verdict.is_fine &= problems.is_empty();
-                verdict.problems.extend(problems);
+                trial.is_fine &= problems.is_empty();
+                trial.problems.extend(problems);
             }
             Step::Progress { room, done, of } => {
-                progress.get_or_insert_with(|| Progress::new(room.as_str(), of)).set(done, of);
+                progress.get_or_insert_with(|| ProgressDisplay::new(room.as_str(), of)).set(done, of);
             }
             Step::Room(judged) => {
                 progress = None;
-                verdict.is_fine &= judged.problems.is_empty();
-                verdict.rooms.push(Report::Judged(judged));
+                trial.is_fine &= judged.problems.is_empty();
+                trial.rooms.push(Report::Judged(judged));
             }
         }
     }
     Ok(())
 }
 
-/// Publishes the verified profile. Only now is one that is in its way stopped and set aside.
-async fn take_place(job: &Job, scratch: &Scratch, consent: Option<Consent<'_>>) -> Result<(), Failure> {
+/// Publishes the verified profile. An existing profile is stopped and set aside only now, and comes back on failure.
+async fn take_place(job: &Job, scratch: &Scratch, consent: Option<SetAsideConsent<'_>>) -> Result<(), Failure> {
     let Some(consent) = consent else { return block_in_place(|| publish(job, scratch)) };
     job.until_signal(consent.stop()).await?;
     let kept = consent.set_aside(&job.directory)?;
-    block_in_place(|| publish(job, scratch)).inspect_err(|_| {
-        if let Err(error) = block_in_place(|| fs::rename(&kept, &job.directory)) {
+    let published = block_in_place(|| publish(job, scratch));
+    if published.is_err() {
+        let moved_back = block_in_place(|| fs::rename(&kept, &job.directory));
+        if let Err(error) = moved_back {
             tracing::warn!(%error, "the profile stays in {}", kept.display());
         }
-    })
+    }
+    published
 }
 
 /// Gives the unpacked profile its name. Blocks.
 fn publish(job: &Job, scratch: &Scratch) -> Result<(), Failure> {
-    job.goes_on().map_err(|_| interrupted())?;
+    job.check_not_interrupted().map_err(|_| interrupted())?;
     // Both steps fail on a folder that has got anything in it since.
     let freed = match fs::remove_dir(&job.directory) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
@@ -250,5 +265,8 @@ fn publish(job: &Job, scratch: &Scratch) -> Result<(), Failure> {
         return Err(if is_taken(job) { Failure::usage(taken) } else { unwritten(job, &error) });
     }
     // The data directory may be new, too.
-    job.directory.ancestors().take(2).try_for_each(sync_name).map_err(|error| unwritten(job, &error))
+    for folder in job.directory.ancestors().take(2) {
+        sync_name(folder).map_err(|error| unwritten(job, &error))?;
+    }
+    Ok(())
 }

@@ -16,7 +16,7 @@ use tokio::task::block_in_place;
 use super::archive::{Label, Writer};
 use super::scratch::Scratch;
 use super::{FILES, HISTORY, Job, KEY, blocking};
-use crate::cli::commands::{export::sync_name, progress::Progress, service::Control};
+use crate::cli::commands::{export::sync_name, progress::ProgressDisplay, service::Control};
 
 /// Save your whole profile to a file.
 ///
@@ -36,6 +36,14 @@ pub(crate) struct Backup {
     force: bool,
 }
 
+/// A file that goes into the backup.
+struct ProfileFile {
+    /// Its path within the profile.
+    name: PathBuf,
+    /// Where it is read from.
+    path: PathBuf,
+}
+
 impl Backup {
     pub(in crate::cli) async fn run(
         self,
@@ -43,7 +51,8 @@ impl Backup {
         control: &Control<'_>,
         reports: &mut Vec<Report>,
     ) -> Result<(), Failure> {
-        if let Some(doubt) = block_in_place(|| self.check(&job).map(|()| self.doubt(&job)))? {
+        block_in_place(|| self.check(&job))?;
+        if let Some(doubt) = block_in_place(|| self.doubt(&job)) {
             control.notice(&format!("{} {doubt}; --force replaces it", self.file.display()));
         }
         reports.extend(blocking(move || self.write(&job)).await?);
@@ -52,7 +61,9 @@ impl Backup {
 
     /// Says what would be replaced, unless that is nothing, or a backup of this identity.
     fn doubt(&self, job: &Job) -> Option<&'static str> {
-        self.file.metadata().ok().filter(|metadata| metadata.len() > 0)?;
+        if self.file.metadata().ok()?.len() == 0 {
+            return None;
+        }
         match job.owns(&self.file) {
             Some(true) => None,
             Some(false) => Some("is the backup of another identity, and may be the only way back into its teams"),
@@ -66,34 +77,30 @@ impl Backup {
         let time = clock::rfc3339(jiff::Timestamp::now().as_millisecond().cast_unsigned());
         // The history comes first, so that the other files know all its rooms.
         let history = self.copy_history(job, &scratch)?;
-        let lack =
-            history.is_none().then(|| Report::Notice("the profile has no history, so the backup has none".to_owned()));
-        let mut sources = Vec::from_iter(history.map(|copy| (PathBuf::from(HISTORY), copy)));
-        // A backup would keep what a room is to forget. Peers still have it.
-        let expiring = || inspect::expiring(&job.directory).map_err(|error| unread(&job.directory, &error));
-        let before = expiring()?;
-        self.list(&job.directory, Path::new(""), &before, &mut sources)?;
-        let after = expiring()?;
-        sources.retain(|(name, _)| after.iter().all(|folder| !name.starts_with(folder)));
+        let has_history = history.is_some();
+        let sources = self.sources(job, history)?;
 
-        let size = sources.iter().filter_map(|(_, path)| path.metadata().ok()).map(|metadata| metadata.len()).sum();
-        let advance = job.advance(Progress::bytes("writing the backup", Some(size)));
+        let size = sources.iter().filter_map(|source| source.path.metadata().ok()).map(|metadata| metadata.len()).sum();
+        let advance = job.advance(ProgressDisplay::bytes("writing the backup", Some(size)));
         let part = scratch.path().join("backup");
         let file = owner_only::file().write(true).open(&part).map_err(unwritten)?;
         let mut writer =
             Writer::new(file, &Label::new(job.profile.clone(), time.clone()), &advance).map_err(unwritten)?;
         let mut files = 0;
-        for (name, path) in &sources {
+        for ProfileFile { name, path } in &sources {
             let source = match File::open(path) {
                 // The node has evicted it.
                 Err(error) if error.kind() == ErrorKind::NotFound && name.starts_with(FILES) => continue,
                 opened => opened.map_err(|error| unread(path, &error))?,
             };
             writer.add(name, source).map_err(|error| self.unwritten(&format!("{}: {error}", name.display())))?;
-            files += u64::from(name.starts_with(FILES));
+            if name.starts_with(FILES) {
+                files += 1;
+            }
         }
         let metadata = writer.finish().and_then(|file| file.metadata()).map_err(unwritten)?;
-        job.goes_on().and_then(|()| self.publish(&part)).map_err(unwritten)?;
+        job.check_not_interrupted().map_err(unwritten)?;
+        self.publish(&part).map_err(unwritten)?;
 
         let file = self.file.display().to_string();
         let readers = if is_private(&metadata) { "" } else { "; its disk lets other users read it" };
@@ -101,11 +108,27 @@ impl Backup {
             "{file} is not encrypted, and has your secret key and your private rooms: keep it to yourself{readers}"
         );
         let report = BackupReport { file, profile: job.profile.clone(), time, bytes: metadata.len(), files };
-        Ok([Report::BackedUp(report), Report::Notice(warning)]
-            .into_iter()
-            .chain(lack)
-            .chain(expiring_notice(&job.directory))
-            .collect())
+        let mut reports = vec![Report::BackedUp(report), Report::Notice(warning)];
+        if !has_history {
+            reports.push(Report::Notice("the profile has no history, so the backup has none".to_owned()));
+        }
+        reports.extend(expiring_notice(&job.directory));
+        Ok(reports)
+    }
+
+    /// Lists the files to back up, beginning with the copy of the history.
+    fn sources(&self, job: &Job, history: Option<PathBuf>) -> Result<Vec<ProfileFile>, Failure> {
+        let mut sources = Vec::new();
+        if let Some(path) = history {
+            sources.push(ProfileFile { name: PathBuf::from(HISTORY), path });
+        }
+        // Disappearing messages are left out, because a backup would keep them for good. Peers still have them.
+        let expiring = || inspect::expiring(&job.directory).map_err(|error| unread(&job.directory, &error));
+        let before = expiring()?;
+        self.list(&job.directory, Path::new(""), &before, &mut sources)?;
+        let after = expiring()?;
+        sources.retain(|source| after.iter().all(|folder| !source.name.starts_with(folder)));
+        Ok(sources)
     }
 
     /// Refuses what is known to be wrong before any work is done.
@@ -133,14 +156,16 @@ impl Backup {
 
     /// Returns the copy, if there is a history.
     fn copy_history(&self, job: &Job, scratch: &Scratch) -> Result<Option<PathBuf>, Failure> {
-        let (history, copy) = (job.directory.join(HISTORY), scratch.path().join(HISTORY));
-        let progress = Progress::bytes("copying the history", Some(1));
+        let history = job.directory.join(HISTORY);
+        let copy = scratch.path().join(HISTORY);
+        let progress = ProgressDisplay::bytes("copying the history", Some(1));
         let goes_on = |done, of| {
             progress.set(done, of);
-            job.goes_on().is_ok()
+            job.check_not_interrupted().is_ok()
         };
         match inspect::copy_history(&history, &copy, goes_on) {
-            Ok(exists) => Ok(exists.then_some(copy)),
+            Ok(true) => Ok(Some(copy)),
+            Ok(false) => Ok(None),
             Err(error) if error.kind() == ErrorKind::InvalidData => {
                 let message = format!(
                     "the history {} cannot be copied ({error}): stop distchat, run `distchat verify`, and try again",
@@ -152,26 +177,28 @@ impl Backup {
         }
     }
 
-    /// Adds the files of one of the profile's folders, each with its name within the profile and its path.
+    /// Adds the files of one of the profile's folders to `found`.
     fn list(
         &self,
         profile: &Path,
         folder: &Path,
         skipped: &[PathBuf],
-        found: &mut Vec<(PathBuf, PathBuf)>,
+        found: &mut Vec<ProfileFile>,
     ) -> Result<(), Failure> {
         let path = profile.join(folder);
         let failed = |error: io::Error| unread(&path, &error);
         for entry in fs::read_dir(&path).map_err(failed)? {
             let entry = entry.map_err(failed)?;
-            let (name, kind) = (folder.join(entry.file_name()), entry.file_type().map_err(failed)?);
-            if is_left_out(&name) || skipped.contains(&name) || self.no_files && name == Path::new(FILES) {
+            let name = folder.join(entry.file_name());
+            let kind = entry.file_type().map_err(failed)?;
+            let is_unwanted = self.no_files && name == Path::new(FILES);
+            if is_left_out(&name) || skipped.contains(&name) || is_unwanted {
                 continue;
             }
             if kind.is_dir() {
                 self.list(profile, &name, skipped, found)?;
             } else if kind.is_file() {
-                found.push((name, entry.path()));
+                found.push(ProfileFile { name, path: entry.path() });
             } else {
                 tracing::warn!(path = %entry.path().display(), "this is not a plain file, and is left out");
             }
@@ -198,13 +225,18 @@ impl Backup {
     }
 }
 
-/// A damaged account is backed up as it is, and the next start reports it. Blocks.
+/// Names the rooms whose disappearing messages are left out. Blocks.
 fn expiring_notice(profile: &Path) -> Option<Report> {
-    let rooms = Vec::from_iter(inspect::forgetting(profile).ok()?.iter().map(ToString::to_string)).join(", ");
+    // A damaged account is backed up as it is, and the next start reports it.
+    let rooms: Vec<String> = inspect::forgetting(profile).ok()?.iter().map(ToString::to_string).collect();
+    if rooms.is_empty() {
+        return None;
+    }
+    let rooms = rooms.join(", ");
     let text = format!(
         "the disappearing messages and files of {rooms} are left out; after a restore, members send what is left"
     );
-    (!rooms.is_empty()).then_some(Report::Notice(text))
+    Some(Report::Notice(text))
 }
 
 fn unread(path: &Path, error: &io::Error) -> Failure {
@@ -228,7 +260,7 @@ fn is_private(metadata: &fs::Metadata) -> bool {
     std::os::unix::fs::MetadataExt::mode(metadata) & 0o077 == 0
 }
 
-/// The folder's permissions decide there.
+/// On other systems, the folder's permissions decide who can read the file.
 #[cfg(not(unix))]
 fn is_private(_: &fs::Metadata) -> bool {
     true

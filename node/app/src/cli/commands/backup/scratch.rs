@@ -23,15 +23,21 @@ impl Scratch {
         name.push(".distchat-part");
         let path = result.with_file_name(name);
         let lock_path = path.join("lock");
-        if File::open(&lock_path).is_ok_and(|lock| is_taken(&lock)) {
-            return Err(io::Error::new(ErrorKind::ResourceBusy, "another command is writing it"));
+        if let Ok(old_lock) = File::open(&lock_path) {
+            let was_free = try_take(&old_lock);
+            if !was_free {
+                return Err(io::Error::new(ErrorKind::ResourceBusy, "another command is writing it"));
+            }
         }
         match fs::remove_dir_all(&path) {
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
             _ => owner_only::folder().create(&path)?,
         }
         let mut scratch = Self { path, lock: None };
-        scratch.lock = Some(File::create(lock_path)?).filter(|lock| !is_taken(lock));
+        let lock = File::create(lock_path)?;
+        if try_take(&lock) {
+            scratch.lock = Some(lock);
+        }
         Ok(scratch)
     }
 
@@ -42,7 +48,7 @@ impl Scratch {
 
 impl Drop for Scratch {
     fn drop(&mut self) {
-        // Some file systems keep an open file.
+        // Some file systems cannot remove a file that is open.
         self.lock = None;
         if let Err(error) = fs::remove_dir_all(&self.path) {
             tracing::warn!(path = %self.path.display(), %error, "a temporary folder cannot be removed");
@@ -50,7 +56,7 @@ impl Drop for Scratch {
     }
 }
 
-/// Takes the lock, unless another process has it. A file system without locks is used all the same.
-fn is_taken(lock: &File) -> bool {
-    matches!(lock.try_lock(), Err(TryLockError::WouldBlock))
+/// Takes the lock. Returns `false` only if another process has it, so that a file system without locks can be used.
+fn try_take(lock: &File) -> bool {
+    !matches!(lock.try_lock(), Err(TryLockError::WouldBlock))
 }

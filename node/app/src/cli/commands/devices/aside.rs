@@ -8,22 +8,21 @@ use distchat_client::question::{self, Question};
 use distchat_client::service::Service;
 use tokio::task::block_in_place;
 
+use crate::cli::args::MAX_PROFILE_NAME;
 use crate::cli::commands::export::sync_name;
 use crate::cli::commands::service::{Control, on, report};
 
-/// `--name` takes no longer name.
-const MAX_NAME: usize = 64;
-
-/// Returns the first unused name for a profile with this behind it. Blocks.
+/// Returns the first unused path among `PROFILE-SUFFIX`, `PROFILE-SUFFIX-2` and so on. Blocks.
 pub(super) fn free_path(profile: &Path, suffix: &str) -> PathBuf {
     let name = profile.file_name().unwrap_or_default().to_string_lossy();
     let endings = std::iter::once(format!("-{suffix}")).chain((2..u32::MAX).map(|n| format!("-{suffix}-{n}")));
-    let names = endings.map(|ending| format!("{name:.*}{ending}", MAX_NAME - ending.len()));
+    // A long name is cut, so that `--name` accepts the result.
+    let names = endings.map(|ending| format!("{name:.*}{ending}", MAX_PROFILE_NAME - ending.len()));
     names.map(|name| profile.with_file_name(name)).find(|path| !path.exists()).unwrap_or_default()
 }
 
 /// The user's consent to stop the background program, and to put another profile in the place of this one.
-pub(in crate::cli) struct Consent<'a> {
+pub(in crate::cli) struct SetAsideConsent<'a> {
     control: &'a Control<'a>,
     service: Service,
     verb: &'static str,
@@ -31,7 +30,7 @@ pub(in crate::cli) struct Consent<'a> {
     code: u8,
 }
 
-impl<'a> Consent<'a> {
+impl<'a> SetAsideConsent<'a> {
     /// Asks one question, unless `--set-aside` is given. Changes nothing.
     pub(in crate::cli) async fn ask(
         control: &'a Control<'a>,
@@ -42,7 +41,8 @@ impl<'a> Consent<'a> {
         let service = block_in_place(|| Service::new(&crate::cli::config(control.args), Vec::new(), false))
             .map_err(|failure| Failure { code, ..failure })?;
         let is_running = block_in_place(|| service.is_running());
-        let (consent, name) = (Self { control, service, verb, code }, &control.args.name);
+        let consent = Self { control, service, verb, code };
+        let name = &control.args.name;
         consent.check_unheld()?;
         let stop = if is_running { "stop DistributedChat, " } else { "" };
         let steps = format!("{stop}keep that profile and its messages under another name, and {verb} in its place");
@@ -59,7 +59,8 @@ impl<'a> Consent<'a> {
     /// Fails if the profile is held by a process that only the user may end.
     fn check_unheld(&self) -> Result<(), Failure> {
         let Some(holder) = block_in_place(|| self.service.other_holder()) else { return Ok(()) };
-        let (name, remedy) = (&self.control.args.name, holder.remedy());
+        let name = &self.control.args.name;
+        let remedy = holder.remedy();
         let message = format!(
             "profile `{name}` is in use by {holder}: {remedy}. Then {} again with --set-aside, which keeps that \
              profile under another name",
@@ -95,7 +96,7 @@ impl<'a> Consent<'a> {
     }
 }
 
-/// A profile under another name. When this is dropped, it gets its own back, unless a device has taken its place.
+/// A profile that was renamed. Dropping this renames it back, unless a linked profile has taken its place.
 pub(super) struct Aside {
     place: PathBuf,
     kept: PathBuf,
@@ -103,7 +104,7 @@ pub(super) struct Aside {
 }
 
 impl Aside {
-    pub(super) fn new(place: PathBuf, consent: &Consent<'_>) -> Result<Self, Failure> {
+    pub(super) fn new(place: PathBuf, consent: &SetAsideConsent<'_>) -> Result<Self, Failure> {
         let kept = consent.set_aside(&place)?;
         Ok(Self { place, kept, has_failed: false })
     }

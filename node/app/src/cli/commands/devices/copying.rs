@@ -21,18 +21,25 @@ pub(super) async fn copy(node: &Client, rooms: &[RoomName], linger: Duration) ->
     for room in rooms {
         node.visit_room(room).await?;
     }
-    let (contacts, mut missing, mut files) = (node.contacts().await?, Vec::new(), Vec::new());
-    let is_blocked = |room: &RoomName| contacts.iter().any(|it| it.room == *room && it.standing == Standing::Blocked);
-    let wait = async |room| !is_blocked(room) && catch_up::wait(node, room, alone).await.is_ok();
-    for (room, has_it) in rooms.iter().zip(join_all(rooms.iter().map(wait)).await) {
-        missing.extend((!has_it).then(|| format!("any messages of {room}")));
-        let mut before = None;
-        loop {
-            let page = node.file_page(room.clone(), before, PAGE).await?;
-            let Some(last) = page.last() else { break };
-            before = Some(last.file.key);
-            let own = page.into_iter().filter(|it| it.file.author == node.author() && it.earlier.is_none());
-            files.extend(own.filter(|it| it.state != FileState::Held).map(|it| (room, it.file)));
+    let contacts = node.contacts().await?;
+    let is_blocked =
+        |room: &RoomName| contacts.iter().any(|contact| contact.room == *room && contact.standing == Standing::Blocked);
+    let wait = async |room| {
+        if is_blocked(room) {
+            return false;
+        }
+        catch_up::wait(node, room, alone).await.is_ok()
+    };
+    let caught_up = join_all(rooms.iter().map(wait)).await;
+
+    let mut missing = Vec::new();
+    let mut files = Vec::new();
+    for (room, has_caught_up) in rooms.iter().zip(caught_up) {
+        if !has_caught_up {
+            missing.push(format!("any messages of {room}"));
+        }
+        for file in own_missing_files(node, room).await? {
+            files.push((room, file));
         }
     }
     for (room, file) in files {
@@ -41,6 +48,23 @@ pub(super) async fn copy(node: &Client, rooms: &[RoomName], linger: Duration) ->
         }
     }
     Ok(missing)
+}
+
+/// Returns the files that the user has shared in a room, and that this device lacks.
+async fn own_missing_files(node: &Client, room: &RoomName) -> Result<Vec<SharedFile>, Problem> {
+    let mut files = Vec::new();
+    let mut before = None;
+    loop {
+        let page = node.file_page(room.clone(), before, PAGE).await?;
+        let Some(last) = page.last() else { return Ok(files) };
+        before = Some(last.file.key);
+        for status in page {
+            let is_own = status.file.author == node.author() && status.earlier.is_none();
+            if is_own && status.state != FileState::Held {
+                files.push(status.file);
+            }
+        }
+    }
 }
 
 /// Returns whether the file has come. If not, it is fetched whenever a holder is there.

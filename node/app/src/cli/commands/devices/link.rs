@@ -15,7 +15,7 @@ use distchat_node::{Builder, Config, DeviceError, DeviceId, LinkCode, LinkState,
 use tokio::time::{Instant, sleep};
 
 use super::{
-    aside::{Aside, Consent},
+    aside::{Aside, SetAsideConsent},
     copying,
 };
 use crate::cli::commands::context::Context;
@@ -74,10 +74,13 @@ impl Link {
         let link = || Box::pin(Builder::from(config.clone()).link(&code, self.timeout, asking));
         self.linked = Some(match link().await {
             Err(obstacle @ (DeviceError::Used(_) | DeviceError::Start(IN_USE, _))) => {
-                let consent = Consent::ask(control, "link", self.set_aside, Failure::from(obstacle).code).await?;
+                let consent =
+                    SetAsideConsent::ask(control, "link", self.set_aside, Failure::from(obstacle).code).await?;
                 consent.stop().await?;
-                let mut aside = Aside::new(super::retire::directory(&config)?, &consent)?;
-                link().await.inspect_err(|_| aside.has_failed = true)?
+                let mut aside = Aside::new(super::retire::profile_directory(&config)?, &consent)?;
+                let linked = link().await;
+                aside.has_failed = linked.is_err();
+                linked?
             }
             linked => linked?,
         });
@@ -117,21 +120,8 @@ impl Link {
             sleep(REFUSING).await;
             return Err(refusal);
         }
-        let mut rooms = node.rooms_for_devices().await?;
-        // Those that were left count, too. A node of an older release does not name them to the new device.
-        if let Ok(aliases) = node.aliases().await {
-            let others = node.stored_rooms().await?.into_iter().map(|room| room.name);
-            let others = Vec::from_iter(others.filter(|room| room.is_public() && !rooms.contains(room)));
-            if rooms.len() + others.len() > GRANTED_ROOMS {
-                context.notice(format!("you have over {GRANTED_ROOMS} public rooms: those that you have left are not copied, so `export` them")).await?;
-            } else {
-                rooms.extend(others);
-            }
-            rooms.extend(aliases);
-        }
-        for room in rooms {
-            node.visit_room(&room).await?;
-        }
+
+        open_rooms_to_copy(context, &node).await?;
         node.answer_link(true).await?;
         let Some(LinkState::Allowed(id)) = node.link_state().await? else { return Err(DeviceError::Gone.into()) };
         let until = Instant::now() + self.timeout;
@@ -150,7 +140,8 @@ impl Link {
     }
 
     async fn catch_up(&self, context: &mut Context, linked: &Linked) -> Result<(), Failure> {
-        let (node, linger) = (context.client.clone(), context.args.linger);
+        let node = context.client.clone();
+        let linger = context.args.linger;
         // Another process's node reports its state only to programs that want its events.
         let _notices = node.notices().await;
         for address in context.args.connect.clone() {
@@ -158,8 +149,11 @@ impl Link {
         }
         let report = DeviceReport::Linked { name: linked.from.clone(), author: linked.author };
         context.mention(&Report::Device(report)).await?;
-        // The envelopes in public rooms must find their contacts, or those would be requests, named by their keys.
-        let (own, until) = (node.contact("me".to_owned()).await?.room, Instant::now() + self.timeout);
+
+        // Contacts come first, from the user's own room. Otherwise, their envelopes in public rooms would appear as requests
+        // from strangers.
+        let own = node.contact("me".to_owned()).await?.room;
+        let until = Instant::now() + self.timeout;
         while node.room_info(&own).is_none_or(|info| info.sync != SyncState::InSync) && Instant::now() < until {
             sleep(POLL).await;
         }
@@ -183,6 +177,29 @@ impl Link {
         }
         Ok(())
     }
+}
+
+/// Opens the rooms that the new device will copy.
+async fn open_rooms_to_copy(context: &mut Context, node: &Client) -> Result<(), Failure> {
+    let mut rooms = node.rooms_for_devices().await?;
+    // Rooms that the user has left are copied, too. A node of an older release does not name them to the new device.
+    if let Ok(aliases) = node.aliases().await {
+        let stored = node.stored_rooms().await?.into_iter().map(|room| room.name);
+        let left: Vec<_> = stored.filter(|room| room.is_public() && !rooms.contains(room)).collect();
+        if rooms.len() + left.len() > GRANTED_ROOMS {
+            let notice = format!(
+                "you have over {GRANTED_ROOMS} public rooms: those that you have left are not copied, so `export` them"
+            );
+            context.notice(notice).await?;
+        } else {
+            rooms.extend(left);
+        }
+        rooms.extend(aliases);
+    }
+    for room in rooms {
+        node.visit_room(&room).await?;
+    }
+    Ok(())
 }
 
 async fn read_code(control: &Control<'_>) -> Result<String, Failure> {
@@ -210,7 +227,8 @@ async fn is_connected(node: &Client, id: DeviceId) -> Result<Option<bool>, Probl
 /// Keeps the node running, and its rooms open, while the new device catches up.
 async fn serve(node: &Client, id: DeviceId) -> Result<(), Problem> {
     // Another process's node reports its state only to programs that want its events.
-    let (_notices, mut busy) = (node.notices().await, Instant::now());
+    let _notices = node.notices().await;
+    let mut busy = Instant::now();
     let bytes: u64 = node.usage().await?.iter().map(|room| room.file_bytes).sum();
     let quiet = QUIET + Duration::from_secs(bytes / SLOW_RATE);
     loop {

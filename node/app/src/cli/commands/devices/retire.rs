@@ -23,7 +23,7 @@ use distchat_node::{
 use futures::future::join_all;
 use tokio::task::block_in_place;
 
-use super::retiring::{Pending, Retiring};
+use super::retiring::{PendingRoom, Retiring};
 use crate::cli::commands::Context;
 
 /// Replace your key after a computer is lost or stolen.
@@ -45,7 +45,7 @@ fn named(config: &Config, profile: String) -> Config {
     Config { profile, ..config.clone() }
 }
 
-pub(super) fn directory(config: &Config) -> Result<PathBuf, Failure> {
+pub(super) fn profile_directory(config: &Config) -> Result<PathBuf, Failure> {
     Ok(config.directory().map_err(DeviceError::from)?.ok_or(DeviceError::InMemory)?)
 }
 
@@ -53,49 +53,51 @@ impl Retire {
     /// The context's node is offline, unless it is another program's.
     pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let config = crate::cli::config(&context.args);
-        let here = directory(&config)?;
+        let directory = profile_directory(&config)?;
         if let Some(process) = context.client.attached_to() {
             let message = format!("profile `{}` is in use by process {process}: stop that first", config.profile);
             return Err(Failure { message, code: IN_USE });
         }
         let next = named(&config, format!("{}.next", config.profile));
-        let there = directory(&next)?;
-        let (made, swapped) = block_in_place(|| (Retiring::read(&there), Retiring::read(&here)));
-        let (made, swapped) = (made?, swapped?);
-        let (needs_swap, is_resumed) = (made.is_some() || swapped.is_none(), made.is_some() || swapped.is_some());
+        let next_directory = profile_directory(&next)?;
+
+        // The folder in which an interrupted run has left its file tells whether that run has swapped the folders.
+        let made = block_in_place(|| Retiring::read(&next_directory))?;
+        let swapped = block_in_place(|| Retiring::read(&directory))?;
+        let needs_swap = made.is_some() || swapped.is_none();
+        let is_resumed = made.is_some() || swapped.is_some();
         let mut retiring = match made.or(swapped) {
             Some(retiring) => retiring,
             None => {
                 let old = self.ask(context).await?;
                 context.client.shutdown().await;
                 let (new, rooms) = Box::pin(self.make_successor(context, &config, &next)).await?;
-                block_in_place(|| Retiring::begin(old, new, rooms, &here, &there))?
+                block_in_place(|| Retiring::begin(old, new, rooms, &directory, &next_directory))?
             }
         };
         context.client.shutdown().await;
         if needs_swap {
-            block_in_place(|| Retiring::swap(&here, &there))?;
+            block_in_place(|| Retiring::swap(&directory, &next_directory))?;
         }
-        let (old, new, profile) = (retiring.old, retiring.new, retiring.old_profile.clone());
+        let old = retiring.old;
+        let new = retiring.new;
+        let profile = retiring.old_profile.clone();
         context.mention(&Report::Device(DeviceReport::Retired { old, new, profile: profile.clone() })).await?;
 
-        let (mut latest, mut failed) = (BTreeMap::new(), Vec::new());
-        if here.with_file_name(&profile).exists() {
+        let mut latest = BTreeMap::new();
+        let mut failed = Vec::new();
+        if directory.with_file_name(&profile).exists() {
             context.client = start(context, profile.clone()).await?;
             spread(context).await?;
-            for room in retiring.rooms() {
-                match self.catch_up(context, &room).await {
-                    Ok(known) => drop(latest.insert(room, known)),
-                    Err(failure) => context.notice(format!("{room} could not catch up: {}", failure.message)).await?,
-                }
-            }
+            latest = self.catch_up_all(context, retiring.rooms()).await?;
             failed.extend(Box::pin(super::teams::retire(context, named(&config, profile), config.clone())).await?);
         }
+
         context.client = start(context, config.profile.clone()).await?;
         spread(context).await?;
         super::teams::report(context, old).await?;
         while let Some((room, invited)) = retiring.next_room() {
-            if latest.get(&room).is_some_and(|it| it.is_behind) {
+            if latest.get(&room).is_some_and(|known| known.is_behind) {
                 failed.push(format!(
                     "another device of yours has made a newer {room}, which the old key still reads: ask a member there to `remove` {}, \
                      and to `invite` {new}",
@@ -103,14 +105,16 @@ impl Retire {
                 ));
             }
             // The other rooms must move on all the same.
-            if let Err(problem) = self.move_on(context, (&room, invited), latest.remove(&room), old).await? {
+            if let Err(problem) = self.move_on(context, &room, invited, latest.remove(&room), old).await? {
                 failed.push(format!("{} ({problem})", still_read(&room, old)));
             }
-            block_in_place(|| retiring.room_is_done(&here))?;
+            block_in_place(|| retiring.room_is_done(&directory))?;
         }
-        block_in_place(|| Retiring::end(&here))?;
+        block_in_place(|| Retiring::end(&directory))?;
+
         if is_resumed {
-            let (old, new) = (old.short(), new.short());
+            let old = old.short();
+            let new = new.short();
             let done = format!(
                 "the interrupted replacement of your key {old} is now finished; to replace {new}, too, run this \
                      again"
@@ -127,7 +131,7 @@ impl Retire {
             context.notice(line.to_owned()).await?;
         }
         let old = context.client.author();
-        if let Some(earlier) = context.client.retirements().await?.iter().find(|it| it.author == old) {
+        if let Some(earlier) = context.client.retirements().await?.iter().find(|retirement| retirement.author == old) {
             let keys = earlier.offered.iter().map(AuthorId::short).collect::<Vec<_>>().join(" and ");
             let advice = "if that key is yours, stop here, and link a new profile to the device that has it. Otherwise your \
                  contacts see two new keys, and must choose";
@@ -154,18 +158,19 @@ impl Retire {
         context: &mut Context,
         config: &Config,
         next: &Config,
-    ) -> Result<(AuthorId, Vec<Pending>), Failure> {
+    ) -> Result<(AuthorId, Vec<PendingRoom>), Failure> {
         let envelopes = !context.args.no_envelopes;
         let offline = async |config: &Config| -> Result<Node, DeviceError> {
             Ok(Builder::from(config.clone()).offline(true).conversations(true).envelopes(envelopes).start().await?)
         };
-        let (old, new) = (offline(config).await?, offline(next).await?);
+        let old = offline(config).await?;
+        let new = offline(next).await?;
         let mut notices = old.subscribe_to_notices();
         let until = self.since.map_or(Timestamp::MAX, |since| Timestamp::from_millis(since.millis()));
         let retire = async {
             let mut rooms = Vec::new();
             for room in old.retire(&new, until).await? {
-                rooms.push(Pending { alias: room.to_string(), invited: old.invited(&room).await? });
+                rooms.push(PendingRoom { alias: room.to_string(), invited: old.invited(&room).await? });
             }
             Ok::<_, DeviceError>(rooms)
         };
@@ -181,17 +186,38 @@ impl Retire {
         Ok((new.author(), rooms?))
     }
 
+    /// Catches up with each room. A room that fails is reported, and left out of the result.
+    async fn catch_up_all(
+        &self,
+        context: &mut Context,
+        rooms: Vec<RoomName>,
+    ) -> Result<BTreeMap<RoomName, LatestRoom>, Failure> {
+        let mut latest = BTreeMap::new();
+        for room in rooms {
+            match self.catch_up(context, &room).await {
+                Ok(known) => {
+                    latest.insert(room, known);
+                }
+                Err(failure) => context.notice(format!("{room} could not catch up: {}", failure.message)).await?,
+            }
+        }
+        Ok(latest)
+    }
+
     /// Follows the removals that the old key has not followed yet. Only its profile has their invitations.
-    async fn catch_up(&self, context: &mut Context, room: &RoomName) -> Result<Latest, Failure> {
+    async fn catch_up(&self, context: &mut Context, room: &RoomName) -> Result<LatestRoom, Failure> {
         let node = context.client.clone();
         let before = node.invitation(room.clone()).await?;
         loop {
-            let moves = Vec::from_iter(node.moves().await?.into_iter().filter(|it| it.room == *room && !it.is_rival));
-            let is_undisputed = |moved: &&Move| moves.iter().all(|it| !it.left_out.contains(&moved.by));
-            let Some((moved, key)) = moves.first().filter(is_undisputed).and_then(|it| Some((it, it.invitation?)))
-            else {
+            let moves: Vec<Move> =
+                node.moves().await?.into_iter().filter(|moved| moved.room == *room && !moved.is_rival).collect();
+            let Some(moved) = moves.first() else { break };
+            let is_disputed = moves.iter().any(|other| other.left_out.contains(&moved.by));
+            if is_disputed {
                 break;
-            };
+            }
+            let Some(key) = moved.invitation else { break };
+
             context.notice(moved_on(moved)).await?;
             let consent = Consent::RequiredInTime { fallback: "you do not join it" };
             if !self.yes && !context.agrees(&Question::yes_or_no("join their new room first?", consent)).await? {
@@ -206,17 +232,18 @@ impl Retire {
             // It is no error if nobody is there.
             let _ = catch_up::wait(&node, room, context.args.linger).await;
         }
-        let is_behind = node.moves().await?.iter().any(|it| it.room == *room && it.by.author == node.author());
+        let is_behind = node.moves().await?.iter().any(|moved| moved.room == *room && moved.by.author == node.author());
         let candidates = node.candidates(room, &[], &[]).await?;
-        Ok(Latest { invitation: node.invitation(room.clone()).await?, candidates, is_behind })
+        Ok(LatestRoom { invitation: node.invitation(room.clone()).await?, candidates, is_behind })
     }
 
-    /// The inner error concerns only this room.
+    /// Replaces a private room with one that the old key cannot read. The inner error concerns only this room.
     async fn move_on(
         &self,
         context: &mut Context,
-        (room, invited): (&RoomName, Vec<Person>),
-        latest: Option<Latest>,
+        room: &RoomName,
+        invited: Vec<Person>,
+        latest: Option<LatestRoom>,
         old: AuthorId,
     ) -> Result<Result<(), Problem>, Failure> {
         let roll = match roll(context, room, invited, latest, old).await {
@@ -227,7 +254,8 @@ impl Retire {
             tell(context, roll.reports(|members| Private::Remaining { room: room.clone(), members })).await?;
             let question = Question::yes_or_no("invite these people to the new room?", Consent::Required);
             if !roll.members.is_empty() && !context.agrees(&question).await? {
-                return context.notice(still_read(room, old)).await.map(Ok);
+                context.notice(still_read(room, old)).await?;
+                return Ok(Ok(()));
             }
         }
         let reports = roll.replace(&context.client, room.clone()).await;
@@ -237,7 +265,7 @@ impl Retire {
 }
 
 /// A private room as the old profile knows it, after catching up.
-struct Latest {
+struct LatestRoom {
     invitation: Secret<String>,
     candidates: Vec<(Member, Option<Exclusion>)>,
     /// Whether another device has made a successor whose secret has not come. Members send nothing to a retired key.
@@ -249,12 +277,13 @@ async fn roll(
     context: &Context,
     room: &RoomName,
     invited: Vec<Person>,
-    latest: Option<Latest>,
+    latest: Option<LatestRoom>,
     old: AuthorId,
 ) -> Result<Roll, Problem> {
-    let (node, mut removed) = (&context.client, Vec::new());
-    let mut others = Vec::from_iter(invited.iter().map(|person| person.author));
-    if let Some(Latest { invitation, candidates, .. }) = latest {
+    let node = &context.client;
+    let mut removed = Vec::new();
+    let mut others: Vec<_> = invited.iter().map(|person| person.author).collect();
+    if let Some(LatestRoom { invitation, candidates, .. }) = latest {
         if node.invitation(room.clone()).await? != invitation {
             let room = node.accept(invitation).await?;
             // It is no error if nobody is there.
@@ -264,7 +293,7 @@ async fn roll(
         removed.extend(candidates.into_iter().filter(|(_, exclusion)| *exclusion == Some(Exclusion::Removed)));
     }
     node.open_room(room).await?;
-    let gone = Vec::from_iter(removed.iter().map(|(member, _)| member.author));
+    let gone: Vec<_> = removed.iter().map(|(member, _)| member.author).collect();
     let candidates =
         node.candidates(room, &gone, &others).await?.into_iter().filter(|(member, _)| member.author != old);
     Ok(candidates.chain(removed).collect())

@@ -12,7 +12,7 @@ use super::aside::free_path;
 use crate::cli::commands::export::sync_name;
 
 const FILE: &str = "retiring.json";
-/// Without it, members on other networks would not be told.
+/// The remembered addresses. Without them, members on other networks would not hear of the retirement.
 const ADDRESSES: &str = "addresses.cbor";
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -20,12 +20,12 @@ pub(super) struct Retiring {
     pub(super) old: AuthorId,
     pub(super) new: AuthorId,
     pub(super) old_profile: String,
-    rooms: Vec<Pending>,
+    rooms: Vec<PendingRoom>,
 }
 
 /// A private room that has yet to move on.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Pending {
+pub(super) struct PendingRoom {
     pub(super) alias: String,
     /// Their invitations are in the old key's conversations.
     pub(super) invited: Vec<Person>,
@@ -35,18 +35,23 @@ fn failed(path: &Path) -> impl FnOnce(io::Error) -> Failure {
     move |error| Failure::unexpected(format!("your key is only partly replaced: {}: {error}", path.display()))
 }
 
-/// Nobody may ever start the old profile again, so nothing that is to expire stays there. The new one has the messages already.
+/// Takes disappearing files and messages out of the old profile, which might never run again to erase them. The new profile
+/// gets the files, and has the messages already.
 fn hand_over_expiring(profile: &Path, next: &Path) -> io::Result<()> {
     for folder in inspect::expiring(profile)? {
-        let (from, to) = (profile.join(&folder), next.join(&folder));
-        match to.parent().filter(|_| folder.starts_with("files")) {
-            _ if !from.exists() => {}
-            Some(files) => {
-                fs::create_dir_all(files)?;
-                fs::set_permissions(files, from.metadata()?.permissions())?;
-                fs::rename(from, to)?;
-            }
-            None => fs::remove_dir_all(from)?,
+        let from = profile.join(&folder);
+        let to = next.join(&folder);
+        if !from.exists() {
+            continue;
+        }
+        if folder.starts_with("files")
+            && let Some(files) = to.parent()
+        {
+            fs::create_dir_all(files)?;
+            fs::set_permissions(files, from.metadata()?.permissions())?;
+            fs::rename(from, to)?;
+        } else {
+            fs::remove_dir_all(from)?;
         }
     }
     Ok(())
@@ -69,7 +74,7 @@ impl Retiring {
     pub(super) fn begin(
         old: AuthorId,
         new: AuthorId,
-        rooms: Vec<Pending>,
+        rooms: Vec<PendingRoom>,
         profile: &Path,
         next: &Path,
     ) -> Result<Self, Failure> {
@@ -78,7 +83,8 @@ impl Retiring {
         }
         let old_profile = free_path(profile, "retired").file_name().unwrap_or_default().to_string_lossy().into_owned();
         let retiring = Self { old, new, old_profile, rooms: rooms.into_iter().rev().collect() };
-        retiring.write(next).map(|()| retiring)
+        retiring.write(next)?;
+        Ok(retiring)
     }
 
     /// Moves `profile` aside, and gives `next` its name.
@@ -89,7 +95,7 @@ impl Retiring {
     }
 
     pub(super) fn next_room(&self) -> Option<(RoomName, Vec<Person>)> {
-        let Pending { alias, invited } = self.rooms.last()?;
+        let PendingRoom { alias, invited } = self.rooms.last()?;
         Some((RoomName::parse_local(alias).ok()?, invited.clone()))
     }
 
@@ -104,14 +110,21 @@ impl Retiring {
     }
 
     fn write(&self, profile: &Path) -> Result<(), Failure> {
-        let (path, part) = (profile.join(FILE), profile.join(FILE).with_extension("part"));
+        let path = profile.join(FILE);
+        self.replace_file(&path).map_err(failed(&path))
+    }
+
+    fn replace_file(&self, path: &Path) -> io::Result<()> {
+        let part = path.with_extension("part");
         let mut options = File::options();
         #[cfg(unix)]
         std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-        let written = options.write(true).create(true).truncate(true).open(&part).and_then(|mut file| {
-            file.write_all(&serde_json::to_vec(self)?)?;
-            file.sync_all()
-        });
-        written.and_then(|()| fs::rename(&part, &path)).and_then(|()| sync_name(&path)).map_err(failed(&path))
+        let mut file = options.write(true).create(true).truncate(true).open(&part)?;
+        file.write_all(&serde_json::to_vec(self)?)?;
+        file.sync_all()?;
+        drop(file);
+
+        fs::rename(&part, path)?;
+        sync_name(path)
     }
 }

@@ -10,10 +10,9 @@ use crate::cli::commands::Context;
 pub(super) async fn retire(context: &mut Context, old: Config, new: Config) -> Result<Option<String>, Failure> {
     let teams = context.client.teams().await?;
     for team in &teams {
-        if !sync::catch_up(&context.client, &team.name, context.args.linger).await?
-            && team.role >= Some(Role::Admin)
-            && team.members.len() > 1
-        {
+        let has_caught_up = sync::catch_up(&context.client, &team.name, context.args.linger).await?;
+        let manages_others = team.role >= Some(Role::Admin) && team.members.len() > 1;
+        if !has_caught_up && manages_others {
             let risk =
                 "removals and invitations that you made on another device and that are not known here will be undone";
             context
@@ -29,7 +28,8 @@ pub(super) async fn retire(context: &mut Context, old: Config, new: Config) -> R
         return Ok(None);
     }
     let offline = async |config| Builder::from(config).offline(true).start().await.map_err(DeviceError::from);
-    let (old, new) = (offline(old).await?, offline(new).await?);
+    let old = offline(old).await?;
+    let new = offline(new).await?;
     let result = old.teams().retire(&new).await;
     tokio::join!(old.shutdown(), new.shutdown());
     Ok(result.err().map(|error| format!("the old key may still be in a team: {error}")))
@@ -40,10 +40,16 @@ pub(super) async fn report(context: &mut Context, old: AuthorId) -> Result<(), F
     let new = context.client.author();
     for name in context.client.teams().await?.into_iter().map(|team| team.name) {
         let team = sync::wait(&context.client, &name, context.args.linger).await?;
-        context.notice(match team.role {
-            Some(_) => format!("your new key owns {name}: leave distchat running until `team members {name}` shows that all have heard, and check who is listed"),
-            None => format!("your new key is not in {name}: ask an admin to check that {} is gone, and to run `team invite {name} {new}`", old.short()),
-        }).await?;
+        let advice = match team.role {
+            Some(_) => format!(
+                "your new key owns {name}: leave distchat running until `team members {name}` shows that all have heard, and check who is listed"
+            ),
+            None => format!(
+                "your new key is not in {name}: ask an admin to check that {} is gone, and to run `team invite {name} {new}`",
+                old.short()
+            ),
+        };
+        context.notice(advice).await?;
     }
     Ok(())
 }

@@ -84,7 +84,8 @@ impl Get {
         is_quiet: bool,
     ) -> Result<(), Failure> {
         let no_holder = Notify::new();
-        let (mut bars, mut is_told) = (Bars::new(&file.name, Some(file.size)), is_quiet || batch.is_told(&file));
+        let mut bars = Bars::new(&file.name, Some(file.size));
+        let mut is_told = is_quiet || batch.is_told(&file);
         let show = |progress| {
             match progress {
                 Progress::Fetching(FileState::Fetching { done, .. }) => bars.show("fetching", Some(done)),
@@ -153,14 +154,17 @@ impl Get {
             tracing::info!(%problem, "the fetch of a file that is no longer meant is not cancelled");
         }
         wanted.map_err(|problem| {
-            let Failure { message, code } = problem.into();
-            let why = caught_up.err().map(|failure| format!("; {}", failure.message)).unwrap_or_default();
-            Failure { message: message + &why, code }
+            let mut failure = Failure::from(problem);
+            if let Err(behind) = caught_up {
+                failure.message += &format!("; {}", behind.message);
+            }
+            failure
         })
     }
 
     async fn look(&self, room: &Room) -> Result<Wanted, Problem> {
-        let (words, all) = (self.which.clone(), self.all);
+        let words = self.which.clone();
+        let all = self.all;
         find::among(room, move |files| files.wanted(&words, all)).await
     }
 
@@ -174,7 +178,15 @@ impl Get {
         while context.client.room_info(&self.target).is_none_or(|info| info.sync != SyncState::InSync) {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
-        let status = self.look(room).await.ok().filter(|wanted| !wanted.is_several)?.files.pop()?;
-        (status.state == FileState::Remote && target.check().await.is_ok()).then_some(status.file)
+        let mut wanted = self.look(room).await.ok()?;
+        if wanted.is_several {
+            return None;
+        }
+        let status = wanted.files.pop()?;
+        if status.state != FileState::Remote {
+            return None;
+        }
+        target.check().await.ok()?;
+        Some(status.file)
     }
 }

@@ -15,7 +15,7 @@ pub(crate) use self::get::Get;
 pub(crate) use self::share::Share;
 use super::Context;
 use super::catch_up::CatchUp;
-use super::progress::Progress;
+use super::progress::ProgressDisplay;
 
 /// List the files of a room, and which of them are downloaded
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
@@ -46,20 +46,27 @@ async fn mention(context: &mut Context, report: FileReport) -> Result<(), Failur
 struct Bars {
     name: String,
     size: Option<u64>,
-    shown: Option<(&'static str, Progress)>,
+    shown: Option<(&'static str, ProgressDisplay)>,
 }
 
 impl Bars {
+    /// How much of a file's name is shown.
+    const NAME_LENGTH: usize = 30;
+
     fn new(name: &str, size: Option<u64>) -> Self {
-        Self { name: visible_start(name, 30), size, shown: None }
+        Self { name: visible_start(name, Self::NAME_LENGTH), size, shown: None }
     }
 
     fn show(&mut self, stage: &'static str, done: Option<u64>) {
-        self.shown.take_if(|(shown, _)| *shown != stage);
+        let is_new_stage = self.shown.as_ref().is_some_and(|(shown, _)| *shown != stage);
+        if is_new_stage {
+            self.shown = None;
+        }
         let new = || match done {
-            Some(_) => (stage, Progress::bytes(&format!("{stage} {}", self.name), self.size)),
-            None => (stage, Progress::busy(&format!("{stage} {}", self.name))),
+            Some(_) => (stage, ProgressDisplay::bytes(&format!("{stage} {}", self.name), self.size)),
+            None => (stage, ProgressDisplay::busy(&format!("{stage} {}", self.name))),
         };
-        self.shown.get_or_insert_with(new).1.advance(done.unwrap_or(0));
+        let (_, bar) = self.shown.get_or_insert_with(new);
+        bar.advance(done.unwrap_or(0));
     }
 }

@@ -75,7 +75,7 @@ pub(crate) struct Share {
 }
 
 /// The sources, and what the user should know about them.
-struct Checked {
+struct CheckedSources {
     sources: Vec<Source>,
     warnings: Vec<String>,
     /// The files that may keep a position that is to be removed.
@@ -85,7 +85,7 @@ struct Checked {
 impl Share {
     pub(in crate::cli::commands) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let command = self.clone();
-        let Checked { sources, warnings, unchecked } = blocking(move || command.checked_sources()).await?;
+        let CheckedSources { sources, warnings, unchecked } = blocking(move || command.checked_sources()).await?;
         let opened = context.execute(context.start(None), Command::WriteTo(self.target.clone())).await?;
         let target = opened.current.unwrap_or_else(|| self.target.clone());
         context.warn_of_text(&target, &self.caption).await?;
@@ -93,29 +93,36 @@ impl Share {
             context.notice(warnings::new_room(&target)).await?;
         }
         let room = Room::new(context.client.clone(), target.clone());
-        let mut files = Vec::new();
         for warning in warnings {
             context.notice(warning).await?;
         }
         if !unchecked.is_empty() {
             self.warn_unchecked(context, &some(unchecked, NAMED)).await?;
         }
+
+        let mut files = Vec::new();
         for source in sources {
-            let (name, stop) = (source.name.clone(), CancellationToken::new());
-            let mut bars = Bars::new(&name, source.size);
-            let show = move |done| bars.show("reading", Some(done));
-            let upload = share::upload(&room, source, self.caption.clone(), &stop, show).await?;
-            if upload.may_have_position {
-                context.notice(unchecked_warning(&name)).await?;
-            }
-            let mut bars = Bars::new(&name, None);
-            bars.show("hashing", None);
-            let file = share::publish(&room, upload, &stop).await?;
-            drop(bars);
+            let file = self.share_one(context, &room, source).await?;
             mention(context, FileReport::Shared { room: target.clone(), file: file.clone() }).await?;
             files.push(file);
         }
         if self.wait > 0 { self.wait(context, &room, files).await } else { linger(context, &room, files).await }
+    }
+
+    async fn share_one(&self, context: &mut Context, room: &Room, source: Source) -> Result<SharedFile, Failure> {
+        let name = source.name.clone();
+        let stop = CancellationToken::new();
+        let mut bars = Bars::new(&name, source.size);
+        let show = move |done| bars.show("reading", Some(done));
+        let upload = share::upload(room, source, self.caption.clone(), &stop, show).await?;
+        if upload.may_have_position {
+            context.notice(unchecked_warning(&name)).await?;
+        }
+
+        let mut bars = Bars::new(&name, None);
+        bars.show("hashing", None);
+        let file = share::publish(room, upload, &stop).await?;
+        Ok(file)
     }
 
     /// Says that files may keep their position. At a terminal, asks whether to go on.
@@ -128,12 +135,13 @@ impl Share {
         context.confirm(&question.unchanged("nothing was shared")).await
     }
 
-    /// Blocks.
-    fn checked_sources(self) -> Result<Checked, Problem> {
+    /// Selects the files, and looks for GPS positions in them. Blocks.
+    fn checked_sources(self) -> Result<CheckedSources, Problem> {
         let filter = Filter::new(&self.exclude, self.skip_unreadable)?;
         let (sources, notes) = self.sources(&filter)?;
         filter.check_used(&notes)?;
-        let (mut warnings, mut unchecked) = (notes.notices(), Vec::new());
+        let mut warnings = notes.notices();
+        let mut unchecked = Vec::new();
         for source in &sources {
             let positions = source.positions()?;
             if self.remove_position {
@@ -150,7 +158,7 @@ impl Share {
             }
         }
         let sources = sources.into_iter().map(|source| source.without_position(self.remove_position)).collect();
-        Ok(Checked { sources, warnings, unchecked })
+        Ok(CheckedSources { sources, warnings, unchecked })
     }
 
     /// Looks at all paths first, so that a typo shares nothing. Blocks.
@@ -181,11 +189,12 @@ impl Share {
         file: &SharedFile,
         until: Option<Instant>,
     ) -> Result<Vec<AuthorId>, Failure> {
-        let (name, size, is_large) = (&file.name, ByteSize(file.size), file.size > AUTO_FETCH);
+        let name = &file.name;
+        let size = ByteSize(file.size);
+        let is_large = file.size > AUTO_FETCH;
         let soon = Instant::now() + if is_large { Duration::ZERO } else { PATIENCE };
-        let holders =
-            share::holders(room, file, self.wait, Some(until.map_or(soon, |until| until.min(soon))), Vec::new())
-                .await?;
+        let quiet_until = until.unwrap_or(soon).min(soon);
+        let holders = share::holders(room, file, self.wait, Some(quiet_until), Vec::new()).await?;
         if holders.len() >= self.wait {
             return Ok(holders);
         }
@@ -205,7 +214,9 @@ impl Share {
         for file in files {
             let holders = self.holders(context, room, &file, until).await?;
             if holders.len() < self.wait {
-                let (held, wanted, name) = (holders.len(), self.wait, file.name);
+                let held = holders.len();
+                let wanted = self.wait;
+                let name = file.name;
                 return Err(Failure::unconfirmed(format!(
                     "{held} of {wanted} other members have {name}; the others can download it while distchat runs here"
                 )));

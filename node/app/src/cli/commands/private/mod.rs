@@ -170,7 +170,7 @@ impl Verb {
             Self::Decline { who } => Action::Decline(Some(who.join(" ").into())),
             Self::Remove { who, yes, .. } => Action::Remove { who, confirmed: yes },
             Self::Move { label, with, without, yes, .. } => {
-                let with = (!with.is_empty()).then_some(with);
+                let with = if with.is_empty() { None } else { Some(with) };
                 Action::Move(Moving { label, with, without, confirmed: yes })
             }
             Self::Dismiss { .. } => Action::Dismiss,

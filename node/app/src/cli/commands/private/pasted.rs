@@ -42,12 +42,12 @@ async fn read(
         .await
 }
 
-/// A terminal keeps the last line of a paste until Enter is pressed.
+/// Whether more of an invitation may follow. A terminal keeps the last line of a paste until Enter is pressed.
 fn is_unfinished(text: &str) -> bool {
     let is_name = !secret::is_meant(text) && text.split_whitespace().count() <= 1;
-    !is_name
-        && !matches!(via::invitation::to_team(text), Ok(Some(_)))
-        && secret::find(text)
-            .and_then(|found| found.room)
-            .is_none_or(|room| via::invitation::relay(text, &room).is_err())
+    if is_name || matches!(via::invitation::to_team(text), Ok(Some(_))) {
+        return false;
+    }
+    let Some(room) = secret::find(text).and_then(|found| found.room) else { return true };
+    via::invitation::relay(text, &room).is_err()
 }

@@ -45,6 +45,8 @@ impl Limits {
         limits.tags = self.max_tags.unwrap_or(limits.tags);
         limits.stored = self.max_stored.unwrap_or(limits.stored);
         limits.stored_per_tag = self.max_stored_per_room.unwrap_or(limits.stored_per_tag.min(limits.stored));
-        limits.keep = self.keep.map_or(limits.keep, |keep| Duration::from_millis(keep.millis()));
+        if let Some(keep) = self.keep {
+            limits.keep = Duration::from_millis(keep.millis());
+        }
     }
 }

@@ -85,7 +85,8 @@ impl Relay {
             return self.print(&address, None, json);
         }
         let mut config = relay::Config::new(directory);
-        (config.public, config.listen) = (self.public.clone(), sockets(&options.listen)?);
+        config.public = self.public.clone();
+        config.listen = sockets(&options.listen)?;
         self.limits.apply(&mut config.limits);
         let exporter = self.metrics.map(Exporter::bind).transpose()?;
         let relay = tokio::select! {
@@ -98,7 +99,9 @@ impl Relay {
         let serving = async {
             let url = exporter.as_ref().map(Exporter::url);
             self.print(&relay.address(), url.as_deref(), json)?;
-            self.advice(&relay.address().place(), url).iter().for_each(|text| notice(text));
+            for text in self.advice(&relay.address().place(), url) {
+                notice(&text);
+            }
             tokio::select! {
                 () = signals.recv() => Ok(()),
                 () = relay.stopped() => Err(Failure::unexpected("the relay keeps crashing; its log says why".to_owned())),
@@ -114,10 +117,11 @@ impl Relay {
     }
 
     fn print(&self, address: &RelayAddress, metrics: Option<&str>, json: bool) -> Result<(), Failure> {
-        let shown = (!self.quiet).then(|| address.expose());
+        let shown = if self.quiet { None } else { Some(address.expose()) };
         let object = json!({"event": "relay", "address": shown, "relay": address.place(), "metrics": metrics});
         let line = if json { Some(object.to_string()) } else { shown };
-        line.map_or(Ok(()), |line| output::print(&format!("{line}\n")))
+        let Some(line) = line else { return Ok(()) };
+        output::print(&format!("{line}\n"))
     }
 
     fn advice(&self, place: &str, metrics: Option<String>) -> Vec<String> {
@@ -128,7 +132,11 @@ impl Relay {
                  `distchat private LABEL --via ADDRESS` makes a room"
             }
         };
-        [reach(place), next.to_owned()].into_iter().chain(metrics.map(|url| format!("metrics are at {url}"))).collect()
+        let mut advice = vec![reach(place), next.to_owned()];
+        if let Some(url) = metrics {
+            advice.push(format!("metrics are at {url}"));
+        }
+        advice
     }
 }
 

@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 
 use distchat_client::system::System;
 
-use super::{Action, Service, Verb};
+use super::{Service, ServiceAction, Verb};
 use crate::cli::args;
 
 const TITLE: &str = "DistributedChat";
@@ -14,16 +14,18 @@ const MESSAGE_BOX: &str = "(New-Object -ComObject WScript.Shell).Popup($env:ALER
 /// Shows the text on the desktop, if the icon or the system has started this process.
 pub(in crate::cli) fn if_unseen(text: &str) {
     // The command line alone decides, since the failure may be in the configuration file.
-    let Ok(args) = args::parse(&Vec::from_iter(std::env::args_os())).and_then(|it| args::of(&it)) else { return };
+    let line: Vec<_> = std::env::args_os().collect();
+    let Ok(matches) = args::parse(&line) else { return };
+    let Ok(args) = args::of(&matches) else { return };
     let has_terminal = std::io::stderr().is_terminal();
     let is_unseen = match args.verb {
         // The launchers for the other systems show stderr themselves.
-        Some(Verb::Open(_) | Verb::Service(Service { action: Some(Action::Start(_) | Action::Stop) })) => {
-            System::CURRENT == System::Linux && !has_terminal && !args.json
-        }
+        Some(
+            Verb::Open(_) | Verb::Service(Service { action: Some(ServiceAction::Start(_) | ServiceAction::Stop) }),
+        ) => System::CURRENT == System::Linux && !has_terminal && !args.json,
         // On Windows, a console closes with this process, and without one the launcher has started it.
-        Some(Verb::Service(Service { action: Some(Action::Login) })) => has_terminal == cfg!(windows),
-        Some(Verb::Service(Service { action: Some(Action::Run(_)) })) => true,
+        Some(Verb::Service(Service { action: Some(ServiceAction::Login) })) => has_terminal == cfg!(windows),
+        Some(Verb::Service(Service { action: Some(ServiceAction::Run(_)) })) => true,
         _ => false,
     };
     if is_unseen {
@@ -49,13 +51,9 @@ fn show(text: &str) {
     for (tool, arguments) in tools {
         let mut command = Command::new(tool);
         command.args(*arguments).env("ALERT_TEXT", text);
-        if command
-            .stdin(Stdio::null())
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .status()
-            .is_ok_and(|it| it.success())
-        {
+        command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+        let status = command.status();
+        if status.is_ok_and(|status| status.success()) {
             return;
         }
     }

@@ -5,21 +5,26 @@ use std::ffi::OsString;
 use distchat_client::exit::Failure;
 use distchat_client::service::Service;
 
-use super::{Action, Verb, report};
+use super::{Addresses, ServiceAction, Verb, report};
 use crate::cli::args::{Args, Refusal};
 use crate::cli::{self, home, kept, settings};
 
-/// Runs the command if it is one of the two.
+/// Runs `service run` or `service login`. Returns `None` for any other command.
 pub(in crate::cli) fn run(args: &Args) -> Option<Result<(), Failure>> {
     let Some(Verb::Service(command)) = &args.verb else { return None };
     let service = || Service::new(&cli::config(args), Vec::new(), true);
     match command.action.as_ref()? {
-        Action::Run(addresses) => {
-            Some(service().and_then(|it| it.run(|| serve(&it, kept::for_now(args, addresses.options()?)?))))
-        }
-        Action::Login => Some(service().and_then(|it| log_in(&it, args))),
+        ServiceAction::Run(addresses) => Some(service().and_then(|service| run_now(&service, args, addresses))),
+        ServiceAction::Login => Some(service().and_then(|service| log_in(&service, args))),
         _ => None,
     }
+}
+
+fn run_now(service: &Service, args: &Args, addresses: &Addresses) -> Result<(), Failure> {
+    service.run(|| {
+        let options = kept::for_now(args, addresses.options()?)?;
+        serve(service, options)
+    })
 }
 
 fn log_in(service: &Service, args: &Args) -> Result<(), Failure> {

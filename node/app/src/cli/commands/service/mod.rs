@@ -23,7 +23,7 @@ use crate::cli::args::Args;
 use crate::cli::terminal::answers::Answers;
 use crate::cli::{self, kept};
 
-/// An opener that has not failed by now is the browser itself.
+/// How long to wait for the system's opener to fail. One that runs longer is taken to be the browser itself.
 const OPENING: Duration = Duration::from_secs(5);
 
 /// Open the chat in your browser.
@@ -42,11 +42,11 @@ pub(crate) struct Open {
 #[derive(clap::Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Service {
     #[command(subcommand)]
-    action: Option<Action>,
+    action: Option<ServiceAction>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
-enum Action {
+enum ServiceAction {
     /// Start now and at every login, with the options given here
     Install(Addresses),
     /// Show whether it starts at login, and whether it runs
@@ -80,39 +80,45 @@ impl<'a> Control<'a> {
     /// Runs `open` or `service`.
     pub(in crate::cli) async fn run(&self, printer: Printer) -> Result<(), Failure> {
         let (action, opens) = match &self.args.verb {
-            Some(Verb::Open(open)) => (Action::Start(open.addresses.clone()), true),
+            Some(Verb::Open(open)) => (ServiceAction::Start(open.addresses.clone()), true),
             Some(Verb::Service(Service { action: Some(action) })) => (action.clone(), false),
-            _ => (Action::Status, false),
+            _ => (ServiceAction::Status, false),
         };
         let options = match &action {
-            Action::Install(addresses) => kept::for_login(self.args, addresses.options()?)?,
-            Action::Start(addresses) => kept::for_now(self.args, addresses.options()?)?,
+            ServiceAction::Install(addresses) => kept::for_login(self.args, addresses.options()?)?,
+            ServiceAction::Start(addresses) => kept::for_now(self.args, addresses.options()?)?,
             _ => Vec::new(),
         };
         let config = cli::config(self.args);
         let service = blocking(move || Ok(service::Service::new(&config, options, false))).await??;
         match action {
-            Action::Install(_) | Action::Start(_) => {
+            ServiceAction::Install(_) | ServiceAction::Start(_) => {
                 self.confirm_new_identity(&service).await?;
                 Box::pin(self.join_rooms(printer)).await?;
-                let page = Box::pin(self.start(&service, matches!(action, Action::Install(_)))).await?;
+                let page = Box::pin(self.start(&service, matches!(action, ServiceAction::Install(_)))).await?;
                 if opens {
                     self.show(page).await?;
                 }
             }
-            Action::Remove => on(&service, service::Service::remove).await??,
-            Action::Stop => on(&service, service::Service::stop).await??,
-            Action::Status | Action::Run(_) | Action::Login => {}
+            ServiceAction::Remove => on(&service, service::Service::remove).await??,
+            ServiceAction::Stop => on(&service, service::Service::stop).await??,
+            ServiceAction::Status | ServiceAction::Run(_) | ServiceAction::Login => {}
         }
+        self.print_status(&service, action).await
+    }
+
+    /// Prints the status after an action. Fails if the user wanted to go offline, and is still online.
+    async fn print_status(&self, service: &service::Service, action: ServiceAction) -> Result<(), Failure> {
         let status = service.status().await?;
-        let mut others =
-            on(&service, |it| report::Others { holder: it.other_holder(), profiles: it.other_profiles() }).await?;
-        let stops = matches!(action, Action::Stop | Action::Remove);
+        let mut others = on(service, report::Others::of).await?;
+        let stops = matches!(action, ServiceAction::Stop | ServiceAction::Remove);
         let text = if self.args.json {
             report::json(&status, &others)
         } else {
-            let shows_online = stops || action == Action::Status;
-            others.profiles.retain(|it| action == Action::Remove || shows_online && it.holder.is_some());
+            let shows_online = stops || action == ServiceAction::Status;
+            if action != ServiceAction::Remove {
+                others.profiles.retain(|profile| shows_online && profile.holder.is_some());
+            }
             report::text(&status, &others, self.args)
         };
         blocking(move || Ok(output::print(&text))).await??;
@@ -126,9 +132,13 @@ impl<'a> Control<'a> {
         Err(Failure { message, code: IN_USE })
     }
 
-    /// `--name` is easily taken for `--nick`.
+    /// Asks before a second profile is created, because `--name` is easily taken for `--nick`.
     async fn confirm_new_identity(&self, service: &service::Service) -> Result<(), Failure> {
-        if !report::is_second_profile(self.args) || on(service, |it| it.profile().exists() || it.is_running()).await? {
+        if !report::is_second_profile(self.args) {
+            return Ok(());
+        }
+        let exists = on(service, |service| service.profile().exists() || service.is_running()).await?;
+        if exists {
             return Ok(());
         }
         let name = &self.args.name;
@@ -158,11 +168,13 @@ impl<'a> Control<'a> {
             context.warn_of_rooms(named, false).await?;
             web::join_rooms(&mut context, None).await
         };
-        joining.await.and(context.close().await)
+        let joined = joining.await;
+        let closed = context.close().await;
+        joined.and(closed)
     }
 
     async fn start(&self, service: &service::Service, installs: bool) -> Result<Page, Failure> {
-        let is_new = on(service, |it| !it.is_running() && it.page().is_none()).await?;
+        let is_new = on(service, |service| !service.is_running() && service.page().is_none()).await?;
         let attaches = is_new && running_node(&cli::config(self.args)).await.is_some();
         let page = on(service, if installs { service::Service::install } else { service::Service::start }).await??;
         if let Err(problem) = on(service, service::Service::follow_move).await? {
@@ -170,7 +182,8 @@ impl<'a> Control<'a> {
         }
         let idle = on(service, service::Service::idle_options).await?;
         if !idle.is_empty() {
-            let idle = Vec::from_iter(idle.iter().map(|option| kept::key(option))).join(", ");
+            let keys: Vec<&str> = idle.iter().map(|option| kept::key(option)).collect();
+            let idle = keys.join(", ");
             self.notice(&format!(
                 "the page was running already, and keeps its own options until it ends; not applied: {idle}"
             ));
@@ -216,11 +229,14 @@ pub(super) async fn on<T: Send + 'static>(
     Ok(blocking(move || Ok(work(&service))).await?)
 }
 
-/// Adds the remedy to the failure of a command in whose way the background program is: it has no window to close. Blocks.
+/// If a command has failed because the background program holds the profile, adds how to stop that program. Blocks.
 pub(in crate::cli) fn explain(mut failure: Failure, args: &Args) -> Failure {
     let needs_profile = failure.code == IN_USE && matches!(args.verb, Some(Verb::Retire(_) | Verb::Web(_)));
-    if needs_profile && service::Service::new(&cli::config(args), Vec::new(), false).is_ok_and(|it| it.is_running()) {
-        let [stop, open] = ["service stop", "open"].map(|command| report::command(command, args));
+    if needs_profile
+        && service::Service::new(&cli::config(args), Vec::new(), false).is_ok_and(|service| service.is_running())
+    {
+        let stop = report::command("service stop", args);
+        let open = report::command("open", args);
         failure.message +=
             &format!(". DistributedChat is running in the background: {stop} ends it, and {open} opens it");
     }

@@ -1,7 +1,7 @@
 //! The status of the background program, as text and as JSON.
 
 use distchat_client::escape;
-use distchat_client::service::{Holder, Profile, Status};
+use distchat_client::service::{Holder, Profile, Service, Status};
 
 use crate::cli::args::Args;
 
@@ -9,6 +9,13 @@ use crate::cli::args::Args;
 pub(super) struct Others {
     pub(super) holder: Option<Holder>,
     pub(super) profiles: Vec<Profile>,
+}
+
+impl Others {
+    /// Blocks.
+    pub(super) fn of(service: &Service) -> Self {
+        Self { holder: service.other_holder(), profiles: service.other_profiles() }
+    }
 }
 
 pub(super) fn json(status: &Status, others: &Others) -> String {
@@ -20,26 +27,47 @@ pub(super) fn json(status: &Status, others: &Others) -> String {
 }
 
 pub(super) fn text(status: &Status, others: &Others, args: &Args) -> String {
-    let [open, stop, install] = ["open", "service stop", "service install"].map(|words| command(words, args));
-    let holder = others.holder.map(|holder| format!("as {holder}; to end it, {}", holder.remedy()));
-    let (running, also) = match (status.process, holder, &status.url) {
-        (Some(process), holder, _) => (format!("in the background, as process {process}; {stop} ends it"), holder),
-        (None, Some(holder), _) => (holder, None),
-        (None, None, Some(_)) => ("as `distchat web`, until you end that".to_owned(), None),
-        (None, None, None) => (format!("no; {open} starts it"), None),
+    let mut text = String::new();
+    let mut add_row = |name: &str, value: &str| {
+        text += &format!("{name}: {}\n", escape::visible(value));
     };
-    let entry = status.entry.as_ref().filter(|_| status.starts_at_login);
-    let rows = [
-        ("running", Some(running)),
-        ("also running", also),
-        ("page", status.url.as_ref().map(|url| format!("{url} ({open} signs you in)"))),
-        ("starts at login", Some(entry.map_or(format!("no; {install} turns that on"), |it| format!("yes, by {it}")))),
-        ("options", Some(status.options.join(" ")).filter(|options| !options.is_empty())),
-        ("problem", status.problem.clone()),
-    ];
-    let profiles = others.profiles.iter().map(|profile| ("other profile", Some(other_profile(profile, args))));
-    let rows = rows.into_iter().chain(profiles);
-    rows.filter_map(|(name, text)| Some(format!("{name}: {}\n", escape::visible(&text?)))).collect()
+
+    let open = command("open", args);
+    let holder = others.holder.map(|holder| format!("as {holder}; to end it, {}", holder.remedy()));
+    if let Some(process) = status.process {
+        let stop = command("service stop", args);
+        add_row("running", &format!("in the background, as process {process}; {stop} ends it"));
+        if let Some(holder) = &holder {
+            add_row("also running", holder);
+        }
+    } else if let Some(holder) = &holder {
+        add_row("running", holder);
+    } else if status.url.is_some() {
+        add_row("running", "as `distchat web`, until you end that");
+    } else {
+        add_row("running", &format!("no; {open} starts it"));
+    }
+
+    if let Some(url) = &status.url {
+        add_row("page", &format!("{url} ({open} signs you in)"));
+    }
+    let starts_at_login = match &status.entry {
+        Some(entry) if status.starts_at_login => format!("yes, by {entry}"),
+        _ => format!("no; {} turns that on", command("service install", args)),
+    };
+    add_row("starts at login", &starts_at_login);
+
+    let options = status.options.join(" ");
+    if !options.is_empty() {
+        add_row("options", &options);
+    }
+    if let Some(problem) = &status.problem {
+        add_row("problem", problem);
+    }
+    for profile in &others.profiles {
+        add_row("other profile", &other_profile(profile, args));
+    }
+    text
 }
 
 fn other_profile(Profile { name, directory, holder }: &Profile, args: &Args) -> String {
@@ -72,5 +100,5 @@ fn in_data_dir(words: &str, args: &Args) -> String {
         let quote = if value.to_string_lossy().contains(' ') { "\"" } else { "" };
         format!(" --{key} {quote}{}{quote}", value.display())
     });
-    format!("`distchat {words}{}`", String::from_iter(options))
+    format!("`distchat {words}{}`", options.collect::<String>())
 }

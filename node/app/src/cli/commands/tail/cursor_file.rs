@@ -31,7 +31,8 @@ impl CursorFile {
         read(path).map_err(unusable)?;
         let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
         let lock = File::options().create(true).write(true).truncate(false).open(beside(&path, "lock"));
-        let (lock, start) = (lock.map_err(unusable)?, Instant::now());
+        let lock = lock.map_err(unusable)?;
+        let start = Instant::now();
         while let Err(error) = lock.try_lock() {
             match error {
                 TryLockError::WouldBlock if start.elapsed() < LOCK_WAIT => std::thread::sleep(LOCK_POLL),
@@ -54,9 +55,7 @@ impl CursorFile {
 
     /// After a crash, the file has this cursor or an earlier one.
     pub(super) fn save(&mut self, cursor: Cursor) -> Result<(), Failure> {
-        let part = beside(&self.path, "part");
-        let write = |mut file: File| file.write_all(format!("{cursor}\n").as_bytes()).and_then(|()| file.sync_all());
-        File::create(&part).and_then(write).and_then(|()| fs::rename(&part, &self.path)).map_err(|error| {
+        replace(&self.path, &cursor).map_err(|error| {
             let path = self.path.display();
             Failure::unexpected(format!("cannot save the cursor in {path}: {error}; the last messages will come again"))
         })?;
@@ -65,7 +64,16 @@ impl CursorFile {
     }
 }
 
-/// The name is hidden, and so is not the `FILE.lock` that a script may hold itself.
+fn replace(path: &Path, cursor: &Cursor) -> io::Result<()> {
+    let part = beside(path, "part");
+    let mut file = File::create(&part)?;
+    file.write_all(format!("{cursor}\n").as_bytes())?;
+    file.sync_all()?;
+    drop(file);
+    fs::rename(&part, path)
+}
+
+/// Returns `.FILE.EXTENSION`. The dot in front avoids the `FILE.lock` that a script may hold itself.
 fn beside(path: &Path, extension: &str) -> PathBuf {
     path.with_file_name(format!(".{}.{extension}", path.file_name().unwrap_or_default().display()))
 }
@@ -85,6 +93,12 @@ fn read(path: &Path) -> io::Result<Option<Cursor>> {
         Some(rest) => String::from_utf8_lossy(rest).replace('\0', ""),
         None => String::from_utf8_lossy(&bytes).into_owned(),
     };
-    let cursor = Some(text.trim()).filter(|text| !text.is_empty()).map(str::parse).transpose();
-    cursor.map_err(|_| io::Error::other("its content is not a cursor, and was left as it is; name a new file"))
+    let text = text.trim();
+    if text.is_empty() {
+        return Ok(None);
+    }
+    match text.parse() {
+        Ok(cursor) => Ok(Some(cursor)),
+        Err(_) => Err(io::Error::other("its content is not a cursor, and was left as it is; name a new file")),
+    }
 }

@@ -52,7 +52,8 @@ impl Delivery {
         }
         self.written = Some(after);
         self.wait_for_reader(context).await?;
-        (self.taken, self.warns_of_stall) = (self.written.take(), false);
+        self.taken = self.written.take();
+        self.warns_of_stall = false;
         tokio::task::yield_now().await;
         self.save_if_due()
     }
@@ -67,11 +68,11 @@ impl Delivery {
     }
 
     async fn wait_for_reader(&mut self, context: &mut Context) -> Result<(), Failure> {
-        let is_taken_soon = |_| {
-            std::thread::sleep(SHORT_POLL);
-            !output::is_unread()
-        };
-        if !output::is_unread() || block_in_place(|| (0..SHORT_POLLS).any(is_taken_soon)) {
+        if !output::is_unread() {
+            return Ok(());
+        }
+        let was_read = block_in_place(wait_briefly_for_reader);
+        if was_read {
             return Ok(());
         }
         let start = Instant::now();
@@ -80,7 +81,8 @@ impl Delivery {
             if output::is_reader_gone() {
                 return Err(Failure::unread());
             }
-            if start.elapsed() > STALLED && std::mem::take(&mut self.warns_of_stall) {
+            if self.warns_of_stall && start.elapsed() > STALLED {
+                self.warns_of_stall = false;
                 context.notice("waiting until stdout is read: the cursor moves only then".to_owned()).await?;
             }
             tokio::time::sleep((start.elapsed() / 4).min(LONG_POLL)).await;
@@ -93,7 +95,8 @@ impl Delivery {
     }
 
     fn save(&mut self) -> Result<(), Failure> {
-        if let Some(cursor) = self.taken.take().filter(|cursor| self.file.saved() != Some(cursor)) {
+        let Some(cursor) = self.taken.take() else { return Ok(()) };
+        if self.file.saved() != Some(&cursor) {
             block_in_place(|| self.file.save(cursor))?;
             self.saved_at = Instant::now();
         }
@@ -101,10 +104,23 @@ impl Delivery {
     }
 }
 
+/// Polls stdout for a moment, and returns whether the reader has emptied it. Blocks.
+fn wait_briefly_for_reader() -> bool {
+    for _ in 0..SHORT_POLLS {
+        std::thread::sleep(SHORT_POLL);
+        if !output::is_unread() {
+            return true;
+        }
+    }
+    false
+}
+
 /// A signal or a closed pipe ends the command in the middle of a page.
 impl Drop for Delivery {
     fn drop(&mut self) {
-        self.taken = self.written.take().filter(|_| !output::is_unread()).or(self.taken.take());
+        if self.written.is_some() && !output::is_unread() {
+            self.taken = self.written.take();
+        }
         if let Err(failure) = self.save() {
             tracing::error!("{}", failure.message);
         }

@@ -2,7 +2,6 @@
 
 mod cursor_file;
 mod delivery;
-mod pages;
 mod resume;
 
 use std::collections::{BTreeSet, HashSet};
@@ -18,19 +17,18 @@ use distchat_client::stdio::output;
 use distchat_client::units::Moment;
 use distchat_node::{Change, Event, Key, Line, MessageId, Page, RoomName, Update};
 
-use self::pages::{show, show_after};
 use super::Context;
 use super::catch_up::CatchUp;
 
 /// How many messages are kept that a new node reports before it is ready. Further ones are printed at once.
-const BETWEEN: usize = 4096;
+const MAX_HELD_BACK: usize = 4096;
 /// How many printed messages with a date in the future are remembered. Beyond that, the latest are printed again after
 /// a gap.
-const AHEAD: usize = 4096;
-/// How many messages are read at once in search of one that is not dated in the future.
+const MAX_AHEAD: usize = 4096;
+/// How many messages are read at once.
 const PAGE: usize = 256;
 /// How many messages that were read are remembered beyond a gap, since a new node may still report them.
-const READ: usize = 65_536;
+const MAX_READ: usize = 65_536;
 
 const MISSED: &str =
     "tail fell behind, so messages that arrived late may be left out: with --cursor FILE it misses none";
@@ -88,20 +86,7 @@ impl Tail {
                 printed.last = since.place();
                 show_after(context, &room, since.place(), |line| printed.read(line)).await?;
             }
-            None => {
-                // Read at least one message, even if none is to be printed: it tells where to continue.
-                let mut lines = room.lines(Page::Newest(self.newest.max(1))).await?;
-                if self.follow {
-                    printed.last = newest_before_now(&room, &lines).await?;
-                }
-                lines.retain(|line| printed.read(line));
-                if self.newest == 0 {
-                    lines.clear();
-                    // If the message has only just arrived, its event prints it.
-                    printed.read.clear();
-                }
-                show(context, &room, lines).await?;
-            }
+            None => self.show_newest(context, &room, &mut printed).await?,
         }
         if !self.follow {
             return caught_up;
@@ -112,7 +97,25 @@ impl Tail {
         }
     }
 
-    /// Opens the room. The second result is the command's own, once it has printed the messages.
+    /// Prints the messages that `-n` selects.
+    async fn show_newest(&self, context: &mut Context, room: &Room, printed: &mut Printed) -> Result<(), Failure> {
+        // Read at least one message, even if none is to be printed: it tells where to continue.
+        let newest = room.lines(Page::Newest(self.newest.max(1))).await?;
+        if self.follow {
+            printed.last = newest_before_now(room, &newest).await?;
+        }
+        if self.newest > 0 {
+            return show(context, room, newest, |line| printed.read(line)).await;
+        }
+        for line in &newest {
+            printed.read(line);
+        }
+        // If the message has only just arrived, its event prints it.
+        printed.read.clear();
+        Ok(())
+    }
+
+    /// Opens the room. The inner result says whether `--sync` succeeded, and is returned after the messages are printed.
     async fn open(&self, context: &mut Context) -> Result<(Room, Result<(), Failure>), Failure> {
         // A room that is followed need not be stored here yet: somebody may begin to write in it.
         let only_follows = self.follow && !self.catch_up.sync;
@@ -120,11 +123,47 @@ impl Tail {
         if !only_follows {
             let start = context.start(Some(&self.target));
             let outcome = context.execute(start, self.catch_up.before(Listing::Nothing)).await?;
-            caught_up = outcome.behind.map_or(Ok(()), |problem| Err(problem.into()));
+            if let Some(problem) = outcome.behind {
+                caught_up = Err(problem.into());
+            }
         }
         let room = context.client.visit_room(&self.target).await?;
         Ok((room.with_earlier(false), caught_up))
     }
+}
+
+/// Like [`show`], for all stored messages after `place`.
+async fn show_after(
+    context: &mut Context,
+    room: &Room,
+    mut place: Key,
+    mut note: impl FnMut(&Line) -> bool,
+) -> Result<(), Failure> {
+    loop {
+        let page = room.lines(Page::After(place, PAGE)).await?;
+        let last_of_full_page = page.get(PAGE - 1).map(|line| line.key);
+        show(context, room, page, &mut note).await?;
+        match last_of_full_page {
+            Some(last) => place = last,
+            None => return Ok(()),
+        }
+    }
+}
+
+/// Prints messages. `note` records each one, and returns whether to print it.
+async fn show(
+    context: &mut Context,
+    room: &Room,
+    lines: Vec<Line>,
+    mut note: impl FnMut(&Line) -> bool,
+) -> Result<(), Failure> {
+    for line in lines {
+        let is_wanted = note(&line);
+        if is_wanted {
+            context.say(&Report::Line { room: room.name().clone(), line: line.into() }).await?;
+        }
+    }
+    Ok(())
 }
 
 /// Returns the key of the newest message that is not dated in the future. `newest` holds the newest messages of the
@@ -166,12 +205,18 @@ impl Printed {
     /// Notes a message that was read from the room. Returns whether to print it.
     fn read(&mut self, line: &Line) -> bool {
         self.read.insert(line.key.id);
-        self.mark_printed(line) && !(self.is_for_bot && line.non_member)
+        let is_new = self.mark_printed(line);
+        let is_withheld = self.is_for_bot && line.non_member;
+        is_new && !is_withheld
     }
 
     /// Notes a message that an event reports. Returns whether to print it.
-    fn is_unprinted(&mut self, line: &Line) -> bool {
-        !self.read.remove(&line.key.id) && self.mark_printed(line)
+    fn note_event(&mut self, line: &Line) -> bool {
+        let was_read = self.read.remove(&line.key.id);
+        if was_read {
+            return false;
+        }
+        self.mark_printed(line)
     }
 
     /// Marks a message as printed. Returns whether it was not printed before.
@@ -179,7 +224,7 @@ impl Printed {
         let new = !self.ahead.contains(&line.key);
         if line.future {
             self.ahead.insert(line.key);
-            if self.ahead.len() > AHEAD {
+            if self.ahead.len() > MAX_AHEAD {
                 self.ahead.pop_last();
             }
         } else if line.key > self.last {
@@ -203,13 +248,15 @@ async fn follow(
     mut printed: Printed,
 ) -> Result<(), Failure> {
     // What a new node reports is held back until the messages missed before it have been read.
-    let mut between: Option<Vec<Arc<Line>>> = None;
+    let mut held_back: Option<Vec<Arc<Line>>> = None;
     while let Some(notification) = events.next().await {
         match notification {
             Notification::Update(Update::Line { room: name, change: Change::Added(line) }) if name == *room.name() => {
-                if let Some(between) = between.as_mut().filter(|between| between.len() < BETWEEN) {
-                    between.push(line);
-                } else if printed.is_unprinted(&line) {
+                if let Some(held_back) = &mut held_back
+                    && held_back.len() < MAX_HELD_BACK
+                {
+                    held_back.push(line);
+                } else if printed.note_event(&line) {
                     context.say(&Report::Line { room: name, line }).await?;
                 }
             }
@@ -219,12 +266,12 @@ async fn follow(
                 if !matches!(notification, Notification::Back) {
                     context.notice(MISSED.to_owned()).await?;
                 }
-                if printed.read.len() > READ {
+                if printed.read.len() > MAX_READ {
                     printed.read.clear();
                 }
                 show_after(context, room, printed.last, |line| printed.read(line)).await?;
-                for line in between.take().into_iter().flatten() {
-                    if printed.is_unprinted(&line) {
+                for line in held_back.take().into_iter().flatten() {
+                    if printed.note_event(&line) {
                         context.say(&Report::Line { room: room.name().clone(), line }).await?;
                     }
                 }
@@ -232,7 +279,7 @@ async fn follow(
             Notification::Update(Update::Event(Event::Warning { code, .. })) if code == "lagged" => {
                 context.notice(MISSED.to_owned()).await?;
             }
-            Notification::Gone => between = Some(Vec::new()),
+            Notification::Gone => held_back = Some(Vec::new()),
             Notification::Update(update) => show_change(context, room, update).await?,
         }
     }
@@ -282,7 +329,7 @@ mod tests {
         let [first, second, third] = [1, 2, 3].map(|n| line(n, "ann", "hi"));
         assert!(printed.read(&first) && printed.read(&future(9)));
         // A message that was read is not printed again when its event arrives. Another one is.
-        assert!(!printed.is_unprinted(&first) && printed.is_unprinted(&future(8)));
+        assert!(!printed.note_event(&first) && printed.note_event(&future(8)));
         assert_eq!(printed.last, first.key);
 
         // Events were missed, so everything after `last` is read again. Only what is new is printed.
@@ -298,19 +345,19 @@ mod tests {
         assert_eq!(printed.last, line(10, "ann", "hi").key);
         assert!(printed.ahead.is_empty());
         // A late message is printed, but `last` does not go back to it.
-        assert!(printed.is_unprinted(&line(4, "bob", "late")));
+        assert!(printed.note_event(&line(4, "bob", "late")));
         assert_eq!(printed.last, line(10, "ann", "hi").key);
     }
 
     #[test]
     fn flood_of_future_dated_messages_takes_bounded_memory() {
         let mut printed = Printed::default();
-        for n in 0..=AHEAD {
+        for n in 0..=MAX_AHEAD {
             let mut line = future(1);
             line.key.time = Timestamp::from_millis(n as u64);
-            assert!(printed.is_unprinted(&line));
+            assert!(printed.note_event(&line));
         }
-        assert_eq!(printed.ahead.len(), AHEAD);
+        assert_eq!(printed.ahead.len(), MAX_AHEAD);
     }
 
     #[tokio::test]

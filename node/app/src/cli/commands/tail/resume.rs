@@ -21,7 +21,8 @@ pub(super) async fn run(tail: &Tail, context: &mut Context, path: &Path) -> Resu
     let file = block_in_place(|| CursorFile::open(path))?;
     let (room, caught_up) = tail.open(context).await?;
     let mut events = if tail.follow { Some(context.client.events().await) } else { None };
-    let (saved, mut delivery) = (file.saved().cloned(), Delivery::new(file));
+    let saved = file.saved().cloned();
+    let mut delivery = Delivery::new(file);
     let is_request = is_request(&room).await?;
     if is_request {
         context
@@ -32,7 +33,7 @@ pub(super) async fn run(tail: &Tail, context: &mut Context, path: &Path) -> Resu
     let mut cursor = match saved {
         Some(cursor) => cursor,
         None => {
-            // The end comes first, so that nothing falls between the two.
+            // The cursor is taken before the first messages are read, so that none that arrives meanwhile is missed.
             let end = room.arrivals(None, None, 0, false).await?.cursor;
             if !is_request {
                 printed = show_start(tail, context, &room).await?;
@@ -55,7 +56,8 @@ pub(super) async fn run(tail: &Tail, context: &mut Context, path: &Path) -> Resu
         }
         is_in_gap = page.gap && page.has_more;
         for Arrival { line, cursor, .. } in page.lines {
-            if !printed.remove(&line.key.id) {
+            let was_printed = printed.remove(&line.key.id);
+            if !was_printed {
                 delivery.print(context, &Report::Line { room: room.name().clone(), line: line.into() }, cursor).await?;
             }
         }
@@ -68,7 +70,8 @@ pub(super) async fn run(tail: &Tail, context: &mut Context, path: &Path) -> Resu
 }
 
 async fn read(tail: &Tail, room: &Room, after: &Cursor) -> Result<ArrivalPage, Problem> {
-    room.arrivals(Some(after.to_string()), None, if tail.follow { WAIT_MS } else { 0 }, tail.history).await
+    let wait_ms = if tail.follow { WAIT_MS } else { 0 };
+    room.arrivals(Some(after.to_string()), None, wait_ms, tail.history).await
 }
 
 async fn is_request(room: &Room) -> Result<bool, Problem> {
@@ -79,12 +82,17 @@ async fn is_request(room: &Room) -> Result<bool, Problem> {
 /// Prints what `-n` or `--since` selects, without the messages that a cursor leaves out. Returns the printed ones.
 async fn show_start(tail: &Tail, context: &mut Context, room: &Room) -> Result<HashSet<MessageId>, Failure> {
     let mut printed = HashSet::new();
-    let wanted = |line: &Line| !line.non_member && !line.body.is_deleted() && printed.insert(line.key.id);
+    let note = |line: &Line| {
+        if line.non_member || line.body.is_deleted() {
+            return false;
+        }
+        printed.insert(line.key.id)
+    };
     match tail.since {
-        Some(since) => show_after(context, room, since.place(), wanted).await?,
+        Some(since) => show_after(context, room, since.place(), note).await?,
         None => {
             let lines = room.lines(Page::Newest(tail.newest)).await?;
-            show(context, room, lines.into_iter().filter(wanted).collect()).await?;
+            show(context, room, lines, note).await?;
         }
     }
     Ok(printed)

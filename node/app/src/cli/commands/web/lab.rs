@@ -58,27 +58,59 @@ impl Lab {
 }
 
 fn check(json: bool) -> Result<(), Failure> {
-    let (mut text, mut failed) = (String::new(), Vec::new());
-    for (lesson, design) in LESSONS.iter().flat_map(|lesson| Design::ALL.map(|design| (lesson, design))) {
-        let verdict = lesson.script(design).and_then(|script| play(&script)).map_err(Failure::unexpected)?.verdict();
-        let Verdict { agreement, lost, forged, misordered, violations } = verdict;
-        let (converged, ok) = (agreement == Agreement::Agreed, verdict == lesson.expected(design));
-        let (lesson, design) = (lesson.id, design.name());
-        text += &if json {
-            let run = json!({
-                "event": "lesson", "lesson": lesson, "design": design, "converged": converged, "ok": ok,
-                "lost": lost, "forged": forged, "misordered": misordered, "violations": violations,
-            });
-            format!("{run}\n")
-        } else {
-            let counts = [(lost, "lost"), (forged, "forged"), (misordered, "out of order"), (violations, "violations")];
-            let harm: String = counts.iter().filter(|it| it.0 > 0).map(|(n, what)| format!(", {n} {what}")).collect();
-            let (mark, outcome) = (if ok { "ok" } else { "FAILED" }, if converged { "converged" } else { "diverged" });
-            format!("{mark:8}{lesson:18}{design:10}{outcome}{harm}\n")
-        };
-        failed.extend((!ok).then(|| format!("{lesson} ({design})")));
+    let mut text = String::new();
+    let mut failed = Vec::new();
+    for lesson in LESSONS.iter() {
+        for design in Design::ALL {
+            let script = lesson.script(design).map_err(Failure::unexpected)?;
+            let verdict = play(&script).map_err(Failure::unexpected)?.verdict();
+            let ok = verdict == lesson.expected(design);
+            let run = LessonRun { lesson: lesson.id, design: design.name(), verdict, ok };
+            let line = if json { run.json() } else { run.text() };
+            text += &line;
+            if !ok {
+                failed.push(format!("{} ({})", run.lesson, run.design));
+            }
+        }
     }
     output::print(&text)?;
-    let failure = || Failure::unexpected(format!("these lessons do not end as they say: {}", failed.join(", ")));
-    failed.is_empty().then_some(()).ok_or_else(failure)
+    if failed.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::unexpected(format!("these lessons do not end as they say: {}", failed.join(", "))))
+}
+
+/// How a lesson has ended with one design.
+struct LessonRun<'a> {
+    lesson: &'a str,
+    design: &'a str,
+    verdict: Verdict,
+    /// Whether the lesson predicts this verdict.
+    ok: bool,
+}
+
+impl LessonRun<'_> {
+    fn json(&self) -> String {
+        let Verdict { agreement, lost, forged, misordered, violations } = self.verdict;
+        let converged = agreement == Agreement::Agreed;
+        let run = json!({
+            "event": "lesson", "lesson": self.lesson, "design": self.design, "converged": converged, "ok": self.ok,
+            "lost": lost, "forged": forged, "misordered": misordered, "violations": violations,
+        });
+        format!("{run}\n")
+    }
+
+    fn text(&self) -> String {
+        let Verdict { agreement, lost, forged, misordered, violations } = self.verdict;
+        let counts = [(lost, "lost"), (forged, "forged"), (misordered, "out of order"), (violations, "violations")];
+        let mut harm = String::new();
+        for (count, what) in counts {
+            if count > 0 {
+                harm += &format!(", {count} {what}");
+            }
+        }
+        let mark = if self.ok { "ok" } else { "FAILED" };
+        let outcome = if agreement == Agreement::Agreed { "converged" } else { "diverged" };
+        format!("{mark:8}{:18}{:10}{outcome}{harm}\n", self.lesson, self.design)
+    }
 }

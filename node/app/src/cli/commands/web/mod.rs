@@ -21,6 +21,8 @@ use crate::cli::{self, kept};
 
 /// The light border that a QR code needs, in modules.
 const QUIET_ZONE: usize = 2;
+const BLACK_ON_WHITE: &str = "\x1b[30;107m";
+const RESET_COLOURS: &str = "\x1b[0m";
 
 /// Serve the page from this terminal, and let guests in.
 ///
@@ -64,9 +66,10 @@ pub(super) struct Addresses {
 }
 
 impl Addresses {
-    /// Checks them, and returns them as options for another process.
+    /// Checks the addresses, and returns them as options for another process.
     pub(super) fn options(&self) -> Result<Vec<String>, Failure> {
-        if let Some((own, guests)) = self.public_url.as_ref().zip(self.guest_public_url.as_ref())
+        if let Some(own) = &self.public_url
+            && let Some(guests) = &self.guest_public_url
             && own.name() == guests.name()
         {
             let why = "--public-url and --guest-public-url need different names, because ports share their cookies";
@@ -97,11 +100,13 @@ impl Web {
         }
         let events = context.client.events().await;
         join_rooms(context, self.guests.clone()).await?;
+
         let Addresses { port, public_url, guest_listen, guest_public_url } = addresses;
-        let (guests, background) = (self.guests.clone(), service.clone().filter(Service::is_background));
+        let guests = self.guests.clone();
+        let background = service.clone().filter(Service::is_background);
         let options = Options { port, public_url, guests, guest_listen, guest_public_url, service };
         let server = match Box::pin(Server::bind(context.client.clone(), options)).await {
-            // The page is served, as was wanted. The message has its token.
+            // Another process serves the page already. The error is not logged, because its message contains the token.
             Err(problem) if self.is_background && problem.code == "web-in-use" => return Ok(()),
             bound => bound?,
         };
@@ -114,8 +119,9 @@ impl Web {
                 quit = service.serving() => Ok(quit?),
             };
         }
+
         self.announce(context, &server).await?;
-        let ticket_url = (!self.no_open).then(|| server.ticket_url());
+        let ticket_url = if self.no_open { None } else { Some(server.ticket_url()) };
         let opening = async {
             if let Some(url) = ticket_url
                 && let Err(error) = opener::open(url).await
@@ -131,12 +137,14 @@ impl Web {
     }
 
     async fn service(&self, context: &Context, addresses: Vec<String>) -> Result<Service, Failure> {
-        let (config, options) = (cli::config(&context.args), kept::for_login(&context.args, addresses)?);
+        let config = cli::config(&context.args);
+        let options = kept::for_login(&context.args, addresses)?;
         let is_background = self.is_background;
         blocking(move || Ok(Service::new(&config, options, is_background))).await?
     }
 
-    /// Returns the owner's and the guests'. A host who gives only one must not expose their own page by it.
+    /// Returns the URL of the owner's page, and that of the guests' page. With `--guests`, a single URL is for the guests, so
+    /// that a host does not expose their own page by accident.
     fn public_urls(&self) -> (Option<PublicUrl>, Option<PublicUrl>) {
         match (&self.guests, self.addresses.guest_public_url.clone()) {
             (Some(_), None) => (None, self.addresses.public_url.clone()),
@@ -152,10 +160,14 @@ impl Web {
         let urls = Report::Web { url: server.url(), guest_url: guest_url.clone(), phone_url: phone_url.clone() };
         context.mention(&urls).await?;
         let (public_url, guest_public_url) = self.public_urls();
-        if let Some(url) = public_url.filter(|_| guest_url.is_some()) {
+        if guest_url.is_some()
+            && let Some(url) = public_url
+        {
             context.notice(format!("{url} is your own page: sign in there with Phone on the page")).await?;
         }
-        if let (Some(url), None) = (&guest_public_url, &self.addresses.guest_public_url) {
+        if self.addresses.guest_public_url.is_none()
+            && let Some(url) = &guest_public_url
+        {
             let remedy = "to keep it for your phone, give theirs as --guest-public-url";
             context.notice(format!("{url} is the guests', so its proxy must lead to their port; {remedy}")).await?;
         }
@@ -182,7 +194,9 @@ pub(super) async fn join_rooms(context: &mut Context, guests: Option<RoomName>) 
     // A host of guests needs no default room.
     let has_own = chat.rooms_are_given || !state.joined.is_empty() || guests.is_none();
     let mut rooms = if has_own { chat.first_rooms(&state) } else { Vec::new() };
-    rooms.splice(..0, guests);
+    if let Some(room) = guests {
+        rooms.insert(0, room);
+    }
     let outcome = session::open(context.client.clone(), rooms.clone(), chat.nick, true).await;
     for room in rooms.into_iter().filter(|room| !state.joined.contains(room)) {
         context.client.change_state(StateChange::Joined(room)).await?;
@@ -191,26 +205,40 @@ pub(super) async fn join_rooms(context: &mut Context, guests: Option<RoomName>) 
         context.mention(report).await?;
     }
     // Rooms that are only remembered must not keep the page from starting.
-    let failure = outcome.failure.filter(|_| chat.rooms_are_given || state.joined.is_empty());
-    failure.map_or(Ok(()), |failure| Err(Failure::unexpected(failure)))
+    let must_open = chat.rooms_are_given || state.joined.is_empty();
+    match outcome.failure {
+        Some(failure) if must_open => Err(Failure::unexpected(failure)),
+        _ => Ok(()),
+    }
 }
 
 fn public_room(text: &str) -> Result<RoomName, String> {
     let room = RoomName::parse_local(text).map_err(|error| error.to_string())?;
-    let is_public = room.is_public();
-    is_public.then_some(room).ok_or_else(|| "guests can be let only into a public room".to_owned())
+    if room.is_public() { Ok(room) } else { Err("guests can be let only into a public room".to_owned()) }
 }
 
 /// Draws a QR code in black on white, whatever the terminal's colours, with two rows in a line.
 fn draw(rows: &[Vec<bool>]) -> String {
     let side = rows.len() + 2 * QUIET_ZONE;
-    let module = |x: usize, y: usize| rows.get(y.checked_sub(QUIET_ZONE)?)?.get(x.checked_sub(QUIET_ZONE)?).copied();
-    let cell = |x, y| match [y, y + 1].map(|y| module(x, y) == Some(true)) {
-        [true, true] => '█',
-        [true, false] => '▀',
-        [false, true] => '▄',
-        [false, false] => ' ',
+    let cell = |x, y| match (is_dark(rows, x, y), is_dark(rows, x, y + 1)) {
+        (true, true) => '█',
+        (true, false) => '▀',
+        (false, true) => '▄',
+        (false, false) => ' ',
     };
-    let line = |y| format!("\x1b[30;107m{}\x1b[0m", (0..side).map(|x| cell(x, y)).collect::<String>());
-    (0..side).step_by(2).map(line).collect::<Vec<_>>().join("\n")
+    let mut lines = Vec::new();
+    for y in (0..side).step_by(2) {
+        let cells: String = (0..side).map(|x| cell(x, y)).collect();
+        lines.push(format!("{BLACK_ON_WHITE}{cells}{RESET_COLOURS}"));
+    }
+    lines.join("\n")
+}
+
+/// Whether a module of a QR code is dark. The coordinates include the quiet zone.
+fn is_dark(rows: &[Vec<bool>], x: usize, y: usize) -> bool {
+    if x < QUIET_ZONE || y < QUIET_ZONE {
+        return false;
+    }
+    let Some(row) = rows.get(y - QUIET_ZONE) else { return false };
+    row.get(x - QUIET_ZONE) == Some(&true)
 }

@@ -11,7 +11,10 @@ pub(in crate::cli::commands) async fn open(url: String) -> io::Result<()> {
         _ => "xdg-open",
     };
     let mut command = Command::new(program);
-    command.args(cfg!(windows).then_some("url.dll,FileProtocolHandler")).arg(url);
+    if cfg!(windows) {
+        command.arg("url.dll,FileProtocolHandler");
+    }
+    command.arg(url);
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
     leave_process_group(&mut command);
     let (ended, status) = tokio::sync::oneshot::channel();

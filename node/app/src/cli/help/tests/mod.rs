@@ -4,17 +4,20 @@ mod reference;
 
 use std::{collections::BTreeSet, ffi::OsString, iter::once, path::Path};
 
-use super::{GLOBAL, examples, layout, man, overview, page::Page};
+use super::{GLOBAL, examples, layout, man, overview, page::HelpPage};
 use crate::cli::args::{self, Refusal};
 
 /// Returns a page and all pages below it.
-fn pages(page: &Page) -> Vec<&Page> {
+fn pages(page: &HelpPage) -> Vec<&HelpPage> {
     once(page).chain(page.commands.iter().flat_map(pages)).collect()
 }
 
 fn parse(line: &str) -> Result<(), Refusal> {
-    let matches = args::parse(&Vec::from_iter(line.split_whitespace().map(OsString::from)))?;
-    args::check_room(&matches).and(args::of(&matches)).map(drop)
+    let words: Vec<_> = line.split_whitespace().map(OsString::from).collect();
+    let matches = args::parse(&words)?;
+    args::check_room(&matches)?;
+    args::of(&matches)?;
+    Ok(())
 }
 
 fn help(line: &str) -> String {
@@ -24,22 +27,25 @@ fn help(line: &str) -> String {
 
 #[test]
 fn overview_fits_one_page_and_forgets_no_command() {
-    let (parser, short, long) = (args::command(), help("distchat -h"), help("distchat --help"));
+    let parser = args::command();
+    let short = help("distchat -h");
+    let long = help("distchat --help");
     assert!(short.lines().count() <= 50 && short.lines().all(|line| line.len() <= 80), "{short}");
-    let names = BTreeSet::from_iter(parser.get_subcommands().map(clap::Command::get_name).chain(["help"]));
+    let names: BTreeSet<_> = parser.get_subcommands().map(clap::Command::get_name).chain(["help"]).collect();
     assert_eq!(names, overview::names().collect(), "every command needs a place in overview.rs");
     assert!(names.is_subset(&short.split([' ', ',', '\n']).collect()), "{short}");
     // Scripts read the list of commands from here.
     let listed = long.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
     let listed = listed.filter_map(|line| line.split(' ').nth(2)).filter(|name| !name.is_empty());
-    assert_eq!(Vec::from_iter(listed), Vec::from_iter(overview::names()));
+    assert_eq!(listed.collect::<Vec<_>>(), overview::names().collect::<Vec<_>>());
 }
 
 #[test]
 fn examples_and_own_options_come_before_global_options() {
     let manual = man::text(args::command(), Some("team")).replace(r"\-", "-").replace(&GLOBAL.to_uppercase(), GLOBAL);
-    let [short, long, asked] =
-        ["distchat team room -h", "distchat team room --help", "distchat help team room"].map(help);
+    let short = help("distchat team room -h");
+    let long = help("distchat team room --help");
+    let asked = help("distchat help team room");
     assert!(!short.contains("--theme") && long.contains("--theme") && asked == long);
     for text in [short, long, manual] {
         let places = ["distchat team room acme/dev", "--keep <TIME>", GLOBAL, "--json"].map(|part| text.find(part));
@@ -49,8 +55,8 @@ fn examples_and_own_options_come_before_global_options() {
 
 #[test]
 fn every_command_has_examples_that_parse() {
-    let program = Page::program(args::command());
-    let mut unused = BTreeSet::from_iter(examples::COMMANDS.iter().map(layout::row));
+    let program = HelpPage::program(args::command());
+    let mut unused: BTreeSet<_> = examples::COMMANDS.iter().map(layout::row).collect();
     for page in pages(&program) {
         assert!(!page.examples.is_empty(), "`{}` needs an example in examples.rs", page.path);
         for example @ (line, _) in &page.examples {
@@ -66,7 +72,7 @@ fn every_command_has_examples_that_parse() {
 
 #[test]
 fn every_page_is_complete_narrow_and_in_plain_words() {
-    for page in pages(&Page::program(args::command())) {
+    for page in pages(&HelpPage::program(args::command())) {
         let text = page.long();
         let mut rows = page.arguments.iter().chain(&page.options);
         assert!(!page.summary.is_empty() && rows.all(|(_, meaning)| !meaning.is_empty()), "undocumented: {text}");
@@ -80,7 +86,7 @@ fn every_page_is_complete_narrow_and_in_plain_words() {
 #[test]
 fn reference_follows_the_help() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/cli.md");
-    let generated = reference::generate(&Page::program(args::command()));
+    let generated = reference::generate(&HelpPage::program(args::command()));
     if std::env::var("INSTA_UPDATE").is_ok_and(|update| update == "always") {
         std::fs::write(&path, &generated).unwrap();
     }

@@ -2,7 +2,7 @@
 
 use crate::cli::help::{
     layout::{Row, row},
-    page::Page,
+    page::HelpPage,
     topics::EXIT_CODES,
 };
 
@@ -16,7 +16,7 @@ and, except for `--config`, a key in the configuration file: `--no-mdns` is `DIS
 `--no-mdns=false` turns a switch off. [Options](options.md) explains the file, and how to write sizes, durations and dates.
 ";
 
-pub(super) fn generate(program: &Page) -> String {
+pub(super) fn generate(program: &HelpPage) -> String {
     let mut text = format!(
         "# Command line\n\n<!-- Generated from the help texts. To update it: {UPDATE} -->\n\n\
          All commands, the [global options](#global-options) and the [exit codes](#exit-codes), as `--help` describes \
@@ -28,18 +28,19 @@ pub(super) fn generate(program: &Page) -> String {
         let level = "#".repeat(page.path.split(' ').count() + 1);
         text += &format!("\n{level} {}\n\n{}\n{}", page.path, prose(&page.description), details(page));
     }
-    text + "\n## Exit codes\n" + &terms("Code", &Vec::from_iter(EXIT_CODES.iter().map(row)))
+    let codes: Vec<_> = EXIT_CODES.iter().map(row).collect();
+    text + "\n## Exit codes\n" + &terms("Code", &codes)
 }
 
-fn details(page: &Page) -> String {
+fn details(page: &HelpPage) -> String {
     let width = page.examples.iter().map(|(line, _)| line.len()).max().unwrap_or_default();
     let examples = page.examples.iter().map(|(line, meaning)| match meaning.as_str() {
         "" => format!("{line}\n"),
         _ => format!("{line:width$}  # {meaning}\n"),
     });
-    let link = |it: &Page| (format!("[`{}`](#{})", it.path, it.path.replace(' ', "-")), it.summary.clone());
+    let link = |page: &HelpPage| (format!("[`{}`](#{})", page.path, page.path.replace(' ', "-")), page.summary.clone());
     [
-        format!("\nUsage: `{}`\n\n```sh\n{}```\n", page.usage, String::from_iter(examples)),
+        format!("\nUsage: `{}`\n\n```sh\n{}```\n", page.usage, examples.collect::<String>()),
         table("Command", page.commands.iter().map(link)),
         terms("Argument", &[&page.arguments[..], &page.options[..]].concat()),
     ]
@@ -52,7 +53,7 @@ fn terms(heading: &str, rows: &[Row]) -> String {
 
 fn table(heading: &str, rows: impl Iterator<Item = Row>) -> String {
     let cell = |text: &str| prose(text).replace('|', r"\|").replace('\n', " ");
-    let rows = String::from_iter(rows.map(|(term, meaning)| format!("| {term} | {} |\n", cell(&meaning))));
+    let rows: String = rows.map(|(term, meaning)| format!("| {term} | {} |\n", cell(&meaning))).collect();
     if rows.is_empty() { rows } else { format!("\n| {heading} | Meaning |\n| --- | --- |\n{rows}") }
 }
 
