@@ -9,10 +9,12 @@ use std::{
 
 use distchat_node::{Config, inspect};
 
-use super::observed::{Files, Key};
+use super::observed::{Files, KeyFile};
 
 /// The time limit for checking a history.
 const PATIENCE: Duration = Duration::from_secs(20);
+/// The permission bits of everybody but a file's owner.
+const GROUP_AND_OTHERS: u32 = 0o077;
 
 /// Examines all of the files. Returns `None` for a profile in memory. Blocks.
 ///
@@ -82,21 +84,24 @@ fn free(place: &Path) -> Option<u64> {
     Some(bytes)
 }
 
-fn key(path: &Path) -> Key {
+fn key(path: &Path) -> KeyFile {
     // Anything else with that name, such as a link or a pipe, is not opened.
     if fs::symlink_metadata(path).is_ok_and(|metadata| !metadata.is_file()) {
-        return Key::Bad("it is not a file".to_owned());
+        return KeyFile::Bad("it is not a file".to_owned());
     }
     match fs::read(path) {
         // `NotADirectory` belongs to the finding about the directory.
-        Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) => Key::Absent,
-        Err(error) => Key::Bad(error.to_string()),
+        Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory) => KeyFile::Absent,
+        Err(error) => KeyFile::Bad(error.to_string()),
         Ok(text) => {
             let digits = text.trim_ascii_end();
             if digits.len() != 64 || !digits.iter().all(u8::is_ascii_hexdigit) {
-                return Key::Bad("it is not 64 hex digits".to_owned());
+                return KeyFile::Bad("it is not 64 hex digits".to_owned());
             }
-            mode(path).filter(|mode| mode & 0o077 != 0).map_or(Key::Good, Key::Open)
+            match mode(path) {
+                Some(mode) if mode & GROUP_AND_OTHERS != 0 => KeyFile::Open(mode),
+                _ => KeyFile::Good,
+            }
         }
     }
 }
@@ -136,7 +141,7 @@ mod tests {
         let temp = tempfile::tempdir().unwrap();
         let files = observe(&config(&temp.path().join("not/yet"))).unwrap().unwrap();
         assert!(!files.exists && files.unwritable.is_none() && files.free.is_some());
-        assert_eq!((files.key, files.history, files.in_use), (Key::Absent, History::Absent, None));
+        assert_eq!((files.key, files.history, files.in_use), (KeyFile::Absent, History::Absent, None));
         assert_eq!(fs::read_dir(temp.path()).unwrap().count(), 0, "nothing was made");
         assert!(observe(&Config { memory: true, ..config(temp.path()) }).unwrap().is_none());
     }
@@ -157,13 +162,13 @@ mod tests {
         fs::write(dir.join("history.sqlite3"), "not a database, though long enough to be looked at as one").unwrap();
         for (text, good) in [("", false), ("zz", false), (&"a7".repeat(32), true)] {
             fs::write(dir.join("key"), text).unwrap();
-            assert_ne!(matches!(key(&dir.join("key")), Key::Bad(_)), good, "{text:?}");
+            assert_ne!(matches!(key(&dir.join("key")), KeyFile::Bad(_)), good, "{text:?}");
         }
         #[cfg(unix)]
         {
             fs::rename(dir.join("key"), dir.join("elsewhere")).unwrap();
             std::os::unix::fs::symlink("elsewhere", dir.join("key")).unwrap();
-            assert!(matches!(key(&dir.join("key")), Key::Bad(why) if why == "it is not a file"));
+            assert!(matches!(key(&dir.join("key")), KeyFile::Bad(why) if why == "it is not a file"));
         }
         let files = observe(&config(temp.path())).unwrap().unwrap();
         assert!(
@@ -188,7 +193,7 @@ mod tests {
         let temp = tempfile::tempdir().unwrap();
         let path = temp.path().join("key");
         fs::write(&path, "0".repeat(64)).unwrap();
-        for (mode, expect) in [(0o600, Key::Good), (0o644, Key::Open(0o644)), (0o640, Key::Open(0o640))] {
+        for (mode, expect) in [(0o600, KeyFile::Good), (0o644, KeyFile::Open(0o644)), (0o640, KeyFile::Open(0o640))] {
             fs::set_permissions(&path, fs::Permissions::from_mode(mode)).unwrap();
             assert_eq!(key(&path), expect);
         }

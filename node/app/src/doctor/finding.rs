@@ -70,8 +70,16 @@ pub(crate) struct Finding {
 
 impl Finding {
     fn new(severity: Severity, code: &'static str, title: String) -> Self {
-        let (cause, fix) = (String::new(), String::new());
-        Self { severity, code, title, cause, fix, interface: None, direction: None, peer: None }
+        Self {
+            severity,
+            code,
+            title,
+            cause: String::new(),
+            fix: String::new(),
+            interface: None,
+            direction: None,
+            peer: None,
+        }
     }
 
     pub(super) fn ok(code: &'static str, title: impl Into<String>) -> Self {

@@ -32,6 +32,10 @@ pub(super) fn of(finding: &Finding) -> Option<&'static str> {
 
 /// Returns a sentence that replaces a finding which a relay makes harmless. Its cause and remedy would read as a warning.
 pub(super) fn instead_of(finding: &Finding) -> Option<&'static str> {
-    (finding.severity == Severity::Ok && ["nobody-found", "no-network"].contains(&finding.code))
-        .then_some("nobody else was found nearby, as is usual at home; rooms with a relay work from here")
+    let is_alone = matches!(finding.code, "nobody-found" | "no-network");
+    if is_alone && finding.severity == Severity::Ok {
+        Some("nobody else was found nearby, as is usual at home; rooms with a relay work from here")
+    } else {
+        None
+    }
 }

@@ -8,7 +8,7 @@ use std::{
 
 use distchat_node::probe::{Link, links, route};
 
-use super::observed::{Interface, Kind, Routes};
+use super::observed::{Interface, InterfaceKind, Routes};
 
 /// An address outside all LANs, reserved for documentation. Nothing is sent there: it only serves to look up the
 /// default route.
@@ -17,9 +17,9 @@ const WORLD: IpAddr = IpAddr::V4(Ipv4Addr::new(203, 0, 113, 1));
 const GROUP: IpAddr = IpAddr::V4(Ipv4Addr::new(224, 0, 0, 251));
 
 /// How the names of virtual interfaces begin on common systems.
-const NAMES: [(Kind, &[&str]); 4] = [
+const NAMES: [(InterfaceKind, &[&str]); 4] = [
     (
-        Kind::Vpn,
+        InterfaceKind::Vpn,
         &[
             "tun",
             "tap",
@@ -39,9 +39,9 @@ const NAMES: [(Kind, &[&str]); 4] = [
             "OpenVPN",
         ],
     ),
-    (Kind::Container, &["docker", "br-", "veth", "cni", "flannel", "cali", "podman", "lxc", "lxd", "cilium"]),
-    (Kind::Machines, &["virbr", "vmnet", "vboxnet", "vnet", "vEthernet", "VirtualBox", "VMware", "bridge100"]),
-    (Kind::Dummy, &["dummy"]),
+    (InterfaceKind::Container, &["docker", "br-", "veth", "cni", "flannel", "cali", "podman", "lxc", "lxd", "cilium"]),
+    (InterfaceKind::Machines, &["virbr", "vmnet", "vboxnet", "vnet", "vEthernet", "VirtualBox", "VMware", "bridge100"]),
+    (InterfaceKind::Dummy, &["dummy"]),
 ];
 
 /// Returns all interfaces, with those without an address where the system lists them, and the routes. Blocks briefly.
@@ -57,14 +57,7 @@ pub(crate) fn observe() -> io::Result<(Vec<Interface>, Routes)> {
         .map(|interface| interface.name)
         .collect();
     let interface = |(name, links): (String, Vec<Link>)| {
-        let loopback = !links.is_empty() && links.iter().all(|link| link.address.is_loopback());
-        let kind = if loopback || name == "lo" {
-            Kind::Loopback
-        } else if links.iter().any(|link| link.prefix == 32 && is_shared(link.address.into())) {
-            Kind::Vpn
-        } else {
-            system::kind(&name).unwrap_or(by_name(&name))
-        };
+        let kind = kind_of(&name, &links);
         let ip6 = with_ip6.contains(&name);
         Interface { kind, links, ip6, carrier: system::carrier(&name), multicast: system::multicast(&name), name }
     };
@@ -74,13 +67,25 @@ pub(crate) fn observe() -> io::Result<(Vec<Interface>, Routes)> {
         multicast: leaves_by(&links, GROUP),
         networks: interfaces
             .iter()
-            .filter(|interface| interface.kind == Kind::Lan && interface.carrier != Some(false))
+            .filter(|interface| interface.kind == InterfaceKind::Lan && interface.carrier != Some(false))
             .flat_map(|interface| &interface.links)
             .filter_map(|link| Some((link.name.clone(), leaves_by(&links, neighbour(link)?))))
             .collect(),
         gateways: gateways(),
     };
     Ok((interfaces, routes))
+}
+
+fn kind_of(name: &str, links: &[Link]) -> InterfaceKind {
+    let is_loopback = !links.is_empty() && links.iter().all(|link| link.address.is_loopback());
+    let has_vpn_address = links.iter().any(|link| link.prefix == 32 && is_shared(link.address.into()));
+    if is_loopback || name == "lo" {
+        InterfaceKind::Loopback
+    } else if has_vpn_address {
+        InterfaceKind::Vpn
+    } else {
+        system::kind(name).unwrap_or(by_name(name))
+    }
 }
 
 fn gateways() -> Vec<IpAddr> {
@@ -104,7 +109,9 @@ fn arp_answer(table: &str, host: IpAddr, gateways: &[IpAddr]) -> Option<bool> {
     };
     let own = entry(host)?;
     let is_proxied = gateways.iter().any(|gateway| *gateway != host && entry(*gateway) == Some(own));
-    Some(own.0 != "0x0" && !is_proxied)
+    let (flags, _) = own;
+    let is_resolved = flags != "0x0";
+    Some(is_resolved && !is_proxied)
 }
 
 /// Whether an address is in 100.64.0.0/10, from which Tailscale and other VPNs take theirs.
@@ -132,9 +139,13 @@ fn neighbour(link: &Link) -> Option<IpAddr> {
     Some(IpAddr::V4(other.into()))
 }
 
-fn by_name(name: &str) -> Kind {
-    let begins = |(_, starts): &&(Kind, &[&str])| starts.iter().any(|start| name.starts_with(start));
-    NAMES.iter().find(begins).map_or(Kind::Lan, |(kind, _)| *kind)
+fn by_name(name: &str) -> InterfaceKind {
+    for (kind, starts) in NAMES {
+        if starts.iter().any(|start| name.starts_with(start)) {
+            return kind;
+        }
+    }
+    InterfaceKind::Lan
 }
 
 #[cfg(target_os = "linux")]
@@ -143,7 +154,7 @@ mod system {
 
     use std::{fs, path::PathBuf};
 
-    use super::Kind;
+    use super::InterfaceKind;
 
     const IFF_MULTICAST: u32 = 0x1000;
 
@@ -159,19 +170,20 @@ mod system {
     }
 
     /// Returns `None` where only the name can tell.
-    pub(super) fn kind(name: &str) -> Option<Kind> {
+    pub(super) fn kind(name: &str) -> Option<InterfaceKind> {
         let about = fs::read_to_string(file(name, "uevent")).unwrap_or_default();
         if about.lines().any(|line| line == "DEVTYPE=wireguard") {
-            return Some(Kind::Vpn);
+            return Some(InterfaceKind::Vpn);
         }
         // Virtual machines use TUN/TAP devices, too, but can be told by their names.
-        (file(name, "tun_flags").exists() && super::by_name(name) == Kind::Lan).then_some(Kind::Vpn)
+        let is_tunnel = file(name, "tun_flags").exists() && super::by_name(name) == InterfaceKind::Lan;
+        if is_tunnel { Some(InterfaceKind::Vpn) } else { None }
     }
 
     pub(super) fn carrier(name: &str) -> Option<bool> {
         // The file cannot be read while the interface is down.
         let text = fs::read_to_string(file(name, "carrier"));
-        text.map_or(Some(false), |text| Some(text.trim() == "1"))
+        Some(text.is_ok_and(|text| text.trim() == "1"))
     }
 
     pub(super) fn multicast(name: &str) -> Option<bool> {
@@ -185,13 +197,13 @@ mod system {
 mod system {
     //! On other systems, the kind of an interface has to be guessed from its name.
 
-    use super::Kind;
+    use super::InterfaceKind;
 
     pub(super) fn names() -> Vec<String> {
         Vec::new()
     }
 
-    pub(super) fn kind(_: &str) -> Option<Kind> {
+    pub(super) fn kind(_: &str) -> Option<InterfaceKind> {
         None
     }
 
@@ -223,19 +235,19 @@ mod tests {
     #[test]
     fn interface_kind_follows_from_its_name() {
         for (name, expect) in [
-            ("eth0", Kind::Lan),
-            ("wlp3s0", Kind::Lan),
-            ("en0", Kind::Lan),
-            ("br0", Kind::Lan),
-            ("tun0", Kind::Vpn),
-            ("wg-home", Kind::Vpn),
-            ("utun4", Kind::Vpn),
-            ("docker0", Kind::Container),
-            ("br-5f2c9d0a1b2c", Kind::Container),
-            ("veth12ab", Kind::Container),
-            ("virbr0", Kind::Machines),
-            ("vmnet8", Kind::Machines),
-            ("dummy0", Kind::Dummy),
+            ("eth0", InterfaceKind::Lan),
+            ("wlp3s0", InterfaceKind::Lan),
+            ("en0", InterfaceKind::Lan),
+            ("br0", InterfaceKind::Lan),
+            ("tun0", InterfaceKind::Vpn),
+            ("wg-home", InterfaceKind::Vpn),
+            ("utun4", InterfaceKind::Vpn),
+            ("docker0", InterfaceKind::Container),
+            ("br-5f2c9d0a1b2c", InterfaceKind::Container),
+            ("veth12ab", InterfaceKind::Container),
+            ("virbr0", InterfaceKind::Machines),
+            ("vmnet8", InterfaceKind::Machines),
+            ("dummy0", InterfaceKind::Dummy),
         ] {
             assert_eq!(by_name(name), expect, "{name}");
         }

@@ -63,7 +63,9 @@ impl Listeners {
         for link in links {
             match listen(link) {
                 Ok(socket) => listeners.wait(Listener { interface: link.name.clone(), socket }),
-                Err(error) => drop(listeners.errors.insert(link.name.clone(), error.to_string())),
+                Err(error) => {
+                    listeners.errors.insert(link.name.clone(), error.to_string());
+                }
             }
         }
         listeners
@@ -86,7 +88,9 @@ impl Listeners {
                     self.wait(listener);
                     return Some(packet);
                 }
-                (listener, Err(error)) => drop(self.errors.insert(listener.interface, error.to_string())),
+                (listener, Err(error)) => {
+                    self.errors.insert(listener.interface, error.to_string());
+                }
             }
         }
     }

@@ -44,7 +44,7 @@ const MAX_ADDRESSES: usize = 8;
 #[derive(Debug, Default)]
 pub(super) struct Listened {
     pub(super) multicast_checks: Vec<MulticastCheck>,
-    pub(super) found: BTreeMap<PeerId, Found>,
+    pub(super) found: BTreeMap<PeerId, DiscoveredNode>,
     /// Hosts that look for nodes, and the interface on which they were heard.
     pub(super) callers: BTreeSet<(IpAddr, String)>,
     /// Hosts of other subnets that were announced, each with the reflector that did it.
@@ -53,7 +53,7 @@ pub(super) struct Listened {
 
 /// A node that answered.
 #[derive(Clone, Debug)]
-pub(super) struct Found {
+pub(super) struct DiscoveredNode {
     pub(super) ip: IpAddr,
     /// Where it was heard by mDNS over IPv4. `None` if it was heard only in another way.
     pub(super) interface: Option<String>,
@@ -71,22 +71,14 @@ pub(super) async fn observe(
     let each = one_each(links);
     let mut listeners = Listeners::open(&each);
     let mut collector = Collector { own, links: links.to_vec(), ..Collector::default() };
-    let calls = each.iter().map(|link| {
+
+    let mut calls = Vec::new();
+    for link in &each {
         let nonce = rand::random::<u64>();
         collector.nonces.insert(nonce, link.name.clone());
-        async move {
-            // The system may refuse any packet, for the same reason.
-            let own = packet(nonce);
-            // Later, or a reflector would join the two questions in one packet.
-            let again = async {
-                tokio::time::sleep(APART).await;
-                call(link, UNCACHED_QUESTION).await
-            };
-            let (called, asked, again) = futures::join!(call(link, &own), call(link, QUESTION), again);
-            (link.name.clone(), called.and(asked).and(again).err().map(|error| error.to_string()))
-        }
-    });
-    let calling = futures::future::join_all(calls.collect::<Vec<_>>());
+        calls.push(async move { (link.name.clone(), send_probes(link, nonce).await) });
+    }
+    let calling = futures::future::join_all(calls);
     let (mutes, (), browsed) =
         futures::join!(calling, collector.listen(&mut listeners, Instant::now() + FIRST.max(PERIOD)), browse(FIRST));
     for (peer, address) in browsed {
@@ -97,14 +89,11 @@ pub(super) async fn observe(
             collector.answered(ip, None, vec![(peer, address.with(Protocol::P2p(peer)))]);
         }
     }
+
     if alone && collector.found.is_empty() && !each.is_empty() {
         progress("no answer yet; listening for other computers for half a minute");
         let until = Instant::now() + LONG;
-        while collector.found.is_empty()
-            && collector.callers.is_empty()
-            && collector.reflected.is_empty()
-            && Instant::now() < until
-        {
+        while collector.has_heard_nobody() && Instant::now() < until {
             collector.listen(&mut listeners, until.min(Instant::now() + Duration::from_secs(1))).await;
         }
     }
@@ -120,6 +109,19 @@ pub(super) async fn observe(
     Listened { multicast_checks, found, callers, reflected }
 }
 
+/// Sends a packet that should come back, and both questions. Returns the first error, if the system refuses any of them.
+async fn send_probes(link: &Link, nonce: u64) -> Option<String> {
+    let own = packet(nonce);
+    // The second question is sent later, or a reflector would join both in one packet.
+    let again = async {
+        tokio::time::sleep(APART).await;
+        call(link, UNCACHED_QUESTION).await
+    };
+    let (called, asked, again) = futures::join!(call(link, &own), call(link, QUESTION), again);
+    let sent = called.and(asked).and(again);
+    sent.err().map(|error| error.to_string())
+}
+
 #[derive(Default)]
 struct Collector {
     own: BTreeSet<IpAddr>,
@@ -128,11 +130,15 @@ struct Collector {
     nonces: BTreeMap<u64, String>,
     echoes: BTreeSet<String>,
     others: BTreeSet<String>,
-    found: BTreeMap<PeerId, Found>,
+    found: BTreeMap<PeerId, DiscoveredNode>,
     callers: BTreeSet<(IpAddr, String)>,
 }
 
 impl Collector {
+    fn has_heard_nobody(&self) -> bool {
+        self.found.is_empty() && self.callers.is_empty() && self.reflected.is_empty()
+    }
+
     async fn listen(&mut self, listeners: &mut Listeners, until: Instant) {
         while let Some(packet) = listeners.next(until).await {
             if let Some(interface) = nonce_of(&packet.bytes).and_then(|nonce| self.nonces.get(&nonce)) {
@@ -168,10 +174,11 @@ impl Collector {
                 self.reflected.insert(ip, from);
             }
             let is_believed = ip == from || (is_reflected && matches!(ip, IpAddr::V4(ip) if ip.is_private()));
-            if !is_believed || (self.found.len() >= MAX_FOUND && !self.found.contains_key(&peer)) {
+            let has_space = self.found.len() < MAX_FOUND || self.found.contains_key(&peer);
+            if !is_believed || !has_space {
                 continue;
             }
-            let new = || Found { ip, interface: interface.map(str::to_owned), addresses: Vec::new() };
+            let new = || DiscoveredNode { ip, interface: interface.map(str::to_owned), addresses: Vec::new() };
             let found = self.found.entry(peer).or_insert_with(new);
             if !found.addresses.contains(&address) && found.addresses.len() < MAX_ADDRESSES {
                 found.addresses.push(address);

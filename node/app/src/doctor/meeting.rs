@@ -21,7 +21,7 @@ use tokio::{
 use super::{
     interfaces::{answers_arp, leaves_by},
     listeners::{Listeners, one_each},
-    listening::Found,
+    listening::DiscoveredNode,
     observed::{DialBack, Exchange, NoHelp, Peer},
 };
 
@@ -33,7 +33,7 @@ const MAX_DIALS: usize = 6;
 /// How long to wait before sending, once the helper has been told to listen.
 const HEAD_START: Duration = Duration::from_millis(200);
 /// How long to wait for a helper to reach this machine: a little longer than it tries.
-const CAME: Duration = Duration::from_millis(3500);
+const DIAL_BACK_TIMEOUT: Duration = Duration::from_millis(3500);
 
 /// How long a transfer is tested.
 const TRANSFER: Duration = Duration::from_secs(5);
@@ -65,21 +65,31 @@ impl Ports {
 /// Connects to the nodes that were found and to the given addresses, and asks these nodes for help.
 pub(super) async fn observe(
     links: &[Link],
-    found: BTreeMap<PeerId, Found>,
+    found: BTreeMap<PeerId, DiscoveredNode>,
     given: &[Multiaddr],
     ports: Ports,
 ) -> Vec<Peer> {
     let candidates = candidates(found, given);
     let meetings = candidates.into_iter().take(MAX_PEERS).map(|peer| meet(links, peer, ports));
-    let mut peers: Vec<Peer> = futures::stream::iter(meetings).buffered(AT_ONCE).collect().await;
+    let peers: Vec<Peer> = futures::stream::iter(meetings).buffered(AT_ONCE).collect().await;
+
     // A node may have been found by one address and given by another.
     let mut known = BTreeSet::new();
-    peers.retain(|peer| peer.met().is_none_or(|met| known.insert(met.peer)));
-    peers
+    let mut distinct = Vec::new();
+    for peer in peers {
+        let is_new = match peer.met() {
+            Some(met) => known.insert(met.peer),
+            None => true,
+        };
+        if is_new {
+            distinct.push(peer);
+        }
+    }
+    distinct
 }
 
 /// Returns the nodes to connect to, with their addresses.
-fn candidates(mut found: BTreeMap<PeerId, Found>, given: &[Multiaddr]) -> Vec<Peer> {
+fn candidates(mut found: BTreeMap<PeerId, DiscoveredNode>, given: &[Multiaddr]) -> Vec<Peer> {
     let candidate = |ip, found: Option<Option<String>>, addresses: Vec<Multiaddr>| Peer {
         ip,
         by_fallback: found == Some(None),
@@ -98,10 +108,11 @@ fn candidates(mut found: BTreeMap<PeerId, Found>, given: &[Multiaddr]) -> Vec<Pe
     for address in given {
         let Some((ip, peer)) = Prober::destination(address) else { continue };
         let is_there = |other: &Multiaddr| without_peer(other) == without_peer(address);
-        let is_it = |(id, found): &(&PeerId, &Found)| {
-            peer.map_or_else(|| found.addresses.iter().any(is_there), |peer| **id == peer)
+        let is_given = |(id, found): &(&PeerId, &DiscoveredNode)| match peer {
+            Some(peer) => **id == peer,
+            None => found.addresses.iter().any(is_there),
         };
-        let known = found.iter().find(is_it).map(|(id, _)| *id);
+        let known = found.iter().find(is_given).map(|(id, _)| *id);
         let known = known.and_then(|id| found.remove(&id));
         let mut addresses = vec![address.clone()];
         addresses.extend(known.iter().flat_map(|found| &found.addresses).filter(|other| !is_there(other)).cloned());
@@ -122,8 +133,12 @@ async fn meet(links: &[Link], mut peer: Peer, ports: Ports) -> Peer {
     peer.on_link = link.is_some();
     let dials = peer.dials.iter().map(|(address, _)| dial(address.clone()));
     let mut results = futures::future::join_all(dials).await;
-    let helper = results.iter_mut().find(|(_, _, met)| met.is_ok()).and_then(|(_, prober, _)| prober.take());
-    peer.dials = results.into_iter().map(|(address, _, met)| (address, met)).collect();
+    let helper = match results.iter_mut().find(|attempt| attempt.met.is_ok()) {
+        Some(attempt) => attempt.prober.take(),
+        None => None,
+    };
+    peer.dials = results.into_iter().map(|attempt| (attempt.address, attempt.met)).collect();
+
     if let Some(mut helper) = helper
         && peer.met().is_some_and(|met| met.helps)
     {
@@ -131,7 +146,10 @@ async fn meet(links: &[Link], mut peer: Peer, ports: Ports) -> Peer {
         // On a connection of its own, so that each test shows its own failure.
         let transfer = async {
             let (prober, met) = dial_once(&address?).await;
-            prober.filter(|_| met.is_ok())?.transfer(TRANSFER).await
+            if met.is_err() {
+                return None;
+            }
+            prober?.transfer(TRANSFER).await
         };
         let ((), transfer) = futures::join!(ask(&mut peer, &mut helper, links, link, ports), transfer);
         peer.transfer = transfer;
@@ -144,8 +162,15 @@ async fn meet(links: &[Link], mut peer: Peer, ports: Ports) -> Peer {
     peer
 }
 
+/// The result of dialling one address.
+struct DialAttempt {
+    address: Multiaddr,
+    prober: Option<Prober>,
+    met: Result<Met, Unmet>,
+}
+
 /// Dials an address, twice if nothing comes back: a packet may be lost, and a busy machine is slow to shake hands.
-async fn dial(address: Multiaddr) -> (Multiaddr, Option<Prober>, Result<Met, Unmet>) {
+async fn dial(address: Multiaddr) -> DialAttempt {
     let (mut prober, mut met) = dial_once(&address).await;
     if met == Err(Unmet::Silence) {
         let open = is_open(&address).await;
@@ -157,7 +182,7 @@ async fn dial(address: Multiaddr) -> (Multiaddr, Option<Prober>, Result<Met, Unm
             met = Err(Unmet::Mute);
         }
     }
-    (address, prober, met)
+    DialAttempt { address, prober, met }
 }
 
 async fn dial_once(address: &Multiaddr) -> (Option<Prober>, Result<Met, Unmet>) {
@@ -174,7 +199,7 @@ async fn dial_once(address: &Multiaddr) -> (Option<Prober>, Result<Met, Unmet>) 
 async fn is_open(address: &Multiaddr) -> Option<bool> {
     let (ip, _) = Prober::destination(address)?;
     let port = address.iter().find_map(|part| if let Protocol::Tcp(port) = part { Some(port) } else { None })?;
-    Some(timeout(CAME, TcpStream::connect((ip, port))).await.is_ok_and(|connected| connected.is_ok()))
+    Some(timeout(DIAL_BACK_TIMEOUT, TcpStream::connect((ip, port))).await.is_ok_and(|connected| connected.is_ok()))
 }
 
 async fn ask(peer: &mut Peer, helper: &mut Prober, links: &[Link], link: Option<&Link>, ports: Ports) {
@@ -186,7 +211,9 @@ async fn ask(peer: &mut Peer, helper: &mut Prober, links: &[Link], link: Option<
         return;
     }
     // What a machine sends to itself tells nothing about the network.
-    if let Some(link) = link.filter(|_| !is_own(links, peer.ip)) {
+    if let Some(link) = link
+        && !is_own(links, peer.ip)
+    {
         match exchange(helper, links, link).await {
             Ok(exchange) => peer.exchange = Some(exchange),
             // Earlier answers remain known. From here on the peer no longer helps.
@@ -195,9 +222,8 @@ async fn ask(peer: &mut Peer, helper: &mut Prober, links: &[Link], link: Option<
     }
     let own = links.iter().find(|link| Some(&link.name) == peer.here.as_ref()).map(|link| link.address);
     let Some(own) = own else { return };
-    for back in [back_tcp(helper, own, ports.tcp).await, back_udp(helper, own, ports.udp).await] {
-        peer.backs.extend(back);
-    }
+    peer.backs.extend(back_tcp(helper, own, ports.tcp).await);
+    peer.backs.extend(back_udp(helper, own, ports.udp).await);
 }
 
 async fn answer(helper: &mut Prober, request: Request) -> Result<Answer, NoHelp> {
@@ -209,14 +235,14 @@ async fn answer(helper: &mut Prober, request: Request) -> Result<Answer, NoHelp>
     }
 }
 
-fn beside() -> NoHelp {
+fn mismatched_answer() -> NoHelp {
     NoHelp::Lost("its answer does not match the request".to_owned())
 }
 
 /// Returns who the helper is, and how many milliseconds its clock is ahead.
 async fn who(helper: &mut Prober) -> Result<(Who, i64), NoHelp> {
     let began = Instant::now();
-    let Answer::Who(who) = answer(helper, Request::Who).await? else { return Err(beside()) };
+    let Answer::Who(who) = answer(helper, Request::Who).await? else { return Err(mismatched_answer()) };
     // Assume that it read its clock half-way through the exchange.
     let then = i64::try_from(began.elapsed().as_millis() / 2).unwrap_or(0);
     let here = i64::try_from(Prober::now_ms()).unwrap_or(i64::MAX);
@@ -226,9 +252,11 @@ async fn who(helper: &mut Prober) -> Result<(Who, i64), NoHelp> {
 }
 
 async fn exchange(helper: &mut Prober, links: &[Link], link: &Link) -> Result<Exchange, NoHelp> {
-    let (ours, theirs) = (rand::random::<u64>(), rand::random::<u64>());
+    let ours = rand::random::<u64>();
+    let theirs = rand::random::<u64>();
     let mut listeners = Listeners::open(&one_each(links));
-    let (mut echo_here, mut heard_here) = (false, Vec::new());
+    let mut echo_here = false;
+    let mut heard_here = Vec::new();
     let listening = async {
         let until = tokio::time::Instant::now() + HEAD_START + PERIOD;
         while let Some(heard) = listeners.next(until).await {
@@ -246,7 +274,7 @@ async fn exchange(helper: &mut Prober, links: &[Link], link: &Link) -> Result<Ex
     };
     let asking = answer(helper, Request::Multicast(ours, theirs));
     let (answer, called, ()) = futures::join!(asking, calling, listening);
-    let Answer::Multicast(there) = answer? else { return Err(beside()) };
+    let Answer::Multicast(there) = answer? else { return Err(mismatched_answer()) };
     Ok(Exchange {
         here: link.name.clone(),
         mute_here: called.err().map(|error| error.to_string()),
@@ -264,7 +292,7 @@ async fn back_tcp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<DialB
     let port = listener.as_ref().and_then(|listener| Some(listener.local_addr().ok()?.port())).unwrap_or(port);
     let came = async {
         let listener = listener.as_ref()?;
-        Some(timeout(CAME, listener.accept()).await.is_ok_and(|came| came.is_ok()))
+        Some(timeout(DIAL_BACK_TIMEOUT, listener.accept()).await.is_ok_and(|came| came.is_ok()))
     };
     let (answer, came) = futures::join!(answer(helper, Request::Dial(via, port, 0)), came);
     let Ok(Answer::Dial(outcome)) = answer else { return None };
@@ -291,7 +319,7 @@ async fn back_udp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<DialB
         }
     };
     let asking = answer(helper, Request::Dial(via, port, nonce));
-    let (answer, came) = futures::join!(asking, timeout(CAME, came));
+    let (answer, came) = futures::join!(asking, timeout(DIAL_BACK_TIMEOUT, came));
     let Ok(Answer::Dial(outcome)) = answer else { return None };
     Some(DialBack { via, port, outcome, came: Some(came.is_ok()) })
 }
@@ -307,15 +335,17 @@ mod tests {
 
     #[test]
     fn discovered_and_given_peer_is_probed_once() {
-        let (ann, bob) = (PeerId::random(), PeerId::random());
+        let ann = PeerId::random();
+        let bob = PeerId::random();
         let address = |text: &str| text.parse::<Multiaddr>().unwrap();
         let with = |text: &str, peer| address(text).with_p2p(peer).unwrap();
-        let found = |addresses: &[Multiaddr]| Found {
+        let found = |addresses: &[Multiaddr]| DiscoveredNode {
             ip: "10.0.0.1".parse().unwrap(),
             interface: Some("eth0".into()),
             addresses: addresses.to_vec(),
         };
-        let (tcp, quic) = (with("/ip4/10.0.0.1/tcp/40", ann), with("/ip4/10.0.0.1/udp/41/quic-v1", ann));
+        let tcp = with("/ip4/10.0.0.1/tcp/40", ann);
+        let quic = with("/ip4/10.0.0.1/udp/41/quic-v1", ann);
         let second = with("/ip4/10.0.0.1/tcp/409", ann);
         let found = BTreeMap::from([
             (ann, found(&[tcp.clone(), quic.clone(), second.clone()])),

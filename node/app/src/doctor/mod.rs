@@ -76,8 +76,11 @@ pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn F
         Err(error) => return vec![unknown(&error.to_string())],
     };
     let links = machine.links;
+
     progress("listening for other computers");
-    let (mut given, mut undialable, mut unresolved) = (Vec::new(), Vec::new(), Vec::new());
+    let mut given = Vec::new();
+    let mut undialable = Vec::new();
+    let mut unresolved = Vec::new();
     for address in &config.connect {
         match Prober::resolve(address).await.map(|resolved| resolved.into_iter().next()) {
             Ok(Some(first)) if Prober::destination(&first).is_some() => given.push(first),
@@ -93,7 +96,8 @@ pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn F
     let running: Vec<Multiaddr> = machine.neighbours.iter().flatten().flat_map(|(_, list)| list.clone()).collect();
     let peers = meeting::observe(&links, found, &given, meeting::Ports::of(&config, &running)).await;
     let (connected, held) = running_node(&config).await.unwrap_or_default();
-    let (mut findings, mut relays) = (Vec::new(), Relays::default());
+    let mut findings = Vec::new();
+    let mut relays = Relays::default();
     if machine.has_relays {
         progress("testing relays");
         match relays::observe(node).await {
@@ -103,18 +107,21 @@ pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn F
     }
     // A peer that was met through a relay proves nothing about this network.
     let connected = connected.iter().filter(|peer| relays.far.iter().all(|(_, far)| far.peer_id != peer.peer_id));
-    let connected = connected.filter_map(|peer| Some(Prober::destination(&peer.address)?.0));
-    let files = machine.files.unwrap_or_else(|why| {
-        let title = "there is no directory for the profile: the program cannot start";
-        findings.push(Finding::apart("data-dir", title).cause(why).fix("give a directory with --data-dir"));
-        None
-    });
-    let ips = given.iter().filter_map(|address| Some(Prober::destination(address)?.0));
-    findings.extend(ips.filter(|ip| !ip.is_loopback() && machine.addresses.contains(ip)).map(|ip| {
-        Finding::warning("address-own", format!("{ip} is this machine's own address"))
-            .cause("a connection to it does not cross the network, so it tells nothing about other machines")
-            .fix("give the address that `distchat peers` prints on the other machine")
-    }));
+    let connected = connected.filter_map(|peer| host_of(&peer.address));
+
+    let files = match machine.files {
+        Ok(files) => files,
+        Err(why) => {
+            let title = "there is no directory for the profile: the program cannot start";
+            findings.push(Finding::apart("data-dir", title).cause(why).fix("give a directory with --data-dir"));
+            None
+        }
+    };
+    for ip in given.iter().filter_map(host_of) {
+        if !ip.is_loopback() && machine.addresses.contains(&ip) {
+            findings.push(own_address(ip));
+        }
+    }
     findings.extend(judge::judge(&Observed {
         mdns: config.mdns,
         undialable,
@@ -130,17 +137,31 @@ pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn F
         neighbours: Some(machine.neighbours.map(|neighbours| neighbours.len())),
         relays,
     }));
-    findings.extend(machine.clones.iter().map(|clone| {
-        let cause = "the profile was copied, with a disk image or from a backup, and both copies have run";
-        Finding::warning("clone", clone.clone_warning()).cause(cause).fix(clone.clone_remedy())
-    }));
-    findings.extend(held.iter().map(|peer| {
+    findings.extend(machine.clones.iter().map(of_clone));
+    for peer in &held {
         let cause = "rooms of one name on two networks would merge for good";
-        let (who, room) = (report::who(peer), &peer.room);
+        let who = report::who(peer);
+        let room = &peer.room;
         let title = format!("{who} is held back from {room}: a stranger, and not on a home network of the room");
-        Finding::ok("held", title).cause(cause).fix(report::remedy(peer, "distchat ")).with(&peer.address)
-    }));
+        let remedy = report::remedy(peer, "distchat ");
+        findings.push(Finding::ok("held", title).cause(cause).fix(remedy).with(&peer.address));
+    }
     findings
+}
+
+fn host_of(address: &Multiaddr) -> Option<IpAddr> {
+    Prober::destination(address).map(|(ip, _)| ip)
+}
+
+fn own_address(ip: IpAddr) -> Finding {
+    Finding::warning("address-own", format!("{ip} is this machine's own address"))
+        .cause("a connection to it does not cross the network, so it tells nothing about other machines")
+        .fix("give the address that `distchat peers` prints on the other machine")
+}
+
+fn of_clone(clone: &Device) -> Finding {
+    let cause = "the profile was copied, with a disk image or from a backup, and both copies have run";
+    Finding::warning("clone", clone.clone_warning()).cause(cause).fix(clone.clone_remedy())
 }
 
 /// Makes the observations that take only a moment. May block.
@@ -156,7 +177,10 @@ fn observe(config: &Config) -> std::io::Result<Machine> {
         files,
         neighbours: inspect::neighbours(config),
         // The next start reports a list that cannot be read.
-        clones: config.directory().ok().flatten().and_then(|it| inspect::clones(&it).ok()).unwrap_or_default(),
+        clones: match config.directory() {
+            Ok(Some(directory)) => inspect::clones(&directory).unwrap_or_default(),
+            _ => Vec::new(),
+        },
     })
 }
 

@@ -45,7 +45,7 @@ pub(crate) struct Relays {
 
 /// What an interface is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum InterfaceKind {
     /// A cable or Wi-Fi, as far as one can tell.
     Lan,
     Loopback,
@@ -61,7 +61,7 @@ pub(crate) enum Kind {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Interface {
     pub(crate) name: String,
-    pub(crate) kind: Kind,
+    pub(crate) kind: InterfaceKind,
     /// Its IPv4 addresses.
     pub(crate) links: Vec<Link>,
     /// Whether it has an IPv6 address that others of its network can use.
@@ -169,7 +169,7 @@ pub(crate) struct Files {
     pub(crate) unwritable: Option<String>,
     /// How much space is free, in bytes.
     pub(crate) free: Option<u64>,
-    pub(crate) key: Key,
+    pub(crate) key: KeyFile,
     pub(crate) history: History,
     /// Histories that were moved aside because they could not be used.
     pub(crate) aside: Vec<PathBuf>,
@@ -179,7 +179,7 @@ pub(crate) struct Files {
 
 /// The author's key.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Key {
+pub(crate) enum KeyFile {
     Absent,
     Good,
     /// Other users of this machine can read it. Holds its mode.
@@ -199,16 +199,16 @@ impl Observed {
 
     /// Returns the VPN interface that leads to a peer.
     pub(crate) fn vpn_to(&self, peer: &Peer) -> Option<&Interface> {
-        self.interface(peer.here.as_ref()?).filter(|interface| interface.kind == Kind::Vpn)
+        self.interface(peer.here.as_ref()?).filter(|interface| interface.kind == InterfaceKind::Vpn)
     }
 
     /// Returns the LAN interfaces with an IPv4 address.
     pub(crate) fn lans(&self) -> impl Iterator<Item = &Interface> {
-        self.interfaces.iter().filter(|interface| interface.kind == Kind::Lan && !interface.links.is_empty())
+        self.interfaces.iter().filter(|interface| interface.kind == InterfaceKind::Lan && !interface.links.is_empty())
     }
 }
 
-impl Kind {
+impl InterfaceKind {
     /// Returns a description, with an article.
     pub(crate) fn words(self) -> &'static str {
         match self {

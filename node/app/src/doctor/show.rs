@@ -28,7 +28,8 @@ pub(crate) fn text(findings: &[Finding], wording: Wording) -> String {
             paragraph(&mut text, &format!("{mark}  "), sentence);
             continue;
         }
-        let (title, headline) = (title(finding), wording.pick(headline::of(finding), None));
+        let title = title(finding);
+        let headline = wording.pick(headline::of(finding), None);
         paragraph(&mut text, &format!("{mark}  "), headline.unwrap_or(&title));
         if headline.is_some() {
             paragraph(&mut text, "         saw: ", &title);

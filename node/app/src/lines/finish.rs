@@ -22,10 +22,14 @@ const READER: Duration = Duration::from_secs(3);
 impl Session {
     /// Stops the node, and shows the remaining output.
     pub(super) async fn finish(mut self, stop: Stop) -> Result<(), Failure> {
-        let (hurried, mut readable) = (matches!(stop, Stop::Asked), !matches!(stop, Stop::Closed(_)));
+        let hurried = matches!(stop, Stop::Asked);
+        let mut readable = !matches!(stop, Stop::Closed(_));
         let mut result = match stop {
             // The user has been told why.
-            Stop::Done => self.dropped.map_or(Ok(()), |code| Err(Failure { message: String::new(), code })),
+            Stop::Done => match self.dropped {
+                Some(code) => Err(Failure { message: String::new(), code }),
+                None => Ok(()),
+            },
             Stop::Asked => Ok(()),
             Stop::Closed(closed) => closed.into_result(),
             Stop::Failed(message) => Err(Failure::unexpected(message)),
@@ -40,6 +44,7 @@ impl Session {
         {
             self.release(&contacts);
         }
+
         let node = self.node.clone();
         let mut shutdown = Some(async move { node.shutdown().await }.boxed());
         let mut events = true;
@@ -69,6 +74,7 @@ impl Session {
                 }
             }
         }
+
         if shutdown.is_some() {
             result =
                 result.and(Err(Failure::unexpected("distchat ended before it had finished shutting down".to_owned())));

@@ -54,14 +54,14 @@ pub(crate) struct Session {
     is_typed: bool,
     /// Whether the running command is meant to enter a private room.
     entering: bool,
-    /// Whether that has failed, so that the lines behind it are not meant for the current room.
-    astray: bool,
+    /// Whether entering has failed. The lines that follow were meant for that room, and must not go to the current one.
+    has_failed_to_enter: bool,
     /// The rooms that others have moved on from, with what is said about a line for them.
     moved: BTreeMap<RoomName, String>,
     /// Whether updates pass [`Self::requests`].
     holds_requests: bool,
     requests: Requests,
-    /// Has the mutes of a person. A script gets all messages.
+    /// The profile's state, for its mutes and nick. `None` for a script, which gets all messages.
     state: Option<ProfileState>,
     options: Options,
     /// Whether to go on after the end of the input.
@@ -138,7 +138,9 @@ fn author_of(update: &Update) -> Option<(&RoomName, AuthorId)> {
 async fn hint(node: Client, room: RoomName) -> Option<Report> {
     loop {
         tokio::time::sleep(nearby::INTERVAL).await;
-        node.room_info(&room).filter(|info| info.peers == 0)?;
+        if node.room_info(&room)?.peers > 0 {
+            return None;
+        }
         if let Some(text) = nearby::kept_out(&node, &room).await {
             return Some(Report::Notice(text));
         }
@@ -167,16 +169,17 @@ impl Session {
         outbox.transfers.is_typed = is_typed;
         outbox.transfers.download_dir.clone_from(&options.download_dir);
         let requests = Requests::new(&node, &options.rooms).await;
+        let is_person = is_typed && printer.is_text();
         Self {
             is_typed,
             entering: false,
-            astray: false,
+            has_failed_to_enter: false,
             moved: BTreeMap::new(),
-            holds_requests: !(options.requests || is_typed && printer.is_text()),
+            holds_requests: !options.requests && !is_person,
             requests,
             state: None,
             events: node.events().await,
-            receipts: (!printer.is_text()).then(|| request_receipts(node.clone()).boxed()),
+            receipts: if printer.is_text() { None } else { Some(request_receipts(node.clone()).boxed()) },
             outbox,
             node,
             stdin,
@@ -199,6 +202,18 @@ impl Session {
 
     /// Opens the rooms, chats, and leaves.
     pub(crate) async fn run(mut self) -> Result<(), Failure> {
+        self.begin().await;
+        let stop = loop {
+            self.leave_if_done();
+            if let Some(stop) = self.step().await {
+                break stop;
+            }
+        };
+        self.finish(stop).await
+    }
+
+    /// Shows the first notices, and starts to open the rooms.
+    async fn begin(&mut self) {
         self.printer.say(&Report::Ready {
             author: self.node.author(),
             peer_id: self.node.peer_id(),
@@ -206,7 +221,7 @@ impl Session {
             listen: self.node.listeners(),
         });
         let is_person = self.is_typed && self.printer.is_text();
-        let second_window = self.options.second_window.take().filter(|_| is_person);
+        let second_window = if is_person { self.options.second_window.take() } else { None };
         let is_second_window = second_window.is_some();
         if let Some(text) = second_window.or(self.options.attached.take()) {
             self.printer.say(&Report::Notice(text));
@@ -218,18 +233,15 @@ impl Session {
             self.solitude = Some(nearby::Solitude::begin().wait(self.node.clone()).boxed());
         }
         if is_person {
-            self.state = self.node.profile_state().await.map_err(|problem| self.printer.say(&problem.into())).ok();
+            match self.node.profile_state().await {
+                Ok(state) => self.state = Some(state),
+                Err(problem) => self.printer.say(&problem.into()),
+            }
         }
         // A script's own node has the nick for this run only.
-        let nick = self.options.nick.take().filter(|_| is_person || self.node.attached_to().is_some());
+        let sets_nick = is_person || self.node.attached_to().is_some();
+        let nick = if sets_nick { self.options.nick.take() } else { None };
         self.outbox.begin(session::begin(self.node.clone(), self.options.rooms.clone(), nick, is_person));
-        let stop = loop {
-            self.leave_if_done();
-            if let Some(stop) = self.step().await {
-                break stop;
-            }
-        };
-        self.finish(stop).await
     }
 
     /// Whether to read more input. After a command, it may be meant for another room.
@@ -238,34 +250,43 @@ impl Session {
     }
 
     fn take_line(&mut self, line: String) {
-        let (read, room) = (slash::read(line.clone()).command(), self.current.clone());
+        let read = slash::read(line.clone()).command();
+        let room = self.current.clone();
         let command = read.as_ref().ok().and_then(Option::as_ref);
         let input = if self.is_typed { switch::Input::Lines } else { switch::Input::Script };
         let is_attempt = switch::is_attempt(&line, room.as_ref(), input);
         if self.is_typed
             && let Some(question) = typed::check(&line, command, room.as_ref())
         {
-            self.astray |= is_attempt;
+            self.has_failed_to_enter |= is_attempt;
             return self.hold_back(&question);
         }
-        if let Some((command, room)) = command.zip(room.as_ref()) {
-            if self.astray && command.acts_here() {
+
+        if let Some(command) = command
+            && let Some(room) = &room
+        {
+            if self.has_failed_to_enter && command.acts_here() {
                 let reason = format!("it is meant for a room that did not open; `/join {room}` continues in this one");
                 return self.not_sent(self.lines, "room-not-open".into(), &reason);
             }
-            if let Some(warning) = self.moved.get(room).filter(|_| command.is_for_readers()).cloned() {
+            if command.is_for_readers()
+                && let Some(warning) = self.moved.get(room).cloned()
+            {
                 if self.is_typed {
                     return self.not_sent(self.lines, "held-back".into(), &warning);
                 }
                 self.moved.remove(room);
                 self.printer.say(&Report::Notice(warning));
             }
-            typed::warning(&line, command, room).into_iter().for_each(|text| self.printer.say(&Report::Notice(text)));
+            if let Some(text) = typed::warning(&line, command, room) {
+                self.printer.say(&Report::Notice(text));
+            }
         }
+
         match (read, room) {
             (Ok(None), _) => {}
             (Err(complaint), _) => {
-                self.astray |= is_attempt;
+                self.has_failed_to_enter |= is_attempt;
                 self.printer.say(&complaint.into());
             }
             (Ok(Some(Command::Post(Post::Text { text }))), room) => match room {
@@ -280,7 +301,7 @@ impl Session {
         }
     }
 
-    /// Stops a person. The next line cannot be the answer: it may have been typed already.
+    /// Refuses a line that would need a confirmation. The next line cannot be the answer: it may have been typed already.
     fn hold_back(&mut self, question: &Question) {
         self.not_sent(self.lines, "held-back".into(), &question.text.replace('\n', " "));
     }
@@ -314,22 +335,23 @@ impl Session {
     /// Waits until something happens, and handles it. Returns why to stop, if it is time.
     async fn step(&mut self) -> Option<Stop> {
         let ticking = self.printer.needs_tick() || !self.synced.is_empty() || self.requests.is_holding();
-        let (pending, takes_input) = (self.printer.stdout.is_pending(), self.takes_input());
+        let pending = self.printer.stdout.is_pending();
+        let takes_input = self.takes_input();
         // A hint is about peers. The list of another process's node can change without an event.
         let may_hint = self.hint.is_some() && (self.node.attached_to().is_some() || !self.node.peers().is_empty());
         tokio::select! {
             () = self.signals.recv() => return Some(Stop::Asked),
             sent = self.printer.stdout.send(), if pending => return sent.err().map(Stop::Closed),
             event = self.events.next(), if !pending && !self.requests.is_full() => match event {
-                Some(first) => self.see_to_events(first),
+                Some(first) => self.handle_events(first),
                 None => return Some(Stop::Failed("distchat has stopped unexpectedly".to_owned())),
             },
             contacts = maybe(&mut self.requests.contacts) => self.release(&contacts),
-            Some(finished) = self.outbox.next() => return self.see_to_finished(finished),
-            input = self.stdin.next(), if takes_input => self.see_to_inputs(input),
-            report = maybe(&mut self.missing) => report.iter().for_each(|report| self.printer.say(report)),
-            report = maybe(&mut self.hint), if may_hint => report.iter().for_each(|report| self.printer.say(report)),
-            text = maybe(&mut self.solitude) => text.into_iter().for_each(|text| self.printer.say(&Report::Notice(text.into()))),
+            Some(finished) = self.outbox.next() => return self.handle_finished(finished),
+            input = self.stdin.next(), if takes_input => self.handle_inputs(input),
+            report = maybe(&mut self.missing) => self.say_if_any(report),
+            report = maybe(&mut self.hint), if may_hint => self.say_if_any(report),
+            text = maybe(&mut self.solitude) => self.say_if_any(text.map(|text| Report::Notice(text.into()))),
             never = maybe(&mut self.receipts) => match never {},
             _ = self.ticks.tick(), if ticking && !pending => {
                 self.requests.ask(&self.node);
@@ -341,7 +363,13 @@ impl Session {
         None
     }
 
-    fn see_to_events(&mut self, first: Notification) {
+    fn say_if_any(&mut self, report: Option<Report>) {
+        if let Some(report) = report {
+            self.printer.say(&report);
+        }
+    }
+
+    fn handle_events(&mut self, first: Notification) {
         self.say_event(first);
         for _ in 1..BATCH {
             // The next call returns the end again.
@@ -361,64 +389,83 @@ impl Session {
     /// Shows an update, unless it is held back.
     fn admit(&mut self, update: Update) {
         let admitted = if self.holds_requests { self.requests.admit(&self.node, update) } else { Some(update) };
-        admitted.into_iter().for_each(|update| self.say_update(update));
+        if let Some(update) = admitted {
+            self.say_update(update);
+        }
     }
 
     fn release(&mut self, contacts: &[Contact]) {
-        self.requests.release(contacts).into_iter().for_each(|update| self.say_update(update));
+        for update in self.requests.release(contacts) {
+            self.say_update(update);
+        }
     }
 
     fn say_update(&mut self, update: Update) {
-        match (&mut self.state, &update) {
-            (Some(state), Update::State(change)) => _ = state.apply(change),
-            (Some(state), update) if author_of(update).is_some_and(|(room, author)| state.is_muted(room, author)) => {
+        if let Some(state) = &mut self.state {
+            if let Update::State(change) = &update {
+                state.apply(change);
+            }
+            let is_muted = author_of(&update).is_some_and(|(room, author)| state.is_muted(room, author));
+            if is_muted {
                 return;
             }
-            _ => {}
         }
         if let Update::Event(Event::Synced { room, .. }) = &update
             && self.printer.is_text()
         {
             self.synced.insert(room.clone());
         }
-        Report::of(update).iter().for_each(|report| self.say(report));
+        if let Some(report) = Report::of(update) {
+            self.say(&report);
+        }
     }
 
     /// Shows a report, and notes which rooms others have moved on from.
     fn say(&mut self, report: &Report) {
         match report {
             Report::Private(private @ Private::MovedOn(moved)) => {
-                self.moved.extend(private.text("/").1.map(|warning| (moved.room.clone(), warning)));
+                let (_, warning) = private.text("/");
+                if let Some(warning) = warning {
+                    self.moved.insert(moved.room.clone(), warning);
+                }
             }
-            Report::Private(Private::Replaced { room, .. } | Private::Dismissed(room)) => drop(self.moved.remove(room)),
+            Report::Private(Private::Replaced { room, .. } | Private::Dismissed(room)) => {
+                self.moved.remove(room);
+            }
             _ => {}
         }
         self.printer.say(report);
     }
 
-    fn see_to_finished(&mut self, mut finished: Finished) -> Option<Stop> {
+    fn handle_finished(&mut self, mut finished: Finished) -> Option<Stop> {
         loop {
             match finished {
-                Finished::Command { outcome, .. } => return self.see_to_outcome(outcome),
-                Finished::Transfer(reports) => reports.into_iter().for_each(|report| match report {
-                    Report::Error { code, message } => self.drop_message(Problem { code, message }),
-                    report => self.printer.say(&report),
-                }),
+                Finished::Command { outcome, .. } => return self.handle_outcome(outcome),
+                Finished::Transfer(reports) => {
+                    for report in reports {
+                        match report {
+                            Report::Error { code, message } => self.drop_message(Problem { code, message }),
+                            report => self.printer.say(&report),
+                        }
+                    }
+                }
                 Finished::Post { result: Ok(_), .. } => {}
                 Finished::Post { number, result: Err(error), .. } => {
                     self.not_sent(number, error.code, &error.message);
                 }
             }
-            finished = self.outbox.next().now_or_never()??;
+            let Some(Some(next)) = self.outbox.next().now_or_never() else { return None };
+            finished = next;
         }
     }
 
     /// Counts what is still missing after a sync, for people only: one room at a time, and at most once a second.
     fn count_missing(&mut self) {
-        if self.missing.is_none()
-            && let Some(name) = self.synced.pop_first()
-            && let Some(room) = self.node.room(&name)
-        {
+        if self.missing.is_some() {
+            return;
+        }
+        let Some(name) = self.synced.pop_first() else { return };
+        if let Some(room) = self.node.room(&name) {
             self.missing = Some(Box::pin(async move {
                 let info = room.fingerprint().await.ok()?;
                 Some(Report::Missing { room: name, missing: info.missing })
@@ -426,13 +473,15 @@ impl Session {
         }
     }
 
-    fn see_to_outcome(&mut self, outcome: Outcome) -> Option<Stop> {
-        outcome.entered.iter().chain(&outcome.written_to).for_each(|room| self.requests.want(room));
+    fn handle_outcome(&mut self, outcome: Outcome) -> Option<Stop> {
+        for room in outcome.entered.iter().chain(&outcome.written_to) {
+            self.requests.want(room);
+        }
         self.release(&[]);
         self.requests.ask(&self.node);
         // Show the events that led to the outcome first.
         if let Some(Some(event)) = self.events.next().now_or_never() {
-            self.see_to_events(event);
+            self.handle_events(event);
         }
         let was_entering = std::mem::take(&mut self.entering);
         for report in &outcome.reports {
@@ -440,14 +489,20 @@ impl Session {
                 Report::Question(question) => self.hold_back(question),
                 report => self.say(report),
             }
-            self.astray |= was_entering && matches!(report, Report::Error { .. });
+            self.has_failed_to_enter |= was_entering && matches!(report, Report::Error { .. });
         }
-        self.astray &= outcome.entered.is_none();
-        self.dropped = self.dropped.or(outcome.unsent.map(|problem| Failure::from(problem).code));
-        if self.current != outcome.current && self.printer.is_text() {
+        if outcome.entered.is_some() {
+            self.has_failed_to_enter = false;
+        }
+        if let Some(problem) = outcome.unsent {
+            self.dropped.get_or_insert(Failure::from(problem).code);
+        }
+
+        let has_switched = self.current != outcome.current;
+        if has_switched && self.printer.is_text() {
             self.hint = outcome.current.clone().map(|room| hint(self.node.clone(), room).boxed());
         }
-        if let Some(room) = outcome.current.as_ref().filter(|room| self.current.as_ref() != Some(room)) {
+        if has_switched && let Some(room) = &outcome.current {
             self.announce_name(room);
         }
         self.current = outcome.current;
@@ -467,17 +522,15 @@ impl Session {
         }
     }
 
-    fn see_to_inputs(&mut self, first: Option<Input>) {
-        self.see_to_input(first);
-        while self.takes_input()
-            && !self.ended
-            && let Some(next) = self.stdin.next().now_or_never()
-        {
-            self.see_to_input(next);
+    fn handle_inputs(&mut self, first: Option<Input>) {
+        self.handle_input(first);
+        while self.takes_input() && !self.ended {
+            let Some(next) = self.stdin.next().now_or_never() else { break };
+            self.handle_input(next);
         }
     }
 
-    fn see_to_input(&mut self, input: Option<Input>) {
+    fn handle_input(&mut self, input: Option<Input>) {
         match input {
             None => self.ended = true,
             // After a request to leave, input is ignored.

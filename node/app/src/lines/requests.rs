@@ -31,13 +31,16 @@ impl Requests {
     pub(super) async fn new(node: &Client, rooms: &[RoomName]) -> Self {
         let wanted: BTreeSet<RoomName> = rooms.iter().filter(|room| room.is_conversation()).cloned().collect();
         let contacts = if wanted.is_empty() { Vec::new() } else { node.contacts().await.unwrap_or_default() };
-        let requests = contacts.iter().filter(|it| it.standing == Standing::Request && wanted.contains(&it.room));
-        let given = requests.map(|it| it.author).collect();
+        let requests =
+            contacts.iter().filter(|contact| contact.standing == Standing::Request && wanted.contains(&contact.room));
+        let given = requests.map(|contact| contact.author).collect();
         Self { wanted, given, ..Self::default() }
     }
 
     pub(super) fn want(&mut self, room: &RoomName) {
-        self.wanted.extend(Some(room.clone()).filter(RoomName::is_conversation));
+        if room.is_conversation() {
+            self.wanted.insert(room.clone());
+        }
     }
 
     /// Whether updates should wait in the node until it has answered. They may be those of an accepted conversation.
@@ -51,11 +54,12 @@ impl Requests {
 
     /// Returns an update unless it is held.
     pub(super) fn admit(&mut self, node: &Client, update: Update) -> Option<Update> {
-        if let Update::Request(contact) = &update
-            && !self.given.remove(&contact.author)
-        {
-            // The alias may have been that of a conversation that was forgotten.
-            self.wanted.remove(&contact.room);
+        if let Update::Request(contact) = &update {
+            let was_given = self.given.remove(&contact.author);
+            if !was_given {
+                // The alias may have been that of a conversation that was forgotten.
+                self.wanted.remove(&contact.room);
+            }
         }
         let Some(room) = room_of(&update).filter(|room| room.is_conversation()) else { return Some(update) };
         if self.wanted.contains(room) && !self.held.iter().any(|(held, _)| held == room) {
@@ -76,7 +80,9 @@ impl Requests {
 
     /// Returns the updates of the conversations that are accepted now.
     pub(super) fn release(&mut self, contacts: &[Contact]) -> Vec<Update> {
-        let with = |standing| contacts.iter().filter(move |it| it.standing == standing).map(|it| it.room.clone());
+        let with = |standing| {
+            contacts.iter().filter(move |contact| contact.standing == standing).map(|contact| contact.room.clone())
+        };
         self.wanted.extend(with(Standing::Accepted));
         let blocked: BTreeSet<RoomName> = with(Standing::Blocked).collect();
         let released = self.held.extract_if(.., |(room, _)| self.wanted.contains(room));
@@ -87,7 +93,8 @@ impl Requests {
         if self.contacts.is_some() {
             return released;
         }
-        for (room, _) in self.held.drain(self.held.len().min(HELD / 2)..) {
+        let kept = self.held.len().min(HELD / 2);
+        for (room, _) in self.held.drain(kept..) {
             *self.lost.entry(room).or_default() += 1;
         }
         released

@@ -14,7 +14,8 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     let is_far = |ahead: i64| ahead.unsigned_abs() > TOLERATED.unsigned_abs();
     let far: Vec<&(&Peer, i64)> = clocks.iter().filter(|(_, ahead)| is_far(*ahead)).collect();
     let farthest = clocks.iter().map(|(_, ahead)| *ahead).max_by_key(|ahead| ahead.unsigned_abs());
-    let (Some(farthest), Some(median)) = (farthest, median(&clocks)) else { return Vec::new() };
+    let Some(farthest) = farthest else { return Vec::new() };
+    let Some(median) = median(&clocks) else { return Vec::new() };
     if far.is_empty() {
         return vec![Finding::ok(
             "clock",
@@ -31,21 +32,22 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
             Finding::warning("clock", title).cause(format!("the clocks of {together} other machines agree")).fix(set),
         ];
     }
-    far.iter()
-        .map(|(peer, ahead)| {
-            let title = format!("this machine's clock is {} that of {}", behind(*ahead), peer.ip);
-            let finding = if clocks.len() > 1 {
-                Finding::warning("clock-peer", title)
-                    .cause(format!("the clock of {} is wrong: it also differs from the others", peer.ip))
-                    .fix("on that machine, set it in the system settings")
-            } else {
-                Finding::warning("clock", title)
-                    .cause("one of the two is wrong, but two clocks alone cannot show which")
-                    .fix(format!("check both clocks; on the machine with the wrong one, {set}"))
-            };
-            finding.with(peer.ip)
-        })
-        .collect()
+
+    let mut findings = Vec::new();
+    for (peer, ahead) in far {
+        let title = format!("this machine's clock is {} that of {}", behind(*ahead), peer.ip);
+        let finding = if clocks.len() > 1 {
+            Finding::warning("clock-peer", title)
+                .cause(format!("the clock of {} is wrong: it also differs from the others", peer.ip))
+                .fix("on that machine, set it in the system settings")
+        } else {
+            Finding::warning("clock", title)
+                .cause("one of the two is wrong, but two clocks alone cannot show which")
+                .fix(format!("check both clocks; on the machine with the wrong one, {set}"))
+        };
+        findings.push(finding.with(peer.ip));
+    }
+    findings
 }
 
 fn behind(ahead: i64) -> String {

@@ -19,10 +19,13 @@ fn evidence(seen: &Observed, finding: &Finding) -> Option<String> {
     let is_of_discovery = finding.code.starts_with("multicast-") || finding.code == "peer-deaf";
     let is_meant = |ip: &std::net::IpAddr| finding.peer.as_ref().is_none_or(|peer| *peer == ip.to_string());
     let works = |peer: &&Peer| peer.by_fallback && peer.met().is_some() && is_meant(&peer.ip);
-    if let Some(peer) = seen.peers.iter().find(works).filter(|_| is_of_discovery) {
+    if is_of_discovery && let Some(peer) = seen.peers.iter().find(works) {
         return Some(format!("{} is found all the same, by broadcast or over IPv6", peer.ip));
     }
     let is_of_connecting = is_of_discovery || ["peer-unreachable", "no-network"].contains(&finding.code);
-    let connected = seen.connected.iter().find(|ip| is_meant(ip)).filter(|_| is_of_connecting)?;
+    if !is_of_connecting {
+        return None;
+    }
+    let connected = seen.connected.iter().find(|ip| is_meant(ip))?;
     Some(format!("The node that runs here is connected with {connected} all the same"))
 }

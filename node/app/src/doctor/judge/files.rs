@@ -4,7 +4,7 @@ use distchat_node::inspect::History;
 
 use crate::doctor::{
     finding::Finding,
-    observed::{Files, Key, Observed},
+    observed::{Files, KeyFile, Observed},
 };
 
 /// With less free space than this, in bytes, no message can be stored: SQLite's write-ahead log alone takes 16 MiB
@@ -20,14 +20,21 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
         findings.extend(space(files));
         findings.extend(key(files));
         findings.extend(history(files));
-        findings.extend(files.aside.iter().map(|path| {
-            Finding::ok("history-aside", format!("a history was moved aside to {}", path.display()))
-                .fix("its readable messages were recovered: delete it once you are sure that nothing is missing")
-        }));
-        findings.extend(files.in_use.map(|pid| {
-            let whom = pid.map_or("another process".to_owned(), |pid| format!("process {pid}"));
-            Finding::ok("profile-in-use", format!("the profile is in use by {whom}, which was not disturbed"))
-        }));
+        for path in &files.aside {
+            let finding = Finding::ok("history-aside", format!("a history was moved aside to {}", path.display()))
+                .fix("its readable messages were recovered: delete it once you are sure that nothing is missing");
+            findings.push(finding);
+        }
+        if let Some(pid) = files.in_use {
+            let whom = match pid {
+                Some(pid) => format!("process {pid}"),
+                None => "another process".to_owned(),
+            };
+            findings.push(Finding::ok(
+                "profile-in-use",
+                format!("the profile is in use by {whom}, which was not disturbed"),
+            ));
+        }
     }
     match &seen.neighbours {
         Some(Err(why)) => findings.push(
@@ -53,8 +60,11 @@ fn directory(files: &Files) -> Option<Finding> {
                 .fix("check that it and its parent directory belong to you, or give another one with --data-dir"),
         );
     }
+    if files.exists {
+        return None;
+    }
     let title = format!("the profile is new: {dir} will be created at the first start");
-    (!files.exists).then(|| Finding::ok("data-dir-absent", title))
+    Some(Finding::ok("data-dir-absent", title))
 }
 
 fn space(files: &Files) -> Option<Finding> {
@@ -74,14 +84,14 @@ fn key(files: &Files) -> Option<Finding> {
     let path = files.dir.join("key");
     let path = path.display();
     match &files.key {
-        Key::Good => None,
-        Key::Absent if files.history == History::Absent => None,
-        Key::Absent => Some(
+        KeyFile::Good => None,
+        KeyFile::Absent if files.history == History::Absent => None,
+        KeyFile::Absent => Some(
             Finding::warning("key-absent", format!("the key {path} is missing: the next start makes you a new author"))
                 .cause("there is a history, but no key")
                 .fix("restore the key from a backup before you start the program"),
         ),
-        Key::Open(mode) => Some(
+        KeyFile::Open(mode) => Some(
             Finding::warning(
                 "key-readable",
                 format!("other users of this machine can read the key {path}, and write as you"),
@@ -89,7 +99,7 @@ fn key(files: &Files) -> Option<Finding> {
             .cause(format!("its mode is {mode:03o}"))
             .fix(format!("`chmod 600 {path}`; if somebody may have read it, move it away to start as a new author")),
         ),
-        Key::Bad(why) => Some(
+        KeyFile::Bad(why) => Some(
             Finding::apart("key-unusable", format!("the key {path} cannot be used: the program cannot start"))
                 .cause(why.clone())
                 .fix("restore it from a backup, or move it away to start as a new author"),
@@ -149,9 +159,9 @@ mod tests {
         check(|files| files.unwritable = Some("Permission denied".into()), "data-dir", Severity::Apart);
         check(|files| files.free = Some(FULL - 1), "disk-full", Severity::Apart);
         check(|files| files.free = Some(FULL), "disk-scarce", Severity::Warning);
-        check(|files| files.key = Key::Open(0o644), "key-readable", Severity::Warning);
-        check(|files| files.key = Key::Bad("no".into()), "key-unusable", Severity::Apart);
-        check(|files| files.key = Key::Absent, "key-absent", Severity::Warning);
+        check(|files| files.key = KeyFile::Open(0o644), "key-readable", Severity::Warning);
+        check(|files| files.key = KeyFile::Bad("no".into()), "key-unusable", Severity::Apart);
+        check(|files| files.key = KeyFile::Absent, "key-absent", Severity::Warning);
         check(|files| files.history = History::Unusable("newer".into()), "history-unusable", Severity::Apart);
         check(|files| files.history = History::Damaged("page 7".into()), "history-damaged", Severity::Warning);
         check(|files| files.aside = vec!["history-damaged-x.sqlite3".into()], "history-aside", Severity::Ok);
@@ -160,7 +170,7 @@ mod tests {
 
     #[test]
     fn file_mode_is_shown_in_octal() {
-        assert_eq!(only(with(|files| files.key = Key::Open(0o644))).cause, "its mode is 644");
+        assert_eq!(only(with(|files| files.key = KeyFile::Open(0o644))).cause, "its mode is 644");
     }
 
     #[test]

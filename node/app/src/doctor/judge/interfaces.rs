@@ -3,13 +3,13 @@
 use super::remedies::HERE;
 use crate::doctor::{
     finding::{Direction, Finding},
-    observed::{Interface, Kind, Observed},
+    observed::{Interface, InterfaceKind, Observed},
 };
 
 pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     let mut findings = Vec::new();
-    findings.extend(none(seen));
-    findings.extend(seen.lans().filter_map(own));
+    findings.extend(no_network(seen));
+    findings.extend(seen.lans().filter_map(multicast_off));
     findings.extend(networks(seen));
     findings.extend(multicast_route(seen));
     findings.extend(default_route(seen));
@@ -17,19 +17,22 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
 }
 
 /// Reports that there is no network on which nodes could be found.
-fn none(seen: &Observed) -> Option<Finding> {
+fn no_network(seen: &Observed) -> Option<Finding> {
     let is_usable =
         |interface: &Interface| (interface.ip6 || !interface.links.is_empty()) && interface.carrier != Some(false);
-    let has_lan = seen.interfaces.iter().any(|interface| interface.kind == Kind::Lan && is_usable(interface));
+    let has_lan = seen.interfaces.iter().any(|interface| interface.kind == InterfaceKind::Lan && is_usable(interface));
     // Link-local IPv6 addresses are enough.
     if has_lan || seen.peers.iter().any(|peer| peer.by_fallback) {
         return None;
     }
-    let is_other =
-        |interface: &&Interface| !matches!(interface.kind, Kind::Loopback | Kind::Lan) && !interface.links.is_empty();
+    let is_other = |interface: &&Interface| {
+        !matches!(interface.kind, InterfaceKind::Loopback | InterfaceKind::Lan) && !interface.links.is_empty()
+    };
     let finding = Finding::apart("no-network", "this machine is not on a local network");
-    let unplugged =
-        seen.interfaces.iter().find(|interface| interface.kind == Kind::Lan && interface.carrier == Some(false));
+    let unplugged = seen
+        .interfaces
+        .iter()
+        .find(|interface| interface.kind == InterfaceKind::Lan && interface.carrier == Some(false));
     Some(match (unplugged, seen.interfaces.iter().find(is_other)) {
         (Some(interface), _) => finding
             .cause(format!("{} has no cable or Wi-Fi connection, or is switched off", interface.name))
@@ -45,7 +48,7 @@ fn none(seen: &Observed) -> Option<Finding> {
     })
 }
 
-fn own(interface: &Interface) -> Option<Finding> {
+fn multicast_off(interface: &Interface) -> Option<Finding> {
     if interface.carrier == Some(false) || interface.multicast != Some(false) {
         return None;
     }
@@ -60,24 +63,38 @@ fn own(interface: &Interface) -> Option<Finding> {
 
 /// Reports networks whose hosts are reached through another interface.
 fn networks(seen: &Observed) -> Vec<Finding> {
-    let wrong = seen.routes.networks.iter().filter(|(own, by)| by.as_ref() != Some(own));
-    wrong
-        .map(|(own, by)| match by {
-            Some(by) => {
-                let words = seen.interface(by).map_or("another interface", |other| other.kind.words());
-                Finding::apart("lan-elsewhere", format!("packets to the network of {own} leave through {by}"))
-                    .cause(format!("{by}, {words}, has a route for the same network that takes precedence, and swallows the packets"))
-                    .fix(format!("stop the program that created {by}, or have it exclude the local network (many VPNs call that \"allow LAN access\"); {} shows the routes", HERE.show_routes()))
-                    .on(by)
-                    .way(Direction::Out)
-            }
-            None => Finding::apart("lan-unreachable", format!("there is no route to the network of {own}"))
-                .cause(format!("the route to {own}'s own network is missing or blocked"))
-                .fix(format!("switch {own} off and on again; if a VPN is running, have it allow LAN access"))
-                .on(own)
-                .way(Direction::Out),
-        })
-        .collect()
+    let mut findings = Vec::new();
+    for (own, by) in &seen.routes.networks {
+        match by {
+            Some(by) if by == own => {}
+            Some(by) => findings.push(lan_elsewhere(seen, own, by)),
+            None => findings.push(lan_unreachable(own)),
+        }
+    }
+    findings
+}
+
+fn lan_elsewhere(seen: &Observed, own: &str, by: &str) -> Finding {
+    let words = seen.interface(by).map_or("another interface", |other| other.kind.words());
+    Finding::apart("lan-elsewhere", format!("packets to the network of {own} leave through {by}"))
+        .cause(format!(
+            "{by}, {words}, has a route for the same network that takes precedence, and swallows the packets"
+        ))
+        .fix(format!(
+            "stop the program that created {by}, or have it exclude the local network (many VPNs call that \
+             \"allow LAN access\"); {} shows the routes",
+            HERE.show_routes()
+        ))
+        .on(by)
+        .way(Direction::Out)
+}
+
+fn lan_unreachable(own: &str) -> Finding {
+    Finding::apart("lan-unreachable", format!("there is no route to the network of {own}"))
+        .cause(format!("the route to {own}'s own network is missing or blocked"))
+        .fix(format!("switch {own} off and on again; if a VPN is running, have it allow LAN access"))
+        .on(own)
+        .way(Direction::Out)
 }
 
 /// Reports that multicasts leave through an interface that is no LAN, unless the sender chooses another.
@@ -85,7 +102,7 @@ fn multicast_route(seen: &Observed) -> Option<Finding> {
     let lan = seen.lans().find(|interface| interface.carrier != Some(false))?;
     let Some(by) = &seen.routes.multicast else { return None };
     let other = seen.interface(by)?;
-    if other.kind == Kind::Lan && (other.carrier != Some(false)) {
+    if other.kind == InterfaceKind::Lan && (other.carrier != Some(false)) {
         return None;
     }
     let words = other.kind.words();
@@ -102,7 +119,7 @@ fn multicast_route(seen: &Observed) -> Option<Finding> {
 fn default_route(seen: &Observed) -> Option<Finding> {
     let by = seen.routes.default.as_ref()?;
     let other = seen.interface(by)?;
-    if other.kind == Kind::Lan || seen.routes.multicast.as_ref() == Some(by) {
+    if other.kind == InterfaceKind::Lan || seen.routes.multicast.as_ref() == Some(by) {
         return None;
     }
     let title = format!("the default route leads through {by}, {}", other.kind.words());
@@ -130,7 +147,7 @@ mod tests {
     #[test]
     fn missing_network_is_reported() {
         let mut seen = healthy();
-        seen.interfaces.retain(|interface| interface.kind == Kind::Loopback);
+        seen.interfaces.retain(|interface| interface.kind == InterfaceKind::Loopback);
         let found = only(judge(&seen));
         assert_eq!((found.code, found.severity), ("no-network", Severity::Apart));
         assert!(found.cause.contains("only the loopback interface"));
@@ -142,7 +159,7 @@ mod tests {
         assert!(found.cause.contains("no cable"));
 
         let mut seen = healthy();
-        seen.interfaces[1] = interface("docker0", Kind::Container, "172.17.0.1");
+        seen.interfaces[1] = interface("docker0", InterfaceKind::Container, "172.17.0.1");
         let found = only(judge(&seen));
         assert_eq!((found.code, found.interface.as_deref()), ("no-network", Some("docker0")));
     }
@@ -166,7 +183,7 @@ mod tests {
     #[test]
     fn tunnel_that_captures_the_lan_is_reported() {
         let mut seen = healthy();
-        seen.interfaces.push(interface("tun0", Kind::Vpn, "10.8.0.2"));
+        seen.interfaces.push(interface("tun0", InterfaceKind::Vpn, "10.8.0.2"));
         seen.routes.networks = vec![("eth0".into(), Some("tun0".into()))];
         let found = only(judge(&seen));
         assert_eq!((found.code, found.severity), ("lan-elsewhere", Severity::Apart));
@@ -179,7 +196,7 @@ mod tests {
     #[test]
     fn multicast_route_elsewhere_is_reported() {
         let mut seen = healthy();
-        seen.interfaces.push(interface("dummy0", Kind::Dummy, "10.99.0.1"));
+        seen.interfaces.push(interface("dummy0", InterfaceKind::Dummy, "10.99.0.1"));
         seen.routes.multicast = Some("dummy0".into());
         seen.routes.default = Some("dummy0".into());
         let found = only(judge(&seen));
@@ -190,7 +207,7 @@ mod tests {
     #[test]
     fn a_vpn_matters_if_nobody_is_found() {
         let mut seen = healthy();
-        seen.interfaces.push(interface("wg0", Kind::Vpn, "10.99.0.1"));
+        seen.interfaces.push(interface("wg0", InterfaceKind::Vpn, "10.99.0.1"));
         seen.routes.default = Some("wg0".into());
         assert_eq!(only(judge(&seen)).severity, Severity::Ok);
         seen.peers.clear();

@@ -5,11 +5,12 @@
 //! two observations of its own side.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 
 use super::remedies::HERE;
 use crate::doctor::{
     finding::{Direction, Finding, Severity},
-    observed::{Exchange, Kind, MulticastCheck, Observed, Peer},
+    observed::{Exchange, InterfaceKind, MulticastCheck, Observed, Peer},
 };
 
 pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
@@ -23,7 +24,7 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     }
     for multicast in &seen.multicast_checks {
         // Containers and tunnels that drop multicasts keep nobody apart.
-        let lan = seen.interface(&multicast.interface).filter(|interface| interface.kind == Kind::Lan);
+        let lan = seen.interface(&multicast.interface).filter(|interface| interface.kind == InterfaceKind::Lan);
         if lan.is_some_and(|interface| interface.multicast != Some(false) && interface.carrier != Some(false)) {
             findings.extend(own(multicast, heard_on(seen, &multicast.interface)));
         }
@@ -32,17 +33,25 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
         if let Some(exchange) = &peer.exchange {
             // Nobody expects multicast of a VPN.
             let is_vpn = seen.vpn_to(peer).is_some();
-            findings
-                .extend(between(peer, exchange, seen).into_iter().filter(|it| !is_vpn || it.severity == Severity::Ok));
+            let with_peer = between(peer, exchange, seen);
+            findings.extend(with_peer.into_iter().filter(|finding| !is_vpn || finding.severity == Severity::Ok));
         }
     }
-    // Several peers may lead to the same finding.
+    without_duplicates(findings)
+}
+
+/// Several peers may lead to the same finding.
+fn without_duplicates(findings: Vec<Finding>) -> Vec<Finding> {
     let mut known = BTreeSet::new();
-    findings.retain(|finding| {
+    let mut distinct = Vec::new();
+    for finding in findings {
         let whose = if OWN.contains(&finding.code) { None } else { finding.peer.clone() };
-        known.insert((finding.code, finding.interface.clone(), finding.direction, whose))
-    });
-    findings
+        let is_new = known.insert((finding.code, finding.interface.clone(), finding.direction, whose));
+        if is_new {
+            distinct.push(finding);
+        }
+    }
+    distinct
 }
 
 /// Findings about this machine, which are the same whichever peer shows them.
@@ -106,62 +115,80 @@ fn cannot_hear(name: &str) -> Finding {
 
 /// Returns what this machine and a peer can say together.
 fn between(peer: &Peer, exchange: &Exchange, seen: &Observed) -> Vec<Finding> {
-    let (here, there, name) = (&exchange.here, &exchange.there, peer.ip);
-    let mut findings = Vec::new();
-    let arrives = |on: &[String], interface: &String| on.contains(interface);
-    let (out, into) = (arrives(&there.heard, &there.interface), arrives(&exchange.heard_here, here));
-    if out && into {
+    let here = &exchange.here;
+    let name = peer.ip;
+    let gets_out = exchange.there.heard.contains(&exchange.there.interface);
+    let gets_in = exchange.heard_here.contains(here);
+    if gets_out && gets_in {
         let title = format!("multicast works in both directions between {here} and {name}");
         return vec![Finding::ok("multicast-passes", title).on(here).with(name)];
     }
-    if !out {
-        findings.push(if let Some(why) = &exchange.mute_here {
-            cannot_send(here, why)
-        } else if let Some(on) = there.heard.first() {
-            Finding::warning("multicast-crossed", format!("{name} hears this machine on {on}, not on {}", there.interface))
-                .cause("that machine has two interfaces on this network, or two of its networks are bridged")
-                .fix(format!("use only one of them {THERE}"))
-                .on(here)
-                .way(Direction::Out)
-        } else if let Some(why) = &there.deaf {
-            Finding::apart("multicast-peer-deaf", format!("{name} cannot listen for mDNS on {}", there.interface))
-                .cause(format!("its system says \"{why}\"; another program may be using UDP port 5353 exclusively"))
-                .fix(format!("{THERE}, stop that program; `distchat doctor` there says how to find it"))
-                .on(here)
-                .way(Direction::Out)
-        } else if there.mute.is_none() && !there.echo {
-            Finding::apart("multicast-peer-in-blocked", format!("{name} blocks incoming mDNS"))
-                .cause(format!("the firewall of {name} drops incoming UDP to port 5353 on {}: not even its own packets come back to it", there.interface))
-                .fix(format!("allow incoming UDP port 5353 {THERE}; `distchat doctor` there says how"))
-                .on(here)
-                .way(Direction::Out)
-        } else {
-            on_the_way(here, Direction::Out, format!("{name} receives no multicast from this machine"))
-        });
+
+    let mut findings = Vec::new();
+    if !gets_out {
+        findings.push(outgoing_loss(name, exchange).with(name));
     }
-    if !into {
-        findings.push(if let Some(why) = &there.mute {
-            Finding::apart("multicast-peer-out-blocked", format!("{name} blocks outgoing mDNS"))
-                .cause(format!(
-                    "the firewall of {name} drops outgoing UDP to port 5353 on {}: its system says \"{why}\"",
-                    there.interface
-                ))
-                .fix(format!("allow outgoing UDP to port 5353 {THERE}"))
-                .on(here)
-                .way(Direction::In)
-        } else if let Some(on) = exchange.heard_here.first() {
-            Finding::warning("multicast-crossed", format!("{name} is heard on {on}, not on {here}"))
-                .cause("this machine has two interfaces on that network, or two of its networks are bridged")
-                .fix(format!("use only one of {on} and {here}"))
-                .on(on)
-                .way(Direction::In)
-        } else if exchange.mute_here.is_none() && !exchange.echo_here && !heard_on(seen, here) {
-            cannot_hear(here)
-        } else {
-            on_the_way(here, Direction::In, format!("this machine receives no multicast from {name}"))
-        });
+    if !gets_in {
+        findings.push(incoming_loss(name, exchange, seen).with(name));
     }
-    findings.into_iter().map(|finding| finding.with(name)).collect()
+    findings
+}
+
+/// Explains why a peer does not hear this machine.
+fn outgoing_loss(name: IpAddr, exchange: &Exchange) -> Finding {
+    let Exchange { here, there, .. } = exchange;
+    if let Some(why) = &exchange.mute_here {
+        cannot_send(here, why)
+    } else if let Some(on) = there.heard.first() {
+        Finding::warning("multicast-crossed", format!("{name} hears this machine on {on}, not on {}", there.interface))
+            .cause("that machine has two interfaces on this network, or two of its networks are bridged")
+            .fix(format!("use only one of them {THERE}"))
+            .on(here)
+            .way(Direction::Out)
+    } else if let Some(why) = &there.deaf {
+        Finding::apart("multicast-peer-deaf", format!("{name} cannot listen for mDNS on {}", there.interface))
+            .cause(format!("its system says \"{why}\"; another program may be using UDP port 5353 exclusively"))
+            .fix(format!("{THERE}, stop that program; `distchat doctor` there says how to find it"))
+            .on(here)
+            .way(Direction::Out)
+    } else if there.mute.is_none() && !there.echo {
+        Finding::apart("multicast-peer-in-blocked", format!("{name} blocks incoming mDNS"))
+            .cause(format!(
+                "the firewall of {name} drops incoming UDP to port 5353 on {}: not even its own packets \
+                 come back to it",
+                there.interface
+            ))
+            .fix(format!("allow incoming UDP port 5353 {THERE}; `distchat doctor` there says how"))
+            .on(here)
+            .way(Direction::Out)
+    } else {
+        on_the_way(here, Direction::Out, format!("{name} receives no multicast from this machine"))
+    }
+}
+
+/// Explains why this machine does not hear a peer.
+fn incoming_loss(name: IpAddr, exchange: &Exchange, seen: &Observed) -> Finding {
+    let Exchange { here, there, .. } = exchange;
+    if let Some(why) = &there.mute {
+        Finding::apart("multicast-peer-out-blocked", format!("{name} blocks outgoing mDNS"))
+            .cause(format!(
+                "the firewall of {name} drops outgoing UDP to port 5353 on {}: its system says \"{why}\"",
+                there.interface
+            ))
+            .fix(format!("allow outgoing UDP to port 5353 {THERE}"))
+            .on(here)
+            .way(Direction::In)
+    } else if let Some(on) = exchange.heard_here.first() {
+        Finding::warning("multicast-crossed", format!("{name} is heard on {on}, not on {here}"))
+            .cause("this machine has two interfaces on that network, or two of its networks are bridged")
+            .fix(format!("use only one of {on} and {here}"))
+            .on(on)
+            .way(Direction::In)
+    } else if exchange.mute_here.is_none() && !exchange.echo_here && !heard_on(seen, here) {
+        cannot_hear(here)
+    } else {
+        on_the_way(here, Direction::In, format!("this machine receives no multicast from {name}"))
+    }
 }
 
 /// Reports a loss between two machines that are both well, as far as they can tell.
@@ -287,7 +314,7 @@ mod tests {
     #[test]
     fn container_interfaces_are_ignored() {
         let mut seen = healthy();
-        seen.interfaces[1].kind = Kind::Container;
+        seen.interfaces[1].kind = InterfaceKind::Container;
         seen.multicast_checks[0] =
             MulticastCheck { mute: Some("no".into()), echo: false, others: false, ..seen.multicast_checks[0].clone() };
         seen.peers.clear();

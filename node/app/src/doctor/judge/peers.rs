@@ -30,7 +30,7 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
                 .fix("check its spelling, or give the machine's IP address"),
         );
     }
-    findings.extend(seen.peers.iter().flat_map(|peer| one(peer, seen)));
+    findings.extend(seen.peers.iter().flat_map(|peer| of_peer(peer, seen)));
     for via in [Via::Tcp, Via::Udp] {
         findings.extend(way_in(seen, via));
     }
@@ -43,7 +43,7 @@ fn is_ours(met: &Met) -> bool {
     met.speaks || met.family.starts_with(FAMILY) || !met.versions.is_empty()
 }
 
-fn one(peer: &Peer, seen: &Observed) -> Vec<Finding> {
+fn of_peer(peer: &Peer, seen: &Observed) -> Vec<Finding> {
     let finish = |finding: Finding| {
         let finding = if finding.peer.is_none() { finding.with(peer.ip) } else { finding };
         match (&finding.interface, &peer.here) {
@@ -98,21 +98,25 @@ fn port(address: &distchat_node::Multiaddr) -> String {
     port.unwrap_or_else(|| address.to_string())
 }
 
-/// Explains why none of a peer's addresses works.
-fn unreachable(peer: &Peer, seen: &Observed) -> Option<Finding> {
-    let ports: Vec<String> = peer.dials.iter().map(|(address, _)| port(address)).collect();
-    let (ip, ports) = (peer.ip, ports.join(", "));
-    let failures: Vec<&Unmet> = peer.dials.iter().filter_map(|(_, met)| met.as_ref().err()).collect();
-    // The most telling failure: any answer tells more than silence.
-    let rank = |unmet: &&&Unmet| match unmet {
+/// Orders failures by how much they tell, the most telling first: any answer tells more than silence.
+fn rank(unmet: &Unmet) -> u8 {
+    match unmet {
         Unmet::Other(_) => 0,
         Unmet::Mute => 1,
         Unmet::Refused => 2,
         Unmet::NoWay(_) => 3,
         Unmet::Failed(_) => 4,
         Unmet::Silence => 5,
-    };
-    let best = failures.iter().min_by_key(rank)?;
+    }
+}
+
+/// Explains why none of a peer's addresses works.
+fn unreachable(peer: &Peer, seen: &Observed) -> Option<Finding> {
+    let ports: Vec<String> = peer.dials.iter().map(|(address, _)| port(address)).collect();
+    let ip = peer.ip;
+    let ports = ports.join(", ");
+    let failures = peer.dials.iter().filter_map(|(_, met)| met.as_ref().err());
+    let best = failures.min_by_key(|unmet| rank(unmet))?;
     let alive = peer.is_found();
     let finding = Finding::apart("peer-unreachable", format!("cannot connect to {ip}")).way(Direction::Out);
     if matches!(best, Unmet::NoWay(_) | Unmet::Silence) {
@@ -122,7 +126,8 @@ fn unreachable(peer: &Peer, seen: &Observed) -> Option<Finding> {
         if let Some(reflector) = seen.reflected.get(&ip) {
             return Some(reflectors::unrouted(finding, *reflector, &ports));
         }
-        if peer.on_link && peer.answers_arp.map_or(!alive, |answers| !answers) {
+        let shows_life = peer.answers_arp.unwrap_or(alive);
+        if peer.on_link && !shows_life {
             return Some(isolated(finding, peer));
         }
     }
@@ -184,22 +189,23 @@ fn isolated(finding: Finding, peer: &Peer) -> Finding {
 
 /// Reports the addresses of a peer that fail although another one works.
 fn closed_ports(peer: &Peer) -> Vec<Finding> {
-    let closed = peer.dials.iter().filter_map(|(address, met)| {
+    let mut findings = Vec::new();
+    for (address, met) in &peer.dials {
         let why = match met {
             Err(Unmet::Refused) => "nothing listens there, or its firewall rejects connections".to_owned(),
             Err(unmet @ (Unmet::Silence | Unmet::NoWay(_) | Unmet::Failed(_))) => {
                 format!("a firewall, there or on the way, drops packets to that port ({unmet})")
             }
-            Ok(_) | Err(Unmet::Other(_) | Unmet::Mute) => return None,
+            Ok(_) | Err(Unmet::Other(_) | Unmet::Mute) => continue,
         };
         let title = format!("cannot connect to {} on {}", peer.ip, port(address));
         let finding = Finding::warning("peer-port-closed", title)
             .cause(format!("{why}; another of its ports works"))
             .fix("allow that port in the firewall of that machine")
             .way(Direction::Out);
-        Some(finding)
-    });
-    closed.collect()
+        findings.push(finding);
+    }
+    findings
 }
 
 fn no_help(peer: &Peer, seen: &Observed) -> Option<Finding> {
@@ -309,45 +315,48 @@ fn nobody(seen: &Observed) -> Vec<Finding> {
     }
     // A reflector's queries are those of other hosts.
     let callers: Vec<_> = seen.callers.iter().filter(|(ip, _)| !seen.reflected.values().any(|by| by == ip)).collect();
-    if callers.is_empty() && !seen.reflected.is_empty() {
-        return Vec::new();
+    if !callers.is_empty() {
+        return callers.into_iter().map(|(ip, interface)| deaf_caller(seen, ip, interface)).collect();
     }
-    if callers.is_empty() {
-        let lans: Vec<&str> = seen.lans().map(|interface| interface.name.as_str()).collect();
-        let title =
-            format!("no nodes were found on {}", if lans.is_empty() { "any network".into() } else { lans.join(", ") });
-        let finding = Finding::warning("nobody-found", title)
-            .cause(
-                "no other machine here runs the program, or something blocks it that this machine alone cannot detect: \
-                 the other one's firewall, or an access point that isolates its clients",
-            )
-            .fix(
-                "start the program on the other machine and run `distchat doctor` there, too; or take an address that \
-                 `distchat peers` shows there, and run `distchat doctor --connect ADDRESS` here",
-            );
-        return vec![match lans.as_slice() {
-            [one] => finding.on(one),
-            _ => finding,
-        }];
+    if seen.reflected.is_empty() { vec![nobody_found(seen)] } else { Vec::new() }
+}
+
+fn nobody_found(seen: &Observed) -> Finding {
+    let lans: Vec<&str> = seen.lans().map(|interface| interface.name.as_str()).collect();
+    let title =
+        format!("no nodes were found on {}", if lans.is_empty() { "any network".into() } else { lans.join(", ") });
+    let finding = Finding::warning("nobody-found", title)
+        .cause(
+            "no other machine here runs the program, or something blocks it that this machine alone cannot detect: \
+             the other one's firewall, or an access point that isolates its clients",
+        )
+        .fix(
+            "start the program on the other machine and run `distchat doctor` there, too; or take an address that \
+             `distchat peers` shows there, and run `distchat doctor --connect ADDRESS` here",
+        );
+    match lans.as_slice() {
+        [one] => finding.on(one),
+        _ => finding,
     }
-    let silent = |(ip, interface): &(std::net::IpAddr, String)| {
-        if seen.routes.gateways.contains(ip) {
-            return reflectors::unanswered(*ip, interface);
-        }
-        Finding::apart("peer-deaf", format!("{ip} searches for nodes, but does not hear this machine"))
-            .cause(format!(
-                "its queries arrive on {interface}, but it does not answer those of this machine: its firewall drops \
-                 incoming UDP to port 5353, this machine's drops what goes out, or something in between does"
-            ))
-            .fix(
-                "run `distchat doctor` on that machine, too; or take an address that `distchat peers` shows there, and run \
-                 `distchat doctor --connect ADDRESS` here, to find out which",
-            )
-            .on(interface)
-            .way(Direction::Out)
-            .with(ip)
-    };
-    callers.into_iter().map(silent).collect()
+}
+
+/// Reports a host whose queries arrive, but which does not answer those of this machine.
+fn deaf_caller(seen: &Observed, ip: &std::net::IpAddr, interface: &str) -> Finding {
+    if seen.routes.gateways.contains(ip) {
+        return reflectors::unanswered(*ip, interface);
+    }
+    Finding::apart("peer-deaf", format!("{ip} searches for nodes, but does not hear this machine"))
+        .cause(format!(
+            "its queries arrive on {interface}, but it does not answer those of this machine: its firewall drops \
+             incoming UDP to port 5353, this machine's drops what goes out, or something in between does"
+        ))
+        .fix(
+            "run `distchat doctor` on that machine, too; or take an address that `distchat peers` shows there, and run \
+             `distchat doctor --connect ADDRESS` here, to find out which",
+        )
+        .on(interface)
+        .way(Direction::Out)
+        .with(ip)
 }
 
 #[cfg(test)]

@@ -42,7 +42,8 @@ fn other_program_is_reported_only_for_a_given_address() {
     let mut seen = healthy();
     for (_, met) in &mut seen.peers[0].dials {
         let met = met.as_mut().unwrap();
-        (met.speaks, met.family) = (false, "ipfs/0.1.0".into());
+        met.speaks = false;
+        met.family = "ipfs/0.1.0".into();
         met.versions.clear();
     }
     seen.peers[0].backs.clear();
@@ -79,7 +80,8 @@ fn unreachable_peers_are_diagnosed() {
 #[test]
 fn closed_port_of_a_peer_is_diagnosed() {
     let mut seen = healthy();
-    seen.peers[0].dials[0].1 = Err(Unmet::Silence);
+    let (_, first_dial) = &mut seen.peers[0].dials[0];
+    *first_dial = Err(Unmet::Silence);
     let found = the(judge(&seen), "peer-port-closed");
     assert_eq!((found.severity, found.direction), (Severity::Warning, Some(Direction::Out)));
     assert!(found.title.contains("TCP port 4001"), "{}", found.title);
@@ -90,7 +92,8 @@ fn own_closed_port_is_diagnosed() {
     for (n, code, words) in [(0, "tcp-in-blocked", "TCP connections"), (1, "udp-in-blocked", "UDP packets")] {
         let mut seen = healthy();
         let back = &mut seen.peers[0].backs[n];
-        (back.outcome, back.came) = (Outcome::Silence, Some(false));
+        back.outcome = Outcome::Silence;
+        back.came = Some(false);
         let found = the(judge(&seen), code);
         assert_eq!((found.severity, found.direction), (Severity::Warning, Some(Direction::In)));
         assert_eq!(found.interface.as_deref(), Some("eth0"));

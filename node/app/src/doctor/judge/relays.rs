@@ -14,26 +14,26 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     // Rooms at one relay may have different tokens, or one may be full.
     let mut alike = BTreeMap::<_, (&RoomRelay, Vec<&str>)>::new();
     for relay in &seen.relays.rooms {
-        alike.entry((&relay.relay, &relay.problem)).or_insert((relay, Vec::new())).1.push(relay.room.as_str());
+        let (_, rooms) = alike.entry((&relay.relay, &relay.problem)).or_insert((relay, Vec::new()));
+        rooms.push(relay.room.as_str());
     }
-    let relays = alike.values().map(|(relay, rooms)| of_relay(relay, &rooms.join(", ")));
-    let clock = seen.relays.rooms.iter().find_map(of_clock);
-    let moves = seen
-        .relays
-        .moves
-        .iter()
-        .map(|moved| Finding::warning("moved-on", moved_on(moved)).fix(after_move(moved, "distchat ")));
-    relays
-        .chain(clock)
-        .chain(moves)
-        .chain(seen.relays.far.iter().filter_map(|(name, peer)| of_peer(name, peer)))
-        .collect()
+
+    let mut findings: Vec<Finding> = alike.values().map(|(relay, rooms)| of_relay(relay, &rooms.join(", "))).collect();
+    findings.extend(seen.relays.rooms.iter().find_map(of_clock));
+    for moved in &seen.relays.moves {
+        findings.push(Finding::warning("moved-on", moved_on(moved)).fix(after_move(moved, "distchat ")));
+    }
+    findings.extend(seen.relays.far.iter().filter_map(|(name, peer)| of_peer(name, peer)));
+    findings
 }
 
 /// Somebody who works from home expects nobody on their own network.
 pub(super) fn excuse_solitude(seen: &Observed, findings: &mut [Finding]) {
     let is_served = seen.relays.rooms.iter().any(is_connected);
-    for finding in findings.iter_mut().filter(|it| is_served && ["nobody-found", "no-network"].contains(&it.code)) {
+    if !is_served {
+        return;
+    }
+    for finding in findings.iter_mut().filter(|finding| matches!(finding.code, "nobody-found" | "no-network")) {
         finding.severity = Severity::Ok;
         finding.title += "; rooms with a relay work all the same";
     }
@@ -80,7 +80,10 @@ fn of_clock(relay: &RoomRelay) -> Option<Finding> {
 }
 
 fn of_peer(name: &str, peer: &FarPeer) -> Option<Finding> {
-    let why = peer.punch_failure.filter(|_| peer.is_relayed)?;
+    if !peer.is_relayed {
+        return None;
+    }
+    let why = peer.punch_failure?;
     let remedy = match why {
         PunchFailure::OwnUdp => "let UDP out here, and in at the relay",
         PunchFailure::PeerUdp => "have the peer run `distchat doctor`",

@@ -12,7 +12,7 @@ use crate::doctor::{finding::Finding, observed::*};
 
 pub(super) const PEER: &str = "10.77.0.2";
 
-pub(super) fn interface(name: &str, kind: Kind, address: &str) -> Interface {
+pub(super) fn interface(name: &str, kind: InterfaceKind, address: &str) -> Interface {
     let link = Link { name: name.into(), index: None, address: address.parse().unwrap(), prefix: 24 };
     Interface { name: name.into(), kind, links: vec![link], ip6: false, carrier: Some(true), multicast: Some(true) }
 }
@@ -65,7 +65,10 @@ pub(super) fn healthy() -> Observed {
         undialable: Vec::new(),
         unresolved: Vec::new(),
         connected: Vec::new(),
-        interfaces: vec![interface("lo", Kind::Loopback, "127.0.0.1"), interface("eth0", Kind::Lan, "10.77.0.1")],
+        interfaces: vec![
+            interface("lo", InterfaceKind::Loopback, "127.0.0.1"),
+            interface("eth0", InterfaceKind::Lan, "10.77.0.1"),
+        ],
         routes: Routes {
             default: Some("eth0".into()),
             multicast: Some("eth0".into()),
@@ -81,7 +84,7 @@ pub(super) fn healthy() -> Observed {
             exists: true,
             unwritable: None,
             free: Some(1 << 40),
-            key: Key::Good,
+            key: KeyFile::Good,
             history: History::Sound,
             aside: Vec::new(),
             in_use: None,

@@ -9,14 +9,16 @@ use crate::doctor::{
 
 pub(super) fn judge(seen: &Observed) -> impl Iterator<Item = Finding> {
     seen.peers.iter().filter_map(|peer| {
-        let mut finding = one(peer, peer.transfer?).with(peer.ip);
+        let mut finding = of_transfer(peer, peer.transfer?).with(peer.ip);
         finding.interface = peer.here.clone();
         Some(finding)
     })
 }
 
-fn one(peer: &Peer, transfer: Transfer) -> Finding {
-    let (ip, kib, seconds) = (peer.ip, transfer.bytes / 1024, transfer.took.as_secs_f64());
+fn of_transfer(peer: &Peer, transfer: Transfer) -> Finding {
+    let ip = peer.ip;
+    let kib = transfer.bytes / 1024;
+    let seconds = transfer.took.as_secs_f64();
     if transfer.stalled {
         let hint = if kib == 0 { "if only long packets are lost, lower the interface's MTU; otherwise " } else { "" };
         Finding::apart("transfer-stalled", format!("connections with {ip} make no progress"))

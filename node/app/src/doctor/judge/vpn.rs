@@ -3,14 +3,17 @@
 use crate::doctor::{
     finding::Finding,
     interfaces::is_shared,
-    observed::{Kind, Observed, Peer},
+    observed::{InterfaceKind, Observed, Peer},
 };
 
 pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
-    let vpns =
-        seen.interfaces.iter().filter(|interface| interface.kind == Kind::Vpn && interface.carrier != Some(false));
+    let vpns = seen
+        .interfaces
+        .iter()
+        .filter(|interface| interface.kind == InterfaceKind::Vpn && interface.carrier != Some(false));
     vpns.filter_map(|vpn| {
-        let (name, own) = (&vpn.name, vpn.links.first()?.address);
+        let name = &vpn.name;
+        let own = vpn.links.first()?.address;
         let finding = Finding::ok("vpn", format!("{name} is a VPN interface, with the address {own}"))
             .cause(
                 "most VPNs carry no multicast, so nodes are not discovered there; members who have met while both were \
