@@ -26,7 +26,7 @@ const COST: u64 = 512;
 /// The limit for all authors together.
 const ALL: Rate = Rate { per_second: 12 * 1024 * 1024, burst: 4 * 1024 * 1024 };
 /// How many eighths of its own author's share a node publishes. It is less than others accept, because their clocks differ.
-const OWN: u64 = 7;
+const OWN_EIGHTHS: u64 = 7;
 /// While many authors are connected, each may have an equal part of the total, times this factor, because not all talk at
 /// once.
 const EQUAL_PARTS: u64 = 2;
@@ -42,41 +42,44 @@ pub(super) struct AuthorLimits {
     all: TokenBucket,
     own: TokenBucket,
     /// The authors of connected peers.
-    here: BTreeSet<AuthorId>,
-    loudness: AuthorRates,
+    connected: BTreeSet<AuthorId>,
+    rates: AuthorRates,
 }
 
 impl AuthorLimits {
     pub(super) fn new(now: Instant) -> Self {
-        let (authors, here) = (BTreeMap::new(), BTreeSet::new());
         Self {
-            authors,
+            authors: BTreeMap::new(),
             all: TokenBucket::full(ALL, now),
             own: TokenBucket::full(AUTHOR, now),
-            here,
-            loudness: AuthorRates::new(now),
+            connected: BTreeSet::new(),
+            rates: AuthorRates::new(now),
         }
     }
 
     /// Sets the authors of the connected peers.
-    pub(super) fn are_here(&mut self, authors: BTreeSet<AuthorId>) {
-        self.here = authors;
+    pub(super) fn set_connected(&mut self, authors: BTreeSet<AuthorId>) {
+        self.connected = authors;
     }
 
     /// Whether a frame of this author may be processed. When the common limit is used up, only authors who are connected
     /// themselves and have said little are still heard. An attacker can invent thousands of authors, but not as many
     /// connections.
-    pub(super) fn may(&mut self, now: Instant, author: &AuthorId) -> bool {
+    pub(super) fn allows(&mut self, now: Instant, author: &AuthorId) -> bool {
         let all_spent = self.all.wait(now).is_some();
         let rate = self.rate(now, Some(*author));
-        match self.authors.get_mut(author) {
-            None => !all_spent || self.here.contains(author),
-            Some(share) => {
-                share.set_rate(rate);
-                share.wait(now).is_none()
-                    && (!all_spent || (self.here.contains(author) && share.left(now) > share.burst() / 4 * 3))
-            }
+        let Some(share) = self.authors.get_mut(author) else {
+            return !all_spent || self.connected.contains(author);
+        };
+        share.set_rate(rate);
+        if share.wait(now).is_some() {
+            return false;
         }
+        if !all_spent {
+            return true;
+        }
+        let three_quarters = share.burst() / 4 * 3;
+        self.connected.contains(author) && share.left(now) > three_quarters
     }
 
     /// Accounts for a frame by this author that brought something new.
@@ -86,10 +89,11 @@ impl AuthorLimits {
         if self.authors.len() >= MAX_AUTHORS && !self.authors.contains_key(&author) {
             // Forget the author with the most left, who loses the least by it.
             let left = self.authors.iter_mut().map(|(author, share)| (share.left(now), *author));
-            let fullest = left.max();
-            fullest.map(|(_, fullest)| self.authors.remove(&fullest));
+            if let Some((_, fullest)) = left.max() {
+                self.authors.remove(&fullest);
+            }
         }
-        self.loudness.count(now, Some(author), cost);
+        self.rates.count(now, Some(author), cost);
         let rate = self.rate(now, Some(author));
         self.authors.entry(author).or_insert_with(|| TokenBucket::full(rate, now)).spend(now, cost);
     }
@@ -97,20 +101,20 @@ impl AuthorLimits {
     /// How long to wait until a frame of this node's author may be published. `None` if it may be now.
     pub(super) fn publishes_in(&mut self, now: Instant) -> Option<Duration> {
         let Rate { per_second, burst } = self.rate(now, None);
-        self.own.set_rate(Rate { per_second: per_second * OWN / 8, burst: burst * OWN / 8 });
+        self.own.set_rate(Rate { per_second: per_second * OWN_EIGHTHS / 8, burst: burst * OWN_EIGHTHS / 8 });
         self.own.wait(now)
     }
 
     /// Accounts for a published frame of this node's author.
     pub(super) fn spend_own(&mut self, now: Instant, bytes: usize) {
         let cost = bytes as u64 + COST;
-        self.loudness.count(now, None, cost);
+        self.rates.count(now, None, cost);
         self.own.spend(now, cost);
     }
 
     fn rate(&mut self, now: Instant, speaker: Speaker) -> Rate {
-        let part = EQUAL_PARTS * ALL.per_second / (self.here.len() as u64).max(1);
-        let Rate { per_second, burst } = self.loudness.rate(now, speaker);
+        let part = EQUAL_PARTS * ALL.per_second / (self.connected.len() as u64).max(1);
+        let Rate { per_second, burst } = self.rates.rate(now, speaker);
         Rate { per_second: part.min(per_second), burst }
     }
 }
@@ -126,7 +130,7 @@ impl PublishLimit {
     }
 
     /// Accounts for a frame of this many bytes. Returns whether the peer had already sent more than any node publishes.
-    pub(super) fn are_too_many(&mut self, now: Instant, bytes: usize) -> bool {
+    pub(super) fn spend_and_check_excess(&mut self, now: Instant, bytes: usize) -> bool {
         let too_many = self.0.wait(now).is_some();
         self.0.spend(now, bytes as u64 + COST);
         too_many
@@ -156,15 +160,19 @@ mod tests {
 
     /// Returns how many frames of an author are accepted at once, if the author sends as many as possible.
     fn heard(shares: &mut AuthorLimits, now: Instant, author: AuthorId) -> usize {
-        (0..100_000)
-            .take_while(|_| shares.may(now, &author).then(|| shares.spend(now, author, FRAME)).is_some())
-            .count()
+        let mut frames = 0;
+        while frames < 100_000 && shares.allows(now, &author) {
+            shares.spend(now, author, FRAME);
+            frames += 1;
+        }
+        frames
     }
 
     #[test]
     fn author_is_read_at_its_offset_in_the_frame() {
         let keys = Keypair::from_seed([1; 32]);
-        let (room, time) = (RoomId([7; 32]), Timestamp(5));
+        let room = RoomId([7; 32]);
+        let time = Timestamp(5);
         let draft = Draft { room, seq: 0, time, prev: None, seen: Vec::new(), kind: 0, body: b"hello".to_vec() };
         assert_eq!(author_of(draft.sign(&keys).unwrap().bytes()), Some(keys.author()));
         assert_eq!(author_of(b"short"), None);
@@ -176,8 +184,8 @@ mod tests {
         let mut shares = AuthorLimits::new(now);
         let burst = heard(&mut shares, now, author(1));
         assert_eq!(burst, 16);
-        assert!(!shares.may(now, &author(1)));
-        assert!(shares.may(now, &author(2)));
+        assert!(!shares.allows(now, &author(1)));
+        assert!(shares.allows(now, &author(2)));
         let later = heard(&mut shares, now + SECOND, author(1));
         assert!((16..=17).contains(&later), "it goes on, and never more at once: {later}");
     }
@@ -209,14 +217,14 @@ mod tests {
     fn thousand_authors_do_not_starve_an_established_one() {
         let now = Instant::now();
         let mut shares = AuthorLimits::new(now);
-        shares.are_here(BTreeSet::from([author(5000)]));
+        shares.set_connected(BTreeSet::from([author(5000)]));
         let heard: usize = (0..1000).map(|n| heard(&mut shares, now, author(n))).sum();
         assert!(heard as u64 * FRAME as u64 <= ALL.burst + FRAME as u64, "{heard}");
-        assert!(!shares.may(now, &author(4000)), "nobody else is heard");
-        assert!(shares.may(now, &author(5000)));
+        assert!(!shares.allows(now, &author(4000)), "nobody else is heard");
+        assert!(shares.allows(now, &author(5000)));
         for n in 0..200 {
             let at = now + SECOND * n / 200;
-            assert!(shares.may(at, &author(5000)));
+            assert!(shares.allows(at, &author(5000)));
             shares.spend(at, author(5000), 300);
         }
         for n in 0..3000 {
@@ -229,16 +237,18 @@ mod tests {
     #[test]
     fn sender_that_cannot_know_the_limit_is_no_flooder() {
         let start = Instant::now();
-        let (mut theirs, mut ours, mut words) =
-            (AuthorLimits::new(start), AuthorLimits::new(start), PublishLimit::new(start));
-        let (mut said, mut heard) = (0, 0);
+        let mut theirs = AuthorLimits::new(start);
+        let mut ours = AuthorLimits::new(start);
+        let mut publish_limit = PublishLimit::new(start);
+        let mut said = 0;
+        let mut heard = 0;
         for now in (0..6000).map(|n| start + SECOND * n / 100) {
             ours.spend(now, author(2), 200);
             while theirs.publishes_in(now).is_none() {
                 theirs.spend_own(now, FRAME);
                 said += 1;
-                assert!(!words.are_too_many(now, FRAME), "after {said} frames");
-                if ours.may(now, &author(1)) {
+                assert!(!publish_limit.spend_and_check_excess(now, FRAME), "after {said} frames");
+                if ours.allows(now, &author(1)) {
                     ours.spend(now, author(1), FRAME);
                     heard += 1;
                 }
@@ -246,13 +256,14 @@ mod tests {
         }
         assert!(heard < said / 2, "{heard} of {said}");
         let end = start + 60 * SECOND;
-        assert!((0..100).any(|_| words.are_too_many(end, FRAME)), "and who does flood is found out");
+        assert!((0..100).any(|_| publish_limit.spend_and_check_excess(end, FRAME)), "and who does flood is found out");
     }
 
     #[test]
     fn a_node_publishes_less_than_others_take() {
         let now = Instant::now();
-        let (mut shares, mut others) = (AuthorLimits::new(now), AuthorLimits::new(now));
+        let mut shares = AuthorLimits::new(now);
+        let mut others = AuthorLimits::new(now);
         for n in 0..60 {
             let at = now + SECOND * n;
             for _ in 0..1000 {
@@ -260,7 +271,7 @@ mod tests {
                     break;
                 }
                 shares.spend_own(at, FRAME);
-                assert!(others.may(at, &author(1)));
+                assert!(others.allows(at, &author(1)));
                 others.spend(at, author(1), FRAME);
             }
         }

@@ -21,7 +21,7 @@ pub(super) const AUTHOR: Rate = Rate { per_second: 6 * 1024 * 1024, burst: 1024 
 pub(super) const AMONG_OTHERS: u64 = 1024 * 1024;
 pub(super) const LOUDER: u64 = 3;
 /// The length of a counting period.
-const LATELY: Duration = Duration::from_secs(1);
+const PERIOD: Duration = Duration::from_secs(1);
 
 /// Another node's author, or `None` for this node's own.
 pub(super) type Speaker = Option<AuthorId>;
@@ -32,49 +32,61 @@ pub(super) struct AuthorRates {
     /// When the current period began.
     since: Instant,
     counted: BTreeMap<Speaker, u64>,
-    /// The two loudest speakers of this period with their bytes, and those of the period before.
-    loudest: [(Speaker, u64); 2],
-    before: [(Speaker, u64); 2],
+    /// The two loudest speakers of this period, the louder one first.
+    loudest: [Volume; 2],
+    /// The same for the period before.
+    before: [Volume; 2],
+}
+
+/// How much a speaker has said in one period.
+#[derive(Clone, Copy, Debug, Default)]
+struct Volume {
+    speaker: Speaker,
+    bytes: u64,
 }
 
 impl AuthorRates {
     pub(super) fn new(now: Instant) -> Self {
-        Self { since: now, counted: BTreeMap::new(), loudest: [(None, 0); 2], before: [(None, 0); 2] }
+        Self { since: now, counted: BTreeMap::new(), loudest: Default::default(), before: Default::default() }
     }
 
     /// Counts what a speaker has said.
     pub(super) fn count(&mut self, now: Instant, speaker: Speaker, bytes: u64) {
-        self.pass(now);
+        self.advance_period(now);
         // If there are more authors than this, little is left for each anyway.
         if self.counted.len() >= MAX_AUTHORS && !self.counted.contains_key(&speaker) {
             return;
         }
         let counted = self.counted.entry(speaker).or_default();
         *counted += bytes;
-        let place = usize::from(self.loudest[0].0 != speaker);
-        if place == 0 || self.loudest[1].0 == speaker || *counted > self.loudest[1].1 {
-            self.loudest[place] = (speaker, *counted);
+        let volume = Volume { speaker, bytes: *counted };
+
+        let [first, second] = &mut self.loudest;
+        if first.speaker == speaker {
+            *first = volume;
+        } else if second.speaker == speaker || volume.bytes > second.bytes {
+            *second = volume;
         }
-        if self.loudest[0].1 < self.loudest[1].1 {
-            self.loudest.swap(0, 1);
+        if first.bytes < second.bytes {
+            std::mem::swap(first, second);
         }
     }
 
-    fn pass(&mut self, now: Instant) {
+    fn advance_period(&mut self, now: Instant) {
         let passed = now.saturating_duration_since(self.since);
-        if passed >= LATELY {
+        if passed >= PERIOD {
             let loudest = std::mem::take(&mut self.loudest);
-            self.before = if passed < 2 * LATELY { loudest } else { Default::default() };
+            self.before = if passed < 2 * PERIOD { loudest } else { Default::default() };
             self.counted.clear();
             self.since = now;
         }
     }
 
-    /// Returns how much the loudest other speaker says in [`LATELY`].
+    /// Returns how much the loudest other speaker says in [`PERIOD`].
     fn of_others(&mut self, now: Instant, speaker: Speaker) -> u64 {
-        self.pass(now);
-        let others = self.loudest.iter().chain(&self.before).filter(|(other, _)| *other != speaker);
-        others.map(|(_, bytes)| *bytes).max().unwrap_or(0)
+        self.advance_period(now);
+        let others = self.loudest.iter().chain(&self.before).filter(|volume| volume.speaker != speaker);
+        others.map(|volume| volume.bytes).max().unwrap_or(0)
     }
 
     /// Returns how much a speaker may say.
@@ -112,7 +124,7 @@ mod tests {
         loudness.count(now, Some(author(1)), 1);
         assert_eq!(loudness.of_others(now, Some(author(1))), 6);
         assert_eq!(loudness.of_others(now, None), 7);
-        assert_eq!(loudness.of_others(now + LATELY, None), 7, "that was lately");
-        assert_eq!(loudness.of_others(now + 2 * LATELY, None), 0, "that is over");
+        assert_eq!(loudness.of_others(now + PERIOD, None), 7, "that was lately");
+        assert_eq!(loudness.of_others(now + 2 * PERIOD, None), 0, "that is over");
     }
 }

@@ -1,57 +1,66 @@
-//! Splits frames that name thousands of topics into portions.
+//! Splits frames that name thousands of topics into chunks.
 //!
 //! A node in thousands of rooms names all of them to a new peer in one frame. When gossipsub meets a peer in n topics at
 //! once, it compares each with each, and the network task would stand still meanwhile. So gossipsub gets such a frame in
-//! portions, between which everything else has its turn.
+//! chunks, between which everything else has its turn.
 
 use std::{collections::VecDeque, hash::Hash};
 
 use libp2p::{PeerId, swarm::ConnectionId};
 
-use super::behaviour::FromHandler;
+use super::FromHandler;
 
-/// How many topics a portion names.
-const PORTION: usize = 256;
+/// How many topics a chunk names.
+const CHUNK_TOPICS: usize = 256;
 
-/// The portions that gossipsub has not received yet, in order.
+/// The chunks that gossipsub has not received yet, in order.
 #[derive(Debug, Default)]
-pub(super) struct Chunks(VecDeque<(PeerId, ConnectionId, FromHandler)>);
+pub(super) struct Chunks(VecDeque<Chunk>);
+
+#[derive(Debug)]
+pub(super) struct Chunk {
+    pub(super) peer: PeerId,
+    pub(super) connection: ConnectionId,
+    pub(super) event: FromHandler,
+}
 
 impl Chunks {
     /// Handles an event from a connection. Returns it if gossipsub can have it at once.
     pub(super) fn take(&mut self, peer: PeerId, id: ConnectionId, event: FromHandler) -> Option<FromHandler> {
         let FromHandler::Message { mut rpc, invalid_messages } = event else { return Some(event) };
         // Events of one connection must stay in order.
-        let behind = self.0.iter().any(|(_, before, _)| *before == id);
-        if !behind && rpc.subscriptions.len() <= PORTION {
+        let must_queue = self.0.iter().any(|chunk| chunk.connection == id);
+        if !must_queue && rpc.subscriptions.len() <= CHUNK_TOPICS {
             return Some(FromHandler::Message { rpc, invalid_messages });
         }
         let mut subscriptions = std::mem::take(&mut rpc.subscriptions).into_iter().peekable();
         // The frame's other contents come last, because they may concern any of its topics.
-        let mut nothing = rpc.clone();
-        nothing.messages.clear();
-        nothing.control_msgs.clear();
+        let mut empty_frame = rpc.clone();
+        empty_frame.messages.clear();
+        empty_frame.control_msgs.clear();
         loop {
-            let portion: Vec<_> = subscriptions.by_ref().take(PORTION).collect();
+            let chunk: Vec<_> = subscriptions.by_ref().take(CHUNK_TOPICS).collect();
             if subscriptions.peek().is_none() {
-                rpc.subscriptions = portion;
-                self.0.push_back((peer, id, FromHandler::Message { rpc, invalid_messages }));
+                rpc.subscriptions = chunk;
+                let event = FromHandler::Message { rpc, invalid_messages };
+                self.0.push_back(Chunk { peer, connection: id, event });
                 return None;
             }
-            let mut rpc = nothing.clone();
-            rpc.subscriptions = portion;
-            self.0.push_back((peer, id, FromHandler::Message { rpc, invalid_messages: Vec::new() }));
+            let mut rpc = empty_frame.clone();
+            rpc.subscriptions = chunk;
+            let event = FromHandler::Message { rpc, invalid_messages: Vec::new() };
+            self.0.push_back(Chunk { peer, connection: id, event });
         }
     }
 
-    /// Returns the next portion.
-    pub(super) fn next(&mut self) -> Option<(PeerId, ConnectionId, FromHandler)> {
+    /// Returns the next chunk.
+    pub(super) fn next(&mut self) -> Option<Chunk> {
         self.0.pop_front()
     }
 
-    /// Drops the portions of a closed connection.
+    /// Drops the chunks of a closed connection.
     pub(super) fn closed(&mut self, id: ConnectionId) {
-        self.0.retain(|(_, of, _)| *of != id);
+        self.0.retain(|chunk| chunk.connection != id);
     }
 }
 

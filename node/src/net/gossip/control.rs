@@ -21,7 +21,7 @@ use super::chunks::size;
 use crate::util::token_bucket::{Rate, TokenBucket};
 
 /// How many control messages of a frame are processed.
-const MOST: usize = 4;
+const MAX_PER_FRAME: usize = 4;
 /// The greatest length of a control message, as [`size`] counts it. One with a topic has some 100 bytes.
 const LONGEST: u64 = 128;
 
@@ -31,11 +31,11 @@ const PRUNES: Rate = Rate { per_second: 8, burst: 32 * 1024 };
 
 /// Drops what gossipsub should not process.
 #[derive(Debug)]
-pub(super) struct Control {
+pub(super) struct ControlFilter {
     prunes: TokenBucket,
 }
 
-impl Control {
+impl ControlFilter {
     pub(super) fn new(now: Instant) -> Self {
         Self { prunes: TokenBucket::full(PRUNES, now) }
     }
@@ -43,9 +43,12 @@ impl Control {
     /// Returns how many messages were dropped.
     pub(super) fn strip(&mut self, now: Instant, messages: &mut Vec<impl Debug + Hash>) -> usize {
         let before = messages.len();
-        messages.truncate(MOST);
+        messages.truncate(MAX_PER_FRAME);
         messages.retain(|message| size(message) <= LONGEST && !is_one_of(message, &["IHave", "IWant"]));
-        messages.retain(|message| !is_one_of(message, &["Prune"]) || self.prunes.take(now));
+        messages.retain(|message| {
+            let is_prune = is_one_of(message, &["Prune"]);
+            if is_prune { self.prunes.take(now) } else { true }
+        });
         before - messages.len()
     }
 }
@@ -53,19 +56,22 @@ impl Control {
 /// Whether this is one of the variants with these names. gossipsub does not export the type, so the variant is told by its
 /// name in the debug output, which comes first.
 pub(super) fn is_one_of(message: &impl Debug, names: &[&str]) -> bool {
-    struct Name<'a>(&'a [&'a str], bool);
+    struct NameMatcher<'a> {
+        names: &'a [&'a str],
+        is_match: bool,
+    }
 
-    impl Write for Name<'_> {
+    impl Write for NameMatcher<'_> {
         fn write_str(&mut self, name: &str) -> fmt::Result {
-            self.1 = self.0.contains(&name);
+            self.is_match = self.names.contains(&name);
             // The rest, which may be long, does not matter.
             Err(fmt::Error)
         }
     }
 
-    let mut name = Name(names, false);
-    let _ = write!(name, "{message:?}");
-    name.1
+    let mut matcher = NameMatcher { names, is_match: false };
+    let _ = write!(matcher, "{message:?}");
+    matcher.is_match
 }
 
 #[cfg(test)]
@@ -87,7 +93,7 @@ mod tests {
     #[test]
     fn valid_control_messages_are_kept() {
         let id = [7; 20];
-        let mut control = super::Control::new(Instant::now());
+        let mut control = ControlFilter::new(Instant::now());
         let mut strip = |messages: &mut Vec<Control>| control.strip(Instant::now(), messages);
         let mut messages = vec![Control::Graft("a".repeat(64)), Control::IDontWant(vec![id])];
         assert_eq!((strip(&mut messages), messages.len()), (0, 2));
@@ -99,13 +105,13 @@ mod tests {
             assert_eq!((strip(&mut messages), messages.len()), (1, 2), "{count}");
         }
         messages.extend((0..1000).map(|_| Control::IDontWant(vec![id])));
-        assert_eq!((strip(&mut messages), messages.len()), (998, MOST));
+        assert_eq!((strip(&mut messages), messages.len()), (998, MAX_PER_FRAME));
     }
 
     #[test]
     fn prunes_are_bounded() {
         let now = Instant::now();
-        let mut control = super::Control::new(now);
+        let mut control = ControlFilter::new(now);
         let mut kept = |now| {
             let mut messages = vec![Control::Prune("a".repeat(64))];
             control.strip(now, &mut messages);

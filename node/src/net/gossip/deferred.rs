@@ -15,11 +15,12 @@ use libp2p::{PeerId, gossipsub::MessageId};
 use tokio::time::{Instant, Sleep, sleep_until};
 
 /// How many frames may wait. Further ones are forwarded at once.
-const MOST: usize = 256;
+const MAX_DEFERRED: usize = 256;
 /// The shortest and the longest wait, for each peer of the crowd.
-const WAIT: (Duration, Duration) = (Duration::from_millis(1), Duration::from_millis(4));
+const MIN_WAIT: Duration = Duration::from_millis(1);
+const MAX_WAIT: Duration = Duration::from_millis(4);
 /// In a larger crowd the wait does not grow, because gossipsub keeps a frame for only 2 s.
-const LARGEST: usize = 200;
+const LARGEST_CROWD: usize = 200;
 
 /// The ids of the waiting frames and their senders, by the time when they are due.
 #[derive(Debug, Default)]
@@ -31,10 +32,10 @@ pub(super) struct Deferred {
 impl Deferred {
     /// Adds a frame for a crowd of this many peers. Returns false if too many are waiting.
     pub(super) fn add(&mut self, id: &MessageId, from: PeerId, crowd: usize) -> bool {
-        if self.frames.len() >= MOST {
+        if self.frames.len() >= MAX_DEFERRED {
             return false;
         }
-        let wait = rand::random_range(WAIT.0..WAIT.1) * crowd.min(LARGEST) as u32;
+        let wait = rand::random_range(MIN_WAIT..MAX_WAIT) * crowd.min(LARGEST_CROWD) as u32;
         self.frames.insert((Instant::now() + wait, id.clone()), from);
         self.timer = None;
         true
@@ -43,7 +44,9 @@ impl Deferred {
     /// Returns the next frame that is due.
     pub(super) fn poll(&mut self, cx: &mut Context<'_>) -> Poll<(MessageId, PeerId)> {
         let Some(first) = self.frames.first_entry() else { return Poll::Pending };
-        ready!(self.timer.get_or_insert_with(|| Box::pin(sleep_until(first.key().0))).as_mut().poll(cx));
+        let (due, _) = first.key();
+        let timer = self.timer.get_or_insert_with(|| Box::pin(sleep_until(*due)));
+        ready!(timer.as_mut().poll(cx));
         self.timer = None;
         let ((_, id), from) = first.remove_entry();
         Poll::Ready((id, from))

@@ -8,7 +8,7 @@ use std::fmt::Debug;
 use distchat_crdt::Topic;
 use libp2p::{PeerId, gossipsub::TopicSubscriptionFilter};
 
-use super::{behaviour::FromHandler, control::is_one_of, gossip_topic, room_topic, topics::SubscriptionFilter};
+use super::{FromHandler, control::is_one_of, gossip_topic, room_topic, topics::SubscriptionFilter};
 use crate::net::gate::Gate;
 
 type Subscribe = Box<dyn Fn(&Topic) -> FromHandler + Send>;
@@ -24,29 +24,27 @@ impl Gated {
         Self { gate, subscribe: None }
     }
 
-    /// Takes out of a peer's frame what gossipsub must not see. Returns how many messages that were.
-    pub(super) fn filter(&mut self, peer: PeerId, event: &mut FromHandler, noted: &mut SubscriptionFilter) -> usize {
-        let FromHandler::Message { rpc, .. } = event else { return 0 };
-        if self.subscribe.is_none()
-            && let Some(first) = rpc.subscriptions.iter().find(|it| is_one_of(&it.action, &["Subscribe"]))
-        {
-            let mut pattern = rpc.clone();
-            (pattern.subscriptions, pattern.messages, pattern.control_msgs) = (vec![first.clone()], vec![], vec![]);
-            self.subscribe = Some(Box::new(move |topic| {
-                let mut rpc = pattern.clone();
-                rpc.subscriptions.iter_mut().for_each(|it| it.topic_hash = gossip_topic(topic).hash());
-                FromHandler::Message { rpc, invalid_messages: Vec::new() }
-            }));
+    /// Takes out of a peer's frame what gossipsub must not see. Returns how many messages were removed.
+    pub(super) fn filter(&mut self, peer: PeerId, event: &mut FromHandler, filter: &mut SubscriptionFilter) -> usize {
+        if self.subscribe.is_none() {
+            self.subscribe = subscription_maker(event);
         }
-        noted.read(peer);
+        let FromHandler::Message { rpc, .. } = event else { return 0 };
+
+        filter.set_peer(peer);
         rpc.subscriptions.retain(|subscription| {
             let Some(topic) = room_topic(&subscription.topic_hash) else { return false };
             if is_one_of(&subscription.action, &["Subscribe"]) {
-                return noted.can_subscribe(&subscription.topic_hash) && self.gate.subscribed(&peer, topic);
+                let is_within_limit = filter.can_subscribe(&subscription.topic_hash);
+                if !is_within_limit {
+                    return false;
+                }
+                return self.gate.subscribed(&peer, topic);
             }
             self.gate.unsubscribed(&peer, &topic);
             true
         });
+        // A graft is a request to join the mesh.
         let passes = |topic: Option<Topic>| topic.is_none_or(|topic| !self.gate.holds(&peer, &topic));
         rpc.control_msgs.retain(|message| !is_one_of(message, &["Graft"]) || passes(topic_in(message)));
         let before = rpc.messages.len();
@@ -58,6 +56,23 @@ impl Gated {
     pub(super) fn subscription(&self, topic: &Topic) -> Option<FromHandler> {
         self.subscribe.as_ref().map(|subscribe| subscribe(topic))
     }
+}
+
+/// Returns a function that makes subscriptions by copying one from this frame, if the frame has any.
+fn subscription_maker(event: &FromHandler) -> Option<Subscribe> {
+    let FromHandler::Message { rpc, .. } = event else { return None };
+    let first = rpc.subscriptions.iter().find(|subscription| is_one_of(&subscription.action, &["Subscribe"]))?;
+    let mut template = rpc.clone();
+    template.subscriptions = vec![first.clone()];
+    template.messages = Vec::new();
+    template.control_msgs = Vec::new();
+    Some(Box::new(move |topic: &Topic| {
+        let mut rpc = template.clone();
+        for subscription in &mut rpc.subscriptions {
+            subscription.topic_hash = gossip_topic(topic).hash();
+        }
+        FromHandler::Message { rpc, invalid_messages: Vec::new() }
+    }))
 }
 
 /// Returns the topic of a control message, from its debug output.

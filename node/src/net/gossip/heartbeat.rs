@@ -4,6 +4,8 @@
 
 use std::time::{Duration, Instant};
 
+use super::{FromHandler, control::is_one_of};
+
 /// How long the heartbeat goes on after a frame: until that has left the cache.
 const AFTER_FRAME: Duration = Duration::from_secs(6);
 /// The same after something that may change a mesh: until its back-offs are over.
@@ -24,17 +26,27 @@ impl Heartbeat {
     }
 
     /// Notes that a frame was published, received or judged.
-    pub(super) fn frame(&mut self, now: Instant) {
-        self.go_on(now + AFTER_FRAME);
+    pub(super) fn note_frame(&mut self, now: Instant) {
+        self.beat_until(now + AFTER_FRAME);
     }
 
     /// Notes a change of connections or subscriptions, a graft or a prune.
-    pub(super) fn change(&mut self, now: Instant) {
-        self.go_on(now + AFTER_CHANGE);
+    pub(super) fn note_change(&mut self, now: Instant) {
+        self.beat_until(now + AFTER_CHANGE);
     }
 
-    fn go_on(&mut self, until: Instant) {
-        *self = Self { rests_at: self.rests_at.max(until), drained: None };
+    /// Notes an event from a connection.
+    pub(super) fn note_received(&mut self, now: Instant, event: &FromHandler) {
+        if changes_mesh(event) {
+            self.note_change(now);
+        } else {
+            self.note_frame(now);
+        }
+    }
+
+    fn beat_until(&mut self, until: Instant) {
+        self.rests_at = self.rests_at.max(until);
+        self.drained = None;
     }
 
     pub(super) fn drained(&mut self, now: Instant) {
@@ -47,8 +59,19 @@ impl Heartbeat {
 
     /// Whether gossipsub is to be polled.
     pub(super) fn is_due(&self, now: Instant, is_connected: bool) -> bool {
-        self.is_lively(now) || self.drained.is_none_or(|at| is_connected && at + RESTING <= now)
+        if self.is_lively(now) {
+            return true;
+        }
+        match self.drained {
+            Some(drained_at) => is_connected && drained_at + RESTING <= now,
+            None => true,
+        }
     }
+}
+
+fn changes_mesh(event: &FromHandler) -> bool {
+    let FromHandler::Message { rpc, .. } = event else { return false };
+    !rpc.subscriptions.is_empty() || rpc.control_msgs.iter().any(|message| is_one_of(message, &["Graft", "Prune"]))
 }
 
 #[cfg(test)]
@@ -58,9 +81,10 @@ mod tests {
     #[test]
     fn rests_only_after_back_offs_and_with_nothing_to_report() {
         let start = Instant::now();
-        let (mut heartbeat, later) = (Heartbeat::new(start), start + AFTER_CHANGE);
-        heartbeat.change(start);
-        heartbeat.frame(start);
+        let mut heartbeat = Heartbeat::new(start);
+        let later = start + AFTER_CHANGE;
+        heartbeat.note_change(start);
+        heartbeat.note_frame(start);
         assert!(heartbeat.is_lively(later - AFTER_FRAME) && !heartbeat.is_lively(later));
         assert!(heartbeat.is_due(later, false), "the process was stopped with an event waiting");
         heartbeat.drained(later);

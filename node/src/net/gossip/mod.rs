@@ -12,6 +12,7 @@ use libp2p::{
         Behaviour, Config, ConfigBuilder, IdentTopic, Message, MessageAcceptance, MessageAuthenticity, MessageId,
         TopicHash, ValidationMode,
     },
+    swarm::THandlerOutEvent,
 };
 use ring::digest;
 
@@ -21,8 +22,12 @@ mod behaviour;
 mod chunks;
 mod control;
 mod deferred;
+mod forwarding;
 mod gated;
+mod handler;
 mod heartbeat;
+mod intake;
+mod peer_limits;
 pub(super) mod publish_queue;
 mod read_limit;
 mod topics;
@@ -46,7 +51,10 @@ pub(super) const QUEUE: usize = 256;
 /// The length of a message id.
 const ID_LEN: usize = 20;
 
-type Gossipsub = Behaviour<topics::Own, topics::SubscriptionFilter>;
+type Gossipsub = Behaviour<topics::OwnTopics, topics::SubscriptionFilter>;
+
+/// An event from gossipsub's connection handler.
+type FromHandler = THandlerOutEvent<Gossipsub>;
 
 /// What a room returns with its verdict on a frame.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,12 +62,22 @@ pub(crate) struct GossipTicket {
     pub(super) id: MessageId,
     pub(super) from: PeerId,
     pub(super) topic: Topic,
-    /// The frame's claimed author, whether the sender has entered as this author, and the frame's length.
+    /// The author that the frame claims to have.
     author: AuthorId,
-    is_own: bool,
+    /// Whether the sender has entered the room as this author.
+    is_from_author: bool,
     bytes: usize,
     /// Whether the sender says more as this author than any node publishes.
     floods: bool,
+}
+
+impl GossipTicket {
+    fn new(id: MessageId, from: PeerId, entered_as: Option<AuthorId>, topic: Topic, frame: &[u8]) -> Self {
+        // A frame too short to contain an author is too short for a message, but that is for the room to say.
+        let author = author_limits::author_of(frame).unwrap_or(AuthorId([0; 32]));
+        let is_from_author = entered_as == Some(author);
+        Self { id, from, topic, author, is_from_author, bytes: frame.len(), floods: false }
+    }
 }
 
 /// Converts a room's verdict for gossipsub.
@@ -81,9 +99,9 @@ pub(super) fn room_topic(hash: &TopicHash) -> Option<Topic> {
     Topic::from_hex(hash.as_str())
 }
 
-fn gossipsub(own: topics::Own, noted: topics::SubscriptionFilter) -> Result<Gossipsub, String> {
-    let config = config().map_err(|e| e.to_string())?;
-    Behaviour::new_with_subscription_filter_and_transform(MessageAuthenticity::Anonymous, config, noted, own)
+fn gossipsub(own: topics::OwnTopics, filter: topics::SubscriptionFilter) -> Result<Gossipsub, String> {
+    let config = config().map_err(|error| error.to_string())?;
+    Behaviour::new_with_subscription_filter_and_transform(MessageAuthenticity::Anonymous, config, filter, own)
         .map_err(str::to_owned)
 }
 
@@ -153,7 +171,7 @@ mod tests {
 
     #[test]
     fn the_settings_are_accepted() {
-        let own = topics::Own::default();
+        let own = topics::OwnTopics::default();
         assert!(gossipsub(own.clone(), topics::SubscriptionFilter::new(own)).is_ok());
         // An encrypted payload with its topic and the rest of its frame.
         const FRAME: usize = MAX_GOSSIP + SEAL_LEN + 100;

@@ -16,14 +16,14 @@ pub(crate) struct Publication {
     pub(crate) topic: Topic,
     pub(crate) sealed: Vec<u8>,
     /// The frame's share of [`MOST_BYTES`], which is free again when the frame is dropped.
-    _place: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
 }
 
 /// The sending end of the queue.
 #[derive(Clone, Debug)]
 pub(crate) struct Publisher {
     queue: mpsc::Sender<Publication>,
-    places: Arc<Semaphore>,
+    free_bytes: Arc<Semaphore>,
 }
 
 /// The receiving end of the queue.
@@ -31,15 +31,15 @@ pub(crate) type Publications = mpsc::Receiver<Publication>;
 
 pub(crate) fn queue() -> (Publisher, Publications) {
     let (queue, publications) = mpsc::channel(MOST_FRAMES);
-    (Publisher { queue, places: Arc::new(Semaphore::new(MOST_BYTES)) }, publications)
+    (Publisher { queue, free_bytes: Arc::new(Semaphore::new(MOST_BYTES)) }, publications)
 }
 
 impl Publisher {
     /// Adds a frame. Returns false if too many are waiting.
     pub(crate) fn publish(&self, topic: Topic, sealed: Vec<u8>) -> bool {
         let bytes = u32::try_from(sealed.len()).unwrap_or(u32::MAX);
-        let place = Arc::clone(&self.places).try_acquire_many_owned(bytes);
-        place.is_ok_and(|place| self.queue.try_send(Publication { topic, sealed, _place: place }).is_ok())
+        let Ok(permit) = Arc::clone(&self.free_bytes).try_acquire_many_owned(bytes) else { return false };
+        self.queue.try_send(Publication { topic, sealed, _permit: permit }).is_ok()
     }
 }
 

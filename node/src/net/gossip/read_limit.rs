@@ -51,16 +51,20 @@ impl Blame {
     }
 
     fn spend(&mut self, now: Instant, bytes: u64) {
-        let since = self.low_since(now);
+        self.refresh(now);
         self.bucket.spend(now, bytes);
-        self.low_since = since.or(Some(now));
-        self.low_since(now);
+        if self.low_since.is_none() {
+            self.low_since = Some(now);
+        }
+        self.refresh(now);
     }
 
-    fn low_since(&mut self, now: Instant) -> Option<Instant> {
+    /// Clears `low_since` if at least half of the limit is left.
+    fn refresh(&mut self, now: Instant) {
         let is_low = self.bucket.left(now) < self.bucket.burst() / 2;
-        self.low_since = self.low_since.filter(|_| is_low);
-        self.low_since
+        if !is_low {
+            self.low_since = None;
+        }
     }
 }
 
@@ -68,7 +72,7 @@ impl Blame {
 #[derive(Debug)]
 pub(super) struct ReadLimit {
     own: Mutex<TokenBucket>,
-    /// What is left of the same share if only that is counted for which the peer is to blame. A room member may forward what
+    /// The same limit, but charged only with the costs for which the peer is to blame. A room member may forward what
     /// is new to it, but not to this node.
     blame: Mutex<Blame>,
     member: AtomicBool,
@@ -83,12 +87,13 @@ fn locked<T>(share: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
 
 impl ReadLimit {
     pub(super) fn new(now: Instant, strangers: Strangers) -> Self {
-        let (own, blame) = (Mutex::new(TokenBucket::full(STRANGER, now)), Mutex::new(Blame::new(STRANGER, now)));
+        let own = Mutex::new(TokenBucket::full(STRANGER, now));
+        let blame = Mutex::new(Blame::new(STRANGER, now));
         Self { own, blame, member: AtomicBool::new(false), ended: AtomicBool::new(false), strangers }
     }
 
     /// Notes that the peer has entered a room.
-    pub(super) fn is_member(&self, now: Instant) {
+    pub(super) fn promote_to_member(&self, now: Instant) {
         if !self.member.swap(true, Ordering::Relaxed) {
             *locked(&self.own) = TokenBucket::full(MEMBER, now);
             *locked(&self.blame) = Blame::new(MEMBER, now);
@@ -129,7 +134,9 @@ impl ReadLimit {
 
     /// Whether the peer keeps sending more than its share although it is read slowly.
     pub(super) fn floods(&self, now: Instant) -> bool {
-        locked(&self.blame).low_since(now).is_some_and(|since| now.saturating_duration_since(since) >= PATIENCE)
+        let mut blame = locked(&self.blame);
+        blame.refresh(now);
+        blame.low_since.is_some_and(|since| now.saturating_duration_since(since) >= PATIENCE)
     }
 }
 
@@ -140,13 +147,14 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     /// Reads frames of this length from an endless stream for some time. Returns how many were read.
-    fn read_in(pace: &ReadLimit, start: Instant, time: Duration, length: u64) -> u64 {
-        let (mut now, mut count) = (start, 0);
+    fn read_in(limit: &ReadLimit, start: Instant, time: Duration, length: u64) -> u64 {
+        let mut now = start;
+        let mut count = 0;
         while now < start + time {
-            match pace.wait(now) {
+            match limit.wait(now) {
                 Some(wait) => now += wait,
                 None => {
-                    pace.spend(now, length);
+                    limit.spend(now, length);
                     count += 1;
                 }
             }
@@ -157,53 +165,53 @@ mod tests {
     #[test]
     fn a_stranger_is_read_at_its_rate_and_a_member_at_a_higher_one() {
         let now = Instant::now();
-        let pace = ReadLimit::new(now, Strangers::new(now));
+        let limit = ReadLimit::new(now, Strangers::new(now));
         let frame = 1024;
         let expected = (STRANGER.burst + 10 * STRANGER.per_second) / (COST + frame);
-        assert!(read_in(&pace, now, 10 * SECOND, frame).abs_diff(expected) < 20);
-        pace.is_member(now + 10 * SECOND);
+        assert!(read_in(&limit, now, 10 * SECOND, frame).abs_diff(expected) < 20);
+        limit.promote_to_member(now + 10 * SECOND);
         let expected = (MEMBER.burst + 10 * MEMBER.per_second) / (COST + frame);
-        assert!(read_in(&pace, now + 10 * SECOND, 10 * SECOND, frame).abs_diff(expected) < expected / 50);
+        assert!(read_in(&limit, now + 10 * SECOND, 10 * SECOND, frame).abs_diff(expected) < expected / 50);
     }
 
     #[test]
     fn strangers_have_a_share_in_common() {
         let now = Instant::now();
         let strangers = Strangers::new(now);
-        let paces: Vec<_> = (0..100).map(|_| ReadLimit::new(now, strangers.clone())).collect();
-        let read: u64 = paces.iter().map(|pace| read_in(pace, now, SECOND, 0)).sum();
+        let limits: Vec<_> = (0..100).map(|_| ReadLimit::new(now, strangers.clone())).collect();
+        let read: u64 = limits.iter().map(|limit| read_in(limit, now, SECOND, 0)).sum();
         assert!(read * COST <= STRANGERS.burst + 2 * STRANGERS.per_second, "{read}");
         let member = ReadLimit::new(now, strangers);
-        member.is_member(now);
+        member.promote_to_member(now);
         assert_eq!(member.wait(now), None, "members do not wait for strangers");
     }
 
     #[test]
     fn sustained_flood_is_distinguished_from_a_burst() {
         let now = Instant::now();
-        let pace = ReadLimit::new(now, Strangers::new(now));
-        pace.spend(now, STRANGER.burst);
-        assert!(!pace.floods(now + PATIENCE - SECOND));
-        assert!(!pace.floods(now + PATIENCE + SECOND), "by then its share is full again");
-        read_in(&pace, now + 2 * PATIENCE, PATIENCE + SECOND, 1024);
-        assert!(pace.floods(now + 3 * PATIENCE + SECOND));
-        pace.is_member(now + 3 * PATIENCE + SECOND);
-        assert!(!pace.floods(now + 3 * PATIENCE + SECOND), "a member has more");
-        read_in(&pace, now + 4 * PATIENCE, PATIENCE + 4 * SECOND, 60_000);
-        assert!(pace.floods(now + 5 * PATIENCE + 4 * SECOND), "and not all that there is");
+        let limit = ReadLimit::new(now, Strangers::new(now));
+        limit.spend(now, STRANGER.burst);
+        assert!(!limit.floods(now + PATIENCE - SECOND));
+        assert!(!limit.floods(now + PATIENCE + SECOND), "by then its share is full again");
+        read_in(&limit, now + 2 * PATIENCE, PATIENCE + SECOND, 1024);
+        assert!(limit.floods(now + 3 * PATIENCE + SECOND));
+        limit.promote_to_member(now + 3 * PATIENCE + SECOND);
+        assert!(!limit.floods(now + 3 * PATIENCE + SECOND), "a member has more");
+        read_in(&limit, now + 4 * PATIENCE, PATIENCE + 4 * SECOND, 60_000);
+        assert!(limit.floods(now + 5 * PATIENCE + 4 * SECOND), "and not all that there is");
     }
 
     #[test]
     fn a_member_is_not_blamed_for_what_others_have_delivered() {
         let now = Instant::now();
-        let pace = ReadLimit::new(now, Strangers::new(now));
-        pace.is_member(now);
+        let limit = ReadLimit::new(now, Strangers::new(now));
+        limit.promote_to_member(now);
         for second in 0..60 {
             let now = now + second * SECOND;
-            pace.slow(now, MEMBER.per_second);
-            pace.spend(now, MEMBER.per_second / 4);
+            limit.slow(now, MEMBER.per_second);
+            limit.spend(now, MEMBER.per_second / 4);
         }
-        assert!(pace.wait(now + 60 * SECOND).is_some(), "it is read slowly");
-        assert!(!pace.floods(now + 60 * SECOND), "and not refused");
+        assert!(limit.wait(now + 60 * SECOND).is_some(), "it is read slowly");
+        assert!(!limit.floods(now + 60 * SECOND), "and not refused");
     }
 }

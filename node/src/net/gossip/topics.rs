@@ -27,12 +27,12 @@ use crate::net::counters::Counting;
 
 /// The topics of this node's rooms. It counts the received messages.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Own {
+pub(crate) struct OwnTopics {
     topics: Arc<RwLock<BTreeSet<Topic>>>,
-    pub(super) counting: Arc<Counting>,
+    counting: Arc<Counting>,
 }
 
-impl Own {
+impl OwnTopics {
     pub(super) fn new(counting: Arc<Counting>) -> Self {
         Self { topics: Arc::default(), counting }
     }
@@ -46,12 +46,12 @@ impl Own {
     }
 
     fn has(&self, hash: &TopicHash) -> bool {
-        room_topic(hash)
-            .is_some_and(|topic| self.topics.read().unwrap_or_else(PoisonError::into_inner).contains(&topic))
+        let Some(topic) = room_topic(hash) else { return false };
+        self.topics.read().unwrap_or_else(PoisonError::into_inner).contains(&topic)
     }
 }
 
-impl DataTransform for Own {
+impl DataTransform for OwnTopics {
     fn inbound_transform(&self, raw: RawMessage) -> io::Result<Message> {
         if !self.has(&raw.topic) {
             self.counting.gossip_foreign.add();
@@ -76,41 +76,41 @@ const FOREIGN_POOL: usize = 128 * 1024;
 /// Decides which subscriptions of peers gossipsub notes.
 #[derive(Clone, Debug)]
 pub(crate) struct SubscriptionFilter {
-    own: Own,
-    foreign: Arc<Mutex<Foreign>>,
+    own: OwnTopics,
+    foreign: Arc<Mutex<ForeignSubscriptions>>,
 }
 
 /// How many subscriptions to foreign topics were noted for the connected peers. gossipsub may keep fewer, because
 /// unsubscribing is not counted.
 #[derive(Debug, Default)]
-struct Foreign {
-    of: BTreeMap<PeerId, usize>,
+struct ForeignSubscriptions {
+    by_peer: BTreeMap<PeerId, usize>,
     from_pool: usize,
     /// The peer whose subscriptions are being processed.
-    reading: Option<PeerId>,
+    current_peer: Option<PeerId>,
 }
 
 impl SubscriptionFilter {
-    pub(super) fn new(own: Own) -> Self {
+    pub(super) fn new(own: OwnTopics) -> Self {
         Self { own, foreign: Arc::default() }
     }
 
     /// The lock is held only for moments, and nothing can panic meanwhile. So the data is intact even if the lock is
     /// poisoned.
-    fn foreign(&self) -> MutexGuard<'_, Foreign> {
+    fn foreign(&self) -> MutexGuard<'_, ForeignSubscriptions> {
         self.foreign.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Sets the peer whose subscriptions are processed next.
-    pub(super) fn read(&self, peer: PeerId) {
-        self.foreign().reading = Some(peer);
+    pub(super) fn set_peer(&self, peer: PeerId) {
+        self.foreign().current_peer = Some(peer);
     }
 
     /// Forgets a peer that has disconnected.
     pub(super) fn gone(&self, peer: &PeerId) {
         let mut foreign = self.foreign();
-        let of_it = foreign.of.remove(peer).unwrap_or(0);
-        foreign.from_pool -= of_it.saturating_sub(FOREIGN_OF_ONE);
+        let count = foreign.by_peer.remove(peer).unwrap_or(0);
+        foreign.from_pool -= count.saturating_sub(FOREIGN_OF_ONE);
     }
 }
 
@@ -123,16 +123,16 @@ impl TopicSubscriptionFilter for SubscriptionFilter {
             return false;
         }
         let mut foreign = self.foreign();
-        let Some(peer) = foreign.reading else { return false };
-        let Foreign { of, from_pool, .. } = &mut *foreign;
-        let of_it = of.entry(peer).or_default();
-        if *of_it >= FOREIGN_OF_ONE {
-            if *from_pool >= FOREIGN_POOL || *of_it >= 2 * MAX_TOPICS {
+        let Some(peer) = foreign.current_peer else { return false };
+        let ForeignSubscriptions { by_peer, from_pool, .. } = &mut *foreign;
+        let count = by_peer.entry(peer).or_default();
+        if *count >= FOREIGN_OF_ONE {
+            if *from_pool >= FOREIGN_POOL || *count >= 2 * MAX_TOPICS {
                 return false;
             }
             *from_pool += 1;
         }
-        *of_it += 1;
+        *count += 1;
         true
     }
 }
@@ -149,15 +149,17 @@ mod tests {
     }
 
     /// Returns for how many of these topics a peer's subscription is noted.
-    fn noted(noted: &mut SubscriptionFilter, peer: PeerId, topics: std::ops::Range<u64>) -> usize {
-        noted.read(peer);
-        topics.filter(|n| noted.can_subscribe(&gossip_topic(&topic(*n)).hash())).count()
+    fn noted(filter: &mut SubscriptionFilter, peer: PeerId, topics: std::ops::Range<u64>) -> usize {
+        filter.set_peer(peer);
+        topics.filter(|n| filter.can_subscribe(&gossip_topic(&topic(*n)).hash())).count()
     }
 
     #[test]
     fn own_topics_are_always_noted_and_foreign_ones_as_long_as_there_is_space() {
-        let own = Own::default();
-        (0..100).for_each(|n| own.add(topic(n)));
+        let own = OwnTopics::default();
+        for n in 0..100 {
+            own.add(topic(n));
+        }
         let mut filter = SubscriptionFilter::new(own);
         assert!(!filter.can_subscribe(&TopicHash::from_raw("lobby")));
         let all = MAX_TOPICS as u64;
@@ -179,13 +181,15 @@ mod tests {
             noted(&mut filter, PeerId::random(), 100..all + 100) > MAX_TOPICS - FOREIGN_OF_ONE,
             "what was his is free"
         );
-        peers.iter().chain([&late]).for_each(|peer| filter.gone(peer));
+        for peer in peers.iter().chain([&late]) {
+            filter.gone(peer);
+        }
         assert!(filter.foreign().from_pool <= MAX_TOPICS);
     }
 
     #[test]
     fn foreign_subscriptions_are_bounded() {
-        let mut filter = SubscriptionFilter::new(Own::default());
+        let mut filter = SubscriptionFilter::new(OwnTopics::default());
         let peer = PeerId::random();
         let asked = 3 * MAX_TOPICS;
         assert_eq!((0..asked).map(|_| noted(&mut filter, peer, 7..8)).sum::<usize>(), 2 * MAX_TOPICS);

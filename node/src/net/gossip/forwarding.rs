@@ -1,0 +1,84 @@
+//! Decides when, and to whom, an accepted frame is forwarded.
+//!
+//! An author sends each frame to all its peers. On one LAN these are everybody, so forwarding only adds a second path. That
+//! is worth its cost for a person's words, but not for bulk data: a node that misses such a frame gets it by anti-entropy.
+
+use std::{
+    collections::BTreeSet,
+    task::{Context, Poll},
+};
+
+use distchat_crdt::sync::Verdict;
+use libp2p::{PeerId, gossipsub::MessageAcceptance};
+
+use super::{GossipTicket, Gossipsub, acceptance, deferred::Deferred, gossip_topic};
+
+/// A longer frame is a program's output rather than a person's words.
+const BULK: usize = 4 * 1024;
+
+#[derive(Default)]
+pub(super) struct Forwarding {
+    /// The peers that may be the only link to others.
+    links: BTreeSet<PeerId>,
+    deferred: Deferred,
+}
+
+impl Forwarding {
+    /// Reports a verdict to gossipsub, which forwards the frames that it is told to accept.
+    pub(super) fn forward_or_drop(
+        &mut self,
+        gossipsub: &mut Gossipsub,
+        ticket: &GossipTicket,
+        verdict: Verdict,
+        crowd: Option<&BTreeSet<PeerId>>,
+    ) {
+        let is_second_path = verdict == Verdict::Accept && ticket.is_from_author && self.links.is_empty();
+        if is_second_path && ticket.bytes > BULK {
+            gossipsub.report_message_validation_result(&ticket.id, &ticket.from, MessageAcceptance::Ignore);
+            return;
+        }
+        if is_second_path
+            && let Some(crowd) = crowd
+            && sender_reaches_mesh(gossipsub, ticket, crowd)
+        {
+            let is_deferred = self.deferred.add(&ticket.id, ticket.from, crowd.len());
+            if is_deferred {
+                return;
+            }
+        }
+
+        // gossipsub forwards to its mesh, which a link need not be in, and to "explicit" peers. But it never takes an explicit
+        // peer into the mesh, and dials such a peer by itself. So the links are explicit only for this one call.
+        for link in &self.links {
+            gossipsub.add_explicit_peer(link);
+        }
+        gossipsub.report_message_validation_result(&ticket.id, &ticket.from, acceptance(verdict));
+        for link in &self.links {
+            gossipsub.remove_explicit_peer(link);
+        }
+    }
+
+    /// Forwards the deferred frames whose wait is over.
+    pub(super) fn forward_due(&mut self, gossipsub: &mut Gossipsub, cx: &mut Context<'_>) {
+        while let Poll::Ready((id, from)) = self.deferred.poll(cx) {
+            gossipsub.report_message_validation_result(&id, &from, MessageAcceptance::Accept);
+        }
+    }
+
+    pub(super) fn set_links(&mut self, links: BTreeSet<PeerId>) {
+        self.links = links;
+    }
+
+    pub(super) fn remove_link(&mut self, peer: &PeerId) {
+        self.links.remove(peer);
+    }
+}
+
+/// Whether a frame's sender is connected to every peer to which this node would forward the frame.
+fn sender_reaches_mesh(gossipsub: &Gossipsub, ticket: &GossipTicket, crowd: &BTreeSet<PeerId>) -> bool {
+    if !crowd.contains(&ticket.from) {
+        return false;
+    }
+    let topic = gossip_topic(&ticket.topic).hash();
+    gossipsub.mesh_peers(&topic).all(|peer| crowd.contains(peer))
+}
