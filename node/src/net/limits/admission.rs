@@ -65,13 +65,15 @@ struct AttemptLimiter(BTreeMap<Origin, TokenBucket>);
 
 impl AttemptLimiter {
     /// Whether this address may begin another handshake.
-    fn may(&mut self, now: Instant, origin: Origin) -> bool {
+    fn try_attempt(&mut self, now: Instant, origin: Origin) -> bool {
         if self.0.len() >= MAX_ORIGINS && !self.0.contains_key(&origin) {
             self.0.retain(|_, bucket| !bucket.is_full(now));
             if self.0.len() >= MAX_ORIGINS {
                 // So many addresses at once can only be an attack. A forgotten address starts with a full bucket again.
                 let fullest = self.0.iter_mut().map(|(origin, bucket)| (bucket.left(now), *origin)).max();
-                fullest.map(|(_, origin)| self.0.remove(&origin));
+                if let Some((_, fullest)) = fullest {
+                    self.0.remove(&fullest);
+                }
             }
         }
         self.0.entry(origin).or_insert_with(|| TokenBucket::full(ATTEMPTS, now)).take(now)
@@ -95,9 +97,18 @@ pub(super) type Evicted = (PeerId, ConnectionId);
 struct InboundConnections {
     places: usize,
     connections: BTreeMap<ConnectionId, InboundConnection>,
-    /// When such a member last made way: see [`ROTATION`].
+    /// When a member that is alone at its address last made way: see [`ROTATION`].
     rotated: Option<Instant>,
     rng: SmallRng,
+}
+
+/// The connection with the highest rank is closed first. The fields are compared in this order.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct EvictionRank {
+    /// Whether the peer has entered no room within [`WELCOME`].
+    is_idle: bool,
+    /// How many connections come from the same address.
+    from_origin: usize,
 }
 
 impl InboundConnections {
@@ -108,51 +119,68 @@ impl InboundConnections {
         inbound: InboundConnection,
         entered: impl Fn(&PeerId) -> bool,
     ) -> Result<Option<Evicted>, Denied> {
-        let mut of: BTreeMap<Origin, usize> = BTreeMap::new();
+        let mut by_origin: BTreeMap<Origin, usize> = BTreeMap::new();
         for inbound in self.connections.values() {
-            *of.entry(inbound.origin).or_default() += 1;
+            *by_origin.entry(inbound.origin).or_default() += 1;
         }
-        let count = |origin: &Origin| of.get(origin).copied().unwrap_or(0);
+        let count = |origin: &Origin| by_origin.get(origin).copied().unwrap_or(0);
         if count(&inbound.origin) >= MAX_OF_ONE && inbound.origin != CIRCUITS {
             return Err(Denied::OfOne);
         }
-        let mut leaves = None;
         let too_much_quic =
             inbound.is_quic && self.connections.values().filter(|other| other.is_quic).count() >= MAX_OVER_QUIC;
+
+        let mut evicted = None;
         if self.connections.len() >= self.places || too_much_quic {
-            let kept = self.kept(&entered);
-            let rank = |other: &InboundConnection| {
-                let late = inbound.since.saturating_duration_since(other.since) >= WELCOME && !entered(&other.peer);
-                (late, count(&other.origin))
-            };
-            let others = self.connections.iter();
-            let others = others.filter(|(id, other)| !kept.contains(id) && (other.is_quic || !too_much_quic));
-            let worst = others.clone().map(|(_, other)| rank(other)).max().ok_or(Denied::Full)?;
-            // If no address has more connections than the newcomer's own, the newcomer itself is the one too many. The places
-            // over QUIC may all be taken by honest peers from an address each, which must not displace each other for ever.
-            let own = count(&inbound.origin) + usize::from(too_much_quic);
-            if !worst.0 && own >= worst.1 {
-                return Err(Denied::Full);
-            }
-            let mut equals: Vec<_> = others.filter(|(_, other)| rank(other) == worst).collect();
-            if worst == (false, 1) {
-                if self.rotated.is_some_and(|at| inbound.since.saturating_duration_since(at) < ROTATION) {
-                    equals.retain(|(_, other)| !entered(&other.peer));
-                } else {
-                    self.rotated = Some(inbound.since);
-                }
-            }
-            if equals.is_empty() {
-                return Err(Denied::Full);
-            }
-            let at = self.rng.random_range(0..equals.len());
-            leaves = equals.get(at).map(|(id, other)| (other.peer, **id));
-        }
-        if let Some((_, leaving)) = leaves {
-            self.connections.remove(&leaving);
+            let (peer, connection) = self.choose_evicted(&inbound, too_much_quic, count, entered)?;
+            self.connections.remove(&connection);
+            evicted = Some((peer, connection));
         }
         self.connections.insert(id, inbound);
-        Ok(leaves)
+        Ok(evicted)
+    }
+
+    /// Chooses the connection that makes way for `inbound`. `count` tells how many connections an address has.
+    fn choose_evicted(
+        &mut self,
+        inbound: &InboundConnection,
+        too_much_quic: bool,
+        count: impl Fn(&Origin) -> usize,
+        entered: impl Fn(&PeerId) -> bool,
+    ) -> Result<Evicted, Denied> {
+        let kept = self.kept(&entered);
+        let rank = |other: &InboundConnection| {
+            let age = inbound.since.saturating_duration_since(other.since);
+            EvictionRank { is_idle: age >= WELCOME && !entered(&other.peer), from_origin: count(&other.origin) }
+        };
+        let frees_a_place = |other: &InboundConnection| other.is_quic || !too_much_quic;
+        let candidates = self.connections.iter().filter(|(id, other)| !kept.contains(id) && frees_a_place(other));
+        let worst = candidates.clone().map(|(_, other)| rank(other)).max().ok_or(Denied::Full)?;
+        // If no address has more connections than the newcomer's own, the newcomer itself is the one too many. The places
+        // over QUIC may all be taken by honest peers from an address each, which must not displace each other for ever.
+        let mut own = count(&inbound.origin);
+        if too_much_quic {
+            own += 1;
+        }
+        if !worst.is_idle && own >= worst.from_origin {
+            return Err(Denied::Full);
+        }
+
+        let mut equals: Vec<_> = candidates.filter(|(_, other)| rank(other) == worst).collect();
+        let is_rotation = !worst.is_idle && worst.from_origin == 1;
+        if is_rotation {
+            if self.rotated.is_some_and(|at| inbound.since.saturating_duration_since(at) < ROTATION) {
+                equals.retain(|(_, other)| !entered(&other.peer));
+            } else {
+                self.rotated = Some(inbound.since);
+            }
+        }
+        if equals.is_empty() {
+            return Err(Denied::Full);
+        }
+        let at = self.rng.random_range(0..equals.len());
+        let &(id, chosen) = equals.get(at).ok_or(Denied::Full)?;
+        Ok((chosen.peer, *id))
     }
 
     /// The connections that are never closed: those of the longest-staying room members, one from each address.
@@ -182,8 +210,9 @@ impl Admission {
 
     /// Counts the beginning of a handshake.
     pub(super) fn attempt(&mut self, remote: &Multiaddr) -> Result<(), Denied> {
-        let may = Origin::of(remote).is_none_or(|origin| self.attempts.may(Instant::now(), origin));
-        if may { Ok(()) } else { Err(Denied::AttemptLimiter) }
+        let Some(origin) = Origin::of(remote) else { return Ok(()) };
+        let is_allowed = self.attempts.try_attempt(Instant::now(), origin);
+        if is_allowed { Ok(()) } else { Err(Denied::AttemptLimiter) }
     }
 
     /// Admits a connection. Returns the connection that must be closed in exchange, if any.
@@ -195,7 +224,7 @@ impl Admission {
         has_circuit: bool,
     ) -> Result<Option<Evicted>, Denied> {
         let origin = Origin::of(remote).unwrap_or(CIRCUITS);
-        // A punch cannot choose TCP instead.
+        // A peer that has a circuit is punching a hole and cannot choose TCP, so the limit on QUIC does not apply.
         let is_quic = !has_circuit && remote.iter().any(|part| part == Protocol::QuicV1);
         let inbound = InboundConnection { peer, origin, is_quic, since: Instant::now() };
         self.inbound.admit(id, inbound, |peer| self.entered.any(peer))

@@ -28,12 +28,13 @@ impl Fixture {
     }
 
     fn connect_over(&mut self, now: Instant, from: u8, is_quic: bool) -> (PeerId, Result<Option<PeerId>, Denied>) {
-        let (id, peer) = (ConnectionId::new_unchecked(self.next), PeerId::random());
+        let id = ConnectionId::new_unchecked(self.next);
+        let peer = PeerId::random();
         self.next += 1;
         let members = &self.members;
         let inbound = InboundConnection { peer, origin: origin(from), is_quic, since: now };
-        let leaves = self.connections.admit(id, inbound, |peer| members.contains(peer));
-        (peer, leaves.map(|leaves| leaves.map(|(peer, _)| peer)))
+        let evicted = self.connections.admit(id, inbound, |peer| members.contains(peer));
+        (peer, evicted.map(|evicted| evicted.map(|(peer, _)| peer)))
     }
 
     fn has(&self, peer: &PeerId) -> bool {
@@ -43,24 +44,26 @@ impl Fixture {
 
 #[test]
 fn connection_that_enters_no_room_is_evicted() {
-    let (mut fixture, now) = (Fixture::with(3), Instant::now());
+    let mut fixture = Fixture::with(3);
+    let now = Instant::now();
     let member = fixture.connect(now, 1).0;
     fixture.members.insert(member);
     let idle = [fixture.connect(now, 1).0, fixture.connect(now, 2).0];
     assert_eq!(fixture.connect(now, 1).1, Err(Denied::Full), "these may still enter");
-    let (_, leaves) = fixture.connect(now + WELCOME, 3);
-    assert!(leaves.unwrap().is_some_and(|leaves| idle.contains(&leaves)));
+    let (_, evicted) = fixture.connect(now + WELCOME, 3);
+    assert!(evicted.unwrap().is_some_and(|evicted| idle.contains(&evicted)));
     assert!(fixture.has(&member));
 }
 
 #[test]
 fn quic_has_fewer_places_and_shuts_nobody_out() {
-    let (mut fixture, now) = (Fixture::with(MAX_INBOUND), Instant::now());
+    let mut fixture = Fixture::with(MAX_INBOUND);
+    let now = Instant::now();
     let member = fixture.connect(now, 1).0;
     let idle: Vec<_> = (0..MAX_OVER_QUIC).map(|_| fixture.connect_over(now, 2, true).0).collect();
     assert_eq!(fixture.connect_over(now, 2, true).1, Err(Denied::Full));
-    let (_, leaves) = fixture.connect_over(now, 3, true);
-    assert!(leaves.unwrap().is_some_and(|leaves| idle.contains(&leaves)));
+    let (_, evicted) = fixture.connect_over(now, 3, true);
+    assert!(evicted.unwrap().is_some_and(|evicted| idle.contains(&evicted)));
     assert_eq!(fixture.connect(now, 2).1, Ok(None), "over TCP there are other places");
     assert!(fixture.has(&member));
 
@@ -74,14 +77,15 @@ fn quic_has_fewer_places_and_shuts_nobody_out() {
 
 #[test]
 fn host_with_many_keys_shuts_nobody_out() {
-    let (mut fixture, now) = (Fixture::with(20), Instant::now());
+    let mut fixture = Fixture::with(20);
+    let now = Instant::now();
     // All places are taken by room members from two addresses.
     for n in 0..20 {
         let peer = fixture.connect(now, 1 + n % 2).0;
         fixture.members.insert(peer);
     }
-    let (honest, leaves) = fixture.connect(now + SECOND, 9);
-    assert!(leaves.unwrap().is_some());
+    let (honest, evicted) = fixture.connect(now + SECOND, 9);
+    assert!(evicted.unwrap().is_some());
     fixture.members.insert(honest);
     for n in 0..1000_u16 {
         let (peer, _) = fixture.connect(now + 2 * SECOND, 1 + (n % 2) as u8);
@@ -93,7 +97,8 @@ fn host_with_many_keys_shuts_nobody_out() {
 
 #[test]
 fn oldest_connections_are_never_evicted() {
-    let (mut fixture, now) = (Fixture::with(KEPT + 4), Instant::now());
+    let mut fixture = Fixture::with(KEPT + 4);
+    let now = Instant::now();
     let old: Vec<_> = (0..KEPT as u8).map(|n| fixture.connect(now, n).0).collect();
     fixture.members.extend(&old);
     for n in 0..1000_usize {
@@ -105,7 +110,8 @@ fn oldest_connections_are_never_evicted() {
 
 #[test]
 fn connections_and_attempts_are_limited_per_address() {
-    let (mut fixture, now) = (Fixture::with(1000), Instant::now());
+    let mut fixture = Fixture::with(1000);
+    let now = Instant::now();
     for _ in 0..MAX_OF_ONE {
         assert_eq!(fixture.connect(now, 1).1, Ok(None));
     }
@@ -113,12 +119,12 @@ fn connections_and_attempts_are_limited_per_address() {
     assert_eq!(fixture.connect(now, 2).1, Ok(None));
 
     let mut attempts = AttemptLimiter::default();
-    assert_eq!((0..1000).filter(|_| attempts.may(now, origin(1))).count(), ATTEMPTS.burst as usize);
-    assert!(attempts.may(now, origin(2)));
+    assert_eq!((0..1000).filter(|_| attempts.try_attempt(now, origin(1))).count(), ATTEMPTS.burst as usize);
+    assert!(attempts.try_attempt(now, origin(2)));
     let later = now + SECOND;
-    assert_eq!((0..1000).filter(|_| attempts.may(later, origin(1))).count(), ATTEMPTS.per_second as usize);
+    assert_eq!((0..1000).filter(|_| attempts.try_attempt(later, origin(1))).count(), ATTEMPTS.per_second as usize);
     for n in 0..10_000_u32 {
-        attempts.may(later, Origin(IpAddr::from(n.to_be_bytes())));
+        attempts.try_attempt(later, Origin(IpAddr::from(n.to_be_bytes())));
     }
     assert!(attempts.0.len() <= MAX_ORIGINS);
 }
@@ -132,11 +138,12 @@ fn ipv6_prefix_counts_as_one_address() {
 
 #[test]
 fn full_node_rotates_members_slowly() {
-    let (mut fixture, now) = (Fixture::with(KEPT + 4), Instant::now());
+    let mut fixture = Fixture::with(KEPT + 4);
+    let now = Instant::now();
     let mut admitted = |at, from| {
-        let (peer, leaves) = fixture.connect(at, from);
+        let (peer, evicted) = fixture.connect(at, from);
         fixture.members.insert(peer);
-        leaves.is_ok()
+        evicted.is_ok()
     };
     assert_eq!((0..100).filter(|from| admitted(now, *from)).count(), KEPT + 4 + 1);
     assert_eq!((100..200).filter(|from| admitted(now + ROTATION, *from)).count(), 1);

@@ -7,7 +7,7 @@
 //!
 //! A connection gets at most [`START`] bytes, plus [`FOR_ASKING`] for each byte of its requests, plus [`FOR_TAKING`] for
 //! each byte that it has taken before it asked again. Two things come on top: the first message of each answer, which is
-//! never cut, and [`A_SECOND`] bytes a second, so that no peer is stuck. The initial allowance comes out of a fund for the
+//! never cut, and [`PER_SECOND`] bytes a second, so that no peer is stuck. The initial allowance comes out of a fund for the
 //! connection's address (see [`Funds`]), so reconnecting gains nothing.
 
 use std::{collections::BTreeMap, time::Instant};
@@ -24,9 +24,9 @@ const LEAST_START: u64 = 64 * 1024;
 const FOR_ASKING: u64 = 16;
 const FOR_TAKING: u64 = 3;
 /// How many bytes are earned each second, up to what a connection begins with.
-const A_SECOND: u64 = 16 * 1024;
+const PER_SECOND: u64 = 16 * 1024;
 /// How much may be saved up.
-const MOST: i64 = 64 * 1024 * 1024;
+const MAX_SAVED: i64 = 64 * 1024 * 1024;
 /// The greatest length limit of an answer, whatever was earned: a page. And the smallest one.
 const MAX_ANSWER: u64 = 1024 * 1024;
 const LEAST_ANSWER: u64 = 4 * 1024;
@@ -46,16 +46,19 @@ pub(crate) struct Allowance {
 
 impl Allowance {
     pub(crate) fn new(now: Instant, start: u64) -> Self {
-        Self { bucket: TokenBucket::holding(start, Rate { per_second: A_SECOND, burst: START }, now), taken: 0 }
+        Self { bucket: TokenBucket::holding(start, Rate { per_second: PER_SECOND, burst: START }, now), taken: 0 }
     }
 
     /// Handles a request of this many bytes, for at most `wanted` bytes. Returns the length limit of its answer, or `None`
     /// if the peer has to wait.
     pub(crate) fn ask(&mut self, now: Instant, bytes: u64, wanted: u64) -> Option<u64> {
         let earned = FOR_ASKING.saturating_mul(bytes).saturating_add(FOR_TAKING.saturating_mul(self.taken));
-        self.bucket.credit(now, earned, MOST);
+        self.bucket.credit(now, earned, MAX_SAVED);
         self.taken = 0;
-        let left = u64::try_from(self.bucket.left(now)).ok().filter(|left| *left >= LEAST_ANSWER)?;
+        let left = u64::try_from(self.bucket.left(now)).ok()?;
+        if left < LEAST_ANSWER {
+            return None;
+        }
         // The peer may send more requests before this one is answered.
         let limit = (left / 2).min(wanted).clamp(LEAST_ANSWER, MAX_ANSWER);
         self.bucket.spend(now, limit);
@@ -64,7 +67,7 @@ impl Allowance {
 
     /// Replaces the reserved limit of an answer by its real cost.
     pub(crate) fn answered(&mut self, now: Instant, limit: u64, cost: u64) {
-        self.bucket.credit(now, limit, MOST);
+        self.bucket.credit(now, limit, MAX_SAVED);
         self.bucket.spend(now, cost);
     }
 

@@ -17,12 +17,12 @@ use crate::util::token_bucket::Rate;
 /// How many bytes of answers a peer may get at once, and how many a second after that.
 pub(crate) const ANSWERS: Rate = Rate { burst: 64 * 1024 * 1024, per_second: 64 * 1024 * 1024 };
 /// The minimum cost of an answer in bytes: looking it up is work even if it is short.
-const LEAST: u64 = 1024;
+const MIN_COST: u64 = 1024;
 /// The factor by which an offer's bytes are charged if they brought nothing new. A bad signature must be checked
 /// individually, and a mebibyte holds thousands. So a peer can afford two mebibytes of them a second.
 const USELESS_OFFER: u64 = 32;
 /// How many offences are tolerated.
-const LIMIT: u32 = 8;
+const MAX_OFFENCES: u32 = 8;
 /// How long it takes until one offence is forgiven.
 const FORGIVEN: Duration = Duration::from_secs(60);
 /// How long a peer is refused after too many offences.
@@ -36,10 +36,10 @@ pub(crate) fn cost(response: &Response) -> u64 {
         Response::Entered(_) | Response::Offered(_) | Response::Refused(_) => 0,
         Response::Hello(greeting) => greeting.rooms.iter().map(greeting_len).sum(),
         Response::Nodes(nodes) => nodes.summaries.iter().map(summary_len).sum(),
-        Response::Page(page) => page.messages.len() + page.cuts.len() * KEY + page.lacks.len(),
+        Response::Page(page) => page.messages.len() + page.cuts.len() * KEY_LEN + page.lacks.len(),
         Response::Have(bits) => bits.len(),
     };
-    LEAST.max(bytes as u64)
+    MIN_COST.max(bytes as u64)
 }
 
 /// Returns the additional cost of an offer with this many bytes. Bytes that brought new messages are free.
@@ -49,12 +49,16 @@ pub(crate) fn cost_of_offer(bytes: u64, response: &Response) -> u64 {
 }
 
 /// The length of an encoded key in bytes, including what surrounds it.
-const KEY: usize = 48;
+const KEY_LEN: usize = 48;
 
 fn greeting_len(greeting: &RoomGreeting) -> usize {
     match greeting {
         RoomGreeting::Differs(difference) => {
-            LEAST as usize + difference.tail.as_ref().map_or(0, |tail| tail.messages.len() + tail.cuts.len() * KEY)
+            let tail_len = match &difference.tail {
+                Some(tail) => tail.messages.len() + tail.cuts.len() * KEY_LEN,
+                None => 0,
+            };
+            MIN_COST as usize + tail_len
         }
         RoomGreeting::Equal(_) | RoomGreeting::Refused(_) => 0,
     }
@@ -62,8 +66,8 @@ fn greeting_len(greeting: &RoomGreeting) -> usize {
 
 fn summary_len(summary: &Summary) -> usize {
     match summary {
-        Summary::Keys(_, shorts) => shorts.len() + KEY,
-        Summary::Branch(_, branch) => branch.hashes.len() + 2 * KEY,
+        Summary::Keys(_, shorts) => shorts.len() + KEY_LEN,
+        Summary::Branch(_, branch) => branch.hashes.len() + 2 * KEY_LEN,
     }
 }
 
@@ -91,25 +95,35 @@ impl fmt::Display for Offence {
 /// Counts the offences of each peer, and remembers which peers are refused.
 #[derive(Debug, Default)]
 pub(crate) struct Offences {
-    charged: BTreeMap<PeerId, (u32, Instant)>,
+    charged: BTreeMap<PeerId, OffenceCount>,
+    /// Until when each peer is refused.
     refused: BTreeMap<PeerId, Instant>,
+}
+
+#[derive(Debug)]
+struct OffenceCount {
+    count: u32,
+    /// When the count began, or an offence was last forgiven.
+    since: Instant,
 }
 
 impl Offences {
     /// Charges a peer with one offence. Returns true if that was one too many.
     pub(crate) fn charge(&mut self, now: Instant, peer: PeerId) -> bool {
         if !self.charged.contains_key(&peer) && self.charged.len() >= MAX_OFFENDERS {
-            let oldest = self.charged.iter().min_by_key(|(_, (_, at))| *at).map(|(peer, _)| *peer);
-            oldest.map(|peer| self.charged.remove(&peer));
+            let oldest = self.charged.iter().min_by_key(|(_, offences)| offences.since).map(|(peer, _)| *peer);
+            if let Some(oldest) = oldest {
+                self.charged.remove(&oldest);
+            }
         }
-        let (count, at) = self.charged.entry(peer).or_insert((0, now));
-        let forgiven = now.saturating_duration_since(*at).as_secs() / FORGIVEN.as_secs();
+        let OffenceCount { count, since } = self.charged.entry(peer).or_insert(OffenceCount { count: 0, since: now });
+        let forgiven = now.saturating_duration_since(*since).as_secs() / FORGIVEN.as_secs();
         if forgiven > 0 {
             *count = count.saturating_sub(u32::try_from(forgiven).unwrap_or(u32::MAX));
-            *at = now;
+            *since = now;
         }
         *count += 1;
-        let too_many = *count > LIMIT;
+        let too_many = *count > MAX_OFFENCES;
         if too_many {
             self.charged.remove(&peer);
         }
@@ -167,7 +181,7 @@ mod tests {
             lacks: Blob::cut(vec![0; 100]),
         };
         assert_eq!(cost(&Response::Page(page)), 5100);
-        assert_eq!(cost(&Response::Refused(Refusal::Busy)), LEAST);
+        assert_eq!(cost(&Response::Refused(Refusal::Busy)), MIN_COST);
     }
 
     #[test]
@@ -177,11 +191,10 @@ mod tests {
         assert_eq!(cost_of_offer(page, &Response::Refused(Refusal::Busy)), page);
         let start = Instant::now();
         let mut bucket = TokenBucket::full(ANSWERS, start);
-        assert!((0..2).all(|_| {
-            let open = bucket.left(start) > 0;
+        for _ in 0..2 {
+            assert!(bucket.left(start) > 0);
             bucket.spend(start, cost_of_offer(page, &Response::Offered(0)));
-            open
-        }));
+        }
         assert!(bucket.left(start) <= 0, "two at once");
         assert!(bucket.left(start + Duration::from_secs(1)) > 0, "and two a second");
     }
@@ -191,9 +204,9 @@ mod tests {
         let start = Instant::now();
         let peer = PeerId::random();
         let mut offences = Offences::default();
-        assert!((0..LIMIT).all(|_| !offences.charge(start, peer)));
+        assert!((0..MAX_OFFENCES).all(|_| !offences.charge(start, peer)));
         assert!(offences.charge(start, peer), "the ninth");
-        assert!((0..LIMIT).all(|_| !offences.charge(start, peer)), "counted from the start again");
+        assert!((0..MAX_OFFENCES).all(|_| !offences.charge(start, peer)), "counted from the start again");
         assert!(!offences.charge(start + FORGIVEN, peer), "one was forgiven");
         assert!(offences.charge(start + FORGIVEN, peer));
     }

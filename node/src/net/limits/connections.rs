@@ -35,22 +35,29 @@ const MAX_WITH_ONE: usize = 4;
 #[derive(Debug)]
 pub(crate) struct Limits {
     counting: Arc<Counting>,
-    with: BTreeMap<PeerId, usize>,
+    per_peer: BTreeMap<PeerId, usize>,
     dialled: BTreeSet<ConnectionId>,
     circuits: BTreeMap<ConnectionId, PeerId>,
     admission: Admission,
-    leaving: VecDeque<Evicted>,
+    to_close: VecDeque<Evicted>,
     waker: Option<Waker>,
 }
 
 impl Limits {
     pub(crate) fn new(entered: Entered, counting: Arc<Counting>) -> Self {
-        let (with, dialled, circuits, leaving, waker) = Default::default();
-        Self { counting, with, dialled, circuits, admission: Admission::new(entered), leaving, waker }
+        Self {
+            counting,
+            per_peer: BTreeMap::new(),
+            dialled: BTreeSet::new(),
+            circuits: BTreeMap::new(),
+            admission: Admission::new(entered),
+            to_close: VecDeque::new(),
+            waker: None,
+        }
     }
 
-    fn may(&self, peer: &PeerId) -> Result<(), Denied> {
-        if self.with.get(peer).is_some_and(|count| *count >= MAX_WITH_ONE) { Err(Denied::WithOne) } else { Ok(()) }
+    fn check_peer_limit(&self, peer: &PeerId) -> Result<(), Denied> {
+        if self.per_peer.get(peer).is_some_and(|count| *count >= MAX_WITH_ONE) { Err(Denied::WithOne) } else { Ok(()) }
     }
 
     fn deny_inbound(&self, why: Denied) -> ConnectionDenied {
@@ -80,11 +87,12 @@ impl NetworkBehaviour for Limits {
         remote: &Multiaddr,
     ) -> Result<dummy::ConnectionHandler, ConnectionDenied> {
         let has_circuit = self.circuits.values().any(|other| *other == peer);
+        self.check_peer_limit(&peer).map_err(|why| self.deny_inbound(why))?;
         // Admission comes last, because it may close another connection in exchange for the one that it admits.
-        let admitted = self.may(&peer).and_then(|()| self.admission.admit(id, peer, remote, has_circuit));
+        let admitted = self.admission.admit(id, peer, remote, has_circuit);
         if let Some(evicted) = admitted.map_err(|why| self.deny_inbound(why))? {
             self.counting.evicted.add();
-            self.leaving.push_back(evicted);
+            self.to_close.push_back(evicted);
             if let Some(waker) = self.waker.take() {
                 waker.wake();
             }
@@ -100,7 +108,7 @@ impl NetworkBehaviour for Limits {
         _: Endpoint,
         _: PortUse,
     ) -> Result<dummy::ConnectionHandler, ConnectionDenied> {
-        self.may(&peer).map_err(ConnectionDenied::new)?;
+        self.check_peer_limit(&peer).map_err(ConnectionDenied::new)?;
         if self.dialled.len() >= MAX_DIALLED {
             return Err(ConnectionDenied::new(Denied::Dialled));
         }
@@ -110,7 +118,7 @@ impl NetworkBehaviour for Limits {
     fn on_swarm_event(&mut self, event: FromSwarm<'_>) {
         match event {
             FromSwarm::ConnectionEstablished(ConnectionEstablished { peer_id, connection_id, endpoint, .. }) => {
-                *self.with.entry(peer_id).or_default() += 1;
+                *self.per_peer.entry(peer_id).or_default() += 1;
                 if endpoint.is_relayed() {
                     self.circuits.insert(connection_id, peer_id);
                 }
@@ -123,9 +131,9 @@ impl NetworkBehaviour for Limits {
                 self.circuits.remove(&connection_id);
                 self.admission.closed(&connection_id);
                 if remaining_established == 0 {
-                    self.with.remove(&peer_id);
+                    self.per_peer.remove(&peer_id);
                 } else {
-                    self.with.insert(peer_id, remaining_established);
+                    self.per_peer.insert(peer_id, remaining_established);
                 }
             }
             // This never concerns an admitted connection, because no behaviour after this one denies any.
@@ -139,7 +147,7 @@ impl NetworkBehaviour for Limits {
     }
 
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<ToSwarm<Infallible, THandlerInEvent<Self>>> {
-        if let Some((peer_id, connection)) = self.leaving.pop_front() {
+        if let Some((peer_id, connection)) = self.to_close.pop_front() {
             return Poll::Ready(ToSwarm::CloseConnection { peer_id, connection: CloseConnection::One(connection) });
         }
         self.waker = Some(cx.waker().clone());
@@ -154,30 +162,34 @@ mod tests {
     use super::*;
 
     /// A node with some connections, and the number of the next one.
-    struct House(Limits, usize);
+    struct Fixture {
+        limits: Limits,
+        next_id: usize,
+    }
 
-    impl House {
+    impl Fixture {
         fn empty() -> Self {
-            Self(Limits::new(Entered::default(), Arc::default()), 0)
+            Self { limits: Limits::new(Entered::default(), Arc::default()), next_id: 0 }
         }
 
         /// Opens a connection from one side or the other. Returns its id unless it is refused.
-        fn meets(&mut self, peer: PeerId, dials: bool) -> Option<ConnectionId> {
-            let id = ConnectionId::new_unchecked(self.1);
-            self.1 += 1;
+        fn connect(&mut self, peer: PeerId, dials: bool) -> Option<ConnectionId> {
+            let id = ConnectionId::new_unchecked(self.next_id);
+            self.next_id += 1;
             let address = || "/ip4/10.0.0.1/tcp/1".parse::<Multiaddr>().unwrap();
-            let (role_override, port_use) = (Endpoint::Dialer, PortUse::New);
+            let role_override = Endpoint::Dialer;
+            let port_use = PortUse::New;
             let endpoint = if dials {
                 let asked =
-                    self.0.handle_established_outbound_connection(id, peer, &address(), role_override, port_use);
+                    self.limits.handle_established_outbound_connection(id, peer, &address(), role_override, port_use);
                 asked.ok()?;
                 ConnectedPoint::Dialer { address: address(), role_override, port_use }
             } else {
-                self.0.handle_established_inbound_connection(id, peer, &address(), &address()).ok()?;
+                self.limits.handle_established_inbound_connection(id, peer, &address(), &address()).ok()?;
                 ConnectedPoint::Listener { local_addr: address(), send_back_addr: address() }
             };
-            let other_established = self.0.with.get(&peer).copied().unwrap_or(0);
-            self.0.on_swarm_event(FromSwarm::ConnectionEstablished(ConnectionEstablished {
+            let other_established = self.limits.per_peer.get(&peer).copied().unwrap_or(0);
+            self.limits.on_swarm_event(FromSwarm::ConnectionEstablished(ConnectionEstablished {
                 peer_id: peer,
                 connection_id: id,
                 endpoint: &endpoint,
@@ -187,11 +199,11 @@ mod tests {
             Some(id)
         }
 
-        fn parts(&mut self, peer: PeerId, id: ConnectionId) {
+        fn disconnect(&mut self, peer: PeerId, id: ConnectionId) {
             let address: Multiaddr = "/ip4/10.0.0.1/tcp/1".parse().unwrap();
             let endpoint = ConnectedPoint::Listener { local_addr: address.clone(), send_back_addr: address };
-            let remaining_established = self.0.with.get(&peer).map_or(0, |count| count - 1);
-            self.0.on_swarm_event(FromSwarm::ConnectionClosed(ConnectionClosed {
+            let remaining_established = self.limits.per_peer.get(&peer).map_or(0, |count| count - 1);
+            self.limits.on_swarm_event(FromSwarm::ConnectionClosed(ConnectionClosed {
                 peer_id: peer,
                 connection_id: id,
                 endpoint: &endpoint,
@@ -203,37 +215,39 @@ mod tests {
 
     #[test]
     fn a_peer_has_four_connections_whoever_opens_them() {
-        let (mut house, peer) = (House::empty(), PeerId::random());
-        let ids: Vec<_> = (0..10).filter_map(|n| house.meets(peer, n % 2 == 0)).collect();
+        let mut fixture = Fixture::empty();
+        let peer = PeerId::random();
+        let ids: Vec<_> = (0..10).filter_map(|n| fixture.connect(peer, n % 2 == 0)).collect();
         assert_eq!(ids.len(), MAX_WITH_ONE);
-        assert!(house.meets(PeerId::random(), false).is_some(), "that is no concern of others");
-        house.parts(peer, ids[0]);
-        assert_eq!((0..10).filter_map(|_| house.meets(peer, false)).count(), 1);
+        assert!(fixture.connect(PeerId::random(), false).is_some(), "that is no concern of others");
+        fixture.disconnect(peer, ids[0]);
+        assert_eq!((0..10).filter_map(|_| fixture.connect(peer, false)).count(), 1);
     }
 
     #[test]
     fn outgoing_connections_are_bounded() {
-        let mut house = House::empty();
+        let mut fixture = Fixture::empty();
         let dialled: Vec<_> = (0..2 * MAX_DIALLED)
             .filter_map(|_| {
                 let peer = PeerId::random();
-                house.meets(peer, true).map(|id| (peer, id))
+                fixture.connect(peer, true).map(|id| (peer, id))
             })
             .collect();
         assert_eq!(dialled.len(), MAX_DIALLED);
-        assert!(house.meets(PeerId::random(), false).is_some(), "others may come");
-        house.parts(dialled[0].0, dialled[0].1);
-        assert!(house.meets(PeerId::random(), true).is_some());
+        assert!(fixture.connect(PeerId::random(), false).is_some(), "others may come");
+        let (peer, id) = dialled[0];
+        fixture.disconnect(peer, id);
+        assert!(fixture.connect(PeerId::random(), true).is_some());
     }
 
     #[test]
     fn disconnected_peer_is_forgotten() {
-        let mut house = House::empty();
+        let mut fixture = Fixture::empty();
         for n in 0..1000 {
             let peer = PeerId::random();
-            let id = house.meets(peer, n % 2 == 0).unwrap();
-            house.parts(peer, id);
+            let id = fixture.connect(peer, n % 2 == 0).unwrap();
+            fixture.disconnect(peer, id);
         }
-        assert!(house.0.with.is_empty() && house.0.dialled.is_empty());
+        assert!(fixture.limits.per_peer.is_empty() && fixture.limits.dialled.is_empty());
     }
 }

@@ -83,73 +83,79 @@ impl Transport for Handshakes {
 /// The connections in setup.
 #[derive(Clone)]
 struct PendingHandshakes {
-    waiting: Arc<Mutex<Waiting>>,
+    waiting: Arc<Mutex<HandshakeTable>>,
     counting: Arc<Counting>,
 }
 
 #[derive(Default)]
-struct Waiting {
+struct HandshakeTable {
     /// The connections by the order in which they came.
-    all: BTreeMap<u64, (Origin, oneshot::Sender<()>)>,
-    came: u64,
+    all: BTreeMap<u64, Handshake>,
+    last_number: u64,
 }
 
-impl Waiting {
+struct Handshake {
+    origin: Origin,
+    evict: oneshot::Sender<()>,
+}
+
+impl HandshakeTable {
     /// The connection that is closed first.
-    fn next_to_go(&self) -> Option<u64> {
-        let mut of: BTreeMap<Origin, usize> = BTreeMap::new();
-        for (origin, _) in self.all.values() {
-            *of.entry(*origin).or_default() += 1;
+    fn next_to_evict(&self) -> Option<u64> {
+        let mut by_origin: BTreeMap<Origin, usize> = BTreeMap::new();
+        for handshake in self.all.values() {
+            *by_origin.entry(handshake.origin).or_default() += 1;
         }
-        let most = of.values().copied().max()?;
-        let of_most = |origin: &Origin| of.get(origin) == Some(&most);
-        self.all.iter().find(|(_, (origin, _))| of_most(origin)).map(|(number, _)| *number)
+        let most = by_origin.values().copied().max()?;
+        let (oldest, _) = self.all.iter().find(|(_, handshake)| by_origin.get(&handshake.origin) == Some(&most))?;
+        Some(*oldest)
     }
 }
 
 impl PendingHandshakes {
     /// The lock is held only for moments, and nothing can panic meanwhile. So the data is intact even if the lock is
     /// poisoned.
-    fn waiting(&self) -> MutexGuard<'_, Waiting> {
+    fn waiting(&self) -> MutexGuard<'_, HandshakeTable> {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Runs a connection's setup until it is complete, or until the connection is closed to make way for another.
     async fn wait<T>(self, origin: Origin, upgrade: impl Future<Output = io::Result<T>>) -> io::Result<T> {
-        let (place, goes) = self.enter(origin);
+        let (place, evicted) = self.enter(origin);
         let done = tokio::select! {
             done = upgrade => done,
             // The sender exists for as long as the place does.
-            _ = goes => Err(io::Error::other("dropped to make room for others")),
+            _ = evicted => Err(io::Error::other("dropped to make room for others")),
         };
         drop(place);
         done
     }
 
-    fn enter(&self, origin: Origin) -> (Place, oneshot::Receiver<()>) {
-        let (go, goes) = oneshot::channel();
+    fn enter(&self, origin: Origin) -> (HandshakeSlot, oneshot::Receiver<()>) {
+        let (evict, evicted) = oneshot::channel();
         let mut waiting = self.waiting();
         if waiting.all.len() >= MAX_WAITING
-            && let Some((_, first)) = waiting.next_to_go().and_then(|number| waiting.all.remove(&number))
+            && let Some(number) = waiting.next_to_evict()
+            && let Some(oldest) = waiting.all.remove(&number)
         {
             self.counting.evicted.add();
             // This fails if that connection's setup has just ended by itself.
-            let _ = first.send(());
+            let _ = oldest.evict.send(());
         }
-        waiting.came += 1;
-        let number = waiting.came;
-        waiting.all.insert(number, (origin, go));
-        (Place { handshakes: self.clone(), number }, goes)
+        waiting.last_number += 1;
+        let number = waiting.last_number;
+        waiting.all.insert(number, Handshake { origin, evict });
+        (HandshakeSlot { handshakes: self.clone(), number }, evicted)
     }
 }
 
 /// A connection's place, which is free again when this is dropped.
-struct Place {
+struct HandshakeSlot {
     handshakes: PendingHandshakes,
     number: u64,
 }
 
-impl Drop for Place {
+impl Drop for HandshakeSlot {
     fn drop(&mut self) {
         self.handshakes.waiting().all.remove(&self.number);
     }
@@ -181,7 +187,7 @@ mod tests {
     }
 
     /// How many of these connections still wait.
-    async fn there(waiters: &mut Vec<Waiter>) -> usize {
+    async fn still_waiting(waiters: &mut Vec<Waiter>) -> usize {
         let asked = join_all(waiters.iter_mut().map(|waiter| async move { poll!(waiter).is_pending() })).await;
         asked.into_iter().filter(|waits| *waits).count()
     }
@@ -202,8 +208,8 @@ mod tests {
             many.push(silent(&handshakes, 2).await);
         }
         many.drain(..1000);
-        assert_eq!((there(&mut one).await, there(&mut more).await), (1, 1), "others are left alone");
-        assert_eq!(there(&mut many).await, MAX_WAITING - 2);
+        assert_eq!((still_waiting(&mut one).await, still_waiting(&mut more).await), (1, 1), "others are left alone");
+        assert_eq!(still_waiting(&mut many).await, MAX_WAITING - 2);
         assert_eq!(handshakes.counting.snapshot().evicted, 1001);
     }
 
@@ -211,9 +217,9 @@ mod tests {
     async fn finished_handshake_frees_its_place() {
         let handshakes = handshakes();
         for n in 0..3 * MAX_WAITING {
-            let goes = silent(&handshakes, 1).await;
+            let waiter = silent(&handshakes, 1).await;
             assert_eq!(handshakes.clone().wait(origin(2), ready(Ok(7))).await.unwrap(), 7, "{n}");
-            drop(goes);
+            drop(waiter);
         }
         assert_eq!(handshakes.counting.snapshot().evicted, 0);
         assert!(handshakes.waiting().all.is_empty());
@@ -229,6 +235,6 @@ mod tests {
         for _ in 0..10 {
             drop(handshakes.clone().wait(origin(200), pending::<io::Result<()>>()));
         }
-        assert_eq!(there(&mut waiters).await, MAX_WAITING);
+        assert_eq!(still_waiting(&mut waiters).await, MAX_WAITING);
     }
 }

@@ -15,7 +15,7 @@ const TAG: &[u8] = b"distchat/1/hosted\0";
 /// A request.
 pub(crate) type Frame = (Topic, Signs);
 pub(crate) type Signs = List<Sign, MAX_SIGNS>;
-/// What a guest is doing, or else the author as which the sender has entered.
+/// What somebody is doing. Without a guest, the sign is about the author as which the sender has entered the room.
 pub(crate) type Sign = (Activity, Option<Guest>);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,7 +53,8 @@ impl Guest {
     }
 
     pub(crate) fn is_of(&self, verifier: &dyn Verifier, room: &RoomId, host: &PeerId) -> bool {
-        verifier.verify(&self.0, &signed(room, host), &self.1)
+        let Self(author, signature) = self;
+        verifier.verify(author, &signed(room, host), signature)
     }
 }
 

@@ -24,8 +24,10 @@ pub async fn browse(time: Duration) -> Vec<(PeerId, Multiaddr)> {
         return all;
     }
     // Discovery ends when these senders are dropped.
-    let ((_listening, listeners), (_connected, peers)) = (watch::channel(Vec::new()), watch::channel(Vec::new()));
-    let ((found, mut batches), (events, _)) = (mpsc::channel(MAX_FOUND), mpsc::channel(1));
+    let (_listening, listeners) = watch::channel(Vec::new());
+    let (_connected, peers) = watch::channel(Vec::new());
+    let (found, mut batches) = mpsc::channel(MAX_FOUND);
+    let (events, _) = mpsc::channel(1);
     let shutdown = CancellationToken::new();
     let discovery = mdns::run(MdnsContext {
         poller: Poller::default(),

@@ -37,64 +37,73 @@ pub(in crate::net) async fn help(request: Request, asker: IpAddr, mdns: bool) ->
         }
     };
     // Prefer the link from which packets to the asker leave, then any link on the asker's network.
-    let leads = links.iter().find(|link| IpAddr::V4(link.address) == own && link.holds(asker));
-    let Some(link) = leads.or_else(|| links.iter().find(|link| link.holds(asker))) else {
+    let routed = links.iter().find(|link| IpAddr::V4(link.address) == own && link.holds(asker));
+    let Some(link) = routed.or_else(|| links.iter().find(|link| link.holds(asker))) else {
         return Answer::Refused(Refusal::Foreign);
     };
     match request {
         Request::Who => Answer::Who(Who { clock_ms: now_ms(), interface: link.name.clone(), mdns }),
         // A test on the loopback interface says nothing about a network.
         Request::Multicast(..) if asker.is_loopback() => Answer::Refused(Refusal::Never),
-        Request::Multicast(hear, send) => Answer::Multicast(multicast(link, &links, hear, send).await),
+        Request::Multicast(asker_nonce, own_nonce) => {
+            Answer::Multicast(multicast(link, &links, asker_nonce, own_nonce).await)
+        }
         Request::Dial(_, port, _) if port < FIRST_PORT => Answer::Refused(Refusal::Never),
         Request::Dial(Via::Tcp, port, _) => Answer::Dial(dial_tcp(SocketAddr::new(asker, port)).await),
         Request::Dial(Via::Udp, port, nonce) => Answer::Dial(dial_udp(SocketAddr::new(asker, port), nonce).await),
     }
 }
 
-async fn multicast(link: &Link, links: &[Link], hear: u64, send: u64) -> Heard {
+async fn multicast(link: &Link, links: &[Link], asker_nonce: u64, own_nonce: u64) -> Heard {
     let mut deaf = None;
-    let mut ears = Vec::new();
+    let mut sockets = Vec::new();
     for other in links.iter().filter(|other| !other.address.is_loopback()).take(MAX_LINKS) {
         // One socket is enough for an interface with several addresses.
-        if ears.iter().any(|(name, _)| *name == other.name) {
+        if sockets.iter().any(|(name, _)| *name == other.name) {
             continue;
         }
         match listen(other) {
-            Ok(socket) => ears.push((other.name.clone(), socket)),
+            Ok(socket) => sockets.push((other.name.clone(), socket)),
             Err(error) if other.name == link.name => deaf = Some(short(error.to_string())),
             Err(error) => debug!(%error, interface = other.name, "cannot listen"),
         }
     }
-    let listening = ears.into_iter().map(|(name, socket)| hears(name, socket, [hear, send]));
-    let packet = packet(send);
+    let listening = sockets.into_iter().map(|(name, socket)| await_nonces(name, socket, asker_nonce, own_nonce));
+    let packet = packet(own_nonce);
     let (heard, sent) = futures::join!(futures::future::join_all(listening), call(link, &packet));
-    let on = |n: usize| heard.iter().filter(move |(_, nonces)| nonces[n]).map(|(name, _)| name.clone());
+
     Heard {
         interface: link.name.clone(),
-        heard: on(0).collect(),
+        heard: heard.iter().filter(|arrivals| arrivals.from_asker).map(|arrivals| arrivals.interface.clone()).collect(),
         deaf,
         mute: sent.err().map(|error| short(error.to_string())),
-        echo: on(1).next().is_some(),
+        echo: heard.iter().any(|arrivals| arrivals.from_self),
     }
 }
 
-/// Returns which of the nonces are received within the period.
-async fn hears(name: String, socket: UdpSocket, nonces: [u64; 2]) -> (String, [bool; 2]) {
-    let mut heard = [false; 2];
+/// Whose packets have arrived on an interface.
+struct Arrivals {
+    interface: String,
+    from_asker: bool,
+    from_self: bool,
+}
+
+/// Listens until both nonces have arrived, or the period is over.
+async fn await_nonces(interface: String, socket: UdpSocket, asker_nonce: u64, own_nonce: u64) -> Arrivals {
+    let mut from_asker = false;
+    let mut from_self = false;
     let listening = async {
         let mut bytes = [0; 512];
-        while heard != [true; 2] {
+        while !from_asker || !from_self {
             let Ok((length, _)) = socket.recv_from(&mut bytes).await else { return };
             let nonce = bytes.get(..length).and_then(nonce_of);
-            for (heard, wanted) in heard.iter_mut().zip(nonces) {
-                *heard |= nonce == Some(wanted);
-            }
+            from_asker |= nonce == Some(asker_nonce);
+            from_self |= nonce == Some(own_nonce);
         }
     };
     // The timeout is the usual way to end.
     let _ = timeout(PERIOD, listening).await;
-    (name, heard)
+    Arrivals { interface, from_asker, from_self }
 }
 
 async fn dial_tcp(to: SocketAddr) -> Outcome {

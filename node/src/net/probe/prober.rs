@@ -29,6 +29,8 @@ const PROTOCOL_VERSION: &str = "/distchat/1";
 const MEETING: Duration = Duration::from_secs(8);
 /// How long an answer may take. The longest request takes three seconds.
 const ANSWER: Duration = Duration::from_secs(8);
+/// How many of a peer's versions of the sync protocol are reported.
+const MAX_VERSIONS: usize = 8;
 /// The least time between two echoes, which keeps a test at 80 KiB a second.
 const ECHO_PAUSE: Duration = Duration::from_millis(200);
 /// How long an echo may take. At 64 kbit/s it takes five seconds.
@@ -168,7 +170,11 @@ impl Prober {
             }
         };
         let met = timeout(MEETING, met).await;
-        let (peer, info) = met.unwrap_or(Err(if connected { Unmet::Mute } else { Unmet::Silence }))?;
+        let (peer, info) = match met {
+            Ok(identified) => identified?,
+            Err(_) if connected => return Err(Unmet::Mute),
+            Err(_) => return Err(Unmet::Silence),
+        };
         self.peer = Some(peer);
         let speaks = |name: &str| info.protocols.iter().any(|protocol| protocol.as_ref() == name);
         let family = SYNC_PROTOCOL.trim_end_matches(|c: char| c != '/');
@@ -177,7 +183,7 @@ impl Prober {
             peer,
             speaks: speaks(SYNC_PROTOCOL),
             helps: speaks(PROBE_PROTOCOL),
-            versions: versions.map(str::to_owned).take(8).collect(),
+            versions: versions.map(str::to_owned).take(MAX_VERSIONS).collect(),
             agent: info.agent_version,
             family: info.protocol_version,
         })
@@ -192,14 +198,14 @@ impl Prober {
         let id = self.swarm.behaviour_mut().probe.send_request(&peer, request);
         let answered = async {
             loop {
-                match self.swarm.select_next_some().await {
-                    SwarmEvent::Behaviour(BehaviourEvent::Probe(Event::Message {
-                        message: Message::Response { request_id, response },
-                        ..
-                    })) if request_id == id => return Ok(response),
-                    SwarmEvent::Behaviour(BehaviourEvent::Probe(Event::OutboundFailure {
-                        request_id, error, ..
-                    })) if request_id == id => {
+                let SwarmEvent::Behaviour(BehaviourEvent::Probe(event)) = self.swarm.select_next_some().await else {
+                    continue;
+                };
+                match event {
+                    Event::Message { message: Message::Response { request_id, response }, .. } if request_id == id => {
+                        return Ok(response);
+                    }
+                    Event::OutboundFailure { request_id, error, .. } if request_id == id => {
                         return Err(match error {
                             OutboundFailure::UnsupportedProtocols => AskError::Unknown,
                             other => AskError::Lost(other.to_string()),
@@ -215,21 +221,12 @@ impl Prober {
     /// Sends data to the peer that was met, and has it sent back, for about this time. Returns `None` if no peer was met,
     /// or if it is of release 0.4, which cannot take part.
     pub async fn transfer(&mut self, time: Duration) -> Option<Transfer> {
-        let (peer, began, mut transfer) = (self.peer?, Instant::now(), Transfer::default());
+        let peer = self.peer?;
+        let began = Instant::now();
+        let mut transfer = Transfer::default();
         while transfer.took < time && !transfer.stalled && !transfer.dropped {
             let sent = Instant::now();
-            // Random bytes, because a link may compress others.
-            let echo = Echo::cut(rand::random_iter().take(MAX_ECHO).collect());
-            self.swarm.behaviour_mut().echo.send_request(&peer, echo);
-            let outcome = loop {
-                match self.swarm.select_next_some().await {
-                    SwarmEvent::Behaviour(BehaviourEvent::Echo(Event::Message { .. })) => break Ok(()),
-                    SwarmEvent::Behaviour(BehaviourEvent::Echo(Event::OutboundFailure { error, .. })) => {
-                        break Err(error);
-                    }
-                    _ => {}
-                }
-            };
+            let outcome = self.echo(peer).await;
             match outcome {
                 Ok(()) => {
                     transfer.bytes += MAX_ECHO as u64;
@@ -243,6 +240,23 @@ impl Prober {
             transfer.took = began.elapsed();
         }
         Some(transfer)
+    }
+
+    /// Sends one echo, and waits until it has come back.
+    async fn echo(&mut self, peer: PeerId) -> Result<(), OutboundFailure> {
+        // Random bytes, because a link may compress others.
+        let echo = Echo::cut(rand::random_iter().take(MAX_ECHO).collect());
+        self.swarm.behaviour_mut().echo.send_request(&peer, echo);
+        loop {
+            let SwarmEvent::Behaviour(BehaviourEvent::Echo(event)) = self.swarm.select_next_some().await else {
+                continue;
+            };
+            match event {
+                Event::Message { .. } => return Ok(()),
+                Event::OutboundFailure { error, .. } => return Err(error),
+                _ => {}
+            }
+        }
     }
 
     /// Returns the addresses that an address with a host name stands for, or the address itself if it has no name.
@@ -304,7 +318,9 @@ fn innermost(error: &io::Error) -> (io::ErrorKind, String) {
         };
     }
     if kind == io::ErrorKind::Other
-        && let Some(code) = text.rsplit_once("(os error ").and_then(|(_, code)| code.strip_suffix(')')?.parse().ok())
+        && let Some((_, suffix)) = text.rsplit_once("(os error ")
+        && let Some(digits) = suffix.strip_suffix(')')
+        && let Ok(code) = digits.parse()
     {
         // The error of a combined transport does not expose its source, but its text includes the code.
         kind = io::Error::from_raw_os_error(code).kind();

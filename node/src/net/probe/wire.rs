@@ -8,6 +8,8 @@ pub const PROBE_PROTOCOL: &str = "/distchat/probe/1";
 pub(super) const MAX_FRAME: usize = 1024;
 /// The greatest length of a text in this node's answers, in bytes. A frame contains a few at most.
 const MAX_TEXT: usize = 96;
+/// How many interfaces an answer lists at most.
+const MAX_INTERFACES: usize = 4;
 
 /// A request to a helper.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -121,7 +123,7 @@ impl From<HeardFields> for Heard {
 
 impl From<Heard> for HeardFields {
     fn from(heard: Heard) -> Self {
-        let names = heard.heard.into_iter().take(4).map(short).collect();
+        let names = heard.heard.into_iter().take(MAX_INTERFACES).map(short).collect();
         (short(heard.interface), names, heard.deaf.map(short), heard.mute.map(short), heard.echo)
     }
 }

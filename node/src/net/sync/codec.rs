@@ -26,6 +26,8 @@ use super::{
     long_reads::{LongRead, LongReads},
 };
 
+/// How many bytes announce the length of a frame.
+const LENGTH_BYTES: usize = 4;
 /// The longest request that carries no messages, in bytes.
 const MAX_QUESTION: usize = 256 * 1024;
 /// The first bytes of a request that carries messages: a map with one entry, with this key.
@@ -95,7 +97,8 @@ pub(crate) fn protocol() -> StreamProtocol {
 
 /// Decodes a whole frame.
 pub(crate) fn decode<T: DeserializeOwned>(mut frame: impl io::Read) -> Result<T, Malformed> {
-    let value = from_reader_with_recursion_limit(&mut frame, MAX_DEPTH).map_err(|e| Malformed::Cbor(e.to_string()))?;
+    let value =
+        from_reader_with_recursion_limit(&mut frame, MAX_DEPTH).map_err(|error| Malformed::Cbor(error.to_string()))?;
     match io::copy(&mut frame, &mut io::sink()) {
         Ok(0) => Ok(value),
         Ok(extra) => Err(Malformed::Trailing(extra)),
@@ -105,12 +108,14 @@ pub(crate) fn decode<T: DeserializeOwned>(mut frame: impl io::Read) -> Result<T,
 
 /// Encodes a frame, including its length.
 pub(crate) fn encode<T: Serialize>(value: &T) -> io::Result<Vec<u8>> {
-    let mut bytes = vec![0; 4];
+    let mut bytes = vec![0; LENGTH_BYTES];
     ciborium::into_writer(value, &mut bytes).map_err(io::Error::other)?;
-    let length = bytes.len() - 4;
-    let announced = u32::try_from(length).ok().filter(|_| length <= MAX_FRAME);
-    let announced = announced.ok_or_else(|| io::Error::other(format!("cannot send a frame of {length} bytes")))?;
-    if let Some(front) = bytes.get_mut(..4) {
+    let length = bytes.len() - LENGTH_BYTES;
+    let announced = match u32::try_from(length) {
+        Ok(announced) if length <= MAX_FRAME => announced,
+        _ => return Err(io::Error::other(format!("cannot send a frame of {length} bytes"))),
+    };
+    if let Some(front) = bytes.get_mut(..LENGTH_BYTES) {
         front.copy_from_slice(&announced.to_be_bytes());
     }
     Ok(bytes)
@@ -118,7 +123,7 @@ pub(crate) fn encode<T: Serialize>(value: &T) -> io::Result<Vec<u8>> {
 
 /// Reads the length of a frame, which may have at most `max` bytes.
 pub(crate) async fn read_length<T: AsyncRead + Unpin>(io: &mut T, max: usize) -> io::Result<usize> {
-    let mut length = [0; 4];
+    let mut length = [0; LENGTH_BYTES];
     io.read_exact(&mut length).await?;
     let length = usize::try_from(u32::from_be_bytes(length)).unwrap_or(usize::MAX);
     if length > max { Err(Malformed::TooLong(length).into()) } else { Ok(length) }
@@ -132,7 +137,8 @@ pub(crate) async fn end<T: AsyncRead + Unpin>(io: &mut T) -> io::Result<()> {
 
 /// Reads the next piece of a frame. Memory is allocated for what arrives, not for what was announced.
 async fn read_piece<T: AsyncRead + Unpin>(io: &mut T, missing: usize) -> io::Result<Vec<u8>> {
-    let (length, mut piece) = (PIECE.min(missing), Vec::new());
+    let length = PIECE.min(missing);
+    let mut piece = Vec::new();
     while piece.len() < length {
         let arrived = piece.len();
         let more = arrived.max(FIRST_READ).min(length - arrived);
@@ -193,7 +199,14 @@ impl request_response::Codec for Codec {
     where
         T: AsyncRead + Unpin + Send,
     {
-        let read = self.read_frame(io).await.map(Ok).or_else(|error| error.downcast().map(Err))?;
+        let read = match self.read_frame(io).await {
+            Ok(request) => Ok(request),
+            Err(error) => {
+                // A malformed request is handed up as a value, and a failure of the network as an error.
+                let malformed = error.downcast::<Malformed>()?;
+                Err(malformed)
+            }
+        };
         if read == Err(Malformed::Crowded) {
             // The asker reads the answer only after it has sent its whole request.
             let _ = timeout(self.grace, copy(io, &mut sink())).await;
@@ -217,7 +230,8 @@ impl request_response::Codec for Codec {
     where
         T: AsyncWrite + Unpin + Send,
     {
-        io.write_all(&encode(&request.map_err(io::Error::other)?)?).await
+        let request = request.map_err(io::Error::other)?;
+        io.write_all(&encode(&request)?).await
     }
 
     async fn write_response<T>(&mut self, _: &StreamProtocol, io: &mut T, response: Response) -> io::Result<()>

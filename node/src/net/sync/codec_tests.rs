@@ -209,7 +209,8 @@ impl AsyncRead for Trickle {
 fn piece_grows_with_what_arrives() {
     for missing in [1, FIRST_READ, FIRST_READ + 1, 5000, PIECE, MAX_FRAME] {
         let piece = block_on(read_piece(&mut Trickle { sent: 0 }, missing)).unwrap();
-        assert_eq!(piece, Vec::from_iter((0..=255).cycle().take(missing.min(PIECE))));
+        let expected: Vec<u8> = (0..=255).cycle().take(missing.min(PIECE)).collect();
+        assert_eq!(piece, expected);
     }
 }
 
@@ -246,13 +247,9 @@ fn an_announced_length_within_allocates_nothing() {
 struct Dripping(Cursor<Vec<u8>>);
 
 impl AsyncRead for Dripping {
-    fn poll_read(
-        mut self: std::pin::Pin<&mut Self>,
-        cx: &mut std::task::Context<'_>,
-        buffer: &mut [u8],
-    ) -> std::task::Poll<io::Result<usize>> {
-        match std::pin::Pin::new(&mut self.0).poll_read(cx, buffer) {
-            std::task::Poll::Ready(Ok(0)) => std::task::Poll::Pending,
+    fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut [u8]) -> Poll<io::Result<usize>> {
+        match Pin::new(&mut self.0).poll_read(cx, buffer) {
+            Poll::Ready(Ok(0)) => Poll::Pending,
             read => read,
         }
     }
@@ -265,7 +262,8 @@ fn stalled_requests_do_not_block_others() {
     block_on(async {
         let codec = Codec { grace: Duration::from_millis(50), ..Codec::default() };
         let slow = (0..500).map(|n| {
-            let (mut codec, begun) = (codec.clone(), whole[..(n % 3) * 100].to_vec());
+            let mut codec = codec.clone();
+            let begun = whole[..(n % 3) * 100].to_vec();
             async move { codec.read_request(&protocol(), &mut Dripping(Cursor::new(begun))).await.unwrap() }
         });
         let slow = tokio::spawn(join_all(slow.collect::<Vec<_>>()));

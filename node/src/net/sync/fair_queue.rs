@@ -26,54 +26,55 @@ impl<K, T> Default for FairQueue<K, T> {
 }
 
 impl<K: Copy + Ord, T> FairQueue<K, T> {
-    /// Adds an item to the queue of `whose`. Returns the item that there is no space for, if any: this one, or the last one
+    /// Adds an item to the queue of `source`. Returns the item that there is no space for, if any: this one, or the last one
     /// of the longest queue.
-    pub(super) fn push(&mut self, whose: K, thing: T) -> Option<T> {
-        let own = self.queues.get(&whose).map_or(0, VecDeque::len);
-        if own >= MAX_OF_ONE {
-            return Some(thing);
+    pub(super) fn push(&mut self, source: K, item: T) -> Option<T> {
+        let own_len = self.queues.get(&source).map_or(0, VecDeque::len);
+        if own_len >= MAX_OF_ONE {
+            return Some(item);
         }
         let mut lost = None;
         if self.waiting >= MAX_OF_ALL {
-            let longest = self.queues.iter().max_by_key(|(_, queue)| queue.len());
-            let longest = longest.filter(|(_, queue)| queue.len() > own + 1).map(|(whose, _)| *whose);
-            let Some(longest) = longest else { return Some(thing) };
-            lost = self.queues.get_mut(&longest).and_then(VecDeque::pop_back);
-            self.waiting -= usize::from(lost.is_some());
+            let longest = self.queues.values_mut().max_by_key(|queue| queue.len());
+            match longest {
+                Some(queue) if queue.len() > own_len + 1 => lost = queue.pop_back(),
+                _ => return Some(item),
+            }
+            self.waiting -= 1;
         }
-        if own == 0 {
-            self.turns.push_back(whose);
+        if own_len == 0 {
+            self.turns.push_back(source);
         }
-        self.queues.entry(whose).or_default().push_back(thing);
+        self.queues.entry(source).or_default().push_back(item);
         self.waiting += 1;
         lost
     }
 
     /// Takes the first item of the source whose turn it is.
     pub(super) fn pop(&mut self) -> Option<T> {
-        while let Some(whose) = self.turns.pop_front() {
-            let Some(queue) = self.queues.get_mut(&whose) else { continue };
-            let Some(thing) = queue.pop_front() else { continue };
+        while let Some(source) = self.turns.pop_front() {
+            let Some(queue) = self.queues.get_mut(&source) else { continue };
+            let Some(item) = queue.pop_front() else { continue };
             self.waiting -= 1;
             if queue.is_empty() {
-                self.queues.remove(&whose);
+                self.queues.remove(&source);
             } else {
-                self.turns.push_back(whose);
+                self.turns.push_back(source);
             }
-            return Some(thing);
+            return Some(item);
         }
         None
     }
 
     /// Drops the waiting items of one source, except those for which `keep` returns true.
-    pub(super) fn retain(&mut self, whose: &K, keep: impl Fn(&T) -> bool) {
-        let Some(queue) = self.queues.get_mut(whose) else { return };
+    pub(super) fn retain(&mut self, source: &K, keep: impl Fn(&T) -> bool) {
+        let Some(queue) = self.queues.get_mut(source) else { return };
         let before = queue.len();
         queue.retain(keep);
         self.waiting -= before - queue.len();
         if queue.is_empty() {
-            self.queues.remove(whose);
-            self.turns.retain(|other| other != whose);
+            self.queues.remove(source);
+            self.turns.retain(|other| other != source);
         }
     }
 
@@ -109,9 +110,9 @@ mod tests {
         let mut fair = FairQueue::default();
         let taken = (0..1000).filter(|n| fair.push(0, *n).is_none()).count();
         assert_eq!(taken, MAX_OF_ONE, "nobody fills it alone");
-        for whose in 1..100 {
+        for source in 1..100 {
             for n in 0..MAX_OF_ONE {
-                fair.push(whose, n);
+                fair.push(source, n);
             }
         }
         assert_eq!(fair.waiting, MAX_OF_ALL);

@@ -4,9 +4,9 @@ use std::time::{Duration, Instant};
 
 use super::routing::Outgoing;
 
-/// How long the first waits for the others.
+/// How long the first hello waits for the others.
 const WAIT: Duration = Duration::from_millis(20);
-/// So many leave at once.
+/// Once this many have gathered, they leave without further waiting.
 const MAX_GATHERED: usize = 128;
 
 #[derive(Debug, Default)]

@@ -23,7 +23,7 @@ const OF_ALL: Load = Load { requests: 512, offers: 32 };
 
 #[derive(Debug, Default)]
 pub(crate) struct Inbound {
-    accounts: BTreeMap<PeerId, Account>,
+    quotas: BTreeMap<PeerId, PeerQuota>,
     load: Load,
     /// Responses that peers have not taken yet.
     unsent: SendBuffer<InboundRequestId>,
@@ -32,7 +32,7 @@ pub(crate) struct Inbound {
 }
 
 #[derive(Debug)]
-struct Account {
+struct PeerQuota {
     /// Limits the cost of the peer's answers.
     budget: TokenBucket,
     /// Limits the length of each answer.
@@ -47,13 +47,22 @@ struct Load {
 }
 
 impl Load {
-    fn takes(&self, is_offer: bool, limit: &Self) -> bool {
+    fn has_space(&self, is_offer: bool, limit: &Self) -> bool {
         self.requests < limit.requests && (!is_offer || self.offers < limit.offers)
     }
 
-    fn add(&mut self, is_offer: bool, count: isize) {
-        self.requests = self.requests.saturating_add_signed(count);
-        self.offers = self.offers.saturating_add_signed(count * isize::from(is_offer));
+    fn add(&mut self, is_offer: bool) {
+        self.requests += 1;
+        if is_offer {
+            self.offers += 1;
+        }
+    }
+
+    fn remove(&mut self, is_offer: bool) {
+        self.requests = self.requests.saturating_sub(1);
+        if is_offer {
+            self.offers = self.offers.saturating_sub(1);
+        }
     }
 }
 
@@ -70,28 +79,27 @@ pub(crate) struct Grant {
 impl Inbound {
     pub(crate) fn connected(&mut self, now: Instant, peer: PeerId, origin: Option<Origin>) {
         let allowance = Allowance::new(now, self.funds.start(now, origin));
-        self.accounts
-            .insert(peer, Account { budget: TokenBucket::full(ANSWERS, now), allowance, load: Load::default() });
+        self.quotas
+            .insert(peer, PeerQuota { budget: TokenBucket::full(ANSWERS, now), allowance, load: Load::default() });
     }
 
     pub(crate) fn disconnected(&mut self, peer: &PeerId) {
-        self.accounts.remove(peer);
+        self.quotas.remove(peer);
     }
 
     /// Returns a grant and roughly how many bytes the response may have, or `None` if the answer is "busy".
     pub(crate) fn admit(&mut self, now: Instant, peer: PeerId, request: &Request) -> Option<(Grant, usize)> {
         let offered = if let Request::Offer(offer) = request { Some(offer.messages.len()) } else { None };
         let wanted = if let Request::Fetch(fetch) = request { fetch.page_limit() } else { MAX_PAGE };
-        let (account, is_offer) = (self.accounts.get_mut(&peer)?, offered.is_some());
-        if !self.load.takes(is_offer, &OF_ALL)
-            || !account.load.takes(is_offer, &OF_ONE)
-            || account.budget.left(now) <= 0
-        {
+        let quota = self.quotas.get_mut(&peer)?;
+        let is_offer = offered.is_some();
+        let has_space = self.load.has_space(is_offer, &OF_ALL) && quota.load.has_space(is_offer, &OF_ONE);
+        if !has_space || quota.budget.left(now) <= 0 {
             return None;
         }
-        let reserved = account.allowance.ask(now, length(request), wanted as u64)?;
-        account.load.add(is_offer, 1);
-        self.load.add(is_offer, 1);
+        let reserved = quota.allowance.ask(now, length(request), wanted as u64)?;
+        quota.load.add(is_offer);
+        self.load.add(is_offer);
         let space = usize::try_from(reserved.min(self.unsent.space(&peer))).unwrap_or(usize::MAX);
         Some((Grant { peer, offered, reserved }, space))
     }
@@ -99,29 +107,32 @@ impl Inbound {
     /// Accounts for a room's response. Returns what to send: "busy" if there is no space for it.
     pub(crate) fn settle(&mut self, now: Instant, grant: Grant, id: InboundRequestId, response: Response) -> Response {
         let Grant { peer, offered, reserved } = grant;
-        let response =
-            if self.unsent.add(id, peer, cost(&response)) { response } else { Response::Refused(Refusal::Busy) };
-        self.load.add(offered.is_some(), -1);
-        if let Some(account) = self.accounts.get_mut(&peer) {
-            account.load.add(offered.is_some(), -1);
-            account.allowance.answered(now, reserved, cost(&response));
-            let offer = offered.map_or(0, |bytes| cost_of_offer(bytes as u64, &response));
-            account.budget.spend(now, cost(&response) + offer);
+        let fits = self.unsent.add(id, peer, cost(&response));
+        let response = if fits { response } else { Response::Refused(Refusal::Busy) };
+        self.load.remove(offered.is_some());
+        if let Some(quota) = self.quotas.get_mut(&peer) {
+            quota.load.remove(offered.is_some());
+            quota.allowance.answered(now, reserved, cost(&response));
+            let offer_cost = match offered {
+                Some(bytes) => cost_of_offer(bytes as u64, &response),
+                None => 0,
+            };
+            quota.budget.spend(now, cost(&response) + offer_cost);
         }
         response
     }
 
     /// Notes that the peer has taken a response, which earns it longer ones.
     pub(crate) fn taken(&mut self, id: &InboundRequestId) {
-        if let Some((peer, bytes)) = self.unsent.gone(id)
-            && let Some(account) = self.accounts.get_mut(&peer)
+        if let Some((peer, bytes)) = self.unsent.remove(id)
+            && let Some(quota) = self.quotas.get_mut(&peer)
         {
-            account.allowance.took(bytes);
+            quota.allowance.took(bytes);
         }
     }
 
     /// Notes that a response will never be taken.
     pub(crate) fn failed(&mut self, id: &InboundRequestId) {
-        self.unsent.gone(id);
+        self.unsent.remove(id);
     }
 }

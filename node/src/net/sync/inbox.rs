@@ -71,12 +71,14 @@ pub(crate) fn inputs(places: usize) -> (InputSender, Inputs) {
 impl Inputs {
     /// Returns the next input, or `None` if there will be none.
     pub(crate) async fn recv(&mut self) -> Option<NetInput> {
-        self.receiver.recv().await.map(|sized| self.open(*sized))
+        let sized = self.receiver.recv().await?;
+        Some(self.release(*sized))
     }
 
     /// Returns the next input if there is one already.
     pub(crate) fn try_recv(&mut self) -> Result<NetInput, TryRecvError> {
-        self.receiver.try_recv().map(|sized| self.open(*sized))
+        let sized = self.receiver.try_recv()?;
+        Ok(self.release(*sized))
     }
 
     /// Whether no input is waiting.
@@ -84,7 +86,7 @@ impl Inputs {
         self.receiver.is_empty()
     }
 
-    fn open(&self, SizedInput { input, bytes }: SizedInput) -> NetInput {
+    fn release(&self, SizedInput { input, bytes }: SizedInput) -> NetInput {
         self.held.fetch_sub(bytes, Ordering::Relaxed);
         input
     }
@@ -112,23 +114,23 @@ impl Inbox {
     }
 
     /// Reserves a place, or fails if the inbox is full or closed.
-    pub(crate) fn place(&self) -> Result<Place<'_>, TrySendError<()>> {
+    pub(crate) fn place(&self) -> Result<InboxPermit<'_>, TrySendError<()>> {
         let permit = self.sender.sender.try_reserve()?;
         if self.sender.held.load(Ordering::Relaxed) >= FULL {
             return Err(TrySendError::Full(()));
         }
-        Ok(Place { permit, held: &self.sender.held, bell: &*self.bell })
+        Ok(InboxPermit { permit, held: &self.sender.held, bell: &*self.bell })
     }
 }
 
 /// A reserved place in a room's inbox.
-pub(crate) struct Place<'a> {
+pub(crate) struct InboxPermit<'a> {
     permit: mpsc::Permit<'a, Box<SizedInput>>,
     held: &'a AtomicUsize,
     bell: &'a dyn Doorbell,
 }
 
-impl Place<'_> {
+impl InboxPermit<'_> {
     /// Puts in an input and wakes the room.
     pub(crate) fn put(self, input: NetInput) {
         let bytes = input.message_bytes();

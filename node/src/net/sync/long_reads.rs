@@ -41,7 +41,7 @@ pub(super) struct LongReads {
     memory: Semaphore,
     waiting: Semaphore,
     /// Those that hold a part of the memory, by number.
-    holding: Mutex<BTreeMap<u64, Arc<Progress>>>,
+    holding: Mutex<BTreeMap<u64, Arc<ReadProgress>>>,
     last: AtomicU64,
 }
 
@@ -58,16 +58,16 @@ impl Default for LongReads {
 
 /// How much of a request has arrived.
 #[derive(Debug)]
-struct Progress {
+struct ReadProgress {
     began: Instant,
     bytes: AtomicU64,
     /// For how many milliseconds it had to wait for memory, and whether it does now.
     waited: AtomicU64,
-    waits: AtomicBool,
+    is_waiting: AtomicBool,
     put_off: Notify,
 }
 
-impl Progress {
+impl ReadProgress {
     /// Returns the average rate in bytes a second, not counting the time for which it had to wait.
     fn rate(&self, now: Instant) -> u64 {
         let millis = u64::try_from(now.saturating_duration_since(self.began).as_millis()).unwrap_or(u64::MAX);
@@ -76,8 +76,8 @@ impl Progress {
     }
 
     /// Whether it can be put off in favour of another.
-    fn yields(&self, now: Instant) -> bool {
-        now.saturating_duration_since(self.began) >= UNDISTURBED && !self.waits.load(Ordering::Relaxed)
+    fn can_be_put_off(&self, now: Instant) -> bool {
+        now.saturating_duration_since(self.began) >= UNDISTURBED && !self.is_waiting.load(Ordering::Relaxed)
     }
 }
 
@@ -88,21 +88,26 @@ impl LongReads {
     }
 
     fn begin_at(&self, began: Instant) -> LongRead<'_> {
-        let (bytes, waited, waits, put_off) = Default::default();
-        let progress = Arc::new(Progress { began, bytes, waited, waits, put_off });
+        let progress = Arc::new(ReadProgress {
+            began,
+            bytes: AtomicU64::new(0),
+            waited: AtomicU64::new(0),
+            is_waiting: AtomicBool::new(false),
+            put_off: Notify::new(),
+        });
         LongRead { all: self, number: self.last.fetch_add(1, Ordering::Relaxed), progress, held: None }
     }
 
     /// Nothing can panic while the lock is held.
-    fn holding(&self) -> MutexGuard<'_, BTreeMap<u64, Arc<Progress>>> {
+    fn holding(&self) -> MutexGuard<'_, BTreeMap<u64, Arc<ReadProgress>>> {
         self.holding.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Puts off the slowest request, if it is slower than this one.
-    fn put_off_a_slower_one(&self, than: &Progress) {
+    fn put_off_a_slower_one(&self, than: &ReadProgress) {
         let now = Instant::now();
         let mut holding = self.holding();
-        let yielding = holding.iter().filter(|(_, other)| other.yields(now));
+        let yielding = holding.iter().filter(|(_, other)| other.can_be_put_off(now));
         if let Some((rate, number)) = yielding.map(|(number, other)| (other.rate(now), *number)).min()
             && rate < than.rate(now)
             && let Some(slowest) = holding.remove(&number)
@@ -116,7 +121,7 @@ impl LongReads {
 pub(super) struct LongRead<'a> {
     all: &'a LongReads,
     number: u64,
-    progress: Arc<Progress>,
+    progress: Arc<ReadProgress>,
     held: Option<SemaphorePermit<'a>>,
 }
 
@@ -152,13 +157,17 @@ impl<'a> LongRead<'a> {
 
     async fn wait(&self, kib: u32) -> io::Result<SemaphorePermit<'a>> {
         let _place = self.all.waiting.try_acquire().map_err(|_| Malformed::Crowded)?;
-        let (progress, since) = (&self.progress, Instant::now());
-        progress.waits.store(true, Ordering::Relaxed);
+        let progress = &self.progress;
+        let since = Instant::now();
+        progress.is_waiting.store(true, Ordering::Relaxed);
         let more = timeout(PATIENCE, self.all.memory.acquire_many(kib)).await;
-        progress.waits.store(false, Ordering::Relaxed);
+        progress.is_waiting.store(false, Ordering::Relaxed);
         progress.waited.fetch_add(since.elapsed().as_millis() as u64, Ordering::Relaxed);
         // The semaphore is never closed.
-        more.ok().and_then(Result::ok).ok_or_else(|| Malformed::Crowded.into())
+        match more {
+            Ok(Ok(permit)) => Ok(permit),
+            Ok(Err(_)) | Err(_) => Err(Malformed::Crowded.into()),
+        }
     }
 
     /// Waits until the request is put off in favour of another. Returns the error to end with.

@@ -19,13 +19,27 @@ const MAX_WAITING_OFFERS: usize = 8;
 #[derive(Debug)]
 pub(crate) struct Outbound<Id> {
     sent: BTreeMap<Id, (PeerId, Vec<Part>)>,
-    queues: BTreeMap<PeerId, Queue>,
+    queues: BTreeMap<PeerId, PeerQueue>,
 }
 
 #[derive(Debug, Default)]
-struct Queue {
+struct PeerQueue {
     open: usize,
     waiting: VecDeque<Merged>,
+}
+
+impl PeerQueue {
+    fn has_space_for(&self, next: &Merged) -> bool {
+        if self.waiting.len() >= MAX_WAITING {
+            return false;
+        }
+        let is_offer = |merged: &Merged| matches!(merged.request, Request::Offer(_));
+        if !is_offer(next) {
+            return true;
+        }
+        let offers = self.waiting.iter().filter(|waiting| is_offer(waiting)).count();
+        offers < MAX_WAITING_OFFERS
+    }
 }
 
 /// What to do with a new request.
@@ -42,15 +56,12 @@ impl<Id: Ord> Outbound<Id> {
 
     /// Takes a request to a connected peer.
     pub(crate) fn add(&mut self, next: Merged) -> Turn {
-        let Queue { open, waiting } = self.queues.entry(next.peer).or_default();
-        let is_offer = |merged: &&Merged| matches!(merged.request, Request::Offer(_));
-        if *open < MAX_OPEN {
-            *open += 1;
+        let queue = self.queues.entry(next.peer).or_default();
+        if queue.open < MAX_OPEN {
+            queue.open += 1;
             Turn::Send(next)
-        } else if waiting.len() < MAX_WAITING
-            && (!is_offer(&&next) || waiting.iter().filter(is_offer).count() < MAX_WAITING_OFFERS)
-        {
-            waiting.push_back(next);
+        } else if queue.has_space_for(&next) {
+            queue.waiting.push_back(next);
             Turn::Waits
         } else {
             Turn::Refused(next)
@@ -69,11 +80,11 @@ impl<Id: Ord> Outbound<Id> {
     /// Removes a request that has ended. Returns the peer, the rooms that asked, and the request to send in its place.
     pub(crate) fn ended(&mut self, id: &Id) -> Option<(PeerId, Vec<Part>, Option<Merged>)> {
         let (peer, parts) = self.sent.remove(id)?;
-        let next = self.queues.get_mut(&peer).and_then(|queue| {
-            let next = queue.waiting.pop_front();
-            queue.open = queue.open.saturating_sub(usize::from(next.is_none()));
-            next
-        });
+        let Some(queue) = self.queues.get_mut(&peer) else { return Some((peer, parts, None)) };
+        let next = queue.waiting.pop_front();
+        if next.is_none() {
+            queue.open = queue.open.saturating_sub(1);
+        }
         Some((peer, parts, next))
     }
 
@@ -91,7 +102,8 @@ mod tests {
 
     #[test]
     fn ended_request_makes_way_for_a_waiting_one() {
-        let (mut outbound, peer) = (Outbound::new(), PeerId::random());
+        let mut outbound = Outbound::new();
+        let peer = PeerId::random();
         let request = Request::Offer(Offer { handle: 1, messages: Blob::default() });
         let offer = || Merged { peer, request: request.clone(), parts: Vec::new() };
         for id in 0..MAX_OPEN {

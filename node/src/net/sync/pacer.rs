@@ -24,18 +24,19 @@ const PAGE: usize = 8 * 1024;
 const MAX_PACED: usize = 2 * PAGE;
 /// The shortest page whose time can be compared with that of others.
 const MIN_TIMED: usize = PAGE * 3 / 4;
-/// From how many fetching peers on pages are held.
+/// Pages are held only while at least this many peers are fetching.
 const CROWD: usize = 3;
 /// A peer that has acknowledged a page this quickly is not behind a slow link.
 const FAST: Duration = Duration::from_millis(20);
 /// How much longer than its peer's quickest a page should take. Beyond that it is late.
-const QUEUE: Duration = Duration::from_millis(80);
+const QUEUE_DELAY: Duration = Duration::from_millis(80);
 /// By what part of the gap one page changes the gap, and moves the next turn. Without the latter the queue would swing.
 const GAP_STEP: f64 = 0.015;
 const TURN_STEP: f64 = 0.15;
 /// The gap at first, which is about 1 Mbit/s, and at least and at most.
 const FIRST_GAP: Duration = Duration::from_millis(70);
-const GAPS: (Duration, Duration) = (Duration::from_millis(1), Duration::from_secs(2));
+const MIN_GAP: Duration = Duration::from_millis(1);
+const MAX_GAP: Duration = Duration::from_secs(2);
 /// How many turns in a row a backlog leaves out at most. Peers that have gone silent must not stop the others.
 const MAX_SKIPPED: usize = 3;
 /// How much of a delay, such as a late timer, is made up for by the next page.
@@ -61,7 +62,7 @@ pub(crate) struct PageId {
 
 /// A page that is paced.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Page {
+pub(crate) struct PacedPage {
     id: PageId,
     bytes: usize,
     /// Whether it calls for another fetch, which will acknowledge it.
@@ -82,9 +83,9 @@ pub(crate) struct Pacer<T> {
 struct Flow<T> {
     /// The room that it fetches from.
     handle: u32,
-    held: VecDeque<(Instant, Page, T)>,
+    held: VecDeque<HeldPage<T>>,
     /// The pages that are not acknowledged yet.
-    sent: VecDeque<(Instant, Page)>,
+    sent: VecDeque<(Instant, PacedPage)>,
     /// When the last page was sent.
     served: Option<Instant>,
     /// When the last page was acknowledged.
@@ -97,6 +98,14 @@ struct Flow<T> {
     is_exempt: bool,
 }
 
+/// A page that waits for its turn.
+#[derive(Debug)]
+struct HeldPage<T> {
+    since: Instant,
+    page: PacedPage,
+    item: T,
+}
+
 impl<T> Pacer<T> {
     pub(crate) fn new(now: Instant) -> Self {
         Self { flows: BTreeMap::new(), gap: FIRST_GAP, turn: now }
@@ -105,7 +114,8 @@ impl<T> Pacer<T> {
     /// Takes the acknowledgement in a request. Returns the id of the page that it asks for, if it is a numbered fetch.
     pub(crate) fn asked(&mut self, now: Instant, peer: PeerId, request: &Request) -> Option<PageId> {
         let Request::Fetch(fetch) = request else { return None };
-        let (numbers, handle) = (fetch.numbers()?, fetch.handle);
+        let numbers = fetch.numbers()?;
+        let handle = fetch.handle;
         self.acknowledged(now, PageId { peer, handle, number: numbers.acknowledged });
         Some(PageId { peer, handle, number: numbers.own })
     }
@@ -124,58 +134,67 @@ impl<T> Pacer<T> {
         let Some((sent, page)) = flow.sent.drain(..=at).next_back() else { return };
         let took = now - sent;
         // The time behind the peer's own previous page says nothing about the others.
-        let alone = now - sent.max(std::mem::replace(&mut flow.acknowledged, now));
+        let alone = now - sent.max(flow.acknowledged);
+        flow.acknowledged = now;
         if page.bytes < MIN_TIMED {
             return;
         }
-        let quickest = flow.quickest.map_or(took, |quickest| quickest.min(took));
-        // A time that is beaten by far was taken behind a queue, and is no measure.
-        let is_first = flow.quickest.replace(quickest).is_none_or(|before| before > took + QUEUE);
-        let is_late = alone > quickest + QUEUE;
+
+        let quickest = match flow.quickest {
+            Some(before) => before.min(took),
+            None => took,
+        };
+        // If this page is far quicker than all earlier ones, those waited in a queue, and the timing starts afresh.
+        let is_first = flow.quickest.is_none_or(|before| before > took + QUEUE_DELAY);
+        flow.quickest = Some(quickest);
+
+        let is_late = alone > quickest + QUEUE_DELAY;
         if is_late {
             flow.credit = LATE_CREDIT;
-        } else if took < quickest + QUEUE / 2 {
+        } else if took < quickest + QUEUE_DELAY / 2 {
             flow.credit = (flow.credit + 1).min(MAX_CREDIT);
         }
         // If pages are late although they are too far apart to meet, a longer gap would not help.
         flow.is_exempt = took < FAST || (is_late && self.gap > alone * 3 / 2);
         if is_holding && !is_first {
             // The limit keeps one retransmission from counting as a long queue.
-            let queued = if is_late { (alone - quickest).min(2 * QUEUE) } else { (took - quickest).min(QUEUE) };
-            self.adjust(queued.div_duration_f64(QUEUE) - 1.);
+            let queued =
+                if is_late { (alone - quickest).min(2 * QUEUE_DELAY) } else { (took - quickest).min(QUEUE_DELAY) };
+            self.adjust(queued.div_duration_f64(QUEUE_DELAY) - 1.);
         }
     }
 
     /// Adjusts the pace to a page that was early (down to -1) or late (up to 1).
     fn adjust(&mut self, lateness: f64) {
-        self.gap = self.gap.mul_f64(1. + lateness * GAP_STEP).clamp(GAPS.0, GAPS.1);
+        self.gap = self.gap.mul_f64(1. + lateness * GAP_STEP).clamp(MIN_GAP, MAX_GAP);
         let shift = self.gap.mul_f64(lateness.abs() * TURN_STEP);
         self.turn = if lateness > 0. { self.turn + shift } else { self.turn.checked_sub(shift).unwrap_or(self.turn) };
     }
 
     /// Returns the page in a response, if it is to be paced. In each room, pacing begins with a page that has cuts: those call
     /// for another fetch, which will acknowledge it. Nothing acknowledges the page of a room that needs only one.
-    pub(crate) fn page(&self, id: PageId, response: &Response) -> Option<Page> {
+    pub(crate) fn page(&self, id: PageId, response: &Response) -> Option<PacedPage> {
         let Response::Page(page) = response else { return None };
-        let (bytes, has_cuts) = (page.messages.len(), !page.cuts.is_empty());
+        let bytes = page.messages.len();
+        let has_cuts = !page.cuts.is_empty();
         let is_fetching = has_cuts || self.flows.get(&id.peer).is_some_and(|flow| flow.handle == id.handle);
-        (is_fetching && bytes <= MAX_PACED).then_some(Page { id, bytes, has_cuts })
+        if is_fetching && bytes <= MAX_PACED { Some(PacedPage { id, bytes, has_cuts }) } else { None }
     }
 
     /// Adds a page, which [`Self::next`] returns when it may be sent.
-    pub(crate) fn add(&mut self, now: Instant, page: Page, item: T) {
+    pub(crate) fn add(&mut self, now: Instant, page: PacedPage, item: T) {
         self.flows.retain(|_, flow| !flow.held.is_empty() || flow.served.is_some_and(|at| now < at + FETCHING));
         if self.flows.is_empty() {
             *self = Self::new(now);
         }
         let flow = self.flows.entry(page.id.peer).or_insert_with(|| Flow::new(now));
         flow.handle = page.id.handle;
-        flow.held.push_back((now, page, item));
+        flow.held.push_back(HeldPage { since: now, page, item });
     }
 
     /// When to call [`Self::next`] again, if any page is held.
     pub(crate) fn deadline(&self) -> Option<Instant> {
-        let oldest = self.flows.values().filter_map(|flow| flow.held.front()).map(|(since, ..)| *since).min()?;
+        let oldest = self.flows.values().filter_map(|flow| flow.held.front()).map(|held| held.since).min()?;
         Some(self.next_turn().min(oldest + MAX_HOLD))
     }
 
@@ -186,16 +205,21 @@ impl<T> Pacer<T> {
             return flow.send(now).map(|(_, item)| item);
         }
         let turn = self.next_turn();
-        let waiting = self.flows.values_mut().filter(|flow| now >= turn && !flow.held.is_empty());
-        let (page, item) = waiting.min_by_key(|flow| flow.served)?.send(now)?;
+        if now < turn {
+            return None;
+        }
+        let waiting = self.flows.values_mut().filter(|flow| !flow.held.is_empty());
+        let longest_unserved = waiting.min_by_key(|flow| flow.served)?;
+        let (page, item) = longest_unserved.send(now)?;
         let gap = self.gap.mul_f64(page.bytes as f64 / PAGE as f64);
-        self.turn = now + gap.saturating_sub((now - turn).min(CATCH_UP));
+        let delay = (now - turn).min(CATCH_UP);
+        self.turn = now + gap.saturating_sub(delay);
         Some(item)
     }
 
     /// Forgets a peer, and returns its held pages.
     pub(crate) fn disconnected(&mut self, peer: &PeerId) -> impl Iterator<Item = T> + use<T> {
-        self.flows.remove(peer).into_iter().flat_map(|flow| flow.held).map(|(.., item)| item)
+        self.flows.remove(peer).into_iter().flat_map(|flow| flow.held).map(|held| held.item)
     }
 
     fn next_turn(&self) -> Instant {
@@ -204,12 +228,19 @@ impl<T> Pacer<T> {
 
     /// How many peers have a page under way that is their first, or is late already.
     fn backlog(&self, at: Instant) -> usize {
-        let awaited = || self.flows.values().filter_map(|flow| Some((flow.awaited()?, flow.quickest)));
-        // A peer has to be timed on an empty queue, or all its pages seem early.
-        let untimed = awaited().filter(|(_, quickest)| quickest.is_none()).count();
-        let late = awaited().filter(|(sent, quickest)| quickest.is_some_and(|quickest| at > *sent + quickest + QUEUE));
+        let mut untimed = 0;
+        let mut late: usize = 0;
+        for flow in self.flows.values() {
+            let Some(sent) = flow.awaited() else { continue };
+            match flow.quickest {
+                // A peer has to be timed on an empty queue, or all its pages seem early.
+                None => untimed += 1,
+                Some(quickest) if at > sent + quickest + QUEUE_DELAY => late += 1,
+                Some(_) => {}
+            }
+        }
         // A single peer may be late for reasons of its own.
-        untimed + late.skip(1).count()
+        untimed + late.saturating_sub(1)
     }
 
     fn is_crowded(&self) -> bool {
@@ -219,11 +250,10 @@ impl<T> Pacer<T> {
 
 impl<T> Flow<T> {
     fn new(now: Instant) -> Self {
-        let (held, sent) = (VecDeque::new(), VecDeque::new());
         Self {
             handle: 0,
-            held,
-            sent,
+            held: VecDeque::new(),
+            sent: VecDeque::new(),
             served: None,
             acknowledged: now,
             quickest: None,
@@ -234,18 +264,22 @@ impl<T> Flow<T> {
 
     /// When the oldest page was sent whose acknowledgement is still to come.
     fn awaited(&self) -> Option<Instant> {
-        self.sent.iter().find(|(_, page)| page.has_cuts && !self.is_exempt).map(|(sent, _)| *sent)
+        if self.is_exempt {
+            return None;
+        }
+        let (sent, _) = self.sent.iter().find(|(_, page)| page.has_cuts)?;
+        Some(*sent)
     }
 
     /// Whether a page is held that need not wait for its turn.
     fn passes(&self, now: Instant, is_crowded: bool) -> bool {
         let has_credit = usize::try_from(self.credit).is_ok_and(|credit| self.sent.len() < credit);
         let is_free = !is_crowded || self.is_exempt || has_credit;
-        self.held.front().is_some_and(|(since, ..)| is_free || now >= *since + MAX_HOLD)
+        self.held.front().is_some_and(|held| is_free || now >= held.since + MAX_HOLD)
     }
 
-    fn send(&mut self, now: Instant) -> Option<(Page, T)> {
-        let (_, page, item) = self.held.pop_front()?;
+    fn send(&mut self, now: Instant) -> Option<(PacedPage, T)> {
+        let HeldPage { page, item, .. } = self.held.pop_front()?;
         if self.sent.len() == MAX_SENT {
             self.sent.pop_front();
         }

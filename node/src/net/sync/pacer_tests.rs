@@ -12,23 +12,30 @@ struct Fetching {
     /// The link of each peer, and until when each link is busy.
     links: Vec<usize>,
     busy: BTreeMap<usize, Instant>,
-    /// When the acknowledgement of each page arrives.
-    under_way: Vec<(Instant, usize, PageId)>,
+    under_way: Vec<Acknowledgement>,
+}
+
+struct Acknowledgement {
+    arrives: Instant,
+    /// The peer's index in `links`.
+    index: usize,
+    id: PageId,
 }
 
 /// What happened during some time.
-struct Outcome {
+struct Traffic {
     pages: Vec<u32>,
     longest_queue: Duration,
 }
 
-fn page(peer: PeerId, number: u32) -> Page {
-    Page { id: PageId { peer, handle: 1, number }, bytes: PAGE, has_cuts: true }
+fn page(peer: PeerId, number: u32) -> PacedPage {
+    PacedPage { id: PageId { peer, handle: 1, number }, bytes: PAGE, has_cuts: true }
 }
 
 impl Fetching {
     fn start(links: impl IntoIterator<Item = usize>, round_trip: Duration) -> Self {
-        let (now, links) = (Instant::now(), Vec::from_iter(links));
+        let now = Instant::now();
+        let links: Vec<usize> = links.into_iter().collect();
         let mut pacer = Pacer::new(now);
         for index in 0..links.len() {
             let peer = PeerId::random();
@@ -39,13 +46,13 @@ impl Fetching {
         Self { pacer, now, round_trip, links, busy: BTreeMap::new(), under_way: Vec::new() }
     }
 
-    fn run(&mut self, seconds: u32) -> Outcome {
-        let mut outcome = Outcome { pages: vec![0; self.links.len()], longest_queue: Duration::ZERO };
+    fn run(&mut self, seconds: u32) -> Traffic {
+        let mut traffic = Traffic { pages: vec![0; self.links.len()], longest_queue: Duration::ZERO };
         for _ in 0..seconds * 200 {
             self.now += 5 * MS;
             let now = self.now;
-            for (_, index, id) in self.under_way.extract_if(.., |(at, ..)| *at <= now) {
-                outcome.pages[index] += 1;
+            for Acknowledgement { index, id, .. } in self.under_way.extract_if(.., |ack| ack.arrives <= now) {
+                traffic.pages[index] += 1;
                 self.pacer.acknowledged(now, id);
                 let next = page(id.peer, id.number + 2);
                 self.pacer.add(now, next, (index, next.id));
@@ -53,11 +60,11 @@ impl Fetching {
             while let Some((index, id)) = self.pacer.next(now) {
                 let busy = self.busy.entry(self.links[index]).or_insert(now);
                 *busy = now.max(*busy) + PAGE_TIME;
-                outcome.longest_queue = outcome.longest_queue.max(*busy - now);
-                self.under_way.push((*busy + self.round_trip, index, id));
+                traffic.longest_queue = traffic.longest_queue.max(*busy - now);
+                self.under_way.push(Acknowledgement { arrives: *busy + self.round_trip, index, id });
             }
         }
-        outcome
+        traffic
     }
 }
 
@@ -66,7 +73,7 @@ fn shared_link_stays_busy_with_a_short_queue() {
     for round_trip in [Duration::ZERO, 300 * MS] {
         let mut fetching = Fetching::start([0; 10], round_trip);
         fetching.run(30);
-        let Outcome { pages, longest_queue } = fetching.run(30);
+        let Traffic { pages, longest_queue } = fetching.run(30);
         assert!(pages.iter().sum::<u32>() >= 285, "{pages:?} of 300");
         assert!(pages.iter().all(|pages| *pages >= 15), "{pages:?}");
         assert!(longest_queue <= 3 * PAGE_TIME, "{longest_queue:?}");
@@ -79,7 +86,7 @@ fn queue_of_the_greetings_drains() {
         let mut fetching = Fetching::start([0; 10], round_trip);
         fetching.busy.insert(0, fetching.now + 10 * PAGE_TIME);
         fetching.run(2);
-        let Outcome { pages, longest_queue } = fetching.run(10);
+        let Traffic { pages, longest_queue } = fetching.run(10);
         assert!(longest_queue <= 6 * PAGE_TIME, "{longest_queue:?}");
         assert!(pages.iter().sum::<u32>() >= 90, "{pages:?} of 100");
     }
@@ -116,21 +123,28 @@ fn peers_that_acknowledge_nothing_hold_nobody_for_long() {
     let now = Instant::now();
     let mut pacer = Pacer::new(now);
     let peers: Vec<PeerId> = (0..100).map(|_| PeerId::random()).collect();
-    peers.iter().for_each(|peer| pacer.add(now, page(*peer, 1), *peer));
+    for peer in &peers {
+        pacer.add(now, page(*peer, 1), *peer);
+    }
     let sent: Vec<PeerId> = std::iter::from_fn(|| pacer.next(now)).collect();
     assert_eq!(sent.len(), 1);
     let gone = peers.iter().find(|peer| !sent.contains(peer)).unwrap();
-    assert_eq!(Vec::from_iter(pacer.disconnected(gone)), [*gone]);
+    assert_eq!(pacer.disconnected(gone).collect::<Vec<_>>(), [*gone]);
     assert_eq!(pacer.deadline(), Some(now + 2 * FIRST_GAP));
     assert_eq!(std::iter::from_fn(|| pacer.next(now + MAX_HOLD)).count(), 98);
 }
 
 #[test]
 fn only_page_of_another_room_is_not_paced() {
-    let (now, peer) = (Instant::now(), PeerId::random());
+    let now = Instant::now();
+    let peer = PeerId::random();
     let mut pacer = Pacer::new(now);
     pacer.add(now, page(peer, 1), ());
-    let (messages, cuts, lacks) = Default::default();
-    let last = Response::Page(distchat_crdt::sync::Page { done: 1, messages, cuts, lacks });
+    let last = Response::Page(distchat_crdt::sync::Page {
+        done: 1,
+        messages: Default::default(),
+        cuts: Default::default(),
+        lacks: Default::default(),
+    });
     assert_eq!([1, 2].map(|handle| pacer.page(PageId { peer, handle, number: 2 }, &last).is_some()), [true, false]);
 }

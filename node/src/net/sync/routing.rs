@@ -15,7 +15,7 @@ use std::{
 
 use distchat_crdt::{
     Topic,
-    sync::{Greeting, Hello, List, MAX_HELLO_ROOMS, Refusal, Request, Response, RoomGreeting, RoomHello},
+    sync::{Greeting, Hello, List, MAX_HELLO_ROOMS, Refusal, Request, Response, RoomGreeting},
 };
 use futures::{StreamExt, stream::FuturesOrdered};
 use libp2p::PeerId;
@@ -41,7 +41,7 @@ const MAX_AWAKE: usize = 1024;
 #[derive(Debug, Default)]
 pub(crate) struct Rooms {
     pub(crate) entered: Entered,
-    rooms: BTreeMap<u32, Room>,
+    rooms: BTreeMap<u32, RoomQueues>,
     topics: BTreeMap<Topic, u32>,
     last: u32,
     /// The rooms for which inputs may be waiting.
@@ -56,7 +56,7 @@ pub(crate) struct Rooms {
 }
 
 #[derive(Debug)]
-struct Room {
+struct RoomQueues {
     topic: Topic,
     inbox: Inbox,
     backlog: VecDeque<NetInput>,
@@ -75,25 +75,32 @@ impl Rooms {
             self.rooms.remove(before);
             self.entered.left(*before);
         }
+        let handle = self.next_handle();
+        self.rejoin(handle, topic, inbox);
+        for peer in peers {
+            self.deliver(handle, NetInput::PeerUp { peer });
+        }
+        handle
+    }
+
+    /// Returns a handle that is neither 0 nor in use.
+    fn next_handle(&mut self) -> u32 {
         loop {
             self.last = self.last.wrapping_add(1);
             if self.last != 0 && !self.rooms.contains_key(&self.last) {
-                break;
+                return self.last;
             }
         }
-        self.rejoin(self.last, topic, inbox);
-        for peer in peers {
-            self.deliver(self.last, NetInput::PeerUp { peer });
-        }
-        self.last
     }
 
     /// Adds a room again under its previous handle, after a crash of the network task.
     pub(crate) fn rejoin(&mut self, handle: u32, topic: Topic, inbox: Inbox) {
         self.last = self.last.max(handle);
-        self.awaits_reception &= topic != RECEPTION;
+        if topic == RECEPTION {
+            self.awaits_reception = false;
+        }
         self.topics.insert(topic, handle);
-        self.rooms.insert(handle, Room { topic, inbox, backlog: VecDeque::new(), fair: FairQueue::default() });
+        self.rooms.insert(handle, RoomQueues { topic, inbox, backlog: VecDeque::new(), fair: FairQueue::default() });
     }
 
     /// Removes a room. Returns its topic unless another room has it by now.
@@ -103,10 +110,11 @@ impl Rooms {
             noted.remove(&handle);
         }
         self.entered.left(handle);
-        (self.topics.get(&room.topic) == Some(&handle)).then(|| {
-            self.topics.remove(&room.topic);
-            room.topic
-        })
+        if self.topics.get(&room.topic) != Some(&handle) {
+            return None;
+        }
+        self.topics.remove(&room.topic);
+        Some(room.topic)
     }
 
     /// The rooms whose inbox has no reader any more.
@@ -122,10 +130,10 @@ impl Rooms {
         self.rooms.get(&handle).map(|room| room.topic)
     }
 
-    /// Has a room enter at a peer that the gate has admitted. A sleeping room does that when it wakes.
+    /// Tells a room that the gate has admitted a peer. A sleeping room becomes due, and finds the peer when it wakes.
     pub(crate) fn admitted(&mut self, topic: &Topic, peer: PeerId) {
         let Some(handle) = self.of_topic(topic) else { return };
-        if self.rooms.get(&handle).is_some_and(|room| room.inbox.bell().is_awake()) {
+        if self.rooms.get(&handle).is_some_and(|room| room.is_awake()) {
             self.deliver(handle, NetInput::PeerAdmitted { peer });
         } else {
             self.due.insert(handle);
@@ -135,7 +143,7 @@ impl Rooms {
     /// Gives a room an input that must not be lost. A peer that connects or disconnects does not wake a room.
     pub(crate) fn deliver(&mut self, handle: u32, input: NetInput) {
         let Some(room) = self.rooms.get_mut(&handle) else { return };
-        if matches!(input, NetInput::PeerUp { .. } | NetInput::PeerDown { .. }) && !room.inbox.bell().is_awake() {
+        if matches!(input, NetInput::PeerUp { .. } | NetInput::PeerDown { .. }) && !room.is_awake() {
             return;
         }
         // If the room has not yet heard that this peer had connected, it need not hear of either.
@@ -192,7 +200,7 @@ impl Rooms {
     /// frame is dropped and the room becomes due, ahead of others. If it were woken at once, strangers could wake all
     /// rooms.
     pub(crate) fn offer_gossip(&mut self, handle: u32, from: PeerId, input: NetInput) -> bool {
-        let asleep = self.rooms.get(&handle).is_some_and(|room| !room.inbox.bell().is_awake());
+        let asleep = self.rooms.get(&handle).is_some_and(|room| !room.is_awake());
         if asleep && !self.entered.has(&from, handle) {
             self.urgent.insert(handle);
             return false;
@@ -202,8 +210,11 @@ impl Rooms {
 
     /// Tries again to deliver what the rooms had no space for.
     pub(crate) fn flush(&mut self) {
-        let rooms = &mut self.rooms;
-        self.waiting.retain(|handle| rooms.get_mut(handle).is_some_and(|room| !room.flush()));
+        self.waiting.retain(|handle| {
+            let Some(room) = self.rooms.get_mut(handle) else { return false };
+            let is_flushed = room.flush();
+            !is_flushed
+        });
     }
 
     /// Whether any input waits for space in an inbox.
@@ -225,13 +236,13 @@ impl Rooms {
 
     /// Wakes some of the rooms that are due.
     pub(crate) fn wake_due(&mut self) {
-        let awake = self.rooms.values().filter(|room| room.inbox.bell().is_awake()).count();
+        let awake = self.rooms.values().filter(|room| room.is_awake()).count();
         let mut left = if awake < MAX_AWAKE { WOKEN_AT_ONCE } else { 1 };
         let mut opening = Vec::new();
         while left > 0
             && let Some(handle) = self.urgent.pop_first().or_else(|| self.due.pop_first())
         {
-            let Some(room) = self.rooms.get(&handle).filter(|room| !room.inbox.bell().is_awake()) else { continue };
+            let Some(room) = self.rooms.get(&handle).filter(|room| !room.is_awake()) else { continue };
             left -= 1;
             if !room.inbox.bell().ring() {
                 opening.push(handle);
@@ -245,12 +256,13 @@ impl Rooms {
         let handle = match request {
             Request::Hello(Hello { clock, rooms }) => {
                 let room_for = room_for / rooms.len().max(1);
-                let part = |room: RoomHello| {
+                let mut slots = Vec::with_capacity(rooms.len());
+                for room in rooms.into_inner() {
                     let handle = room.handle;
                     let request = Request::Hello(Hello { clock, rooms: List::cut(vec![room]) });
-                    self.ask_one(handle, peer, request, room_for)
-                };
-                return Asked::Several(rooms.into_inner().into_iter().map(part).collect());
+                    slots.push(self.ask_one(handle, peer, request, room_for));
+                }
+                return Asked::Several(slots);
             }
             Request::Enter(ref enter) => match self.of_topic(&enter.topic) {
                 Some(handle) => handle,
@@ -266,15 +278,21 @@ impl Rooms {
 
     /// Answers an enter as if its room were not open.
     pub(crate) fn ask_reception(&mut self, peer: PeerId, request: Request, room_for: usize) -> Asked {
-        let asked = self.of_topic(&RECEPTION).map(|reception| self.ask_one(reception, peer, request, room_for));
-        let refusal = if self.awaits_reception { Refusal::Busy } else { Refusal::Unknown };
-        Asked::One(asked.unwrap_or(Slot::Refused(refusal)))
+        let slot = match self.of_topic(&RECEPTION) {
+            Some(reception) => self.ask_one(reception, peer, request, room_for),
+            None if self.awaits_reception => Slot::Refused(Refusal::Busy),
+            None => Slot::Refused(Refusal::Unknown),
+        };
+        Asked::One(slot)
     }
 
     fn ask_one(&mut self, handle: u32, peer: PeerId, request: Request, room_for: usize) -> Slot {
         // For a peer that has not entered it, the room does not exist.
-        let may = matches!(request, Request::Enter(_)) || self.entered.has(&peer, handle);
-        let Some(room) = self.rooms.get(&handle).filter(|_| may) else { return Slot::Refused(Refusal::Unknown) };
+        let may_ask = matches!(request, Request::Enter(_)) || self.entered.has(&peer, handle);
+        if !may_ask {
+            return Slot::Refused(Refusal::Unknown);
+        }
+        let Some(room) = self.rooms.get(&handle) else { return Slot::Refused(Refusal::Unknown) };
         if let Some(response) = room.inbox.bell().answer(&peer, &request) {
             return Slot::Answered(response);
         }
@@ -287,7 +305,11 @@ impl Rooms {
     }
 }
 
-impl Room {
+impl RoomQueues {
+    fn is_awake(&self) -> bool {
+        self.inbox.bell().is_awake()
+    }
+
     /// Moves waiting inputs into the inbox while there is space, the backlog first. Returns false if any are left.
     fn flush(&mut self) -> bool {
         while !self.backlog.is_empty() || !self.fair.is_empty() {
@@ -399,7 +421,7 @@ pub(crate) struct Merged {
 /// Merges hellos to the same peer. All other requests stay as they are.
 pub(crate) fn merge(requests: Vec<Outgoing>) -> Vec<Merged> {
     let mut merged: Vec<Merged> = Vec::with_capacity(requests.len());
-    let mut open: BTreeMap<PeerId, usize> = BTreeMap::new();
+    let mut last_hello: BTreeMap<PeerId, usize> = BTreeMap::new();
     for Outgoing { handle, peer, id, request } in requests {
         let Request::Hello(hello) = request else {
             merged.push(Merged { peer, request, parts: vec![Part { handle, id, rooms: 0 }] });
@@ -407,8 +429,8 @@ pub(crate) fn merge(requests: Vec<Outgoing>) -> Vec<Merged> {
         };
         let rooms = hello.rooms.into_inner();
         let part = Part { handle, id, rooms: rooms.len() };
-        if let Some(Merged { request: Request::Hello(shared), parts, .. }) =
-            open.get(&peer).and_then(|at| merged.get_mut(*at))
+        if let Some(&at) = last_hello.get(&peer)
+            && let Some(Merged { request: Request::Hello(shared), parts, .. }) = merged.get_mut(at)
             && shared.rooms.len() + rooms.len() <= MAX_HELLO_ROOMS
         {
             let mut all = std::mem::take(&mut shared.rooms).into_inner();
@@ -418,7 +440,7 @@ pub(crate) fn merge(requests: Vec<Outgoing>) -> Vec<Merged> {
             parts.push(part);
             continue;
         }
-        open.insert(peer, merged.len());
+        last_hello.insert(peer, merged.len());
         let request = Request::Hello(Hello { clock: hello.clock, rooms: List::cut(rooms) });
         merged.push(Merged { peer, request, parts: vec![part] });
     }
@@ -439,11 +461,13 @@ pub(crate) fn split(parts: Vec<Part>, response: Response) -> Result<Vec<Share>, 
                 return Err(parts);
             }
             let mut rooms = greeting.rooms.into_inner().into_iter();
-            let share = |part: Part| {
+            let mut shares = Vec::with_capacity(parts.len());
+            for part in parts {
                 let own = rooms.by_ref().take(part.rooms).collect();
-                (part, Ok(Response::Hello(Greeting { clock: greeting.clock, rooms: List::cut(own) })))
-            };
-            Ok(parts.into_iter().map(share).collect())
+                let response = Response::Hello(Greeting { clock: greeting.clock, rooms: List::cut(own) });
+                shares.push((part, Ok(response)));
+            }
+            Ok(shares)
         }
         response => match parts[..] {
             [part] if part.rooms == 0 => Ok(vec![(part, Ok(response))]),

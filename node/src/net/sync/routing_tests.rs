@@ -36,7 +36,9 @@ fn joined(rooms: &mut Rooms, topic: u8, space: usize) -> (u32, Inputs) {
 
 #[test]
 fn enter_before_the_reception_has_joined_is_asked_to_try_again() {
-    let (topic, proof, signature) = (Topic([7; 32]), Proof([0; 32]), Signature([0; 64]));
+    let topic = Topic([7; 32]);
+    let proof = Proof([0; 32]);
+    let signature = Signature([0; 64]);
     let enter = Request::Enter(Enter { topic, handle: 1, proof, author: AUTHOR, signature });
     let ask = |rooms: &mut Rooms| rooms.ask(PeerId::random(), enter.clone(), PAGE);
     assert!(matches!(ask(&mut Rooms::default()), Asked::One(Slot::Refused(Refusal::Unknown))));
@@ -75,7 +77,9 @@ fn a_second_room_of_a_topic_takes_the_place_of_the_first() {
 fn reliable_inputs_wait_and_come_first() {
     let mut rooms = Rooms::default();
     let (handle, mut inputs) = joined(&mut rooms, 1, 1);
-    let [a, b, c] = [(); 3].map(|()| PeerId::random());
+    let a = PeerId::random();
+    let b = PeerId::random();
+    let c = PeerId::random();
     rooms.deliver(handle, NetInput::PeerUp { peer: a });
     rooms.deliver(handle, NetInput::PeerUp { peer: b });
     rooms.entered.note(a, handle, AUTHOR);
@@ -114,7 +118,8 @@ fn emptied_backlog_keeps_no_buffer() {
 fn backlog_of_one_peer_does_not_block_others() {
     let mut rooms = Rooms::default();
     let (handle, mut inputs) = joined(&mut rooms, 1, 1);
-    let [crowd, other] = [(); 2].map(|()| PeerId::random());
+    let crowd = PeerId::random();
+    let other = PeerId::random();
     for peer in [crowd, other] {
         rooms.entered.note(peer, handle, AUTHOR);
     }
@@ -203,7 +208,8 @@ async fn a_room_that_is_slow_or_drops_the_reply_is_busy() {
 
 #[test]
 fn hellos_to_one_peer_are_merged_and_their_answer_is_split() {
-    let [a, b] = [(); 2].map(|()| PeerId::random());
+    let a = PeerId::random();
+    let b = PeerId::random();
     let out = |handle, peer, id, request| Outgoing { handle, peer, id, request };
     let merged = merge(vec![
         out(1, a, 10, hello(&[101])),
@@ -219,7 +225,9 @@ fn hellos_to_one_peer_are_merged_and_their_answer_is_split() {
     assert_eq!(shares[0], (Part { handle: 1, id: 10, rooms: 1 }, Ok(greeting(9, &[1]))));
     assert_eq!(shares[1], (Part { handle: 3, id: 30, rooms: 1 }, Ok(greeting(9, &[2]))));
     let busy = Response::Refused(Refusal::Busy);
-    assert!(split(merged[0].parts.clone(), busy.clone()).unwrap().iter().all(|share| share.1 == Ok(busy.clone())));
+    assert!(
+        split(merged[0].parts.clone(), busy.clone()).unwrap().iter().all(|(_, response)| *response == Ok(busy.clone()))
+    );
     assert!(split(merged[0].parts.clone(), greeting(9, &[1])).is_err(), "too few");
     assert!(split(merged[0].parts.clone(), Response::Offered(1)).is_err(), "no greeting");
     assert!(split(merged[1].parts.clone(), Response::Offered(1)).is_err());

@@ -12,53 +12,56 @@ const MAX_LEAVING: u64 = 8 * 1024 * 1024;
 const MAX_LEAVING_TO_ALL: u64 = 64 * 1024 * 1024;
 /// How many bytes may be under way to a peer in any case. Otherwise a few peers that read nothing could keep all others from
 /// getting any responses.
-const ALWAYS: u64 = 256 * 1024;
+const GUARANTEED: u64 = 256 * 1024;
 
 /// The responses by the ids of their requests.
 #[derive(Debug)]
 pub(super) struct SendBuffer<Id> {
     answers: BTreeMap<Id, (PeerId, u64)>,
-    of: BTreeMap<PeerId, u64>,
-    all: u64,
+    by_peer: BTreeMap<PeerId, u64>,
+    total: u64,
 }
 
 impl<Id> Default for SendBuffer<Id> {
     fn default() -> Self {
-        Self { answers: BTreeMap::new(), of: BTreeMap::new(), all: 0 }
+        Self { answers: BTreeMap::new(), by_peer: BTreeMap::new(), total: 0 }
     }
 }
 
 impl<Id: Ord> SendBuffer<Id> {
-    /// How long the next response to a peer should be. It may turn out somewhat longer: that is only half of the space that
-    /// there is always.
+    /// How long the next response to a peer should be. A response may turn out somewhat longer, so only half of
+    /// [`GUARANTEED`] is promised.
     pub(super) fn space(&self, peer: &PeerId) -> u64 {
-        MAX_LEAVING_TO_ALL.saturating_sub(self.all).max((ALWAYS / 2).saturating_sub(self.to(peer)))
+        let shared = MAX_LEAVING_TO_ALL.saturating_sub(self.total);
+        let guaranteed = (GUARANTEED / 2).saturating_sub(self.bytes_to(peer));
+        shared.max(guaranteed)
     }
 
-    fn to(&self, peer: &PeerId) -> u64 {
-        self.of.get(peer).copied().unwrap_or(0)
+    fn bytes_to(&self, peer: &PeerId) -> u64 {
+        self.by_peer.get(peer).copied().unwrap_or(0)
     }
 
     /// Adds a response. Returns false if there is no space for it.
     pub(super) fn add(&mut self, id: Id, peer: PeerId, bytes: u64) -> bool {
-        let to_it = self.to(&peer) + bytes;
-        if to_it > MAX_LEAVING || (self.all + bytes > MAX_LEAVING_TO_ALL && to_it > ALWAYS) {
+        let to_peer = self.bytes_to(&peer) + bytes;
+        let exceeds_shared = self.total + bytes > MAX_LEAVING_TO_ALL && to_peer > GUARANTEED;
+        if to_peer > MAX_LEAVING || exceeds_shared {
             return false;
         }
         self.answers.insert(id, (peer, bytes));
-        self.of.insert(peer, to_it);
-        self.all += bytes;
+        self.by_peer.insert(peer, to_peer);
+        self.total += bytes;
         true
     }
 
     /// Removes a response that was taken, or never will be. Returns its peer and length.
-    pub(super) fn gone(&mut self, id: &Id) -> Option<(PeerId, u64)> {
+    pub(super) fn remove(&mut self, id: &Id) -> Option<(PeerId, u64)> {
         let (peer, bytes) = self.answers.remove(id)?;
-        self.all -= bytes;
-        if let Entry::Occupied(mut of) = self.of.entry(peer) {
-            *of.get_mut() -= bytes;
-            if *of.get() == 0 {
-                of.remove();
+        self.total -= bytes;
+        if let Entry::Occupied(mut entry) = self.by_peer.entry(peer) {
+            *entry.get_mut() -= bytes;
+            if *entry.get() == 0 {
+                entry.remove();
             }
         }
         Some((peer, bytes))
@@ -72,19 +75,20 @@ mod tests {
     #[test]
     fn peer_that_does_not_read_leaves_space_for_others() {
         let mut leaving = SendBuffer::default();
-        let (deaf, other) = (PeerId::random(), PeerId::random());
+        let deaf = PeerId::random();
+        let other = PeerId::random();
         for n in 0..8 {
             assert!(leaving.add(n, deaf, 1024 * 1024));
         }
         assert!(!leaving.add(8, deaf, 1));
         assert!(leaving.add(9, other, 1024 * 1024));
-        assert_eq!(leaving.gone(&3), Some((deaf, 1024 * 1024)));
-        assert_eq!(leaving.gone(&3), None);
+        assert_eq!(leaving.remove(&3), Some((deaf, 1024 * 1024)));
+        assert_eq!(leaving.remove(&3), None);
         assert!(leaving.add(10, deaf, 1024 * 1024));
         for n in (0..8).chain([9, 10]) {
-            leaving.gone(&n);
+            leaving.remove(&n);
         }
-        assert!(leaving.all == 0 && leaving.of.is_empty() && leaving.answers.is_empty());
+        assert!(leaving.total == 0 && leaving.by_peer.is_empty() && leaving.answers.is_empty());
     }
 
     #[test]
@@ -93,7 +97,7 @@ mod tests {
         let taken = (0..100).filter(|n| leaving.add(*n, PeerId::random(), 1024 * 1024)).count() as u64;
         assert_eq!(taken * 1024 * 1024, MAX_LEAVING_TO_ALL);
         let newcomer = PeerId::random();
-        assert_eq!(leaving.space(&newcomer), ALWAYS / 2, "whatever others do not take");
-        assert!(leaving.add(100, newcomer, ALWAYS) && !leaving.add(101, newcomer, 1));
+        assert_eq!(leaving.space(&newcomer), GUARANTEED / 2, "whatever others do not take");
+        assert!(leaving.add(100, newcomer, GUARANTEED) && !leaving.add(101, newcomer, 1));
     }
 }

@@ -46,10 +46,10 @@ const FIN: u16 = 4;
 const RST: u16 = 8;
 /// How many streams are tracked that are not closed in both directions. yamux allows [`super::MAX_STREAMS`] and
 /// forgets a stream when this side drops it; the other side may close its direction somewhat later.
-const OPEN: usize = 512;
+const MAX_OPEN: usize = 512;
 /// How many streams are remembered that this side has reset. Data that the other side sent before it noticed the reset is
 /// legitimate.
-const RESET: usize = 512;
+const MAX_RESET: usize = 512;
 /// How many data frames may arrive on a stream before this side sends a window update, which it does after reading half a
 /// window. If a whole window arrived in that many frames, each would have 16 bytes. No protocol here has messages that
 /// short.
@@ -79,20 +79,24 @@ pub(super) struct Frames<S> {
     unread: Unread,
     counting: Arc<Counting>,
     /// The fault after which nothing more is read or written.
-    over: Option<Fault>,
+    fault: Option<Fault>,
     has_pinged: bool,
 }
 
 impl<S> Frames<S> {
     pub(super) fn new(io: S, unread: Unread, counting: Arc<Counting>) -> Self {
-        let (read, written) = (HeaderScanner::default(), HeaderScanner::default());
+        let read = HeaderScanner::default();
+        let written = HeaderScanner::default();
         let extra_windows = u32::try_from(unread.growth()).unwrap_or(u32::MAX) / WINDOW;
         let streams = Streams { extra_windows, ..Streams::default() };
-        Self { io, read, written, streams, unread, counting, over: None, has_pinged: false }
+        Self { io, read, written, streams, unread, counting, fault: None, has_pinged: false }
     }
 
-    fn goes_on(&self) -> io::Result<()> {
-        self.over.map_or(Ok(()), |fault| Err(io::Error::new(io::ErrorKind::InvalidData, fault)))
+    fn check_fault(&self) -> io::Result<()> {
+        match self.fault {
+            Some(fault) => Err(io::Error::new(io::ErrorKind::InvalidData, fault)),
+            None => Ok(()),
+        }
     }
 
     /// Records a fault. The connection then fails at its next read or write.
@@ -100,7 +104,7 @@ impl<S> Frames<S> {
         if let Err(fault) = result {
             debug!(%fault, "a connection is ended for what is on its streams");
             self.counting.bad_streams.add();
-            self.over = Some(fault);
+            self.fault = Some(fault);
         }
     }
 }
@@ -108,14 +112,14 @@ impl<S> Frames<S> {
 impl<S: AsyncRead + Unpin> AsyncRead for Frames<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut [u8]) -> Poll<io::Result<usize>> {
         let this = &mut *self;
-        this.goes_on()?;
+        this.check_fault()?;
         // A frame that has begun to arrive is always read to its end, because it is already counted.
-        if this.read.is_between() {
+        if this.read.is_between_frames() {
             ready!(this.unread.poll_room(cx));
         }
         let count = ready!(Pin::new(&mut this.io).poll_read(cx, buf))?;
-        let result = this.read.follow(buf.get(..count).unwrap_or_default(), |frame| {
-            this.streams.came(frame)?;
+        let result = this.read.scan(buf.get(..count).unwrap_or_default(), |frame| {
+            this.streams.on_received(frame)?;
             // Other frames do not create a stream in yamux, and it does not keep their data.
             if frame.is_of_a_stream() && !frame.has(RST) {
                 this.unread.received(frame.stream, frame.has(SYN), frame.body());
@@ -123,22 +127,22 @@ impl<S: AsyncRead + Unpin> AsyncRead for Frames<S> {
             Ok(())
         });
         this.record_fault(result);
-        Poll::Ready(this.goes_on().map(|()| count))
+        this.check_fault()?;
+        Poll::Ready(Ok(count))
     }
 }
 
 impl<S: AsyncWrite + Unpin> AsyncWrite for Frames<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         let this = &mut *self;
-        this.goes_on()?;
-        let header = <[u8; HEADER]>::try_from(buf).ok().filter(|_| this.written.is_between()).map(Frame::of);
-        let is_ping = header.is_some_and(|frame| frame.kind == PING && frame.has(SYN));
+        this.check_fault()?;
+        let is_ping = this.written.is_between_frames() && is_ping_request(buf);
         if is_ping && this.has_pinged {
             return Poll::Ready(Ok(HEADER));
         }
         let count = ready!(Pin::new(&mut this.io).poll_write(cx, buf))?;
         this.has_pinged |= is_ping;
-        let result = this.written.follow(buf.get(..count).unwrap_or_default(), |frame| this.streams.went(frame));
+        let result = this.written.scan(buf.get(..count).unwrap_or_default(), |frame| this.streams.on_sent(frame));
         this.record_fault(result);
         // The bytes are already sent, even if a fault was found in them.
         Poll::Ready(Ok(count))
@@ -151,6 +155,13 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Frames<S> {
     fn poll_close(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.io).poll_close(cx)
     }
+}
+
+/// Whether these bytes are exactly one ping, as opposed to the answer to one.
+fn is_ping_request(bytes: &[u8]) -> bool {
+    let Ok(header) = <[u8; HEADER]>::try_from(bytes) else { return false };
+    let frame = Frame::of(header);
+    frame.kind == PING && frame.has(SYN)
 }
 
 /// The fields of a frame's header that matter here.
@@ -198,23 +209,26 @@ struct HeaderScanner {
 
 impl HeaderScanner {
     /// Whether the next byte begins a frame.
-    fn is_between(&self) -> bool {
+    fn is_between_frames(&self) -> bool {
         self.begun == 0 && self.body == 0
     }
 
-    fn follow(&mut self, mut bytes: &[u8], mut each: impl FnMut(Frame) -> Result<(), Fault>) -> Result<(), Fault> {
+    fn scan(&mut self, mut bytes: &[u8], mut on_frame: impl FnMut(Frame) -> Result<(), Fault>) -> Result<(), Fault> {
         while !bytes.is_empty() {
             let skipped = self.body.min(bytes.len());
             self.body -= skipped;
             let (_, behind) = bytes.split_at(skipped);
             let missing = self.header.get_mut(self.begun..).unwrap_or_default();
             let (part, rest) = behind.split_at(missing.len().min(behind.len()));
-            missing.iter_mut().zip(part).for_each(|(to, from)| *to = *from);
+            for (to, from) in missing.iter_mut().zip(part) {
+                *to = *from;
+            }
             self.begun += part.len();
             if self.begun == HEADER {
                 let frame = Frame::of(self.header);
-                (self.begun, self.body) = (0, usize::try_from(frame.body()).unwrap_or(usize::MAX));
-                each(frame)?;
+                self.begun = 0;
+                self.body = usize::try_from(frame.body()).unwrap_or(usize::MAX);
+                on_frame(frame)?;
             }
             bytes = rest;
         }
@@ -225,25 +239,25 @@ impl HeaderScanner {
 /// The streams of a connection.
 #[derive(Default)]
 struct Streams {
-    open: BTreeMap<u32, Stream>,
+    open: BTreeMap<u32, OpenStream>,
     /// The streams that this side has reset, newest last.
     reset: VecDeque<u32>,
-    /// By how many initial windows that of a stream can grow.
+    /// By how much a stream's window can grow, in multiples of its initial size.
     extra_windows: u32,
 }
 
 /// A stream that is not closed in both directions.
-struct Stream {
+struct OpenStream {
     /// Whether the other side's direction and this side's are still open.
-    theirs: bool,
-    ours: bool,
+    peer_may_send: bool,
+    may_send: bool,
     /// How many data frames have arrived since this side's last window update.
     pieces: u32,
 }
 
 impl Streams {
     /// Handles a frame from the other side.
-    fn came(&mut self, frame: Frame) -> Result<(), Fault> {
+    fn on_received(&mut self, frame: Frame) -> Result<(), Fault> {
         if !frame.is_of_a_stream() {
             return Ok(());
         }
@@ -258,29 +272,32 @@ impl Streams {
         if frame.has(SYN) {
             self.begin(frame.stream)?;
         }
-        let Some(stream) = self.open.get_mut(&frame.stream).filter(|stream| stream.theirs) else {
+        let Some(stream) = self.open.get_mut(&frame.stream).filter(|stream| stream.peer_may_send) else {
             // Data may still arrive on streams that this side has reset. yamux has forgotten those, and discards the data.
             return if body == 0 || self.reset.contains(&frame.stream) { Ok(()) } else { Err(Fault::Behind) };
         };
-        stream.pieces += u32::from(body > 0);
+        if body > 0 {
+            stream.pieces += 1;
+        }
         if stream.pieces > PIECES * (1 + self.extra_windows) {
             return Err(Fault::Crumbs);
         }
-        stream.theirs = !frame.has(FIN);
+        stream.peer_may_send = !frame.has(FIN);
         self.forget_ended(frame.stream);
         Ok(())
     }
 
     /// Handles a frame from this side.
-    fn went(&mut self, frame: Frame) -> Result<(), Fault> {
+    fn on_sent(&mut self, frame: Frame) -> Result<(), Fault> {
         match frame.kind {
             DATA | WINDOW_UPDATE => {}
             GO_AWAY if frame.length != 0 => return Err(Fault::Unruly),
             _ => return Ok(()),
         }
         if frame.has(RST) {
-            if self.open.remove(&frame.stream).is_some_and(|stream| stream.theirs) {
-                if self.reset.len() == RESET {
+            let removed = self.open.remove(&frame.stream);
+            if removed.is_some_and(|stream| stream.peer_may_send) {
+                if self.reset.len() == MAX_RESET {
                     self.reset.pop_front();
                 }
                 self.reset.push_back(frame.stream);
@@ -294,7 +311,9 @@ impl Streams {
             if frame.kind == WINDOW_UPDATE {
                 stream.pieces = 0;
             }
-            stream.ours &= !frame.has(FIN);
+            if frame.has(FIN) {
+                stream.may_send = false;
+            }
             self.forget_ended(frame.stream);
         }
         Ok(())
@@ -303,12 +322,12 @@ impl Streams {
     /// Starts tracking a stream, replacing one with the same id: yamux has then either dropped its end of the old one, or
     /// rejects the new one itself.
     fn begin(&mut self, id: u32) -> Result<(), Fault> {
-        self.open.insert(id, Stream { theirs: true, ours: true, pieces: 0 });
-        if self.open.len() > OPEN { Err(Fault::TooMany) } else { Ok(()) }
+        self.open.insert(id, OpenStream { peer_may_send: true, may_send: true, pieces: 0 });
+        if self.open.len() > MAX_OPEN { Err(Fault::TooMany) } else { Ok(()) }
     }
 
     fn forget_ended(&mut self, id: u32) {
-        if self.open.get(&id).is_some_and(|stream| !stream.theirs && !stream.ours) {
+        if self.open.get(&id).is_some_and(|stream| !stream.peer_may_send && !stream.may_send) {
             self.open.remove(&id);
         }
     }

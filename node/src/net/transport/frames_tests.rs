@@ -32,11 +32,14 @@ impl AsyncWrite for Script {
 }
 
 /// A connection that transfers a limited number of bytes at a time.
-struct Wire(Frames<Script>);
+struct Wire {
+    frames: Frames<Script>,
+}
 
 impl Wire {
     fn cut(at_once: usize) -> Self {
-        Self(Frames::new(Script { coming: Vec::new(), at_once }, Unread::default(), Arc::default()))
+        let script = Script { coming: Vec::new(), at_once };
+        Self { frames: Frames::new(script, Unread::default(), Arc::default()) }
     }
 
     fn whole() -> Self {
@@ -44,22 +47,22 @@ impl Wire {
     }
 
     /// Receives frames from the other side.
-    fn comes(&mut self, frames: &[Vec<u8>]) -> Result<(), Fault> {
+    fn receive(&mut self, frames: &[Vec<u8>]) -> Result<(), Fault> {
         let bytes = frames.concat();
-        self.0.io.coming.extend_from_slice(&bytes);
+        self.frames.io.coming.extend_from_slice(&bytes);
         let mut read = Vec::new();
-        let result = block_on(self.0.read_to_end(&mut read));
+        let result = block_on(self.frames.read_to_end(&mut read));
         assert!(bytes.starts_with(&read), "it is changed");
         assert!(result.is_err() || read.len() == bytes.len());
         result.map(drop).map_err(|error| *error.get_ref().unwrap().downcast_ref().unwrap())
     }
 
-    fn goes(&mut self, frames: &[Vec<u8>]) {
-        block_on(self.0.write_all(&frames.concat())).unwrap();
+    fn send(&mut self, frames: &[Vec<u8>]) {
+        block_on(self.frames.write_all(&frames.concat())).unwrap();
     }
 
     fn counted(&self) -> u64 {
-        self.0.counting.snapshot().bad_streams
+        self.frames.counting.snapshot().bad_streams
     }
 }
 
@@ -79,14 +82,14 @@ fn data_after_stream_end_is_refused_at_any_split() {
     for at_once in 1..50 {
         let mut wire = Wire::cut(at_once);
         let begun = [data(SYN, 1, 40), frame(2, SYN, 0, 7), data(SYN, 3, 5), data(0, 1, 99)];
-        assert_eq!(wire.comes(&begun), Ok(()));
+        assert_eq!(wire.receive(&begun), Ok(()));
         assert_eq!(
-            wire.comes(&[data(FIN, 1, 3), frame(WINDOW_UPDATE, 0, 1, 1000), data(0, 3, 10), data(FIN, 1, 0)]),
+            wire.receive(&[data(FIN, 1, 3), frame(WINDOW_UPDATE, 0, 1, 1000), data(0, 3, 10), data(FIN, 1, 0)]),
             Ok(())
         );
-        assert_eq!(wire.comes(&[data(0, 1, 1)]), Err(Fault::Behind));
-        assert_eq!(wire.comes(&[]), Err(Fault::Behind), "it stays ended");
-        assert!(block_on(wire.0.write_all(&[0])).is_err());
+        assert_eq!(wire.receive(&[data(0, 1, 1)]), Err(Fault::Behind));
+        assert_eq!(wire.receive(&[]), Err(Fault::Behind), "it stays ended");
+        assert!(block_on(wire.frames.write_all(&[0])).is_err());
         assert_eq!(wire.counted(), 1);
     }
 }
@@ -102,102 +105,104 @@ fn fin_and_rst_from_either_side_end_a_stream() {
     ] {
         for first in [true, false] {
             let mut wire = Wire::whole();
-            wire.comes(&[frame(WINDOW_UPDATE, SYN, 1, 0), data(0, 1, 9)]).unwrap();
+            wire.receive(&[frame(WINDOW_UPDATE, SYN, 1, 0), data(0, 1, 9)]).unwrap();
             if first {
-                wire.goes(&[data(FIN, 1, 0)]);
-                assert_eq!(wire.comes(&[data(0, 1, 9)]), Ok(()), "only this side has ended");
+                wire.send(&[data(FIN, 1, 0)]);
+                assert_eq!(wire.receive(&[data(0, 1, 9)]), Ok(()), "only this side has ended");
             }
-            wire.comes(std::slice::from_ref(&end)).unwrap();
+            wire.receive(std::slice::from_ref(&end)).unwrap();
             if !first {
-                wire.goes(&[data(FIN, 1, 0)]);
+                wire.send(&[data(FIN, 1, 0)]);
             }
-            assert!(wire.0.streams.open.is_empty());
-            assert_eq!(wire.comes(&[data(0, 1, 1)]), Err(Fault::Behind));
+            assert!(wire.frames.streams.open.is_empty());
+            assert_eq!(wire.receive(&[data(0, 1, 1)]), Err(Fault::Behind));
         }
     }
     let mut wire = Wire::whole();
-    assert_eq!(wire.comes(&[data(SYN | FIN, 1, 20), data(0, 1, 1)]), Err(Fault::Behind), "it may be the first frame");
+    assert_eq!(wire.receive(&[data(SYN | FIN, 1, 20), data(0, 1, 1)]), Err(Fault::Behind), "it may be the first frame");
 }
 
 #[test]
 fn own_streams_are_checked_like_the_peers() {
     let mut wire = Wire::whole();
-    wire.goes(&[data(SYN | FIN, 2, 50), frame(WINDOW_UPDATE, SYN, 4, 10)]);
-    assert_eq!(wire.comes(&[data(2, 2, 9), data(FIN, 2, 9), data(0, 4, 9)]), Ok(()));
-    assert_eq!(wire.0.streams.open.keys().collect::<Vec<_>>(), [&4]);
-    assert_eq!(wire.comes(&[data(0, 2, 1)]), Err(Fault::Behind));
-    assert_eq!(Wire::whole().comes(&[data(0, 2, 1)]), Err(Fault::Behind), "nobody has opened it");
+    wire.send(&[data(SYN | FIN, 2, 50), frame(WINDOW_UPDATE, SYN, 4, 10)]);
+    assert_eq!(wire.receive(&[data(2, 2, 9), data(FIN, 2, 9), data(0, 4, 9)]), Ok(()));
+    assert_eq!(wire.frames.streams.open.keys().collect::<Vec<_>>(), [&4]);
+    assert_eq!(wire.receive(&[data(0, 2, 1)]), Err(Fault::Behind));
+    assert_eq!(Wire::whole().receive(&[data(0, 2, 1)]), Err(Fault::Behind), "nobody has opened it");
 }
 
 #[test]
 fn data_in_flight_before_a_reset_is_accepted() {
     let mut wire = Wire::whole();
-    wire.comes(&[data(SYN, 1, 9)]).unwrap();
-    wire.goes(&[data(RST, 1, 0)]);
-    assert_eq!(wire.comes(&[data(0, 1, 9), frame(WINDOW_UPDATE, 0, 1, 9), data(FIN, 1, 9)]), Ok(()));
+    wire.receive(&[data(SYN, 1, 9)]).unwrap();
+    wire.send(&[data(RST, 1, 0)]);
+    assert_eq!(wire.receive(&[data(0, 1, 9), frame(WINDOW_UPDATE, 0, 1, 9), data(FIN, 1, 9)]), Ok(()));
     // Ending an unknown stream is harmless, because a stream may be dropped before anything was sent on it.
-    assert_eq!(wire.comes(&[data(RST, 5, 0), data(FIN, 7, 0)]), Ok(()));
-    for n in 0..10 * RESET as u32 {
-        wire.comes(&[data(SYN, 2 * n + 9, 1)]).unwrap();
-        wire.goes(&[data(RST, 2 * n + 9, 0)]);
-        wire.goes(&[data(RST, 2 * n, 0)]);
+    assert_eq!(wire.receive(&[data(RST, 5, 0), data(FIN, 7, 0)]), Ok(()));
+    for n in 0..10 * MAX_RESET as u32 {
+        wire.receive(&[data(SYN, 2 * n + 9, 1)]).unwrap();
+        wire.send(&[data(RST, 2 * n + 9, 0)]);
+        wire.send(&[data(RST, 2 * n, 0)]);
     }
-    assert_eq!(wire.0.streams.reset.len(), RESET);
+    assert_eq!(wire.frames.streams.reset.len(), MAX_RESET);
 }
 
 #[test]
 fn open_streams_are_bounded_on_both_sides() {
     let opened = |count: u32| -> Vec<_> { (0..count).map(|n| data(SYN, 2 * n + 1, 1)).collect() };
     let mut wire = Wire::whole();
-    assert_eq!(wire.comes(&opened(OPEN as u32)), Ok(()));
-    wire.goes(&[data(SYN, 2, 1)]);
-    assert_eq!(wire.comes(&[]), Err(Fault::TooMany));
-    assert_eq!(Wire::whole().comes(&opened(OPEN as u32 + 1)), Err(Fault::TooMany));
+    assert_eq!(wire.receive(&opened(MAX_OPEN as u32)), Ok(()));
+    wire.send(&[data(SYN, 2, 1)]);
+    assert_eq!(wire.receive(&[]), Err(Fault::TooMany));
+    assert_eq!(Wire::whole().receive(&opened(MAX_OPEN as u32 + 1)), Err(Fault::TooMany));
     let mut wire = Wire::whole();
-    for n in 0..10 * OPEN as u32 {
-        wire.comes(&[data(SYN, 2 * n + 1, 1)]).unwrap();
-        wire.goes(&[data(FIN, 2 * n + 1, 1)]);
-        wire.comes(&[data(FIN, 2 * n + 1, 1)]).unwrap();
+    for n in 0..10 * MAX_OPEN as u32 {
+        wire.receive(&[data(SYN, 2 * n + 1, 1)]).unwrap();
+        wire.send(&[data(FIN, 2 * n + 1, 1)]);
+        wire.receive(&[data(FIN, 2 * n + 1, 1)]).unwrap();
     }
-    assert!(wire.0.streams.open.is_empty());
+    assert!(wire.frames.streams.open.is_empty());
 }
 
 #[test]
 fn tiny_frames_of_a_stream_are_bounded() {
-    let crumbs = |count: u32| -> Vec<_> { (0..count).map(|_| data(0, 1, 1)).collect() };
+    let tiny_frames = |count: u32| -> Vec<_> { (0..count).map(|_| data(0, 1, 1)).collect() };
     let mut wire = Wire::whole();
-    wire.comes(&[data(SYN, 1, 0)]).unwrap();
-    wire.comes(&crumbs(PIECES)).unwrap();
+    wire.receive(&[data(SYN, 1, 0)]).unwrap();
+    wire.receive(&tiny_frames(PIECES)).unwrap();
     // The data is read, and a window update says so.
-    wire.0.unread = Unread::default();
-    wire.goes(&[frame(WINDOW_UPDATE, 0, 1, 100)]);
-    assert_eq!(wire.comes(&crumbs(PIECES)), Ok(()), "what was read counts no more");
-    assert_eq!(wire.comes(&crumbs(1)), Err(Fault::Crumbs));
+    wire.frames.unread = Unread::default();
+    wire.send(&[frame(WINDOW_UPDATE, 0, 1, 100)]);
+    assert_eq!(wire.receive(&tiny_frames(PIECES)), Ok(()), "what was read counts no more");
+    assert_eq!(wire.receive(&tiny_frames(1)), Err(Fault::Crumbs));
 }
 
 #[test]
 fn no_frame_is_longer_than_a_window() {
     let mut wire = Wire::whole();
-    assert_eq!(wire.comes(&[data(SYN, 1, WINDOW)]), Ok(()));
+    assert_eq!(wire.receive(&[data(SYN, 1, WINDOW)]), Ok(()));
     for flags in [0, SYN, RST, SYN | RST] {
-        assert_eq!(Wire::whole().comes(&[frame(DATA, flags, 3, WINDOW + 1)]), Err(Fault::TooLong));
+        assert_eq!(Wire::whole().receive(&[frame(DATA, flags, 3, WINDOW + 1)]), Err(Fault::TooLong));
     }
 }
 
 #[test]
 fn yamux_protocol_error_ends_the_connection() {
     let mut wire = Wire::whole();
-    wire.goes(&[frame(GO_AWAY, 0, 0, 0)]);
-    assert_eq!(wire.comes(&[data(SYN, 1, 1)]), Ok(()), "this side goes in good order");
-    wire.goes(&[frame(GO_AWAY, 0, 0, 1)]);
-    assert_eq!((wire.comes(&[data(0, 1, 1)]), wire.counted()), (Err(Fault::Unruly), 1));
+    wire.send(&[frame(GO_AWAY, 0, 0, 0)]);
+    assert_eq!(wire.receive(&[data(SYN, 1, 1)]), Ok(()), "this side goes in good order");
+    wire.send(&[frame(GO_AWAY, 0, 0, 1)]);
+    assert_eq!((wire.receive(&[data(0, 1, 1)]), wire.counted()), (Err(Fault::Unruly), 1));
 }
 
 #[test]
 fn only_the_first_ping_is_sent() {
     let mut frames = Frames::new(Vec::new(), Unread::default(), Arc::default());
     let header = |kind, flags, length| [0, kind, 0, flags, 0, 0, 0, 0, 0, 0, 0, length];
-    let (ping, pong, data) = (header(PING, 1, 0), header(PING, 2, 0), header(DATA, 0, 12));
+    let ping = header(PING, 1, 0);
+    let pong = header(PING, 2, 0);
+    let data = header(DATA, 0, 12);
     // The last is the body of the data frame.
     for bytes in [ping, ping, pong, data, ping] {
         block_on(frames.write_all(&bytes)).unwrap();

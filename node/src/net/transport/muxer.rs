@@ -53,9 +53,10 @@ impl Muxing {
     }
 
     fn mux<S: AsyncRead + AsyncWrite + Unpin>(self, io: S, mode: Mode) -> Ready<io::Result<Muxer<S>>> {
-        let (settings, unread) =
-            if self.is_link { (link_settings(), Unread::with_growth(GROWTH)) } else { (settings(), Unread::default()) };
-        let connection = Connection::new(Packing::new(Frames::new(io, unread.clone(), self.counting)), settings, mode);
+        let settings = if self.is_link { link_settings() } else { settings() };
+        let unread = if self.is_link { Unread::with_growth(GROWTH) } else { Unread::default() };
+        let checked = Frames::new(io, unread.clone(), self.counting);
+        let connection = Connection::new(Packing::new(checked), settings, mode);
         ready(Ok(Muxer { connection, unread, arrived: VecDeque::new(), waiting: None }))
     }
 }

@@ -48,7 +48,8 @@ impl Muxed {
     fn over(io: TcpStream, mode: Mode) -> Self {
         let counting = Arc::<Counting>::default();
         let muxer = Muxing::new(Arc::clone(&counting)).mux(Io(io), mode).into_inner().unwrap();
-        let ((arriving, arrived), (open, wanted)) = (mpsc::channel(MAX_STREAMS), mpsc::channel(MAX_STREAMS));
+        let (arriving, arrived) = mpsc::channel(MAX_STREAMS);
+        let (open, wanted) = mpsc::channel(MAX_STREAMS);
         Self { arrived, open, end: tokio::spawn(drive(muxer, arriving, wanted)), counting }
     }
 
@@ -92,6 +93,12 @@ async fn drive(
 /// The other side, whose frames the test writes itself.
 struct ByHand(TcpStream);
 
+struct Header {
+    kind: u8,
+    stream: u32,
+    length: u32,
+}
+
 impl ByHand {
     async fn send(&mut self, kind: u8, flags: u16, stream: u32, length: u32, body: &[u8]) {
         let header = [&[0, kind][..], &flags.to_be_bytes(), &stream.to_be_bytes(), &length.to_be_bytes()].concat();
@@ -103,15 +110,15 @@ impl ByHand {
         self.send(DATA, flags, stream, length as u32, &vec![7; length]).await;
     }
 
-    /// Reads the next frame and returns its kind, stream and length.
-    async fn next(&mut self) -> (u8, u32, u32) {
+    /// Reads the next frame and returns its header.
+    async fn next(&mut self) -> Header {
         let mut header = [0; 12];
         soon("a frame", self.0.read_exact(&mut header)).await.unwrap();
         let number = |at: usize| u32::from_be_bytes(header[at..at + 4].try_into().unwrap());
         if header[1] == DATA {
             self.0.read_exact(&mut vec![0; number(8) as usize]).await.unwrap();
         }
-        (header[1], number(4), number(8))
+        Header { kind: header[1], stream: number(4), length: number(8) }
     }
 }
 
@@ -120,25 +127,28 @@ impl ByHand {
 async fn window_does_not_grow_with_a_faked_round_trip() {
     const IN_ALL: usize = 8 * 1024 * 1024;
     let (by_hand, io) = ends().await;
-    let (mut by_hand, mut muxed) = (ByHand(by_hand), Muxed::over(io, Mode::Server));
-    let (ping, _, id) = by_hand.next().await;
-    assert_eq!(ping, PING);
+    let mut by_hand = ByHand(by_hand);
+    let mut muxed = Muxed::over(io, Mode::Server);
+    let ping = by_hand.next().await;
+    assert_eq!(ping.kind, PING);
     // The round trip seems to take this long, so every window is used up within less than one.
     sleep(Duration::from_secs(1)).await;
-    by_hand.send(PING, ACK, 0, id, &[]).await;
+    by_hand.send(PING, ACK, 0, ping.length, &[]).await;
     by_hand.data(SYN, 1, 1).await;
     let stream = muxed.next().await;
     tokio::spawn(async move { futures::io::copy(stream, &mut sink()).await });
-    let (mut sent, mut open) = (1, WINDOW as usize - 1);
+    let mut sent = 1;
+    let mut open = WINDOW as usize - 1;
     while sent < IN_ALL {
         while open > 0 {
             let length = open.min(16 * 1024);
             by_hand.data(0, 1, length).await;
-            (sent, open) = (sent + length, open - length);
+            sent += length;
+            open -= length;
         }
-        let (kind, stream, credit) = by_hand.next().await;
-        if (kind, stream) == (WINDOW_UPDATE, 1) {
-            open += credit as usize;
+        let header = by_hand.next().await;
+        if header.kind == WINDOW_UPDATE && header.stream == 1 {
+            open += header.length as usize;
         }
         assert!(open <= WINDOW as usize, "after {sent} bytes {open} more may come at once");
     }
@@ -148,7 +158,8 @@ async fn window_does_not_grow_with_a_faked_round_trip() {
 #[tokio::test]
 async fn data_after_the_end_of_a_held_stream_ends_the_connection() {
     let (by_hand, io) = ends().await;
-    let (mut by_hand, mut muxed) = (ByHand(by_hand), Muxed::over(io, Mode::Server));
+    let mut by_hand = ByHand(by_hand);
+    let mut muxed = Muxed::over(io, Mode::Server);
     by_hand.data(SYN | FIN, 1, 10).await;
     let mut held = muxed.next().await;
     let mut question = Vec::new();
@@ -167,7 +178,8 @@ async fn well_behaved_peer_is_unaffected() {
     const ROUNDS: usize = 60;
     const AT_ONCE: usize = 40;
     let (one, other) = ends().await;
-    let (asks, mut answers) = (Muxed::over(one, Mode::Client), Muxed::over(other, Mode::Server));
+    let asks = Muxed::over(one, Mode::Client);
+    let mut answers = Muxed::over(other, Mode::Server);
     let answering = tokio::spawn(async move {
         while let Some(mut stream) = answers.arrived.recv().await {
             tokio::spawn(async move {

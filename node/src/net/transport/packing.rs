@@ -19,32 +19,35 @@ const PACKET: usize = 1200;
 /// The same on a fast link: three of yamux's longest frames, which fit into one Noise message.
 const BURST: usize = 48 * 1024;
 /// A link that takes so many bytes within this time counts as fast for as long again. That is more than a socket buffers.
-const FAST: (usize, Duration) = (8 << 20, Duration::from_millis(500));
+const FAST_BYTES: usize = 8 * 1024 * 1024;
+const FAST_PERIOD: Duration = Duration::from_millis(500);
 
 /// A connection whose short writes are flushed by the next read.
 pub(super) struct Packing<S> {
     io: S,
     unflushed: usize,
     /// How many bytes were written, and since when.
-    written: (usize, Instant),
+    written: usize,
+    since: Instant,
     fast_until: Instant,
 }
 
 impl<S> Packing<S> {
     pub(super) fn new(io: S) -> Self {
         let now = Instant::now();
-        Self { io, unflushed: 0, written: (0, now), fast_until: now }
+        Self { io, unflushed: 0, written: 0, since: now, fast_until: now }
     }
 
     fn note_written(&mut self, bytes: usize, now: impl FnOnce() -> Instant) {
         self.unflushed += bytes;
-        self.written.0 += bytes;
-        if self.written.0 >= FAST.0 {
+        self.written += bytes;
+        if self.written >= FAST_BYTES {
             let now = now();
-            if now < self.written.1 + FAST.1 {
-                self.fast_until = now + FAST.1;
+            if now < self.since + FAST_PERIOD {
+                self.fast_until = now + FAST_PERIOD;
             }
-            self.written = (0, now);
+            self.written = 0;
+            self.since = now;
         }
     }
 
@@ -105,7 +108,10 @@ mod tests {
     use super::*;
 
     /// Receives nothing, and notes how many bytes each flush sends.
-    struct Wire(usize, Arc<Mutex<Vec<usize>>>);
+    struct Wire {
+        unflushed: usize,
+        packets: Arc<Mutex<Vec<usize>>>,
+    }
 
     impl AsyncRead for Wire {
         fn poll_read(self: Pin<&mut Self>, _: &mut Context<'_>, _: &mut [u8]) -> Poll<io::Result<usize>> {
@@ -115,13 +121,15 @@ mod tests {
 
     impl AsyncWrite for Wire {
         fn poll_write(mut self: Pin<&mut Self>, _: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
-            self.0 += buf.len();
+            self.unflushed += buf.len();
             Poll::Ready(Ok(buf.len()))
         }
 
         fn poll_flush(mut self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-            let bytes = std::mem::take(&mut self.0);
-            self.1.lock().unwrap().extend((bytes > 0).then_some(bytes));
+            let bytes = std::mem::take(&mut self.unflushed);
+            if bytes > 0 {
+                self.packets.lock().unwrap().push(bytes);
+            }
             Poll::Ready(Ok(()))
         }
 
@@ -132,8 +140,10 @@ mod tests {
 
     /// Returns the packets in which yamux sends frames of these lengths.
     fn packets(frames: &[usize]) -> Vec<usize> {
-        let (packets, mut cx) = (Arc::default(), Context::from_waker(Waker::noop()));
-        let mut yamux = Connection::new(Packing::new(Wire(0, Arc::clone(&packets))), Config::default(), Mode::Client);
+        let packets = Arc::default();
+        let mut cx = Context::from_waker(Waker::noop());
+        let wire = Wire { unflushed: 0, packets: Arc::clone(&packets) };
+        let mut yamux = Connection::new(Packing::new(wire), Config::default(), Mode::Client);
         let Poll::Ready(Ok(mut stream)) = yamux.poll_new_outbound(&mut cx) else { panic!("no stream") };
         for length in frames {
             assert!(Pin::new(&mut stream).poll_write(&mut cx, &vec![0; *length]).is_ready());
@@ -150,13 +160,13 @@ mod tests {
 
     #[test]
     fn long_frames_wait_only_while_the_link_is_fast() {
-        for (took, is_fast) in [(FAST.1 / 2, true), (FAST.1, false)] {
+        for (took, is_fast) in [(FAST_PERIOD / 2, true), (FAST_PERIOD, false)] {
             let mut packing = Packing::new(());
-            let now = packing.written.1 + took;
-            packing.note_written(FAST.0, || now);
+            let now = packing.since + took;
+            packing.note_written(FAST_BYTES, || now);
             assert!(!packing.waits_for_more(|| now));
             packing.unflushed = PACKET;
-            assert_eq!([now, now + FAST.1].map(|at| packing.waits_for_more(|| at)), [is_fast, false]);
+            assert_eq!([now, now + FAST_PERIOD].map(|at| packing.waits_for_more(|| at)), [is_fast, false]);
         }
     }
 

@@ -20,7 +20,8 @@ use tokio::time::{Sleep, sleep};
 
 use crate::net::counters::Counting;
 
-/// How long a stream may take to accept what is written at once, such as a frame. Gossip is read slowly on purpose, but with shorter pauses (see [`crate::net::gossip`]).
+/// How long a stream may take to accept what is written at once, such as a frame. Gossip is read slowly on purpose, but
+/// with shorter pauses (see [`crate::net::gossip`]).
 const PATIENCE: Duration = Duration::from_secs(20);
 
 /// A connection that fails when one of its streams has stalled.
@@ -43,8 +44,8 @@ impl<M> Watched<M> {
         Self { inner, stalled: Arc::default(), patience: PATIENCE, counting }
     }
 
-    fn stream<S>(&self, inner: S) -> Stream<S> {
-        Stream { inner, stalled: Arc::clone(&self.stalled), patience: self.patience, stall: None }
+    fn stream<S>(&self, inner: S) -> WatchedStream<S> {
+        WatchedStream { inner, stalled: Arc::clone(&self.stalled), patience: self.patience, stall: None }
     }
 }
 
@@ -53,7 +54,7 @@ where
     M::Substream: Unpin,
     M::Error: Send + Sync + 'static,
 {
-    type Substream = Stream<M::Substream>;
+    type Substream = WatchedStream<M::Substream>;
     type Error = io::Error;
 
     fn poll_inbound(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<Self::Substream>> {
@@ -81,7 +82,7 @@ where
 }
 
 /// A stream whose connection ends if it accepts data too slowly.
-pub(super) struct Stream<S> {
+pub(super) struct WatchedStream<S> {
     inner: S,
     stalled: Arc<Stalled>,
     patience: Duration,
@@ -89,23 +90,25 @@ pub(super) struct Stream<S> {
     stall: Option<Pin<Box<Sleep>>>,
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Stream<S> {
+impl<S: AsyncRead + Unpin> AsyncRead for WatchedStream<S> {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut [u8]) -> Poll<io::Result<usize>> {
         Pin::new(&mut self.inner).poll_read(cx, buf)
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Stream<S> {
+impl<S: AsyncWrite + Unpin> AsyncWrite for WatchedStream<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         if let Poll::Ready(written) = Pin::new(&mut self.inner).poll_write(cx, buf) {
             // A peer that takes a byte now and then has stalled as well: until a frame is sent, nothing behind it expires.
-            if !matches!(written, Ok(bytes) if bytes < buf.len()) {
+            let is_partial = matches!(written, Ok(bytes) if bytes < buf.len());
+            if !is_partial {
                 self.stall = None;
             }
             return Poll::Ready(written);
         }
         let patience = self.patience;
-        ready!(self.stall.get_or_insert_with(|| Box::pin(sleep(patience))).as_mut().poll(cx));
+        let timer = self.stall.get_or_insert_with(|| Box::pin(sleep(patience)));
+        ready!(timer.as_mut().poll(cx));
         self.stalled.flag.store(true, Ordering::Release);
         self.stalled.connection.wake();
         Poll::Ready(Err(io::ErrorKind::TimedOut.into()))

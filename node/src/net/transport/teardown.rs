@@ -15,10 +15,10 @@ use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
 
 /// All TCP connections. Admission limits their number.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Teardown(Arc<Mutex<Vec<End>>>);
+pub(crate) struct Teardown(Arc<Mutex<Vec<TcpConnection>>>);
 
 #[derive(Debug)]
-struct End {
+struct TcpConnection {
     local: IpAddr,
     remote: SocketAddr,
     lifeline: Weak<CancellationToken>,
@@ -37,35 +37,41 @@ impl Teardown {
         let token = Arc::new(CancellationToken::new());
         let cut = Box::pin((*token).clone().cancelled_owned());
         // Nothing panics while the lock is held, and the list would be intact in any case.
-        let mut ends = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        ends.retain(|end| end.lifeline.strong_count() > 0);
-        ends.push(End { local, remote, lifeline: Arc::downgrade(&token) });
+        let mut connections = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        connections.retain(|connection| connection.lifeline.strong_count() > 0);
+        connections.push(TcpConnection { local, remote, lifeline: Arc::downgrade(&token) });
         Lifeline { _token: token, cut }
     }
 
     /// Returns this machine's end of the newest connection to a remote address.
     pub(crate) fn local_end(&self, remote: SocketAddr) -> Option<IpAddr> {
-        let ends = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let connections = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         // A multiaddr has no scope id.
-        ends.iter()
-            .rfind(|end| (end.remote.ip(), end.remote.port()) == (remote.ip(), remote.port()))
-            .map(|end| end.local)
+        let newest = connections
+            .iter()
+            .rfind(|connection| connection.remote.ip() == remote.ip() && connection.remote.port() == remote.port())?;
+        Some(newest.local)
     }
 
     /// Cuts all connections from a local address that this machine no longer has.
     pub(crate) fn cut_from(&self, local: IpAddr) {
-        self.cut(|end| end.local == local);
+        self.cut(|connection| connection.local == local);
     }
 
     /// Cuts the connections to a remote address that its peer has left.
     pub(crate) fn cut_to(&self, remote: SocketAddr) {
-        self.cut(|end| end.remote == remote);
+        self.cut(|connection| connection.remote == remote);
     }
 
-    fn cut(&self, which: impl Fn(&End) -> bool) {
-        let ends = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let cut = ends.iter().filter(|end| which(end)).filter_map(|end| end.lifeline.upgrade());
-        cut.for_each(|token| token.cancel());
+    fn cut(&self, should_cut: impl Fn(&TcpConnection) -> bool) {
+        let connections = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        for connection in connections.iter() {
+            if should_cut(connection)
+                && let Some(token) = connection.lifeline.upgrade()
+            {
+                token.cancel();
+            }
+        }
     }
 }
 
@@ -84,21 +90,22 @@ mod tests {
 
     #[tokio::test]
     async fn only_dead_connections_are_torn_down() {
-        let ends = Teardown::default();
+        let connections = Teardown::default();
         let ip = |n| IpAddr::from([10, 0, 0, n]);
-        let mut lifelines: Vec<_> =
-            [(1, 2, 1), (1, 3, 1), (9, 2, 2)].map(|(l, r, port)| ends.note(ip(l), (ip(r), port).into())).into();
+        let mut lifelines: Vec<_> = [(1, 2, 1), (1, 3, 1), (9, 2, 2)]
+            .map(|(local, remote, port)| connections.note(ip(local), (ip(remote), port).into()))
+            .into();
         let mut cut = || -> Vec<bool> {
             lifelines.iter_mut().map(|line| poll_fn(|cx| line.poll_cut(cx)).now_or_never().is_some()).collect()
         };
-        ends.cut_to((ip(2), 7).into());
+        connections.cut_to((ip(2), 7).into());
         assert_eq!(cut(), [false, false, false]);
-        ends.cut_to((ip(2), 2).into());
+        connections.cut_to((ip(2), 2).into());
         assert_eq!(cut(), [false, false, true]);
-        ends.cut_from(ip(1));
+        connections.cut_from(ip(1));
         assert_eq!(cut(), [true, true, true]);
         drop(lifelines);
-        let _last = ends.note(ip(1), (ip(2), 1).into());
-        assert_eq!(ends.0.lock().unwrap().len(), 1);
+        let _last = connections.note(ip(1), (ip(2), 1).into());
+        assert_eq!(connections.0.lock().unwrap().len(), 1);
     }
 }

@@ -17,25 +17,32 @@ const BURST: Duration = Duration::from_millis(100);
 #[derive(Clone, Debug)]
 pub(crate) struct Bandwidth {
     bytes_per_second: u64,
-    /// How many bytes were read, and when the rate will have paid for them.
-    spent: Arc<Mutex<(u64, Instant)>>,
+    usage: Arc<Mutex<Usage>>,
+}
+
+#[derive(Debug)]
+struct Usage {
+    total_bytes: u64,
+    /// When the bytes that were read so far will be within the rate.
+    paid_until: Instant,
 }
 
 impl Bandwidth {
     pub(crate) fn new(bytes_per_second: u64) -> Self {
-        Self { bytes_per_second: bytes_per_second.max(1), spent: Arc::new(Mutex::new((0, Instant::now()))) }
+        let usage = Usage { total_bytes: 0, paid_until: Instant::now() };
+        Self { bytes_per_second: bytes_per_second.max(1), usage: Arc::new(Mutex::new(usage)) }
     }
 
     pub(crate) fn received(&self) -> u64 {
-        self.spent.lock().unwrap_or_else(PoisonError::into_inner).0
+        self.usage.lock().unwrap_or_else(PoisonError::into_inner).total_bytes
     }
 
     /// Returns until when the reader of these bytes must pause.
     fn spend(&self, now: Instant, bytes: usize) -> Option<Instant> {
-        let (total, paid) = &mut *self.spent.lock().unwrap_or_else(PoisonError::into_inner);
-        *total += bytes as u64;
-        *paid = now.max(*paid) + Duration::from_secs_f64(bytes as f64 / self.bytes_per_second as f64);
-        (*paid > now + BURST).then(|| *paid - BURST)
+        let Usage { total_bytes, paid_until } = &mut *self.usage.lock().unwrap_or_else(PoisonError::into_inner);
+        *total_bytes += bytes as u64;
+        *paid_until = now.max(*paid_until) + Duration::from_secs_f64(bytes as f64 / self.bytes_per_second as f64);
+        if *paid_until > now + BURST { Some(*paid_until - BURST) } else { None }
     }
 }
 
@@ -57,8 +64,12 @@ impl<S: AsyncRead + Unpin> AsyncRead for Throttled<S> {
             ready!(pause.as_mut().poll(cx));
         }
         let bytes = ready!(Pin::new(&mut self.stream).poll_read(cx, buf))?;
-        let until = self.bandwidth.as_ref().and_then(|bandwidth| bandwidth.spend(Instant::now(), bytes));
-        self.pause = until.map(|until| Box::pin(sleep_until(until)));
+        self.pause = None;
+        if let Some(bandwidth) = &self.bandwidth
+            && let Some(until) = bandwidth.spend(Instant::now(), bytes)
+        {
+            self.pause = Some(Box::pin(sleep_until(until)));
+        }
         Poll::Ready(Ok(bytes))
     }
 }
@@ -85,11 +96,13 @@ mod tests {
 
     #[tokio::test]
     async fn connections_share_one_rate() {
-        let (bandwidth, now) = (Bandwidth::new(1000), Instant::now());
+        let bandwidth = Bandwidth::new(1000);
+        let now = Instant::now();
         assert_eq!(bandwidth.spend(now, 100), None);
         assert_eq!(bandwidth.spend(now, 600_000), Some(now + Duration::from_secs(600)));
         let mut other = Throttled::new(futures::io::repeat(0), Some(bandwidth.clone()));
-        assert!(other.read(&mut [0; 10]).now_or_never().is_some() && other.read(&mut [0; 10]).now_or_never().is_none());
+        assert!(other.read(&mut [0; 10]).now_or_never().is_some());
+        assert!(other.read(&mut [0; 10]).now_or_never().is_none());
         assert_eq!(bandwidth.received(), 600_110);
     }
 }

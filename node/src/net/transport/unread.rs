@@ -30,9 +30,9 @@ pub(crate) struct Unread(Arc<Mutex<UnreadBytes>>);
 #[derive(Debug, Default)]
 struct UnreadBytes {
     /// The unread data of each stream that is in use here, or not accepted yet.
-    of: BTreeMap<u32, StreamBytes>,
+    streams: BTreeMap<u32, StreamBytes>,
     /// The memory that all of it takes.
-    all: usize,
+    memory: usize,
     /// By how much windows can grow. The limit is that much higher, so that one stalled stream does not reach it.
     growth: usize,
     /// The task that waits until it is less.
@@ -44,24 +44,24 @@ struct UnreadBytes {
 struct StreamBytes {
     bytes: usize,
     /// The memory that these bytes take, including the overhead of their frames.
-    takes: usize,
+    memory: usize,
 }
 
 impl StreamBytes {
     /// Accounts for this many bytes that were read. Returns how much memory that frees. Where frames end is not known, so
     /// their overhead is assumed to be spread evenly. At the latest, the result is exact once everything has been read.
     fn release(&mut self, read: usize) -> usize {
-        let freed = if read < self.bytes { self.takes * read / self.bytes } else { self.takes };
+        let freed = if read < self.bytes { self.memory * read / self.bytes } else { self.memory };
         self.bytes = self.bytes.saturating_sub(read);
-        self.takes -= freed;
+        self.memory -= freed;
         freed
     }
 }
 
 impl UnreadBytes {
     fn release(&mut self, by: usize) {
-        self.all = self.all.saturating_sub(by);
-        if self.all < MOST + self.growth
+        self.memory = self.memory.saturating_sub(by);
+        if self.memory < MOST + self.growth
             && let Some(waiting) = self.waiting.take()
         {
             waiting.wake();
@@ -87,35 +87,39 @@ impl Unread {
     /// Accounts for data that arrives on a stream, which may begin with it. Data for a stream that was dropped here is not
     /// kept.
     pub(crate) fn received(&self, stream: u32, begins: bool, bytes: u32) {
-        let (mut lock, bytes) = (self.lock(), bytes as usize);
+        let mut lock = self.lock();
+        let bytes = bytes as usize;
         if begins {
-            lock.of.entry(stream).or_default();
+            lock.streams.entry(stream).or_default();
         }
-        if let Some(held) = lock.of.get_mut(&stream).filter(|_| bytes > 0) {
+        if bytes > 0
+            && let Some(held) = lock.streams.get_mut(&stream)
+        {
             held.bytes += bytes;
-            held.takes += bytes + FRAME_OVERHEAD;
-            lock.all += bytes + FRAME_OVERHEAD;
+            held.memory += bytes + FRAME_OVERHEAD;
+            lock.memory += bytes + FRAME_OVERHEAD;
         }
     }
 
     fn read(&self, stream: u32, bytes: usize) {
         let mut lock = self.lock();
-        if let Some(freed) = lock.of.get_mut(&stream).map(|held| held.release(bytes)) {
+        if let Some(held) = lock.streams.get_mut(&stream) {
+            let freed = held.release(bytes);
             lock.release(freed);
         }
     }
 
     fn dropped(&self, stream: u32) {
         let mut lock = self.lock();
-        if let Some(held) = lock.of.remove(&stream) {
-            lock.release(held.takes);
+        if let Some(held) = lock.streams.remove(&stream) {
+            lock.release(held.memory);
         }
     }
 
     /// Waits until another frame may be read.
     pub(super) fn poll_room(&self, cx: &mut Context<'_>) -> Poll<()> {
         let mut lock = self.lock();
-        if lock.all < MOST + lock.growth {
+        if lock.memory < MOST + lock.growth {
             return Poll::Ready(());
         }
         lock.waiting = Some(cx.waker().clone());
@@ -132,7 +136,7 @@ pub(super) struct Stream {
 
 impl Stream {
     pub(super) fn new(inner: yamux::Stream, unread: &Unread) -> Self {
-        unread.lock().of.entry(inner.id().val()).or_default();
+        unread.lock().streams.entry(inner.id().val()).or_default();
         Self { inner, unread: unread.clone() }
     }
 }

@@ -57,7 +57,7 @@ impl Wake for Woken {
 }
 
 /// A connection whose other side sends as much as the windows allow, and the streams that arrived on it.
-struct Scene {
+struct Fixture {
     muxer: Muxer<Wire>,
     woken: Arc<Woken>,
     arrived: Vec<Stream>,
@@ -74,7 +74,7 @@ fn streams(count: u32) -> impl Iterator<Item = Vec<u8>> {
     (0..count).map(|n| frame(DATA, SYN, 2 * n + 1, OF_EACH))
 }
 
-impl Scene {
+impl Fixture {
     fn of(frames: impl Iterator<Item = Vec<u8>>) -> Self {
         let wire = Wire(Cursor::new(frames.flatten().collect()));
         let muxer = block_on(Muxing::new(Arc::default()).upgrade_inbound(wire, "")).unwrap();
@@ -82,8 +82,9 @@ impl Scene {
     }
 
     /// Accepts everything that arrives now. Returns how many streams did.
-    fn goes_on(&mut self) -> usize {
-        let (before, waker) = (self.arrived.len(), Arc::clone(&self.woken).into());
+    fn accept_all(&mut self) -> usize {
+        let before = self.arrived.len();
+        let waker = Arc::clone(&self.woken).into();
         let mut cx = Context::from_waker(&waker);
         loop {
             self.woken.0.store(false, Ordering::Relaxed);
@@ -99,33 +100,33 @@ impl Scene {
 
 #[test]
 fn unread_data_blocks_the_connection_until_read_or_dropped() {
-    let mut scene = Scene::of(streams(100));
-    assert_eq!(scene.goes_on(), AT_ONCE);
-    assert_eq!(scene.goes_on(), 0);
-    block_on(scene.arrived[3].read_exact(&mut [0; OF_EACH])).unwrap();
-    assert!(scene.woken.0.load(Ordering::Relaxed), "there is room again");
-    assert_eq!(scene.goes_on(), 1);
-    scene.arrived.drain(..4);
-    assert_eq!(scene.goes_on(), 3, "of one of them nothing was left to read");
+    let mut fixture = Fixture::of(streams(100));
+    assert_eq!(fixture.accept_all(), AT_ONCE);
+    assert_eq!(fixture.accept_all(), 0);
+    block_on(fixture.arrived[3].read_exact(&mut [0; OF_EACH])).unwrap();
+    assert!(fixture.woken.0.load(Ordering::Relaxed), "there is room again");
+    assert_eq!(fixture.accept_all(), 1);
+    fixture.arrived.drain(..4);
+    assert_eq!(fixture.accept_all(), 3, "of one of them nothing was left to read");
     // In the end all streams arrive.
     let mut came = AT_ONCE + 4;
     while came < 100 {
-        scene.arrived.clear();
-        came += scene.goes_on();
+        fixture.arrived.clear();
+        came += fixture.accept_all();
     }
-    scene.arrived.clear();
-    assert_eq!((scene.goes_on(), came), (0, 100));
+    fixture.arrived.clear();
+    assert_eq!((fixture.accept_all(), came), (0, 100));
 }
 
 #[test]
 fn partial_read_frees_part_of_the_budget() {
-    let mut scene = Scene::of(streams(100));
-    scene.goes_on();
+    let mut fixture = Fixture::of(streams(100));
+    fixture.accept_all();
     for _ in 0..3 {
-        for stream in &mut scene.arrived[..5] {
+        for stream in &mut fixture.arrived[..5] {
             block_on(stream.read_exact(&mut [0; OF_EACH / 5])).unwrap();
         }
-        assert_eq!(scene.goes_on(), 1);
+        assert_eq!(fixture.accept_all(), 1);
     }
 }
 
@@ -133,7 +134,7 @@ fn partial_read_frees_part_of_the_budget() {
 fn tiny_frames_count_with_their_overhead() {
     const CRUMBS: usize = 10_000;
     let stream = |n: u32| (0..CRUMBS).map(move |crumb| frame(DATA, if crumb == 0 { SYN } else { 0 }, 2 * n + 1, 1));
-    assert_eq!(Scene::of((0..50).flat_map(stream)).goes_on(), MOST.div_ceil(CRUMBS * (1 + FRAME_OVERHEAD)));
+    assert_eq!(Fixture::of((0..50).flat_map(stream)).accept_all(), MOST.div_ceil(CRUMBS * (1 + FRAME_OVERHEAD)));
 }
 
 #[test]
@@ -143,9 +144,9 @@ fn frames_without_a_stream_take_no_budget() {
         let (kind, flags, length) = none[n as usize % none.len()];
         frame(kind, flags, 2 * n + 1001, length)
     });
-    let mut scene = Scene::of(frames.chain(streams(100)));
-    assert_eq!(scene.goes_on(), AT_ONCE);
-    assert_eq!(scene.muxer.unread().lock().of.len(), AT_ONCE);
-    scene.arrived.clear();
-    assert!(scene.muxer.unread().lock().of.is_empty());
+    let mut fixture = Fixture::of(frames.chain(streams(100)));
+    assert_eq!(fixture.accept_all(), AT_ONCE);
+    assert_eq!(fixture.muxer.unread().lock().streams.len(), AT_ONCE);
+    fixture.arrived.clear();
+    assert!(fixture.muxer.unread().lock().streams.is_empty());
 }
