@@ -15,7 +15,9 @@ use crate::net::relay::wire::MAX_TAGS;
 pub const DEFAULT_PORT: u16 = 7652;
 /// With less, handshakes would time out.
 const LEAST_BANDWIDTH: u64 = 100_000;
-/// A smaller quota is a size without its unit.
+/// How often the search for a free port is repeated after a failure.
+const PORT_RETRIES: usize = 8;
+/// A smaller quota most likely means that the user has left out the unit.
 const LEAST_STORED: u64 = 10_000;
 
 /// The settings of a relay.
@@ -68,16 +70,26 @@ impl Default for Limits {
 
 impl Limits {
     pub(super) fn check(&self) -> Result<(), RelayError> {
-        Err(RelayError::Limit(match self {
-            Self { connections: 0, .. } => "the limit of connections must be at least 1".to_owned(),
-            _ if !(1..=MAX_TAGS).contains(&self.tags) => format!("the limit of tags must be from 1 to {MAX_TAGS}"),
-            _ if self.bandwidth < LEAST_BANDWIDTH => "the bandwidth must be at least 100 kB a second".to_owned(),
-            _ if [self.stored, self.stored_per_tag].iter().any(|bytes| (1..LEAST_STORED).contains(bytes)) => {
-                "a limit of the mailbox is in bytes, and must be 0 or at least 10 kB: give a unit, as in 4G".to_owned()
-            }
-            _ if self.keep.as_secs() == 0 => "items must be kept for at least a second".to_owned(),
-            _ => return Ok(()),
-        }))
+        let invalid = |why: &str| Err(RelayError::Limit(why.to_owned()));
+        if self.connections == 0 {
+            return invalid("the limit of connections must be at least 1");
+        }
+        if !(1..=MAX_TAGS).contains(&self.tags) {
+            return invalid(&format!("the limit of tags must be from 1 to {MAX_TAGS}"));
+        }
+        if self.bandwidth < LEAST_BANDWIDTH {
+            return invalid("the bandwidth must be at least 100 kB a second");
+        }
+        let too_small = 1..LEAST_STORED;
+        if too_small.contains(&self.stored) || too_small.contains(&self.stored_per_tag) {
+            return invalid(
+                "a limit of the mailbox is in bytes, and must be 0 or at least 10 kB: give a unit, as in 4G",
+            );
+        }
+        if self.keep.as_secs() == 0 {
+            return invalid("items must be kept for at least a second");
+        }
+        Ok(())
     }
 }
 
@@ -123,6 +135,13 @@ impl RelayError {
     }
 }
 
+/// The host and port at which others reach a relay, and the addresses on which it listens.
+pub(super) struct Endpoints {
+    pub(super) host: String,
+    pub(super) port: u16,
+    pub(super) listen: Vec<SocketAddr>,
+}
+
 impl Config {
     /// The defaults, in this directory.
     pub fn new(directory: PathBuf) -> Self {
@@ -130,24 +149,47 @@ impl Config {
     }
 
     /// Returns the public host and port, and where to listen. `known` is the address of the last run.
-    pub(super) fn places(&self, known: Option<&RelayAddress>) -> Result<(String, u16, Vec<SocketAddr>), RelayError> {
+    pub(super) fn endpoints(&self, known: Option<&RelayAddress>) -> Result<Endpoints, RelayError> {
         let (host, port) = match (&self.public, known) {
             (Some(public), _) => split(public.trim())?,
             (None, Some(known)) => (known.host(), Some(known.port())),
             (None, None) => return Err(RelayError::Missing(self.directory.clone())),
         };
-        let listened = self.listen.iter().map(SocketAddr::port).find(|port| *port > 0);
-        let port = match (port.or(listened).or(known.map(RelayAddress::port)), self.listen.first()) {
-            (Some(port), _) => port,
-            (None, Some(first)) => free_port(*first)?,
-            (None, None) => DEFAULT_PORT,
+        let port = match port {
+            Some(port) => port,
+            None => self.default_port(known)?,
         };
-        let all = [IpAddr::from(Ipv4Addr::UNSPECIFIED), Ipv6Addr::UNSPECIFIED.into()].map(|ip| (ip, 0).into());
-        let mut listen = if self.listen.is_empty() { all.to_vec() } else { self.listen.clone() };
-        listen.iter_mut().filter(|at| at.port() == 0).for_each(|at| at.set_port(port));
+        Ok(Endpoints { host: host.to_owned(), port, listen: self.listen_addresses(port) })
+    }
+
+    /// Chooses the public port if the user has named only a host.
+    fn default_port(&self, known: Option<&RelayAddress>) -> Result<u16, RelayError> {
+        if let Some(address) = self.listen.iter().find(|address| address.port() > 0) {
+            return Ok(address.port());
+        }
+        if let Some(known) = known {
+            return Ok(known.port());
+        }
+        match self.listen.first() {
+            Some(first) => free_port(*first),
+            None => Ok(DEFAULT_PORT),
+        }
+    }
+
+    fn listen_addresses(&self, public_port: u16) -> Vec<SocketAddr> {
+        let mut listen = self.listen.clone();
+        if listen.is_empty() {
+            listen.push(SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), 0));
+            listen.push(SocketAddr::new(Ipv6Addr::UNSPECIFIED.into(), 0));
+        }
+        for address in &mut listen {
+            if address.port() == 0 {
+                address.set_port(public_port);
+            }
+        }
         listen.sort_unstable();
         listen.dedup();
-        Ok((host.to_owned(), port, listen))
+        listen
     }
 }
 
@@ -155,21 +197,33 @@ fn split(public: &str) -> Result<(&str, Option<u16>), RelayError> {
     if public.contains('/') {
         return Err(RelayError::Public("a relay has no URL".to_owned()));
     }
-    let is_host = public.parse::<IpAddr>().is_ok() || public.ends_with(']');
-    let (host, port) = match public.rsplit_once(':').filter(|_| !is_host) {
-        Some((host, port)) => {
-            let wrong = || RelayError::Public("what follows the colon is no port".to_owned());
-            (host, Some(port.parse().ok().filter(|port| *port > 0).ok_or_else(wrong)?))
-        }
-        None => (public, None),
-    };
+    let is_bare_ip = public.parse::<IpAddr>().is_ok() || public.ends_with(']');
+    let mut host = public;
+    let mut port = None;
+    if !is_bare_ip && let Some((before, after)) = public.rsplit_once(':') {
+        host = before;
+        port = match after.parse::<u16>() {
+            Ok(0) | Err(_) => return Err(RelayError::Public("what follows the colon is no port".to_owned())),
+            Ok(number) => Some(number),
+        };
+    }
     Ok((host.trim_start_matches('[').trim_end_matches([']', '.']), port))
 }
 
 /// Has the system choose a port that is free for both TCP and UDP.
 fn free_port(at: SocketAddr) -> Result<u16, RelayError> {
-    let attempt = || UdpSocket::bind(TcpListener::bind(at)?.local_addr()?)?.local_addr();
-    let found = (0..8).fold(attempt(), |found, _| found.or_else(|_| attempt()));
+    let attempt = || {
+        let tcp = TcpListener::bind(at)?;
+        let udp = UdpSocket::bind(tcp.local_addr()?)?;
+        udp.local_addr()
+    };
+    let mut found = attempt();
+    for _ in 0..PORT_RETRIES {
+        if found.is_ok() {
+            break;
+        }
+        found = attempt();
+    }
     found.map(|at| at.port()).map_err(|error| RelayError::listen(format!("cannot listen on {at}: {error}")))
 }
 

@@ -22,7 +22,7 @@ use crate::{
 
 const FILE: &str = "relay.cbor";
 
-/// All functions that take a directory block.
+/// A relay's secret key and its address. The functions that take a directory do blocking I/O.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Identity {
     pub(super) seed: Secret<[u8; 32]>,
@@ -51,12 +51,12 @@ impl Identity {
     pub(super) fn load(directory: &Path) -> Result<Option<Self>, RelayError> {
         let path = directory.join(FILE);
         let known: Option<Self> = saved::read(&path).map_err(|error| RelayError::storage(&path, error))?;
-        match known {
-            Some(known) if Keypair::from_seed(*known.seed.expose()).author().0 != known.address.key() => {
-                Err(RelayError::storage(&path, "it is damaged"))
-            }
-            known => Ok(known),
+        let Some(known) = known else { return Ok(None) };
+        let public_key = Keypair::from_seed(*known.seed.expose()).author().0;
+        if public_key != known.address.key() {
+            return Err(RelayError::storage(&path, "it is damaged"));
         }
+        Ok(Some(known))
     }
 
     pub(super) fn existing(directory: &Path) -> Result<Self, RelayError> {
@@ -77,10 +77,12 @@ impl Identity {
 /// Makes sure that the directory exists, and is this user's alone.
 fn check(directory: &Path) -> Result<(), RelayError> {
     let warnings = private::directory(directory).map_err(|refused| match refused {
-        Refused::Unsafe(it) => RelayError::storage(&it.path, it.why),
+        Refused::Unsafe(problem) => RelayError::storage(&problem.path, problem.why),
         Refused::Io(path, error) => RelayError::storage(&path, error),
     })?;
-    warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
+    for warning in &warnings {
+        tracing::warn!("{warning}");
+    }
     Ok(())
 }
 

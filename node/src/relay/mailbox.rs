@@ -57,7 +57,7 @@ pub(super) struct Items {
 }
 
 impl Mailbox {
-    /// Blocks.
+    /// Opens or creates the mailbox, with blocking I/O.
     pub(super) fn open(directory: &Path, limits: Limits, metrics: watch::Sender<Metrics>) -> Result<Self, RelayError> {
         let path = directory.join("mailbox.db");
         private::open(OpenOptions::new().write(true).create(true).truncate(false), &path)
@@ -71,7 +71,7 @@ impl Mailbox {
         }
         let id: i64 = conn.query_row("SELECT id FROM mailbox", [], |row| row.get(0)).map_err(failed)?;
         let items = Items { conn, limits, metrics };
-        items.count().map_err(failed)?;
+        items.update_metrics().map_err(failed)?;
         Ok(Self { id: id.cast_unsigned(), items: Arc::new(items.into()) })
     }
 
@@ -85,6 +85,7 @@ impl Mailbox {
         done.map_err(|error| error.to_string())?.map_err(|error| explain(&error))
     }
 
+    /// Waits until all earlier work is done.
     pub(super) async fn settle(&self) {
         drop(self.items.lock().await);
     }
@@ -107,15 +108,20 @@ impl Items {
         Ok(number.and_then(|number| number.try_into().ok()).unwrap_or(0))
     }
 
-    fn count(&self) -> rusqlite::Result<()> {
+    fn update_metrics(&self) -> rusqlite::Result<()> {
         let items = self.number("SELECT items FROM mailbox", [])?;
         let bytes = self.number("SELECT bytes FROM mailbox", [])? + items * OVERHEAD;
-        self.metrics.send_modify(|metrics| (metrics.stored_items, metrics.stored_bytes) = (items, bytes));
+        self.metrics.send_modify(|metrics| {
+            metrics.stored_items = items;
+            metrics.stored_bytes = bytes;
+        });
         Ok(())
     }
 
     fn next_position(&self, now_ms: u64) -> rusqlite::Result<u64> {
-        Ok((self.number("SELECT max(position) FROM item", [])? + 1).max(1000 * now_ms))
+        let last = self.number("SELECT max(position) FROM item", [])?;
+        let now_micros = now_ms * 1000;
+        Ok(now_micros.max(last + 1))
     }
 
     pub(super) fn deposit(&self, now_ms: u64, tag: Tag, keep: Option<u32>, item: &[u8]) -> rusqlite::Result<Response> {
@@ -128,10 +134,13 @@ impl Items {
         if used + cost > self.limits.stored_per_tag {
             return Ok(Response::Refused(Refusal::StoredPerTag));
         }
-        let expires = now_ms / 1000 + self.limits.keep.as_secs().min(keep.unwrap_or(u32::MAX).into());
-        let row = params![self.next_position(now_ms)?.cast_signed(), tag.0, expires.cast_signed(), item];
+        let wanted_secs = u64::from(keep.unwrap_or(u32::MAX));
+        let expires = now_ms / 1000 + self.limits.keep.as_secs().min(wanted_secs);
+        let position = self.next_position(now_ms)?;
+        let row = params![position.cast_signed(), tag.0, expires.cast_signed(), item];
         self.conn.prepare_cached("INSERT INTO item VALUES (?, ?, ?, ?)")?.execute(row)?;
-        self.count().map(|()| Response::Deposited)
+        self.update_metrics()?;
+        Ok(Response::Deposited)
     }
 
     pub(super) fn fetch(&self, now_ms: u64, tag: Tag, after: u64) -> rusqlite::Result<Response> {
@@ -141,7 +150,8 @@ impl Items {
             "SELECT position, sealed FROM item WHERE tag = ? AND position > ? AND expires > ? ORDER BY position";
         let mut statement = self.conn.prepare_cached(query)?;
         let mut rows = statement.query(params![tag.0, last.cast_signed(), (now_ms / 1000).cast_signed()])?;
-        let (mut items, mut bytes) = (Vec::new(), 0);
+        let mut items = Vec::new();
+        let mut bytes = 0;
         while let Some(row) = rows.next()? {
             let item = Item::cut(row.get_ref(1)?.as_bytes().unwrap_or_default().to_vec());
             bytes += item.len();
@@ -155,10 +165,11 @@ impl Items {
     }
 
     pub(super) fn expire(&self, now_ms: u64) -> rusqlite::Result<()> {
-        if self.conn.execute("DELETE FROM item WHERE expires <= ?", [(now_ms / 1000).cast_signed()])? > 0 {
+        let deleted = self.conn.execute("DELETE FROM item WHERE expires <= ?", [(now_ms / 1000).cast_signed()])?;
+        if deleted > 0 {
             self.conn.execute_batch("PRAGMA wal_checkpoint(TRUNCATE)")?;
         }
-        self.count()
+        self.update_metrics()
     }
 }
 
@@ -199,7 +210,9 @@ mod tests {
     #[test]
     fn restored_mailbox_skips_no_new_item() {
         with_items(Limits::default(), |items| {
-            (1..=6).for_each(|n| drop(items.deposit(NOW, TAG, None, &[n; 60_000])));
+            for n in 1..=6 {
+                items.deposit(NOW, TAG, None, &[n; 60_000]).unwrap();
+            }
             let (first, after) = fetch(items, NOW, 0);
             let (second, after) = fetch(items, NOW, after);
             assert_eq!((first, second), (vec![1, 2, 3, 4], vec![5, 6]));

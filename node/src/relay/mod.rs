@@ -46,7 +46,7 @@ use tokio::{sync::watch, task::spawn_blocking};
 use tokio_util::sync::CancellationToken;
 
 pub use self::config::{Config, DEFAULT_PORT, Limits, RelayError};
-use self::{identity::Identity, mailbox::Mailbox, server::Server};
+use self::{config::Endpoints, identity::Identity, mailbox::Mailbox, server::Server};
 use crate::{net::Bandwidth, util::restart};
 
 /// How often a relay looks for a new token, and tells nodes of new items. Gossip is faster for those who are connected.
@@ -105,17 +105,17 @@ struct Shared {
 }
 
 impl Shared {
-    /// Blocks.
+    /// Locks the directory and opens its files, with blocking I/O.
     fn open(config: Config) -> Result<Self, RelayError> {
         config.limits.check()?;
         let known = Identity::load(&config.directory)?;
-        let (host, port, listen) = config.places(known.as_ref().map(|known| &known.address))?;
+        let Endpoints { host, port, listen } = config.endpoints(known.as_ref().map(|known| &known.address))?;
         let _lock = identity::lock(&config.directory)?;
         let identity = Identity::at(known, &host, port)?;
         let metrics = watch::Sender::default();
         let mailbox = Mailbox::open(&config.directory, config.limits, metrics.clone())?;
-        let (address, bandwidth) =
-            (watch::Sender::new(identity.address.clone()), Bandwidth::new(config.limits.bandwidth));
+        let address = watch::Sender::new(identity.address.clone());
+        let bandwidth = Bandwidth::new(config.limits.bandwidth);
         Ok(Self { config, listen, identity, mailbox, address, metrics, bandwidth, _lock })
     }
 }
@@ -139,19 +139,30 @@ impl Relay {
 
     /// Runs the server in a task, and a new one after each crash.
     fn spawn(shared: Arc<Shared>, first: Box<Server>) -> Self {
-        let (address, metrics) = (shared.address.subscribe(), shared.metrics.subscribe());
-        let (stop, ended) = Default::default();
-        let relay = Self { address, metrics, bandwidth: shared.bandwidth.clone(), stop, ended };
-        let (stop, ended) = (relay.stop.clone(), relay.ended.clone().drop_guard());
+        let relay = Self {
+            address: shared.address.subscribe(),
+            metrics: shared.metrics.subscribe(),
+            bandwidth: shared.bandwidth.clone(),
+            stop: CancellationToken::new(),
+            ended: CancellationToken::new(),
+        };
+        let stop = relay.stop.clone();
+        let ended = relay.ended.clone().drop_guard();
         tokio::spawn(async move {
             let first = Mutex::new(Some(first));
             let run = || {
-                let (first, shared) = (first.lock().ok().and_then(|mut first| first.take()), shared.clone());
-                Box::pin(server::run(first, shared, stop.clone()))
+                // Only the first run finds a server here. Later runs build their own.
+                let server = match first.lock() {
+                    Ok(mut first) => first.take(),
+                    Err(_) => None,
+                };
+                Box::pin(server::run(server, shared.clone(), stop.clone()))
             };
             restart::keep("the relay", run).await;
             shared.mailbox.settle().await;
-            drop((shared, ended));
+            // The directory must be free by the time that the end is reported.
+            drop(shared);
+            drop(ended);
         });
         relay
     }

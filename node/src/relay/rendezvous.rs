@@ -23,17 +23,20 @@ use crate::{
 const MAX_STRANGERS: usize = 256;
 const INTRODUCTION: Duration = Duration::from_secs(10);
 
-type Connection = (ConnectionId, Multiaddr);
+pub(super) struct Connection {
+    pub(super) id: ConnectionId,
+    pub(super) remote: Multiaddr,
+}
 
 #[derive(Default)]
 pub(super) struct Rendezvous {
-    nodes: BTreeMap<PeerId, Connected>,
+    nodes: BTreeMap<PeerId, ConnectedNode>,
     by_tag: BTreeMap<Tag, BTreeSet<PeerId>>,
     /// The nodes whose peers or own addresses have changed.
     changed: BTreeSet<PeerId>,
 }
 
-struct Connected {
+struct ConnectedNode {
     tcp: Option<Connection>,
     quic: Option<Connection>,
     /// When it came, or last said hello.
@@ -44,34 +47,37 @@ struct Connected {
     mail: BTreeSet<Tag>,
 }
 
-impl Connected {
+impl ConnectedNode {
+    /// Whether the node's UDP packets arrive from the port on which it listens, if both are known.
     fn keeps_port(&self) -> Option<bool> {
-        Some(self.quic.as_ref()?.1.iter().nth(1)? == Protocol::Udp(self.port?))
+        let quic = self.quic.as_ref()?;
+        let observed_port = quic.remote.iter().nth(1)?;
+        Some(observed_port == Protocol::Udp(self.port?))
     }
 
     fn host(&self) -> Option<Protocol<'_>> {
-        self.tcp.as_ref()?.1.iter().next()
+        self.tcp.as_ref()?.remote.iter().next()
     }
 }
 
 impl Rendezvous {
     /// Returns the connection that the new one replaces. A node dials again only if it has given that up.
     pub(super) fn opened(&mut self, now: Instant, peer: PeerId, connection: Connection) -> Option<Connection> {
-        let is_tcp = tcp(&connection.1).is_some();
-        self.touch(peer);
+        let is_tcp = tcp(&connection.remote).is_some();
+        self.mark_group_changed(peer);
         if is_tcp {
             self.dismiss(now, peer);
         }
-        let new = Connected { tcp: None, quic: None, since: now, tags: None, port: None, mail: BTreeSet::new() };
+        let new = ConnectedNode { tcp: None, quic: None, since: now, tags: None, port: None, mail: BTreeSet::new() };
         let node = self.nodes.entry(peer).or_insert(new);
         if is_tcp { node.tcp.replace(connection) } else { node.quic.replace(connection) }
     }
 
     pub(super) fn closed(&mut self, now: Instant, peer: PeerId, id: ConnectionId) {
-        self.touch(peer);
+        self.mark_group_changed(peer);
         let Some(node) = self.nodes.get_mut(&peer) else { return };
-        node.quic.take_if(|(quic, _)| *quic == id);
-        let was_link = node.tcp.take_if(|(tcp, _)| *tcp == id).is_some();
+        node.quic.take_if(|quic| quic.id == id);
+        let was_link = node.tcp.take_if(|tcp| tcp.id == id).is_some();
         let is_gone = node.tcp.is_none() && node.quic.is_none();
         if was_link {
             self.dismiss(now, peer);
@@ -82,14 +88,17 @@ impl Rendezvous {
     }
 
     pub(super) fn welcome(&mut self, now: Instant, peer: PeerId, tags: &[Tag], port: Option<u16>) {
-        self.touch(peer);
+        self.mark_group_changed(peer);
         self.dismiss(now, peer);
         let Some(node) = self.nodes.get_mut(&peer).filter(|node| node.tcp.is_some()) else { return };
         let tags = node.tags.insert(tags.iter().copied().collect());
         node.mail.retain(|tag| tags.contains(tag));
-        tags.iter().for_each(|tag| _ = self.by_tag.entry(*tag).or_default().insert(peer));
-        (node.port, node.since) = (port, now);
-        self.touch(peer);
+        for tag in tags.iter() {
+            self.by_tag.entry(*tag).or_default().insert(peer);
+        }
+        node.port = port;
+        node.since = now;
+        self.mark_group_changed(peer);
     }
 
     /// Makes a node a stranger again.
@@ -98,7 +107,9 @@ impl Rendezvous {
         let Some(node) = self.nodes.get_mut(&peer) else { return };
         node.since = now;
         for tag in node.tags.take().into_iter().flatten() {
-            if self.by_tag.get_mut(&tag).is_some_and(|peers| peers.remove(&peer) && peers.is_empty()) {
+            let Some(peers) = self.by_tag.get_mut(&tag) else { continue };
+            peers.remove(&peer);
+            if peers.is_empty() {
                 self.by_tag.remove(&tag);
             }
         }
@@ -110,7 +121,7 @@ impl Rendezvous {
         tags.iter().filter_map(|tag| self.by_tag.get(tag)).flatten().chain([peer]).copied().collect()
     }
 
-    fn touch(&mut self, peer: PeerId) {
+    fn mark_group_changed(&mut self, peer: PeerId) {
         self.changed.extend(self.group(&peer));
     }
 
@@ -126,14 +137,20 @@ impl Rendezvous {
     pub(super) fn overdue(&self, now: Instant) -> Vec<PeerId> {
         let strangers = self.nodes.iter().filter(|(_, node)| node.tags.is_none());
         let by_age: BTreeSet<_> = strangers.map(|(peer, node)| (now - node.since, *peer)).collect();
-        let overdue =
-            by_age.into_iter().enumerate().filter(|(nth, (age, _))| *nth >= MAX_STRANGERS || *age >= INTRODUCTION);
-        overdue.map(|(_, (_, peer))| peer).collect()
+        let mut overdue = Vec::new();
+        for (younger_strangers, (age, peer)) in by_age.into_iter().enumerate() {
+            if younger_strangers >= MAX_STRANGERS || age >= INTRODUCTION {
+                overdue.push(peer);
+            }
+        }
+        overdue
     }
 
     pub(super) fn deposited(&mut self, tag: Tag) {
         for peer in self.by_tag.get(&tag).into_iter().flatten() {
-            self.nodes.entry(*peer).and_modify(|node| _ = node.mail.insert(tag));
+            if let Some(node) = self.nodes.get_mut(peer) {
+                node.mail.insert(tag);
+            }
         }
     }
 
@@ -147,21 +164,38 @@ impl Rendezvous {
 
     /// Returns what a node has not been told yet.
     pub(super) fn take_news(&mut self, peer: &PeerId) -> Option<News> {
-        let mail = List::cut(std::mem::take(&mut self.nodes.get_mut(peer)?.mail).into_iter().collect());
-        let (has_changed, node) = (self.changed.remove(peer), self.nodes.get(peer)?);
-        let list = |id: &PeerId| {
-            let other = self.nodes.get(id).filter(|_| id != peer)?;
-            let (earlier, same_address) = (other.since < node.since, other.host() == node.host());
-            Some(Listed { peer: Blob::new(id.to_bytes())?, earlier, keeps_port: other.keeps_port(), same_address })
+        let mail = std::mem::take(&mut self.nodes.get_mut(peer)?.mail);
+        let has_changed = self.changed.remove(peer);
+
+        let node = self.nodes.get(peer)?;
+        let peers = if has_changed { Some(self.list_others(peer, node)) } else { None };
+        let connections = node.tcp.iter().chain(&node.quic);
+        let observed = connections.filter_map(|connection| Blob::new(connection.remote.to_vec())).collect();
+        Some(News {
+            observed: List::cut(observed),
+            keeps_port: node.keeps_port(),
+            peers,
+            mail: List::cut(mail.into_iter().collect()),
+            time: Some(now_ms()),
+        })
+    }
+
+    /// Lists the other nodes of a node's group. If they are too many, each node gets those that follow it in a ring, so that
+    /// nobody is left out.
+    fn list_others(&self, peer: &PeerId, node: &ConnectedNode) -> List<Listed, MAX_PEERS> {
+        let describe = |id: &PeerId| {
+            let other = self.nodes.get(id)?;
+            Some(Listed {
+                peer: Blob::new(id.to_bytes())?,
+                earlier: other.since < node.since,
+                keeps_port: other.keeps_port(),
+                same_address: other.host() == node.host(),
+            })
         };
-        let peers = has_changed.then(|| {
-            // Of a larger group, each node gets those that follow it in a ring, so that nobody is left out.
-            let group = self.group(peer);
-            List::cut(group.range(*peer..).chain(group.range(..*peer)).filter_map(list).take(MAX_PEERS).collect())
-        });
-        let observed = node.tcp.iter().chain(&node.quic).filter_map(|(_, address)| Blob::new(address.to_vec()));
-        let (observed, time) = (List::cut(observed.collect()), Some(now_ms()));
-        Some(News { observed, keeps_port: node.keeps_port(), peers, mail, time })
+        let group = self.group(peer);
+        let ring = group.range(*peer..).chain(group.range(..*peer));
+        let others = ring.filter(|id| *id != peer);
+        List::cut(others.filter_map(describe).take(MAX_PEERS).collect())
     }
 }
 
@@ -171,11 +205,13 @@ mod tests {
 
     #[test]
     fn node_hears_only_of_its_own_tags_and_leaves_nothing_behind() {
-        let (mut rendezvous, now) = (Rendezvous::default(), Instant::now());
-        let all @ [ann, bob, eve, stranger] = [(); 4].map(|()| PeerId::random());
+        let mut rendezvous = Rendezvous::default();
+        let now = Instant::now();
+        let all: [PeerId; 4] = std::array::from_fn(|_| PeerId::random());
+        let [ann, bob, eve, stranger] = all;
         let connections = || all.into_iter().zip((0..).map(ConnectionId::new_unchecked));
         for (peer, id) in connections() {
-            rendezvous.opened(now, peer, (id, "/ip4/192.0.2.1/tcp/1".parse().unwrap()));
+            rendezvous.opened(now, peer, Connection { id, remote: "/ip4/192.0.2.1/tcp/1".parse().unwrap() });
         }
         for (peer, tag) in [(ann, 1), (bob, 1), (eve, 2)] {
             rendezvous.welcome(now, peer, &[Tag([tag; 32])], None);
@@ -185,7 +221,9 @@ mod tests {
         let heard = heard.map(|news| (news.peers.map(|peers| peers.len()), news.mail.len()));
         assert_eq!(heard, [(Some(1), 1), (Some(0), 0), (None, 0)]);
         assert_eq!([now, now + INTRODUCTION].map(|at| rendezvous.overdue(at)), [vec![], vec![stranger]]);
-        connections().for_each(|(peer, id)| rendezvous.closed(now, peer, id));
+        for (peer, id) in connections() {
+            rendezvous.closed(now, peer, id);
+        }
         assert!(rendezvous.nodes.is_empty() && rendezvous.by_tag.is_empty() && rendezvous.changed.is_empty());
     }
 }

@@ -25,7 +25,7 @@ use tracing::warn;
 use super::{
     RelayError, Shared, TICK,
     mailbox::Items,
-    rendezvous::Rendezvous,
+    rendezvous::{Connection, Rendezvous},
     swarm::{self, ProtocolsEvent, RelaySwarm},
 };
 use crate::{
@@ -48,8 +48,8 @@ const MINUTE: Duration = Duration::from_secs(60);
 type Channel = ResponseChannel<Response>;
 
 /// The result of work on the disk.
-enum Done {
-    Mail(Channel, Tag, Result<Response, String>),
+enum DiskResult {
+    Mail { channel: Channel, tag: Tag, result: Result<Response, String> },
     Expired(Result<(), String>),
     Address(Result<RelayAddress, String>),
 }
@@ -57,44 +57,69 @@ enum Done {
 pub(super) struct Server {
     shared: Arc<Shared>,
     swarm: RelaySwarm,
-    ends: Teardown,
+    teardown: Teardown,
     rendezvous: Rendezvous,
     served: watch::Sender<BTreeSet<PeerId>>,
     /// Each node's open wait, and when it came.
     waiting: BTreeMap<PeerId, (Instant, Channel)>,
     /// The number of circuits from one node to another. libp2p may report the end of one twice.
     circuits: BTreeMap<(PeerId, PeerId), u64>,
-    working: FuturesUnordered<BoxFuture<'static, Done>>,
+    working: FuturesUnordered<BoxFuture<'static, DiskResult>>,
     /// What was logged in this minute.
     logged: BTreeSet<String>,
 }
 
 /// Runs the first server, or a new one after a crash.
 pub(super) async fn run(mut server: Option<Box<Server>>, shared: Arc<Shared>, stop: CancellationToken) {
-    while server.is_none() && stop.run_until_cancelled(sleep(2 * TICK)).await.is_some() {
-        // The UDP port is free only once the old connections have drained.
-        server = Server::new(shared.clone()).inspect_err(|error| warn!("{error}; trying again")).ok().map(Box::new);
+    if server.is_none() {
+        server = rebuild(&shared, &stop).await;
     }
-    if let Some(mut server) = server {
-        stop.run_until_cancelled(server.serve()).await;
-        server.drop_all();
-        let closing = async {
-            while server.swarm.connected_peers().next().is_some() {
-                server.swarm.select_next_some().await;
-            }
-        };
-        // The others notice by themselves.
-        let _ = timeout(TICK, closing).await;
+    let Some(mut server) = server else { return };
+    stop.run_until_cancelled(server.serve()).await;
+
+    server.drop_all();
+    let closing = async {
+        while server.swarm.connected_peers().next().is_some() {
+            server.swarm.select_next_some().await;
+        }
+    };
+    // Nodes whose connections are not closed in time notice the end by themselves.
+    let _ = timeout(TICK, closing).await;
+}
+
+/// Builds a server after a crash, unless the relay is stopped first. That may take several attempts, because the UDP port
+/// is free only once the old connections have drained.
+async fn rebuild(shared: &Arc<Shared>, stop: &CancellationToken) -> Option<Box<Server>> {
+    loop {
+        stop.run_until_cancelled(sleep(2 * TICK)).await?;
+        match Server::new(Arc::clone(shared)) {
+            Ok(server) => return Some(Box::new(server)),
+            Err(error) => warn!("{error}; trying again"),
+        }
     }
 }
 
 impl Server {
     pub(super) fn new(shared: Arc<Shared>) -> Result<Self, RelayError> {
-        let (ends, served) = (Teardown::default(), watch::Sender::default());
-        let swarm = swarm::build(&shared, ends.clone(), &served)?;
-        shared.metrics.send_modify(|metrics| (metrics.nodes, metrics.circuits, metrics.tags) = (0, 0, 0));
-        let (rendezvous, waiting, circuits, working, logged) = Default::default();
-        Ok(Self { shared, swarm, ends, rendezvous, served, waiting, circuits, working, logged })
+        let teardown = Teardown::default();
+        let served = watch::Sender::default();
+        let swarm = swarm::build(&shared, teardown.clone(), &served)?;
+        shared.metrics.send_modify(|metrics| {
+            metrics.nodes = 0;
+            metrics.circuits = 0;
+            metrics.tags = 0;
+        });
+        Ok(Self {
+            shared,
+            swarm,
+            teardown,
+            rendezvous: Rendezvous::default(),
+            served,
+            waiting: BTreeMap::new(),
+            circuits: BTreeMap::new(),
+            working: FuturesUnordered::new(),
+            logged: BTreeSet::new(),
+        })
     }
 
     async fn serve(&mut self) {
@@ -104,7 +129,7 @@ impl Server {
         loop {
             tokio::select! {
                 event = self.swarm.select_next_some() => self.on_event(event),
-                Some(done) = self.working.next() => self.on_done(done),
+                Some(done) = self.working.next() => self.on_disk_result(done),
                 _ = tick.tick() => self.on_tick(Instant::now()),
             }
         }
@@ -112,36 +137,42 @@ impl Server {
 
     fn expire_after(&mut self, pause: Duration) {
         let mailbox = self.shared.mailbox.clone();
-        self.working.push(sleep(pause).then(|()| mailbox.with(Items::expire)).map(Done::Expired).boxed());
+        let expiring = sleep(pause).then(|()| mailbox.with(Items::expire));
+        self.working.push(expiring.map(DiskResult::Expired).boxed());
     }
 
     fn look_for_token(&mut self) {
         let directory = self.shared.config.directory.clone();
         let read = move || super::address(&directory).map_err(|error| error.to_string());
         let reading = sleep(TICK).then(|()| spawn_blocking(read));
-        self.working
-            .push(reading.map(|read| Done::Address(read.unwrap_or_else(|error| Err(error.to_string())))).boxed());
+        let work = reading.map(|joined| match joined {
+            Ok(address) => DiskResult::Address(address),
+            Err(error) => DiskResult::Address(Err(error.to_string())),
+        });
+        self.working.push(work.boxed());
     }
 
-    fn on_done(&mut self, done: Done) {
+    fn on_disk_result(&mut self, done: DiskResult) {
         match done {
-            Done::Mail(channel, tag, Ok(response)) => {
+            DiskResult::Mail { channel, tag, result: Ok(response) } => {
                 if response == Response::Deposited {
                     self.rendezvous.deposited(tag);
                     self.shared.metrics.send_modify(|metrics| metrics.deposits += 1);
                 }
                 self.respond(channel, response);
             }
-            Done::Mail(channel, _, Err(error)) => {
-                self.log(format!("the mailbox fails: {error}"));
+            DiskResult::Mail { channel, result: Err(error), .. } => {
+                self.log_once(format!("the mailbox fails: {error}"));
                 self.respond(channel, Response::Refused(Refusal::Disk));
             }
-            Done::Expired(result) => {
+            DiskResult::Expired(result) => {
                 self.logged.clear();
-                result.unwrap_or_else(|error| self.log(format!("expired items cannot be deleted: {error}")));
+                if let Err(error) = result {
+                    self.log_once(format!("expired items cannot be deleted: {error}"));
+                }
                 self.expire_after(MINUTE);
             }
-            Done::Address(address) => {
+            DiskResult::Address(address) => {
                 match address {
                     Ok(address) if address == *self.shared.address.borrow() => {}
                     Ok(address) => {
@@ -149,7 +180,7 @@ impl Server {
                         self.shared.address.send_replace(address);
                         self.drop_all();
                     }
-                    Err(error) => self.log(error),
+                    Err(error) => self.log_once(error),
                 }
                 self.look_for_token();
             }
@@ -158,9 +189,16 @@ impl Server {
 
     fn on_tick(&mut self, now: Instant) {
         self.disconnect(self.rendezvous.overdue(now));
-        let has_news = |peer| self.rendezvous.has_changed(peer) || self.rendezvous.has_mail(peer);
-        let due = self.waiting.iter().filter(|(peer, (since, _))| has_news(peer) || now - *since >= LONGEST_WAIT);
-        due.map(|(peer, _)| *peer).collect::<Vec<_>>().iter().for_each(|peer| self.send_news(peer));
+        let mut due = Vec::new();
+        for (peer, (since, _)) in &self.waiting {
+            let has_news = self.rendezvous.has_changed(peer) || self.rendezvous.has_mail(peer);
+            if has_news || now - *since >= LONGEST_WAIT {
+                due.push(*peer);
+            }
+        }
+        for peer in &due {
+            self.send_news(peer);
+        }
     }
 
     fn drop_all(&mut self) {
@@ -169,8 +207,10 @@ impl Server {
     }
 
     fn disconnect(&mut self, peers: Vec<PeerId>) {
-        // This fails if the node has disconnected by itself.
-        peers.into_iter().for_each(|peer| _ = self.swarm.disconnect_peer_id(peer));
+        for peer in peers {
+            // This fails if the node has disconnected by itself.
+            let _ = self.swarm.disconnect_peer_id(peer);
+        }
     }
 
     fn on_event(&mut self, event: SwarmEvent<ProtocolsEvent>) {
@@ -178,9 +218,14 @@ impl Server {
         match event {
             SwarmEvent::ConnectionEstablished { peer_id, connection_id, endpoint, .. } => {
                 let address = endpoint.get_remote_address();
-                if let Some((old, from)) = self.rendezvous.opened(now, peer_id, (connection_id, address.clone())) {
-                    tcp(&from).filter(|_| from != *address).inspect(|from| self.ends.cut_to(*from));
-                    self.swarm.close_connection(old);
+                let connection = Connection { id: connection_id, remote: address.clone() };
+                if let Some(old) = self.rendezvous.opened(now, peer_id, connection) {
+                    if old.remote != *address
+                        && let Some(abandoned) = tcp(&old.remote)
+                    {
+                        self.teardown.cut_to(abandoned);
+                    }
+                    self.swarm.close_connection(old.id);
                 }
                 self.note_change(&peer_id);
                 self.disconnect(self.rendezvous.overdue(now));
@@ -196,7 +241,7 @@ impl Server {
             })) => self.on_request(peer, request, channel),
             SwarmEvent::Behaviour(ProtocolsEvent::Circuits(event)) => self.on_circuit(&event),
             SwarmEvent::ListenerError { error, .. } | SwarmEvent::ListenerClosed { reason: Err(error), .. } => {
-                self.log(format!("a connection cannot be accepted: {error}"));
+                self.log_once(format!("a connection cannot be accepted: {error}"));
             }
             _ => {}
         }
@@ -210,13 +255,15 @@ impl Server {
             }
             CircuitEvent::CircuitClosed { src_peer_id, dst_peer_id, .. } => {
                 if let Some((pair, count)) = self.circuits.remove_entry(&(src_peer_id, dst_peer_id)) {
-                    self.circuits.extend((count > 1).then_some((pair, count - 1)));
+                    if count > 1 {
+                        self.circuits.insert(pair, count - 1);
+                    }
                     self.shared.metrics.send_modify(|metrics| metrics.circuits -= 1);
                 }
             }
             CircuitEvent::CircuitReqDenied { src_peer_id, status: StatusCode::ResourceLimitExceeded, .. }
             | CircuitEvent::ReservationReqDenied { src_peer_id, .. } => {
-                self.count(if self.serves(&src_peer_id) { Refusal::Circuits } else { Refusal::Token });
+                self.count_refusal(if self.serves(&src_peer_id) { Refusal::Circuits } else { Refusal::Token });
             }
             _ => {}
         }
@@ -234,8 +281,12 @@ impl Server {
             self.served.send_if_modified(|served| served.remove(peer));
             self.waiting.remove(peer);
         }
-        let counts = (self.served.borrow().len() as u64, self.rendezvous.tags() as u64);
-        self.shared.metrics.send_modify(|metrics| (metrics.nodes, metrics.tags) = counts);
+        let nodes = self.served.borrow().len() as u64;
+        let tags = self.rendezvous.tags() as u64;
+        self.shared.metrics.send_modify(|metrics| {
+            metrics.nodes = nodes;
+            metrics.tags = tags;
+        });
     }
 
     fn on_request(&mut self, peer: PeerId, request: Request, channel: Channel) {
@@ -255,18 +306,19 @@ impl Server {
             _ if self.working.len() >= MAX_WORKING => self.respond(channel, Response::Refused(Refusal::Disk)),
             Request::Deposit { tag, keep, item } => {
                 let work = mailbox.with(move |items, now_ms| items.deposit(now_ms, tag, keep, &item));
-                self.working.push(work.map(move |result| Done::Mail(channel, tag, result)).boxed());
+                self.working.push(work.map(move |result| DiskResult::Mail { channel, tag, result }).boxed());
             }
             Request::Fetch { tag, after } => {
                 let work = mailbox.with(move |items, now_ms| items.fetch(now_ms, tag, after));
-                self.working.push(work.map(move |result| Done::Mail(channel, tag, result)).boxed());
+                self.working.push(work.map(move |result| DiskResult::Mail { channel, tag, result }).boxed());
             }
         }
     }
 
     fn hello(&mut self, peer: PeerId, token: Token, tags: &[Tag], port: Option<u16>) -> Response {
-        let (limits, right) = (self.shared.config.limits, self.shared.address.borrow().token());
-        if aws_lc_rs::constant_time::verify_slices_are_equal(&token.0, &right.0).is_err() {
+        let limits = self.shared.config.limits;
+        let expected = self.shared.address.borrow().token();
+        if aws_lc_rs::constant_time::verify_slices_are_equal(&token.0, &expected.0).is_err() {
             return Response::Refused(Refusal::Token);
         }
         if !self.serves(&peer) && self.served.borrow().len() >= limits.connections {
@@ -291,13 +343,13 @@ impl Server {
 
     fn respond(&mut self, channel: Channel, response: Response) {
         if let Response::Refused(refusal) = response {
-            self.count(refusal);
+            self.count_refusal(refusal);
         }
         // This fails if the node has gone. It then begins anew.
         let _ = self.swarm.behaviour_mut().requests.send_response(channel, response);
     }
 
-    fn count(&mut self, refusal: Refusal) {
+    fn count_refusal(&mut self, refusal: Refusal) {
         self.shared.metrics.send_modify(|metrics| match refusal {
             Refusal::Token => metrics.refused_token += 1,
             Refusal::Connections => metrics.refused_connections += 1,
@@ -305,13 +357,13 @@ impl Server {
             Refusal::Tags => metrics.refused_tags += 1,
             Refusal::Stored | Refusal::StoredPerTag | Refusal::Disk => metrics.refused_deposits += 1,
         });
-        self.log(match refusal {
+        self.log_once(match refusal {
             Refusal::Token => "the relay refuses a node that lacks the current token".to_owned(),
             _ => format!("the relay refuses a node: {refusal}"),
         });
     }
 
-    fn log(&mut self, trouble: String) {
+    fn log_once(&mut self, trouble: String) {
         if !self.logged.contains(&trouble) {
             warn!("{trouble}");
             self.logged.insert(trouble);

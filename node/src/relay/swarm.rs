@@ -36,12 +36,12 @@ pub(super) type RelaySwarm = Swarm<Scoped<Protocols>>;
 /// `served` has the nodes that have shown the token.
 pub(super) fn build(
     shared: &Shared,
-    ends: Teardown,
+    teardown: Teardown,
     served: &watch::Sender<BTreeSet<PeerId>>,
 ) -> Result<RelaySwarm, RelayError> {
     let keypair = Keypair::ed25519_from_bytes(*shared.identity.seed.expose()).map_err(RelayError::listen)?;
     let me = keypair.public().to_peer_id();
-    // These are libp2p's only hooks for refusing somebody.
+    // Rate limiters are libp2p's only hooks for refusing somebody.
     let needs_token = || -> Vec<Box<dyn RateLimiter>> {
         let served = served.subscribe();
         vec![Box::new(move |peer, _: &Multiaddr, _| served.borrow().contains(&peer))]
@@ -60,10 +60,11 @@ pub(super) fn build(
     };
     let circuits = circuits::Behaviour::new(me, config);
     let protocols = Protocols { circuits, requests: requests(ProtocolSupport::Inbound), ping: net::pings() };
-    let transport = net::relay_transport(&keypair, ends, shared.bandwidth.clone()).map_err(RelayError::listen)?;
+    let transport = net::relay_transport(&keypair, teardown, shared.bandwidth.clone()).map_err(RelayError::listen)?;
     // No lazy negotiation: with it, circuits to a suspended node would pile up in place of being refused.
     let settings = libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(net::IDLE);
-    let mut swarm = Swarm::new(transport, Scoped::new(protocols, |_, remote| net::tcp(remote).is_some()), me, settings);
+    let only_over_tcp = Scoped::new(protocols, |_, remote| net::tcp(remote).is_some());
+    let mut swarm = Swarm::new(transport, only_over_tcp, me, settings);
     swarm.add_external_address(multiaddr(&shared.identity.address));
     for at in &shared.listen {
         match listen(&mut swarm, *at) {
@@ -75,9 +76,9 @@ pub(super) fn build(
 }
 
 fn listen(swarm: &mut RelaySwarm, at: SocketAddr) -> Result<(), RelayError> {
-    let host = || Multiaddr::from(at.ip());
-    for address in [host().with(Protocol::Tcp(at.port())), host().with(Protocol::Udp(at.port())).with(Protocol::QuicV1)]
-    {
+    let tcp = Multiaddr::from(at.ip()).with(Protocol::Tcp(at.port()));
+    let quic = Multiaddr::from(at.ip()).with(Protocol::Udp(at.port())).with(Protocol::QuicV1);
+    for address in [tcp, quic] {
         net::listen_on(swarm, &address, true).map_err(RelayError::listen)?;
     }
     Ok(())

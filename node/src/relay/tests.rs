@@ -47,12 +47,20 @@ fn plain(keypair: Keypair) -> Swarm<Plain> {
     let builder = SwarmBuilder::with_existing_identity(keypair).with_tokio();
     let builder = builder.with_tcp(tcp::Config::default(), noise::Config::new, yamux::Config::default).unwrap();
     let builder = builder.with_relay_client(noise::Config::new, yamux::Config::default).unwrap();
-    builder.with_behaviour(behaviour).unwrap().with_swarm_config(|it| it.with_idle_connection_timeout(IDLE)).build()
+    builder
+        .with_behaviour(behaviour)
+        .unwrap()
+        .with_swarm_config(|config| config.with_idle_connection_timeout(IDLE))
+        .build()
 }
 
 async fn next<T>(swarm: &mut Swarm<Plain>, mut pick: impl FnMut(SwarmEvent<PlainEvent>) -> Option<T>) -> T {
     let mut picked = swarm.filter_map(|event| std::future::ready(pick(event)));
     tokio::time::timeout(Duration::from_secs(60), picked.next()).await.unwrap().unwrap()
+}
+
+async fn wait_for(swarm: &mut Swarm<Plain>, is_wanted: impl Fn(&SwarmEvent<PlainEvent>) -> bool) {
+    next(swarm, |event| if is_wanted(&event) { Some(()) } else { None }).await;
 }
 
 async fn member(relay: RelayAddress) -> Node {
@@ -67,13 +75,16 @@ async fn member(relay: RelayAddress) -> Node {
 #[tokio::test]
 async fn stranger_gets_no_mail_no_peers_and_no_circuit() {
     let directory = tempfile::tempdir().unwrap();
-    let (public, listen) = (Some("127.0.0.1".into()), vec!["127.0.0.1:0".parse().unwrap()]);
+    let public = Some("127.0.0.1".into());
+    let listen = vec!["127.0.0.1:0".parse().unwrap()];
     let relay = Relay::start(Config { public, listen, ..Config::new(directory.path().into()) }).await.unwrap();
-    let (node, id) = (member(relay.address()).await, peer_id(&relay.address()).unwrap());
+    let node = member(relay.address()).await;
+    let id = peer_id(&relay.address()).unwrap();
     assert!(node.exchange_mail().await[0].is_deposited);
-    let (mut stranger, at) = (plain(Keypair::generate_ed25519()), multiaddr(&relay.address()).with(Protocol::P2p(id)));
+    let mut stranger = plain(Keypair::generate_ed25519());
+    let at = multiaddr(&relay.address()).with(Protocol::P2p(id));
     stranger.dial(at.clone()).unwrap();
-    next(&mut stranger, |event| matches!(event, SwarmEvent::ConnectionEstablished { .. }).then_some(())).await;
+    wait_for(&mut stranger, |event| matches!(event, SwarmEvent::ConnectionEstablished { .. })).await;
 
     let tag = Tag([1; 32]);
     let hello = Request::Hello { token: Token([0; 15]), tags: List::cut(vec![tag]), port: None };
@@ -88,9 +99,9 @@ async fn stranger_gets_no_mail_no_peers_and_no_circuit() {
     }
     let circuit = at.with(Protocol::P2pCircuit);
     stranger.listen_on(circuit.clone()).unwrap();
-    next(&mut stranger, |event| matches!(event, SwarmEvent::ListenerClosed { reason: Err(_), .. }).then_some(())).await;
+    wait_for(&mut stranger, |event| matches!(event, SwarmEvent::ListenerClosed { reason: Err(_), .. })).await;
     stranger.dial(circuit.with(Protocol::P2p(node.peer_id()))).unwrap();
-    next(&mut stranger, |event| matches!(event, SwarmEvent::OutgoingConnectionError { .. }).then_some(())).await;
+    wait_for(&mut stranger, |event| matches!(event, SwarmEvent::OutgoingConnectionError { .. })).await;
     let mut metrics = relay.metrics.clone();
     let counted = metrics.wait_for(|metrics| (metrics.refused_token, metrics.nodes) == (6, 1));
     assert!(tokio::time::timeout(Duration::from_secs(60), counted).await.is_ok());
@@ -100,7 +111,8 @@ async fn stranger_gets_no_mail_no_peers_and_no_circuit() {
 #[tokio::test]
 async fn node_speaks_no_protocol_of_the_chat_with_a_relay() {
     let keypair = Keypair::generate_ed25519();
-    let (key, mut curious) = (keypair.public().try_into_ed25519().unwrap().to_bytes(), plain(keypair));
+    let key = keypair.public().try_into_ed25519().unwrap().to_bytes();
+    let mut curious = plain(keypair);
     curious.listen_on("/ip4/127.0.0.1/tcp/0".parse().unwrap()).unwrap();
     let at = next(&mut curious, |event| match event {
         SwarmEvent::NewListenAddr { address, .. } => crate::net::tcp(&address),

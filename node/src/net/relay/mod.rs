@@ -45,11 +45,15 @@ pub(crate) fn requests(support: ProtocolSupport) -> Requests {
 
 /// Returns `None` if the address has no valid key.
 pub(crate) fn peer_id(address: &RelayAddress) -> Option<PeerId> {
-    Some(PublicKey::from(ed25519::PublicKey::try_from_bytes(&address.key()).ok()?).to_peer_id())
+    let key = ed25519::PublicKey::try_from_bytes(&address.key()).ok()?;
+    Some(PublicKey::from(key).to_peer_id())
 }
 
 pub(crate) fn multiaddr(address: &RelayAddress) -> Multiaddr {
-    let host = address.host().parse::<IpAddr>().map_or_else(|_| Protocol::Dns(address.host().into()), Protocol::from);
+    let host = match address.host().parse::<IpAddr>() {
+        Ok(ip) => Protocol::from(ip),
+        Err(_) => Protocol::Dns(address.host().into()),
+    };
     Multiaddr::from(host).with(Protocol::Tcp(address.port()))
 }
 
@@ -88,6 +92,14 @@ pub(super) struct Far {
     pub(super) obstacle: Option<PunchFailure>,
 }
 
+impl Far {
+    fn describe(&self) -> FarPeer {
+        let has_tried_punch = self.relayed_since.is_some_and(|since| since.elapsed() >= FIRST_PUNCH);
+        let punch_failure = if has_tried_punch { self.obstacle } else { None };
+        FarPeer { peer_id: self.peer, is_relayed: self.relayed_since.is_some(), punch_failure }
+    }
+}
+
 /// The links, by the peer ids of their relays. This outlives a crash of the network task.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Links {
@@ -98,10 +110,14 @@ pub(crate) struct Links {
 
 impl Links {
     pub(crate) fn want(&self, wanted: BTreeMap<PeerId, Wanted>) {
-        self.wanted.send_if_modified(|old| std::mem::replace(old, wanted) != *old);
+        self.wanted.send_if_modified(|old| {
+            let has_changed = *old != wanted;
+            *old = wanted;
+            has_changed
+        });
     }
 
-    /// An address that has not been tried yet is connecting, whatever became of others.
+    /// Returns the status of an address. One that has not been tried yet counts as connecting, even if others have failed.
     pub(crate) fn status(&self, address: &RelayAddress) -> LinkStatus {
         let wanted = self.wanted.borrow();
         if wanted.len() >= MAX_RELAYS && !wanted.values().any(|wanted| wanted.addresses.contains(address)) {
@@ -116,12 +132,7 @@ impl Links {
     }
 
     pub(crate) fn far_peers(&self) -> Vec<FarPeer> {
-        let describe = |far: &Far| FarPeer {
-            peer_id: far.peer,
-            is_relayed: far.relayed_since.is_some(),
-            punch_failure: far.relayed_since.filter(|since| since.elapsed() >= FIRST_PUNCH).and(far.obstacle),
-        };
-        self.far.borrow().iter().map(describe).collect()
+        self.far.borrow().iter().map(Far::describe).collect()
     }
 }
 

@@ -54,10 +54,10 @@ impl NetworkBehaviour for Punch {
         local: &Multiaddr,
         remote: &Multiaddr,
     ) -> Result<THandler<Self>, ConnectionDenied> {
-        match is_circuit(local) {
-            true => self.begin(id).handle_established_inbound_connection(id, peer, local, remote),
-            false => Ok(Either::Right(dummy::ConnectionHandler)),
+        if !is_circuit(local) {
+            return Ok(Either::Right(dummy::ConnectionHandler));
         }
+        self.begin(id).handle_established_inbound_connection(id, peer, local, remote)
     }
 
     fn handle_established_outbound_connection(
@@ -68,17 +68,21 @@ impl NetworkBehaviour for Punch {
         role: Endpoint,
         port: PortUse,
     ) -> Result<THandler<Self>, ConnectionDenied> {
-        match is_circuit(remote) {
-            true => self.begin(id).handle_established_outbound_connection(id, peer, remote, role, port),
-            false => Ok(Either::Right(dummy::ConnectionHandler)),
+        if !is_circuit(remote) {
+            return Ok(Either::Right(dummy::ConnectionHandler));
         }
+        self.begin(id).handle_established_outbound_connection(id, peer, remote, role, port)
     }
 
     fn on_swarm_event(&mut self, event: FromSwarm<'_>) {
         match event {
-            FromSwarm::ConnectionClosed(closed) => drop(self.circuits.remove(&closed.connection_id)),
+            FromSwarm::ConnectionClosed(closed) => {
+                self.circuits.remove(&closed.connection_id);
+            }
             FromSwarm::DialFailure(_) => {
-                self.circuits.values_mut().for_each(|dcutr| dcutr.on_swarm_event(event));
+                for dcutr in self.circuits.values_mut() {
+                    dcutr.on_swarm_event(event);
+                }
                 self.has_events = true;
             }
             _ => {}
@@ -93,10 +97,13 @@ impl NetworkBehaviour for Punch {
     }
 
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<ToSwarm<dcutr::Event, THandlerInEvent<Self>>> {
-        if self.has_events
-            && let Some(action) = self.circuits.values_mut().map(|dcutr| dcutr.poll(cx)).find(Poll::is_ready)
-        {
-            return action;
+        if self.has_events {
+            for dcutr in self.circuits.values_mut() {
+                let polled = dcutr.poll(cx);
+                if polled.is_ready() {
+                    return polled;
+                }
+            }
         }
         self.has_events = false;
         Poll::Pending

@@ -17,7 +17,7 @@ use libp2p::{
 
 type Scope = Box<dyn Fn(&PeerId, &Multiaddr) -> bool + Send>;
 
-/// It must come after all behaviours that may deny a connection.
+/// A behaviour with a scope. In a swarm, it must come after all behaviours that may deny a connection.
 pub(crate) struct Scoped<B> {
     inner: B,
     scope: Scope,
@@ -30,13 +30,18 @@ impl<B> Scoped<B> {
         Self { inner, scope: Box::new(scope), connections: BTreeMap::new() }
     }
 
-    fn takes(&mut self, id: ConnectionId, peer: PeerId, remote: &Multiaddr) -> bool {
-        (self.scope)(&peer, remote) && self.connections.entry(peer).or_default().insert(id)
+    fn add_if_in_scope(&mut self, id: ConnectionId, peer: PeerId, remote: &Multiaddr) -> bool {
+        let is_in_scope = (self.scope)(&peer, remote);
+        if !is_in_scope {
+            return false;
+        }
+        self.connections.entry(peer).or_default().insert(id)
     }
 
     /// If a connection is in the scope, returns how many others of its peer are.
     fn others(&self, peer: &PeerId, id: ConnectionId) -> Option<usize> {
-        self.connections.get(peer).filter(|all| all.contains(&id)).map(|all| all.len() - 1)
+        let all = self.connections.get(peer)?;
+        if all.contains(&id) { Some(all.len() - 1) } else { None }
     }
 }
 
@@ -65,7 +70,7 @@ impl<B: NetworkBehaviour> NetworkBehaviour for Scoped<B> {
         local: &Multiaddr,
         remote: &Multiaddr,
     ) -> Result<THandler<Self>, ConnectionDenied> {
-        if !self.takes(id, peer, remote) {
+        if !self.add_if_in_scope(id, peer, remote) {
             return Ok(Either::Right(dummy::ConnectionHandler));
         }
         self.inner.handle_established_inbound_connection(id, peer, local, remote).map(Either::Left)
@@ -79,7 +84,7 @@ impl<B: NetworkBehaviour> NetworkBehaviour for Scoped<B> {
         role: Endpoint,
         port: PortUse,
     ) -> Result<THandler<Self>, ConnectionDenied> {
-        if !self.takes(id, peer, remote) {
+        if !self.add_if_in_scope(id, peer, remote) {
             return Ok(Either::Right(dummy::ConnectionHandler));
         }
         self.inner.handle_established_outbound_connection(id, peer, remote, role, port).map(Either::Left)
