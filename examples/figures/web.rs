@@ -19,61 +19,15 @@ use crate::files::percentile;
 
 const GUESTS: u32 = 100;
 /// How many messages each guest sends, and how far apart: 50 a second in all.
-const POSTS: (u32, Duration) = (10, Duration::from_secs(2));
-
-/// Reloads the page nine times without the browser's cache, and nine times with it, a second apart. Returns the median times from the
-/// navigation to the frame with the first lines.
-const FIRST_SCREEN: &str = "
-    await page.waitForSelector('.line');
-    await page.addInitScript(() => window.first = new Promise((resolve) => new MutationObserver(() => {
-        if (document.querySelector('.line')) requestAnimationFrame(() => setTimeout(() => resolve(performance.now())));
-    }).observe(document, {childList: true, subtree: true})));
-    const [cdp, medians] = [await context.newCDPSession(page), []];
-    for (const isCached of [false, true]) {
-        const times = [];
-        while (times.length < 9) {
-            if (!isCached) await cdp.send('Network.clearBrowserCache');
-            await page.waitForTimeout(1000);
-            times.push(await page.reload().then(() => page.evaluate('first')));
-            const fetched = await page.evaluate(() => performance.getEntriesByType('resource').find((it) => it.name.endsWith('main.js')).transferSize);
-            if (isCached == fetched > 0) throw new Error('the cache is not as it should be');
-        }
-        medians.push(Math.round(times.sort((a, b) => a - b)[4]));
-    }
-    return `${medians[0]} ms without the cache, ${medians[1]} ms with it`";
-
-/// Types for ten seconds. Returns the times from a key to its frame, and the most elements.
-const TYPING: &str = "
-    await page.evaluate(() => {
-        Object.assign(window, {delays: [], most: 0});
-        text.oninput = (event) => requestAnimationFrame(() => setTimeout(() => delays.push(performance.now() - event.timeStamp)));
-        setInterval(() => most = Math.max(most, document.querySelectorAll('*').length), 200);
-    });
-    for (const until = Date.now() + 10_000; Date.now() < until;) await page.type('#text', 'word ', {delay: 60});
-    return page.evaluate(() => {
-        const at = (part) => Math.round(delays.sort((a, b) => a - b)[Math.floor(part * delays.length)]);
-        return `a key takes ${at(0.5)} ms, p99 ${at(0.99)} ms of ${delays.length}; at most ${most} elements`;
-    })";
-
-/// Scrolls up until 50,000 lines have been shown.
-const SCROLLING: &str = "
-    return page.evaluate(async () => {
-        let [lines, most, start] = [0, 0, performance.now()];
-        new MutationObserver((changes) => changes.forEach((it) => lines += it.addedNodes.length)).observe(log, {childList: true});
-        for (; lines < 50_000; await new Promise(requestAnimationFrame)) {
-            [log.scrollTop, most] = [0, Math.max(most, document.querySelectorAll('*').length)];
-        }
-        return `${((performance.now() - start) / 1000).toFixed(0)} s; at most ${most} elements`;
-    })";
-
-const ON_THE_WIRE: &str = "await page.waitForSelector('.line');
-    return page.evaluate(() => performance.getEntries().reduce((sum, entry) => sum + (entry.transferSize ?? 0), 0))";
+const POSTS_PER_GUEST: u32 = 10;
+const POST_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Opens the page on copies of a short and a long history, and uses it on the long one.
 pub(crate) fn page(short: &Path, long: &Path, empty: &Path) -> Result<()> {
     ensure!(skip::browser_or_skip(), "there is no browser");
     for (name, history) in [("short", short), ("long", long)] {
-        let (machine, profile) = (Machine::loopback(), empty.join(name).join("node0"));
+        let machine = Machine::loopback();
+        let profile = empty.join(name).join("node0");
         fs::create_dir_all(&profile)?;
         for file in ["key", "history.sqlite3"] {
             fs::copy(history.join("node0").join(file), profile.join(file))?;
@@ -88,13 +42,14 @@ pub(crate) fn page(short: &Path, long: &Path, empty: &Path) -> Result<()> {
         }
         drop(terminal);
         let mut browser = Browser::open(&machine, url.as_str().context("no URL")?, (1280, 800));
-        println!("  the page on the wire: {} bytes", browser.run(ON_THE_WIRE));
-        println!("  first screen of the {name} room: {}", browser.run(FIRST_SCREEN));
+        println!("  the page on the wire: {} bytes", browser.run("figures.bytesOnTheWire"));
+        println!("  first screen of the {name} room: {}", browser.run("figures.timeFirstScreen"));
         if history == long {
-            println!("  idle: {}", browser.run(TYPING));
-            println!("  scrolling through 50,000: {}", browser.run(SCROLLING));
-            browser.run("await page.reload(); await page.waitForSelector('.line')");
-            println!("  1,000 messages/s arrive: {}", flood(&launch.start(), || browser.run(TYPING)));
+            println!("  idle: {}", browser.run("figures.timeTyping"));
+            println!("  scrolling through 50,000: {}", browser.run("figures.timeScrolling"));
+            browser.reload();
+            browser.wait_any(".line");
+            println!("  1,000 messages/s arrive: {}", flood(&launch.start(), || browser.run("figures.timeTyping")));
         }
     }
     Ok(())
@@ -118,28 +73,30 @@ pub(crate) fn guests(empty: &Path) -> Result<()> {
     let server = Chat::start(Machine::loopback().chat("host").data_dir(empty).options(options));
     let event = server.wait_for("its URL", PATIENCE, |event| is(event, "web"));
     let url = event["guest_url"].as_str().and_then(|url| url.strip_prefix("http://")?.split_once("/?"));
-    let ((address, code), idle) = (url.context("no URL")?, gauge::rss(server.pid()));
+    let (address, code) = url.context("no URL")?;
+    let idle = gauge::rss(server.pid());
     let joined = (0..GUESTS).map(|number| join(address, code, number)).collect::<Result<Vec<_>>>()?;
     let (sockets, _idle): (Vec<_>, Vec<_>) = joined.into_iter().unzip();
     let start = Instant::now() + Duration::from_secs(1);
-    let talking: Vec<_> = sockets
-        .into_iter()
-        .zip(0..)
-        .map(|(socket, number)| thread::spawn(move || talk(socket, number, start)))
-        .collect();
+    let mut talking = Vec::new();
+    for (number, socket) in (0..).zip(sockets) {
+        talking.push(thread::spawn(move || talk(socket, number, start)));
+    }
     let mut delays = Vec::new();
     for guest in talking {
         delays.extend(guest.join().ok().context("a guest has panicked")??);
     }
-    let (p50, p99, grown) =
-        (percentile(&mut delays, 50), percentile(&mut delays, 99), gauge::peak(server.pid()) - idle);
+    let p50 = percentile(&mut delays, 50);
+    let p99 = percentile(&mut delays, 99);
+    let grown = gauge::peak(server.pid()) - idle;
     println!("  {} deliveries: {p50:.0?}, p99 {p99:.0?}; {} MB more memory", delays.len(), grown / 1_000_000);
     Ok(())
 }
 
 /// Returns the head of the response, and the connection, which stays open.
 fn keep_open(address: &str, target: &str) -> Result<(String, TcpStream)> {
-    let (mut http, mut head) = (BufReader::new(TcpStream::connect(address)?), String::new());
+    let mut http = BufReader::new(TcpStream::connect(address)?);
+    let mut head = String::new();
     http.get_mut().write_all(format!("{target} HTTP/1.1\r\nHost: {address}\r\n\r\n").as_bytes())?;
     while http.read_line(&mut head)? > "\r\n".len() {}
     Ok((head, http.into_inner()))
@@ -147,7 +104,11 @@ fn keep_open(address: &str, target: &str) -> Result<(String, TcpStream)> {
 
 /// Connects as a browser does, which leaves six connections idle beside its WebSocket.
 fn join(address: &str, code: &str, number: u32) -> Result<(WebSocket<TcpStream>, Vec<TcpStream>)> {
-    let mut idle = (0..5).map(|_| Ok(keep_open(address, "GET /icon.svg")?.1)).collect::<Result<Vec<_>>>()?;
+    let mut idle = Vec::new();
+    for _ in 0..5 {
+        let (_, connection) = keep_open(address, "GET /icon.svg")?;
+        idle.push(connection);
+    }
     let (response, http) = keep_open(address, &format!("POST /join?{code}&name=guest{number}"))?;
     idle.push(http);
     let cookie = response.split("set-cookie: ").nth(1).and_then(|rest| rest.split(';').next()).context("no cookie")?;
@@ -155,14 +116,15 @@ fn join(address: &str, code: &str, number: u32) -> Result<(WebSocket<TcpStream>,
     request.headers_mut().insert("cookie", cookie.parse()?);
     let stream = TcpStream::connect(address)?;
     stream.set_nodelay(true)?;
-    Ok((tungstenite::client(request, stream)?.0, idle))
+    let (socket, _) = tungstenite::client(request, stream)?;
+    Ok((socket, idle))
 }
 
 /// Each text is the time at which it was due, in microseconds since `start`.
 fn talk(mut socket: WebSocket<TcpStream>, number: u32, start: Instant) -> Result<Vec<Duration>> {
-    let mut due = (0..POSTS.0).map(|round| POSTS.1 * round + POSTS.1 * number / GUESTS).peekable();
+    let mut due = (0..POSTS_PER_GUEST).map(|round| POST_INTERVAL * round + POST_INTERVAL * number / GUESTS).peekable();
     let mut delays = BTreeMap::new();
-    while delays.len() < (GUESTS * POSTS.0) as usize {
+    while delays.len() < (GUESTS * POSTS_PER_GUEST) as usize {
         ensure!(start.elapsed() < PATIENCE, "only {} messages have arrived", delays.len());
         if let Some(at) = due.next_if(|at| start + *at <= Instant::now()) {
             let draft = json!({"kind": "text", "text": at.as_micros().to_string()});
@@ -174,9 +136,8 @@ fn talk(mut socket: WebSocket<TcpStream>, number: u32, start: Instant) -> Result
             Err(tungstenite::Error::Io(error)) if error.kind() == std::io::ErrorKind::WouldBlock => continue,
             read => serde_json::from_slice(&read?.into_data())?,
         };
-        for micros in
-            push["added"].as_array().into_iter().flatten().filter_map(|line| line["text"].as_str()?.parse().ok())
-        {
+        let added = push["added"].as_array().into_iter().flatten();
+        for micros in added.filter_map(|line| line["text"].as_str()?.parse().ok()) {
             delays.insert(micros, start.elapsed().saturating_sub(Duration::from_micros(micros)));
         }
     }

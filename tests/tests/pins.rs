@@ -46,7 +46,8 @@ fn commands_pin_any_line_and_list_them() {
 #[test]
 fn chat_pins_and_another_member_unpins() {
     let machine = Machine::loopback();
-    let (ann, bob) = (sit(machine.chat("ann").room("general"), SIZE), machine.chat("bob").room("general").start());
+    let ann = sit(machine.chat("ann").room("general"), SIZE);
+    let bob = machine.chat("bob").room("general").start();
     wait_company(&ann);
     bob.say("the rota");
     bob.say("small talk");
@@ -97,21 +98,27 @@ fn page_and_guest_pin_and_list() {
     let server = Server::with_guests(machine.chat("ann"), "general");
     let mut ann = Browser::open(&machine, &server.url, (1280, 800));
     let mut cem = Browser::open(&machine, &server.guest_url, (1280, 800));
-    cem.run("await page.fill('#name', 'Cem'); await click('Join'); await page.waitForSelector('#text')");
-    ann.run("await say('the rota'); await line('the rota').waitFor(); await say('/pin')");
-    cem.run("await line('the rota').getByText('Pinned').waitFor(); await say('my slides')");
-    cem.run("await line('my slides').hover(); await click('Pin')");
+
+    cem.fill("#name", "Cem");
+    cem.click("Join");
+    cem.wait_any("#text");
+    ann.say("the rota");
+    ann.wait_line("the rota");
+    ann.say("/pin");
+    cem.wait_in_line("the rota", "Pinned");
+    cem.say("my slides");
+    cem.hover_line("my slides");
+    cem.click("Pin");
 
     for page in [&mut ann, &mut cem] {
-        page.run("await line('my slides').getByText('Pinned').waitFor(); await say('/pins')");
-        let listed = page.run(
-            "await page.locator('.hit').nth(1).waitFor(); return page.locator('.hit > span > bdi').allTextContents()",
-        );
-        assert_eq!(listed, json!(["the rota", "my slides"]));
-        assert_eq!(page.run("return violations()"), json!([]));
-        page.run("await page.locator('.hit').first().click()");
+        page.wait_in_line("my slides", "Pinned");
+        page.say("/pins");
+        page.expect_with("common.textsOf", json!([".hit > span > bdi"]), json!(["the rota", "my slides"]));
+        assert_eq!(page.violations(), json!([]));
+        page.click_on(".hit");
     }
-    cem.run("await line('the rota').hover(); await line('the rota').getByRole('button', {name: 'Unpin'}).click()");
-    ann.run("await line('the rota').getByText('Pinned').waitFor({state: 'detached'}); await say('/unpin')");
-    cem.run("await page.locator('#log').getByText('Pinned').waitFor({state: 'detached'})");
+    cem.run("pins.unpinRota");
+    ann.run("pins.waitUntilRotaIsUnpinned");
+    ann.say("/unpin");
+    cem.run("pins.waitUntilNothingIsPinned");
 }

@@ -17,4 +17,10 @@ export default [
     },
   },
   { files: ["tests/web/*.js"], languageOptions: { globals: globals.node } },
+  {
+    // These run in Node.js, and pass functions to the page.
+    files: ["tests/web/steps/*.js", "tests/web/{chromium,webdriver}.js"],
+    languageOptions: { globals: { ...globals.node, ...globals.browser } },
+    rules: { eqeqeq: "error" },
+  },
 ];

@@ -24,12 +24,12 @@ function check(place, name, feature, prefixes = []) {
   const support = feature?.__compat?.support;
   if (!support || OPTIONAL.some((optional) => optional.test(name))) return;
   checked++;
-  const hasIt = ([browser, oldest]) =>
+  const isSupportedBy = ([browser, oldest]) =>
     [support[browser]].flat().some(({ version_added: since, version_removed: until, prefix, ...rest }) => {
-      const isThen = parseFloat(String(since).replace("≤", "")) <= oldest && !(parseFloat(until) <= oldest);
-      return isThen && !rest.flags && !rest.alternative_name && (!prefix || prefixes.includes(prefix));
+      const coversOldest = parseFloat(String(since).replace("≤", "")) <= oldest && !(parseFloat(until) <= oldest);
+      return coversOldest && !rest.flags && !rest.alternative_name && (!prefix || prefixes.includes(prefix));
     });
-  const lacking = Object.entries(OLDEST).filter((browser) => !hasIt(browser));
+  const lacking = Object.entries(OLDEST).filter((browser) => !isSupportedBy(browser));
   if (lacking.length) faults.add(`${place}: ${name} is not in ${lacking.map((each) => each.join(" ")).join(", ")}`);
 }
 
@@ -71,7 +71,8 @@ function checkScripts() {
 function checkStyles(path) {
   const { css } = data;
   walk(parse(readFileSync(path, "utf8"), { positions: true, parseCustomProperty: true }), function (node) {
-    const [place, { name, type }] = [`${relative(page, path)}:${node.loc?.start.line}`, node];
+    const place = `${relative(page, path)}:${node.loc?.start.line}`;
+    const { name, type } = node;
     const { property } = type === "Declaration" ? node : (this.declaration ?? {});
     const prefixes = this.block?.children.some((each) => each.property === `-webkit-${property}`) ? ["-webkit-"] : [];
     if (type === "Declaration") check(place, property, css.properties[property], prefixes);

@@ -1,4 +1,4 @@
-// Firefox or WebKit for a test, as Debian has them. It takes scripts like `browser.js`, with fewer helpers.
+// Starts Firefox or WebKit, as Debian has them, for `driver.js`. It has fewer helpers than `chromium.js`.
 //
 // Playwright drives only its own builds of the two. WebKit has a WebDriver server, and Firefox takes the same commands by Marionette.
 
@@ -6,15 +6,21 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync } from "node:fs";
 import { connect } from "node:net";
-import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 
 /** Repeats an attempt until its result is truthy, for a minute. */
 async function eventually(what, attempt) {
-  for (let last, end = Date.now() + 60_000; ; await sleep(100)) {
-    const result = await attempt().catch((error) => void (last = error));
-    if (result) return result;
-    if (Date.now() > end) throw new Error(`waited in vain for ${what}: ${last ?? ""}`);
+  const deadline = Date.now() + 60_000;
+  let lastError = "";
+  while (true) {
+    try {
+      const result = await attempt();
+      if (result) return result;
+    } catch (error) {
+      lastError = error;
+    }
+    if (Date.now() > deadline) throw new Error(`waited in vain for ${what}: ${lastError}`);
+    await sleep(100);
   }
 }
 
@@ -31,10 +37,15 @@ async function firefox() {
   let buffer = Buffer.alloc(0);
   /** A packet is its length, a colon, and JSON. */
   const receive = async () => {
-    for (; ; buffer = Buffer.concat([buffer, (await chunks.next()).value])) {
+    while (true) {
       const begin = buffer.indexOf(":") + 1;
       const end = begin + Number(buffer.subarray(0, begin - 1));
-      if (!begin || buffer.length < end) continue;
+      const isComplete = begin > 0 && buffer.length >= end;
+      if (!isComplete) {
+        const chunk = await chunks.next();
+        buffer = Buffer.concat([buffer, chunk.value]);
+        continue;
+      }
       const packet = JSON.parse(buffer.subarray(begin, end));
       buffer = buffer.subarray(end);
       return packet;
@@ -64,51 +75,74 @@ async function webkit() {
   return { child, send: ({ path }, parameters) => post(`session/${sessionId}/${path}`, parameters) };
 }
 
-const { child, send } = await { firefox, webkit }[process.argv[2]]();
+const { child, send } = await { firefox, webkit }[process.argv[3]]();
 const perform = (source) => send({ name: "PerformActions", path: "actions" }, { actions: [source] });
-/** Returns the value of an expression in the page. */
-const evaluate = (source) =>
-  send({ name: "ExecuteScript", path: "execute/sync" }, { script: `return ${source}`, args: [] });
-const until = (source) => eventually(source, () => evaluate(source));
-const last = (selector, text) =>
-  `[...document.querySelectorAll(${JSON.stringify(selector)})].findLast((it) => it.textContent.includes(${JSON.stringify(text)}))`;
+
+/** Calls a function in the page, where it sees only its arguments, and returns its result. */
+export function evaluate(pageFunction, ...args) {
+  const script = `return (${pageFunction})(...arguments)`;
+  return send({ name: "ExecuteScript", path: "execute/sync" }, { script, args });
+}
+
+/** Repeats `evaluate` until its result is truthy. */
+export function until(pageFunction, ...args) {
+  return eventually(`${pageFunction} with [${args}]`, () => evaluate(pageFunction, ...args));
+}
+
+/** Runs in the page. Returns the centre of the last element that matches and has this text, if that is shown. */
+function centreOfLast(selector, text) {
+  const elements = [...document.querySelectorAll(selector)];
+  const box = elements.findLast((element) => element.textContent.includes(text))?.getBoundingClientRect();
+  if (!box?.width) return null;
+  return [box.x + box.width / 2, box.y + box.height / 2];
+}
+
+/** Runs in the page. */
+function isLastShown(selector, text) {
+  const elements = [...document.querySelectorAll(selector)];
+  const last = elements.findLast((element) => element.textContent.includes(text));
+  return Boolean(last?.getClientRects().length);
+}
+
+/** Runs in the page. */
+function collectErrors() {
+  window.errors = [];
+  for (const type of ["error", "unhandledrejection"]) {
+    addEventListener(type, (event) => window.errors.push(String(event.message ?? event.reason)));
+  }
+}
 
 async function point(selector, text, ...actions) {
-  const centre = "it && (it = it.getBoundingClientRect()).width && [it.x + it.width / 2, it.y + it.height / 2]";
-  const [x, y] = (await until(`((it) => ${centre})(${last(selector, text)})`)).map(Math.round);
+  const centre = await until(centreOfLast, selector, text);
+  const [x, y] = centre.map(Math.round);
   await perform({ type: "pointer", id: "mouse", actions: [{ type: "pointerMove", x, y }, ...actions] });
 }
 
-const helpers = {
-  page: {
-    goto: async (url) => {
-      await send({ name: "Navigate", path: "url" }, { url });
-      await evaluate(`(window.errors = []) && ["error", "unhandledrejection"].forEach((type) =>
-        addEventListener(type, (event) => errors.push(String(event.message ?? event.reason))))`);
-    },
-  },
-  evaluate,
-  until,
-  sees: (selector, text = "") => until(`!!${last(selector, text)}?.getClientRects().length`),
-  hover: (selector, text = "") => point(selector, text),
-  click: (selector, text = "") =>
-    point(selector, text, { type: "pointerDown", button: 0 }, { type: "pointerUp", button: 0 }),
-  type: (text) => {
-    const keys = [...text.replaceAll("\n", "\uE007")];
-    const actions = keys.flatMap((value) => ["keyDown", "keyUp"].map((type) => ({ type, value })));
-    return perform({ type: "key", id: "keyboard", actions });
+export const page = {
+  async goto(url) {
+    await send({ name: "Navigate", path: "url" }, { url });
+    await evaluate(collectErrors);
   },
 };
 
-const AsyncFunction = (async () => {}).constructor;
-for await (const line of createInterface({ input: process.stdin })) {
-  const problems = [];
-  const value = await new AsyncFunction(...Object.keys(helpers), JSON.parse(line))(...Object.values(helpers)).catch(
-    async (error) =>
-      void problems.push(String(error), await evaluate("document.body.innerText.slice(-1500)").catch(String)),
-  );
-  problems.push(...(await evaluate("window.errors?.splice(0) ?? []").catch((error) => [String(error)])));
-  console.log(JSON.stringify({ value, problems }));
+export const sees = (selector, text = "") => until(isLastShown, selector, text);
+export const hover = (selector, text = "") => point(selector, text);
+export const click = (selector, text = "") =>
+  point(selector, text, { type: "pointerDown", button: 0 }, { type: "pointerUp", button: 0 });
+
+const ENTER_KEY = "\uE007";
+
+export function type(text) {
+  const keys = [...text.replaceAll("\n", ENTER_KEY)];
+  const actions = keys.flatMap((value) => ["keyDown", "keyUp"].map((type) => ({ type, value })));
+  return perform({ type: "key", id: "keyboard", actions });
 }
-process.kill(-child.pid);
-process.exit();
+
+// What `driver.js` needs of a browser.
+export const visibleText = () => evaluate(() => document.body.innerText);
+export const takeProblems = () => evaluate(() => window.errors?.splice(0) ?? []).catch((error) => [String(error)]);
+
+export function close() {
+  process.kill(-child.pid);
+  process.exit();
+}

@@ -11,7 +11,8 @@ use crate::{devices::link, files::eventually, private::run, web::Server};
 #[tokio::test]
 async fn own_bot_is_judged_like_another_author() {
     for name in ["", " ", "a:b", "a\nb", &"x".repeat(33)] {
-        assert!(name.parse::<BotName>().is_err() && serde_json::from_value::<BotName>(name.into()).is_err());
+        assert!(name.parse::<BotName>().is_err());
+        assert!(serde_json::from_value::<BotName>(name.into()).is_err());
     }
     let node = Node::builder().memory(true).offline(true).start().await.unwrap();
     let room = node.open_room(&"general".parse().unwrap()).await.unwrap();
@@ -30,11 +31,22 @@ async fn own_bot_is_judged_like_another_author() {
         ("[bot] @ann @all: green", Some("@ann @all"), "green", None),
     ] {
         last = post(Post::text(text)).await;
-        let it = line(last).await;
-        assert_eq!((it.bot.as_ref().map(BotName::as_str), it.text(), it.concern), (bot, shown, concern));
-        assert_eq!((it.own, &*it.nick, it.body.text(), it.notifies), (true, "ann", text, bot.is_some()));
-        let is_it = |update| matches!(update, Some(Update::Notification { line, .. }) if line.key == last);
-        while it.notifies && !is_it(tokio::time::timeout(PATIENCE, updates.next()).await.unwrap()) {}
+        let posted = line(last).await;
+        assert_eq!(posted.bot.as_ref().map(BotName::as_str), bot);
+        assert_eq!(posted.text(), shown);
+        assert_eq!(posted.concern, concern);
+        assert!(posted.own);
+        assert_eq!(&*posted.nick, "ann");
+        assert_eq!(posted.body.text(), text);
+        assert_eq!(posted.notifies, bot.is_some());
+        if posted.notifies {
+            loop {
+                let update = tokio::time::timeout(PATIENCE, updates.next()).await.unwrap();
+                if matches!(update, Some(Update::Notification { line, .. }) if line.key == last) {
+                    break;
+                }
+            }
+        }
     }
     let unread = node.unread(room.name()).await.unwrap();
     assert_eq!((unread.lines, unread.mentions, node.inbox().list(9).await.unwrap().len()), (3, 2, 2));
@@ -43,7 +55,8 @@ async fn own_bot_is_judged_like_another_author() {
     for (text, concern) in
         [("[bot] x: 1", None), ("[bot] x: 2", None), ("mine", None), ("[bot] x: 3", Some(Concern::Thread))]
     {
-        assert_eq!(line(post(Post::Reply { to: last, text: text.into() }).await).await.concern, concern, "{text}");
+        let reply = post(Post::Reply { to: last, text: text.into() }).await;
+        assert_eq!(line(reply).await.concern, concern, "{text}");
     }
     post(Post::Edit { to: last, text: "my words".into() }).await;
     assert!(line(last).await.is_by_user());
@@ -55,7 +68,9 @@ async fn own_bot_is_judged_like_another_author() {
 fn commands_name_bot_and_owner_and_another_device_notifies() {
     let machine = Machine::loopback();
     let desk = machine.chat("ann").room("general").start();
-    let (ann, laptop, events) = (desk.launch(), machine.chat("laptop"), machine.directory().join("events"));
+    let ann = desk.launch();
+    let laptop = machine.chat("laptop");
+    let events = machine.directory().join("events");
     desk.say_and_wait("typo");
     link(ann, &laptop);
     let notify = format!("cat >> {events:?}");
@@ -69,13 +84,11 @@ fn commands_name_bot_and_owner_and_another_device_notifies() {
     }
     for command in [["history", "general"], ["search", "disk"]] {
         let printed = ann.clone().without_rooms().plain().options(command).run(b"").stdout.concat();
-        assert!(
-            printed.contains(r"] [bot] \u{3c}bob\u{3e} via <ann") && printed.ends_with("> @ann disk full"),
-            "{printed}"
-        );
+        assert!(printed.contains(r"] [bot] \u{3c}bob\u{3e} via <ann"), "{printed}");
+        assert!(printed.ends_with("> @ann disk full"), "{printed}");
     }
 
-    let column = |field| Value::from_iter(run(ann, &["history", "general"]).iter().map(|it| it[field].clone()));
+    let column = |field| run(ann, &["history", "general"]).iter().map(|line| line[field].clone()).collect::<Value>();
     run(ann, &["delete", "general", "--id", sent["id"].as_str().unwrap()]);
     assert_eq!(column("deleted"), json!([null, true]));
     run(ann, &["delete", "general"]);
@@ -92,26 +105,25 @@ fn page_and_guest_show_the_bot_apart_from_its_owner() {
     let launch = machine.chat("ann");
     let server = Server::with_guests(launch.clone(), "general");
     let [mut ann, mut cem] = [&server.url, &server.guest_url].map(|url| Browser::open(&machine, url, (1280, 800)));
-    cem.run("await page.fill('#name', 'Cem'); await click('Join'); await page.waitForSelector('#text')");
-    ann.run(
-        "await say('typo'); await line('typo').waitFor();
-        await say('/join other'); await page.locator('#room-name', {hasText: 'other'}).waitFor()",
-    );
+
+    cem.fill("#name", "Cem");
+    cem.click("Join");
+    cem.wait_any("#text");
+    ann.say("typo");
+    ann.wait_line("typo");
+    ann.say("/join other");
+    ann.wait_containing("#room-name", "other");
     run(&launch, &["send", "general", "[bot] <b>ci: \n**disk** full @ann"]);
-    ann.run(
-        "await page.locator('#inbox-count', {hasText: '1'}).waitFor();
-        await page.locator('#rooms li .entry', {hasText: '1 unread'}).click();
-        await page.locator('[data-rule^=New]', {hasText: 'disk'}).waitFor();
-        await page.press('#text', 'ArrowUp'); await page.waitForFunction(() => document.querySelector('#text').value === 'typo');
-        await page.press('#text', 'Escape'); await say('/reply on it')",
-    );
+    ann.wait_containing("#inbox-count", "1");
+    ann.run("bots.enterUnreadRoom");
+    ann.wait_containing("[data-rule^=New]", "disk");
+    ann.press_in("#text", "ArrowUp");
+    ann.wait_draft("typo");
+    ann.press_in("#text", "Escape");
+    ann.say("/reply on it");
     for page in [&mut ann, &mut cem] {
-        page.run(
-            "const see = (where, hasText) => page.locator(where, {hasText}).waitFor();
-            await see('.line:not(.continues) .head', '<b>ci bot via ann'); await see('.text', /^disk full @ann$/);
-            await see('.line:not(.continues) .quote', '[bot] <b>ci via ann: **disk** full');
-            await say('/search full'); await see('.hit .head', '<b>ci bot via ann'); await see('.hit mark', /^full$/)",
-        );
-        assert_eq!(page.run("return violations()"), json!([]));
+        page.run("bots.seeBotInTranscript");
+        page.run("bots.seeBotInSearch");
+        assert_eq!(page.violations(), json!([]));
     }
 }

@@ -15,8 +15,10 @@ use crate::{
 #[ignore = "slow"]
 fn what_is_read_on_one_device_is_read_on_the_other() {
     let machine = Machine::loopback();
-    let (desk, laptop) = (machine.chat("ann").room("general").room("rust"), machine.chat("laptop"));
-    let (bob, one) = (machine.chat("bob").room("rust").start(), sit(desk.clone(), SIZE));
+    let desk = machine.chat("ann").room("general").room("rust");
+    let laptop = machine.chat("laptop");
+    let bob = machine.chat("bob").room("rust").start();
+    let one = sit(desk.clone(), SIZE);
     one.key(Key::Alt('2'));
     wait_company(&one);
     bob.say("old news");
@@ -41,7 +43,8 @@ fn what_is_read_on_one_device_is_read_on_the_other() {
 fn what_was_read_on_one_device_does_not_notify_on_the_other() {
     let machine = Machine::loopback();
     let rooms = |name| machine.chat(name).room("general").room("rust").room("go");
-    let (desk, laptop) = (rooms("ann"), rooms("laptop").options(["--notify", "bell"]));
+    let desk = rooms("ann");
+    let laptop = rooms("laptop").options(["--notify", "bell"]);
     let [rust, go] = ["rust", "go"].map(|room| machine.chat(room).room(room).start());
     let one = sit(desk.clone(), SIZE);
     for (key, room, bot) in [('3', "go", &go), ('2', "rust", &rust)] {
@@ -68,7 +71,8 @@ fn what_was_read_on_one_device_does_not_notify_on_the_other() {
 #[test]
 fn chat_shows_a_code_holds_it_back_and_asks() {
     let machine = Machine::loopback();
-    let (desk, laptop) = (machine.chat("ann").room("general"), machine.chat("laptop"));
+    let desk = machine.chat("ann").room("general");
+    let laptop = machine.chat("laptop");
     let chat = sit(desk.clone(), SIZE);
     enter(&chat, "/link");
     let screen = chat.wait_text("Any key returns").to_string();
@@ -80,7 +84,9 @@ fn chat_shows_a_code_holds_it_back_and_asks() {
     chat.key(Key::Enter);
     let mut asking = Chat::start(command(&laptop, &["link", &code]));
     chat.wait_text("link this device");
-    [Key::Down, Key::Down, Key::Enter].into_iter().for_each(|key| chat.key(key));
+    chat.key(Key::Down);
+    chat.key(Key::Down);
+    chat.key(Key::Enter);
     assert!(asking.wait_exit(PATIENCE).success(), "{}", asking.report());
     assert_eq!(author(&laptop), author(&desk));
     assert!(run(&desk, &["history", "general"]).is_empty());
@@ -93,18 +99,16 @@ fn page_links_a_device_and_lists_it() {
         return;
     }
     let machine = Machine::loopback();
-    let (desk, laptop) = (machine.chat("ann").room("general"), machine.chat("laptop"));
+    let desk = machine.chat("ann").room("general");
+    let laptop = machine.chat("laptop");
     let (_server, mut page) = page(&machine, desk.clone());
-    let code = page.run(
-        "await click('Settings'); await click('Devices');
-        await page.getByRole('button', {name: 'Link another device'}).click();
-        return await page.locator('dialog pre').textContent()",
-    );
+    page.click("Settings");
+    page.click("Devices");
+    page.click_containing("Link another device");
+    let code = page.run("devices.linkCode");
     let mut asking = Chat::start(command(&laptop, &["link", code.as_str().unwrap()]));
-    page.run(
-        "await page.getByRole('button', {name: 'Link this device'}).click();
-        await page.locator('dialog li', {hasText: 'laptop on'}).waitFor()",
-    );
+    page.click_containing("Link this device");
+    page.wait_containing("dialog li", "laptop on");
     assert!(asking.wait_exit(PATIENCE).success(), "{}", asking.report());
     assert_eq!(author(&laptop), author(&desk));
 }

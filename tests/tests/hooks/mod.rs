@@ -28,18 +28,21 @@ fn address(url: &str) -> &str {
 
 /// Returns the whole response, from its status on.
 fn post(url: &str, body: &str) -> String {
-    let (path, length) = (url.splitn(4, '/').last().unwrap(), body.len());
-    let (mut stream, mut response) = (TcpStream::connect(address(url)).unwrap(), String::new());
+    let path = url.splitn(4, '/').last().unwrap();
+    let length = body.len();
+    let mut stream = TcpStream::connect(address(url)).unwrap();
+    let mut response = String::new();
     write!(stream, "POST /{path} HTTP/1.0\r\nContent-Type: application/json\r\nContent-Length: {length}\r\n\r\n{body}")
         .unwrap();
     stream.read_to_string(&mut response).unwrap();
-    response.split_off(9)
+    response.split_off("HTTP/1.0 ".len())
 }
 
 #[track_caller]
 fn expect(url: &str, text: &str, status: &str, body: &str) {
     let response = post(url, &json!({"text": text}).to_string());
-    assert!(response.starts_with(status) && response.contains(body), "{response}");
+    assert!(response.starts_with(status), "{response}");
+    assert!(response.contains(body), "{response}");
 }
 
 #[track_caller]
@@ -61,7 +64,8 @@ fn hook_stores_before_ok_and_refuses_with_a_cause() {
     let ann = Machine::loopback().chat("ann");
     let mut daemon = ann.clone().options(["daemon"]).start();
     let [url, other] = ["builds", "other"].map(|room| add(&ann, room, "ci"));
-    assert!(url.starts_with("http://127.0.0.1:") && url == add(&ann, "builds", "ci"));
+    assert!(url.starts_with("http://127.0.0.1:"));
+    assert_eq!(url, add(&ann, "builds", "ci"));
     let long = "é€".repeat(40_000);
     say(&url, &long);
     daemon.kill9();
@@ -70,10 +74,18 @@ fn hook_stores_before_ok_and_refuses_with_a_cause() {
     expect(&url, "", "400", "no text");
     expect(&url, &"x".repeat(8 << 20), "413", "204800");
     let parts = texts(&ann, "builds");
-    assert!(String::from_iter(parts.iter().map(|it| it.strip_prefix("[bot] ci: ").unwrap())) == long + "!");
+    let joined: String = parts.iter().map(|part| part.strip_prefix("[bot] ci: ").unwrap()).collect();
+    assert!(joined == long + "!");
 
-    let flood = (0..1000).map(|_| post(&url, &"x".repeat(200_000))).find(|it| it.starts_with("429"));
-    assert!(flood.unwrap().contains("retry-after: "));
+    let mut refusal = None;
+    for _ in 0..1000 {
+        let response = post(&url, &"x".repeat(200_000));
+        if response.starts_with("429") {
+            refusal = Some(response);
+            break;
+        }
+    }
+    assert!(refusal.unwrap().contains("retry-after: "));
     say(&other, "not slowed");
     told(&ann, &["hook", "remove", "ci"], "", 2);
     run(&ann, &["hook", "remove", "builds", "ci"]);
@@ -136,7 +148,7 @@ fn hook_follows_its_room_and_never_its_alias() {
     say(&url, "private");
     say(&add(&ann, "builds", "open"), "on purpose");
     let public = texts(&ann, "builds").into_iter().filter(|text| text.starts_with("[bot]"));
-    assert_eq!(Vec::from_iter(public), ["[bot] ci: public", "[bot] open: on purpose"]);
+    assert_eq!(public.collect::<Vec<_>>(), ["[bot] ci: public", "[bot] open: on purpose"]);
     run(&ann, &["move", "p/ops", "ops", "--yes"]);
     run(&ann, &["forget", "p/ops-old", "--yes"]);
     say(&url, "moved");
@@ -187,16 +199,18 @@ fn hook_is_added_and_removed_by_mouse() {
     let machine = Machine::loopback();
     let server = Server::start(machine.chat("ann").nick("Ann"), &["--port", "0"]);
     let mut page = Browser::open(&machine, &server.url, (1280, 800));
-    let url = page.run(
-        "await say('hi'); await page.click('#show-settings'); await click('Webhooks');
-        await page.getByLabel('Name beside').fill('<b>ci'); await click('Add a webhook');
-        return page.locator('dialog .card input').inputValue()",
-    );
-    assert_eq!(page.run("return violations()"), json!([]));
+
+    page.say("hi");
+    page.click_on("#show-settings");
+    page.click("Webhooks");
+    page.fill_labelled("Name beside", "<b>ci");
+    page.click("Add a webhook");
+    let url = page.run("hooks.urlOfWebhook");
+    assert_eq!(page.violations(), json!([]));
     say(url.as_str().unwrap(), "green");
-    page.run(
-        "await line('green').waitFor(); await click('Remove <b>ci in general'); await click('Remove');
-        await page.getByLabel('Name beside').waitFor()",
-    );
+    page.wait_line("green");
+    page.click("Remove <b>ci in general");
+    page.click("Remove");
+    page.run_with("common.waitLabelled", json!(["Name beside"]));
     assert!(run(&machine.chat("ann"), &["hook", "list"]).is_empty());
 }

@@ -110,20 +110,18 @@ fn page_offers_to_move_the_name_and_to_choose_among_invitations() {
     let (_ann, bob, _) = reinstalled(&machine);
     let server = Server::start(machine.chat("ann"), &["--port", "0"]);
     let mut ann = Browser::open(&machine, &server.url, (1280, 800));
+
     bob.send("/msg ann it is me");
-    ann.run("await click('Use their new key…'); await page.getByRole('button', {name: 'Use the new key', exact: true}).click()");
-    ann.run("await page.locator('#inbox .card').waitFor({state: 'detached'}); await say('/msg bob hello again')");
+    ann.click("Use their new key…");
+    ann.run("reinstall.confirmNewKey");
+    ann.wait_detached("#inbox .card");
+    ann.say("/msg bob hello again");
     bob.wait_text("hello again");
     for label in ["team", "board", "party"] {
         bob.ask(&format!("/private {label}"), "joined");
         bob.ask("/invite ann", "invitation_sent");
     }
-    ann.run(
-        "const card = (label) => page.locator('#inbox .card', {hasText: label});
-        await card('party').waitFor(); await card('board').getByText('Decline').click();
-        await card('board').waitFor({state: 'detached'}); await card('team').getByText('Accept').click();
-        await page.locator('#room-name').getByText('p/team').waitFor(); await card('party').waitFor()",
-    );
+    ann.run("reinstall.declineBoardAndAcceptTeam");
 }
 
 #[test]
@@ -138,30 +136,32 @@ fn page_gives_back_what_waited_for_the_old_key_and_follows_the_new_one() {
     wait_event(&chat, "request");
     let server = Server::start(machine.chat("ann"), &["--port", "0"]);
     let mut ann = Browser::open(&machine, &server.url, (1280, 800));
-    // While `page.isCut`, the page has no connection, and so misses the change.
-    ann.run(
-        "await page.waitForSelector('#text');
-        await page.routeWebSocket(/socket/, (own) => page.isCut ? own.close() : (page.own = own).connectToServer());
-        await page.reload(); await page.locator('#inbox .card').waitFor();
-        page.enter = async (room) => {
-            await say(`/join ${room}`); await page.locator('#room-name').getByText(room.replace('dm/', '@'), {exact: true}).waitFor();
-        };
-        await page.enter('dm/bob'); await line('before').waitFor();
-        page.isCut = true; await page.own.close(); await page.locator('#offline').waitFor();
-        await say('for the old key'); await say('this too')",
-    );
+
+    ann.wait_any("#text");
+    ann.run("common.interceptConnection");
+    ann.reload();
+    ann.wait_visible("#inbox .card");
+    ann.say("/join dm/bob");
+    ann.wait_room("@bob");
+    ann.wait_line("before");
+    // The page loses its connection, and so misses the change.
+    ann.run("common.cutConnection");
+    ann.wait_visible("#offline");
+    ann.say("for the old key");
+    ann.say("this too");
     run(chat.launch(), &["rebind", "bob", &new]);
-    ann.run(&format!(
-        "page.isCut = false; await page.getByText('earlier ones are under @bob-{old}').waitFor();
-        await page.waitForFunction(() => text.value === 'for the old key\\nthis too');
-        await say('on purpose'); await line('on purpose').waitFor();
-        await page.enter('dm/bob-{old}'); await page.fill('#text', 'a draft')"
-    ));
+    ann.run("common.restoreConnection");
+    ann.wait_text(&format!("earlier ones are under @bob-{old}"));
+    ann.wait_draft("for the old key\nthis too");
+    ann.say("on purpose");
+    ann.wait_line("on purpose");
+    ann.say(&format!("/join dm/bob-{old}"));
+    ann.wait_room(&format!("@bob-{old}"));
+    ann.fill("#text", "a draft");
     assert_eq!(texts(chat.launch(), "dm/bob"), ["it is me", "on purpose"]);
     run(chat.launch(), &["rebind", "bob", &old]);
-    ann.run(&format!(
-        "await page.getByText('earlier ones are under @bob-{new}').waitFor(); await line('before').waitFor();
-        await page.locator('#room-name').getByText('@bob', {{exact: true}}).waitFor();
-        await page.waitForFunction(() => text.value === 'a draft')"
-    ));
+    ann.wait_text(&format!("earlier ones are under @bob-{new}"));
+    ann.wait_line("before");
+    ann.wait_room("@bob");
+    ann.wait_draft("a draft");
 }

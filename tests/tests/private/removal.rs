@@ -29,7 +29,8 @@ pub(crate) fn offline(chat: &Chat) -> Launch {
 }
 
 pub(crate) fn nicks(persons: &Value) -> Vec<&str> {
-    let mut nicks: Vec<&str> = persons.as_array().unwrap().iter().map(|it| it["nick"].as_str().unwrap()).collect();
+    let mut nicks: Vec<&str> =
+        persons.as_array().unwrap().iter().map(|person| person["nick"].as_str().unwrap()).collect();
     nicks.sort_unstable();
     nicks
 }
@@ -47,7 +48,9 @@ fn assert_unread(removed: &Chat, writer: &Chat, text: &str) {
 fn printed_invitation_takes_over_the_alias_without_a_network() {
     let machine = Machine::loopback();
     let [ann, mut bob, mut dan, eve, _fay] = members(&machine, ["ann", "bob", "dan", "eve", "fay"]);
-    [&mut bob, &mut dan].into_iter().for_each(Chat::stop);
+    for chat in [&mut bob, &mut dan] {
+        chat.stop();
+    }
     ann.ask("/remove eve yes", "moved");
     let skipped = invitation(ann.launch());
     ann.ask("/remove fay yes", "moved");
@@ -70,12 +73,13 @@ fn printed_invitation_takes_over_the_alias_without_a_network() {
 fn sent_invitation_takes_over_the_alias_and_the_invited_move_along() {
     let machine = Machine::loopback();
     let [ann, bob, eve] = members(&machine, ["ann", "bob", "eve"]);
-    let (dan, fay) = (machine.chat("dan").start(), super::author(&machine.chat("fay")));
+    let dan = machine.chat("dan").start();
+    let fay = super::author(&machine.chat("fay"));
     ann.ask(&format!("/invite {}", dan.author()), "invitation_sent");
     ann.ask(&format!("/invite {fay}"), "invitation_sent");
     let moved = ann.ask(&format!("/remove eve bob {fay} yes"), "moved");
     assert_eq!(
-        moved["members"].as_array().unwrap().iter().map(|it| &it["author"]).collect::<Vec<_>>(),
+        moved["members"].as_array().unwrap().iter().map(|member| &member["author"]).collect::<Vec<_>>(),
         [&dan.author()]
     );
 
@@ -103,7 +107,8 @@ fn script_is_told_of_a_move_until_it_is_dismissed() {
     bob.stop();
     let send = || offline(&bob).options(["send", "p/team", "hello"]).run(b"");
     let told = send();
-    assert!(told.code == Some(0) && told.stderr.concat().contains("removed eve"), "{told:?}");
+    assert_eq!(told.code, Some(0), "{told:?}");
+    assert!(told.stderr.concat().contains("removed eve"), "{told:?}");
     run(&offline(&bob), &["dismiss", "p/team"]);
     assert!(!send().stderr.concat().contains("eve"));
 }
@@ -118,14 +123,19 @@ fn backup_from_before_an_own_removal_refuses_the_old_room_and_then_follows() {
     wait_event(&bob, "invited");
     wait_event(&eve, "moved_on");
     let successor = invitation(ann.launch());
-    [&mut ann, &mut bob].into_iter().for_each(Chat::stop);
+    for chat in [&mut ann, &mut bob] {
+        chat.stop();
+    }
     std::fs::remove_dir_all(ann.launch().profile_dir()).unwrap();
     run(&machine.chat("ann"), &["restore", &backup]);
     run(&machine.chat("ann"), &["tail", "p/team", "--sync"]);
     let told = offline(&ann).options(["send", "p/team", "hello"]).run(b"");
-    assert!(told.code != Some(0) && told.stderr.concat().contains("removed eve"), "{told:?}");
+    assert_ne!(told.code, Some(0), "{told:?}");
+    assert!(told.stderr.concat().contains("removed eve"), "{told:?}");
 
-    [&mut bob, &mut ann].into_iter().for_each(Chat::restart);
+    for chat in [&mut bob, &mut ann] {
+        chat.restart();
+    }
     ann.send("/msg bob");
     crate::files::eventually("the own invitation comes back", || invitation(ann.launch()) == successor);
 }
@@ -142,7 +152,8 @@ fn chat_marks_the_old_room_and_asks_before_writing() {
     screen.wait_text("ann removed eve and made a new room: /accept or /dismiss");
     enter(&screen, "about eve");
     screen.wait_text("stay in this room and go ahead anyway");
-    [Key::Down, Key::Enter].into_iter().for_each(|key| screen.key(key));
+    screen.key(Key::Down);
+    screen.key(Key::Enter);
     wait_gone(&screen, "/accept or /dismiss");
     wait_typed(&screen, "about eve");
     screen.key(Key::Enter);
@@ -160,12 +171,15 @@ fn page_marks_the_old_room_and_asks_before_writing() {
     let [ann, bob, eve] = members(&machine, ["ann", "bob", "eve"]);
     let server = Server::start(machine.chat("bob"), &["--port", "0"]);
     let mut page = Browser::open(&machine, &server.url, (1280, 800));
-    page.run("await page.locator('#rooms').getByRole('button', {name: 'p/team'}).click()");
+
+    page.run("removal.enterTeamRoom");
     ann.ask("/remove eve yes", "moved");
-    page.run("await page.locator('#alerts').getByText('ann removed eve and made a new room').waitFor()");
-    page.run("await page.locator('#inbox').getByText('removed eve').waitFor()");
-    page.run("await say('about eve'); await page.getByRole('button', {name: 'join the new room of ann'}).click()");
-    page.run("await page.waitForFunction(() => text.value === 'about eve'); await page.press('#text', 'Enter')");
+    page.wait_text_in("#alerts", "ann removed eve and made a new room");
+    page.wait_text_in("#inbox", "removed eve");
+    page.say("about eve");
+    page.click_containing("join the new room of ann");
+    page.wait_draft("about eve");
+    page.press_in("#text", "Enter");
     assert_eq!(room_of(&ann, "about eve"), "p/team");
     assert_unread(&eve, &bob, "about eve");
 }
@@ -184,8 +198,10 @@ fn line_behind_a_removal_is_not_for_the_removed() {
 
     let server = Server::start(machine.chat("ann"), &["--port", "0"]);
     let mut page = Browser::open(&machine, &server.url, (1280, 800));
-    page.run("await page.locator('#rooms').getByRole('button', {name: 'p/team'}).click()");
-    page.run("await say('/remove dan yes'); await say('about dan')");
+
+    page.run("removal.enterTeamRoom");
+    page.say("/remove dan yes");
+    page.say("about dan");
     wait_event(&ann, "replaced");
     assert_unread(&dan, &ann, "about dan");
     assert_unread(&eve, &ann, "about eve");
@@ -194,8 +210,11 @@ fn line_behind_a_removal_is_not_for_the_removed() {
 #[test]
 fn unrelated_room_with_the_same_label_is_pointed_out() {
     let machine = Machine::loopback();
-    let (ann, bob) = (machine.chat("ann").options(["--linger", "0"]), machine.chat("bob").options(["--linger", "0"]));
-    [&ann, &bob].iter().for_each(|launch| drop(run(launch, &["private", "team"])));
+    let ann = machine.chat("ann").options(["--linger", "0"]);
+    let bob = machine.chat("bob").options(["--linger", "0"]);
+    for launch in [&ann, &bob] {
+        run(launch, &["private", "team"]);
+    }
     let accepted = bob.options(["accept"]).run(invitation(&ann).as_bytes());
     assert!(accepted.stderr.concat().contains("p/team-2 is not p/team"), "{accepted:?}");
 }
@@ -222,7 +241,9 @@ fn remove_catches_up_first_or_says_that_it_could_not() {
 fn rival_removals_are_told_and_end_in_one_room() {
     let machine = Machine::loopback();
     let [mut ann, mut bob, cem, mut dan, mut eve] = members(&machine, ["ann", "bob", "cem", "dan", "eve"]);
-    [&mut ann, &mut bob, &mut dan, &mut eve].into_iter().for_each(Chat::stop);
+    for chat in [&mut ann, &mut bob, &mut dan, &mut eve] {
+        chat.stop();
+    }
     run(&offline(&ann), &["remove", "p/team", "eve", "--yes"]);
     run(&offline(&bob), &["remove", "p/team", "dan", "--yes"]);
     bob.restart();
@@ -294,16 +315,20 @@ fn page_shares_no_key_and_no_file_behind_an_unseen_move() {
     let [ann, bob, _eve] = members(&machine, ["ann", "bob", "eve"]);
     let server = Server::start(machine.chat("bob"), &["--port", "0"]);
     let mut page = Browser::open(&machine, &server.url, (1280, 800));
-    page.run("await page.locator('#rooms').getByRole('button', {name: 'p/team'}).click()");
+
+    page.run("removal.enterTeamRoom");
     for file in ["key", "account.cbor"] {
-        let path = json!(bob.launch().profile_dir().join(file));
-        page.run(&format!("await page.setInputFiles('#picker', {path}); await click('Share')"));
-        page.run("await page.getByText('is a file of a profile').last().waitFor(); await click('Cancel')");
+        let path = bob.launch().profile_dir().join(file);
+        page.pick_files(&[&path]);
+        page.click("Share");
+        page.run("removal.waitForRefusalOfProfileFile");
+        page.click("Cancel");
     }
-    page.run("await page.setInputFiles('#picker', {name: 'plan', mimeType: 'text/plain', buffer: Buffer.from('x')})");
+    page.run("removal.pickPlan");
     ann.ask("/remove eve yes", "moved");
     wait_event(&bob, "moved_on");
-    page.run("await click('Share'); await page.locator('dialog').getByText('removed eve').waitFor()");
+    page.click("Share");
+    page.wait_text_in("dialog", "removed eve");
     assert!(!texts(bob.launch(), "p/team").iter().any(|text| text.starts_with("[file]")));
 }
 

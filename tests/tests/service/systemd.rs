@@ -30,8 +30,10 @@ struct Session {
 
 impl Session {
     fn log_in(lan: &Lan) -> Self {
-        let (machine, here) = (lan.host(0), lan.host(0).directory());
-        let [mounts, groups] = ["mounts", "cgroup"].map(|it| fs::read_to_string(format!("/proc/self/{it}")).unwrap());
+        let machine = lan.host(0);
+        let here = lan.host(0).directory();
+        let mounts = fs::read_to_string("/proc/self/mounts").unwrap();
+        let groups = fs::read_to_string("/proc/self/cgroup").unwrap();
         let root = mounts.lines().find(|line| line.contains(" cgroup2 ")).unwrap().split(' ').nth(1).unwrap();
         let own = groups.lines().find_map(|line| line.strip_prefix("0::/")).unwrap();
         let group = Path::new(root).join(own).join(format!("distchat-test-{}", std::process::id()));
@@ -49,7 +51,8 @@ impl Session {
             command.env(name, here.join(folder));
         }
         let unshare = lan.on(0, || command.spawn().unwrap());
-        let (spaces, here) = (format!("/proc/{}/ns", unshare.id()), here.display());
+        let spaces = format!("/proc/{}/ns", unshare.id());
+        let here = here.display();
         let enter = format!(
             "export PATH='{here}/bin:/usr/bin:/bin' XDG_RUNTIME_DIR='{here}/run' DBUS_SESSION_BUS_ADDRESS=disabled:
             exec nsenter --mount={spaces}/mnt --pid={spaces}/pid_for_children env -C '{here}' \"$@\""
@@ -68,10 +71,12 @@ impl Session {
 impl Drop for Session {
     fn drop(&mut self) {
         // That ends all processes in the namespace.
-        let _ = self.unshare.kill().and_then(|()| self.unshare.wait());
+        if self.unshare.kill().is_ok() {
+            let _ = self.unshare.wait();
+        }
         let mut remove = Command::new("find");
         remove.arg(&self.group).args(["-type", "d", "-delete"]);
-        eventually("the session ends", || remove.output().is_ok_and(|it| it.status.success()));
+        eventually("the session ends", || remove.output().is_ok_and(|output| output.status.success()));
     }
 }
 
@@ -94,7 +99,8 @@ fn starts_at_login_until_it_is_switched_off() {
         return;
     }
     let Some(lan) = skip::loopback_or_skip() else { return };
-    let (machine, here) = (lan.host(0), lan.host(0).directory());
+    let machine = lan.host(0);
+    let here = lan.host(0).directory();
     let odd = here.join(r#"R&D's "50%h" ${HOME} \ é"#);
     let [program, moved] = ["distchat", "moved"].map(|name| odd.join(name));
     assert!(Command::new("install").arg("-D").arg(binary::distchat()).arg(&program).status().unwrap().success());
@@ -102,7 +108,8 @@ fn starts_at_login_until_it_is_switched_off() {
     let ann = desktop(machine).env("PATH", &std::env::var("PATH").unwrap()).program(inside).data_dir(&odd);
     let ann = ann.env("PROGRAM", program.to_str().unwrap());
     // There is no journal.
-    let (units, log) = (here.join("config/systemd/user"), here.join("log"));
+    let units = here.join("config/systemd/user");
+    let log = here.join("log");
     fs::create_dir_all(units.join("service.d")).unwrap();
     fs::write(units.join("service.d/log.conf"), format!("[Service]\nStandardOutput=append:{}\n", log.display()))
         .unwrap();
@@ -135,15 +142,17 @@ fn starts_at_login_until_it_is_switched_off() {
     assert_eq!([&opened["url"], &opened["options"]], [&json!("http://127.0.0.1:7002/"), &installed["options"]]);
 
     let mut page = Browser::open(machine, &got(machine, "xdg-open")[0], (1280, 800));
-    page.run("await click('Settings')");
+
+    page.click("Settings");
     for on in [false, true] {
-        page.run("await page.getByLabel('Start at login').click()");
-        page.expect("return page.getByLabel('Start at login').isChecked()", on);
+        page.run("systemd.toggleStartAtLogin");
+        page.expect("systemd.startsAtLogin", on);
         eventually("the switch holds", || entry.exists() == on && run(&ann, "service status")["starts_at_login"] == on);
         assert_eq!(served(&session, &ann, unit), process);
     }
     assert_eq!(run(&ann, "service status")["options"], installed["options"]);
-    page.run("await click('Quit'); await page.getByText('has quit').waitFor()");
+    page.click("Quit");
+    page.wait_text("has quit");
     eventually("it ends for good", || session.systemctl(&format!("is-active {unit}")) == "inactive");
 
     session.systemctl(&format!("disable {unit}"));
@@ -160,7 +169,8 @@ fn starts_at_login_until_it_is_switched_off() {
     eventually("the daemon has the node", || run(&ann, "id")["process"] == daemon);
     assert_eq!(served(&session, &ann, unit), process);
     fails(&ann, "service remove", 3, "still online");
-    assert!(run(&ann, "service status")["process"].is_null() && !entry.exists());
+    assert!(run(&ann, "service status")["process"].is_null());
+    assert!(!entry.exists());
     assert_eq!(session.systemctl("list-units --all --no-legend distchat-*"), "");
     assert_eq!(run(&ann, "id")["process"], daemon);
 
@@ -171,5 +181,6 @@ fn starts_at_login_until_it_is_switched_off() {
     assert_eq!(fs::read_to_string(entry).unwrap(), "mine");
     let saved: Value = serde_json::from_slice(&fs::read(odd.join("ann/web.json")).unwrap()).unwrap();
     let log = fs::read_to_string(log).unwrap();
-    assert!(log.contains("distchat_node") && !log.contains(saved["token"].as_str().unwrap()), "{log}");
+    assert!(log.contains("distchat_node"), "{log}");
+    assert!(!log.contains(saved["token"].as_str().unwrap()), "{log}");
 }

@@ -1,7 +1,7 @@
 //! The profile's state: all front ends share it, and scripts are not affected by it.
 
 use distchat_tests::{Browser, Chat, Key, Launch, Machine, PATIENCE, Terminal, is, skip};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::tui::{SIZE, enter, sit, stop, wait_company, wait_gone, wait_room};
 
@@ -24,7 +24,8 @@ pub(crate) fn page(machine: &Machine, launch: Launch) -> (Chat, Browser) {
     let server = Chat::start(launch.options(["web", "--no-open", "--port", "0"]));
     let event = server.wait_for("its URL", PATIENCE, |event| is(event, "web"));
     let mut browser = Browser::open(machine, event["url"].as_str().unwrap(), (1280, 800));
-    browser.run("await page.locator('#rooms .entry').first().waitFor()");
+
+    browser.wait_any("#rooms .entry");
     (server, browser)
 }
 
@@ -36,19 +37,21 @@ fn page_keeps_its_rooms_and_name_across_a_restart() {
     }
     let machine = Machine::loopback();
     let (mut server, mut ann) = page(&machine, machine.chat("default"));
-    ann.run("await say('/nick Ann'); await page.getByText('your name is now Ann').waitFor()");
+    ann.say("/nick Ann");
+    ann.wait_text("your name is now Ann");
     for room in ["rust", "attic"] {
-        ann.run(&format!(
-            "await say('/join {room}'); await page.locator('[aria-current=page]').getByText('{room}').waitFor()"
-        ));
+        ann.say(&format!("/join {room}"));
+        ann.wait_text_in("[aria-current=page]", room);
     }
-    ann.run("await say('hello'); await line('hello').getByText('Ann').waitFor()");
-    ann.run("await say('/leave'); await page.locator('#rooms').getByText('attic').waitFor({state: 'detached'})");
+    ann.say("hello");
+    ann.wait_in_line("hello", "Ann");
+    ann.say("/leave");
+    ann.run("profile.waitUntilAtticIsLeft");
     drop(ann);
     server.stop();
 
     let (_server, mut ann) = page(&machine, machine.chat("default"));
-    ann.expect("return page.locator('#rooms .entry bdi').allTextContents()", Value::from(["lobby", "rust"]));
+    ann.expect_with("common.textsOf", json!(["#rooms .entry bdi"]), Value::from(["lobby", "rust"]));
     sit(machine.chat("default"), SIZE).wait_text("2 rust");
 }
 
@@ -90,7 +93,8 @@ fn scripts_name_stays_out_of_other_rooms() {
 fn mute_holds_for_people_and_not_for_scripts() {
     let machine = Machine::loopback();
     let launch = machine.chat("ann").room("general");
-    let (script, bob) = (launch.clone().start(), machine.chat("bob").room("general").start());
+    let script = launch.clone().start();
+    let bob = machine.chat("bob").room("general").start();
     let chat = sit(launch.clone(), SIZE);
     let lines = Terminal::start(launch.clone().env("TERM", "dumb"), (200, 50));
     lines.wait_text("general");
@@ -124,7 +128,8 @@ fn two_chats_share_their_unread_counts() {
     let machine = Machine::loopback();
     let launch = machine.chat("ann").room("general").room("rust");
     let bob = machine.chat("bob").room("rust").start();
-    let [one, two] = [sit(launch.clone(), SIZE), sit(launch.clone(), SIZE)];
+    let one = sit(launch.clone(), SIZE);
+    let two = sit(launch.clone(), SIZE);
     one.key(Key::Alt('2'));
     wait_company(&one);
     one.key(Key::Alt('1'));
@@ -145,7 +150,8 @@ fn two_chats_share_their_unread_counts() {
         stop(&mut chat);
     }
     let screen = sit(machine.chat("ann"), SIZE).wait_text("2 rust");
-    assert!(!screen.contains("builds") && !screen.contains("logs"), "{screen}");
+    assert!(!screen.contains("builds"), "{screen}");
+    assert!(!screen.contains("logs"), "{screen}");
 }
 
 #[test]
@@ -165,13 +171,15 @@ fn page_and_chat_share_mutes_and_unread_counts() {
     wait_room(&chat, "general");
     bob.say("buy this");
     chat.wait_text("2 rust 1");
-    page.run("await page.locator('.entry', {hasText: 'rust'}).getByText('1 unread').click()");
+    page.run("profile.enterUnreadRust");
     wait_gone(&chat, "2 rust 1");
 
     chat.key(Key::Alt('2'));
     chat.wait_text("buy this");
-    page.run("await say('/mute bob'); await page.getByText('is muted').waitFor()");
+    page.say("/mute bob");
+    page.wait_text("is muted");
     wait_gone(&chat, "buy this");
     enter(&chat, "/unmute bob");
-    page.run("await page.getByText('is muted').waitFor({state: 'detached'}); await line('buy this').waitFor()");
+    page.wait_text_detached("is muted");
+    page.wait_line("buy this");
 }

@@ -15,12 +15,14 @@ const WIDE: (u16, u16) = (200, 30);
 #[test]
 #[ignore = "slow"]
 fn chat_holds_back_an_address_and_joins_through_the_relay() {
-    let (relay, launch) = (Relay::start(), remote("bob").room("general"));
+    let relay = Relay::start();
+    let launch = remote("bob").room("general");
     let invitation = relay.team(&remote("ann"));
     let mut bob = sit(launch.clone(), WIDE);
     enter(&bob, &relay.address);
     bob.wait_text("This is a relay's secret address");
-    [Key::Enter, Key::Ctrl('u')].into_iter().for_each(|key| bob.key(key));
+    bob.key(Key::Enter);
+    bob.key(Key::Ctrl('u'));
     wait_gone(&bob, "Esc cancels");
     enter(&bob, &invitation);
     answer(&bob, "accept it, and join p/team");
@@ -38,7 +40,8 @@ fn chat_holds_back_an_address_and_joins_through_the_relay() {
 
 #[test]
 fn chat_asks_about_a_proposal_for_another_room() {
-    let (relay, office) = (Relay::start(), Machine::loopback());
+    let relay = Relay::start();
+    let office = Machine::loopback();
     let [ann, bob] = ["ann", "bob"].map(|name| office.chat(name).room("general").start());
     team(&[&ann, &bob]);
     ann.ask(&format!("/via {}", relay.address), "via");
@@ -59,31 +62,32 @@ fn page_makes_a_room_with_a_relay_and_answers_a_proposal() {
     if !skip::browser_or_skip() {
         return;
     }
-    let (relay, home) = (Relay::start(), Machine::loopback());
+    let relay = Relay::start();
+    let home = Machine::loopback();
     let (_server, mut ann) = page(&home, home.chat("ann").nick("ann").room("general"));
-    let stored = ann.run(&format!(
-        "await say('{0}'); await page.getByText('Whoever has it can use that relay').waitFor(); await click('Cancel');
-        await page.locator('#add-room').click();
-        await page.getByLabel('Room name, or an invitation').fill('team');
-        await page.locator('#via').fill('{0}');
-        await page.locator('#via').press('Enter');
-        await page.locator('#room-name', {{hasText: 'p/team'}}).waitFor();
-        await say('anybody?'); await page.getByTitle('Will be delivered').waitFor();
-        return page.evaluate(() => JSON.stringify([{{...localStorage}}, {{...sessionStorage}}]))",
-        relay.address
-    ));
+    ann.say(&relay.address);
+    ann.wait_text("Whoever has it can use that relay");
+    ann.click("Cancel");
+    ann.click_on("#add-room");
+    ann.fill_labelled("Room name, or an invitation", "team");
+    ann.fill("#via", &relay.address);
+    ann.press_in("#via", "Enter");
+    ann.wait_containing("#room-name", "p/team");
+    ann.say("anybody?");
+    ann.run("via.waitForPromiseOfDelivery");
+    let stored = ann.run("common.stored");
     assert!(!stored.to_string().contains(relay.secret()));
     let bob = remote("bob").start();
     bob.ask(&format!("/accept {}", invitation(&home.chat("ann"))), "via");
-    ann.run(
-        "await click('Settings'); await click('Network'); await page.locator('dialog p', {hasText: 'uses the relay'}).first().waitFor();
-        await page.locator('.graph text', {hasText: /direct|relayed/}).waitFor(); await click('Close')",
-    );
+    ann.click("Settings");
+    ann.click("Network");
+    ann.run("via.waitForRelayInNetworkView");
+    ann.click("Close");
     bob.ask("/via off", "via");
-    ann.run(
-        "await page.locator('#alerts').getByText('has stopped using a relay').waitFor(); await click('Review');
-        await click('stop using it, too'); await page.getByText('p/team has no relay').waitFor()",
-    );
+    ann.wait_text_in("#alerts", "has stopped using a relay");
+    ann.click("Review");
+    ann.click("stop using it, too");
+    ann.wait_text("p/team has no relay");
 }
 
 #[test]
@@ -92,13 +96,17 @@ fn page_shows_a_lost_relay_and_lines_from_the_future() {
     if !skip::browser_or_skip() || !skip::clocks_or_skip() {
         return;
     }
-    let (mut relay, home) = (Relay::start(), Machine::loopback());
-    let (launch, bob) = (home.chat("ann").nick("ann"), remote("bob"));
+    let mut relay = Relay::start();
+    let home = Machine::loopback();
+    let launch = home.chat("ann").nick("ann");
+    let bob = remote("bob");
     run(&bob, &["accept", &relay.team(&launch)]);
     run(&bob.clock("+1d"), &["send", "p/team", "from tomorrow"]);
     let (_server, mut ann) = page(&home, launch.room("p/team"));
-    ann.run("await page.locator('#alerts').getByText('1 message dated in the future, from bob').waitFor()");
+    ann.wait_text_in("#alerts", "1 message dated in the future, from bob");
     relay.process.kill9();
-    let lost = "page.locator('#alerts').getByText('p/team cannot reach its relay')";
-    ann.run(&format!("await {lost}.waitFor(); await page.reload(); await {lost}.waitFor()"));
+    let lost = "p/team cannot reach its relay";
+    ann.wait_text_in("#alerts", lost);
+    ann.reload();
+    ann.wait_text_in("#alerts", lost);
 }

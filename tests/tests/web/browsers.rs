@@ -1,6 +1,7 @@
 //! Other browsers than today's Chromium, and how all of them get the page's files.
 
 use distchat_tests::{Machine, skip};
+use serde_json::json;
 
 use super::*;
 
@@ -9,24 +10,26 @@ fn short_round(engine: &str) {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let mut server = Server::start(lan.host(0).chat("ann"), &["--guests", "general"]);
     let launch = lan.host(0).chat("bob").room("general");
-    let (chart, bob) = (file(&launch, "chart.gif", GIF), launch.start());
+    let chart = file(&launch, "chart.gif", GIF);
+    let bob = launch.start();
     bob.say("*lunch* at https://example.org/menu.");
     let mut cem = Browser::open_in(engine, lan.host(1), &server.guest_url);
-    cem.run("await click('#name'); await type('Cem\\n'); await sees('.line strong', 'lunch'); await sees('.line a', '/menu')");
-    let colour = cem.run("return evaluate('getComputedStyle(sidebar).backgroundColor')");
+
+    cem.run("engines.joinAndReadLunch");
+    let colour = cem.run("engines.sidebarColour");
     assert_eq!(colour, "rgb(244, 245, 248)");
-    cem.run("await click('#text'); await type('from elsewhere\\n'); await sees('.line', 'from elsewhere')");
+    cem.run("engines.writeFromElsewhere");
     bob.wait_text("from elsewhere");
-    cem.run("await hover('.line', 'lunch'); await click('.toolbar button', '👍'); await sees('.reactions', '👍')");
+    cem.run("engines.reactToLunch");
     bob.send(&format!("/share {}", chart.display()));
-    cem.run("await until(`document.querySelector('.line img')?.naturalWidth === 1`)");
-    cem.run("await click('.line img'); await sees('dialog img'); await evaluate('history.back()'); await until('!dialog.open')");
+    cem.run("engines.waitForImage");
+    cem.run("engines.openImageAndGoBack");
 
     server.process.kill9();
-    cem.run("await sees('#offline'); await click('#text'); await type('while down\\n')");
+    cem.run("engines.writeWhileDown");
     server.process.begin_again();
     bob.wait_text("while down");
-    cem.run("await sees('.line', 'while down'); await until('offline.hidden')");
+    cem.run("engines.waitUntilReconnected");
 }
 
 #[test]
@@ -44,32 +47,27 @@ fn short_round_in_webkit() {
 /// `tests/web/oldest.js` checks all sources for what the oldest browsers lack. This runs the page without some of it.
 #[test]
 fn page_has_colours_and_reconnects_like_safari_15() {
-    let Some(lan) = skip::lan_or_skip(1).filter(|_| skip::browser_or_skip()) else { return };
+    let Some(lan) = skip::lan_or_skip(1) else { return };
+    if !skip::browser_or_skip() {
+        return;
+    }
     let mut server = Server::start(lan.host(0).chat("ann"), &[]);
     let mut ann = Browser::open(lan.host(0), "about:blank", DESKTOP);
-    ann.run(&format!(
-        "await page.addInitScript(() => {{
-            for (const [owner, name] of [[AbortSignal, 'timeout'], [AbortSignal, 'any'], [Promise, 'withResolvers'], [Object, 'groupBy'],
-                [Array.prototype, 'toSorted'], [HTMLFormElement.prototype, 'requestSubmit'], [window, 'requestIdleCallback']]) delete owner[name];
-        }});
-        await page.route('**/style.css', async (route) => {{
-            const sheet = await (await route.fetch()).text();
-            await route.fulfill({{contentType: 'text/css', body: sheet.replace(/light-dark\\(|color-mix\\(|:dir\\(/g, 'unknown-$&')}});
-        }});
-        await page.goto({}); await say('before'); await line('before').waitFor()",
-        js(&server.url)
-    ));
+
+    ann.run("browsers.imitateSafari15");
+    ann.goto(&server.url);
+    ann.say("before");
+    ann.wait_line("before");
     for (scheme, colour) in [("dark", "rgb(31, 34, 42)"), ("light", "rgb(244, 245, 248)")] {
-        ann.run(&format!(
-            "await page.emulateMedia({{colorScheme: '{scheme}'}});
-            await page.waitForFunction(() => getComputedStyle(sidebar).backgroundColor === '{colour}')"
-        ));
+        ann.run_with("common.setColourScheme", json!([scheme]));
+        ann.run_with("browsers.waitForSidebarColour", json!([colour]));
     }
-    ann.expect("return page.isVisible('#too-old')", false);
+    ann.expect_with("common.isVisible", json!(["#too-old"]), false);
     server.process.kill9();
-    ann.run("await page.locator('#offline').waitFor(); await say('after')");
+    ann.wait_visible("#offline");
+    ann.say("after");
     server.process.begin_again();
-    ann.run("await line('after').waitFor()");
+    ann.wait_line("after");
 }
 
 #[test]
@@ -80,33 +78,34 @@ fn control_that_is_first_used_without_a_connection_works() {
     let machine = Machine::loopback();
     let mut server = Server::on_loopback(machine.chat("ann"));
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
-    ann.run(
-        "await page.waitForFunction(() =>
-            lazy.content.split(' ').every((name) => performance.getEntriesByType('resource').some((it) => it.name.endsWith(name))))",
-    );
+
+    ann.run("browsers.waitForLazyModules");
     server.process.kill9();
-    ann.run("await page.locator('#offline').waitFor(); await page.click('#rename'); await page.locator('dialog input').waitFor()");
+    ann.wait_visible("#offline");
+    ann.click_on("#rename");
+    ann.wait_visible("dialog input");
 }
 
 #[test]
 fn assets_are_compressed_and_cached_under_their_version() {
     let server = Server::on_loopback(Machine::loopback().chat("ann"));
-    let address = parts(&server.url).0;
+    let address = address_of(&server.url);
     let (_, index) = request(address, "GET /", &[]);
-    assert!(index.contains("cache-control: no-store") && !index.contains("{assets}"), "{index}");
+    assert!(index.contains("cache-control: no-store"), "{index}");
+    assert!(!index.contains("{assets}"), "{index}");
     let named: Vec<&str> = index.split('"').filter(|part| part.starts_with("assets/")).collect();
     assert!(named.iter().any(|path| path.ends_with("/transcript/line.js")), "imports are preloaded: {index}");
     for path in named.iter().filter(|path| path.ends_with(".js") || path.ends_with(".css")) {
         let get = |codings: &str| request(address, &format!("GET /{path}"), &[&format!("Accept-Encoding: {codings}")]);
         let (status, compressed) = get("br, gzip;q=0.8");
-        assert!(
-            status == 200 && compressed.contains("content-encoding: gzip") && compressed.contains("immutable"),
-            "{path}"
-        );
+        assert_eq!(status, 200, "{path}");
+        assert!(compressed.contains("content-encoding: gzip"), "{path}");
+        assert!(compressed.contains("immutable"), "{path}");
         for codings in ["identity", "gzip;q=0"] {
-            assert!(!get(codings).1.contains("content-encoding"), "{path} with {codings}");
+            let (_, plain) = get(codings);
+            assert!(!plain.contains("content-encoding"), "{path} with {codings}");
         }
     }
-    assert_eq!(request(address, "GET /assets/0/main.js", &[]).0, 404, "another version's file is not this one's");
-    assert!(request(address, "GET /main.js", &[]).1.contains("cache-control: no-store"));
+    assert_eq!(status_of(address, "GET /assets/0/main.js", &[]), 404, "another version's file is not this one's");
+    assert!(response_to(address, "GET /main.js", &[]).contains("cache-control: no-store"));
 }

@@ -6,27 +6,20 @@ use serde_json::json;
 use super::*;
 use crate::private::run;
 
-/// Opens a second WebSocket of the page. All that arrives on it is in `heard`.
+/// Opens a second WebSocket of the page. The step `calls.heard` returns all that has arrived on it.
 pub(super) fn connect(browser: &mut Browser) {
-    browser.run(
-        "await page.waitForSelector('#text'); await page.evaluate(async () => {
-            Object.assign(window, {heard: [], own: new WebSocket(`${location.origin.replace('http', 'ws')}/socket`)});
-            own.addEventListener('message', ({data}) => heard.push(data));
-            await new Promise((resolve) => own.onopen = resolve);
-        })",
-    );
+    browser.run("calls.connect");
 }
 
 /// Returns the whole answer to a call. Waits while a guest asks too often.
 #[track_caller]
 pub(super) fn call(browser: &mut Browser, request: Value) -> Value {
-    let script = format!(
-        "return page.evaluate((request) => new Promise((resolve) => {{
-            own.onmessage = ({{data}}) => JSON.parse(data).id && resolve(JSON.parse(data));
-            own.send(JSON.stringify({{id: 1, ...request}}));
-        }}), {request})"
-    );
-    std::iter::repeat_with(|| browser.run(&script)).find(|answer| answer["problem"]["code"] != "rate-limit").unwrap()
+    loop {
+        let answer = browser.run_with("calls.call", json!([request]));
+        if answer["problem"]["code"] != "rate-limit" {
+            return answer;
+        }
+    }
 }
 
 /// Returns the verb of each operation of the node and of the page, and whether it is declared for guests.
@@ -61,12 +54,16 @@ fn guest_reaches_no_other_room_or_operation() {
     let mut cem = Browser::open(&machine, &server.guest_url, PHONE);
     join(&mut cem, "Cem");
     connect(&mut cem);
-    let (key, operations) = ("0".repeat(80), declared());
+    let key = "0".repeat(80);
+    let operations = declared();
     assert!(operations.len() > 70, "{operations:?}");
     for (verb, _) in &operations {
         let is_for_guests = operations.contains(&(verb.clone(), true));
-        let rooms = [json!("other"), json!("p/team"), Value::Null, json!("general")];
-        for room in &rooms[..if is_for_guests { 3 } else { 4 }] {
+        let mut forbidden_rooms = vec![json!("other"), json!("p/team"), Value::Null];
+        if !is_for_guests {
+            forbidden_rooms.push(json!("general"));
+        }
+        for room in &forbidden_rooms {
             let request = json!({
                 "do": verb, "room": room, "key": key, "keys": [key], "words": "before", "line": "/crash",
                 "author": "0".repeat(64), "draft": {"kind": "text", "text": "x"}, "input": {"line": "x"},
@@ -86,23 +83,29 @@ fn guest_reaches_no_other_room_or_operation() {
         "/mute ann",
     ];
     let posts = [json!({"do": "set-nick", "nick": "Ann"}), json!({"do": "set-topic", "text": "x"})];
-    for input in lines.map(|line| json!({"line": line})).into_iter().chain(posts.map(|post| json!({"post": post}))) {
+    let lines = lines.map(|line| json!({"line": line}));
+    let posts = posts.map(|post| json!({"post": post}));
+    for input in lines.into_iter().chain(posts) {
         let answer = call(&mut cem, json!({"do": "submit", "room": "general", "input": input}));
         assert_eq!(answer["problem"]["code"], "forbidden", "{input}");
     }
 
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
-    cem.run("await say('/me waves')");
-    ann.run("await line('waves').waitFor(); await say('/mute Cem (guest)'); await page.locator('.muted').waitFor()");
+
+    cem.say("/me waves");
+    ann.wait_line("waves");
+    ann.say("/mute Cem (guest)");
+    ann.wait_visible(".muted");
     for room in ["other", "p/team"] {
         run(&launch, &["send", room, "elsewhere"]);
     }
-    cem.run("await say('from the guest'); await page.waitForFunction(() => heard.join().includes('from the guest'))");
+    cem.say("from the guest");
+    cem.run_with("calls.waitToHear", json!(["from the guest"]));
     let lines = call(&mut cem, json!({"do": "lines", "room": "general"}))["answer"]["lines"].take();
     let keys: Vec<&Value> = lines.as_array().unwrap().iter().map(|line| &line["key"]).collect();
     call(&mut cem, json!({"do": "refresh", "room": "general", "keys": keys}));
     call(&mut cem, json!({"do": "about", "room": "general"}));
-    let heard = cem.run("return page.evaluate('heard.join()')").as_str().unwrap().to_owned();
+    let heard = cem.run("calls.heard").as_str().unwrap().to_owned();
     for secret in [
         "reload",
         "other",
@@ -111,7 +114,7 @@ fn guest_reaches_no_other_room_or_operation() {
         r#""muted":true"#,
         "stored",
         r#""settled":false"#,
-        parts(&server.url).1,
+        secret_of(&server.url),
     ] {
         assert!(!heard.contains(secret), "{secret}: {heard}");
     }
@@ -124,19 +127,23 @@ fn calls_of_the_preview_keep_their_answers() {
         return;
     }
     let machine = Machine::loopback();
-    let (server, bob) = (Server::on_loopback(machine.chat("ann")), machine.chat("bob").room("general").start());
+    let server = Server::on_loopback(machine.chat("ann"));
+    let bob = machine.chat("bob").room("general").start();
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
+
     bob.say("lunch?");
-    ann.run("await line('lunch?').waitFor()");
+    ann.wait_line("lunch?");
     connect(&mut ann);
     let mut ask = |verb: &str, mut request: Value| {
-        (request["do"], request["room"]) = (verb.into(), "general".into());
+        request["do"] = verb.into();
+        request["room"] = "general".into();
         let mut answer = call(&mut ann, request);
         assert!(answer.get("answer").is_some(), "{verb}: {answer}");
         answer["answer"].take()
     };
     let unread = ask("unread", json!({"after": "0".repeat(80)}));
-    let (lunch, text) = (&unread[0]["key"], &unread[0]["text"]);
+    let lunch = &unread[0]["key"];
+    let text = &unread[0]["text"];
     assert_eq!(text, "lunch?");
     let draft = json!({"kind": "text", "text": "yes", "to": lunch});
     let reply = ask("post", json!({"draft": draft}));
@@ -157,7 +164,7 @@ fn calls_of_the_preview_keep_their_answers() {
     let text = json!({"do": "command", "room": "general", "line": "no command"});
     assert_eq!(call(&mut ann, text)["problem"]["code"], "usage");
     bob.send("/nick Robert");
-    ann.run("await page.waitForFunction(() => heard.join().includes('\"named\"'))");
+    ann.run_with("calls.waitToHear", json!(["\"named\""]));
 
     // The user's latest line would be another one now.
     let input = json!({"line": "/delete"});
@@ -179,14 +186,7 @@ fn last_room_that_the_page_shows_is_the_one_that_is_pushed() {
     call(&mut ann, json!({"do": "press", "room": null, "button": {"do": "join", "room": "other"}}));
     for (first, last) in [("general", "other"), ("other", "general")] {
         let calls = [first, last].map(|room| json!({"id": 2, "do": "show", "room": room, "visible": true}));
-        ann.run(&format!(
-            "await page.evaluate((calls) => {{
-                heard.length = 0;
-                for (const call of calls) own.send(JSON.stringify(call));
-            }}, {})",
-            json!(calls)
-        ));
-        let shown = "return page.evaluate(() => heard.map((text) => JSON.parse(text)).findLast(({push}) => push === 'about')?.room)";
-        ann.expect(shown, last);
+        ann.run_with("calls.sendAtOnce", json!([calls]));
+        ann.expect("calls.lastPushedRoom", last);
     }
 }

@@ -10,33 +10,46 @@ use crate::{
     tui::{SIZE, enter, sit},
 };
 
+/// Sends a text with the button, as one does on a phone.
+#[track_caller]
+fn send(phone: &mut Browser, text: &str) {
+    phone.fill("#text", text);
+    phone.click("Send");
+}
+
 #[test]
 #[ignore = "slow"]
 fn page_terminal_and_guest_talk_and_exchange_an_image() {
-    let Some(lan) = skip::lan_or_skip(3).filter(|_| skip::browser_or_skip()) else { return };
+    let Some(lan) = skip::lan_or_skip(3) else { return };
+    if !skip::browser_or_skip() {
+        return;
+    }
     let mut server = Server::start(lan.host(0).chat("ann"), &["--guests", "general"]);
     assert!(server.guest_url.starts_with(&format!("http://{}:7661/", lan.address(0))), "{}", server.guest_url);
     let launch = lan.host(1).chat("bob").room("general");
-    let (chart, photo) = (file(&launch, "chart.gif", GIF), file(&launch, "写真.gif", &[GIF, b"more"].concat()));
+    let chart = file(&launch, "chart.gif", GIF);
+    let photo = file(&launch, "写真.gif", &[GIF, b"more"].concat());
     let bob = sit(launch.clone().options(["--download-dir", chart.with_extension("").to_str().unwrap()]), SIZE);
     let mut ann = Browser::open(lan.host(0), &server.url, DESKTOP);
     let mut cem = Browser::open(lan.host(2), &server.guest_url, PHONE);
-    cem.run("await page.waitForSelector('#name')");
+
+    cem.wait_any("#name");
     assert_accessible(&mut cem);
-    cem.expect("return page.evaluate('isSecureContext')", false);
+
+    cem.expect("guests.isSecure", false);
     join(&mut cem, "Cem");
 
-    ann.run("await say('from the page')");
+    ann.say("from the page");
     bob.wait_text("from the page");
     enter(&bob, &format!("/share {} from the terminal", chart.display()));
-    cem.run(
-        "await line('from the page').waitFor(); await line('from the terminal').waitFor(); await say('from the phone')",
-    );
+    cem.wait_line("from the page");
+    cem.wait_line("from the terminal");
+    cem.say("from the phone");
     bob.wait("the guest", |screen| screen.contains("from the phone") && screen.contains("Cem (guest)"));
-    let path = js(photo.to_str().unwrap());
-    cem.run(&format!("await page.setInputFiles('#picker', {path}); await click('Share')"));
+    cem.pick_files(&[&photo]);
+    cem.click("Share");
     for page in [&mut ann, &mut cem] {
-        page.run("await page.waitForFunction(() => [...document.querySelectorAll('.picture img')].filter((i) => i.naturalWidth).length == 2)");
+        page.run("guests.waitForBothPictures");
         assert_accessible(page);
     }
     bob.wait_text("[file] 写真.gif");
@@ -46,18 +59,24 @@ fn page_terminal_and_guest_talk_and_exchange_an_image() {
 
     // What is written while the node is down arrives once, and the guest stays the same author.
     server.process.kill9();
-    cem.run("await page.locator('#offline').waitFor(); await say('while down'); await say('while down')");
+    cem.wait_visible("#offline");
+    cem.say("while down");
+    cem.say("while down");
     // A reload would fail, and the browser's error page can come late enough to cancel the next navigation.
-    cem.run("await page.goto('about:blank')");
+    cem.goto("about:blank");
     server.process.begin_again();
     server.process.wait_for("its URL", PATIENCE, |event| is(event, "web"));
-    cem.run(&format!("await page.goto({}); await say('last')", js(&server.guest_url)));
-    let texts = ann.run("await line('last').waitFor(); return texts()");
+    cem.goto(&server.guest_url);
+    cem.say("last");
+    ann.wait_line("last");
+    let texts = ann.run("common.lineTexts");
     assert!(texts.to_string().ends_with(r#""from the phone","while down","while down","last"]"#), "{texts}");
     let members = lan.host(0).chat("ann").room("general").start().ask("/who", "members")["members"].clone();
     let guests: Vec<&Value> =
         members.as_array().unwrap().iter().filter(|member| member["nick"] == "Cem (guest)").collect();
-    assert!(guests.len() == 1 && guests[0]["forked"] == false && guests[0]["messages"] == 6, "{members}");
+    assert_eq!(guests.len(), 1, "{members}");
+    assert_eq!(guests[0]["forked"], false, "{members}");
+    assert_eq!(guests[0]["messages"], 6, "{members}");
 }
 
 #[test]
@@ -69,23 +88,27 @@ fn host_removes_a_guest_and_renews_the_code() {
     let machine = Machine::loopback();
     let server = Server::on_loopback(machine.chat("ann"));
     let bob = machine.chat("bob").room("general").start();
-    let (mut ann, mut cem) =
-        (Browser::open(&machine, &server.url, DESKTOP), Browser::open(&machine, &server.guest_url, PHONE));
+    let mut ann = Browser::open(&machine, &server.url, DESKTOP);
+    let mut cem = Browser::open(&machine, &server.guest_url, PHONE);
     join(&mut cem, "Cem");
-    cem.run("await say('hello')");
+    cem.say("hello");
     ask_until(&bob, "/history", "history", |history| history.to_string().contains("Cem (guest)"));
     let to_guest = bob.ask(&format!("/msg {} psst", bob.wait_text("hello").author), "error");
     assert!(to_guest["message"].as_str().unwrap().contains("guest"), "{to_guest}");
 
-    ann.run("await click('Settings'); await click('Guests'); await page.getByText(/online$/).waitFor()");
+    ann.click("Settings");
+    ann.click("Guests");
+    ann.run("guests.waitForGuestOnline");
     assert_accessible(&mut ann);
-    ann.run("const old = await page.innerText('dialog pre'); await click('Make a new code'); await page.getByText(old).waitFor({state: 'detached'})");
-    cem.run("await say('still in'); await line('still in').waitFor()");
-    ann.run("await click('Remove')");
-    cem.run("await page.getByText('no longer signed in').waitFor()");
-    let again = "await page.getByText('code is no longer valid').waitFor()";
-    cem.run(&format!("await page.goto({}); {again}", js(&server.guest_url)));
-    cem.run(&format!("await page.goto({})", ann.run("return page.innerText('dialog pre')")));
+
+    ann.run("guests.renewCode");
+    cem.say("still in");
+    cem.wait_line("still in");
+    ann.click("Remove");
+    cem.wait_text("no longer signed in");
+    cem.goto(&server.guest_url);
+    cem.wait_text("code is no longer valid");
+    cem.goto(&ann.text_of("dialog pre"));
     join(&mut cem, "Cem");
 }
 
@@ -100,8 +123,8 @@ fn code_and_guests_belong_to_one_room() {
     for (room, status) in [("staff", 401), ("workshop", 204)] {
         let mut server = Server::with_guests(launch.clone(), room);
         let (address, own_code) = parts(&server.guest_url);
-        assert_eq!([request(address, &join, &[]).0, request(address, "GET /session", &[&guest]).0], [status; 2]);
-        assert_eq!(request(address, &format!("POST /join?code={own_code}&name=Dee"), &[]).0, 204);
+        assert_eq!([status_of(address, &join, &[]), status_of(address, "GET /session", &[&guest])], [status; 2]);
+        assert_eq!(status_of(address, &format!("POST /join?code={own_code}&name=Dee"), &[]), 204);
         server.process.stop();
     }
 }
@@ -109,17 +132,23 @@ fn code_and_guests_belong_to_one_room() {
 #[test]
 fn only_a_valid_code_names_room_and_host() {
     let server = Server::with_guests(Machine::loopback().chat("ann"), "workshop");
-    let ((own, token), (address, code)) = (parts(&server.url), parts(&server.guest_url));
+    let (own, token) = parts(&server.url);
+    let (address, code) = parts(&server.guest_url);
     let (status, shown) = request(address, &format!("GET /join?code={code}"), &[]);
-    assert!(status == 200 && shown.contains(r#""room":"workshop""#) && shown.contains(r#""host":"ann""#), "{shown}");
+    assert_eq!(status, 200, "{shown}");
+    assert!(shown.contains(r#""room":"workshop""#), "{shown}");
+    assert!(shown.contains(r#""host":"ann""#), "{shown}");
     for (address, code, expected) in [(address, "", 401), (address, token, 401), (own, code, 404)] {
         let (status, shown) = request(address, &format!("GET /join?code={code}"), &[]);
-        assert!(status == expected && !shown.contains("workshop"), "{shown}");
+        assert_eq!(status, expected, "{shown}");
+        assert!(!shown.contains("workshop"), "{shown}");
     }
     let guest = cookie(request(address, &format!("POST /join?code={code}&name=Cem"), &[]));
-    let sign_out = |headers: &[&str]| request(address, "POST /sign-out", headers).0;
-    let statuses = [&[][..], &[&*guest, "Origin: http://example.org"], &[&*guest], &[&*guest]].map(sign_out);
-    assert_eq!(statuses, [401, 403, 204, 401]);
+    let sign_out = |headers: &[&str]| status_of(address, "POST /sign-out", headers);
+    assert_eq!(sign_out(&[]), 401);
+    assert_eq!(sign_out(&[&guest, "Origin: http://example.org"]), 403);
+    assert_eq!(sign_out(&[&guest]), 204);
+    assert_eq!(sign_out(&[&guest]), 401);
 }
 
 #[test]
@@ -133,43 +162,49 @@ fn guest_renames_themselves_and_signs_out() {
     let mut server = Server::on_loopback(launch.clone());
     let bob = machine.chat("bob").room("general").start();
     let mut cem = Browser::open_on_phone(&machine, &server.guest_url);
-    cem.run("await page.getByRole('heading', {name: 'Join general'}).waitFor(); await page.getByText('<b>Ann</b> invites you').waitFor()");
+
+    cem.run_with("guests.waitForHeading", json!(["Join general"]));
+    cem.wait_text("<b>Ann</b> invites you");
     assert_accessible(&mut cem);
     join(&mut cem, "Cem");
-    let send = "const send = async (text) => (await page.fill('#text', text), click('Send'));";
-    cem.run(&format!(
-        "{send} await send('/nick {}'); await page.getByText('1 to 24 characters').waitFor()",
-        "x".repeat(25)
-    ));
-    cem.run(&format!("{send} await send('/nick Cemal (guest)'); await send('one')"));
+    send(&mut cem, &format!("/nick {}", "x".repeat(25)));
+    cem.wait_text("1 to 24 characters");
+    send(&mut cem, "/nick Cemal (guest)");
+    send(&mut cem, "one");
     assert_eq!(bob.wait_text("one").nick, "Cemal (guest)");
-    cem.run("await click('Rooms'); await click('You are Cemal'); await page.waitForSelector('dialog input')");
+    cem.click("Rooms");
+    cem.click("You are Cemal");
+    cem.wait_any("dialog input");
     assert_accessible(&mut cem);
-    cem.run(&format!(
-        "{send} await page.keyboard.type('<i>C</i>'); await click('Change'); await page.locator('dialog').waitFor({{state: 'hidden'}});
-        await send('two')"
-    ));
+
+    cem.type_text("<i>C</i>");
+    cem.click("Change");
+    cem.wait_hidden("dialog");
+    send(&mut cem, "two");
     assert_eq!(bob.wait_text("two").nick, "<i>C</i> (guest)");
     ask_until(&bob, "/who", "members", |members| members.to_string().contains("<b>Ann</b>"));
 
     // Cookies belong to a host, not to a port.
     server.process.stop();
     let server = Server::on_loopback(launch);
-    cem.run(&format!(
-        "await page.goto({}); await page.fill('#text', 'a draft'); await (await context.newPage()).goto(page.url());
-        await context.pages()[1].waitForSelector('#text'); await page.bringToFront();
-        await click('Rooms'); await page.getByText('You are <i>C</i>').waitFor(); await click('Settings'); await click('Sign out');
-        await page.getByText('cannot come back as the same person').waitFor()",
-        js(&server.guest_url)
-    ));
+    cem.goto(&server.guest_url);
+    cem.fill("#text", "a draft");
+    cem.run("guests.openSecondTab");
+    cem.click("Rooms");
+    cem.wait_text("You are <i>C</i>");
+    cem.click("Settings");
+    cem.click("Sign out");
+    cem.wait_text("cannot come back as the same person");
     assert_accessible(&mut cem);
-    let kept = cem.run(
-        "await click('Sign out'); await page.getByText('You have signed out').waitFor();
-        await context.pages()[1].waitForSelector('#login'); return page.evaluate('JSON.stringify(localStorage)')",
-    );
+
+    cem.click("Sign out");
+    cem.wait_text("You have signed out");
+    cem.run("guests.waitUntilSecondTabIsSignedOut");
+    let kept = cem.run("common.storedLocally");
     assert!(!kept.to_string().contains("a draft"), "{kept}");
-    cem.run(&format!("await page.goto({}); await page.waitForSelector('#name')", js(&server.guest_url)));
-    cem.run(&format!("await page.goto({})", js(&server.url)));
+    cem.goto(&server.guest_url);
+    cem.wait_any("#name");
+    cem.goto(&server.url);
     calls::connect(&mut cem);
     assert_eq!(calls::call(&mut cem, json!({"do": "guests"}))["answer"]["guests"], json!([]));
 }
@@ -189,11 +224,13 @@ fn guest_search_tells_nothing_of_other_rooms_or_mutes() {
     run(&launch, &["send", "general", "lunch <b>here</b>"]);
     let mut cem = Browser::open(&machine, &server.guest_url, DESKTOP);
     join(&mut cem, "Cem");
-    cem.run("await say('lunch for me'); await line('lunch for me').waitFor()");
+    cem.say("lunch for me");
+    cem.wait_line("lunch for me");
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
-    ann.run(
-        "await line('lunch for me').waitFor(); await say('/mute Cem (guest)'); await page.locator('.muted').waitFor()",
-    );
+
+    ann.wait_line("lunch for me");
+    ann.say("/mute Cem (guest)");
+    ann.wait_visible(".muted");
     calls::connect(&mut ann);
     while calls::call(&mut ann, json!({"do": "search", "words": "lunch"}))["answer"]["hits"][3].is_null() {}
 
@@ -209,11 +246,8 @@ fn guest_search_tells_nothing_of_other_rooms_or_mutes() {
         ("elsewhere", &[]),
     ] {
         let hits = search(words)["answer"].take();
-        assert_eq!(
-            Vec::from_iter(hits.as_array().unwrap().iter().map(|hit| &hit["line"]["text"])),
-            expected,
-            "{words}"
-        );
+        let texts: Vec<&Value> = hits.as_array().unwrap().iter().map(|hit| &hit["line"]["text"]).collect();
+        assert_eq!(texts, expected, "{words}");
     }
     let refusal = search("lunch in:nowhere");
     assert_eq!(refusal["problem"]["message"], "you can search only in general");
@@ -222,10 +256,14 @@ fn guest_search_tells_nothing_of_other_rooms_or_mutes() {
     }
     assert!(search(" ")["problem"].is_object());
 
-    let hits = "await page.locator('.hit').first().waitFor(); return page.locator('.hit').count()";
-    assert_eq!(cem.run(&format!("await page.fill('#words', 'lunch'); await page.press('#words', 'Enter'); {hits}")), 2);
+    cem.fill("#words", "lunch");
+    cem.press_in("#words", "Enter");
+    cem.expect_count(".hit", 2);
     assert_accessible(&mut cem);
-    cem.run("await page.locator('.hit').getByText('<b>here</b>').click(); await say('/search from:Cem')");
-    cem.run("await page.getByRole('heading', {name: 'Search: from:Cem'}).waitFor()");
-    cem.expect(hits, 1);
+
+    cem.click_text_in(".hit", "<b>here</b>");
+    cem.say("/search from:Cem");
+    cem.run_with("guests.waitForHeading", json!(["Search: from:Cem"]));
+    cem.wait_any(".hit");
+    cem.expect_count(".hit", 1);
 }

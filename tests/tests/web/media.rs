@@ -6,14 +6,6 @@ use serde_json::json;
 use super::*;
 use crate::{common::pair, private::run};
 
-/// Script that makes a PNG file, for `setInputFiles`.
-const PNG: &str = "const png = async (name, width, height) => ({name, mimeType: 'image/png', buffer: Buffer.from(
-    await page.evaluate(([width, height]) => {
-        const canvas = Object.assign(document.createElement('canvas'), {width, height});
-        canvas.getContext('2d').fillRect(0, 0, width, height);
-        return canvas.toDataURL().split(',')[1];
-    }, [width, height]), 'base64')});";
-
 fn share(launch: &Launch, name: &str, content: &[u8]) {
     run(launch, &["share", "general", file(launch, name, content).to_str().unwrap()]);
 }
@@ -42,16 +34,11 @@ fn paste_takes_the_text_unless_that_only_names_the_file() {
     let server = Server::on_loopback(machine.chat("ann"));
     let options = json!({"permissions": ["clipboard-read", "clipboard-write"]});
     let mut ann = Browser::open_with(&machine, &server.url, DESKTOP, &options);
-    ann.run(
-        "await page.click('#text');
-        await page.evaluate(async () => {
-            const image = await new Promise((resolve) => document.createElement('canvas').toBlob(resolve));
-            const cells = new Blob(['a\\t1\\nb\\t2'], {type: 'text/plain'});
-            await navigator.clipboard.write([new ClipboardItem({'text/plain': cells, 'image/png': image})]);
-        });
-        await page.keyboard.press('Control+V');
-        await page.waitForFunction(() => text.value === 'a\\t1\\nb\\t2')",
-    );
+
+    ann.click_on("#text");
+    ann.run("media.copyCellsWithTheirImage");
+    ann.press("Control+V");
+    ann.wait_draft("a\t1\nb\t2");
     for (text, html, is_file) in [
         ("https://example.org/", "<table><tr><td>https://example.org/", false),
         ("Some words.", "<p>Some words.", false),
@@ -61,19 +48,10 @@ fn paste_takes_the_text_unless_that_only_names_the_file() {
         ("x-special/nautilus-clipboard\ncopy\nfile:///my%20cat.png\n", "", true),
         ("https://example.org/cat?size=2", "<img src=cat>", true),
     ] {
-        let script = format!(
-            "return page.evaluate(([plain, html]) => {{
-                const clipboardData = new DataTransfer();
-                clipboardData.items.add(new File(['x'], 'my cat.png'));
-                clipboardData.setData('text/plain', plain);
-                clipboardData.setData('text/html', html);
-                return !text.dispatchEvent(new ClipboardEvent('paste', {{clipboardData, bubbles: true, cancelable: true}}));
-            }}, {})",
-            json!([text, html])
-        );
-        assert_eq!(ann.run(&script), is_file, "{text}");
+        assert_eq!(ann.run_with("media.isPastedAsFile", json!([text, html])), is_file, "{text}");
         if is_file {
-            ann.run("await page.locator('.previews').getByText('my cat.png').waitFor(); await click('Cancel')");
+            ann.wait_text_in(".previews", "my cat.png");
+            ann.click("Cancel");
         }
     }
 }
@@ -88,50 +66,35 @@ fn previewed_images_are_shared_once_with_one_caption_and_open_in_the_viewer() {
     let launch = machine.chat("ann");
     let server = Server::on_loopback(launch.clone());
     let mut ann = Browser::open_on_phone(&machine, &server.url);
-    ann.run(&format!(
-        "{PNG} await say('ready'); await line('ready').waitFor();
-        await page.setInputFiles('#picker', [await png('icon.png', 32, 32), await png('<img src=x onerror=alert(1)>.png', 9, 9)]);
-        await page.setInputFiles('dialog [type=file]', [await png('wide.png', 2000, 1000), await png('tall.png', 500, 2000)]);
-        await page.waitForFunction(() => [...document.querySelectorAll('.thumbnail img')].filter((i) => i.naturalWidth).length == 4);
-        await page.getByLabel('Caption').fill('day one')"
-    ));
+
+    ann.say("ready");
+    ann.wait_line("ready");
+    ann.run("media.pickFourImages");
+    ann.fill_labelled("Caption", "day one");
     assert_accessible(&mut ann);
+
+    ann.click("Remove <img src=x onerror=alert(1)>.png");
     // The second file arrives, and its answer is lost.
-    ann.run(
-        "await click('Remove <img src=x onerror=alert(1)>.png');
-        await page.evaluate(() => {
-            const send = XMLHttpRequest.prototype.send;
-            XMLHttpRequest.prototype.send = function (file) {
-                if (file.name === 'wide.png') [this.onload, XMLHttpRequest.prototype.send] = [this.onerror, send];
-                send.call(this, file);
-            };
-        });
-        await click('Share'); await page.getByText('The upload of wide.png has failed').waitFor();
-        await click('Share'); await page.locator('dialog').waitFor({state: 'hidden'})",
-    );
+    ann.run("media.loseAnswerToWideImage");
+    ann.click("Share");
+    ann.wait_text("The upload of wide.png has failed");
+    ann.click("Share");
+    ann.wait_hidden("dialog");
     assert_eq!(listed(&launch, "general", "name"), ["icon.png", "wide.png", "tall.png"]);
     assert_eq!(listed(&launch, "general", "caption"), ["day one", "", ""]);
-    let sizes = ann.run(
-        "await page.waitForFunction(() => document.querySelectorAll('.picture:not(.loading)').length == 3);
-        const [icon, wide, tall] = await page.$$eval('.picture img', (all) => all.map(({width, height}) => ({width, height})));
-        return [icon, wide.width < 360, Math.round(wide.width / wide.height), tall]",
-    );
-    assert_eq!(sizes, json!([{"width": 32, "height": 32}, true, 2, {"width": 75, "height": 300}]));
+    let sizes = ann.run("media.pictureSizes");
+    assert_eq!(sizes["icon"], json!({"width": 32, "height": 32}));
+    assert_eq!(sizes["wideFits"], true);
+    assert_eq!(sizes["wideRatio"], 2);
+    assert_eq!(sizes["tall"], json!({"width": 75, "height": 300}));
 
-    ann.run("await page.getByAltText('wide.png').tap(); await page.getByText('2 of 3').waitFor()");
+    ann.run("media.tapWideImage");
+    ann.wait_text("2 of 3");
     assert_accessible(&mut ann);
-    let saved = ann.run(
-        "const shows = (name) => page.locator('.stage').getByAltText(name).waitFor();
-        await page.keyboard.press('ArrowLeft'); await shows('icon.png');
-        await page.keyboard.press('ArrowLeft'); await click('Next image'); await shows('wide.png');
-        const input = await context.newCDPSession(page);
-        for (const [type, x] of [['touchStart', 280], ['touchMove', 200], ['touchMove', 100], ['touchEnd']])
-            await input.send('Input.dispatchTouchEvent', {type, touchPoints: x ? [{x, y: 350}] : []});
-        await shows('tall.png');
-        const [download] = await Promise.all([page.waitForEvent('download'), page.getByRole('link', {name: 'Download'}).press('Enter')]);
-        await page.keyboard.press('Escape'); await page.locator('dialog').waitFor({state: 'hidden'});
-        return download.suggestedFilename()",
-    );
+
+    ann.run("media.browseByKeysAndButton");
+    ann.run("media.swipeToTallImage");
+    let saved = ann.run("media.downloadAndCloseViewer");
     assert_eq!(saved, "tall.png");
 }
 
@@ -143,14 +106,18 @@ fn large_photo_is_fetched_when_it_stays_in_view() {
     }
     let machine = Machine::loopback();
     let start = |name| machine.chat(name).room("general").options(["--file-quota", "13000000"]).start();
-    let (ann, mut bob, cem) = (start("ann"), start("bob"), start("cem"));
+    let ann = start("ann");
+    let mut bob = start("bob");
+    let cem = start("cem");
     ann.wait_peers(2);
     let photo = |chat: &Chat, name: &str, size: usize| {
         share(chat.launch(), name, &[GIF, name.as_bytes(), &vec![0; size]].concat());
         ann.wait_for(name, PATIENCE, |event| is(event, "file") && event["name"] == name);
     };
     let talk = |topic: &str| {
-        (0..30).for_each(|number| bob.say(&format!("{topic} {number}.")));
+        for number in 0..30 {
+            bob.say(&format!("{topic} {number}."));
+        }
         ann.wait_text(&format!("{topic} 29."));
     };
     talk("before");
@@ -170,20 +137,16 @@ fn large_photo_is_fetched_when_it_stays_in_view() {
 
     let server = Server::start(machine.chat("ann"), &["--port", "0"]);
     let mut page = Browser::open(&machine, &server.url, (1280, 600));
+
+    page.wait_line("passed.gif");
+    page.wait_line("seen.gif");
+    page.say("/mute cem");
+    page.wait_visible(".muted");
     // The page's clock stands still, so that the scroll is fast on any machine.
-    page.run(
-        "await line('passed.gif').waitFor(); await line('seen.gif').waitFor();
-        await say('/mute cem'); await page.locator('.muted').waitFor();
-        await page.clock.install({time: Date.now()}); await page.clock.pauseAt(Date.now() + 5000);
-        for (const name of ['passed.gif', 'over-quota.gif']) await line(name).evaluate((line) => new Promise((resolve) => {
-            new IntersectionObserver((entries) => entries.at(-1).isIntersecting && resolve()).observe(line);
-            line.scrollIntoView({block: 'center'});
-        }));
-        await page.clock.resume();
-        await page.locator('.picture:not(.loading)').getByAltText('seen.gif').waitFor();
-        await line('over-quota.gif').getByRole('button', {name: 'Get file'}).click();
-        await page.getByText('raise --file-quota').waitFor()",
-    );
+    page.run("media.scrollPastPhotoWithClockStopped");
+    page.run("media.waitForSeenPhoto");
+    page.run("media.getPhotoOverQuota");
+    page.wait_text("raise --file-quota");
     assert_eq!(listed(ann.launch(), "general", "state"), ["remote", "failed", "remote", "remote", "held"]);
 }
 
@@ -200,31 +163,17 @@ fn players_outlast_a_reaction_and_play_only_media() {
     share(ann.launch(), "broken.mp3", b"ID3\x03 and no more");
     share(bob.launch(), "song.wav", &wav());
     let mut page = Browser::open(&machine, &server.url, (1280, 1200));
-    page.run(
-        "for (const name of ['list.mp4', 'broken.mp3']) await line(name).getByText('cannot play it').waitFor();
-        const film = await page.evaluate(async () => {
-            const canvas = document.createElement('canvas');
-            const recorder = new MediaRecorder(canvas.captureStream(), {mimeType: 'video/webm'});
-            const parts = [], timer = setInterval(() => canvas.getContext('2d').fillRect(0, 0, 9, 9), 20);
-            await new Promise((resolve) => {
-                recorder.ondataavailable = ({data}) => (parts.push(data), parts.length == 5 && recorder.stop());
-                recorder.onstop = resolve;
-                recorder.start(50);
-            });
-            clearInterval(timer);
-            return [...new Uint8Array(await new Blob(parts).arrayBuffer())];
-        });
-        await page.setInputFiles('#picker', {name: 'film.webm', mimeType: 'video/webm', buffer: Buffer.from(film)});
-        await click('Share');
-        await page.waitForFunction(() => document.querySelector('#log video')?.videoWidth == 300);
-        await page.waitForFunction(() => (window.song = document.querySelector('audio'))?.duration == 120);
-        await page.evaluate(() => (song.currentTime = 10, song.loop = true, song.play()));
-        await line('song.wav').hover(); await click('Thumbs up'); await page.locator('.reactions').waitFor()",
-    );
-    let state = "return page.evaluate(() => [song.isConnected, song.paused, song.currentTime >= 10])";
-    page.expect(state, json!([true, false, true]));
+
+    page.run("media.waitForUnplayableFiles");
+    page.run("media.recordAndShareFilm");
+    page.run("media.playSong");
+    page.hover_line("song.wav");
+    page.click("Thumbs up");
+    page.wait_visible(".reactions");
+    page.expect("media.songState", json!({"isOnPage": true, "isPaused": false, "keptPosition": true}));
     assert_accessible(&mut page);
-    page.run("await page.locator('#log video').evaluate((video) => video.play()); await page.waitForFunction(() => song.paused)");
+
+    page.run("media.playFilmUntilSongPauses");
 }
 
 #[test]
@@ -235,15 +184,12 @@ fn downloads_have_ranges_and_the_type_of_their_content() {
     let bearer = format!("Authorization: Bearer {token}");
     let path = |content: &[u8]| {
         share(&launch, "a.mp4", content);
-        let mut socket = std::os::unix::net::UnixStream::connect(launch.profile_dir().join("socket")).unwrap();
-        writeln!(socket, r#"{{"id":1,"do":"files","room":"general","count":1}}"#).unwrap();
-        let answer = serde_json::Deserializer::from_reader(socket).into_iter::<Value>().nth(1).unwrap().unwrap();
-        let key: distchat_node::Key = serde_json::from_value(answer["answer"]["files"][0]["key"].clone()).unwrap();
-        format!("/file?room=general&key={}", key.to_bytes().map(|byte| format!("{byte:02x}")).concat())
+        newest_file_path(&launch, "general")
     };
     let mut content: String = (0..400_000).map(|number| format!("{number:07} ")).collect();
     content.replace_range(..4, "fLaC");
-    let (song, size) = (path(content.as_bytes()), content.len());
+    let song = path(content.as_bytes());
+    let size = content.len();
     for (asked, status, range) in [
         ("0-1", 206, 0..2),
         ("70001-2900000", 206, 70_001..2_900_001),
@@ -265,13 +211,15 @@ fn downloads_have_ranges_and_the_type_of_their_content() {
                 416 => format!("content-range: bytes */{size}"),
                 _ => "accept-ranges: bytes".to_owned(),
             };
-            assert!(code == status && head.contains(&expected), "{asked}: {head}");
+            assert_eq!(code, status, "{asked}: {head}");
+            assert!(head.contains(&expected), "{asked}: {head}");
             assert!(code == 416 || head.contains(&format!("content-length: {}\r", range.len())), "{asked}: {head}");
-            assert!(body == if method == "GET" { &content[range.clone()] } else { "" }, "{method} {asked}");
+            let expected_body = if method == "GET" { &content[range.clone()] } else { "" };
+            assert!(body == expected_body, "{method} {asked}");
         }
     }
     let other = [&*bearer, "Range: bytes=0-1", "If-Range: \"other\""];
-    assert_eq!(request(address, &format!("GET {song}"), &other).0, 200);
+    assert_eq!(status_of(address, &format!("GET {song}"), &other), 200);
     for (content, media_type) in [
         (&b"\0\0\0\x18ftypisom"[..], Some("video/mp4")),
         (b"\0\0\0\x18ftypM4A ", Some("audio/mp4")),
@@ -284,7 +232,8 @@ fn downloads_have_ranges_and_the_type_of_their_content() {
         let target = format!("GET {}", path(content));
         let (_, saved) = request(address, &target, &[&bearer]);
         assert!(saved.contains(media_type.unwrap_or("application/octet-stream")), "{saved}");
-        assert!(saved.contains("attachment;") && saved.contains("sandbox;"), "{saved}");
+        assert!(saved.contains("attachment;"), "{saved}");
+        assert!(saved.contains("sandbox;"), "{saved}");
         let (played, _) = request(address, &format!("{target}&play=true"), &[&bearer]);
         assert_eq!(played, if media_type.is_some() { 200 } else { 415 });
     }
@@ -301,35 +250,35 @@ fn voice_note_goes_to_its_room_and_releases_the_microphone() {
     let server = Server::on_loopback(launch.clone());
     let options = json!({"args": ["--use-fake-device-for-media-stream", "--deny-permission-prompts"]});
     let mut ann = Browser::open_with(&machine, &server.url, DESKTOP, &options);
-    ann.run(
-        "await click('Record a voice note'); await page.getByText('The microphone is not allowed').waitFor();
-        await context.grantPermissions(['microphone']);
-        await page.evaluate(() => {
-            const open = navigator.mediaDevices.getUserMedia.bind(navigator.mediaDevices);
-            navigator.mediaDevices.getUserMedia = async (wanted) => (window.stream = await open(wanted));
-        });
-        await click('Record a voice note'); await page.getByRole('timer').waitFor()",
-    );
+
+    ann.click("Record a voice note");
+    ann.wait_text("The microphone is not allowed");
+    ann.run("media.allowAndWatchMicrophone");
+    ann.click("Record a voice note");
+    ann.run("media.waitForTimer");
     assert_accessible(&mut ann);
-    ann.run("await click('Discard')");
-    ann.expect("return page.evaluate(() => stream.active)", false);
-    ann.run(
-        "await click('Record a voice note'); await page.getByRole('timer').filter({hasNotText: /0:0[01]/}).waitFor();
-        await say('/join other'); await page.waitForFunction(() => !stream.active);
-        await page.waitForFunction(() => isFinite(document.querySelector('#recorder audio')?.duration));
-        await page.locator('#recorder audio').evaluate((audio) => audio.play())",
-    );
+
+    ann.click("Discard");
+    ann.expect("media.isMicrophoneOn", false);
+    ann.click("Record a voice note");
+    ann.run("media.waitForTwoRecordedSeconds");
+    ann.say("/join other");
+    ann.run("media.waitUntilMicrophoneIsOff");
+    ann.run("media.playRecording");
     assert_accessible(&mut ann);
-    ann.run(
-        "await click('Send the voice note'); await page.locator('#recorder').waitFor({state: 'detached'});
-        await say('/join general');
-        await page.waitForFunction(() => ((audio) => audio?.duration > 0 && isFinite(audio.duration))(document.querySelector('#log audio')))",
-    );
+
+    ann.click("Send the voice note");
+    ann.wait_detached("#recorder");
+    ann.say("/join general");
+    ann.run("media.waitForVoiceNote");
     let names = listed(&launch, "general", "name");
-    assert!(names.len() == 1 && names[0].starts_with("Voice note "), "{names:?}");
+    assert_eq!(names.len(), 1, "{names:?}");
+    assert!(names[0].starts_with("Voice note "), "{names:?}");
     assert_eq!(listed(&launch, "other", "name"), [""; 0]);
 
     // As on plain HTTP.
-    ann.run("await page.addInitScript(() => delete Navigator.prototype.mediaDevices); await page.reload(); await page.waitForSelector('#log audio')");
-    ann.expect("return page.locator('#record').count()", 0);
+    ann.run("media.removeMediaDevices");
+    ann.reload();
+    ann.wait_any("#log audio");
+    ann.expect_count("#record", 0);
 }

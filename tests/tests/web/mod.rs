@@ -19,6 +19,7 @@ mod proxy;
 mod reading;
 mod serving;
 mod state;
+mod steps;
 mod teams;
 mod text;
 mod touch;
@@ -28,7 +29,9 @@ use std::{
     fs,
     io::{Read, Write},
     net::TcpStream,
+    os::unix::net::UnixStream,
     path::PathBuf,
+    process::Command,
 };
 
 use distchat_tests::{Browser, Chat, Launch, PATIENCE, is};
@@ -67,7 +70,19 @@ impl Server {
 
 /// Returns the address and the secret in a URL.
 pub(crate) fn parts(url: &str) -> (&str, &str) {
-    (url.split('/').nth(2).unwrap(), url.split_once('=').unwrap().1)
+    let address = url.split('/').nth(2).unwrap();
+    let (_, secret) = url.split_once('=').unwrap();
+    (address, secret)
+}
+
+fn address_of(url: &str) -> &str {
+    let (address, _) = parts(url);
+    address
+}
+
+fn secret_of(url: &str) -> &str {
+    let (_, secret) = parts(url);
+    secret
 }
 
 /// Returns the status and the whole response. A `Host` among the headers replaces the right one.
@@ -77,19 +92,49 @@ pub(crate) fn request(address: &str, target: &str, headers: &[&str]) -> (u16, St
 
 fn request_with(address: &str, target: &str, headers: &[&str], body: &[u8]) -> (u16, String) {
     let host = format!("Host: {address}");
-    let host = (!headers.iter().any(|header| header.starts_with("Host"))).then_some(&*host);
-    let headers: Vec<&str> = headers.iter().copied().chain(host).collect();
+    let mut headers = headers.to_vec();
+    let has_host = headers.iter().any(|header| header.starts_with("Host"));
+    if !has_host {
+        headers.push(&host);
+    }
+
     let mut stream = TcpStream::connect(address).unwrap();
     write!(stream, "{target} HTTP/1.0\r\n{}\r\n\r\n", headers.join("\r\n")).unwrap();
     stream.write_all(body).unwrap();
     let mut response = Vec::new();
     stream.read_to_end(&mut response).unwrap();
     let response = String::from_utf8_lossy(&response).into_owned();
-    (response[9..12].parse().unwrap(), response)
+    let status = response.split(' ').nth(1).unwrap().parse().unwrap();
+    (status, response)
 }
 
+fn status_of(address: &str, target: &str, headers: &[&str]) -> u16 {
+    let (status, _) = request(address, target, headers);
+    status
+}
+
+fn response_to(address: &str, target: &str, headers: &[&str]) -> String {
+    let (_, response) = request(address, target, headers);
+    response
+}
+
+/// Returns the header that sends back the cookie which a response has set.
 fn cookie((_, response): (u16, String)) -> String {
-    format!("Cookie: {}", response.split("set-cookie: ").nth(1).unwrap().split(';').next().unwrap())
+    let (_, rest) = response.split_once("set-cookie: ").unwrap();
+    let cookie = rest.split(';').next().unwrap();
+    format!("Cookie: {cookie}")
+}
+
+/// Returns the path and query with which the page downloads the newest file of a room.
+fn newest_file_path(launch: &Launch, room: &str) -> String {
+    let mut socket = UnixStream::connect(launch.profile_dir().join("socket")).unwrap();
+    writeln!(socket, r#"{{"id":1,"do":"files","room":"{room}","count":1}}"#).unwrap();
+    let mut received = serde_json::Deserializer::from_reader(socket).into_iter::<Value>();
+    // The node's greeting comes first.
+    let answer = received.nth(1).unwrap().unwrap();
+    let key: distchat_node::Key = serde_json::from_value(answer["answer"]["files"][0]["key"].clone()).unwrap();
+    let hex = key.to_bytes().map(|byte| format!("{byte:02x}")).concat();
+    format!("/file?room={room}&key={hex}")
 }
 
 /// Returns a text as a JavaScript literal.
@@ -105,15 +150,24 @@ fn file(launch: &Launch, name: &str, content: &[u8]) -> PathBuf {
     path
 }
 
+/// Returns the path of a shell script, alone in its folder.
+fn script(launch: &Launch, name: &str, body: &str) -> PathBuf {
+    let source = file(launch, name, format!("#!/bin/sh\n{body}\n").as_bytes());
+    // Another test's child may have the file open for writing, and then it could not be run. A copy is closed.
+    let copy = source.with_file_name("bin").join(name);
+    let status = Command::new("install").arg("-D").args([&source, &copy]).status().unwrap();
+    assert!(status.success());
+    copy
+}
+
 #[track_caller]
 fn join(guest: &mut Browser, name: &str) {
-    guest.run(&format!(
-        "await page.fill('#name', {}); await click('Join'); await page.waitForSelector('#text')",
-        js(name)
-    ));
+    guest.fill("#name", name);
+    guest.click("Join");
+    guest.wait_any("#text");
 }
 
 #[track_caller]
 fn assert_accessible(browser: &mut Browser) {
-    assert_eq!(browser.run("return violations()"), Value::Array(Vec::new()));
+    assert_eq!(browser.violations(), Value::Array(Vec::new()));
 }

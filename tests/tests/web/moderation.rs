@@ -7,6 +7,12 @@ use super::calls::{call, connect};
 use super::*;
 use crate::tui::{SIZE, sit};
 
+/// Clicks a button in the toolbar of the line with this text.
+#[track_caller]
+fn use_tool(browser: &mut Browser, text: &str, button: &str) {
+    browser.run_with("moderation.useTool", json!([text, button]));
+}
+
 #[test]
 #[ignore = "slow"]
 fn host_deletes_one_line_and_then_all_of_a_guest_who_has_gone() {
@@ -19,26 +25,32 @@ fn host_deletes_one_line_and_then_all_of_a_guest_who_has_gone() {
     let bob = sit(machine.chat("bob").room("general"), SIZE);
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
     let mut cem = Browser::open(&machine, &server.guest_url, DESKTOP);
-    let tool = "const tool = async (text, name) => {
-        await line(text).hover(); await line(text).getByRole('button', {name, exact: true}).click();
-    };";
-    ann.run(&format!("{tool} await say('agenda'); await say('rules'); await tool('rules', 'Pin')"));
+
+    ann.say("agenda");
+    ann.say("rules");
+    use_tool(&mut ann, "rules", "Pin");
     join(&mut cem, "<i>Cem</i>");
-    let image = js(file(&launch, "spam.gif", GIF).to_str().unwrap());
-    cem.run(&format!(
-        "{tool} await tool('agenda', 'Pin'); await tool('rules', 'Thumbs up'); await say('spam one'); await say('spam two');
-        await line('spam two').waitFor(); await page.setInputFiles('#picker', {image}); await click('Share')"
-    ));
+    let image = file(&launch, "spam.gif", GIF);
+    use_tool(&mut cem, "agenda", "Pin");
+    use_tool(&mut cem, "rules", "Thumbs up");
+    cem.say("spam one");
+    cem.say("spam two");
+    cem.wait_line("spam two");
+    cem.pick_files(&[&image]);
+    cem.click("Share");
     bob.wait("all of it", |screen| ["spam one", "spam two", "spam.gif", "👍"].iter().all(|text| screen.contains(text)));
-    ann.run(&format!(
-        "{tool} await page.waitForSelector('.picture img'); await tool('spam one', 'Delete');
-        await page.locator('dialog').getByText('<i>Cem</i>').waitFor()"
-    ));
+    ann.wait_any(".picture img");
+    use_tool(&mut ann, "spam one", "Delete");
+    ann.wait_text_in("dialog", "<i>Cem</i>");
     assert_accessible(&mut ann);
-    ann.run("await click('Delete')");
+
+    ann.click("Delete");
     bob.wait("one deletion", |screen| !screen.contains("spam one") && screen.contains("spam two"));
-    cem.run("await page.getByText('spam one').waitFor({state: 'detached'}); await click('Settings'); await click('Sign out')");
-    cem.run("await page.locator('dialog').getByRole('button', {name: 'Sign out'}).click(); await page.getByText('You have signed out').waitFor()");
+    cem.wait_text_detached("spam one");
+    cem.click("Settings");
+    cem.click("Sign out");
+    cem.run("moderation.confirmSignOut");
+    cem.wait_text("You have signed out");
 
     // Neither a new token nor a line that a crash has cut short loses the guest.
     server.process.stop();
@@ -46,18 +58,18 @@ fn host_deletes_one_line_and_then_all_of_a_guest_who_has_gone() {
     let roster = launch.profile_dir().join("guests.jsonl");
     fs::write(&roster, fs::read_to_string(&roster).unwrap() + "\n{\"id\":").unwrap();
     let server = Server::start(launch, &["--port", "0"]);
-    ann.run(&format!(
-        "{tool} await page.goto({}); await tool('spam two', 'Delete'); await click('Delete all their messages…');
-        await page.getByText('Delete all messages of').waitFor(); await click('Delete');
-        await page.locator('dialog').waitFor({{state: 'hidden'}})",
-        js(&server.url)
-    ));
+    ann.goto(&server.url);
+    use_tool(&mut ann, "spam two", "Delete");
+    ann.click("Delete all their messages…");
+    ann.wait_text("Delete all messages of");
+    ann.click("Delete");
+    ann.wait_hidden("dialog");
     bob.wait("no trace", |screen| !screen.contains("spam") && !screen.contains("👍") && screen.contains("agenda"));
     connect(&mut ann);
     let lines = call(&mut ann, json!({"do": "lines", "room": "general"}))["answer"]["lines"].take();
     let shown = lines.as_array().unwrap().iter().map(|line| json!([line["text"], line["pinned"], line["file"]]));
     let gone = json!(["", false, null]);
-    assert_eq!(json!(Vec::from_iter(shown)), json!([["agenda", false, null], ["rules", true, null], gone, gone, gone]));
+    assert_eq!(shown.collect::<Value>(), json!([["agenda", false, null], ["rules", true, null], gone, gone, gone]));
     for request in [
         json!({"do": "delete-guest-lines", "author": lines[0]["author"]}),
         json!({"do": "delete-guest-line", "room": "general", "key": lines[0]["key"]}),
@@ -82,8 +94,8 @@ fn host_deletes_thousands_of_lines_once() {
 
     // The page would take a second for each.
     let saved: Value = serde_json::from_slice(&fs::read(launch.profile_dir().join("web.json")).unwrap()).unwrap();
-    let (id, author) =
-        (serde_json::from_value(saved["guests"][0]["id"].clone()).unwrap(), &saved["guests"][0]["author"]);
+    let id = serde_json::from_value(saved["guests"][0]["id"].clone()).unwrap();
+    let author = &saved["guests"][0]["author"];
     let data_dir = Some(machine.data_dir());
     tokio::runtime::Runtime::new().unwrap().block_on(async {
         let config = distchat_node::Config { profile: "ann".into(), data_dir, offline: true, ..Default::default() };
@@ -106,5 +118,6 @@ fn host_deletes_thousands_of_lines_once() {
         assert_eq!(call(&mut ann, json!({"do": verb, "author": author})), json!({"id": 1, "answer": null}));
     }
     assert_eq!(count(&mut ann), Some(before + LINES as u64));
-    ann.run("await page.getByText('spam').first().waitFor({state: 'detached'}); await line('stop that').waitFor()");
+    ann.run("moderation.waitUntilSpamIsGone");
+    ann.wait_line("stop that");
 }

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use distchat_tests::{Key, Machine, skip};
+use serde_json::json;
 
 use super::*;
 use crate::{
@@ -14,16 +15,9 @@ use crate::{
 const WIDE: (u16, u16) = (120, 24);
 
 #[track_caller]
-fn wait_sign(browser: &mut Browser, text: &str) {
-    browser.run(&format!(
-        "await page.waitForFunction((text) => document.getElementById('typing').textContent == text, {})",
-        js(text)
-    ));
+fn wait_indicator(browser: &mut Browser, text: &str) {
+    browser.run_with("presence.waitForIndicator", json!([text]));
 }
-
-/// Scripts that begin and end pressing keys.
-const KEEP_TYPING: &str = "await page.focus('#text'); page.keys = setInterval(() => page.keyboard.type('x'), 300)";
-const STOP_TYPING: &str = "clearInterval(page.keys)";
 
 #[test]
 #[ignore = "slow"]
@@ -35,40 +29,47 @@ fn page_guest_and_terminal_see_each_other_type() {
     let server = Server::on_loopback(machine.chat("ann"));
     let bob = sit(machine.chat("bob").room("general"), WIDE);
     wait_company(&bob);
-    let (mut ann, mut cem) =
-        (Browser::open(&machine, &server.url, DESKTOP), Browser::open_on_phone(&machine, &server.guest_url));
+    let mut ann = Browser::open(&machine, &server.url, DESKTOP);
+    let mut cem = Browser::open_on_phone(&machine, &server.guest_url);
     join(&mut cem, "<i>Cem</i>");
     bob.wait_text("● <i>Cem");
-    let place = "return page.locator('#log').boundingBox()";
-    let before = cem.run(place);
+    let before = cem.run("presence.transcriptBox");
 
-    ann.run(KEEP_TYPING);
+    ann.run("presence.keepTyping");
     bob.wait("ann's sign", |screen| bar(screen).contains("ann is typing"));
-    wait_sign(&mut cem, "ann is typing");
-    assert_eq!(cem.run(place), before);
-    cem.expect("return page.locator(':is([aria-live], [role=status]) #typing, #typing[role]').count()", 0);
+    wait_indicator(&mut cem, "ann is typing");
+    assert_eq!(cem.run("presence.transcriptBox"), before);
+    cem.expect_count(":is([aria-live], [role=status]) #typing, #typing[role]", 0);
     assert_accessible(&mut cem);
-    cem.run(KEEP_TYPING);
-    wait_sign(&mut ann, "<i>Cem</i> (guest) is typing");
+
+    cem.run("presence.keepTyping");
+    wait_indicator(&mut ann, "<i>Cem</i> (guest) is typing");
     bob.wait_text("are typing");
-    ann.run(STOP_TYPING);
-    wait_sign(&mut cem, "");
+    ann.run("presence.stopTyping");
+    wait_indicator(&mut cem, "");
 
     // The host's switch is not the guests'.
-    ann.run("await click('Settings'); await click('Turn off typing indicators'); await page.getByText('Turn on typing indicators').waitFor()");
-    wait_sign(&mut ann, "");
+    ann.click("Settings");
+    ann.click("Turn off typing indicators");
+    ann.wait_text("Turn on typing indicators");
+    wait_indicator(&mut ann, "");
     bob.wait_text("(guest) is typing");
-    cem.run(STOP_TYPING);
+    cem.run("presence.stopTyping");
     bob.type_text("hello");
-    wait_sign(&mut cem, "bob is typing");
+    wait_indicator(&mut cem, "bob is typing");
     bob.key(Key::Enter);
-    cem.run("await line('hello').waitFor()");
-    wait_sign(&mut cem, "");
+    cem.wait_line("hello");
+    wait_indicator(&mut cem, "");
     assert_eq!(machine.chat("ann").room("general").run(b"/typing on\n").code, Some(0));
-    ann.run("await page.getByText('Turn off typing indicators').waitFor()");
+    ann.wait_text("Turn off typing indicators");
 
-    cem.run("await page.tap('#show-sidebar'); await click('Settings'); await click('Turn off typing indicators'); await page.reload()");
-    cem.run("await page.tap('#show-sidebar'); await click('Settings'); await page.getByText('Turn on typing indicators').waitFor()");
+    cem.tap("#show-sidebar");
+    cem.click("Settings");
+    cem.click("Turn off typing indicators");
+    cem.reload();
+    cem.tap("#show-sidebar");
+    cem.click("Settings");
+    cem.wait_text("Turn on typing indicators");
     drop(cem);
     bob.wait_text("○ <i>Cem");
 }
@@ -82,37 +83,23 @@ fn page_tells_only_of_keys_that_write_a_message() {
     let machine = Machine::loopback();
     let server = Server::on_loopback(machine.chat("ann").room("other"));
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
-    let told = ann.run(
-        "const told = [];
-        page.on('websocket', (socket) => socket.on('framesent', ({payload}) => {
-            const call = JSON.parse(payload);
-            if (call.do == 'typing') told.push(`${call.room} ${call.typing}`);
-        }));
-        const enter = async (room) => {
-            await page.locator('#rooms').getByText(room).click();
-            await page.locator('#room-name').getByText(room).waitFor();
-        };
-        await page.reload();
-        await enter('general');
-        for (const text of ['/topic secret', '', 'emptied', '', 'a draft']) await page.fill('#text', text);
-        await enter('other');
-        await enter('general');
-        await page.reload();
-        await page.waitForFunction(() => document.getElementById('text').value == 'a draft');
-        await enter('other');
-        await say('sent');
-        await line('sent').waitFor();
-        return told",
-    );
+
+    ann.run("presence.recordTypingCalls");
+    ann.reload();
+    ann.run("presence.typeAndSwitchRooms");
+    ann.say("sent");
+    ann.wait_line("sent");
+
     let expected = ["general true", "general false", "general true", "general false", "other true", "other false"];
-    assert_eq!(told, serde_json::json!(expected));
+    ann.expect("presence.recordedTypingCalls", json!(expected));
 }
 
 #[test]
 fn terminal_tells_only_of_messages_and_keeps_its_switch() {
     let machine = Machine::loopback();
     let launch = machine.chat("ann").options(["--linger", "0"]).room("general").room("other");
-    let (mut ann, bob) = (sit(launch.clone(), WIDE), sit(machine.chat("bob").room("general"), WIDE));
+    let mut ann = sit(launch.clone(), WIDE);
+    let bob = sit(machine.chat("bob").room("general"), WIDE);
     let script = machine.chat("cem").room("general").start();
     ann.key(Key::Alt('1'));
     wait_room(&ann, "general");
@@ -149,14 +136,15 @@ fn terminal_tells_only_of_messages_and_keeps_its_switch() {
 #[test]
 #[ignore = "slow"]
 fn guest_who_leaves_the_network_is_away_within_a_minute_and_a_frozen_tab_is_not() {
-    let Some(lan) = skip::lan_or_skip(3).filter(|_| skip::browser_or_skip()) else { return };
+    let Some(lan) = skip::lan_or_skip(3) else { return };
+    if !skip::browser_or_skip() {
+        return;
+    }
     let server = Server::start(lan.host(0).chat("ann"), &["--guests", "general"]);
     let [mut dee, mut cem] = [1, 2].map(|host| Browser::open_on_phone(lan.host(host), &server.guest_url));
     join(&mut dee, "Dee");
     // A tab in the background runs hardly any script. This one runs none.
-    dee.run(
-        "const tab = await context.newCDPSession(page); await tab.send('Debugger.enable'); await tab.send('Debugger.pause')",
-    );
+    dee.run("presence.freezeTab");
     join(&mut cem, "Cem");
     let online = |members: &Value| -> Vec<String> {
         let members = members["members"].as_array().unwrap().iter().filter(|member| member["online"] == true);

@@ -19,9 +19,9 @@ impl Nginx {
         let folder = lan.host(0).directory();
         let certificate =
             "req -x509 -newkey rsa:2048 -nodes -subj /CN=example.org -keyout privkey.pem -out fullchain.pem";
-        assert!(
-            Command::new("openssl").args(certificate.split(' ')).current_dir(folder).output().unwrap().status.success()
-        );
+        let made = Command::new("openssl").args(certificate.split(' ')).current_dir(folder).output().unwrap();
+        assert!(made.status.success());
+
         let guide = fs::read_to_string(workspace().join("docs/reference/phone.md")).unwrap();
         let own = guide.split("```nginx").nth(1).unwrap().split("```").next().unwrap();
         let own = own.replace("/etc/ssl/distchat", folder.to_str().unwrap());
@@ -45,7 +45,9 @@ impl Nginx {
 
 impl Drop for Nginx {
     fn drop(&mut self) {
-        let _ = self.0.kill().and_then(|()| self.0.wait());
+        if self.0.kill().is_ok() {
+            let _ = self.0.wait();
+        }
     }
 }
 
@@ -56,11 +58,12 @@ fn phone_url(server: &Server) -> Value {
 #[test]
 #[ignore = "slow"]
 fn nginx_of_the_guide_serves_the_owners_phone_and_guests() {
-    let Some(lan) = skip::lan_or_skip(2).filter(|_| skip::browser_or_skip() && skip::program_or_skip("nginx", "nginx"))
-    else {
+    let Some(lan) = skip::lan_or_skip(2) else { return };
+    if !skip::browser_or_skip() || !skip::program_or_skip("nginx", "nginx") {
         return;
-    };
-    let (_nginx, launch) = (Nginx::start(&lan), lan.host(0).chat("ann"));
+    }
+    let _nginx = Nginx::start(&lan);
+    let launch = lan.host(0).chat("ann");
     let mut server = Server::start(launch.clone(), &[OWN, GUESTS].concat());
     // Chromium installs no page whose certificate has an error, even an ignored one.
     let hash = "openssl pkey -in privkey.pem -pubout -outform der | openssl dgst -sha256 -binary | openssl base64";
@@ -71,64 +74,54 @@ fn nginx_of_the_guide_serves_the_owners_phone_and_guests() {
     ];
     let options = json!({"hasTouch": true, "isMobile": true, "args": args});
     let mut phone = Browser::open_with(lan.host(1), phone_url(&server).as_str().unwrap(), PHONE, &options);
-    phone.run("await say('from the phone'); await line('from the phone').waitFor()");
-    let cookies = phone.run("return (await context.cookies()).map((it) => [it.secure, it.httpOnly, it.sameSite])");
-    assert_eq!(cookies, json!([[true, true, "Strict"]]));
+
+    phone.say("from the phone");
+    phone.wait_line("from the phone");
+    let cookies = phone.run("proxy.cookieFlags");
+    assert_eq!(cookies, json!([{"secure": true, "httpOnly": true, "sameSite": "Strict"}]));
 
     let content: Vec<u8> = (0..30_000_000_u32).map(|at| (at % 251) as u8).collect();
-    let path = js(file(&launch, "large.bin", &content).to_str().unwrap());
-    phone.run(&format!("await page.setInputFiles('#picker', {path}); await click('Share')"));
-    let returned = phone.run(
-        "const url = await page.locator('.line a[href*=\"file?\"]').first().getAttribute('href');
-        return page.evaluate(async (url) => {
-            const bytes = new Uint8Array(await (await fetch(url)).arrayBuffer());
-            return [bytes.length, bytes.every((byte, at) => byte === at % 251)];
-        }, url)",
-    );
-    assert_eq!(returned, json!([content.len(), true]));
+    let path = file(&launch, "large.bin", &content);
+    phone.pick_files(&[&path]);
+    phone.click("Share");
+    let returned = phone.run("proxy.downloadAndCheckFile");
+    assert_eq!(returned, json!({"length": content.len(), "isIntact": true}));
 
     // Playwright's pages are incognito, which is the only reason against installing one.
-    let against = phone.run(
-        "const cdp = await context.newCDPSession(page);
-        const {errors, data} = await cdp.send('Page.getAppManifest');
-        const {installabilityErrors} = await cdp.send('Page.getInstallabilityErrors');
-        const icon = await page.evaluate(async () => {
-            const image = Object.assign(new Image(), {src: document.querySelector('[rel=apple-touch-icon]').href});
-            return image.decode().then(() => image.naturalWidth);
-        });
-        return [errors, installabilityErrors.filter((it) => it.errorId != 'in-incognito'), JSON.parse(data).display, icon]",
-    );
-    assert_eq!(against, json!([[], [], "standalone", 180]));
+    let manifest = phone.run("proxy.installability");
+    assert_eq!(manifest, json!({"errors": [], "obstacles": [], "display": "standalone", "iconWidth": 180}));
 
     // A page on the home screen of iOS begins without cookies.
-    phone.run(
-        "await click('Rooms'); await click('Settings'); await click('Phone'); await click('Show a code'); await page.waitForSelector('.qr')",
-    );
+    phone.click("Rooms");
+    phone.click("Settings");
+    phone.click("Phone");
+    phone.click("Show a code");
+    phone.wait_any(".qr");
     assert_accessible(&mut phone);
-    let code =
-        js(&phone.run("return page.innerText('.phone-code')").as_str().unwrap().to_lowercase().replace('-', " "));
-    phone.run("await context.clearCookies(); await page.reload()");
-    phone.run("await page.getByLabel('Code or link').fill('0000'); await click('Sign in'); await page.getByText('code is wrong').waitFor()");
-    phone.run("await page.getByLabel('Code or link').waitFor()");
+    let code = phone.text_of(".phone-code").to_lowercase().replace('-', " ");
+    phone.run("proxy.clearCookies");
+    phone.reload();
+    phone.fill_labelled("Code or link", "0000");
+    phone.click("Sign in");
+    phone.wait_text("code is wrong");
+    phone.run_with("common.waitLabelled", json!(["Code or link"]));
     assert_accessible(&mut phone);
-    phone.run(&format!("await page.getByLabel('Code or link').fill({code}); await click('Sign in'); await line('from the phone').waitFor()"));
+
+    phone.fill_labelled("Code or link", &code);
+    phone.click("Sign in");
+    phone.wait_line("from the phone");
 
     server.process.kill9();
-    phone.run("await page.locator('#offline').waitFor(); await say('while down')");
+    phone.wait_visible("#offline");
+    phone.say("while down");
     server.process.begin_again();
-    phone.run("await line('while down').waitFor()");
+    phone.wait_line("while down");
 
-    let joined = phone.run(
-        "await click('Rooms'); await click('Settings'); await click('Guests'); await click('Let guests in');
-        const [url, guest] = [await page.innerText('dialog pre'), await context.newPage()];
-        await guest.goto(url);
-        await guest.fill('#name', 'Cem');
-        await guest.press('#name', 'Enter');
-        await guest.getByText('while down').waitFor();
-        await guest.close();
-        await page.keyboard.press('Escape');
-        return url",
-    );
+    phone.click("Rooms");
+    phone.click("Settings");
+    phone.click("Guests");
+    phone.click("Let guests in");
+    let joined = phone.run("proxy.joinAsGuestInNewTab");
     assert!(joined.as_str().unwrap().starts_with("https://guests.example.org/?code="), "{joined}");
     assert!(lan.on(1, || TcpStream::connect((lan.address(0), 7661)).is_err()), "guests bypass the proxy");
 
@@ -137,9 +130,13 @@ fn nginx_of_the_guide_serves_the_owners_phone_and_guests() {
         assert_eq!(calls::call(&mut phone, request)["problem"]["code"], "forbidden");
     }
 
-    phone
-        .run("await click('Rooms'); await click('Settings'); await click('Phone'); await click('Sign out all phones'); await click('Sign out')");
-    phone.run("await page.getByText('no longer signed in').waitFor(); await page.getByLabel('Code or link').fill('a new code')");
+    phone.click("Rooms");
+    phone.click("Settings");
+    phone.click("Phone");
+    phone.click("Sign out all phones");
+    phone.click("Sign out");
+    phone.wait_text("no longer signed in");
+    phone.fill_labelled("Code or link", "a new code");
 }
 
 #[test]
@@ -147,29 +144,32 @@ fn each_name_opens_only_its_own_port_and_the_token_none() {
     let launch = Machine::loopback().chat("ann");
     let options = [["--port", "0"], ["--guest-listen", "127.0.0.1:0"], OWN, GUESTS].concat();
     let mut server = Server::start(launch.clone(), &options);
-    let ((own, token), url) = (parts(&server.url), phone_url(&server));
-    let (host, login) = ("Host: chat.example.org", format!("POST /login?token={}", parts(url.as_str().unwrap()).1));
+    let (own, token) = parts(&server.url);
+    let url = phone_url(&server);
+    let host = "Host: chat.example.org";
+    let login = format!("POST /login?token={}", secret_of(url.as_str().unwrap()));
     for (target, header, status) in [
         (&*format!("POST /login?token={token}"), "Accept: */*", 401),
         ("GET /session", &*format!("Authorization: Bearer {token}"), 401),
         (&login, "Origin: http://chat.example.org", 403),
         (&login, "Origin: https://guests.example.org", 403),
     ] {
-        assert_eq!(request(own, target, &[host, header]).0, status, "{target} {header}");
+        assert_eq!(status_of(own, target, &[host, header]), status, "{target} {header}");
     }
-    assert_eq!(request(own, &login, &["Host: guests.example.org"]).0, 403);
+    assert_eq!(status_of(own, &login, &["Host: guests.example.org"]), 403);
     let phone = cookie(request(own, &login, &[host, "Origin: https://chat.example.org"]));
-    assert_eq!([request(own, "GET /session", &[host, &phone]).0, request(own, &login, &[host]).0], [204, 401]);
-    assert!(!phone.contains(token) && !request(own, &format!("POST /login?token={token}"), &[]).1.contains("Secure"));
+    assert_eq!([status_of(own, "GET /session", &[host, &phone]), status_of(own, &login, &[host])], [204, 401]);
+    assert!(!phone.contains(token));
+    assert!(!response_to(own, &format!("POST /login?token={token}"), &[]).contains("Secure"));
     server.process.stop();
 
     let server = Server::start(launch.clone(), &[&options[..], &["--guests", "general"]].concat());
     assert_eq!(phone_url(&server), Value::Null, "guests may see this terminal");
     let saved: Value = serde_json::from_slice(&fs::read(launch.profile_dir().join("web.json")).unwrap()).unwrap();
     let guests = format!("127.0.0.1:{}", saved["ports"][1]);
-    assert_eq!(request(parts(&server.url).0, "GET /session", &[host, &phone]).0, 204);
-    assert_eq!(request(&guests, "GET /", &[host]).0, 403);
-    assert_eq!(request(&guests, "GET /session", &["Host: guests.example.org", &phone]).0, 401);
+    assert_eq!(status_of(address_of(&server.url), "GET /session", &[host, &phone]), 204);
+    assert_eq!(status_of(&guests, "GET /", &[host]), 403);
+    assert_eq!(status_of(&guests, "GET /session", &["Host: guests.example.org", &phone]), 401);
 }
 
 #[test]
@@ -183,10 +183,11 @@ fn terminal_shows_a_code_that_expires() {
     let terminal = Terminal::start(launch, (120, 50));
     let screen = terminal.wait("the code", |screen| screen.contains("signed in as you") && screen.contains("█▀▀▀▀▀█"));
     let url = |start| (0..50).find_map(|row| Some(screen.row(row).split_once(start)?.1.trim().to_owned())).unwrap();
-    let (own, phone) = (url("your page:"), url("for your phone, once:"));
+    let own = url("your page:");
+    let phone = url("for your phone, once:");
     clock.set("+6m");
-    let login = format!("POST /login?token={}", parts(&phone).1);
-    assert_eq!(request(parts(&own).0, &login, &["Host: chat.example.org"]).0, 401);
+    let login = format!("POST /login?token={}", secret_of(&phone));
+    assert_eq!(status_of(address_of(&own), &login, &["Host: chat.example.org"]), 401);
 }
 
 #[test]
@@ -194,7 +195,7 @@ fn public_url_beside_guests_is_theirs_and_does_not_expose_the_owner() {
     let options = ["--port", "0", "--guests", "general", "--guest-listen", "127.0.0.1:0", OWN[0], OWN[1]];
     let server = Server::start(Machine::loopback().chat("ann"), &options);
     assert!(server.guest_url.starts_with("https://chat.example.org/?code="), "{}", server.guest_url);
-    assert_eq!(request(parts(&server.url).0, "GET /", &["Host: chat.example.org"]).0, 403);
+    assert_eq!(status_of(address_of(&server.url), "GET /", &["Host: chat.example.org"]), 403);
 }
 
 #[test]
@@ -207,9 +208,13 @@ fn letting_guests_in_voids_the_code_in_the_terminal() {
     let server =
         Server::start(machine.chat("ann"), &[["--port", "0"], ["--guest-listen", "127.0.0.1:0"], OWN].concat());
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
-    ann.run("await click('Settings'); await click('Guests'); await click('Let guests in'); await page.locator('dialog .qr').waitFor()");
-    let login = format!("POST /login?token={}", parts(phone_url(&server).as_str().unwrap()).1);
-    assert_eq!(request(parts(&server.url).0, &login, &["Host: chat.example.org"]).0, 401);
+
+    ann.click("Settings");
+    ann.click("Guests");
+    ann.click("Let guests in");
+    ann.wait_visible("dialog .qr");
+    let login = format!("POST /login?token={}", secret_of(phone_url(&server).as_str().unwrap()));
+    assert_eq!(status_of(address_of(&server.url), &login, &["Host: chat.example.org"]), 401);
 }
 
 #[test]
@@ -226,6 +231,7 @@ fn unsuitable_public_url_is_refused() {
     ] {
         let web = Machine::loopback().chat("ann").plain().options(["web", "--no-open", "--port", "0"]);
         let refused = web.options(GUESTS).options(["--public-url", url]).refused();
-        assert!(refused.code == Some(2) && refused.stderr.concat().contains(words), "{url}: {refused:?}");
+        assert_eq!(refused.code, Some(2), "{url}: {refused:?}");
+        assert!(refused.stderr.concat().contains(words), "{url}: {refused:?}");
     }
 }

@@ -2,7 +2,6 @@
 
 use std::{
     net::TcpListener,
-    process::Command,
     sync::atomic::{AtomicUsize, Ordering},
     thread,
 };
@@ -17,18 +16,19 @@ use crate::files::eventually;
 /// An empty, masked frame.
 const PONG: [u8; 6] = [0x8a, 0x80, 0, 0, 0, 0];
 
-/// Returns the path of a shell script, alone in its folder.
-fn script(launch: &Launch, name: &str, body: &str) -> PathBuf {
-    let source = file(launch, name, format!("#!/bin/sh\n{body}\n").as_bytes());
-    // Another test's child may have the file open for writing, and then it could not be run. A copy is closed.
-    let copy = source.with_file_name("bin").join(name);
-    assert!(Command::new("install").arg("-D").args([&source, &copy]).status().unwrap().success());
-    copy
+/// Lets guests into another room, from the open dialog. Returns their new URL.
+#[track_caller]
+fn switch_guest_room(host: &mut Browser, room: &str) -> String {
+    host.click("End guest access");
+    host.select("Public room", room);
+    host.click("Let guests in");
+    host.text_of("dialog pre")
 }
 
 /// Returns the head of the response, and the connection, which stays open.
 fn keep_open(address: &str, target: &str, headers: &str) -> (String, TcpStream) {
-    let (mut stream, mut head) = (TcpStream::connect(address).unwrap(), Vec::new());
+    let mut stream = TcpStream::connect(address).unwrap();
+    let mut head = Vec::new();
     stream.set_read_timeout(Some(PATIENCE)).unwrap();
     stream.write_all(format!("{target} HTTP/1.1\r\nHost: {address}\r\n{headers}\r\n").as_bytes()).unwrap();
     while !head.ends_with(b"\r\n\r\n") {
@@ -42,7 +42,11 @@ fn keep_open(address: &str, target: &str, headers: &str) -> (String, TcpStream) 
 /// Connects as a browser does: six connections that it leaves idle, and the WebSocket.
 fn arrive(url: &str, number: usize) -> Vec<TcpStream> {
     let (address, code) = parts(url);
-    let mut streams: Vec<_> = (0..5).map(|_| keep_open(address, "GET /icon.svg", "").1).collect();
+    let mut streams = Vec::new();
+    for _ in 0..5 {
+        let (_, idle) = keep_open(address, "GET /icon.svg", "");
+        streams.push(idle);
+    }
     let (head, joined) = keep_open(address, &format!("POST /join?code={code}&name=guest{number}"), "");
     let upgrade = "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==";
     let (head, socket) = keep_open(address, "GET /socket", &format!("{}\r\n{upgrade}\r\n", cookie((204, head))));
@@ -78,7 +82,8 @@ fn all_guests_get_in_together_with_few_file_descriptors() {
     });
     crate::private::run(&launch, &["send", "general", "welcome, all"]);
     for socket in guests.iter_mut().filter_map(|streams| streams.last_mut()) {
-        let (mut received, mut part) = (String::new(), [0; 1 << 16]);
+        let mut received = String::new();
+        let mut part = [0; 1 << 16];
         while !received.contains("welcome, all") && !received.contains(r#""push":"reload""#) {
             let length = socket.read(&mut part).unwrap();
             assert_ne!(length, 0, "a WebSocket had to give way");
@@ -91,10 +96,12 @@ fn all_guests_get_in_together_with_few_file_descriptors() {
 #[ignore = "slow"]
 fn silent_and_idle_connections_are_closed() {
     let server = Server::on_loopback(Machine::loopback().chat("ann"));
-    let address = parts(&server.guest_url).0;
-    let [silent, mut halting] = [(); 2].map(|()| TcpStream::connect(address).unwrap());
+    let address = address_of(&server.guest_url);
+    let silent = TcpStream::connect(address).unwrap();
+    let mut halting = TcpStream::connect(address).unwrap();
     halting.write_all(b"GET / HT").unwrap();
-    for mut stream in [silent, halting, keep_open(address, "GET /session", "").1] {
+    let (_, idle) = keep_open(address, "GET /session", "");
+    for mut stream in [silent, halting, idle] {
         stream.set_read_timeout(Some(2 * PATIENCE)).unwrap();
         stream.read_to_end(&mut Vec::new()).unwrap();
     }
@@ -106,9 +113,11 @@ fn taken_port_is_replaced_for_one_run_and_a_given_one_is_kept() {
     let launch = lan.host(0).chat("ann");
     let ports = |options: &[&str], told: &[&str]| {
         let mut server = Server::start(launch.clone(), &[options, &["--guests", "general"]].concat());
-        told.iter().for_each(|words| drop(server.process.wait_told(words, PATIENCE)));
+        for words in told {
+            server.process.wait_told(words, PATIENCE);
+        }
         server.process.stop();
-        [&server.url, &server.guest_url].map(|url| parts(url).0.split_once(':').unwrap().1.parse::<u16>().unwrap())
+        [&server.url, &server.guest_url].map(|url| address_of(url).rsplit(':').next().unwrap().parse::<u16>().unwrap())
     };
     let take = |ports: [u16; 2]| lan.on(0, || ports.map(|port| TcpListener::bind(("127.0.0.1", port)).unwrap()));
     let taken = take([7660, 7661]);
@@ -160,55 +169,64 @@ fn ctrl_c_spares_the_browser_and_a_failing_opener_is_reported() {
 #[test]
 #[ignore = "slow"]
 fn host_lets_guests_in_from_the_page_until_it_ends_that_or_restarts() {
-    let Some(lan) = skip::lan_or_skip(2).filter(|_| skip::browser_or_skip()) else { return };
+    let Some(lan) = skip::lan_or_skip(2) else { return };
+    if !skip::browser_or_skip() {
+        return;
+    }
     let is_open = || lan.on(1, || TcpStream::connect((lan.address(0), 7661)).is_ok());
     let mut server = Server::start(lan.host(0).chat("ann"), &["--room", "<b>hall"]);
     let mut ann = Browser::open(lan.host(0), &server.url, DESKTOP);
-    let offered = ann.run(
-        "await say('/join general'); await page.locator('#room-name').getByText('general').waitFor();
-        await say('said before'); await line('said before').waitFor();
-        await say('/private team'); await page.locator('#room-name').getByText('p/team').waitFor();
-        await click('Settings'); await click('Guests'); await page.getByLabel('Public room').selectOption('<b>hall');
-        await page.getByText('Guests can read all of <b>hall: every earlier message').waitFor();
-        await page.getByText('stays off after a restart').waitFor();
-        return page.locator('dialog option').allTextContents()",
-    );
+
+    ann.say("/join general");
+    ann.wait_text_in("#room-name", "general");
+    ann.say("said before");
+    ann.wait_line("said before");
+    ann.say("/private team");
+    ann.wait_text_in("#room-name", "p/team");
+    ann.click("Settings");
+    ann.click("Guests");
+    ann.select("Public room", "<b>hall");
+    ann.wait_text("Guests can read all of <b>hall: every earlier message");
+    ann.wait_text("stays off after a restart");
+    let offered = ann.run_with("common.textsOf", json!(["dialog option"]));
     assert_eq!(offered, json!(["<b>hall", "general"]));
     assert_accessible(&mut ann);
     assert!(!is_open());
-    let url = ann.run("await page.getByLabel('Public room').selectOption('general'); await click('Let guests in'); return page.innerText('dialog pre')");
-    let mut cem = Browser::open_on_phone(lan.host(1), url.as_str().unwrap());
+    ann.select("Public room", "general");
+    ann.click("Let guests in");
+    let url = ann.text_of("dialog pre");
+    let mut cem = Browser::open_on_phone(lan.host(1), &url);
     join(&mut cem, "Cem");
-    cem.run("await line('said before').waitFor()");
+    cem.wait_line("said before");
 
-    ann.run("await click('End guest access'); await page.getByText('One earlier guest is back in').waitFor()");
-    cem.run("await page.locator('#offline').waitFor()");
+    ann.click("End guest access");
+    ann.wait_text("One earlier guest is back in");
+    cem.wait_visible("#offline");
     assert!(!is_open());
-    ann.run("await click('Let guests in'); await page.getByText(/online$/).waitFor()");
-    cem.run("await page.locator('#offline').waitFor({state: 'hidden'})");
+    ann.click("Let guests in");
+    ann.run("guests.waitForGuestOnline");
+    cem.wait_hidden("#offline");
 
     // Cem joins another room in between, and stays the same guest of the first.
-    let switch = |room: &str| {
-        format!(
-            "await click('End guest access'); await page.getByLabel('Public room').selectOption('{room}');
-            await click('Let guests in'); return page.innerText('dialog pre')"
-        )
-    };
-    cem.run(&format!("await page.goto({})", ann.run(&switch("<b>hall"))));
+    let url = switch_guest_room(&mut ann, "<b>hall");
+    cem.goto(&url);
     join(&mut cem, "Cem");
-    cem.run("await page.goto('about:blank')");
-    cem.run(&format!("await page.goto({}); await line('said before').waitFor()", ann.run(&switch("general"))));
+    cem.goto("about:blank");
+    let url = switch_guest_room(&mut ann, "general");
+    cem.goto(&url);
+    cem.wait_line("said before");
 
     let terminal = lan.host(0).chat("ann").room("general").start();
     terminal.send("/leave");
-    ann.run("await page.getByText('Guest access is off').waitFor()");
+    ann.wait_text("Guest access is off");
     drop(terminal);
     assert!(!is_open(), "leaving the room ends the guests' access");
-    ann.run("await click('Let guests in'); await page.locator('dialog .qr').waitFor()");
+    ann.click("Let guests in");
+    ann.wait_visible("dialog .qr");
 
     server.process.kill9();
     server.process.begin_again();
-    ann.run("await page.getByText('Guest access is off').waitFor()");
+    ann.wait_text("Guest access is off");
     assert!(!is_open());
 }
 
@@ -221,56 +239,59 @@ fn host_deletes_all_messages_of_a_guest_after_a_question() {
     let machine = Machine::loopback();
     let server = Server::start(machine.chat("ann"), &["--port", "0", "--guest-listen", "127.0.0.1:0"]);
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
-    ann.run(
-        "await click('Settings'); await click('Guests'); await click('Let guests in');
-        const guest = await context.newPage();
-        await guest.goto(await page.innerText('dialog pre'));
-        for (const [field, text] of [['#name', '<i>Cem'], ['#text', 'buy this']]) {
-            await guest.fill(field, text);
-            await guest.press(field, 'Enter');
-        }
-        await line('buy this').waitFor();
-        await click('Delete messages'); await page.getByText('All messages of <i>Cem').waitFor()",
-    );
+
+    ann.click("Settings");
+    ann.click("Guests");
+    ann.click("Let guests in");
+    ann.run("serving.advertiseAsGuestInNewTab");
+    ann.wait_line("buy this");
+    ann.click("Delete messages");
+    ann.wait_text("All messages of <i>Cem");
     assert_accessible(&mut ann);
-    ann.run("await click('Cancel'); await click('Delete messages'); await line('buy this').waitFor()");
-    ann.run("await click('Delete'); await line('buy this').waitFor({state: 'detached'})");
+
+    ann.click("Cancel");
+    ann.click("Delete messages");
+    ann.wait_line("buy this");
+    ann.click("Delete");
+    ann.run("serving.waitUntilAdvertIsGone");
 }
 
 #[test]
 #[ignore = "slow"]
 fn page_ignores_foreign_cookies_and_reloads_once_for_other_assets() {
-    let Some(lan) = skip::loopback_or_skip().filter(|_| skip::browser_or_skip()) else { return };
+    let Some(lan) = skip::loopback_or_skip() else { return };
+    if !skip::browser_or_skip() {
+        return;
+    }
     let mut server = Server::start(lan.host(0).chat("ann"), &[]);
     let mut ann = Browser::open(lan.host(0), &server.url, DESKTOP);
-    ann.run("await page.waitForSelector('#text'); await page.evaluate(() => document.cookie = 'user=Jürgen'); await page.reload()");
-    ann.run("await say('first'); await line('first').waitFor(); await page.evaluate('window.isOld = true')");
+
+    ann.wait_any("#text");
+    ann.run("serving.setForeignCookie");
+    ann.reload();
+    ann.say("first");
+    ann.wait_line("first");
+    ann.run("serving.markPageAsOld");
     let mut restart = |ann: &mut Browser| {
         server.process.kill9();
-        ann.run("await page.locator('#offline').waitFor()");
+        ann.wait_visible("#offline");
         server.process.begin_again();
-        ann.run("await page.locator('#offline').waitFor({state: 'hidden'})");
+        ann.wait_hidden("#offline");
     };
 
-    ann.run(
-        "await page.route('**/session', async (route) => {
-            const response = await route.fetch().catch(() => null);
-            const headers = {...response?.headers(), 'distchat-assets': 'other'};
-            await (response?.headers()['distchat-assets'] ? route.fulfill({response, headers}) : route.abort());
-        });
-        await page.press('#text', 'ArrowUp'); await page.fill('#text', 'edited')",
-    );
+    ann.run("serving.announceOtherAssets");
+    ann.press_in("#text", "ArrowUp");
+    ann.fill("#text", "edited");
     restart(&mut ann);
     // An edit is not stored, so the page waits for it.
-    let draft = ann.run(
-        "await page.press('#text', 'Enter'); await page.fill('#text', 'half a thought');
-        await page.waitForFunction(() => !window.isOld); await line('edited').waitFor();
-        await page.evaluate('window.isOld = true');
-        return page.inputValue('#text')",
-    );
+    ann.press_in("#text", "Enter");
+    ann.fill("#text", "half a thought");
+    ann.run("serving.waitForReload");
+    ann.wait_line("edited");
+    ann.run("serving.markPageAsOld");
+    let draft = ann.run_with("common.inputValue", json!(["#text"]));
     assert_eq!(draft, "half a thought");
-    ann.run("await page.clock.install()");
+    ann.run("serving.installClock");
     restart(&mut ann);
-    let is_old = "await page.clock.runFor(3000); await page.waitForLoadState(); return page.evaluate('window.isOld')";
-    assert_eq!(ann.run(is_old), true);
+    assert_eq!(ann.run("serving.isPageOldAfterThreeSeconds"), true);
 }

@@ -19,7 +19,8 @@ fn chat_asks_before_a_move_and_quotes_across_the_divider() {
     ann.wait_text("an old question");
     enter(&ann, "/move team");
     ann.wait_text("move, and invite these people");
-    [Key::Down, Key::Enter].into_iter().for_each(|key| ann.key(key));
+    ann.key(Key::Down);
+    ann.key(Key::Enter);
     wait_room(&ann, "p/team");
     assert!(ann.wait_text("moved here from general").contains("an old question"));
     enter(&ann, "/reply a new answer");
@@ -84,7 +85,9 @@ fn chat_counts_across_periods_drops_expired_lines_and_keeps_no_draft() {
     chat.wait_text("p/team 1");
     chat.key(Key::Alt('2'));
     chat.wait_text("two");
-    ["zqtyped", "zqtopic"].iter().for_each(|text| drop(wait_gone(&chat, text)));
+    for text in ["zqtyped", "zqtopic"] {
+        wait_gone(&chat, text);
+    }
     time.set(76);
     eventually("the line is erased", || !is_on_disk(ann.launch(), "zqtyped"));
     stop(&mut chat);
@@ -101,27 +104,23 @@ fn page_moves_a_room_and_makes_one_that_forgets() {
     let bob = machine.chat("bob").room("general").start();
     greet(&[&bob]);
     let (_server, mut ann) = page(&machine, machine.chat("ann").room("general"));
-    ann.run(
-        "await line('hello from').waitFor();
-        await click('Move to a new room');
-        await page.getByLabel('Name of the new room').fill('team');
-        await click('Choose people');
-        await page.locator('dialog').getByText('bob').waitFor();
-        await click('move, and invite these people');
-        await page.locator('#room-name', {hasText: 'p/team'}).waitFor();
-        await say('a new line');
-        await page.locator('.line[data-rule*=\"The new room begins\"]', {hasText: 'a new line'}).waitFor();
-        await page.locator('.line[data-rule*=\"Old room: general\"]', {hasText: 'hello from'}).waitFor()",
-    );
-    let stored = ann.run(
-        "await page.locator('#add-room').click();
-        await page.getByLabel('Room name, or an invitation').fill('ops');
-        await page.locator('#keep').selectOption('7d');
-        await click('Create as private');
-        await page.locator('#room-state', {hasText: 'disappear after 7 days'}).waitFor();
-        await page.locator('#text').fill('zqdraft');
-        return await page.evaluate(() => JSON.stringify({...localStorage}))",
-    );
+    ann.wait_line("hello from");
+    ann.click("Move to a new room");
+    ann.fill_labelled("Name of the new room", "team");
+    ann.click("Choose people");
+    ann.wait_text_in("dialog", "bob");
+    ann.click("move, and invite these people");
+    ann.wait_containing("#room-name", "p/team");
+    ann.say("a new line");
+    ann.wait_containing(".line[data-rule*=\"The new room begins\"]", "a new line");
+    ann.wait_containing(".line[data-rule*=\"Old room: general\"]", "hello from");
+    ann.click_on("#add-room");
+    ann.fill_labelled("Room name, or an invitation", "ops");
+    ann.run("years.keepForSevenDays");
+    ann.click("Create as private");
+    ann.wait_containing("#room-state", "disappear after 7 days");
+    ann.fill("#text", "zqdraft");
+    let stored = ann.run("common.storedLocally");
     assert!(!stored.to_string().contains("zqdraft"), "{stored}");
 }
 
@@ -138,19 +137,10 @@ fn expired_line_leaves_every_list_of_the_page() {
     let (_server, mut browser) = page(&machine, ann.launch().clone());
     bob.say("zqfleeting, @ann");
     bob.send("/pin");
-    browser.run(
-        "await page.locator('#rooms').getByText('p/team').click(); await line('zqfleeting').getByText('Pinned').hover();
-        await click('Reply');
-        for (const command of ['/pins', '/inbox', '/thread', '/search zqfleet']) {
-            const tab = await context.newPage();
-            await tab.goto(page.url()); await tab.locator('#log').getByText('zqfleeting').waitFor();
-            await tab.fill('#text', command); await tab.press('#text', 'Enter');
-            await tab.locator('#panel').getByText('zqfleeting').waitFor();
-        }",
-    );
+    browser.click_text_in("#rooms", "p/team");
+    browser.run("years.hoverOverPinnedLine");
+    browser.click("Reply");
+    browser.run("years.openEachListInATab");
     time.set(76);
-    browser.run(
-        "for (const tab of context.pages()) await tab.waitForFunction(() => !document.body.textContent.includes('zqfleeting'));
-        await context.pages()[3].getByText('The first message has disappeared').waitFor()",
-    );
+    browser.run("years.waitUntilLineHasLeftAllTabs");
 }

@@ -46,9 +46,9 @@ impl Sites {
             };
             sites.lan.ip(router, &format!("addr add {address} dev eth0"));
         }
-        [(LAPTOP, OFFICE), (COLLEAGUE, OFFICE), (STRANGER, CAFE)]
-            .into_iter()
-            .for_each(|(host, site)| sites.go(host, site));
+        sites.go(LAPTOP, OFFICE);
+        sites.go(COLLEAGUE, OFFICE);
+        sites.go(STRANGER, CAFE);
         Some(sites)
     }
 
@@ -67,7 +67,8 @@ impl Sites {
 
     /// Starts the laptop and its colleague, and lets them talk, which makes the office their home.
     fn office(&self) -> (Chat, Chat) {
-        let (ann, bob) = (self.launch(LAPTOP, "ann").start(), self.launch(COLLEAGUE, "bob").start());
+        let ann = self.launch(LAPTOP, "ann").start();
+        let bob = self.launch(COLLEAGUE, "bob").start();
         talk(&ann, &bob, "office secret");
         ask_until(&ann, "/here list", "homes", |list| list["homes"].as_array().unwrap().len() == 1);
         (ann, bob)
@@ -131,10 +132,8 @@ fn travelling_laptop_merges_nothing_and_colleagues_still_talk() {
     assert!(run(eve.launch(), &["files", "general"]).iter().all(|file| !file.to_string().contains("plan.txt")));
 
     let sent = ann.launch().clone().without_rooms().options(["send", "general", "from a script"]).run(b"");
-    assert!(
-        sent.code == Some(0) && sent.stderr.concat().contains("is waiting for your approval to join general"),
-        "{sent:?}"
-    );
+    assert_eq!(sent.code, Some(0), "{sent:?}");
+    assert!(sent.stderr.concat().contains("is waiting for your approval to join general"), "{sent:?}");
 
     sites.go(COLLEAGUE, CAFE);
     talk(&ann, &bob, "at the cafe");
@@ -157,7 +156,8 @@ fn device_in_another_home_does_not_merge_its_flatmates_room() {
     let Some(sites) = Sites::new(Ip::V4) else { return };
     let (mut ann, bob) = sites.office();
     // The router's host stands in for a computer in the flat.
-    let (flatmate, at_home) = (sites.stranger(), sites.launch(CAFE, "ann"));
+    let flatmate = sites.stranger();
+    let at_home = sites.launch(CAFE, "ann");
     ann.send("/leave general");
     ann.stop();
     sites.go(LAPTOP, CAFE);
@@ -168,7 +168,8 @@ fn device_in_another_home_does_not_merge_its_flatmates_room() {
     assert!(texts(&converged(&[&at_home, &ann], &reported([&bob]), PATIENCE)).contains(&"office secret?"));
     assert_apart(&at_home, &flatmate);
     let list = at_home.ask("/here list", "homes");
-    assert!(list["homes"].as_array().unwrap().len() == 1 && list["homes"] != list["here"], "{list}");
+    assert_eq!(list["homes"].as_array().unwrap().len(), 1, "{list}");
+    assert_ne!(list["homes"], list["here"], "{list}");
     sites.go(LAPTOP, OFFICE);
     talk(&ann, &bob, "back in the office");
     assert!(!texts(&bob.history()).contains(&"cafe chatter"));
@@ -220,7 +221,8 @@ fn admitted_person_makes_no_home_and_forget_clears_all() {
         counters["gossip_received"] != before
     });
     let list = ann.ask("/here list", "homes");
-    assert!(list["homes"].as_array().unwrap().len() == 1 && list["homes"] != list["here"], "{list}");
+    assert_eq!(list["homes"].as_array().unwrap().len(), 1, "{list}");
+    assert_ne!(list["homes"], list["here"], "{list}");
 
     drop(eve);
     ann.stop();
@@ -248,7 +250,9 @@ fn admitted_newcomer_does_not_take_the_cafe_for_a_home() {
     ask_until(&ann, "/here list", "homes", |list| list["held"].to_string().contains(&eve.author()));
     assert_apart(&ann, &eve);
 
-    [LAPTOP, COLLEAGUE].into_iter().for_each(|host| sites.go(host, OFFICE));
+    for host in [LAPTOP, COLLEAGUE] {
+        sites.go(host, OFFICE);
+    }
     ann.say_and_wait("at the office");
     lee.wait_for("the office", PATIENCE, |line| line.to_string().contains("at the office"));
     drop(ann);
@@ -263,7 +267,9 @@ fn replaced_router_needs_one_answer_of_one_member() {
     // Bob must know the old router, too, or the new one becomes his first home.
     ask_until(&bob, "/here list", "homes", |list| list["homes"].as_array().unwrap().len() == 1);
     sites.lan.ip(OFFICE, "link set eth0 address 02:00:00:00:00:99");
-    [LAPTOP, COLLEAGUE].into_iter().for_each(|host| sites.go(host, OFFICE));
+    for host in [LAPTOP, COLLEAGUE] {
+        sites.go(host, OFFICE);
+    }
     talk(&ann, &bob, "a new router");
     sites.go(STRANGER, OFFICE);
     let newcomer = sites.launch(STRANGER, "newcomer").start();
@@ -279,7 +285,8 @@ fn replaced_router_needs_one_answer_of_one_member() {
     ask_until(&bob, "/here list", "homes", |list| list["held"].as_array().unwrap().is_empty());
     let dropped = run(ann.launch(), &["here", "general", "--drop", "1"]);
     let list = &run(ann.launch(), &["here", "general", "--list"])[0];
-    assert!(list["homes"] == list["here"] && dropped[0]["network"] != list["here"][0], "{list}");
+    assert_eq!(list["homes"], list["here"], "{list}");
+    assert_ne!(dropped[0]["network"], list["here"][0], "{list}");
     drop(ann);
     talk(&bob, &newcomer, "without the one who answered");
 }
@@ -339,8 +346,11 @@ fn given_address_admits_only_whoever_answered_first() {
 fn private_room_does_not_merge_the_public_rooms_of_two_subnets() {
     let Some(lan) = skip::lan_or_skip(4) else { return };
     super::routed::behind(&lan, 3, 2);
-    (0..2).for_each(|host| lan.ip(host, &format!("route add 10.78.0.0/24 via {}", lan.address(2))));
-    let (ann, far) = (lan.host(0).chat("ann").room("general").start(), lan.host(3).chat("far").room("general").start());
+    for host in 0..2 {
+        lan.ip(host, &format!("route add 10.78.0.0/24 via {}", lan.address(2)));
+    }
+    let ann = lan.host(0).chat("ann").room("general").start();
+    let far = lan.host(3).chat("far").room("general").start();
     let bridge = lan.host(1).chat("bridge").room("other").options(["--connect", "10.78.0.4"]).start();
     crate::private::team(&[&bridge, &ann, &far]);
     let deadline = std::time::Instant::now() + PATIENCE;
@@ -348,7 +358,9 @@ fn private_room_does_not_merge_the_public_rooms_of_two_subnets() {
         assert!(std::time::Instant::now() < deadline, "{}{}", ann.report(), far.report());
         ann.pause(ann.mark(), std::time::Duration::from_millis(200));
     }
-    [&ann, &far].iter().for_each(|chat| chat.send("/join general"));
+    for chat in [&ann, &far] {
+        chat.send("/join general");
+    }
     assert_apart(&ann, &far);
 }
 
@@ -362,7 +374,8 @@ fn import_makes_the_network_of_that_moment_a_home() {
     run(&bob, &["export", "general", "-o", bundle.to_str().unwrap()]);
     run(&sites.launch(LAPTOP, "ann"), &["import", bundle.to_str().unwrap(), "--linger", "0"]);
     sites.go(LAPTOP, CAFE);
-    let (ann, eve) = (sites.launch(LAPTOP, "ann").start(), sites.stranger());
+    let ann = sites.launch(LAPTOP, "ann").start();
+    let eve = sites.stranger();
     wait_held(&ann, &eve);
     sites.go(LAPTOP, OFFICE);
     sites.launch(OFFICE, "newcomer").start().wait_text("office secret");
@@ -408,7 +421,8 @@ fn older_profile_that_starts_in_a_cafe_warns_and_gets_no_home_there() {
     std::fs::remove_file(ann.launch().profile_dir().join("homes.cbor")).unwrap();
     // The room is opened only for an envelope.
     let sent = ann.launch().clone().without_rooms().options(["send", "dm/bob", "hello", "--linger", "6"]).run(b"");
-    assert!(sent.code == Some(0) && sent.stdout.concat().contains("undelivered"), "{sent:?}");
+    assert_eq!(sent.code, Some(0), "{sent:?}");
+    assert!(sent.stdout.concat().contains("undelivered"), "{sent:?}");
     assert_eq!(texts(&eve.history()), ["cafe chatter"]);
 
     ann.restart();
@@ -433,7 +447,9 @@ fn room_that_was_shared_without_the_guard_holds_strangers() {
     sites.go(LAPTOP, CAFE);
     let mut second = sites.launch(LAPTOP, "second").start();
     second.wait_text("office secret");
-    [&mut unguarded, &mut second].into_iter().for_each(Chat::stop);
+    for chat in [&mut unguarded, &mut second] {
+        chat.stop();
+    }
     let eve = sites.stranger();
     for name in ["ann", "second"] {
         wait_held(&sites.launch(LAPTOP, name).start(), &eve);
@@ -477,7 +493,8 @@ fn chat_asks_once_and_keeps_a_mark() {
     sites.lan.cut(STRANGER);
     let mut screen = Terminal::start(ann.launch().clone(), SIZE);
     screen.wait_text("ask me outside of trusted networks");
-    [Key::Down, Key::Enter].into_iter().for_each(|key| screen.key(key));
+    screen.key(Key::Down);
+    screen.key(Key::Enter);
     wait_gone(&screen, "public rooms are open on");
 
     sites.lan.join(STRANGER);
@@ -492,7 +509,9 @@ fn chat_asks_once_and_keeps_a_mark() {
     assert!(!texts(&eve.history()).contains(&"office secret?"));
     enter(&screen, "/here");
     screen.wait_text("trust everybody on this network in general");
-    [Key::Down, Key::Down, Key::Enter].into_iter().for_each(|key| screen.key(key));
+    screen.key(Key::Down);
+    screen.key(Key::Down);
+    screen.key(Key::Enter);
     eve.wait_text("office secret?");
     wait_gone(&screen, "your approval");
 }
@@ -500,8 +519,10 @@ fn chat_asks_once_and_keeps_a_mark() {
 /// Answers the question about a stranger with its first answer, and waits for the new room.
 fn chat_in_a_new_room(terminal: &Terminal) {
     let question = terminal.wait_text("Do you want to chat with them in a new room?");
-    assert!(!question.contains("undone") && !question.contains("192.168"), "{question}");
-    [Key::Down, Key::Enter].into_iter().for_each(|key| terminal.key(key));
+    assert!(!question.contains("undone"), "{question}");
+    assert!(!question.contains("192.168"), "{question}");
+    terminal.key(Key::Down);
+    terminal.key(Key::Enter);
     wait_new_room(terminal);
 }
 
@@ -544,12 +565,18 @@ fn two_laptops_that_give_the_safe_answer_meet_in_one_room() {
     let mut classmate = sites.stranger();
     talk(&classmate, &sites.launch(CAFE, "flatmate").start(), "at home");
     ask_until(&classmate, "/here list", "homes", |list| list["homes"].as_array().unwrap().len() == 1);
-    [&mut ann, &mut bob, &mut classmate].into_iter().for_each(Chat::stop);
+    for chat in [&mut ann, &mut bob, &mut classmate] {
+        chat.stop();
+    }
     sites.lan.ip(OFFICE, "link set eth0 address 02:00:00:00:00:99");
-    [LAPTOP, STRANGER].into_iter().for_each(|host| sites.go(host, OFFICE));
+    for host in [LAPTOP, STRANGER] {
+        sites.go(host, OFFICE);
+    }
 
     let terminals = [&ann, &classmate].map(|chat| Terminal::start(chat.launch().clone(), SIZE));
-    terminals.iter().for_each(chat_in_a_new_room);
+    for terminal in &terminals {
+        chat_in_a_new_room(terminal);
+    }
     assert_chat_without_history(&terminals[0], &terminals[1], classmate.launch());
 }
 
@@ -578,14 +605,21 @@ fn each_network_has_its_own_new_room() {
 #[test]
 #[ignore = "slow"]
 fn page_offers_to_admit_a_held_stranger() {
-    let Some(sites) = Sites::new(Ip::V4).filter(|_| skip::browser_or_skip()) else { return };
+    let Some(sites) = Sites::new(Ip::V4) else { return };
+    if !skip::browser_or_skip() {
+        return;
+    }
     let (ann, eve) = sites.cafe();
     let server = Server::start(ann.launch().clone().without_rooms(), &["--port", "0"]);
     let mut page = Browser::open(sites.lan.host(LAPTOP), &server.url, (1280, 800));
-    page.run("await page.getByText('1 person is waiting for your approval to join general').waitFor(); await click('Review')");
-    page.run("await click('let them read all of general…'); await page.getByText('This cannot be undone').waitFor()");
-    assert_eq!(page.run("return violations()"), serde_json::json!([]));
-    page.run("await page.getByRole('button', {name: 'let in'}).click(); await line('cafe chatter').waitFor()");
+
+    page.wait_text("1 person is waiting for your approval to join general");
+    page.click("Review");
+    page.click("let them read all of general…");
+    page.wait_text("This cannot be undone");
+    assert_eq!(page.violations(), serde_json::json!([]));
+    page.click_containing("let in");
+    page.wait_line("cafe chatter");
     eve.wait_text("office secret?");
-    page.run("await page.locator('#alerts .banner').waitFor({state: 'detached'})");
+    page.wait_detached("#alerts .banner");
 }

@@ -3,6 +3,7 @@
 use std::os::unix::fs::PermissionsExt;
 
 use distchat_tests::{Machine, skip};
+use serde_json::json;
 
 use super::*;
 
@@ -20,35 +21,39 @@ fn start_at_login_shows_the_true_state_and_only_to_the_owner() {
     let folder = machine.config_file().ancestors().nth(2).unwrap().join("systemd/user");
     let units = || {
         let paths = fs::read_dir(&folder).into_iter().flatten().map(|entry| entry.unwrap().path());
-        Vec::from_iter(paths.filter(|path| path.is_file()))
+        paths.filter(|path| path.is_file()).collect::<Vec<_>>()
     };
     let server = Server::on_loopback(launch);
     let mut ann = Browser::open(&machine, &server.url, DESKTOP);
-    let toggle = "await page.getByRole('switch', {name: 'Start at login'}).click()";
-    let shows = |on: bool| format!("await page.getByRole('switch', {{checked: {on}}}).waitFor()");
 
-    ann.run(&format!(
-        "await click('Settings'); {toggle}; await page.getByText(/not be turned on.*no bus today/).waitFor(); {}",
-        shows(false)
-    ));
+    ann.click("Settings");
+    ann.run("desktop.toggleStartAtLogin");
+    ann.run("desktop.waitForFailureOfSystemctl");
+    ann.run_with("desktop.waitForSwitch", json!([false]));
     assert_accessible(&mut ann);
     assert!(units().is_empty());
 
     fs::write(&systemctl, "#!/bin/sh\n").unwrap();
     for on in [true, false, true] {
-        ann.run(&format!("{toggle}; {0}; await click('Close'); await click('Settings'); {0}", shows(on)));
+        ann.run("desktop.toggleStartAtLogin");
+        ann.run_with("desktop.waitForSwitch", json!([on]));
+        ann.click("Close");
+        ann.click("Settings");
+        ann.run_with("desktop.waitForSwitch", json!([on]));
         assert_eq!(units().len(), usize::from(on));
     }
     // A program in a terminal is ended there.
-    ann.expect("return page.getByRole('button', {name: 'Quit'}).count()", 0);
+    ann.expect("desktop.countQuitButtons", 0);
     fs::remove_file(&units()[0]).unwrap();
-    ann.run(&format!("await page.evaluate(() => dispatchEvent(new Event('focus'))); {}", shows(false)));
+    ann.run("desktop.focusWindow");
+    ann.run_with("desktop.waitForSwitch", json!([false]));
 
     let mut guest = ann;
-    guest.run(&format!("await page.goto({})", js(&server.guest_url)));
+    guest.goto(&server.guest_url);
     join(&mut guest, "Cem");
-    guest.run("await click('Settings'); await page.getByText('Leave this chat').waitFor()");
-    guest.expect("return page.locator('[role=switch]').count()", 0);
+    guest.click("Settings");
+    guest.wait_text("Leave this chat");
+    guest.expect_count("[role=switch]", 0);
 }
 
 #[test]
@@ -71,51 +76,50 @@ fn upgrade_and_quit_are_explained_and_unsent_text_outlives_its_tab() {
     };
     let url = click_icon("0");
     let mut ann = Browser::open(&machine, &url, DESKTOP);
-    ann.run(
-        "await say('anybody?'); await line('anybody?').getByText('○').waitFor();
-        await say('/private brief --keep 1d'); await page.locator('#room-state').getByText('disappear').waitFor();
-        await page.keyboard.press('Escape');
-        await click('Settings'); await click('Devices'); await page.getByText('distchat link CODE').waitFor(); await click('Close')",
-    );
-    ann.expect("return page.innerText('#alerts')", "");
+
+    ann.say("anybody?");
+    ann.wait_in_line("anybody?", "○");
+    ann.say("/private brief --keep 1d");
+    ann.wait_text_in("#room-state", "disappear");
+    ann.press("Escape");
+    ann.click("Settings");
+    ann.click("Devices");
+    ann.wait_text("distchat link CODE");
+    ann.click("Close");
+    ann.expect_with("common.textOf", json!(["#alerts"]), "");
     fs::rename(file(&launch, "newer", b""), &link).unwrap();
-    ann.run(
-        "await page.locator('#alerts').getByText(/old version.*Quit/).waitFor();
-        await click('Settings'); await click('Quit'); await page.getByText('in lobby have reached nobody').waitFor()",
-    );
+    ann.run("desktop.waitForUpgradeNotice");
+    ann.click("Settings");
+    ann.click("Quit");
+    ann.wait_text("in lobby have reached nobody");
     let _bob = machine.chat("bob").room("lobby").start();
-    ann.run(
-        "await page.getByText('have reached nobody').waitFor({state: 'hidden'});
-        await click('Quit'); await page.getByText('has quit').waitFor(); await click('Close');
-        await page.locator('#offline').getByText('distchat open').waitFor();
-        await say('fleeting'); await click('lobby');
-        for (const text of ['one', 'p/x~abcdefghijklmnopqrstuvwxyz234567', 'two']) await say(text);
-        await page.fill('#text', 'three')",
-    );
-    ann.expect("return page.innerText('#room-state')", "Not connected · Open to this network");
-    ann.expect("return page.locator('.dot:visible, #people h2:visible').count()", 0);
-    ann.run("context.closedTab = await page.evaluate(() => Object.entries(sessionStorage))");
-    ann.run("await Promise.all([page.waitForEvent('dialog'), page.waitForEvent('close'), page.close({runBeforeUnload: true})])");
+    ann.run("desktop.waitUntilDeliveryWarningIsGone");
+    ann.click("Quit");
+    ann.wait_text("has quit");
+    ann.click("Close");
+    ann.wait_text_in("#offline", "distchat open");
+    ann.say("fleeting");
+    ann.click("lobby");
+    for text in ["one", "p/x~abcdefghijklmnopqrstuvwxyz234567", "two"] {
+        ann.say(text);
+    }
+    ann.fill("#text", "three");
+    ann.expect_with("common.textOf", json!(["#room-state"]), "Not connected · Open to this network");
+    ann.expect_count(".dot:visible, #people h2:visible", 0);
+    ann.run("desktop.rememberSessionStorage");
+    ann.run("desktop.closeTabDespiteWarning");
 
     run("service stop");
-    let url = click_icon(parts(&url).0.rsplit(':').next().unwrap());
-    ann.run(&format!(
-        "const tab = await context.newPage(); await tab.goto({});
-        await tab.getByText('was not sent. It is a draft in lobby.').waitFor(); await tab.reload()",
-        js(&url)
-    ));
-    ann.expect("return context.pages()[0].inputValue('#text')", "one\ntwo\nthree");
+    let url = click_icon(address_of(&url).rsplit(':').next().unwrap());
+    ann.run_with("desktop.findUnsentTextInNewTab", json!([url]));
+    ann.expect("desktop.draftOfNewTab", "one\ntwo\nthree");
 
     // The closed tab is reopened, and must not send what is a draft now.
-    ann.run(
-        "const [tab] = context.pages(); await tab.fill('#text', '');
-        await tab.addInitScript((kept) => kept.forEach((entry) => sessionStorage.setItem(...entry)), context.closedTab);
-        await tab.reload(); await tab.locator('.line', {hasText: 'anybody?'}).waitFor();
-        await tab.locator('#pending p').first().waitFor({state: 'detached'});
-        await tab.fill('#text', 'back soon\\n/msg bob a secret'); await tab.press('#text', 'Enter');
-        await tab.getByText('All these lines would be posted').waitFor()",
-    );
+    ann.run("desktop.restoreClosedTab");
+    ann.run("desktop.sendLinesWithCommand");
     let history = launch.clone().options(["history", "lobby"]).run(b"").stdout.concat();
-    assert!(history.contains("anybody?") && !history.contains("\"one\"") && !history.contains("secret"), "{history}");
+    assert!(history.contains("anybody?"), "{history}");
+    assert!(!history.contains("\"one\""), "{history}");
+    assert!(!history.contains("secret"), "{history}");
     run("service stop");
 }

@@ -1,0 +1,15 @@
+// Steps of `tests/tests/private/removal.rs`.
+
+import { page } from "../chromium.js";
+
+export async function enterTeamRoom() {
+  await page.locator("#rooms").getByRole("button", { name: "p/team" }).click();
+}
+
+export async function waitForRefusalOfProfileFile() {
+  await page.getByText("is a file of a profile").last().waitFor();
+}
+
+export async function pickPlan() {
+  await page.setInputFiles("#picker", { name: "plan", mimeType: "text/plain", buffer: Buffer.from("x") });
+}

@@ -1,0 +1,7 @@
+// Steps of `tests/tests/slips/page.rs`.
+
+import { page } from "../chromium.js";
+
+export async function sendAnyway() {
+  await page.getByText("send it anyway, to p/team").click();
+}
