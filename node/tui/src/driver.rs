@@ -12,6 +12,7 @@ use distchat_client::rpc::{Client, Events, Notification};
 use distchat_client::system::signals::Signals;
 use distchat_client::view::View;
 use distchat_client::{clock, nearby, session};
+use distchat_node::Key;
 use futures::future::{BoxFuture, OptionFuture};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
@@ -20,35 +21,42 @@ use tokio::time::{Instant, MissedTickBehavior};
 
 use super::Options;
 use super::app::done::Done;
-use super::app::{App, Effect, Request, draw};
+use super::app::{App, Effect, IoRequest, draw};
 use super::effects;
 use super::log::LogFile;
-use super::terminal::keyboard::{Input, Keyboard};
+use super::terminal::keyboard::{Keyboard, TerminalInput};
 use super::terminal::screen::Screen;
 use super::theme::{Ground, Theme};
 
 /// How long events are handled before anything else gets its turn. If more come than the chat can handle, the library
 /// reports them as missed, and the window is loaded again.
-const BATCH: Duration = Duration::from_millis(3);
+const BATCH_TIME: Duration = Duration::from_millis(3);
 /// How long events accumulate before they are handled. While a long history arrives, there is always another event. If
 /// the chat woke up for each, the scheduler would treat it like any other busy program, and it would have to wait for
 /// the processor at each key.
-const GATHER: Duration = Duration::from_millis(8);
+const GATHER_TIME: Duration = Duration::from_millis(8);
 /// The number of rooms up to which all are updated for each frame, and how often all are updated if there are more.
 const FEW_ROOMS: usize = 256;
-const LOOK: Duration = Duration::from_secs(1);
+const ROOMS_INTERVAL: Duration = Duration::from_secs(1);
 /// How long after a frame the next one is drawn, if the user has not pressed a key.
-const FRAME: Duration = Duration::from_millis(33);
+const FRAME_INTERVAL: Duration = Duration::from_millis(33);
 /// How often the chat's memory is written to disk.
-const REMEMBER: Duration = Duration::from_secs(20);
+const REMEMBER_INTERVAL: Duration = Duration::from_secs(20);
 /// How long keys wait while a private room is being entered. They are meant for it, but Ctrl-C must work if the node hangs.
 const TYPE_AHEAD: Duration = Duration::from_secs(2);
 /// How long the terminal may take to accept the last frame, and the node the last reading positions.
-const SAVING: Duration = Duration::from_secs(1);
+const SAVE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long the node may take to carry out what was typed, and then to stop.
-const STOPPING: Duration = Duration::from_secs(10);
+const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
 const NOT_UTF8: &str = "this terminal does not use UTF-8, so your text is read as Latin-1; set the terminal to UTF-8";
+
+/// Where the lines of the log come from, and where they go.
+pub(super) struct Logs {
+    pub(super) lines: Option<mpsc::Receiver<String>>,
+    /// A profile in memory has no file, and the lines become notices.
+    pub(super) file: Option<LogFile>,
+}
 
 /// The chat and everything around it.
 pub(super) struct Chat {
@@ -59,16 +67,14 @@ pub(super) struct Chat {
     screen: Screen,
     keys: Keyboard,
     signals: Signals,
-    logs: Option<mpsc::Receiver<String>>,
-    /// Where the lines of the log go. A profile in memory has no file, and the lines become notices.
-    log: Option<LogFile>,
+    logs: Logs,
     /// What was last written to disk.
     memory: Memory,
     kept: Kept,
     options: Options,
     desktop: Desktop,
     outbox: Outbox,
-    doing: FuturesUnordered<BoxFuture<'static, Option<Done>>>,
+    pending: FuturesUnordered<BoxFuture<'static, Option<Done>>>,
     leaving: Option<BoxFuture<'static, ()>>,
     /// The only thing that the screen shows until a key is pressed.
     bare: Option<Vec<String>>,
@@ -82,17 +88,18 @@ pub(super) struct Chat {
     frame_due: Option<Instant>,
     drawn: Instant,
     /// When all rooms were last updated.
-    looked: Instant,
+    rooms_updated: Instant,
 }
 
 impl Chat {
-    /// Creates a chat that has not begun. The lines of the log come from `logs`, and go to `log`.
+    /// Creates a chat that has not begun.
     pub(super) async fn new(
         node: Client,
         app: App,
-        (screen, keys): (Screen, Keyboard),
+        screen: Screen,
+        keys: Keyboard,
         signals: Signals,
-        (logs, log): (Option<mpsc::Receiver<String>>, Option<LogFile>),
+        logs: Logs,
         options: Options,
     ) -> Self {
         let now = Instant::now();
@@ -112,20 +119,19 @@ impl Chat {
             keys,
             signals,
             logs,
-            log,
             options,
             desktop: Desktop::default(),
-            doing: FuturesUnordered::new(),
+            pending: FuturesUnordered::new(),
             leaving: None,
             bare: None,
-            remember_due: now + REMEMBER,
+            remember_due: now + REMEMBER_INTERVAL,
             typed: now,
             nearby_due: now,
             solitude: nearby::Solitude::begin(),
             events_due: now,
             frame_due: Some(now),
             drawn: now,
-            looked: now,
+            rooms_updated: now,
         }
     }
 
@@ -134,11 +140,12 @@ impl Chat {
         for warning in self.node.warnings() {
             self.app.notice(&warning, true);
         }
-        if let Some(state) = self.answer(Request::LoadState).await {
+        if let Some(state) = self.answer(IoRequest::LoadState).await {
             self.app.done(state);
         }
         // The room on the screen is shown before the others are opened: there may be thousands.
-        let (first, nick) = (self.app.begin(&self.options.session), self.options.session.nick.clone());
+        let first = self.app.begin(&self.options.session);
+        let nick = self.options.session.nick.clone();
         self.outbox.begin(session::begin(self.node.clone(), first, nick, true).map(effects::listed));
         let mut ticks = tokio::time::interval(Duration::from_secs(1));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -167,9 +174,9 @@ impl Chat {
             tokio::time::sleep_until(self.events_due).await;
             self.events.next().await
         };
-        let log = self.logs.as_mut().map(mpsc::Receiver::recv);
+        let log = self.logs.lines.as_mut().map(mpsc::Receiver::recv);
         let takes_keys = !self.app.entering || self.typed.elapsed() >= TYPE_AHEAD;
-        let mut next_frame = Some(self.drawn + FRAME);
+        let mut next_frame = Some(self.drawn + FRAME_INTERVAL);
         tokio::select! {
             biased;
             () = self.signals.recv() => return Ok(false),
@@ -185,14 +192,14 @@ impl Chat {
                 next_frame = None;
             }
             Some(finished) = self.outbox.next() => self.take(done(finished)),
-            Some(done) = self.doing.next(), if !self.doing.is_empty() => self.take(done),
+            Some(done) = self.pending.next(), if !self.pending.is_empty() => self.take(done),
             event = event => match event {
                 Some(first) => self.take_events(first),
                 None => return Ok(false),
             },
             change = self.view.changed() => self.app.done(Done::View(change)),
             _ = ticks.tick() => self.tick(),
-            Some(Some(line)) = OptionFuture::from(log) => match &mut self.log {
+            Some(Some(line)) = OptionFuture::from(log) => match &mut self.logs.file {
                 Some(log) => log.write(&line),
                 None => self.app.notice(line.trim(), true),
             },
@@ -207,26 +214,41 @@ impl Chat {
     }
 
     fn tick(&mut self) {
-        self.app.sharing &= !self.outbox.is_empty();
+        if self.outbox.is_empty() {
+            self.app.sharing = false;
+        }
         self.app.tick();
         self.view.poll();
         if self.remember_due <= Instant::now()
             && let Some(remembering) = self.remember()
         {
-            self.doing.push(remembering);
+            self.pending.push(remembering);
         }
-        let (is_long, has_peers) = (self.solitude.is_long(&self.node), self.app.peers > 0);
+        self.look_for_others();
+    }
+
+    /// While the user is alone in the current room, finds out where the peers are and whether the relays work.
+    fn look_for_others(&mut self) {
+        let is_alone_for_long = self.solitude.is_long(&self.node);
+        let has_peers = self.app.peers > 0;
         let Some(room) = self.app.room_mut() else { return };
-        room.suggests_doctor =
-            is_long && room.relays.as_ref().is_some_and(|relays| !relays.iter().any(mailbox::is_connected));
-        if self.nearby_due <= Instant::now() && room.is_alone() {
-            let nearby = (has_peers || !room.nearby.is_empty()).then(|| Request::Nearby(room.name.clone()));
-            let may_have_relay = room.name.is_private() || room.relays.as_ref().is_none_or(|relays| !relays.is_empty());
-            let relays = may_have_relay.then(|| Request::Relays(room.name.clone()));
-            for request in nearby.into_iter().chain(relays) {
-                self.nearby_due = Instant::now() + nearby::INTERVAL;
-                self.app.request(request);
-            }
+        let lacks_relay = room.relays.as_ref().is_some_and(|relays| !relays.iter().any(mailbox::is_connected));
+        room.suggests_doctor = is_alone_for_long && lacks_relay;
+        if self.nearby_due > Instant::now() || !room.is_alone() {
+            return;
+        }
+
+        let mut requests = Vec::new();
+        if has_peers || !room.nearby.is_empty() {
+            requests.push(IoRequest::Nearby(room.name.clone()));
+        }
+        let may_have_relay = room.name.is_private() || room.relays.as_ref().is_none_or(|relays| !relays.is_empty());
+        if may_have_relay {
+            requests.push(IoRequest::Relays(room.name.clone()));
+        }
+        for request in requests {
+            self.nearby_due = Instant::now() + nearby::INTERVAL;
+            self.app.request(request);
         }
     }
 
@@ -234,14 +256,14 @@ impl Chat {
         let begun = Instant::now();
         self.app.capabilities = self.node.capabilities();
         self.on_notification(first);
-        // This is exempt from tokio's cooperative budget, which is used up long before. The next call returns the end again.
+        // Tokio's cooperative budget would end the batch much too early. If the events end here, the next step notices.
         while let Some(Some(event)) = tokio::task::unconstrained(self.events.next()).now_or_never() {
             self.on_notification(event);
-            if begun.elapsed() >= BATCH {
+            if begun.elapsed() >= BATCH_TIME {
                 break;
             }
         }
-        self.events_due = Instant::now() + GATHER;
+        self.events_due = Instant::now() + GATHER_TIME;
     }
 
     fn on_notification(&mut self, notification: Notification) {
@@ -254,12 +276,12 @@ impl Chat {
             }
             Notification::Back => {
                 let rooms = self.app.rooms.iter().filter(|room| !room.is_leaving);
-                self.app.request(Request::OpenAgain(rooms.map(|room| room.name.clone()).collect()));
+                self.app.request(IoRequest::OpenAgain(rooms.map(|room| room.name.clone()).collect()));
             }
         }
     }
 
-    fn answer(&self, request: Request) -> BoxFuture<'static, Option<Done>> {
+    fn answer(&self, request: IoRequest) -> BoxFuture<'static, Option<Done>> {
         effects::answer(self.node.clone(), self.app.current.clone(), request).boxed()
     }
 
@@ -276,8 +298,8 @@ impl Chat {
     /// frame.
     fn refresh_status(&mut self) {
         let now = clock::now_millis();
-        if self.app.rooms.len() <= FEW_ROOMS || self.looked.elapsed() >= LOOK {
-            self.looked = Instant::now();
+        if self.app.rooms.len() <= FEW_ROOMS || self.rooms_updated.elapsed() >= ROOMS_INTERVAL {
+            self.rooms_updated = Instant::now();
             return self.app.set_status(self.node.rooms(), self.node.peers().len(), now);
         }
         let current = self.app.current.as_ref().and_then(|name| self.node.room_info(name));
@@ -299,13 +321,15 @@ impl Chat {
         self.app.done(done);
     }
 
-    fn input(&mut self, input: Input) -> std::io::Result<()> {
+    fn input(&mut self, input: TerminalInput) -> std::io::Result<()> {
         match input {
-            Input::Event(event) => return self.event(event),
-            Input::Resized => return self.resized(),
-            Input::Background(ground) if self.options.theme == Ground::Auto => self.app.theme = Theme::new(ground),
-            Input::Background(_) => {}
-            Input::NotUtf8 => self.app.notice(NOT_UTF8, true),
+            TerminalInput::Event(event) => return self.event(event),
+            TerminalInput::Resized => return self.resized(),
+            TerminalInput::Background(ground) if self.options.theme == Ground::Auto => {
+                self.app.theme = Theme::new(ground)
+            }
+            TerminalInput::Background(_) => {}
+            TerminalInput::NotUtf8 => self.app.notice(NOT_UTF8, true),
         }
         Ok(())
     }
@@ -340,13 +364,16 @@ impl Chat {
     fn perform(&mut self) -> std::io::Result<bool> {
         for effect in std::mem::take(&mut self.app.effects) {
             match effect {
-                Effect::Request(request @ Request::MarkInInbox { .. }) => {
-                    // The first poll takes its place at the node, before a later "mark all as read".
+                Effect::Request(request @ IoRequest::MarkInInbox { .. }) => {
+                    // Polling once queues the mark at the node, so that a later "mark all as read" cannot overtake it.
                     let mut marking = self.answer(request);
-                    let done = tokio::task::unconstrained(&mut marking).now_or_never();
-                    self.doing.push(done.map_or(marking, |done| std::future::ready(done).boxed()));
+                    let early_result = tokio::task::unconstrained(&mut marking).now_or_never();
+                    match early_result {
+                        Some(done) => self.pending.push(std::future::ready(done).boxed()),
+                        None => self.pending.push(marking),
+                    }
                 }
-                Effect::Request(request) => self.doing.push(self.answer(request)),
+                Effect::Request(request) => self.pending.push(self.answer(request)),
                 Effect::Count(room) => self.view.count(room),
                 Effect::Post { room, post } if self.outbox.is_full() => {
                     let why = "earlier messages are still being written to disk; try again soon".to_owned();
@@ -356,26 +383,11 @@ impl Chat {
                 Effect::Command(command) => self.outbox.command(self.app.current.clone(), command),
                 Effect::WillNotify(key) => {
                     if matches!(self.options.notify, Notify::Desktop) {
-                        self.doing.push(self.answer(Request::Notified(key)));
+                        self.pending.push(self.answer(IoRequest::Notified(key)));
                     }
                 }
-                Effect::Notify { key, title, text } => match self.options.notify {
-                    Notify::Off => {}
-                    Notify::Bell => self.screen.ring()?,
-                    Notify::Desktop => {
-                        // At once, since the desktop may take longer than a daemon waits.
-                        self.doing.push(self.answer(Request::Notified(key)));
-                        let shown = self.desktop.clone().show(title, text);
-                        self.doing.push(shown.map(|shown| shown.err().map(Done::Failed)).boxed());
-                    }
-                },
-                Effect::Erased => {
-                    if let Some(directory) = self.node.directory().map(ToOwned::to_owned) {
-                        let kept = self.kept.clone();
-                        let erased = tokio::task::spawn_blocking(move || kept.erased(&directory));
-                        self.doing.push(erased.map(|lines| lines.ok().map(Done::Erased)).boxed());
-                    }
-                }
+                Effect::Notify { key, title, text } => self.notify(key, title, text)?,
+                Effect::Erased => self.look_for_erased_lines(),
                 Effect::Redraw => self.screen.redraw(),
                 Effect::Bare(lines) => {
                     self.bare = Some(lines);
@@ -398,27 +410,48 @@ impl Chat {
         Ok(true)
     }
 
+    fn notify(&mut self, key: Key, title: String, text: String) -> std::io::Result<()> {
+        match self.options.notify {
+            Notify::Off => {}
+            Notify::Bell => self.screen.ring()?,
+            Notify::Desktop => {
+                // The node is told at once: the desktop may be slow, and a daemon would then notify, too.
+                self.pending.push(self.answer(IoRequest::Notified(key)));
+                let shown = self.desktop.clone().show(title, text);
+                self.pending.push(shown.map(|shown| shown.err().map(Done::Failed)).boxed());
+            }
+        }
+        Ok(())
+    }
+
+    fn look_for_erased_lines(&mut self) {
+        let Some(directory) = self.node.directory().map(ToOwned::to_owned) else { return };
+        let kept = self.kept.clone();
+        let erased = tokio::task::spawn_blocking(move || kept.erased(&directory));
+        self.pending.push(erased.map(|lines| lines.ok().map(Done::Erased)).boxed());
+    }
+
     /// Carries out what was typed, stops the node, and restores the terminal.
     async fn finish(mut self) {
         self.app.notice("closing", false);
-        let _ = tokio::time::timeout(SAVING, self.screen.ready()).await;
+        let _ = tokio::time::timeout(SAVE_TIMEOUT, self.screen.ready()).await;
         // This fails only if the terminal is gone. It is restored all the same.
         let _ = self.draw();
         // If this takes too long, the node must still be stopped.
-        let _ = tokio::time::timeout(STOPPING, self.complete()).await;
+        let _ = tokio::time::timeout(STOP_TIMEOUT, self.complete()).await;
         let positions = self.app.unsaved_positions().into_iter().map(|change| self.node.change_state(change));
         // Positions are only a convenience, and the node may hang.
-        let saving = tokio::time::timeout(SAVING, futures::future::join_all(positions));
+        let saving = tokio::time::timeout(SAVE_TIMEOUT, futures::future::join_all(positions));
         tokio::select! {
             () = saving.then(|_| self.node.shutdown()) => {}
             () = self.signals.recv() => {}
-            () = tokio::time::sleep(STOPPING) => {}
+            () = tokio::time::sleep(STOP_TIMEOUT) => {}
         }
         if let Some(remembering) = self.remember() {
             remembering.await;
         }
-        if let Some(log) = &mut self.log {
-            while let Some(line) = self.logs.as_mut().and_then(|lines| lines.try_recv().ok()) {
+        if let Some(log) = &mut self.logs.file {
+            while let Some(line) = self.logs.lines.as_mut().and_then(|lines| lines.try_recv().ok()) {
                 log.write(&line);
             }
             log.finish().await;
@@ -433,7 +466,7 @@ impl Chat {
         while !self.outbox.is_empty() {
             tokio::select! {
                 Some(finished) = self.outbox.next() => self.take(done(finished)),
-                Some(done) = self.doing.next() => self.take(done),
+                Some(done) = self.pending.next() => self.take(done),
                 () = self.signals.recv() => return,
             }
             self.outbox.transfers.abandon();
@@ -447,7 +480,7 @@ impl Chat {
         if *memory == self.memory && !self.kept.is_behind() {
             return None;
         }
-        self.remember_due = Instant::now() + REMEMBER;
+        self.remember_due = Instant::now() + REMEMBER_INTERVAL;
         let memory = memory.clone();
         self.memory.clone_from(&memory);
         let kept = self.kept.clone();

@@ -5,27 +5,26 @@ use distchat_client::files::paths;
 use distchat_client::rpc::{Client, Problem};
 use distchat_client::{nearby, search, session};
 use distchat_node::{Key, Page, RoomError, RoomName, Thread};
-use futures::future::OptionFuture;
 
-use super::app::Request;
+use super::app::IoRequest;
 use super::app::done::Done;
 use super::lists;
 use super::room::Fetched;
 use super::transcript::{Load, Loaded};
 
 /// How many members of a room are fetched.
-const MEMBERS: usize = 1_000;
+const MAX_MEMBERS: usize = 1_000;
 /// How many messages dated in the future are fetched.
-const FUTURE: usize = 200;
+const MAX_FUTURE: usize = 200;
 
 /// Returns the answer, if there is anything to tell. `current` is the room on the screen.
-pub(super) async fn answer(node: Client, current: Option<RoomName>, request: Request) -> Option<Done> {
+pub(super) async fn answer(node: Client, current: Option<RoomName>, request: IoRequest) -> Option<Done> {
     let failed = |problem: Problem| Done::Failed(problem.message);
     Some(match request {
-        Request::Load { room, number, load, horizon } => {
+        IoRequest::Load { room, number, load, horizon } => {
             Done::Loaded { result: lines(&node, &room, load, horizon).await, room, number }
         }
-        Request::SavePosition { room, position } => {
+        IoRequest::SavePosition { room, position } => {
             // A position is only a convenience, so a failure is not worth a notice.
             let result = node.change_state(position).await;
             if let Err(problem) = &result {
@@ -33,65 +32,75 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: Req
             }
             Done::PositionReported { room, is_saved: result.is_ok() }
         }
-        Request::LoadState => node.profile_state().await.map_or_else(failed, Done::State),
-        Request::ChangeState(change) => node.change_state(change).await.err().map(failed)?,
-        Request::MarkUnread { position, mark } => {
-            let moved = OptionFuture::from(position.map(|position| node.change_state(position))).await.transpose();
-            moved.and(node.change_state(mark).await).err().map(failed)?
+        IoRequest::LoadState => node.profile_state().await.map_or_else(failed, Done::State),
+        IoRequest::ChangeState(change) => node.change_state(change).await.err().map(failed)?,
+        IoRequest::MarkUnread { position, mark } => {
+            let moved = match position {
+                Some(position) => node.change_state(position).await.map(drop),
+                None => Ok(()),
+            };
+            let marked = node.change_state(mark).await;
+            moved.and(marked).err().map(failed)?
         }
-        Request::Typing { room, typing } => {
+        IoRequest::Typing { room, typing } => {
             // The room may be closed, or the node of an older release. That is not worth a notice at every key.
             if let Err(problem) = node.set_typing(room, None, typing).await {
                 tracing::debug!(%problem, "others do not learn that the user is typing");
             }
             return None;
         }
-        Request::KeepHeld(room) => node.keep_held(room).await.err().map(failed)?,
-        Request::Open(room) => Done::Opened(listed(session::open(node, vec![room], None, true).await)),
-        Request::OpenAgain(rooms) => {
+        IoRequest::KeepHeld(room) => node.keep_held(room).await.err().map(failed)?,
+        IoRequest::Open(room) => Done::Opened(listed(session::open(node, vec![room], None, true).await)),
+        IoRequest::OpenAgain(rooms) => {
             let mut problems = Vec::new();
             for room in rooms {
-                problems.extend(node.open_room(&room).await.err().map(|problem| problem.message));
+                if let Err(problem) = node.open_room(&room).await {
+                    problems.push(problem.message);
+                }
             }
             Done::Back(problems)
         }
-        Request::Members(name) => {
-            let members = node.room(&name)?.members(MEMBERS).await.ok()?;
+        IoRequest::Members(name) => {
+            let members = node.room(&name)?.members(MAX_MEMBERS).await.ok()?;
             Done::Fetched(name, Fetched::Members(members))
         }
-        Request::Nearby(name) => Done::Fetched(name.clone(), Fetched::Nearby(nearby::rooms(&node, &name).await)),
-        Request::Relays(name) => Done::Fetched(name, Fetched::Relays(node.relays().await.unwrap_or_default())),
-        Request::Unsettled { room, keys } => {
+        IoRequest::Nearby(name) => Done::Fetched(name.clone(), Fetched::Nearby(nearby::rooms(&node, &name).await)),
+        IoRequest::Relays(name) => Done::Fetched(name, Fetched::Relays(node.relays().await.unwrap_or_default())),
+        IoRequest::Unsettled { room, keys } => {
             let lines = node.room(&room)?.lines(Page::These(keys)).await.ok()?;
             Done::Fetched(room, Fetched::Unsettled(lines))
         }
-        Request::TopicAndFuture { room: name, horizon } => {
+        IoRequest::TopicAndFuture { room: name, horizon } => {
             let room = node.room(&name)?;
-            let future = room.lines(Page::After(horizon, FUTURE)).await.ok()?;
+            let future = room.lines(Page::After(horizon, MAX_FUTURE)).await.ok()?;
             Done::Fetched(name, Fetched::TopicAndFuture(room.topic().await.ok()?, future))
         }
-        Request::CompletePath { before, from } => {
+        IoRequest::CompletePath { before, from } => {
             let typed = before.get(from..)?.to_owned();
             let paths = tokio::task::spawn_blocking(move || paths::complete(&typed)).await.ok()?;
             Done::Paths { before, from, paths }
         }
-        Request::Contacts => Done::Contacts(node.contacts().await.ok()?),
-        Request::Search(words) => {
+        IoRequest::Contacts => Done::Contacts(node.contacts().await.ok()?),
+        IoRequest::Search(words) => {
             let results = search::page(&node, current.as_ref(), &words, None).await;
             results.map_or_else(failed, |results| Done::Found { words, results })
         }
-        Request::List(source) => Done::Listed { result: lists::fetch(&node, current.as_ref(), &source).await, source },
-        Request::Thread { room, key, number, load } => {
+        IoRequest::List(source) => {
+            Done::Listed { result: lists::fetch(&node, current.as_ref(), &source).await, source }
+        }
+        IoRequest::Thread { room, key, number, load } => {
             Done::Thread { result: thread(&node, &room, key, load).await.into(), room, key, number, load }
         }
-        Request::Inbox(at_most) => Done::Inbox(inbox::list(&node, at_most).await),
-        Request::MarkInInbox { room, key, unread } => Done::MarkedInInbox(node.mark_in_inbox(room, key, unread).await),
-        Request::Seen { room, keys } => {
+        IoRequest::Inbox(at_most) => Done::Inbox(inbox::list(&node, at_most).await),
+        IoRequest::MarkInInbox { room, key, unread } => {
+            Done::MarkedInInbox(node.mark_in_inbox(room, key, unread).await)
+        }
+        IoRequest::Seen { room, keys } => {
             let problem = node.mark_seen(room, keys).await.err()?;
             tracing::debug!(%problem, "messages stay unread in the inbox");
             return None;
         }
-        Request::Notified(key) => {
+        IoRequest::Notified(key) => {
             let problem = node.notified(key).await.err()?;
             tracing::debug!(%problem, "the user may be notified twice");
             return None;
@@ -116,7 +125,8 @@ async fn lines(node: &Client, name: &RoomName, load: Load, horizon: Key) -> Resu
         Load::Before(key, count) => before(key, count).await,
         Load::After(key, count) => after(key, count).await,
         Load::Around(key, count) => {
-            let (mut above, below) = (before(key.next(), count).await?, after(key, count).await?);
+            let mut above = before(key.next(), count).await?;
+            let below = after(key, count).await?;
             above.lines.extend(below.lines);
             Ok(Loaded { to_end: below.to_end, ..above })
         }

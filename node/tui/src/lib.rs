@@ -31,7 +31,7 @@ use distchat_client::system::signals::Signals;
 use tokio::sync::mpsc;
 
 use self::app::App;
-use self::driver::Chat;
+use self::driver::{Chat, Logs};
 use self::log::LogFile;
 use self::terminal::keyboard::Keyboard;
 use self::terminal::screen::Screen;
@@ -67,14 +67,14 @@ pub async fn run(
     }
     let log = remember(&node, &mut app).await;
     let terminal = Screen::open(options.mouse).and_then(|screen| Ok((screen, Keyboard::open()?)));
-    let terminal = match terminal {
+    let (screen, keyboard) = match terminal {
         Ok(terminal) => terminal,
         Err(error) => {
             node.shutdown().await;
             return Err(failed(error));
         }
     };
-    let chat = Chat::new(node, app, terminal, signals, (logs, log), options).await;
+    let chat = Chat::new(node, app, screen, keyboard, signals, Logs { lines: logs, file: log }, options).await;
     Box::pin(chat.run()).await.map_err(failed)
 }
 
@@ -87,5 +87,8 @@ async fn remember(node: &Client, app: &mut App) -> Option<LogFile> {
         Ok(memory) => app.remember(memory),
         Err(problem) => app.notice(&problem, true),
     }
-    log.map_err(|error| app.notice(&format!("the log file cannot be written: {error}"), true)).ok()
+    if let Err(error) = &log {
+        app.notice(&format!("the log file cannot be written: {error}"), true);
+    }
+    log.ok()
 }

@@ -11,8 +11,8 @@ use distchat_client::search::{self, Results};
 use distchat_node::{AuthorId, Line, Page, RoomError, RoomName, Standing};
 
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Source {
-    /// So many pages of the hits.
+pub(crate) enum ListSource {
+    /// The first `pages` pages of a search's results.
     Search {
         words: String,
         pages: usize,
@@ -29,16 +29,16 @@ pub(crate) enum Source {
     Person(AuthorId),
 }
 
-impl Source {
+impl ListSource {
     /// Whether typing narrows the list.
     pub(super) fn has_filter(&self) -> bool {
         matches!(self, Self::Rooms | Self::People | Self::Invitees(_))
     }
 }
 
-/// The node's answer for a [`Source`].
+/// The node's answer for a [`ListSource`].
 #[derive(Debug)]
-pub(crate) enum Content {
+pub(crate) enum ListContent {
     Hits(Results),
     Lines(Vec<Line>),
     Files(Box<FileReport>),
@@ -47,32 +47,41 @@ pub(crate) enum Content {
     Known,
 }
 
-pub(super) async fn fetch(node: &Client, current: Option<&RoomName>, source: &Source) -> Result<Content, Problem> {
+pub(super) async fn fetch(
+    node: &Client,
+    current: Option<&RoomName>,
+    source: &ListSource,
+) -> Result<ListContent, Problem> {
     let room = |name: &RoomName| node.room(name).ok_or_else(|| RoomError::Left(name.clone()));
     Ok(match source {
-        Source::Search { words, pages } => {
+        ListSource::Search { words, pages } => {
             let mut all = search::page(node, current, words, None).await?;
             for _ in 1..*pages {
-                let Some(last) = all.found.hits.last().filter(|_| all.more) else { break };
+                if !all.more {
+                    break;
+                }
+                let Some(last) = all.found.hits.last() else { break };
                 let next = search::page(node, current, words, Some(last.message.key)).await?;
                 all.found.hits.extend(next.found.hits);
                 all.more = next.more;
             }
-            Content::Hits(all)
+            ListContent::Hits(all)
         }
-        Source::Lines(name, page) => Content::Lines(room(name)?.lines(page.clone()).await?),
-        Source::Files(name) => Content::Files(files::list(&room(name)?, LISTED).await?.into()),
-        Source::Invitees(name) => {
+        ListSource::Lines(name, page) => ListContent::Lines(room(name)?.lines(page.clone()).await?),
+        ListSource::Files(name) => ListContent::Files(files::list(&room(name)?, LISTED).await?.into()),
+        ListSource::Invitees(name) => {
             let mut left_out: Vec<AuthorId> = match name.team() {
-                Some(team) => node.team(team.to_owned()).await?.members.iter().map(|it| it.person.author).collect(),
+                Some(team) => {
+                    node.team(team.to_owned()).await?.members.iter().map(|member| member.person.author).collect()
+                }
                 None => room(name)?.members(MEMBERS).await?.iter().map(|member| member.author).collect(),
             };
-            let blocked = node.contacts().await?.into_iter().filter(|it| it.standing == Standing::Blocked);
-            left_out.extend(blocked.map(|it| it.author).chain([node.author()]));
+            let blocked = node.contacts().await?.into_iter().filter(|contact| contact.standing == Standing::Blocked);
+            left_out.extend(blocked.map(|contact| contact.author).chain([node.author()]));
             let known = addressee::people(node, current).await.into_values().flatten();
-            Content::People(known.filter(|(author, _)| !left_out.contains(author)).collect())
+            ListContent::People(known.filter(|(author, _)| !left_out.contains(author)).collect())
         }
-        Source::Inbox | Source::Rooms | Source::People | Source::Person(_) => Content::Known,
+        ListSource::Inbox | ListSource::Rooms | ListSource::People | ListSource::Person(_) => ListContent::Known,
     })
 }
 

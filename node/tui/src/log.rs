@@ -1,6 +1,6 @@
 //! The log while the chat has the terminal: a file in the profile's directory, and the previous one.
 //!
-//! Together they are never much longer than twice [`MOST`]. Several chats of one profile write to the same file. The
+//! Together they are never much longer than twice [`MAX_BYTES`]. Several chats of one profile write to the same file. The
 //! first one that finds it too long renames it, and the others notice that with their next line.
 
 use std::fs::{File, Metadata};
@@ -11,9 +11,9 @@ use distchat_client::stdio::output::Pipe;
 
 const NAME: &str = "distchat.log";
 /// The name of the previous file.
-const BEFORE: &str = "distchat.log.old";
+const OLD_NAME: &str = "distchat.log.old";
 /// The length at which the file is renamed and a new one begins, in bytes.
-const MOST: u64 = if cfg!(test) { 4096 } else { 4 << 20 };
+const MAX_BYTES: u64 = if cfg!(test) { 4096 } else { 4 << 20 };
 /// How many lines may wait for the disk. Further ones are dropped and counted.
 const QUEUE: usize = 256;
 
@@ -26,7 +26,7 @@ pub(super) struct LogFile {
 impl LogFile {
     /// Continues the file, or begins a new one if it is too long. Blocks.
     pub(super) fn open(directory: &Path) -> std::io::Result<Self> {
-        let pipe = Pipe::start("log", QUEUE, BufWriter::new(Bounded::open(directory)?))?;
+        let pipe = Pipe::start("log", QUEUE, BufWriter::new(RotatingFile::open(directory)?))?;
         Ok(Self { pipe, dropped: 0 })
     }
 
@@ -58,24 +58,24 @@ fn left_out(lines: u64) -> String {
 
 /// A file that is renamed when it is too long. Writing to it never fails: the log must not end because the disk was
 /// full for a while.
-struct Bounded {
+struct RotatingFile {
     directory: PathBuf,
     file: File,
     /// How many lines could not be written.
     lost: u64,
 }
 
-impl Bounded {
+impl RotatingFile {
     fn open(directory: &Path) -> std::io::Result<Self> {
-        let mut bounded = Self { directory: directory.to_owned(), file: append(&directory.join(NAME))?, lost: 0 };
-        bounded.turn()?;
-        Ok(bounded)
+        let mut log = Self { directory: directory.to_owned(), file: append(&directory.join(NAME))?, lost: 0 };
+        log.rotate_if_full()?;
+        Ok(log)
     }
 
     /// Begins a new file if this one is too long.
-    fn turn(&mut self) -> std::io::Result<()> {
+    fn rotate_if_full(&mut self) -> std::io::Result<()> {
         let own = self.file.metadata()?;
-        if own.len() < MOST {
+        if own.len() < MAX_BYTES {
             return Ok(());
         }
         let path = self.directory.join(NAME);
@@ -84,14 +84,14 @@ impl Bounded {
             self.file = append(&path)?;
             return Ok(());
         }
-        std::fs::rename(&path, self.directory.join(BEFORE))?;
+        std::fs::rename(&path, self.directory.join(OLD_NAME))?;
         self.file = append(&path)?;
-        self.file.write_all(format!("* earlier lines are in {BEFORE}; anything older is gone\n").as_bytes())
+        self.file.write_all(format!("* earlier lines are in {OLD_NAME}; anything older is gone\n").as_bytes())
     }
 
     /// Writes some lines.
     fn put(&mut self, bytes: &[u8]) -> std::io::Result<()> {
-        self.turn()?;
+        self.rotate_if_full()?;
         if self.lost > 0 {
             self.file.write_all(left_out(self.lost).as_bytes())?;
             self.lost = 0;
@@ -100,7 +100,7 @@ impl Bounded {
     }
 }
 
-impl Write for Bounded {
+impl Write for RotatingFile {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
         if self.put(bytes).is_err() {
             self.lost += bytes.iter().filter(|byte| **byte == b'\n').count() as u64;
@@ -122,7 +122,7 @@ fn is_same(one: &Metadata, other: &Metadata) -> bool {
 #[cfg(not(unix))]
 fn is_same(_: &Metadata, other: &Metadata) -> bool {
     // If the file is short, another chat has begun it.
-    other.len() >= MOST
+    other.len() >= MAX_BYTES
 }
 
 fn append(path: &Path) -> std::io::Result<File> {
@@ -149,19 +149,19 @@ mod tests {
         log.finish().await;
         let text = std::fs::read_to_string(&path).unwrap();
         assert!(text.starts_with("* earlier lines are in distchat.log.old") && text.ends_with("\nthree\n"), "{text}");
-        assert_eq!(std::fs::metadata(directory.path().join(BEFORE)).unwrap().len(), 5000);
+        assert_eq!(std::fs::metadata(directory.path().join(OLD_NAME)).unwrap().len(), 5000);
     }
 
     #[test]
     fn two_log_files_hold_the_newest_lines_of_all_writers() {
         let directory = tempfile::tempdir().unwrap();
-        let mut logs = [(); 3].map(|()| Bounded::open(directory.path()).unwrap());
+        let mut logs = [(); 3].map(|()| RotatingFile::open(directory.path()).unwrap());
         for number in 0..3000 {
             let line = format!("line {number}\n");
             assert_eq!(logs[number % 3].write(line.as_bytes()).unwrap(), line.len());
         }
         let text = |name| std::fs::read_to_string(directory.path().join(name)).unwrap();
-        let both = text(BEFORE) + &text(NAME);
+        let both = text(OLD_NAME) + &text(NAME);
         assert!(both.len() < 2 * 4096 + 4 * 128, "{}", both.len());
         let numbers: Vec<u32> = both.lines().filter_map(|line| line.strip_prefix("line ")?.parse().ok()).collect();
         assert!(numbers.len() > 300, "{}", numbers.len());
@@ -174,7 +174,7 @@ mod tests {
     #[test]
     fn lines_lost_to_a_full_disk_are_counted() {
         let directory = tempfile::tempdir().unwrap();
-        let mut log = Bounded::open(directory.path()).unwrap();
+        let mut log = RotatingFile::open(directory.path()).unwrap();
         let full = File::options().write(true).open("/dev/full");
         // Not every system has this device.
         let Ok(full) = full else { return };

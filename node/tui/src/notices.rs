@@ -5,10 +5,10 @@ use std::collections::VecDeque;
 use distchat_client::escape::visible;
 
 /// How many notices are kept.
-const MOST: usize = 200;
+const MAX_NOTICES: usize = 200;
 /// How long a notice is shown, in milliseconds. Errors are shown longer.
-const TIME: u64 = 12_000;
-const ERROR_TIME: u64 = 36_000;
+const SHOWN_MS: u64 = 12_000;
+const ERROR_SHOWN_MS: u64 = 36_000;
 
 /// A notice.
 #[derive(Clone, Debug)]
@@ -44,10 +44,10 @@ impl Notices {
     /// Adds a notice. One that is repeated is shown longer.
     pub(super) fn add(&mut self, now: u64, text: &str, error: bool) {
         let text = visible(text).into_owned();
-        let until = now.saturating_add(if error { ERROR_TIME } else { TIME });
+        let until = now.saturating_add(if error { ERROR_SHOWN_MS } else { SHOWN_MS });
         self.0.retain(|notice| notice.text != text);
         self.0.push_back(Notice { text, error, until });
-        if self.0.len() > MOST {
+        if self.0.len() > MAX_NOTICES {
             self.0.pop_front();
         }
     }

@@ -9,13 +9,13 @@ use distchat_node::{
     StateChange, Timestamp, Unread,
 };
 
-use super::app::{Effect, Request};
+use super::app::{Effect, IoRequest};
 use super::transcript::names::Names;
 use super::transcript::notes::{Note, Notes};
 use super::transcript::{Loaded, Transcript};
 
 /// How many messages dated in the future are kept. Further ones are only counted.
-const FUTURE: usize = 200;
+const MAX_FUTURE: usize = 200;
 
 /// Something that the node has told about a room.
 #[derive(Debug)]
@@ -32,7 +32,7 @@ pub(super) enum Fetched {
 /// A thread that is shown in place of its room.
 #[derive(Debug)]
 pub(super) struct ThreadView {
-    /// Of its first line.
+    /// The key of the thread's first line.
     pub(super) key: Key,
     pub(super) transcript: Transcript,
     pub(super) lacks_root: bool,
@@ -40,8 +40,11 @@ pub(super) struct ThreadView {
 
 impl ThreadView {
     pub(super) fn follow(&mut self, change: &Change) {
-        let is_in = |line: &Line| line.key == self.key || line.thread == Some(self.key);
-        if !matches!(change, Change::Added(line) | Change::Changed(line) if !is_in(line)) {
+        let may_affect_thread = match change {
+            Change::Added(line) | Change::Changed(line) => line.key == self.key || line.thread == Some(self.key),
+            _ => true,
+        };
+        if may_affect_thread {
             self.transcript.refresh();
         }
     }
@@ -79,11 +82,11 @@ pub(super) struct RoomView {
     pub(super) read: Option<Key>,
     /// The message after which the line above new messages stands.
     pub(super) read_line: Option<Key>,
-    /// The last of these places that the user has seen.
+    /// The last value of `read_line` that the user has seen.
     seen_line: Option<Key>,
     pub(super) unread: u64,
     pub(super) mentions: u64,
-    /// Whether the user has seen lines that arrived late. The node learns that from the same position again.
+    /// Whether the user has seen lines that arrived late. To tell the node, the chat saves the same position again.
     pub(super) has_seen_late: bool,
     /// The reading position for which the last count was asked. `None` if another is needed in any case.
     counted: Option<Key>,
@@ -138,11 +141,17 @@ impl RoomView {
 
     /// Returns what is on the screen: the open thread, or else the room's transcript.
     pub(super) fn shown(&self) -> &Transcript {
-        self.thread.as_ref().map_or(&self.transcript, |thread| &thread.transcript)
+        match &self.thread {
+            Some(thread) => &thread.transcript,
+            None => &self.transcript,
+        }
     }
 
     pub(super) fn shown_mut(&mut self) -> &mut Transcript {
-        self.thread.as_mut().map_or(&mut self.transcript, |thread| &mut thread.transcript)
+        match &mut self.thread {
+            Some(thread) => &mut thread.transcript,
+            None => &mut self.transcript,
+        }
     }
 
     pub(super) fn selected_line(&self) -> Option<&Line> {
@@ -179,7 +188,7 @@ impl RoomView {
 
     /// Whether it has unread lines that the user wants to be led to.
     pub(super) fn has_news(&self) -> bool {
-        self.mentions > 0 || self.unread > 0 && !self.is_silenced
+        self.mentions > 0 || (self.unread > 0 && !self.is_silenced)
     }
 
     /// Whether the room has been opened. Before that, it cannot be asked for anything.
@@ -215,15 +224,23 @@ impl RoomView {
             Fetched::Members(members) => {
                 let before = std::mem::replace(&mut self.names, Names::new(members));
                 if !before.members().is_empty() {
-                    Note::changes(&before, &self.names).into_iter().for_each(|note| self.note(note, now));
+                    for note in Note::changes(&before, &self.names) {
+                        self.note(note, now);
+                    }
                 }
             }
             Fetched::Nearby(rooms) => self.nearby = rooms,
             Fetched::Relays(relays) => self.relays = Some(relays),
-            Fetched::Unsettled(lines) => lines.into_iter().for_each(|line| self.shown_mut().settle(line)),
+            Fetched::Unsettled(lines) => {
+                for line in lines {
+                    self.shown_mut().settle(line);
+                }
+            }
             Fetched::TopicAndFuture(topic, future) => {
                 self.topic = [self.topic.take(), topic].into_iter().flatten().max_by_key(|topic| topic.key);
-                future.into_iter().for_each(|message| self.hold(Arc::new(message)));
+                for message in future {
+                    self.hold(Arc::new(message));
+                }
             }
         }
     }
@@ -231,7 +248,8 @@ impl RoomView {
     /// Hides a message until its time comes.
     pub(super) fn hold(&mut self, message: Arc<Line>) {
         self.future.insert(message.key, message);
-        if self.future.len() > FUTURE && self.future.pop_last().is_some() {
+        if self.future.len() > MAX_FUTURE {
+            self.future.pop_last();
             self.more_future += 1;
         }
     }
@@ -240,7 +258,9 @@ impl RoomView {
     pub(super) fn due(&mut self) -> Vec<Arc<Line>> {
         let later = self.future.split_off(&self.horizon());
         let mut due: Vec<_> = std::mem::replace(&mut self.future, later).into_values().collect();
-        due.iter_mut().for_each(|line| Arc::make_mut(line).future = false);
+        for line in &mut due {
+            Arc::make_mut(line).future = false;
+        }
         due
     }
 
@@ -251,7 +271,8 @@ impl RoomView {
         }
         self.read = self.read.max(self.transcript.newest());
         self.has_seen_late |= self.unread > 0;
-        (self.unread, self.mentions) = (0, 0);
+        self.unread = 0;
+        self.mentions = 0;
     }
 
     /// Moves the line above new messages to the first unread one, if there is any. A line that the user has not seen
@@ -270,8 +291,9 @@ impl RoomView {
         if self.read.is_none_or(|read| self.transcript.shows_after(read) || self.transcript.is_last(read)) {
             self.pause.take_if(|pause| *pause == Pause::Jumped);
         }
-        let seen = self.read_line.filter(|line| self.transcript.shows_after(*line));
-        self.seen_line = seen.or(self.seen_line);
+        if self.read_line.is_some_and(|line| self.transcript.shows_after(line)) {
+            self.seen_line = self.read_line;
+        }
     }
 
     /// Whether the user has seen the line above new messages, or there is nothing below it.
@@ -281,26 +303,34 @@ impl RoomView {
 
     pub(super) fn remember(&self, memory: &mut Memory) {
         let room = memory.rooms.entry(self.name.as_str().to_owned()).or_default();
-        (room.draft, room.selected) = (self.draft.clone(), self.selected);
+        room.draft = self.draft.clone();
+        room.selected = self.selected;
     }
 
     /// Takes the reading position from the profile's state.
     pub(super) fn follow(&mut self, state: &ProfileState) {
         self.is_silenced = state.notify_level(&self.name) == NotifyLevel::None;
-        let (read, mark) = (state.read(&self.name), state.unread_from(&self.name));
-        // A mark that moves forwards is being read.
+        let read = state.read(&self.name);
+        let mark = state.unread_from(&self.name);
+        // A mark moves forwards as the user reads, so only one that appears or moves back is new.
         let is_new_mark = mark.is_some_and(|mark| self.unread_from.is_none_or(|known| mark < known));
         self.unread_from = mark;
         if is_new_mark && read <= self.read {
-            (self.read, self.read_line, self.pause, self.has_seen_late) =
-                (read, read, Some(Pause::MarkedUnread), false);
+            self.read = read;
+            self.read_line = read;
+            self.pause = Some(Pause::MarkedUnread);
+            self.has_seen_late = false;
         }
         self.read = self.read.max(read);
     }
 
     pub(super) fn unsaved_position(&self, state: &ProfileState) -> Option<StateChange> {
-        let up_to = self.read.filter(|_| self.read > state.read(&self.name) || self.has_seen_late)?;
-        (!self.is_marked_unread()).then(|| StateChange::Read { room: self.name.clone(), up_to })
+        let up_to = self.read?;
+        let is_unsaved = self.read > state.read(&self.name) || self.has_seen_late;
+        if !is_unsaved || self.is_marked_unread() {
+            return None;
+        }
+        Some(StateChange::Read { room: self.name.clone(), up_to })
     }
 
     /// Takes the result of a load. `None` if it failed. `now` is in milliseconds since 1970.
@@ -328,7 +358,9 @@ impl RoomView {
     /// Counts a line that has arrived, until the node has counted again.
     pub(super) fn count_new(&mut self, is_mention: bool) {
         self.unread += 1;
-        self.mentions += u64::from(is_mention);
+        if is_mention {
+            self.mentions += 1;
+        }
     }
 
     pub(super) fn count_again(&mut self) {
@@ -347,7 +379,7 @@ impl RoomView {
         self.is_saving = unsaved.is_some();
         let room = self.name.clone();
         Some(match unsaved {
-            Some(position) => Effect::Request(Request::SavePosition { room, position }),
+            Some(position) => Effect::Request(IoRequest::SavePosition { room, position }),
             None => Effect::Count(room),
         })
     }

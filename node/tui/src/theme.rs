@@ -28,7 +28,7 @@ pub(super) struct Theme {
     pub(super) link: Style,
     /// For the number of replies, which a click finds by this style.
     pub(super) thread: Style,
-    /// Its colour is no name's, because a click finds a name by its colour.
+    /// No name has this colour, because a click finds a name by its colour.
     pub(super) code: Style,
     /// For something that is not as it seems, or not as it should be.
     pub(super) warning: Style,
@@ -99,7 +99,10 @@ impl Theme {
     pub(super) fn nick(&self, author: AuthorId) -> Style {
         let number = author.0.iter().take(4).fold(0_usize, |number, byte| number << 8 | usize::from(*byte));
         let colour = self.nicks.get(number.checked_rem(self.nicks.len()).unwrap_or(0));
-        colour.map_or(Style::new(), |colour| Style::new().fg(Color::Indexed(*colour)))
+        match colour {
+            Some(colour) => Style::new().fg(Color::Indexed(*colour)),
+            None => Style::new(),
+        }
     }
 }
 

@@ -33,8 +33,12 @@ fn widest(grapheme: &str) -> usize {
     if grapheme.is_ascii() {
         return cells;
     }
-    let is_spacing = |c: char| c.general_category() == GeneralCategory::SpacingMark;
-    cells.max(grapheme.chars().map(|c| c.width().unwrap_or(0).max(is_spacing(c).into())).sum())
+    cells.max(grapheme.chars().map(code_point_width).sum())
+}
+
+fn code_point_width(character: char) -> usize {
+    let width = character.width().unwrap_or(0);
+    if character.general_category() == GeneralCategory::SpacingMark { width.max(1) } else { width }
 }
 
 /// Rows under construction.
@@ -60,15 +64,23 @@ pub(super) fn wrap(
     width: usize,
     most: usize,
 ) -> (Vec<Line<'static>>, bool) {
-    let (indent_width, column) = (span_columns(&indent), span_columns(&head));
-    let (done, blanks) = (Vec::new(), Vec::new());
-    let mut rows = Rows { width, indent, indent_width, most, done, row: head, column, blanks, cut: false };
+    let mut rows = Rows {
+        width,
+        indent_width: span_columns(&indent),
+        indent,
+        most,
+        done: Vec::new(),
+        column: span_columns(&head),
+        row: head,
+        blanks: Vec::new(),
+        cut: false,
+    };
     let mut word: Vec<Piece> = Vec::new();
     'text: for (text, style) in pieces {
         for (number, line) in text.split('\n').enumerate() {
             if number > 0 {
                 rows.word(&mut word);
-                rows.feed();
+                rows.end_row();
             }
             for run in line.split_inclusive(' ') {
                 let letters = run.strip_suffix(' ').unwrap_or(run);
@@ -87,14 +99,14 @@ pub(super) fn wrap(
     }
     rows.word(&mut word);
     if !rows.cut {
-        rows.feed();
+        rows.end_row();
     }
     (rows.done, rows.cut)
 }
 
 impl Rows {
     /// Completes the current row.
-    fn feed(&mut self) {
+    fn end_row(&mut self) {
         if self.done.len() == self.most {
             self.cut = true;
             return;
@@ -119,8 +131,10 @@ impl Rows {
         }
         let columns: usize = pieces.iter().map(|(text, _)| columns(text)).sum();
         let fits = self.column + self.blanks.len() + columns <= self.width;
-        if !fits && self.column > self.indent_width && self.indent_width + columns <= self.width {
-            self.feed();
+        let fits_on_new_row = self.indent_width + columns <= self.width;
+        let is_row_begun = self.column > self.indent_width;
+        if !fits && fits_on_new_row && is_row_begun {
+            self.end_row();
         }
         for (blank, style) in std::mem::take(&mut self.blanks) {
             if self.column < self.width {
@@ -134,7 +148,7 @@ impl Rows {
                 }
                 let columns = widest(grapheme);
                 if self.column + columns > self.width && self.column > self.indent_width {
-                    self.feed();
+                    self.end_row();
                 }
                 self.push(grapheme, style, columns);
             }

@@ -1,4 +1,4 @@
-//! Shows the node's alerts: as a row below the transcript, and once as a question. Calls a user who does not look.
+//! Shows the node's alerts: as a row below the transcript, and once as a question. Notifies a user who is not looking.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -10,24 +10,34 @@ use distchat_client::question::Question;
 use distchat_client::question::alert::{self, Alert};
 use distchat_node::{AuthorId, Key, Line, RoomName};
 
-use super::{App, Effect, Request};
+use super::{App, Effect, IoRequest};
 
-/// A line that arrives so late may have been read on another device. It waits for that one's reading position.
+/// A line that is this old when it arrives may have been read on another device, so its notification is deferred.
 const OLD_MS: u64 = 5_000;
-const POSITION_MS: u64 = 5_000;
-/// How many such lines wait: the newest.
-const WAITING: usize = 64;
+/// How long a deferred notification waits for the other device's reading position.
+const DEFERRAL_MS: u64 = 5_000;
+/// How many notifications can be deferred. The oldest is dropped first.
+const MAX_DEFERRED: usize = 64;
+/// How many characters of a message a notification shows.
+pub(super) const NOTIFICATION_CHARS: usize = 200;
 
 #[derive(Debug, Default)]
 pub(crate) struct Alerts {
     present: Vec<Alert>,
-    /// The new ones about which the user was asked, by title and room.
+    /// The new alerts about which the user was asked, by title and room.
     asked: Vec<(&'static str, Option<RoomName>)>,
     pub(super) throttle: Throttle,
     /// Whether the user may have other devices.
     pub(super) has_own_room: bool,
-    /// Lines of which the user is notified at a time, unless they are read by then.
-    waiting: VecDeque<(u64, RoomName, Arc<Line>)>,
+    deferred: VecDeque<DeferredNotification>,
+}
+
+/// A line of which the user is notified later, unless they have read it by then.
+#[derive(Debug)]
+struct DeferredNotification {
+    due_ms: u64,
+    room: RoomName,
+    line: Arc<Line>,
 }
 
 impl Alerts {
@@ -43,6 +53,16 @@ impl Alerts {
     }
 }
 
+/// Whether a question is about an alert that has gone.
+fn is_obsolete(question: &Question, alerts: &[Alert]) -> bool {
+    if question.title == alert::RELAY {
+        // One proposal may replace another, so these are compared as a whole.
+        return alerts.iter().all(|alert| alert.question() != *question);
+    }
+    let ends_with_its_alert = [alert::HOME, alert::HELD, alert::LINK].contains(&question.title);
+    ends_with_its_alert && !alerts.iter().any(|alert| alert.title == question.title && alert.room == question.room)
+}
+
 impl App {
     /// Notifies the user, unless this author has just done so several times.
     pub(super) fn notify(&mut self, author: AuthorId, key: Key, title: String, text: String) {
@@ -53,22 +73,27 @@ impl App {
 
     /// Notifies the user of a line that is for them.
     pub(super) fn notify_of(&mut self, room: &RoomName, line: Arc<Line>) {
-        if !self.alerts.has_own_room || line.key.time.millis() + OLD_MS > self.now {
+        let may_be_read_elsewhere = self.alerts.has_own_room && line.key.time.millis() + OLD_MS <= self.now;
+        if !may_be_read_elsewhere {
             return self.notify_of_now(room, &line);
         }
         self.effects.push(Effect::WillNotify(line.key));
-        let waiting = &mut self.alerts.waiting;
-        waiting.drain(..(waiting.len() + 1).saturating_sub(WAITING));
-        waiting.push_back((self.now + POSITION_MS, room.clone(), line));
+        let deferred = &mut self.alerts.deferred;
+        if deferred.len() >= MAX_DEFERRED {
+            deferred.pop_front();
+        }
+        deferred.push_back(DeferredNotification { due_ms: self.now + DEFERRAL_MS, room: room.clone(), line });
     }
 
     pub(super) fn notify_of_waiting(&mut self) {
         let now = self.now;
-        while let Some((_, name, line)) = self.alerts.waiting.pop_front_if(|(due, ..)| *due <= now) {
-            let by_position = self
-                .room_named(&name)
-                .is_some_and(|room| room.read < Some(line.key) || line.delay.is_some() && room.unread > 0);
-            if self.inbox.is_unread(line.key).unwrap_or(by_position) {
+        while let Some(due) = self.alerts.deferred.pop_front_if(|deferred| deferred.due_ms <= now) {
+            let DeferredNotification { room: name, line, .. } = due;
+            let is_unread_in_room = self.room_named(&name).is_some_and(|room| {
+                let is_late_and_unread = line.delay.is_some() && room.unread > 0;
+                room.read < Some(line.key) || is_late_and_unread
+            });
+            if self.inbox.is_unread(line.key).unwrap_or(is_unread_in_room) {
                 self.notify_of_now(&name, &line);
             }
         }
@@ -78,27 +103,25 @@ impl App {
         let Some(room) = self.room_named(name) else { return };
         let title = format!("{} in {}", room.names.called(line), visible(name.as_str()));
         if self.alerts.throttle.admits(line.author, line.bot.is_some(), self.now) {
-            self.effects.push(Effect::Notify { key: line.key, title, text: visible_start(&line.display_text(), 200) });
+            let text = visible_start(&line.display_text(), NOTIFICATION_CHARS);
+            self.effects.push(Effect::Notify { key: line.key, title, text });
         }
     }
 
     pub(super) fn set_alerts(&mut self, alerts: Vec<Alert>) {
         let before = std::mem::replace(&mut self.alerts.present, alerts.clone());
-        let is_present = |question: &Question| {
-            alerts.iter().any(|alert| (alert.title, &alert.room) == (question.title, &question.room))
-        };
-        self.questions.retain(|asked| {
-            ![alert::HOME, alert::HELD, alert::LINK].contains(&asked.question.title) || is_present(&asked.question)
-        });
-        // One proposal may replace another, so these are compared as a whole.
-        let is_proposed = |question: &Question| alerts.iter().any(|alert| alert.question() == *question);
-        self.questions.retain(|asked| asked.question.title != alert::RELAY || is_proposed(&asked.question));
+        self.questions.retain(|open| !is_obsolete(&open.question, &alerts));
+
         let (proposals, alerts): (Vec<_>, Vec<_>) = alerts.into_iter().partition(|alert| alert.title == alert::RELAY);
         for proposal in proposals.iter().filter(|proposal| !before.contains(proposal)) {
             // The answers name their room, which need not be listed.
             self.ask(None, proposal.question());
         }
-        // Somebody who waits in several rooms causes one question, in the room on the screen.
+        self.ask_about_new_alerts(&alerts);
+    }
+
+    /// Asks once about each new alert. Somebody who waits in several rooms causes one question, in the room on the screen.
+    fn ask_about_new_alerts(&mut self, alerts: &[Alert]) {
         let was_asked = std::mem::take(&mut self.alerts.asked);
         for alert in alerts.iter().filter(|alert| alert.is_new) {
             let subject = (alert.title, alert.room.clone());
@@ -107,7 +130,9 @@ impl App {
                 self.alerts.asked.push(subject);
             } else if is_on_screen {
                 self.alerts.asked.push(subject);
-                self.effects.extend(alert.room.clone().map(Request::KeepHeld).map(Effect::Request));
+                if let Some(room) = &alert.room {
+                    self.request(IoRequest::KeepHeld(room.clone()));
+                }
                 self.ask(alert.room.clone(), alert.question());
             }
         }

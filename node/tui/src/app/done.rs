@@ -1,5 +1,6 @@
 //! Handles the results of the chat's effects.
 
+use distchat_client::clock::Clock;
 use distchat_client::devices::report::{DeviceReport, how_to_link};
 use distchat_client::escape::visible;
 use distchat_client::execute::Outcome;
@@ -9,20 +10,21 @@ use distchat_client::report::{Inbox, OutputLine, Report};
 use distchat_client::rpc::Problem;
 use distchat_client::search::Results;
 use distchat_client::slash;
+use distchat_client::team::TeamReport;
 use distchat_client::view::ViewChange;
 use distchat_node::{Contact, Key, Post, ProfileState, RoomName, Standing, Thread};
 
 use super::items::indexing;
 use super::popup::Popup;
-use super::{App, Effect, Request};
-use crate::lists::{Content, Source};
+use super::{App, Effect, IoRequest};
+use crate::lists::{ListContent, ListSource};
 use crate::room::Fetched;
 use crate::transcript::{Load, Loaded};
 
 /// The result of an effect.
 #[derive(Debug)]
 pub(crate) enum Done {
-    /// The result of [`Request::Load`].
+    /// The result of [`IoRequest::Load`].
     Loaded { room: RoomName, number: u64, result: Result<Loaded, Problem> },
     /// A reading position has reached the node, or has failed to.
     PositionReported { room: RoomName, is_saved: bool },
@@ -38,13 +40,13 @@ pub(crate) enum Done {
     NotPosted { room: RoomName, post: Post, why: String },
     /// A command, given in the room `from`, was carried out.
     Ran { from: Option<RoomName>, outcome: Outcome },
-    /// The candidates for [`Request::CompletePath`].
+    /// The candidates for [`IoRequest::CompletePath`].
     Paths { before: String, from: usize, paths: Vec<String> },
     /// News of a file that is being shared or saved.
     Transfer(Vec<Report>),
     /// The typed lines that another program has erased.
     Erased(Vec<String>),
-    /// The result of [`Request::Open`].
+    /// The result of [`IoRequest::Open`].
     Opened(Outcome),
     /// There is a node again, and the rooms are open, except for these problems.
     Back(Vec<String>),
@@ -52,13 +54,13 @@ pub(crate) enum Done {
     Failed(String),
     /// The results of a search.
     Found { words: String, results: Results },
-    /// The result of [`Request::List`].
-    Listed { source: Source, result: Result<Content, Problem> },
-    /// The result of [`Request::Thread`].
+    /// The result of [`IoRequest::List`].
+    Listed { source: ListSource, result: Result<ListContent, Problem> },
+    /// The result of [`IoRequest::Thread`].
     Thread { room: RoomName, key: Key, number: u64, load: Load, result: Box<Result<Thread, Problem>> },
-    /// The result of [`Request::Inbox`].
+    /// The result of [`IoRequest::Inbox`].
     Inbox(Result<Inbox, Problem>),
-    /// The result of [`Request::MarkInInbox`].
+    /// The result of [`IoRequest::MarkInInbox`].
     MarkedInInbox(Result<(), Problem>),
 }
 
@@ -66,20 +68,7 @@ impl App {
     /// Handles the result of an effect.
     pub(crate) fn done(&mut self, done: Done) {
         match done {
-            Done::Loaded { room: name, number, result } => {
-                // A room that is not open any more leaves the screen by itself.
-                let problem = result.as_ref().err().filter(|problem| problem.code != "room-not-open").cloned();
-                let (looking, now) = (self.focused && self.current.as_ref() == Some(&name), self.now);
-                if let Some(room) = self.room_named(&name) {
-                    room.loaded(number, result.ok(), now);
-                    if looking && room.transcript.is_following() {
-                        room.read_all();
-                    }
-                }
-                if let Some(problem) = problem {
-                    self.notice(&format!("the history cannot be shown: {problem}"), true);
-                }
-            }
+            Done::Loaded { room, number, result } => self.transcript_loaded(&room, number, result),
             Done::PositionReported { room: name, is_saved } => {
                 let Some(room) = self.room_named(&name) else { return };
                 room.is_saving = false;
@@ -89,13 +78,17 @@ impl App {
                 }
             }
             Done::View(ViewChange::Counted(count)) => {
-                // Until the next count, the chat's own is better.
-                if let Some(room) = self.room_named(&count.room).filter(|_| !count.is_outdated) {
+                // The chat's own count is more accurate than an outdated one.
+                if !count.is_outdated
+                    && let Some(room) = self.room_named(&count.room)
+                {
                     room.take_count(count.unread);
                 }
             }
             Done::State(state) => {
-                self.rooms.iter_mut().for_each(|room| room.follow(&state));
+                for room in &mut self.rooms {
+                    room.follow(&state);
+                }
                 self.note_lifetimes();
                 self.state = state;
                 self.inbox.reload.is_stale = true;
@@ -110,30 +103,32 @@ impl App {
             Done::View(ViewChange::Alerts(alerts)) => self.set_alerts(alerts),
             Done::NotPosted { room, post, why } => self.not_posted(&room, post, &why),
             Done::Ran { from, outcome } => {
-                self.effects.extend(self.unopened.pop_front().map(Request::Open).map(Effect::Request));
+                self.open_next_room();
                 self.ran(from, outcome);
             }
             Done::Paths { before, from, paths } => self.completed(&before, from, paths),
             Done::Transfer(reports) => self.ran(None, Outcome { reports, ..Outcome::default() }),
             Done::Erased(lines) => self.erase(|line| lines.iter().any(|erased| erased == line)),
             Done::Opened(outcome) => {
-                self.effects.extend(self.unopened.pop_front().map(Request::Open).map(Effect::Request));
+                self.open_next_room();
                 self.ran(None, outcome);
             }
             Done::Back(problems) => {
                 self.notice("reconnected", false);
                 self.refresh_rooms();
-                problems.iter().for_each(|problem| self.notice(problem, true));
+                for problem in &problems {
+                    self.notice(problem, true);
+                }
             }
             Done::Failed(problem) => self.notice(&problem, true),
             Done::Found { words, results } if results.found.hits.is_empty() => {
                 self.notice(&format!("nothing was found for {words}{}", indexing(results.found.indexing)), false);
             }
             Done::Found { words, results } => {
-                self.open_list(Source::Search { words, pages: 1 }, Content::Hits(results))
+                self.open_list(ListSource::Search { words, pages: 1 }, ListContent::Hits(results))
             }
             Done::Listed { source, result } => self.listed(&source, result),
-            Done::Thread { room, key, number, load, result } => self.thread_loaded(&room, key, (number, load), *result),
+            Done::Thread { room, key, number, load, result } => self.thread_loaded(&room, key, number, load, *result),
             Done::Inbox(result) => self.inbox.loaded(result),
             Done::MarkedInInbox(result) => {
                 self.inbox.marked();
@@ -144,37 +139,70 @@ impl App {
         }
     }
 
-    /// Takes the result of the last command that was under way. If a private room was being entered, it is that one's.
+    fn transcript_loaded(&mut self, name: &RoomName, number: u64, result: Result<Loaded, Problem>) {
+        // A room that is not open any more leaves the screen by itself.
+        let problem = result.as_ref().err().filter(|problem| problem.code != "room-not-open").cloned();
+        let is_looking = self.focused && self.current.as_ref() == Some(name);
+        let now = self.now;
+        if let Some(room) = self.room_named(name) {
+            room.loaded(number, result.ok(), now);
+            if is_looking && room.transcript.is_following() {
+                room.read_all();
+            }
+        }
+        if let Some(problem) = problem {
+            self.notice(&format!("the history cannot be shown: {problem}"), true);
+        }
+    }
+
+    fn open_next_room(&mut self) {
+        if let Some(room) = self.unopened.pop_front() {
+            self.request(IoRequest::Open(room));
+        }
+    }
+
+    /// Takes the result of the last command that was under way. This ends an attempt to enter a private room.
     pub(crate) fn last_command_done(&mut self, outcome: &Outcome) {
-        if std::mem::take(&mut self.entering) {
-            self.astray &=
-                outcome.reports.iter().any(|report| matches!(report, Report::Error { .. } | Report::Question(_)));
+        let was_entering = std::mem::take(&mut self.entering);
+        let has_succeeded =
+            !outcome.reports.iter().any(|report| matches!(report, Report::Error { .. } | Report::Question(_)));
+        if was_entering && has_succeeded {
+            self.is_in_unintended_room = false;
         }
     }
 
     /// Gives the user back a text that could not be sent, and selects what it answers, unless another text is being
     /// typed.
     fn not_posted(&mut self, name: &RoomName, mut post: Post, why: &str) {
-        let (text, to) = (slash::line(&post), post.target_mut().copied());
+        let text = slash::line(&post);
         let is_current = self.current.as_ref() == Some(name);
-        if let Some(room) = self.rooms.iter_mut().find(|room| room.name == *name)
-            && if is_current { self.editor.is_empty() } else { room.draft.is_empty() }
-        {
-            // Newer messages may have come, and the text must not answer one of them.
-            room.selected = to.or(room.selected);
-            if is_current { self.editor.insert(&text) } else { room.draft = text }
+        if let Some(room) = self.rooms.iter_mut().find(|room| room.name == *name) {
+            let is_input_empty = if is_current { self.editor.is_empty() } else { room.draft.is_empty() };
+            if is_input_empty {
+                // Newer messages may have come, and the text must not answer one of them.
+                if let Some(target) = post.target_mut() {
+                    room.selected = Some(*target);
+                }
+                if is_current {
+                    self.editor.insert(&text);
+                } else {
+                    room.draft = text;
+                }
+            }
         }
         self.notice(&format!("that was not sent: {why}"), true);
     }
 
     /// Shows a result that needs a form of its own. Returns false for others.
     fn show_private(&mut self, private: &Private) -> bool {
-        self.rooms.iter_mut().for_each(|room| room.names_stale = true);
+        for room in &mut self.rooms {
+            room.names_stale = true;
+        }
         let (mut lines, note) = private.text("/");
         let note = note.unwrap_or_default();
         lines.extend([String::new(), visible(&note).into_owned()]);
         match private {
-            // It can be copied there, and does not stay among the notices.
+            // On a screen of its own, the secret can be copied, and does not stay among the notices.
             Private::Invitation { .. } => {
                 lines.push("Any key returns.".to_owned());
                 self.effects.push(Effect::Bare(lines));
@@ -194,37 +222,38 @@ impl App {
     }
 
     /// Whether a report is about a move of the room on the screen, which has a row for that.
-    pub(super) fn is_marked(&self, report: &Report) -> bool {
-        matches!(report, Report::Private(Private::MovedOn(moved)) if self.current.as_ref() == Some(&moved.room) && !moved.is_rival)
+    pub(super) fn is_shown_in_transcript(&self, report: &Report) -> bool {
+        let Report::Private(Private::MovedOn(moved)) = report else { return false };
+        self.current.as_ref() == Some(&moved.room) && !moved.is_rival
     }
 
     /// Shows a report that is not shown as its text. Returns false for others.
     fn show(&mut self, report: &Report, from: Option<&RoomName>) -> bool {
         match report {
-            // These are visible.
+            // The screen already shows a switch of rooms, and a move.
             Report::Switched(_) => {}
-            _ if self.is_marked(report) => {}
+            _ if self.is_shown_in_transcript(report) => {}
             Report::Question(question) => self.ask(question.room.as_ref().or(from).cloned(), (**question).clone()),
             Report::Lines { room, page, lines } if !lines.is_empty() => {
-                self.open_list(Source::Lines(room.clone(), page.clone()), Content::Lines(lines.clone()));
+                self.open_list(ListSource::Lines(room.clone(), page.clone()), ListContent::Lines(lines.clone()));
             }
             Report::Thread { room, thread } if self.current.as_ref() == Some(room) => self.open_thread(thread.key),
             Report::Private(private) => return self.show_private(private),
-            // It can be copied there, and does not stay among the notices.
+            // On a screen of its own, the secret can be copied, and does not stay among the notices.
             Report::Device(DeviceReport::Code(code)) => {
                 let rows = [code.expose(), "", &how_to_link(), "Any key returns to the chat, which then asks you."];
                 self.effects.push(Effect::Bare(rows.map(str::to_owned).into()));
             }
             Report::Team(report) => {
-                let distchat_client::team::TeamReport::Invitation { text, .. } = &**report else { return false };
-                let notice = report.text("/", &distchat_client::clock::Clock::local()).1.unwrap_or_default();
-                self.effects.push(Effect::Bare(
-                    [text.expose(), "", &notice, "Any key returns to the chat."].map(str::to_owned).into(),
-                ));
+                let TeamReport::Invitation { text, .. } = &**report else { return false };
+                let (_, notice) = report.text("/", &Clock::local());
+                let notice = notice.unwrap_or_default();
+                let rows = [text.expose(), "", &notice, "Any key returns to the chat."];
+                self.effects.push(Effect::Bare(rows.map(str::to_owned).into()));
             }
             Report::File(file) => match &**file {
                 FileReport::List { room, files, .. } if !files.is_empty() => {
-                    self.open_list(Source::Files(room.clone()), Content::Files(file.clone()));
+                    self.open_list(ListSource::Files(room.clone()), ListContent::Files(file.clone()));
                 }
                 _ => return false,
             },
@@ -235,35 +264,15 @@ impl App {
 
     fn ran(&mut self, from: Option<RoomName>, mut outcome: Outcome) {
         if let Some(conversation) = outcome.written_to.take() {
-            (outcome.entered, outcome.current) = (Some(conversation.clone()), Some(conversation));
+            outcome.entered = Some(conversation.clone());
+            outcome.current = Some(conversation);
         }
-        let mut data = Vec::new();
-        for report in &outcome.reports {
-            if self.show(report, from.as_ref()) {
-                continue;
-            }
-            let error = matches!(report, Report::Error { .. });
-            for line in self.text.render(report) {
-                match line {
-                    OutputLine::Data(text) => data.push(text),
-                    OutputLine::Notice(text) => self.notice(text.trim_start_matches("* "), error),
-                }
-            }
-        }
-        match data.len() {
-            0 => {}
-            1 => self.notice(&data.concat(), false),
-            _ => self.popup = Some(Popup::text("", data)),
-        }
+        self.show_reports(&outcome.reports, from.as_ref());
+
         if let Some(closed) = &outcome.closed {
             let has_failed = outcome.reports.iter().any(|report| matches!(report, Report::Error { .. }));
-            if has_failed
-                && self.current.as_ref() == Some(closed)
-                && let Some(back) = self.came_from.take()
-                && self.room_named(&back).is_some()
-            {
-                self.switch(&back);
-                self.astray = true;
+            if has_failed && self.current.as_ref() == Some(closed) {
+                self.return_from_failed_join();
             }
             self.close(closed);
         }
@@ -284,6 +293,37 @@ impl App {
         }
         if outcome.quit {
             self.effects.push(Effect::Leave);
+        }
+    }
+
+    /// Shows the reports of a command that was given in the room `from`. Data of several lines gets a popup.
+    fn show_reports(&mut self, reports: &[Report], from: Option<&RoomName>) {
+        let mut data = Vec::new();
+        for report in reports {
+            let was_shown = self.show(report, from);
+            if was_shown {
+                continue;
+            }
+            let is_error = matches!(report, Report::Error { .. });
+            for line in self.text.render(report) {
+                match line {
+                    OutputLine::Data(text) => data.push(text),
+                    OutputLine::Notice(text) => self.notice(text.trim_start_matches("* "), is_error),
+                }
+            }
+        }
+        match data.len() {
+            0 => {}
+            1 => self.notice(&data.concat(), false),
+            _ => self.popup = Some(Popup::text("", data)),
+        }
+    }
+
+    fn return_from_failed_join(&mut self) {
+        let Some(previous) = self.came_from.take() else { return };
+        if self.room_named(&previous).is_some() {
+            self.switch(&previous);
+            self.is_in_unintended_room = true;
         }
     }
 }

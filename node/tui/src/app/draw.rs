@@ -11,6 +11,9 @@ use ratatui::text::{Line, Span};
 
 use super::popup::Popup;
 use super::{App, room_labels, status};
+use crate::input::editor::WrappedInput;
+use crate::room::RoomView;
+use crate::theme::Theme;
 use crate::transcript::notes::Notes;
 use crate::transcript::rows::Look;
 use crate::transcript::{Transcript, page};
@@ -20,12 +23,22 @@ use crate::wrap::{cells, columns, fit, wrap};
 const WITH_ROOMS: u16 = 70;
 const WITH_MEMBERS: u16 = 96;
 /// The minimum and maximum widths of these lists.
-const ROOMS: (usize, usize) = (12, 18);
-const MEMBERS: (usize, usize) = (12, 20);
-/// On a wide screen, the list of rooms may take one in so many columns.
+const MIN_LIST_WIDTH: usize = 12;
+const MAX_ROOMS_WIDTH: usize = 18;
+const MAX_MEMBERS_WIDTH: usize = 20;
+/// The columns beside a room's name, for its number and unread count.
+const ROOM_MARKS_WIDTH: usize = 6;
+const SILENCED_MARK_WIDTH: usize = 2;
+/// The columns beside a member's name, for the marks of presence and of a fork.
+const MEMBER_MARKS_WIDTH: usize = 3;
+/// How many rooms have a number, for Alt-1 to Alt-9.
+const NUMBERED_ROOMS: usize = 9;
+/// How many rows the notices leave to the transcript.
+const MIN_TRANSCRIPT_ROWS: u16 = 3;
+/// On a wide screen, the list of rooms may take the screen's width divided by this.
 const ROOMS_SHARE: u16 = 6;
 /// The maximum height of the text that is being typed.
-const INPUT: usize = 6;
+const MAX_INPUT_ROWS: usize = 6;
 const NOTICES: usize = 4;
 /// From which height on the topic is shown.
 const WITH_TOPIC: u16 = 8;
@@ -35,7 +48,7 @@ const PROMPT: &str = "› ";
 
 /// Something that can be clicked.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Target {
+pub(super) enum ClickTarget {
     Room(RoomName),
     Member(AuthorId),
     Message(Key),
@@ -60,11 +73,11 @@ pub(crate) struct MouseMap {
     /// The size of the transcript.
     pub(super) width: usize,
     pub(crate) height: usize,
-    pub(super) targets: Vec<(Rect, Target)>,
+    pub(super) targets: Vec<(Rect, ClickTarget)>,
 }
 
 impl MouseMap {
-    pub(super) fn at(&self, column: u16, row: u16) -> Option<Target> {
+    pub(super) fn at(&self, column: u16, row: u16) -> Option<ClickTarget> {
         let here = Position::new(column, row);
         self.targets.iter().rev().find(|(area, _)| area.contains(here)).map(|(_, target)| target.clone())
     }
@@ -75,7 +88,8 @@ pub(super) fn with_look<T>(app: &mut App, width: usize, f: impl FnOnce(&mut Tran
     let App { rooms, current, clock, theme, own, .. } = app;
     let room = rooms.iter_mut().find(|room| Some(&room.name) == current.as_ref())?;
     let own_nick = room.own_nick().to_owned();
-    let (thread, no_notes) = (room.thread.as_ref().map(|thread| thread.key), Notes::default());
+    let thread = room.thread.as_ref().map(|thread| thread.key);
+    let no_notes = Notes::default();
     let look = Look {
         thread,
         width,
@@ -88,7 +102,11 @@ pub(super) fn with_look<T>(app: &mut App, width: usize, f: impl FnOnce(&mut Tran
         read: room.read_line,
         selected: room.selected,
     };
-    Some(f(room.thread.as_mut().map_or(&mut room.transcript, |thread| &mut thread.transcript), &look))
+    let transcript = match &mut room.thread {
+        Some(thread) => &mut thread.transcript,
+        None => &mut room.transcript,
+    };
+    Some(f(transcript, &look))
 }
 
 /// Draws everything.
@@ -96,54 +114,25 @@ pub(crate) fn draw(frame: &mut Frame<'_>, app: &mut App) {
     app.refresh_list();
     let area = frame.area();
     let shown = app.editor.shown(usize::from(area.width).saturating_sub(columns(PROMPT)));
-    let input_rows = shown.rows.len().clamp(1, INPUT);
+    let input_rows = shown.rows.len().clamp(1, MAX_INPUT_ROWS);
     let hints = [status::greeting(app), status::second_window(app)].into_iter().flatten().map(|text| (text, false));
     let notices = app.notices.fresh(app.now).map(|notice| (notice.text.clone(), notice.error));
     let notices: Vec<(String, bool)> = hints.chain(notices).take(NOTICES).collect();
 
-    // Divide the screen, from the bottom up.
-    let mut left = area;
-    let input = cut_bottom(&mut left, input_rows);
-    let bar = cut_bottom(&mut left, 1);
-    let topic = if area.height >= WITH_TOPIC { cut_top(&mut left, 1) } else { Rect::ZERO };
-    let mut side = Rect::ZERO;
-    if area.width >= WITH_ROOMS {
-        let shown = app.rooms.iter().skip(first_room(app, left.height.into())).take(left.height.into());
-        let widest = shown
-            .map(|room| columns(&visible(room.name.as_str())) + 2 * usize::from(room.is_silenced))
-            .max()
-            .unwrap_or(0);
-        let most = ROOMS.1.max(usize::from(area.width / ROOMS_SHARE));
-        let width = (widest + 6).clamp(ROOMS.0, most) as u16;
-        side = Rect { width, ..left };
-        left = Rect { x: left.x + width + 1, width: left.width - width - 1, ..left };
+    let Panes { topic, rooms, mut middle, members, bar, input } = divide_screen(area, input_rows, app);
+    let buffer = frame.buffer_mut();
+    if rooms.width > 0 {
+        draw_right_border(buffer, rooms, app.theme.dim);
     }
-    let mut members = Rect::ZERO;
-    if area.width >= WITH_MEMBERS && app.show_members {
-        let widest = app.room().and_then(|room| {
-            let shown = room.names.members().iter().take(usize::from(left.height));
-            shown.map(|member| columns(&room.names.listed(member))).max()
-        });
-        let width = (widest.unwrap_or(0) + 3).clamp(MEMBERS.0, MEMBERS.1) as u16;
-        left.width -= width + 1;
-        members = Rect { x: left.right() + 1, width, ..left };
+    if members.width > 0 {
+        draw_right_border(buffer, middle, app.theme.dim);
     }
 
     let mut targets = Vec::new();
-    let buffer = frame.buffer_mut();
-    for fence in [side.right(), left.right()].into_iter().zip([side, members]).filter(|(_, pane)| pane.width > 0) {
-        for row in left.top()..left.bottom() {
-            buffer.set_string(fence.0, row, "│", app.theme.dim);
-        }
-    }
-    draw_notices(buffer, &mut left, app, &notices);
-    let alerts = app.alerts.rows(app.current.as_ref());
-    for text in [status::nearby(app), status::future(app)].into_iter().flatten().chain(alerts) {
-        let row = cut_bottom(&mut left, 1);
-        buffer.set_string(row.x, row.y, fit(&text, row.width.into()), app.theme.warning);
-    }
-    draw_thread_head(buffer, &mut left, app, &mut targets);
-    draw_transcript(buffer, left, app, &mut targets);
+    draw_notices(buffer, &mut middle, app, &notices);
+    draw_warnings(buffer, &mut middle, app);
+    draw_thread_head(buffer, &mut middle, app, &mut targets);
+    draw_transcript(buffer, middle, app, &mut targets);
     app.report_seen();
     if app.focused
         && let Some(room) = app.room_mut()
@@ -151,18 +140,11 @@ pub(crate) fn draw(frame: &mut Frame<'_>, app: &mut App) {
         room.see_line();
     }
     draw_topic(buffer, topic, app, &mut targets);
-    draw_rooms(buffer, side, app, &mut targets);
+    draw_rooms(buffer, rooms, app, &mut targets);
     draw_members(buffer, members, app, &mut targets);
     draw_bar(buffer, bar, topic.height > 0, app, &mut targets);
 
-    let first = shown.cursor.0.saturating_sub(input_rows - 1);
-    for (number, (row, y)) in shown.rows.iter().skip(first).zip(input.top()..input.bottom()).enumerate() {
-        let prompt = if number + first == 0 { PROMPT } else { "  " };
-        let line = Line::from(vec![Span::styled(prompt, app.theme.strong), Span::raw(&**row)]);
-        buffer.set_line(input.x, y, &line, input.width);
-    }
-    let (row, column) = (shown.cursor.0 - first, shown.cursor.1 + columns(PROMPT));
-    let cursor = (input.x + u16::try_from(column).unwrap_or(0), input.y + u16::try_from(row).unwrap_or(0));
+    let cursor = draw_input(buffer, input, &shown, input_rows, &app.theme);
     if let Some(asked) = app.questions.front() {
         Popup::Question(asked.clone()).draw(buffer, area, app, &mut targets);
     } else if let Some(mut popup) = app.popup.take() {
@@ -171,7 +153,60 @@ pub(crate) fn draw(frame: &mut Frame<'_>, app: &mut App) {
     } else {
         frame.set_cursor_position(cursor);
     }
-    app.mouse_map = MouseMap { width: left.width.into(), height: left.height.into(), targets };
+    app.mouse_map = MouseMap { width: middle.width.into(), height: middle.height.into(), targets };
+}
+
+/// The parts of the screen. A part for which there is no space is empty.
+struct Panes {
+    topic: Rect,
+    rooms: Rect,
+    /// For the transcript, and the warnings and notices below it.
+    middle: Rect,
+    members: Rect,
+    bar: Rect,
+    input: Rect,
+}
+
+fn divide_screen(screen: Rect, input_rows: usize, app: &App) -> Panes {
+    let mut middle = screen;
+    let input = cut_bottom(&mut middle, input_rows);
+    let bar = cut_bottom(&mut middle, 1);
+    let topic = if screen.height >= WITH_TOPIC { cut_top(&mut middle, 1) } else { Rect::ZERO };
+
+    // Each list takes one more column for its border.
+    let mut rooms = Rect::ZERO;
+    if screen.width >= WITH_ROOMS {
+        let width = rooms_width(app, middle.height.into(), screen.width);
+        rooms = Rect { width, ..middle };
+        middle.x += width + 1;
+        middle.width -= width + 1;
+    }
+    let mut members = Rect::ZERO;
+    if screen.width >= WITH_MEMBERS && app.show_members {
+        let width = members_width(app, middle.height.into());
+        middle.width -= width + 1;
+        members = Rect { x: middle.right() + 1, width, ..middle };
+    }
+    Panes { topic, rooms, middle, members, bar, input }
+}
+
+fn rooms_width(app: &App, rows: usize, screen_width: u16) -> u16 {
+    let name_width = |room: &RoomView| {
+        let mark = if room.is_silenced { SILENCED_MARK_WIDTH } else { 0 };
+        columns(&visible(room.name.as_str())) + mark
+    };
+    let shown = app.rooms.iter().skip(first_room(app, rows)).take(rows);
+    let widest = shown.map(name_width).max().unwrap_or(0);
+    let max_width = MAX_ROOMS_WIDTH.max(usize::from(screen_width / ROOMS_SHARE));
+    (widest + ROOM_MARKS_WIDTH).clamp(MIN_LIST_WIDTH, max_width) as u16
+}
+
+fn members_width(app: &App, rows: usize) -> u16 {
+    let widest = app.room().and_then(|room| {
+        let shown = room.names.members().iter().take(rows);
+        shown.map(|member| columns(&room.names.listed(member))).max()
+    });
+    (widest.unwrap_or(0) + MEMBER_MARKS_WIDTH).clamp(MIN_LIST_WIDTH, MAX_MEMBERS_WIDTH) as u16
 }
 
 fn cut_bottom(area: &mut Rect, rows: usize) -> Rect {
@@ -188,37 +223,69 @@ fn cut_top(area: &mut Rect, rows: usize) -> Rect {
     top
 }
 
-fn draw_notices(buffer: &mut Buffer, left: &mut Rect, app: &App, notices: &[(String, bool)]) {
+fn draw_right_border(buffer: &mut Buffer, pane: Rect, style: Style) {
+    for row in pane.top()..pane.bottom() {
+        buffer.set_string(pane.right(), row, "│", style);
+    }
+}
+
+/// Draws up to `rows` rows of the text that is being typed, and returns the position of the cursor.
+fn draw_input(buffer: &mut Buffer, area: Rect, text: &WrappedInput, rows: usize, theme: &Theme) -> Position {
+    let (cursor_row, cursor_column) = text.cursor;
+    let first = cursor_row.saturating_sub(rows - 1);
+    for ((number, row), y) in text.rows.iter().enumerate().skip(first).zip(area.top()..area.bottom()) {
+        let prompt = if number == 0 { PROMPT } else { "  " };
+        let line = Line::from(vec![Span::styled(prompt, theme.strong), Span::raw(row.as_str())]);
+        buffer.set_line(area.x, y, &line, area.width);
+    }
+    let x = area.x + u16::try_from(cursor_column + columns(PROMPT)).unwrap_or(0);
+    let y = area.y + u16::try_from(cursor_row - first).unwrap_or(0);
+    Position::new(x, y)
+}
+
+fn draw_warnings(buffer: &mut Buffer, remaining: &mut Rect, app: &App) {
+    let alerts = app.alerts.rows(app.current.as_ref());
+    for text in [status::nearby(app), status::future(app)].into_iter().flatten().chain(alerts) {
+        let row = cut_bottom(remaining, 1);
+        buffer.set_string(row.x, row.y, fit(&text, row.width.into()), app.theme.warning);
+    }
+}
+
+fn draw_notices(buffer: &mut Buffer, remaining: &mut Rect, app: &App, notices: &[(String, bool)]) {
     // The newest notice is at the bottom. Each takes as many rows as it needs, but some rows are left for the
     // transcript.
     for (text, error) in notices {
         let style = if *error { app.theme.error } else { app.theme.dim };
         let head = vec![Span::styled("· ", style)];
-        let (rows, _) = wrap(head, vec![Span::raw("  ")], &[(text.clone(), style)], left.width.into(), NOTICES);
-        if left.height < 3 + u16::try_from(rows.len()).unwrap_or(u16::MAX) {
+        let (rows, _) = wrap(head, vec![Span::raw("  ")], &[(text.clone(), style)], remaining.width.into(), NOTICES);
+        if remaining.height < MIN_TRANSCRIPT_ROWS + u16::try_from(rows.len()).unwrap_or(u16::MAX) {
             return;
         }
-        let area = cut_bottom(left, rows.len());
+        let area = cut_bottom(remaining, rows.len());
         for (row, y) in rows.iter().zip(area.top()..) {
             buffer.set_line(area.x, y, row, area.width);
         }
     }
 }
 
-fn draw_thread_head(buffer: &mut Buffer, left: &mut Rect, app: &App, targets: &mut Vec<(Rect, Target)>) {
+fn draw_thread_head(buffer: &mut Buffer, remaining: &mut Rect, app: &App, targets: &mut Vec<(Rect, ClickTarget)>) {
     let Some(thread) = app.room().and_then(|room| room.thread.as_ref()) else { return };
-    let head = ("← thread: type to reply, Esc returns", app.theme.strong);
-    for (text, style) in [head].into_iter().chain(thread.lacks_root.then_some((NO_ROOT, app.theme.dim))) {
-        let row = cut_top(left, 1);
+    let mut draw_row = |text: &str, style: Style| {
+        let row = cut_top(remaining, 1);
         if row.height > 0 {
             buffer.set_string(row.x, row.y, fit(text, row.width.into()), style);
-            targets.push((row, Target::CloseThread));
+            targets.push((row, ClickTarget::CloseThread));
         }
+    };
+    draw_row("← thread: type to reply, Esc returns", app.theme.strong);
+    if thread.lacks_root {
+        draw_row(NO_ROOT, app.theme.dim);
     }
 }
 
-fn draw_transcript(buffer: &mut Buffer, area: Rect, app: &mut App, targets: &mut Vec<(Rect, Target)>) {
-    let (width, height) = (usize::from(area.width), usize::from(area.height));
+fn draw_transcript(buffer: &mut Buffer, area: Rect, app: &mut App, targets: &mut Vec<(Rect, ClickTarget)>) {
+    let width = usize::from(area.width);
+    let height = usize::from(area.height);
     if width == 0 || height == 0 {
         return;
     }
@@ -234,19 +301,7 @@ fn draw_transcript(buffer: &mut Buffer, area: Rect, app: &mut App, targets: &mut
         if row.line.style != Style::default() {
             buffer.set_style(area, Style { fg: None, ..row.line.style });
         }
-        targets.push((area, Target::Message(row.key)));
-        let entry = app.room().and_then(|room| room.shown().entries().get(&row.key));
-        let author = entry.filter(|entry| !entry.own).map(|entry| entry.author);
-        let mut x = area.x;
-        for span in &row.line.spans {
-            let width = u16::try_from(cells(&span.content)).unwrap_or(0);
-            let place = Rect { x, width, ..area };
-            targets.extend((span.style == app.theme.link).then_some((place, Target::Link(row.key))));
-            targets.extend((span.style == app.theme.thread).then_some((place, Target::Thread(row.key))));
-            let named = author.filter(|author| span.style == app.theme.nick(*author) && span.style != Style::new());
-            targets.extend(named.map(|author| (place, Target::Member(author))));
-            x = x.saturating_add(width);
-        }
+        add_row_targets(row, area, app, targets);
     }
     if page.is_empty() {
         let loaded = app.room().is_some_and(|room| room.shown().is_loaded());
@@ -259,7 +314,32 @@ fn draw_transcript(buffer: &mut Buffer, area: Rect, app: &mut App, targets: &mut
     }
 }
 
-fn draw_topic(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rect, Target)>) {
+/// Makes a row of the transcript clickable. Links, threads and names are recognised by their styles.
+fn add_row_targets(row: &page::Row, area: Rect, app: &App, targets: &mut Vec<(Rect, ClickTarget)>) {
+    targets.push((area, ClickTarget::Message(row.key)));
+    let message = app.room().and_then(|room| room.shown().entries().get(&row.key));
+    let other_author = message.filter(|message| !message.own).map(|message| message.author);
+    let mut x = area.x;
+    for span in &row.line.spans {
+        let width = u16::try_from(cells(&span.content)).unwrap_or(0);
+        let place = Rect { x, width, ..area };
+        if span.style == app.theme.link {
+            targets.push((place, ClickTarget::Link(row.key)));
+        }
+        if span.style == app.theme.thread {
+            targets.push((place, ClickTarget::Thread(row.key)));
+        }
+        if let Some(author) = other_author
+            && span.style == app.theme.nick(author)
+            && span.style != Style::new()
+        {
+            targets.push((place, ClickTarget::Member(author)));
+        }
+        x = x.saturating_add(width);
+    }
+}
+
+fn draw_topic(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rect, ClickTarget)>) {
     if area.height == 0 {
         return;
     }
@@ -273,10 +353,10 @@ fn draw_topic(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rec
     }
     let mut area = area;
     if area.width >= WITH_ROOMS {
-        let (_, audience, style) = status::audience(app, room);
-        let width = u16::try_from(columns(&audience) + 2).unwrap_or(0).min(area.width);
+        let audience = status::audience(app, room);
+        let width = u16::try_from(columns(&audience.description) + 2).unwrap_or(0).min(area.width);
         area.width -= width;
-        buffer.set_string(area.right() + 1, area.y, audience, style);
+        buffer.set_string(area.right() + 1, area.y, audience.description, audience.style);
     }
     let late = room.transcript.earlier();
     let chip = match late {
@@ -289,7 +369,7 @@ fn draw_topic(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rec
     if late > 0 {
         let chip_area = Rect { x: area.right() - width, width, ..area };
         buffer.set_string(chip_area.x, chip_area.y, fit(&chip, width.into()), app.theme.mention);
-        targets.push((chip_area, Target::Earlier));
+        targets.push((chip_area, ClickTarget::Earlier));
     }
 }
 
@@ -299,45 +379,52 @@ fn first_room(app: &App, rows: usize) -> usize {
     (current + 1).saturating_sub(rows)
 }
 
-fn draw_rooms(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rect, Target)>) {
+fn draw_rooms(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rect, ClickTarget)>) {
     let first = first_room(app, area.height.into());
     for ((number, room), y) in app.rooms.iter().enumerate().skip(first).zip(area.top()..area.bottom()) {
         let current = Some(&room.name) == app.current.as_ref();
         let count = status::marks(room);
-        let number = if number < 9 { format!("{} ", number + 1) } else { "  ".to_owned() };
+        let number = if number < NUMBERED_ROOMS { format!("{} ", number + 1) } else { "  ".to_owned() };
         let name_width = usize::from(area.width).saturating_sub(number.len() + columns(&count));
         let name = room_labels::label(&room.name, app.room_names(), name_width);
-        let style = match (current, room.mentions, room.unread) {
-            (true, ..) => app.theme.strong,
-            (_, 1.., _) => app.theme.mention,
-            _ if room.is_silenced => app.theme.dim,
-            (_, _, 1..) => app.theme.strong,
-            _ => Style::new(),
-        };
+        let name_style = if current { app.theme.strong } else { room_name_style(room, &app.theme) };
         let line = Line::from(vec![
             Span::styled(number, app.theme.dim),
-            Span::styled(name, style),
-            Span::styled(
-                count,
-                if room.mentions > 0 {
-                    app.theme.mention
-                } else if room.is_silenced {
-                    app.theme.dim
-                } else {
-                    app.theme.unread
-                },
-            ),
+            Span::styled(name, name_style),
+            Span::styled(count, unread_count_style(room, &app.theme)),
         ]);
         buffer.set_line(area.x, y, &line, area.width);
         let row = Rect { y, height: 1, ..area };
         if current {
             buffer.set_style(row, app.theme.selected);
         }
-        targets.push((row, Target::Room(room.name.clone())));
+        targets.push((row, ClickTarget::Room(room.name.clone())));
     }
 }
 
-fn draw_members(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rect, Target)>) {
+fn room_name_style(room: &RoomView, theme: &Theme) -> Style {
+    if room.mentions > 0 {
+        theme.mention
+    } else if room.is_silenced {
+        theme.dim
+    } else if room.unread > 0 {
+        theme.strong
+    } else {
+        Style::new()
+    }
+}
+
+fn unread_count_style(room: &RoomView, theme: &Theme) -> Style {
+    if room.mentions > 0 {
+        theme.mention
+    } else if room.is_silenced {
+        theme.dim
+    } else {
+        theme.unread
+    }
+}
+
+fn draw_members(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rect, ClickTarget)>) {
     let Some(names) = app.room().map(|room| &room.names) else { return };
     let members = names.members();
     let height = usize::from(area.height);
@@ -348,12 +435,12 @@ fn draw_members(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(R
         if member.own {
             name = name.add_modifier(Modifier::BOLD);
         }
-        let text = fit(&names.listed(member), usize::from(area.width).saturating_sub(3));
+        let text = fit(&names.listed(member), usize::from(area.width).saturating_sub(MEMBER_MARKS_WIDTH));
         let fork = if member.forked { "⑂" } else { "" };
         let line =
             Line::from(vec![Span::styled(dot, style), Span::styled(text, name), Span::styled(fork, app.theme.warning)]);
         buffer.set_line(area.x, y, &line, area.width);
-        targets.push((Rect { y, height: 1, ..area }, Target::Member(member.author)));
+        targets.push((Rect { y, height: 1, ..area }, ClickTarget::Member(member.author)));
     }
     if fitting < members.len() && height > 0 {
         let text = format!("and {} more: /who", members.len() - fitting);
@@ -361,7 +448,7 @@ fn draw_members(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(R
     }
 }
 
-fn draw_bar(buffer: &mut Buffer, area: Rect, has_topic: bool, app: &App, targets: &mut Vec<(Rect, Target)>) {
+fn draw_bar(buffer: &mut Buffer, area: Rect, has_topic: bool, app: &App, targets: &mut Vec<(Rect, ClickTarget)>) {
     if area.height == 0 {
         return;
     }
@@ -372,7 +459,7 @@ fn draw_bar(buffer: &mut Buffer, area: Rect, has_topic: bool, app: &App, targets
         unseen => format!(" ▼ {} new ", status::brief(unseen)),
     });
     let mut right = area.right();
-    for (chip, target) in [(chip, Target::Newest), (app.inbox.count(), Target::Inbox)] {
+    for (chip, target) in [(chip, ClickTarget::Newest), (app.inbox.count(), ClickTarget::Inbox)] {
         let Some(chip) = chip else { continue };
         let width = u16::try_from(columns(&chip)).unwrap_or(0).min(right - area.x);
         right -= width;

@@ -13,42 +13,49 @@ use super::{App, Effect};
 
 /// The texts of the user's latest messages. A revision does not tell the text before it.
 #[derive(Debug, Default)]
-pub(super) struct Written(VecDeque<(Key, String)>);
+pub(super) struct RecentTexts(VecDeque<(Key, String)>);
 
-impl Written {
+impl RecentTexts {
     pub(super) fn add(&mut self, key: Key, text: &str) {
         self.0.truncate(MOST_TYPED);
         self.0.push_front((key, text.to_owned()));
+    }
+
+    /// Removes and returns the texts of a message.
+    fn remove(&mut self, message: Key) -> Vec<String> {
+        let texts = self.0.iter().filter(|(key, _)| *key == message).map(|(_, text)| text.clone()).collect();
+        self.0.retain(|(key, _)| *key != message);
+        texts
     }
 }
 
 impl App {
     /// Must be called before the transcript takes the revision.
     pub(super) fn own_revision(&mut self, room: &RoomName, revision: &Revision) {
-        let mut old: Vec<String> =
-            self.written.0.iter().filter(|(key, _)| *key == revision.to).map(|(_, text)| text.clone()).collect();
-        self.written.0.retain(|(key, _)| *key != revision.to);
+        let mut old = self.written.remove(revision.to);
         self.written.add(revision.to, &revision.text);
         if let Some(room) = self.room_named(room) {
             old.extend(room.transcript.entries().get(&revision.to).map(|line| line.body.text().to_owned()));
         }
         old.retain(|text| *text != revision.text);
         self.erase(|line| old.iter().any(|text| has_written(line, text)));
-        // Many may come at once.
+        // Many revisions may come at once, and one look at the file covers them all.
         if !self.effects.contains(&Effect::Erased) {
             self.effects.push(Effect::Erased);
         }
     }
 
-    /// Removes such lines from the input history, the drafts and the input.
-    pub(super) fn erase(&mut self, is_it: impl Fn(&str) -> bool) {
-        self.history.erase(&is_it);
-        let closed = self.memory.rooms.values_mut().map(|room| &mut room.draft);
-        closed
-            .chain(self.rooms.iter_mut().map(|room| &mut room.draft))
-            .filter(|draft| is_it(draft))
-            .for_each(String::clear);
-        if is_it(&self.editor.text()) {
+    /// Removes the matching lines from the input history, the drafts and the input.
+    pub(super) fn erase(&mut self, should_erase: impl Fn(&str) -> bool) {
+        self.history.erase(&should_erase);
+        let remembered = self.memory.rooms.values_mut().map(|room| &mut room.draft);
+        let open = self.rooms.iter_mut().map(|room| &mut room.draft);
+        for draft in remembered.chain(open) {
+            if should_erase(draft.as_str()) {
+                draft.clear();
+            }
+        }
+        if should_erase(&self.editor.text()) {
             self.editor.take();
         }
     }

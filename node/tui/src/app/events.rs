@@ -8,8 +8,10 @@ use distchat_client::question::{Question, audience};
 use distchat_client::report::{self, Report};
 use distchat_node::{AuthorId, Change, Event, Line, RoomName, RoomState, Update};
 
-use super::{App, Request};
-use crate::transcript::notes::Note;
+use super::alerts::NOTIFICATION_CHARS;
+use super::{App, IoRequest};
+use crate::transcript::names::{NICK_CHARS, Names};
+use crate::transcript::notes::{Note, Notes};
 
 impl App {
     pub(crate) fn update(&mut self, update: Update) {
@@ -27,7 +29,7 @@ impl App {
             Some(Report::Revised { room, revision }) if revision.author == self.own => {
                 self.own_revision(&room, &revision)
             }
-            Some(report) if self.is_marked(&report) => {}
+            Some(report) if self.is_shown_in_transcript(&report) => {}
             Some(Report::Private(private)) => self.private_news(&private),
             _ => {}
         }
@@ -53,14 +55,15 @@ impl App {
     }
 
     fn private_news(&mut self, private: &Private) {
-        let Some(text) = private.text("/").1 else { return };
+        let (_, Some(text)) = private.text("/") else { return };
         match private {
             // The mark behind the message shows this.
             Private::Carried { .. } => return,
             // It becomes a question.
             Private::Relay(_) => return,
             Private::Invited(invitation) => {
-                self.notify(invitation.from.author, invitation.key, "invitation".to_owned(), visible_start(&text, 200));
+                let excerpt = visible_start(&text, NOTIFICATION_CHARS);
+                self.notify(invitation.from.author, invitation.key, "invitation".to_owned(), excerpt);
             }
             Private::Replaced { room, .. } => {
                 // Enter must not send what was typed for the old key.
@@ -70,8 +73,12 @@ impl App {
                     self.ask(Some(room.clone()), Question::new("new key", warning));
                 }
                 if let Some(room) = self.room_named(room) {
-                    (room.topic, room.selected, room.names_stale) = (None, None, true);
-                    (room.names, room.notes, room.thread) = Default::default();
+                    room.topic = None;
+                    room.selected = None;
+                    room.names_stale = true;
+                    room.names = Names::default();
+                    room.notes = Notes::default();
+                    room.thread = None;
                 }
             }
             _ => {}
@@ -96,7 +103,11 @@ impl App {
                     room.topic = Some(topic);
                 }
             }
-            Event::Peer { .. } => self.rooms.iter_mut().for_each(|room| room.names_stale = true),
+            Event::Peer { .. } => {
+                for room in &mut self.rooms {
+                    room.names_stale = true;
+                }
+            }
             Event::Synced { room, .. } | Event::Named { room, .. } => {
                 if let Some(room) = self.room_named(&room) {
                     room.names_stale = true;
@@ -123,13 +134,15 @@ impl App {
             room.refresh();
             room.names_stale = true;
         }
-        self.request(Request::LoadState);
+        self.request(IoRequest::LoadState);
     }
 
     fn who(&mut self, room: &RoomName, author: AuthorId) -> String {
         let nick = self.room_named(room).and_then(|room| room.names.get(&author).map(|member| member.nick.clone()));
         match nick {
-            Some(nick) if nick != author.short() => format!("{} ({})", visible_start(&nick, 32), author.short()),
+            Some(nick) if nick != author.short() => {
+                format!("{} ({})", visible_start(&nick, NICK_CHARS), author.short())
+            }
             _ => author.short(),
         }
     }
@@ -189,7 +202,10 @@ impl App {
             return room.hold(message);
         }
         let looking = looking && room.is_reading();
-        room.names_stale |= room.names.get(&message.author).is_none();
+        if room.names.get(&message.author).is_none() {
+            room.names_stale = true;
+        }
+
         let has_read_all = room.unread == 0 && room.transcript.is_up_to_date() && room.read >= room.transcript.newest();
         room.transcript.arrived(&message);
         if message.is_by_user() || message.muted {
@@ -200,11 +216,16 @@ impl App {
             }
             return;
         }
-        // When more of a room's history arrives, it is not new. A message that was delayed on its way is, even if the user
-        // has read later ones. In the room on the screen, it is pointed out there.
-        room.has_seen_late |= message.delay.is_some() && looking;
-        let counts_late = message.delay.is_some() && !looking;
-        if room.read.is_none_or(|read| message.key <= read && !counts_late) {
+
+        // When more of a room's history arrives, it is not new. A message that was delayed on its way is new, even if the
+        // user has read later ones. In the room on the screen, the transcript points such a message out instead.
+        let is_late = message.delay.is_some();
+        if is_late && looking {
+            room.has_seen_late = true;
+        }
+        let is_late_and_unseen = is_late && !looking;
+        let is_new = room.read.is_some_and(|read| message.key > read || is_late_and_unseen);
+        if !is_new {
             return;
         }
         let mentioned = message.is_for(name, room.own_nick());

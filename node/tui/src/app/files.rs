@@ -6,7 +6,7 @@ use distchat_client::files::pattern::fold;
 use distchat_client::files::{Action, paths};
 use distchat_client::slash::Slash;
 
-use super::{App, Effect, Request};
+use super::{App, Effect, IoRequest};
 use crate::input::completion::Completion;
 
 impl App {
@@ -16,17 +16,24 @@ impl App {
             let rest = text.strip_prefix("--extract").unwrap_or(text);
             rest.is_empty() || paths::is_place(rest)
         };
-        if let (Action::Get(which) | Action::Cancel(which), Some(room)) = (&mut action, self.room_mut())
+        if let Action::Get(which) | Action::Cancel(which) = &mut action
+            && let Some(room) = self.room_mut()
             && which.as_deref().is_none_or(names_no_file)
-            && let Some(selected) = room.selected.take()
+            && let Some(selected) = room.selected
         {
-            if room.shown().entries().get(&selected).and_then(|line| line.body.file()).is_none() {
+            let is_file = room.selected_line().is_some_and(|line| line.body.file().is_some());
+            room.selected = None;
+            if !is_file {
                 return self.notice("the selected message is not a file", true);
             }
-            let options = which.iter().flat_map(|options| [" ", options.as_str()]);
-            *which = Some(selected.id.to_string() + &options.collect::<String>());
+            *which = Some(match which.as_deref() {
+                Some(options) => format!("{} {options}", selected.id),
+                None => selected.id.to_string(),
+            });
         }
-        if let (Action::Share(_) | Action::Send(_), Some(room)) = (&action, self.room_mut()) {
+        if matches!(action, Action::Share(_) | Action::Send(_))
+            && let Some(room) = self.room_mut()
+        {
             room.close_thread();
             room.pause = None;
             room.transcript.follow();
@@ -45,7 +52,8 @@ impl App {
 
     /// Handles Tab if the input has a path or the name of a file. Returns whether it has.
     pub(super) fn complete_file(&mut self) -> bool {
-        let (text, before) = (self.editor.text(), self.editor.before_cursor().to_owned());
+        let text = self.editor.text();
+        let before = self.editor.before_cursor().to_owned();
         if paths::is_dropped(&text) {
             self.dismiss_notices();
             self.editor.replace(&format!("/share {text}"));
@@ -54,7 +62,7 @@ impl App {
         let Some((command, typed)) = before.split_once(' ') else { return false };
         let from = before.len() - typed.trim_start().len();
         match Slash::named(command).map(Slash::name) {
-            Some("/share") => self.request(Request::CompletePath { before, from }),
+            Some("/share") => self.request(IoRequest::CompletePath { before, from }),
             Some("/get" | "/cancel") => {
                 let start = fold(typed.trim_start());
                 let lines = self.room().into_iter().flat_map(|room| room.shown().entries().values().rev());
@@ -75,8 +83,8 @@ impl App {
         {
             let (erase, candidate) = completion.step(false);
             self.editor.replace_before(erase, &candidate);
-            // The next Tab then looks into a folder.
-            self.completion = (!is_only).then_some(completion);
+            // A single candidate ends the completion, so that the next Tab looks into that folder.
+            self.completion = if is_only { None } else { Some(completion) };
         }
     }
 }

@@ -7,18 +7,21 @@ use distchat_client::slash::COMMANDS;
 use distchat_client::text::with_bot;
 use distchat_node::{Key, MAX_BODY, links};
 
-use super::draw::{self, Target};
+use super::draw::{self, ClickTarget};
 use super::popup::Popup;
 use super::{App, Effect};
-use crate::input::completion::{Completion, Known};
-use crate::lists::{Content, Source};
+use crate::input::completion::{Completion, Vocabulary};
+use crate::lists::{ListContent, ListSource};
 use crate::room::RoomView;
+use crate::transcript::names::NICK_CHARS;
 use crate::transcript::page;
 
+/// The authors of this many of the newest messages are the first candidates when a name is completed.
+const RECENT_MESSAGES: usize = 200;
 /// How many rows the wheel moves.
-const WHEEL: isize = 3;
+const WHEEL_ROWS: isize = 3;
 /// The user is told how long a paste of more lines than this is, since the input shows only its end.
-const PASTE: usize = 3;
+const SHORT_PASTE_LINES: usize = 3;
 
 /// What `F1` shows besides the commands.
 const KEYS: &[(&str, &str)] = &[
@@ -49,13 +52,21 @@ impl App {
         if key.kind == KeyEventKind::Release {
             return;
         }
-        if self.question_key(key) || self.popup.is_some() && self.popup_key(key) {
+        let went_to_question = self.question_key(key);
+        if went_to_question {
             return;
         }
+        let went_to_popup = self.popup_key(key);
+        if !went_to_popup {
+            self.chat_key(key);
+        }
+    }
+
+    /// Handles a key that no question or popup has taken.
+    fn chat_key(&mut self, key: KeyEvent) {
         let control = key.modifiers.contains(KeyModifiers::CONTROL);
         let alt = key.modifiers.contains(KeyModifiers::ALT);
         let shift = key.modifiers.contains(KeyModifiers::SHIFT);
-        let ends = self.editor.at_ends();
         let completing = self.completion.take();
         match (key.code, control, alt) {
             (KeyCode::Char('c'), true, false) if self.editor.is_empty() => self.effects.push(Effect::LeaveNow),
@@ -66,7 +77,7 @@ impl App {
             (KeyCode::Char('d'), true, false) if self.editor.is_empty() => self.effects.push(Effect::Leave),
             (KeyCode::Char('l'), true, false) => self.effects.push(Effect::Redraw),
             (KeyCode::Char('k'), true, false) if self.editor.is_at_end() => {
-                self.open_list(Source::Rooms, Content::Known)
+                self.open_list(ListSource::Rooms, ListContent::Known)
             }
             (KeyCode::Char('i'), false, true) => self.open_inbox(),
             (KeyCode::Char('t'), false, true) => self.open_selected_thread(),
@@ -101,14 +112,14 @@ impl App {
             (KeyCode::Char(digit @ '1'..='9'), false, true) => self.switch_to(digit as usize - '1' as usize),
             (KeyCode::Char('a'), false, true) => self.go_to_news(),
             (KeyCode::Char('e'), false, true) => self.go_to_earlier(),
-            (KeyCode::Char('l'), false, true) => self.bare(),
+            (KeyCode::Char('l'), false, true) => self.show_for_copying(),
             (KeyCode::Char('o'), false, true) => self.show_links(self.room().and_then(|room| room.selected)),
-            (KeyCode::Up, false, false) if ends.0 => {
+            (KeyCode::Up, false, false) if self.editor.is_in_first_line() => {
                 if let Some(line) = self.history.older(&self.editor.text()) {
                     self.editor.replace(line);
                 }
             }
-            (KeyCode::Down, false, false) if ends.1 => {
+            (KeyCode::Down, false, false) if self.editor.is_in_last_line() => {
                 if let Some(line) = self.history.newer() {
                     self.editor.replace(&line);
                 }
@@ -124,18 +135,23 @@ impl App {
     }
 
     /// Moves the reader to another place.
-    pub(super) fn go(&mut self, to: impl FnMut(&mut RoomView)) {
-        self.room_mut().into_iter().for_each(to);
+    pub(super) fn go(&mut self, to: impl FnOnce(&mut RoomView)) {
+        if let Some(room) = self.room_mut() {
+            to(room);
+        }
         self.read_shown();
     }
 
     /// Dismisses the notices and the selection. Without a selection, closes the thread, or else goes to the newest messages.
     fn escape(&mut self) {
         self.dismiss_notices();
-        if let Some(room) = self.room_mut()
-            && room.selected.take().is_none()
-        {
-            self.go(|room| if room.thread.is_some() { room.close_thread() } else { room.go_to_newest() });
+        let Some(room) = self.room_mut() else { return };
+        if room.selected.is_some() {
+            room.selected = None;
+        } else if room.thread.is_some() {
+            self.go(RoomView::close_thread);
+        } else {
+            self.go(RoomView::go_to_newest);
         }
     }
 
@@ -146,14 +162,16 @@ impl App {
 
     /// Scrolls the transcript.
     pub(crate) fn scroll(&mut self, step: isize) {
-        let (width, height) = (self.mouse_map.width, self.mouse_map.height);
+        let width = self.mouse_map.width;
+        let height = self.mouse_map.height;
         draw::with_look(self, width, |transcript, look| page::scroll(transcript, look, step, height));
         self.read_shown();
     }
 
     /// Selects the message after the selected one if `down`, otherwise the one before it. Begins on the screen.
     fn select(&mut self, down: bool) {
-        let (width, height) = (self.mouse_map.width, self.mouse_map.height);
+        let width = self.mouse_map.width;
+        let height = self.mouse_map.height;
         let selected = self.room().and_then(|room| room.selected);
         let next = draw::with_look(self, width, |transcript, look| {
             // Keys can come faster than frames.
@@ -162,8 +180,13 @@ impl App {
             page::reveal(transcript, look, next, height);
             Some(next)
         });
-        // After the last message, none is selected.
-        self.go(|room| room.selected = next.flatten().or(selected.filter(|_| !down)));
+        let selected = match next.flatten() {
+            Some(next) => Some(next),
+            // After the last message, none is selected.
+            None if down => None,
+            None => selected,
+        };
+        self.go(|room| room.selected = selected);
     }
 
     fn go_to_earlier(&mut self) {
@@ -176,30 +199,30 @@ impl App {
     }
 
     /// Shows the messages on the screen without the layout, so that they can be copied.
-    fn bare(&mut self) {
+    fn show_for_copying(&mut self) {
         let Some(room) = self.room() else { return };
         let Some(seen) = room.shown().seen() else { return };
-        let entries = room.shown().entries().range(seen.first..=seen.last);
-        let lines = entries.flat_map(|(_, shown)| {
-            let head = format!(
-                "{} {}: ",
-                self.clock.time(shown.key.time.millis()),
-                with_bot(shown, visible_start(&shown.nick, 32))
-            );
-            let mut rows: Vec<String> = shown.display_text().lines().map(|line| visible(line).into_owned()).collect();
+        let mut lines = Vec::new();
+        for (key, message) in room.shown().entries().range(seen.first..=seen.last) {
+            let mut rows: Vec<String> = message.display_text().lines().map(|line| visible(line).into_owned()).collect();
             if let Some(first) = rows.first_mut() {
-                first.insert_str(0, &head);
+                let time = self.clock.time(key.time.millis());
+                let name = with_bot(message, visible_start(&message.nick, NICK_CHARS));
+                first.insert_str(0, &format!("{time} {name}: "));
             }
-            rows
-        });
-        self.effects.push(Effect::Bare(lines.collect()));
+            lines.extend(rows);
+        }
+        self.effects.push(Effect::Bare(lines));
     }
 
     /// Shows the links of a message, or of all on the screen, without the layout. The terminal then wraps them itself, and
     /// knows each as one link.
     fn show_links(&mut self, of: Option<Key>) {
         let Some(transcript) = self.room().map(RoomView::shown) else { return };
-        let range = of.map(|key| key..=key).or_else(|| transcript.seen().map(|seen| seen.first..=seen.last));
+        let range = match of {
+            Some(key) => Some(key..=key),
+            None => transcript.seen().map(|seen| seen.first..=seen.last),
+        };
         let mut lines = Vec::new();
         for (_, entry) in range.into_iter().flat_map(|range| transcript.entries().range(range)) {
             let text = entry.body.text();
@@ -224,21 +247,24 @@ impl App {
     }
 
     fn complete(&mut self, under_way: Option<Completion>, back: bool) {
-        if under_way.is_none() && self.complete_file() {
-            return;
+        if under_way.is_none() {
+            let was_file = self.complete_file();
+            if was_file {
+                return;
+            }
         }
-        self.completion = under_way.or_else(|| Completion::start(self.editor.before_cursor(), &self.known()));
+        self.completion = under_way.or_else(|| Completion::start(self.editor.before_cursor(), &self.vocabulary()));
         if let Some(completion) = &mut self.completion {
             let (erase, candidate) = completion.step(back);
             self.editor.replace_before(erase, &candidate);
         }
     }
 
-    fn known(&self) -> Known<'_> {
+    fn vocabulary(&self) -> Vocabulary<'_> {
         let room = self.room();
         // People who wrote last are the most likely to be addressed.
         let mut nicks: Vec<&str> = Vec::new();
-        let speakers = room.iter().flat_map(|room| room.shown().entries().values().rev().take(200));
+        let speakers = room.iter().flat_map(|room| room.shown().entries().values().rev().take(RECENT_MESSAGES));
         let members = room.iter().flat_map(|room| room.names.members());
         let speakers = speakers.filter(|entry| !entry.own && entry.bot.is_none()).map(|entry| &*entry.nick);
         for nick in speakers.chain(members.filter(|member| !member.own).map(|member| &*member.nick)) {
@@ -247,7 +273,7 @@ impl App {
                 nicks.push(nick);
             }
         }
-        Known { rooms: self.rooms.iter().map(|room| room.name.as_str()).collect(), nicks }
+        Vocabulary { rooms: self.rooms.iter().map(|room| room.name.as_str()).collect(), nicks }
     }
 
     /// Handles a key while a popup is open. Returns whether the popup took it.
@@ -285,13 +311,15 @@ impl App {
         let text = text.replace("\r\n", "\n").replace('\r', "\n");
         let text = text.strip_suffix('\n').unwrap_or(&text);
         self.completion = None;
-        self.questions.iter_mut().for_each(|asked| asked.at = 0);
+        for asked in &mut self.questions {
+            asked.at = 0;
+        }
         if text.len() > MAX_BODY {
             let why = format!("nothing was pasted: it has {} bytes, and a message at most {MAX_BODY}", text.len());
             return self.notice(&format!("{why}; /share sends a file"), true);
         }
         let lines = text.lines().count();
-        if lines > PASTE {
+        if lines > SHORT_PASTE_LINES {
             self.popup = None;
             self.notice(&format!("{lines} lines are pasted; Enter sends them as one message, Ctrl-Z undoes"), false);
         }
@@ -305,37 +333,42 @@ impl App {
     /// Handles a mouse event.
     pub(crate) fn mouse(&mut self, event: MouseEvent) {
         match (event.kind, &mut self.popup) {
-            (MouseEventKind::ScrollUp, Some(popup)) => popup.scroll(-WHEEL),
-            (MouseEventKind::ScrollDown, Some(popup)) => popup.scroll(WHEEL),
-            (MouseEventKind::ScrollUp, None) => self.scroll(-WHEEL),
-            (MouseEventKind::ScrollDown, None) => self.scroll(WHEEL),
+            (MouseEventKind::ScrollUp, Some(popup)) => popup.scroll(-WHEEL_ROWS),
+            (MouseEventKind::ScrollDown, Some(popup)) => popup.scroll(WHEEL_ROWS),
+            (MouseEventKind::ScrollUp, None) => self.scroll(-WHEEL_ROWS),
+            (MouseEventKind::ScrollDown, None) => self.scroll(WHEEL_ROWS),
             (MouseEventKind::Down(MouseButton::Left), _) => self.click(self.mouse_map.at(event.column, event.row)),
             _ => {}
         }
     }
 
-    fn click(&mut self, target: Option<Target>) {
-        let (is_asking, selected) = (!self.questions.is_empty(), self.room().and_then(|room| room.selected));
+    fn click(&mut self, target: Option<ClickTarget>) {
+        let is_asking = !self.questions.is_empty();
+        let selected = self.room().and_then(|room| room.selected);
         match target {
-            Some(Target::Answer(at)) if is_asking => {
+            Some(ClickTarget::Answer(at)) if is_asking => {
                 // The next question has other rows, and must be seen first.
                 self.mouse_map.targets.clear();
                 self.answer(at);
             }
             _ if is_asking => {}
-            Some(Target::Hit(at)) => self.choose(at),
+            Some(ClickTarget::Hit(at)) => self.choose(at),
             _ if self.popup.is_some() => self.popup = None,
-            Some(Target::Room(name)) => self.switch(&name),
-            Some(Target::Earlier) => self.go_to_earlier(),
-            Some(Target::Newest) => self.go(RoomView::go_to_newest),
-            Some(Target::Message(key)) if selected == Some(key) => self.toggle_selected(),
-            Some(Target::Message(key)) => self.room_mut().into_iter().for_each(|room| room.selected = Some(key)),
-            Some(Target::Link(key)) => self.show_links(Some(key)),
-            Some(Target::Member(author)) => self.open_person(Some(author)),
-            Some(Target::Inbox) => self.open_inbox(),
-            Some(Target::Thread(key)) => self.open_thread(key),
-            Some(Target::CloseThread) => self.go(RoomView::close_thread),
-            Some(Target::Answer(_)) | None => {}
+            Some(ClickTarget::Room(name)) => self.switch(&name),
+            Some(ClickTarget::Earlier) => self.go_to_earlier(),
+            Some(ClickTarget::Newest) => self.go(RoomView::go_to_newest),
+            Some(ClickTarget::Message(key)) if selected == Some(key) => self.toggle_selected(),
+            Some(ClickTarget::Message(key)) => {
+                if let Some(room) = self.room_mut() {
+                    room.selected = Some(key);
+                }
+            }
+            Some(ClickTarget::Link(key)) => self.show_links(Some(key)),
+            Some(ClickTarget::Member(author)) => self.open_person(Some(author)),
+            Some(ClickTarget::Inbox) => self.open_inbox(),
+            Some(ClickTarget::Thread(key)) => self.open_thread(key),
+            Some(ClickTarget::CloseThread) => self.go(RoomView::close_thread),
+            Some(ClickTarget::Answer(_)) | None => {}
         }
     }
 }

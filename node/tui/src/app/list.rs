@@ -8,16 +8,16 @@ use distchat_node::{Change, Key, Line, RoomName};
 use ratatui::style::Style;
 
 use super::popup::Popup;
-use super::{App, Request};
-use crate::lists::{Content, Source};
+use super::{App, IoRequest};
+use crate::lists::{ListContent, ListSource};
 use crate::wrap::Piece;
 
 #[derive(Debug)]
 pub(crate) struct List {
-    pub(super) source: Source,
-    pub(super) content: Content,
+    pub(super) source: ListSource,
+    pub(super) content: ListContent,
     pub(super) filter: String,
-    /// Escaped. It and the items are derived from the fields above, and from the chat's state.
+    /// Already escaped. The title and the items are derived from the fields above, and from the chat's state.
     pub(super) title: String,
     pub(super) items: Vec<Item>,
     /// The index of the selected item.
@@ -43,7 +43,7 @@ impl Item {
 pub(super) enum Choice {
     Jump(RoomName, Key),
     Switch(RoomName),
-    Open(Source),
+    Open(ListSource),
     Run(Command),
     Ask(Question),
     /// Makes the list longer.
@@ -51,13 +51,14 @@ pub(super) enum Choice {
 }
 
 impl App {
-    pub(super) fn open_list(&mut self, source: Source, content: Content) {
+    pub(super) fn open_list(&mut self, source: ListSource, content: ListContent) {
         // What was fetched may have changed on its way here.
-        self.list_reload.is_stale = matches!(source, Source::Lines(..) | Source::Files(_) | Source::Invitees(_));
-        if matches!(source, Source::Person(_) | Source::Rooms) {
-            self.request(Request::Contacts);
+        self.list_reload.is_stale =
+            matches!(source, ListSource::Lines(..) | ListSource::Files(_) | ListSource::Invitees(_));
+        if matches!(source, ListSource::Person(_) | ListSource::Rooms) {
+            self.request(IoRequest::Contacts);
         }
-        let is_newest_last = matches!(source, Source::Lines(..) | Source::Files(_));
+        let is_newest_last = matches!(source, ListSource::Lines(..) | ListSource::Files(_));
         let mut list = List { source, content, filter: String::new(), title: String::new(), items: Vec::new(), at: 0 };
         (list.title, list.items) = self.items(&list);
         let popup = Popup::List(list.into());
@@ -76,19 +77,22 @@ impl App {
         let at = items.iter().position(|item| Some(&item.choice) == selected);
         let at = at.unwrap_or(list.at.min(items.len().saturating_sub(1)));
         if let Some(list) = self.list_mut() {
-            (list.title, list.items, list.at) = (title, items, at);
+            list.title = title;
+            list.items = items;
+            list.at = at;
         }
     }
 
     pub(super) fn want_list(&mut self) {
-        if let Some(Popup::List(list)) = &self.popup
-            && self.list_reload.begin()
-        {
-            self.request(Request::List(list.source.clone()));
+        if let Some(Popup::List(list)) = &self.popup {
+            let has_begun = self.list_reload.begin();
+            if has_begun {
+                self.request(IoRequest::List(list.source.clone()));
+            }
         }
     }
 
-    pub(super) fn listed(&mut self, source: &Source, result: Result<Content, Problem>) {
+    pub(super) fn listed(&mut self, source: &ListSource, result: Result<ListContent, Problem>) {
         self.list_reload.end();
         match (self.list_mut().filter(|list| list.source == *source), result) {
             (Some(list), Ok(content)) => list.content = content,
@@ -103,30 +107,32 @@ impl App {
     /// Has the open list loaded again if a change of a room's lines may alter it.
     pub(super) fn list_follows(&mut self, room: &RoomName, change: &Change) {
         let Some(Popup::List(list)) = &self.popup else { return };
-        let has =
-            |line: &Line| list.items.iter().any(|it| matches!(it.choice, Choice::Jump(_, key) if key == line.key));
+        let is_listed =
+            |line: &Line| list.items.iter().any(|item| matches!(item.choice, Choice::Jump(_, key) if key == line.key));
         self.list_reload.is_stale |= match (&list.source, change) {
-            (Source::Lines(of, _) | Source::Files(of), _) => of == room,
+            (ListSource::Lines(of, _) | ListSource::Files(of), _) => of == room,
             (_, Change::Added(_)) => false,
-            (_, Change::Changed(line)) => has(line),
+            (_, Change::Changed(line)) => is_listed(line),
             _ => true,
         };
     }
 
     pub(super) fn files_changed(&mut self, room: &RoomName) {
         self.list_reload.is_stale |=
-            matches!(&self.popup, Some(Popup::List(list)) if list.source == Source::Files(room.clone()));
+            matches!(&self.popup, Some(Popup::List(list)) if list.source == ListSource::Files(room.clone()));
     }
 
     /// Handles the keys that only some lists have. Returns whether it was one.
     pub(super) fn list_key(&mut self, key: KeyEvent) -> bool {
         let Some(list) = self.list_mut() else { return false };
-        // Both together are the right Alt key.
+        // Ctrl and Alt together are the right Alt key.
         let is_text = key.modifiers.contains(KeyModifiers::CONTROL) == key.modifiers.contains(KeyModifiers::ALT);
         match key.code {
             KeyCode::Char(c) if is_text => self.edit_filter(|filter| filter.push(c)),
-            KeyCode::Backspace => self.edit_filter(|filter| _ = filter.pop()),
-            KeyCode::Tab if list.source == Source::Inbox => {
+            KeyCode::Backspace => self.edit_filter(|filter| {
+                filter.pop();
+            }),
+            KeyCode::Tab if list.source == ListSource::Inbox => {
                 if let Some(&Item { choice: Choice::Jump(_, key), .. }) = list.items.get(list.at) {
                     self.mark_in_inbox(key, |unread| !unread);
                 }
@@ -140,7 +146,8 @@ impl App {
     pub(super) fn edit_filter(&mut self, edit: impl FnOnce(&mut String)) -> bool {
         let Some(list) = self.list_mut().filter(|list| list.source.has_filter()) else { return false };
         edit(&mut list.filter);
-        (list.items, list.at) = (Vec::new(), 0);
+        list.items = Vec::new();
+        list.at = 0;
         self.refresh_list();
         true
     }
@@ -156,12 +163,15 @@ impl App {
                 self.jump(&room, key);
             }
             Some(Choice::Switch(room)) => self.switch(&room),
-            Some(Choice::Open(source)) => self.open_list(source, Content::Known),
+            Some(Choice::Open(source)) => self.open_list(source, ListContent::Known),
             Some(Choice::Run(command)) => self.command(command),
             Some(Choice::Ask(question)) => self.ask(self.current.clone(), question),
             Some(Choice::More) => {
                 match &mut list.source {
-                    Source::Search { pages, .. } => (*pages, self.list_reload.is_stale) = (*pages + 1, true),
+                    ListSource::Search { pages, .. } => {
+                        *pages += 1;
+                        self.list_reload.is_stale = true;
+                    }
                     _ => self.inbox.extend(),
                 }
                 self.popup = Some(Popup::List(list));

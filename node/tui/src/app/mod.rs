@@ -32,26 +32,26 @@ use distchat_node::{AuthorId, Contact, Key, Post, ProfileState, RoomInfo, RoomNa
 
 use self::alerts::Alerts;
 use self::draw::MouseMap;
-use self::erase::Written;
+use self::erase::RecentTexts;
 use self::inbox::InboxView;
 use self::popup::Popup;
-use self::question::Asked;
+use self::question::OpenQuestion;
 use self::typing::Typing;
 use super::input::completion::Completion;
 use super::input::editor::Editor;
 use super::input::history::History;
-use super::lists::{Reload, Source};
+use super::lists::{ListSource, Reload};
 use super::notices::Notices;
 use super::room::RoomView;
 use super::theme::Theme;
 use super::transcript::Load;
 
 /// How many rooms may be loading for the first time at once. There may be thousands, and loading wakes them.
-const LOOKS: usize = 8;
+const MAX_FIRST_LOADS: usize = 8;
 
 /// Something that the chat wants from the node or the disk. The answer is a [`done::Done`].
 #[derive(Debug, PartialEq)]
-pub(super) enum Request {
+pub(super) enum IoRequest {
     /// Load a part of a room's transcript.
     Load { room: RoomName, number: u64, load: Load, horizon: Key },
     /// Tell the node how far a room is read.
@@ -86,10 +86,10 @@ pub(super) enum Request {
     /// Search all rooms.
     Search(String),
     /// Fetch the content of the open list again.
-    List(Source),
+    List(ListSource),
     /// Load a part of a thread.
     Thread { room: RoomName, key: Key, number: u64, load: Load },
-    /// Fetch so many items of the inbox.
+    /// Fetch this many items of the inbox.
     Inbox(usize),
     /// Mark an item of the inbox.
     MarkInInbox { room: RoomName, key: Key, unread: bool },
@@ -105,7 +105,7 @@ pub(super) enum Request {
 #[derive(Debug, PartialEq)]
 pub(super) enum Effect {
     /// Carry out a request, beside everything else.
-    Request(Request),
+    Request(IoRequest),
     /// Have the view count the unread lines of a room, and keep that up to date.
     Count(RoomName),
     /// Write into a room.
@@ -135,7 +135,7 @@ pub(super) struct App {
     pub(super) clock: Clock,
     pub(super) rooms: Vec<RoomView>,
     pub(super) current: Option<RoomName>,
-    /// What the node can do. Without an inbox, it leaves it to the chat what notifies.
+    /// What the node can do. If the node has no inbox, the chat decides which lines notify.
     pub(super) capabilities: Capabilities,
     /// How many peers are connected.
     pub(super) peers: usize,
@@ -144,7 +144,7 @@ pub(super) struct App {
     pub(super) completion: Option<Completion>,
     pub(super) popup: Option<Popup>,
     /// The first one is on the screen, in place of the popup.
-    questions: VecDeque<Asked>,
+    questions: VecDeque<OpenQuestion>,
     pub(super) notices: Notices,
     /// Whether the hints for the start are shown. Ends when the user dismisses the notices.
     pub(super) greets: bool,
@@ -172,12 +172,12 @@ pub(super) struct App {
     /// Whether a private room is being entered. What is typed meanwhile must not go to the room on the screen.
     pub(super) entering: bool,
     /// Whether the user has tried to enter a private room, and is still in this one.
-    astray: bool,
+    is_in_unintended_room: bool,
     /// The room from which `/join` has switched, before it was known whether the other one can be opened.
     came_from: Option<RoomName>,
     /// Whether a share may be under way, which has no line yet.
     pub(super) sharing: bool,
-    written: Written,
+    written: RecentTexts,
     pub(super) contacts: Vec<Contact>,
     alerts: Alerts,
     inbox: InboxView,
@@ -221,10 +221,10 @@ impl App {
             memory: Memory::default(),
             forgetting: BTreeSet::new(),
             entering: false,
-            astray: false,
+            is_in_unintended_room: false,
             came_from: None,
             sharing: false,
-            written: Written::default(),
+            written: RecentTexts::default(),
             contacts: Vec::new(),
             alerts: Alerts::default(),
             inbox: InboxView::default(),
@@ -274,7 +274,7 @@ impl App {
                 // The status bar counts the members, so they must not wait for the next tick.
                 let has_other_peers = room.info.as_ref().map_or(0, |known| known.peers) != info.peers;
                 if has_other_peers && self.current.as_ref() == Some(&room.name) {
-                    self.effects.push(Effect::Request(Request::Members(room.name.clone())));
+                    self.effects.push(Effect::Request(IoRequest::Members(room.name.clone())));
                 }
                 room.info = Some(info);
                 for message in room.due() {
@@ -285,7 +285,9 @@ impl App {
             }
             at += 1;
         }
-        due.into_iter().for_each(|(room, message)| self.added(&room, message));
+        for (room, message) in due {
+            self.added(&room, message);
+        }
         if self.current.is_none() {
             self.switch_to(0);
         }
@@ -294,13 +296,15 @@ impl App {
 
     /// Marks the current room as read if its newest message is on the screen, and the user looks.
     fn read_shown(&mut self) {
-        let focused = self.focused;
-        if let Some(room) = self.room_mut().filter(|room| focused && room.transcript.is_up_to_date()) {
+        if self.focused
+            && let Some(room) = self.room_mut()
+            && room.transcript.is_up_to_date()
+        {
             room.read_all();
         }
     }
 
-    pub(super) fn request(&mut self, request: Request) {
+    pub(super) fn request(&mut self, request: IoRequest) {
         self.effects.push(Effect::Request(request));
     }
 
@@ -322,21 +326,31 @@ impl App {
         self.want_list();
         self.want_thread();
         self.effects.extend(self.inbox.wanted().map(Effect::Request));
-        let looking = |room: &&RoomView| !room.transcript.is_loaded() && room.transcript.is_loading();
-        let mut looks = LOOKS.saturating_sub(self.rooms.iter().filter(looking).count());
+        self.want_transcripts_and_positions();
+    }
+
+    fn want_transcripts_and_positions(&mut self) {
+        let in_first_load =
+            self.rooms.iter().filter(|room| !room.transcript.is_loaded() && room.transcript.is_loading());
+        let mut free_slots = MAX_FIRST_LOADS.saturating_sub(in_first_load.count());
         for room in self.rooms.iter_mut().filter(|room| room.is_open()) {
             self.effects.extend(room.report_position(&self.state));
-            let (first, is_current) = (!room.transcript.is_loaded(), Some(&room.name) == self.current.as_ref());
-            if !is_current && (!first || looks == 0 || room.transcript.is_loading()) {
+
+            let is_current = Some(&room.name) == self.current.as_ref();
+            let is_first_load = !room.transcript.is_loaded();
+            let may_preload = is_first_load && free_slots > 0 && !room.transcript.is_loading();
+            if !is_current && !may_preload {
                 continue;
             }
-            looks = looks.saturating_sub(usize::from(first));
+            if is_first_load {
+                free_slots = free_slots.saturating_sub(1);
+            }
             let horizon = room.horizon();
             if let Some((number, load)) = room.transcript.wanted() {
-                if first {
-                    self.effects.push(Effect::Request(Request::TopicAndFuture { room: room.name.clone(), horizon }));
+                if is_first_load {
+                    self.effects.push(Effect::Request(IoRequest::TopicAndFuture { room: room.name.clone(), horizon }));
                 }
-                self.effects.push(Effect::Request(Request::Load { room: room.name.clone(), number, load, horizon }));
+                self.effects.push(Effect::Request(IoRequest::Load { room: room.name.clone(), number, load, horizon }));
             }
         }
     }
@@ -348,16 +362,19 @@ impl App {
         self.inbox.tick();
         self.list_reload.tick();
         let Some(room) = self.room_mut().filter(|room| room.is_open()) else { return };
-        let (name, names_stale) = (room.name.clone(), std::mem::take(&mut room.names_stale));
+        let name = room.name.clone();
+        let names_stale = std::mem::take(&mut room.names_stale);
         let keys = room.shown().unsettled();
         let has_peers = room.info.as_ref().is_some_and(|info| info.peers > 0);
         // No event tells of a member behind a peer, or of the nick of one who has not written.
         if names_stale || has_peers {
-            self.effects.extend(name.is_conversation().then_some(Effect::Request(Request::Contacts)));
-            self.request(Request::Members(name.clone()));
+            if name.is_conversation() {
+                self.request(IoRequest::Contacts);
+            }
+            self.request(IoRequest::Members(name.clone()));
         }
         if !keys.is_empty() {
-            self.request(Request::Unsettled { room: name, keys });
+            self.request(IoRequest::Unsettled { room: name, keys });
         }
     }
 }

@@ -11,20 +11,22 @@ use distchat_node::{AuthorId, RoomName, Standing};
 use super::App;
 use super::items::fits;
 use super::list::{Choice, Item};
-use crate::lists::{Content, Source};
+use crate::lists::{ListContent, ListSource};
 use crate::transcript::names::named;
 
-pub(super) fn invitees(room: &RoomName, content: &Content, filter: &str) -> Vec<Item> {
+pub(super) fn invitees(room: &RoomName, content: &ListContent, filter: &str) -> Vec<Item> {
     let invite = |who: Option<Vec<String>>| match room.team() {
         Some(team) => {
             Command::Team(team::Action::Invite { team: team.to_owned(), who: who.unwrap_or_default() }.into())
         }
         None => Command::Private(Action::Invite(who.map(Invitees::Listed))),
     };
-    let mut items =
-        Vec::from_iter(filter.is_empty().then(|| Item::plain("show an invitation to copy", Choice::Run(invite(None)))));
-    let Content::People(people) = content else { return items };
-    let mut people = Vec::from_iter(people.iter().map(|(author, nick)| (named(*author, nick), author)));
+    let mut items = Vec::new();
+    if filter.is_empty() {
+        items.push(Item::plain("show an invitation to copy", Choice::Run(invite(None))));
+    }
+    let ListContent::People(people) = content else { return items };
+    let mut people: Vec<_> = people.iter().map(|(author, nick)| (named(*author, nick), author)).collect();
     people.sort_by_cached_key(|(name, _)| name.to_lowercase());
     for (name, author) in people.into_iter().filter(|(name, _)| fits(name, filter)) {
         let text =
@@ -39,16 +41,18 @@ pub(super) fn invitees(room: &RoomName, content: &Content, filter: &str) -> Vec<
 impl App {
     /// Opens the menu on a person. Without one, or for the user, lists the room's people.
     pub(super) fn open_person(&mut self, author: Option<AuthorId>) {
-        self.open_list(
-            author.filter(|author| *author != self.own).map_or(Source::People, Source::Person),
-            Content::Known,
-        );
+        let source = match author {
+            Some(author) if author != self.own => ListSource::Person(author),
+            _ => ListSource::People,
+        };
+        self.open_list(source, ListContent::Known);
     }
 
     pub(super) fn person(&self, author: AuthorId) -> String {
-        self.room()
-            .and_then(|room| room.names.get(&author))
-            .map_or_else(|| author.short(), |it| named(author, &it.nick))
+        match self.room().and_then(|room| room.names.get(&author)) {
+            Some(member) => named(author, &member.nick),
+            None => author.short(),
+        }
     }
 
     pub(super) fn people_items(&self, filter: &str) -> Vec<Item> {
@@ -56,27 +60,38 @@ impl App {
         let others = room.names.members().iter().filter(|member| !member.own && fits(&member.nick, filter));
         let others = others.map(|member| {
             let text = format!("{} {}", if member.online { '●' } else { '○' }, named(member.author, &member.nick));
-            Item::plain(text, Choice::Open(Source::Person(member.author)))
+            Item::plain(text, Choice::Open(ListSource::Person(member.author)))
         });
-        let invite = || Item::plain("invite somebody", Choice::Open(Source::Invitees(room.name.clone())));
-        others.chain((room.name.is_private() && filter.is_empty()).then(invite)).collect()
+        let mut items: Vec<Item> = others.collect();
+        if room.name.is_private() && filter.is_empty() {
+            items.push(Item::plain("invite somebody", Choice::Open(ListSource::Invitees(room.name.clone()))));
+        }
+        items
     }
 
     pub(super) fn person_items(&self, author: AuthorId) -> Vec<Item> {
-        let (key, run) =
-            (|| author.to_string(), |text: &str, command| Item::plain(visible(text), Choice::Run(command)));
-        let (Some(room), Ok(conversation)) = (&self.current, RoomName::direct(&key())) else { return Vec::new() };
+        let Some(room) = &self.current else { return Vec::new() };
+        let key = || author.to_string();
+        let Ok(conversation) = RoomName::direct(&key()) else { return Vec::new() };
+
+        let run = |text: &str, command| Item::plain(visible(text), Choice::Run(command));
+        let mute = if self.state.is_muted(room, author) {
+            run("unmute in this room", Command::Unmute(key()))
+        } else {
+            run("mute in this room", Command::Mute(Some(key())))
+        };
+        let is_blocked =
+            self.contacts.iter().any(|contact| contact.author == author && contact.standing == Standing::Blocked);
+        let block = if is_blocked {
+            run("unblock", Command::Private(Action::Unblock(key())))
+        } else {
+            run("block", Command::Private(Action::Block(key())))
+        };
         let mut items = vec![
             run("send a direct message", Command::Join(conversation)),
             run("verify", Command::Private(Action::Verify(key(), None))),
-            match self.state.is_muted(room, author) {
-                true => run("unmute in this room", Command::Unmute(key())),
-                false => run("mute in this room", Command::Mute(Some(key()))),
-            },
-            match self.contacts.iter().any(|it| it.author == author && it.standing == Standing::Blocked) {
-                true => run("unblock", Command::Private(Action::Unblock(key()))),
-                false => run("block", Command::Private(Action::Block(key()))),
-            },
+            mute,
+            block,
         ];
         if let Some(team) = room.team() {
             let remove = team::Action::Remove { team: team.to_owned(), who: vec![key()], yes: false };

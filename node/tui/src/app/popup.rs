@@ -8,15 +8,20 @@ use ratatui::text::{Line, Span};
 use ratatui::widgets::{Clear, Widget};
 
 use super::App;
-use super::draw::Target;
+use super::draw::ClickTarget;
 use super::list::{Item, List};
-use super::question::Asked;
+use super::question::OpenQuestion;
 use crate::wrap::{Piece, columns, fit, span_columns, wrap};
 
+/// The columns beside the content: a border and a blank on each side.
+const FRAME_COLUMNS: usize = 4;
+/// The rows of the upper and the lower border.
+const FRAME_ROWS: usize = 2;
+const MIN_WIDTH: u16 = 20;
 /// How many rows a line can take.
-const ROWS: usize = 1_000;
+const MAX_ROWS_PER_LINE: usize = 1_000;
 /// If fewer columns are left beside the head of a search result, its text gets a row of its own.
-const BESIDE: usize = 30;
+const MIN_TEXT_WIDTH: usize = 30;
 
 /// A popup over the chat.
 #[derive(Debug)]
@@ -26,7 +31,7 @@ pub(crate) enum Popup {
     /// Something to choose from.
     List(Box<List>),
     /// A question that waits for its answer.
-    Question(Asked),
+    Question(OpenQuestion),
 }
 
 /// A row of a popup, and the index of the search result or the choice that it shows.
@@ -57,7 +62,7 @@ impl Popup {
     fn rows(&self, width: usize) -> (String, Vec<Row>) {
         let wrapped = |line: &str| {
             let pieces = [(line.to_owned(), Style::new())];
-            let (rows, _) = wrap(Vec::new(), vec![Span::raw("  ")], &pieces, width, ROWS);
+            let (rows, _) = wrap(Vec::new(), vec![Span::raw("  ")], &pieces, width, MAX_ROWS_PER_LINE);
             rows.into_iter().map(|row| (row, None))
         };
         match self {
@@ -76,7 +81,7 @@ impl Popup {
                     items.flat_map(|(at, item)| item_rows(item, width).into_iter().map(move |row| (row, Some(at))));
                 (list.title.clone(), rows.collect())
             }
-            Self::Question(Asked { question, at, .. }) => {
+            Self::Question(OpenQuestion { question, at, .. }) => {
                 let text = question.text.lines().chain([""]);
                 let mut rows: Vec<Row> = text.flat_map(|line| wrapped(&visible(line))).collect();
                 let labels = ["cancel"].into_iter().chain(question.answers.iter().map(|answer| &*answer.label));
@@ -107,21 +112,17 @@ impl Popup {
     }
 
     /// Draws the popup in the middle of the screen.
-    pub(super) fn draw(&mut self, buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rect, Target)>) {
-        // On each side, there are a border and a blank.
-        let (title, rows) = self.rows(usize::from(area.width).saturating_sub(4));
-        let widest = rows.iter().map(|(row, _)| span_columns(&row.spans)).max().unwrap_or(0).max(columns(&title) + 4);
-        let width = u16::try_from(widest + 4).unwrap_or(u16::MAX).clamp(20.min(area.width), area.width);
-        let height = u16::try_from(rows.len() + 2).unwrap_or(u16::MAX).min(area.height);
-        let window =
-            Rect { x: area.x + (area.width - width) / 2, y: area.y + (area.height - height) / 2, width, height };
-        let most = usize::from(height).saturating_sub(2);
+    pub(super) fn draw(&mut self, buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rect, ClickTarget)>) {
+        let (title, rows) = self.rows(usize::from(area.width).saturating_sub(FRAME_COLUMNS));
+        let window = centred_window(area, &title, &rows);
+        let width = window.width;
+        let most = usize::from(window.height).saturating_sub(FRAME_ROWS);
         let first = self.first(&rows, most);
         let more = first + most < rows.len() && !matches!(self, Self::Question(_));
-        let (selected, target): (_, fn(usize) -> Target) = match self {
-            Self::List(list) => (Some(list.at), Target::Hit),
-            Self::Question(asked) => (Some(asked.at), Target::Answer),
-            _ => (None, Target::Hit),
+        let (selected, target): (_, fn(usize) -> ClickTarget) = match self {
+            Self::List(list) => (Some(list.at), ClickTarget::Hit),
+            Self::Question(asked) => (Some(asked.at), ClickTarget::Answer),
+            _ => (None, ClickTarget::Hit),
         };
 
         Clear.render(window, buffer);
@@ -148,6 +149,16 @@ impl Popup {
     }
 }
 
+/// Returns the area of a popup with this content, including its border.
+fn centred_window(screen: Rect, title: &str, rows: &[Row]) -> Rect {
+    let widest_row = rows.iter().map(|(row, _)| span_columns(&row.spans)).max().unwrap_or(0);
+    let content_width = widest_row.max(columns(title) + FRAME_COLUMNS);
+    let wanted_width = u16::try_from(content_width + FRAME_COLUMNS).unwrap_or(u16::MAX);
+    let width = wanted_width.clamp(MIN_WIDTH.min(screen.width), screen.width);
+    let height = u16::try_from(rows.len() + FRAME_ROWS).unwrap_or(u16::MAX).min(screen.height);
+    Rect { x: screen.x + (screen.width - width) / 2, y: screen.y + (screen.height - height) / 2, width, height }
+}
+
 /// Leaves two blanks of each longer gap.
 fn squeezed(line: &str) -> String {
     let parts = line.split("  ").map(str::trim).filter(|part| !part.is_empty());
@@ -155,12 +166,20 @@ fn squeezed(line: &str) -> String {
 }
 
 fn item_rows(Item { head, text, .. }: &Item, width: usize) -> Vec<Line<'static>> {
-    let spans =
-        |pieces: &[Piece]| Vec::from_iter(pieces.iter().map(|(text, style)| Span::styled(text.clone(), *style)));
     let head = spans(head);
-    match span_columns(&head) {
-        0 => wrap(head, vec![Span::raw("  ")], text, width, ROWS).0,
-        taken if taken + BESIDE > width => vec![head.into(), [vec![Span::raw("  ")], spans(text)].concat().into()],
-        _ => vec![[head, vec![Span::raw(" ")], spans(text)].concat().into()],
+    let head_width = span_columns(&head);
+    if head_width == 0 {
+        let (rows, _) = wrap(head, vec![Span::raw("  ")], text, width, MAX_ROWS_PER_LINE);
+        rows
+    } else if head_width + MIN_TEXT_WIDTH > width {
+        let second_row = [vec![Span::raw("  ")], spans(text)].concat();
+        vec![head.into(), second_row.into()]
+    } else {
+        let row = [head, vec![Span::raw(" ")], spans(text)].concat();
+        vec![row.into()]
     }
+}
+
+fn spans(pieces: &[Piece]) -> Vec<Span<'static>> {
+    pieces.iter().map(|(text, style)| Span::styled(text.clone(), *style)).collect()
 }

@@ -10,11 +10,13 @@ use distchat_node::RoomName;
 use super::App;
 
 /// How many questions may wait. Further ones are cancelled.
-const WAITING: usize = 64;
+const MAX_QUESTIONS: usize = 64;
+/// The row of the choice "cancel". The answers follow it.
+const CANCEL: usize = 0;
 
 /// A question on the screen.
 #[derive(Clone, Debug)]
-pub(crate) struct Asked {
+pub(crate) struct OpenQuestion {
     pub(super) question: Question,
     /// The room that it is about.
     room: Option<RoomName>,
@@ -25,8 +27,8 @@ pub(crate) struct Asked {
 impl App {
     /// Asks a question about a room, which need not be the current one.
     pub(super) fn ask(&mut self, room: Option<RoomName>, question: Question) {
-        let asked = Asked { question, room, at: 0 };
-        if self.questions.len() < WAITING {
+        let asked = OpenQuestion { question, room, at: CANCEL };
+        if self.questions.len() < MAX_QUESTIONS {
             return self.questions.push_back(asked);
         }
         self.notice("too many questions are open, so this one is cancelled", true);
@@ -36,17 +38,18 @@ impl App {
     /// Handles a key if a question is open. Returns whether one is.
     pub(super) fn question_key(&mut self, key: KeyEvent) -> bool {
         let Some(asked) = self.questions.front_mut() else { return false };
-        let (at, last) = (asked.at, asked.question.answers.len());
+        let at = asked.at;
+        let last = asked.question.answers.len();
         match key.code {
-            KeyCode::Esc => self.answer(0),
-            KeyCode::Char('c') if key.modifiers.contains(KeyModifiers::CONTROL) => self.answer(0),
+            KeyCode::Esc => self.answer(CANCEL),
+            KeyCode::Char('c') if key.modifiers.contains(KeyModifiers::CONTROL) => self.answer(CANCEL),
             KeyCode::Enter => self.answer(at),
             KeyCode::Up | KeyCode::BackTab => asked.at = at.saturating_sub(1),
             KeyCode::Down => asked.at = last.min(at + 1),
             // Behind a text, Tab was meant to complete it.
             KeyCode::Tab if self.editor.is_empty() => asked.at = (at + 1) % (last + 1),
             _ => {
-                asked.at = 0;
+                asked.at = CANCEL;
                 self.editor.key(key);
             }
         }
@@ -55,7 +58,7 @@ impl App {
 
     /// Closes the open question with the choice in this row.
     pub(super) fn answer(&mut self, at: usize) {
-        let Some(Asked { question, room, .. }) = self.questions.pop_front() else { return };
+        let Some(OpenQuestion { question, room, .. }) = self.questions.pop_front() else { return };
         let is_confirmation = question.line.is_empty() && !question.answers.is_empty();
         let Some(answer) = at.checked_sub(1).and_then(|at| question.answers.into_iter().nth(at)) else {
             // Whoever has typed "yes" must not believe that it is done.

@@ -6,7 +6,7 @@ use distchat_node::RoomName;
 use crate::wrap::{columns, fit};
 
 /// How many columns a team's name keeps if there are several teams, however long that of its room is.
-const TEAM: usize = 4;
+const MIN_TEAM_WIDTH: usize = 4;
 const SEPARATORS: [char; 3] = ['-', '_', '.'];
 
 /// Returns a room's name in at most `width` columns. A team's name gives way first. `listed` are the rooms beside it.
@@ -22,8 +22,8 @@ pub(super) fn label<'a>(room: &RoomName, listed: impl Iterator<Item = &'a RoomNa
     let widest = siblings.clone().map(columns).max().unwrap_or(0);
     let left_over = without_slash.saturating_sub(widest);
     let is_only_team = room.team().is_some() && listed.filter_map(RoomName::team).all(|team| team == prefix);
-    let gives_way = is_only_team && left_over < TEAM && columns(prefix) > TEAM;
-    let prefix_width = if gives_way { 1 } else { left_over.max(TEAM) }.min(without_slash);
+    let gives_way = is_only_team && left_over < MIN_TEAM_WIDTH && columns(prefix) > MIN_TEAM_WIDTH;
+    let prefix_width = if gives_way { 1 } else { left_over.max(MIN_TEAM_WIDTH) }.min(without_slash);
     let short_prefix = shorten(prefix, prefixes, prefix_width);
     let short_own = shorten(own, siblings, without_slash.saturating_sub(columns(&short_prefix)));
     format!("{short_prefix}/{short_own}")
@@ -33,21 +33,21 @@ pub(super) fn label<'a>(room: &RoomName, listed: impl Iterator<Item = &'a RoomNa
 fn shorten<'a>(name: &str, others: impl Iterator<Item = &'a str> + Clone, width: usize) -> String {
     let others = others.filter(|other| *other != name);
     let cut = fit(name, width);
-    let start = cut.strip_suffix('…').filter(|_| cut != name);
+    let start = if cut == name { None } else { cut.strip_suffix('…') };
     let same_start = others.clone().filter(|other| start.is_some_and(|start| other.starts_with(start)));
     let Some(shared) = longest_shared_start(name, same_start) else { return visible(&cut).into_owned() };
 
-    let end = telling_end(name, shared, width.saturating_sub(1));
+    let end = distinguishing_end(name, shared, width.saturating_sub(1));
     // If others have this end, too, the word in which they differ stays.
     let same_end = others.filter(|other| other.ends_with(end));
-    let word = longest_shared_start(name, same_end).map(|shared| telling_word(name, shared, width / 2));
+    let word = longest_shared_start(name, same_end).map(|shared| distinguishing_word(name, shared, width / 2));
     let head = word.unwrap_or_else(|| "…".to_owned());
-    let end = telling_end(name, shared, width.saturating_sub(columns(&head)));
+    let end = distinguishing_end(name, shared, width.saturating_sub(columns(&head)));
     visible(&fit(&format!("{head}{end}"), width)).into_owned()
 }
 
-/// Returns the word in which a name leaves `shared`, with the mark of a cut behind it.
-fn telling_word(name: &str, shared: &str, width: usize) -> String {
+/// Returns the word in which a name departs from the start `shared`, with the mark of a cut behind it.
+fn distinguishing_word(name: &str, shared: &str, width: usize) -> String {
     let rest = name.get(word_start(shared).unwrap_or(0)..).unwrap_or_default();
     let word = rest.split(SEPARATORS).next().unwrap_or_default();
     fit(&format!("{word}…"), width)
@@ -58,8 +58,8 @@ fn word_start(text: &str) -> Option<usize> {
     text.rfind(SEPARATORS).map(|at| at + 1)
 }
 
-/// Returns as much of a name's end as fits. If that hides where the name leaves `shared`, begins at that word or letter.
-fn telling_end<'a>(name: &'a str, shared: &str, width: usize) -> &'a str {
+/// Returns as much of a name's end as fits. If that hides where the name departs from the start `shared`, begins at that word or letter.
+fn distinguishing_end<'a>(name: &'a str, shared: &str, width: usize) -> &'a str {
     let end = |at: usize| name.get(at..).unwrap_or_default();
     let fitting = shared.char_indices().map(|(at, _)| at).find(|at| columns(end(*at)) <= width);
     let short_word = word_start(shared).filter(|at| shared.len() - at + 1 < width);

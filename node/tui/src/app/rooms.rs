@@ -6,9 +6,9 @@ use distchat_client::session::Options;
 use distchat_client::slash::has_secret;
 use distchat_node::{Key, RoomName, StateChange};
 
-use super::{App, Effect, Request, popup::Popup};
+use super::{App, Effect, IoRequest, popup::Popup};
 use crate::input::history::History;
-use crate::lists::Source;
+use crate::lists::ListSource;
 use crate::room::{Pause, RoomView};
 
 impl App {
@@ -19,7 +19,8 @@ impl App {
             None => {
                 let memory = self.memory.rooms.get(name.as_str()).cloned().unwrap_or_default();
                 let mut room = RoomView::new(name);
-                (room.draft, room.selected) = (memory.draft, memory.selected);
+                room.draft = memory.draft;
+                room.selected = memory.selected;
                 room.follow(&self.state);
                 self.rooms.push(room);
             }
@@ -58,7 +59,7 @@ impl App {
     /// Has a room opened at later starts, too. Another program may have opened it, perhaps only to read it.
     pub(super) fn join(&mut self, name: &RoomName) {
         if !self.state.joined.contains(name) {
-            self.request(Request::ChangeState(StateChange::Joined(name.clone())));
+            self.request(IoRequest::ChangeState(StateChange::Joined(name.clone())));
         }
     }
 
@@ -71,12 +72,15 @@ impl App {
     pub(super) fn close(&mut self, name: &RoomName) {
         let Some(at) = self.rooms.iter().position(|room| room.name == *name) else { return };
         let mut room = self.rooms.remove(at);
-        let was_current = self.current.take_if(|current| current == name).is_some();
+        let was_current = self.current.as_ref() == Some(name);
         if was_current {
+            self.current = None;
             room.draft = self.editor.take();
         }
         room.remember(&mut self.memory);
-        self.effects.extend(room.unsaved_position(&self.state).map(Request::ChangeState).map(Effect::Request));
+        if let Some(position) = room.unsaved_position(&self.state) {
+            self.request(IoRequest::ChangeState(position));
+        }
         if was_current && let Some(room) = self.rooms.last().map(|room| room.name.clone()) {
             self.switch(&room);
         }
@@ -91,27 +95,34 @@ impl App {
     /// Lists the first rooms, and returns the one to open before all others. Whatever is typed from now on is meant for it.
     pub(crate) fn begin(&mut self, options: &Options) -> Vec<RoomName> {
         let rooms = options.first_rooms(&self.state);
-        let last = self.memory.current.as_deref().filter(|_| !options.rooms_are_given);
+        let last = if options.rooms_are_given { None } else { self.memory.current.as_deref() };
         let current = rooms.iter().find(|room| Some(room.as_str()) == last).or(rooms.first()).cloned();
         for room in &rooms {
             self.open(room.clone());
             self.join(room);
         }
-        current.iter().for_each(|room| self.switch(room));
+        if let Some(room) = &current {
+            self.switch(room);
+        }
         self.unopened = rooms.into_iter().filter(|room| Some(room) != current.as_ref()).collect();
         current.into_iter().collect()
     }
 
     /// Returns what the next run should remember.
     pub(crate) fn memory(&mut self) -> &Memory {
-        self.rooms.iter().for_each(|room| room.remember(&mut self.memory));
+        for room in &self.rooms {
+            room.remember(&mut self.memory);
+        }
         if let Some(current) = self.current.as_ref().and_then(|name| self.memory.rooms.get_mut(name.as_str())) {
             current.draft = self.editor.text();
         }
         self.note_lifetimes();
         let forgets = |name: &str| self.forgetting.iter().any(|room| room.as_str() == name);
-        let unkept = self.memory.rooms.iter_mut().filter(|(name, room)| has_secret(&room.draft) || forgets(name));
-        unkept.for_each(|(_, room)| room.draft.clear());
+        for (name, room) in &mut self.memory.rooms {
+            if has_secret(&room.draft) || forgets(name) {
+                room.draft.clear();
+            }
+        }
         self.memory.current = self.current.as_ref().map(ToString::to_string);
         self.memory.typed = self.history.lines(|room| !forgets(room.as_str()));
         &self.memory
@@ -124,27 +135,23 @@ impl App {
         }
         // What was typed while no room was open stays in the input.
         if self.current.is_some() {
-            let draft = self.editor.take();
-            if let Some(room) = self.room_mut() {
-                // A draft was meant for the thread.
-                if draft.is_empty() {
-                    room.close_thread();
-                }
-                room.draft = draft;
-                if room.is_done_with_line() {
-                    room.read_line = None;
-                }
-            }
+            self.put_current_room_aside();
         }
-        // These would act in another room than they name.
-        self.popup.take_if(|popup| matches!(popup, Popup::List(list) if matches!(list.source, Source::Invitees(_) | Source::Person(_))));
-        (self.completion, self.astray) = (None, false);
+        // These lists would act in another room than the one for which they were opened.
+        if let Some(Popup::List(list)) = &self.popup
+            && matches!(list.source, ListSource::Invitees(_) | ListSource::Person(_))
+        {
+            self.popup = None;
+        }
+        self.completion = None;
+        self.is_in_unintended_room = false;
         if self.room_named(name).is_none() {
             self.open(name.clone());
         }
         self.current = Some(name.clone());
         if let Some(room) = self.room_mut() {
-            (room.names_stale, room.pause) = (true, None);
+            room.names_stale = true;
+            room.pause = None;
             room.mark_unread();
             let draft = std::mem::take(&mut room.draft);
             if self.editor.is_empty() {
@@ -155,6 +162,20 @@ impl App {
         }
     }
 
+    /// Keeps the input as the draft of the current room, which is about to leave the screen.
+    fn put_current_room_aside(&mut self) {
+        let draft = self.editor.take();
+        let Some(room) = self.room_mut() else { return };
+        // A thread stays open only for a draft, which is a reply in it.
+        if draft.is_empty() {
+            room.close_thread();
+        }
+        room.draft = draft;
+        if room.is_done_with_line() {
+            room.read_line = None;
+        }
+    }
+
     /// Goes to a line and selects it. What is unread before it stays so.
     pub(super) fn jump(&mut self, name: &RoomName, key: Key) {
         if self.room_named(name).is_none() {
@@ -162,7 +183,8 @@ impl App {
         }
         self.switch(name);
         if let Some(room) = self.room_mut() {
-            (room.selected, room.thread) = (Some(key), None);
+            room.selected = Some(key);
+            room.thread = None;
             room.pause.get_or_insert(Pause::Jumped);
             room.mark_unread();
             room.transcript.jump(key);
@@ -173,18 +195,18 @@ impl App {
     pub(super) fn mark_as_unread(&mut self) {
         let position = self.room().and_then(|room| room.unsaved_position(&self.state));
         let Some(room) = self.room_mut() else { return };
-        let from = room
-            .selected
-            .take()
-            .or_else(|| Some(room.shown().entries().values().rfind(|line| !line.is_by_user())?.key));
+        let from = match room.selected.take() {
+            Some(selected) => Some(selected),
+            None => room.shown().entries().values().rfind(|line| !line.is_by_user()).map(|line| line.key),
+        };
         if from.is_none() {
             return self.notice("no message is selected: select one with Ctrl-Up", true);
         }
-        // No reading position may follow the mark to the node.
+        // A reading position that reached the node after the mark would undo the mark.
         room.pause = Some(Pause::MarkedUnread);
         let room = room.name.clone();
         self.notice(&format!("{room} is marked as unread"), false);
-        self.request(Request::MarkUnread { position, mark: StateChange::Unread { room, from } });
+        self.request(IoRequest::MarkUnread { position, mark: StateChange::Unread { room, from } });
     }
 
     /// Switches to the room `step` places further down the list.

@@ -27,7 +27,8 @@ pub(super) fn line(app: &App, narrow: bool, with_audience: bool) -> Line<'static
     };
     let theme = &app.theme;
     let plain = Style::new();
-    if let Some((word, _, style)) = app.room().filter(|_| with_audience).map(|room| audience(app, room)) {
+    if with_audience && let Some(room) = app.room() {
+        let Audience { word, style, .. } = audience(app, room);
         say(word.to_owned(), style);
     }
     if app.leaving {
@@ -53,24 +54,46 @@ pub(super) fn line(app: &App, narrow: bool, with_audience: bool) -> Line<'static
     Line::from(spans)
 }
 
-/// Says who can read a room: in a word, and in full.
-pub(super) fn audience(app: &App, room: &RoomView) -> (&'static str, String, Style) {
-    let (theme, plain) = (&app.theme, Style::new());
+/// Who can read a room.
+pub(super) struct Audience {
+    /// For the status bar, if there is no space for the description.
+    word: &'static str,
+    pub(super) description: String,
+    pub(super) style: Style,
+}
+
+pub(super) fn audience(app: &App, room: &RoomView) -> Audience {
+    let theme = &app.theme;
+    let plain = Style::new();
     let contact = app.contacts.iter().find(|contact| contact.room == room.name);
     match (room.name.to_ref(), contact) {
-        (RoomRef::Public(_), _) => ("public", "open to this network".to_owned(), plain),
+        (RoomRef::Public(_), _) => {
+            Audience { word: "public", description: "open to this network".to_owned(), style: plain }
+        }
         (RoomRef::Private(_) | RoomRef::Secret, _) => match app.state.lifetime(&room.name) {
-            Some(lifetime) => ("disappearing", format!("private, disappears after {lifetime}"), theme.good),
-            None if room.name.team().is_some() => ("team", "team".to_owned(), theme.good),
-            None => ("private", "private".to_owned(), theme.good),
+            Some(lifetime) => Audience {
+                word: "disappearing",
+                description: format!("private, disappears after {lifetime}"),
+                style: theme.good,
+            },
+            None if room.name.team().is_some() => {
+                Audience { word: "team", description: "team".to_owned(), style: theme.good }
+            }
+            None => Audience { word: "private", description: "private".to_owned(), style: theme.good },
         },
-        (RoomRef::Direct(_), None) => ("direct", "direct messages".to_owned(), theme.good),
+        (RoomRef::Direct(_), None) => {
+            Audience { word: "direct", description: "direct messages".to_owned(), style: theme.good }
+        }
         (RoomRef::Direct(_), Some(with)) if with.standing == Standing::Request => {
-            ("request", "request: /accept or /block".to_owned(), theme.warning)
+            Audience { word: "request", description: "request: /accept or /block".to_owned(), style: theme.warning }
         }
         (RoomRef::Direct(_), Some(with)) => {
             let style = if with.trust == Trust::Mismatch { theme.error } else { theme.good };
-            ("direct", format!("direct with {}, {}", with.author.short(), trust(with.trust)), style)
+            Audience {
+                word: "direct",
+                description: format!("direct with {}, {}", with.author.short(), trust(with.trust)),
+                style,
+            }
         }
     }
 }
@@ -89,7 +112,7 @@ fn room_state(room: &RoomView, typists: Option<String>, theme: &Theme, say: &mut
             say("nothing sent yet".to_owned(), plain)
         }
         SyncState::Alone if room.name.is_conversation() => say("not reachable".to_owned(), theme.warning),
-        SyncState::Alone => match room.relays.iter().flatten().find(|it| it.room == room.name).map(|it| it.state) {
+        SyncState::Alone => match relay_state(room) {
             None => say("alone".to_owned(), theme.warning),
             Some(RelayState::Connected) => say("relay connected, nobody else online".to_owned(), plain),
             Some(RelayState::Connecting) => say("connecting to the relay".to_owned(), plain),
@@ -113,6 +136,11 @@ fn room_state(room: &RoomView, typists: Option<String>, theme: &Theme, say: &mut
     }
 }
 
+fn relay_state(room: &RoomView) -> Option<RelayState> {
+    let relays = room.relays.as_ref()?;
+    relays.iter().find(|relay| relay.room == room.name).map(|relay| relay.state)
+}
+
 /// Counts people, as the list of members does. The user is one of them, on however many computers.
 fn online(room: &RoomView) -> String {
     match room.names.members().iter().filter(|member| member.online).count() {
@@ -121,18 +149,22 @@ fn online(room: &RoomView) -> String {
     }
 }
 
-/// Tells a user without a name how they will appear. The login name is shown until it goes out.
+/// Tells a user without a name how they will appear. The login name is announced until their first message publishes it.
 pub(super) fn greeting(app: &App) -> Option<String> {
     let info = app.room()?.info.as_ref()?;
     let is_nameless = info.nick.is_none() && app.state.nick.is_none();
     let is_due = app.greets || app.login.is_some();
-    (is_nameless && is_due).then(|| visible(&profile::name_notice(app.login.as_deref(), app.own)).into_owned())
+    if !is_nameless || !is_due {
+        return None;
+    }
+    let notice = profile::name_notice(app.login.as_deref(), app.own);
+    Some(visible(&notice).into_owned())
 }
 
 /// Says that this is a second window: at the start, and while that may be why the user is alone.
 pub(super) fn second_window(app: &App) -> Option<String> {
     let is_alone = app.room().is_some_and(|room| room.is_alone() && room.name.is_public());
-    app.second_window.clone().filter(|_| app.greets || is_alone)
+    if app.greets || is_alone { app.second_window.clone() } else { None }
 }
 
 /// Tells a user who is alone where the others are, or how to find out.
@@ -141,8 +173,9 @@ pub(super) fn nearby(app: &App) -> Option<String> {
     if room.suggests_doctor && app.second_window.is_none() {
         return Some(nearby::DOCTOR.to_owned());
     }
-    let rooms = &room.nearby;
-    Some(visible(&format!("F4 joins {}: {}", rooms.first()?.0, nearby::describe(rooms)?)).into_owned())
+    let (first, _) = room.nearby.first()?;
+    let description = nearby::describe(&room.nearby)?;
+    Some(visible(&format!("F4 joins {first}: {description}")).into_owned())
 }
 
 /// Returns a line about the room's messages dated in the future.

@@ -4,9 +4,22 @@ use distchat_client::rpc::Problem;
 use distchat_client::text::inbox::TRUNCATED;
 use distchat_node::{Key, RoomName, Thread};
 
-use super::{App, Request};
+use super::{App, IoRequest};
 use crate::room::ThreadView;
 use crate::transcript::{Load, Loaded, Transcript};
+
+/// Returns the lines of a thread that a load has asked for.
+fn requested_lines(thread: Thread, load: Load) -> Loaded {
+    let has_first_reply = thread.earlier == 0;
+    let root = if has_first_reply { thread.root } else { None };
+    let after = if let Load::After(edge, _) = load { Some(edge) } else { None };
+    let due = root.into_iter().chain(thread.replies).filter(|line| line.own || !line.future);
+    Loaded {
+        lines: due.filter(|line| after.is_none_or(|edge| line.key > edge)).collect(),
+        from_start: has_first_reply && after.is_none(),
+        to_end: !matches!(load, Load::Before(..)),
+    }
+}
 
 impl App {
     /// Opens the thread of the selected line, or else the last one on the screen.
@@ -23,8 +36,8 @@ impl App {
 
     pub(super) fn open_thread(&mut self, key: Key) {
         if let Some(room) = self.room_mut() {
-            (room.thread, room.selected) =
-                (Some(ThreadView { key, transcript: Transcript::new(), lacks_root: false }), None);
+            room.thread = Some(ThreadView { key, transcript: Transcript::new(), lacks_root: false });
+            room.selected = None;
         }
     }
 
@@ -33,7 +46,7 @@ impl App {
             && let Some(thread) = &mut room.thread
             && let Some((number, load)) = thread.transcript.wanted()
         {
-            let request = Request::Thread { room: room.name.clone(), key: thread.key, number, load };
+            let request = IoRequest::Thread { room: room.name.clone(), key: thread.key, number, load };
             self.request(request);
         }
     }
@@ -42,7 +55,8 @@ impl App {
         &mut self,
         name: &RoomName,
         key: Key,
-        (number, load): (u64, Load),
+        number: u64,
+        load: Load,
         result: Result<Thread, Problem>,
     ) {
         let Some(room) = self.room_named(name) else { return };
@@ -54,14 +68,11 @@ impl App {
                 return self.notice(&format!("the thread cannot be shown: {problem}"), true);
             }
         };
-        let (from_start, is_first) = (thread.earlier == 0, !view.transcript.is_loaded());
-        (view.key, view.lacks_root) = (thread.key, thread.root.as_ref().is_none_or(|root| root.muted));
-        let lines = thread.root.filter(|_| from_start).into_iter().chain(thread.replies);
-        let edge = if let Load::After(edge, _) = load { Some(edge) } else { None };
-        let lines = lines.filter(|line| (line.own || !line.future) && Some(line.key) > edge).collect();
-        let (from_start, to_end) = (from_start && edge.is_none(), !matches!(load, Load::Before(..)));
-        view.transcript.loaded(number, Some(Loaded { lines, from_start, to_end }));
-        if thread.truncated && is_first {
+        view.key = thread.key;
+        view.lacks_root = thread.root.as_ref().is_none_or(|root| root.muted);
+        let warns_of_truncation = thread.truncated && !view.transcript.is_loaded();
+        view.transcript.loaded(number, Some(requested_lines(thread, load)));
+        if warns_of_truncation {
             self.notice(TRUNCATED, false);
         }
     }

@@ -5,18 +5,18 @@ use distchat_client::emoji;
 use distchat_client::execute::target;
 use distchat_client::execute::target::DefaultTarget;
 use distchat_client::private::{Action, secret};
-use distchat_client::question::{self, switch, typed};
+use distchat_client::question::{self, Question, switch, typed};
 use distchat_client::report::COPIES_STAY;
 use distchat_client::slash;
 use distchat_node::{Key, Page, Post, RoomName};
 
-use super::{App, Effect, Request};
-use crate::lists::{Content, Source};
+use super::{App, Effect, IoRequest};
+use crate::lists::{ListContent, ListSource};
 use crate::room::RoomView;
 
 const NO_ROOM: &str = "no room is open; /join ROOM opens one";
 /// How many messages `/history` shows at most. The transcript has all.
-const HISTORY: usize = 1_000;
+const MAX_HISTORY: usize = 1_000;
 
 impl App {
     /// Sends the typed message, or carries out the typed command.
@@ -39,23 +39,36 @@ impl App {
         let open: Vec<RoomName> = self.room_names().cloned().collect();
         let namesake = command.and_then(|command| switch::check_join(&text, command, &open));
         let is_attempt = namesake.is_some() || switch::is_attempt(&text, room.as_ref(), switch::Input::Screen);
-        let question = typed::check(&text, command, room.as_ref())
-            .or(namesake)
-            .or_else(|| switch::check(&text, command.filter(|_| self.astray)?, room.as_ref()?))
-            .or_else(|| self.alerts.check(&text, command?, room.as_ref()?));
-        // Until it has succeeded.
-        self.astray |= is_attempt;
+        let question =
+            typed::check(&text, command, room.as_ref()).or(namesake).or_else(|| self.check_room(&text, command?));
+        // An attempt to enter another room counts as failed until it has succeeded.
+        if is_attempt {
+            self.is_in_unintended_room = true;
+        }
+
         match (question, read) {
             (Some(question), _) => self.ask(room, question),
             (None, Ok(Some(command @ Command::Private(Action::Invite(None))))) => {
                 match room.filter(RoomName::is_private) {
-                    Some(room) => self.open_list(Source::Invitees(room), Content::Known),
+                    Some(room) => self.open_list(ListSource::Invitees(room), ListContent::Known),
                     None => self.command(command),
                 }
             }
-            (None, Ok(command)) => command.into_iter().for_each(|command| self.command(command)),
+            (None, Ok(Some(command))) => self.command(command),
+            (None, Ok(None)) => {}
             (None, Err(complaint)) => self.notice(&secret::hide(&complaint.message), true),
         }
+    }
+
+    /// Returns a question if the line may be meant for another room than the current one.
+    fn check_room(&self, text: &str, command: &Command) -> Option<Question> {
+        let room = self.current.as_ref()?;
+        if self.is_in_unintended_room
+            && let Some(question) = switch::check(text, command, room)
+        {
+            return Some(question);
+        }
+        self.alerts.check(text, command, room)
     }
 
     /// Returns the rooms that are open, joined or suggested.
@@ -65,11 +78,12 @@ impl App {
     }
 
     pub(super) fn toggle_selected(&mut self) {
-        if let Some(room) = self.room_mut()
-            && let Some(selected) = room.selected
-            && !room.shown_mut().expanded.remove(&selected)
-        {
-            room.shown_mut().expanded.insert(selected);
+        let Some(room) = self.room_mut() else { return };
+        let Some(selected) = room.selected else { return };
+        let expanded = &mut room.shown_mut().expanded;
+        let was_expanded = expanded.remove(&selected);
+        if !was_expanded {
+            expanded.insert(selected);
         }
     }
 
@@ -78,7 +92,11 @@ impl App {
         let is_revision = post.is_revision();
         if post.target_mut().is_some() {
             match self.target(&post) {
-                Ok(key) => post.target_mut().into_iter().for_each(|target| *target = key),
+                Ok(key) => {
+                    if let Some(target) = post.target_mut() {
+                        *target = key;
+                    }
+                }
                 Err(why) => {
                     self.editor.insert(&slash::line(&post));
                     return self.notice(&why, true);
@@ -90,9 +108,15 @@ impl App {
         {
             return self.begin_edit(*to);
         }
-        if is_revision && !(std::mem::replace(&mut self.knows_of_copies, true) && matches!(post, Post::Edit { .. })) {
-            self.notice(COPIES_STAY, false);
+        if is_revision {
+            // The user is told at every deletion, but at an edit only if they do not know yet.
+            let is_edit = matches!(post, Post::Edit { .. });
+            if !is_edit || !self.knows_of_copies {
+                self.notice(COPIES_STAY, false);
+            }
+            self.knows_of_copies = true;
         }
+
         let Some(room) = self.room_mut() else {
             return self.notice(NO_ROOM, true);
         };
@@ -104,7 +128,9 @@ impl App {
         if room.thread.is_some() && matches!(post, Post::Reply { .. }) {
             room.shown_mut().follow();
         } else if post.is_line() {
-            (room.read_line, room.pause, room.thread) = (None, None, None);
+            room.read_line = None;
+            room.pause = None;
+            room.thread = None;
             self.go(RoomView::go_to_newest);
         }
         self.join(&name);
@@ -129,15 +155,20 @@ impl App {
 
     /// Carries out a command, or prepares the chat for it and passes it to the outbox.
     pub(super) fn command(&mut self, mut command: Command) {
-        self.astray &= !command.acts_here();
-        self.greets &= !matches!(command, Command::Post(_) | Command::Nick(_));
+        if command.acts_here() {
+            self.is_in_unintended_room = false;
+        }
+        if matches!(command, Command::Post(_) | Command::Nick(_)) {
+            self.greets = false;
+        }
+
         let unselected = self.room().filter(|room| room.selected.is_none());
         let may_cancel_share = self.sharing && unselected.is_some();
         let is_at_newest = unselected.is_some_and(|room| room.thread.is_none() && room.transcript.is_up_to_date());
         match command {
             // The outbox knows whether a share is still to be cancelled.
             Command::Post(Post::Retraction { .. }) if may_cancel_share => {}
-            // Its line may be far up. The outbox finds it, and says which it was.
+            // The line that the post is about may not be loaded. The outbox finds that line, and says which it was.
             Command::Post(ref post)
                 if is_at_newest && !post.is_revision() && DefaultTarget::of(post).done.is_some() => {}
             Command::Post(post) => return self.post(post),
@@ -146,7 +177,7 @@ impl App {
             Command::Thread(None) => return self.open_selected_thread(),
             Command::Unread(None) => return self.mark_as_unread(),
             Command::Help => return self.help(),
-            Command::Search(words) => return self.request(Request::Search(words)),
+            Command::Search(words) => return self.request(IoRequest::Search(words)),
             // Only the node knows whether there is such a room.
             Command::Join(ref name)
                 if (name.is_alias() || secret::is_meant(name.as_str())) && self.room_named(name).is_none() =>
@@ -154,38 +185,43 @@ impl App {
                 self.entering = true;
             }
             Command::Join(ref name) => {
-                (self.came_from, self.astray) = (self.current.clone(), false);
+                self.came_from = self.current.clone();
+                self.is_in_unintended_room = false;
                 // What is typed from now on is meant for that room.
                 self.switch(name);
-                self.room_mut().into_iter().for_each(|room| room.is_leaving = false);
+                if let Some(room) = self.room_mut() {
+                    room.is_leaving = false;
+                }
             }
             Command::Leave(ref named) => {
                 if let Some(name) = named.clone().or_else(|| self.current.clone()) {
                     self.unopened.retain(|room| *room != name);
-                    self.room_named(&name).into_iter().for_each(|room| room.is_leaving = true);
+                    if let Some(room) = self.room_named(&name) {
+                        room.is_leaving = true;
+                    }
                 }
             }
             // The next lines are meant for the successor.
             ref command if command.makes_successor() => {
-                self.astray = true;
+                self.is_in_unintended_room = true;
                 self.entering = true;
             }
             Command::NewRoomHere
             | Command::Private(
                 Action::Create(..) | Action::Accept(_) | Action::Message { .. } | Action::Rebind { .. },
             ) => self.entering = true,
-            Command::Lines(Page::Newest(ref mut count)) => *count = HISTORY.min(*count),
+            Command::Lines(Page::Newest(ref mut count)) => *count = MAX_HISTORY.min(*count),
             _ => {}
         }
         self.effects.push(Effect::Command(command));
     }
 
     /// Returns the line that a post is about: the selected one, or else its [`DefaultTarget`]. Everybody sees the post, so the
-    /// user must have seen to what.
+    /// user must have seen which line it refers to.
     fn target(&mut self, post: &Post) -> Result<Key, String> {
         let room = self.room_mut().ok_or(NO_ROOM)?;
-        let (DefaultTarget { fits, missing: (what, _), .. }, entries) =
-            (DefaultTarget::of(post), room.shown().entries());
+        let DefaultTarget { fits, missing: (what, _), .. } = DefaultTarget::of(post);
+        let entries = room.shown().entries();
         match room.selected {
             Some(selected) if post.is_revision() => {
                 let line = entries.get(&selected).filter(|line| target::is_revisable(line));

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use distchat_node::{AuthorId, RoomName, Typist};
 
-use super::{App, Request};
+use super::{App, IoRequest};
 use crate::transcript::names::named;
 
 const RENEWAL_MS: u64 = Typist::RENEWAL.as_secs() * 1000;
@@ -27,31 +27,35 @@ fn is_message(text: &str) -> bool {
 impl App {
     /// Runs the handler of a key or a paste. That is typing if it changes the text, other than by a change of rooms.
     pub(crate) fn watch_typing(&mut self, handle: impl FnOnce(&mut Self)) {
-        let (room, before) = (self.current.clone(), self.editor.text());
+        let room = self.current.clone();
+        let before = self.editor.text();
         handle(self);
+
+        let Some(room) = room else { return };
+        let stays_in_room = self.current.as_ref() == Some(&room) && !self.entering;
         let text = self.editor.text();
-        if let Some(room) = room.filter(|room| self.current.as_ref() == Some(room) && !self.entering)
-            && text != before
-            && is_message(&text)
-            && self.typing.told.as_ref().is_none_or(|(_, at)| self.now.abs_diff(*at) >= RENEWAL_MS)
-        {
+        let has_typed = text != before && is_message(&text);
+        let is_due = self.typing.told.as_ref().is_none_or(|(_, at)| self.now.abs_diff(*at) >= RENEWAL_MS);
+        if stays_in_room && has_typed && is_due {
             self.typing.told = Some((room.clone(), self.now));
-            self.request(Request::Typing { room, typing: true });
+            self.request(IoRequest::Typing { room, typing: true });
         }
     }
 
-    /// Takes the sign back once the text is sent or gone, or the room has changed.
+    /// Tells the node that the user has stopped typing, once the text is sent or gone, or the room has changed.
     pub(super) fn end_typing(&mut self) {
         let has_ended =
             |(room, _): &mut (RoomName, u64)| self.current.as_ref() != Some(&*room) || !is_message(&self.editor.text());
         if let Some((room, _)) = self.typing.told.take_if(has_ended) {
-            self.request(Request::Typing { room, typing: false });
+            self.request(IoRequest::Typing { room, typing: false });
         }
     }
 
     pub(super) fn presence_changed(&mut self, name: RoomName, typing: &[Typist]) {
         // A guest may have come or gone.
-        self.room_named(&name).into_iter().for_each(|room| room.names_stale = true);
+        if let Some(room) = self.room_named(&name) {
+            room.names_stale = true;
+        }
         let shown = typing.iter().filter(|typist| !typist.hidden).map(|typist| typist.author).collect();
         self.typing.others.insert(name, (shown, self.now));
         self.typing.others.retain(|_, (authors, _)| !authors.is_empty());

@@ -13,7 +13,7 @@ pub(crate) struct Completion {
 }
 
 /// The words that can be completed to.
-pub(crate) struct Known<'a> {
+pub(crate) struct Vocabulary<'a> {
     pub rooms: Vec<&'a str>,
     /// Names, beginning with those that are most likely meant.
     pub(crate) nicks: Vec<&'a str>,
@@ -21,7 +21,7 @@ pub(crate) struct Known<'a> {
 
 impl Completion {
     /// Completes the word at the end of the text. Returns `None` if nothing fits.
-    pub(crate) fn start(before: &str, known: &Known<'_>) -> Option<Self> {
+    pub(crate) fn start(before: &str, known: &Vocabulary<'_>) -> Option<Self> {
         let word = before.rsplit(char::is_whitespace).next()?;
         let head = before.strip_suffix(word)?;
         let command = head.split_whitespace().next().filter(|word| word.starts_with('/'));
@@ -51,17 +51,22 @@ impl Completion {
         Self::among(candidates, word.len())
     }
 
-    /// Offers these candidates for so many bytes before the cursor.
+    /// Offers these candidates for the `length` bytes before the cursor.
     pub(crate) fn among(candidates: Vec<String>, length: usize) -> Option<Self> {
-        (!candidates.is_empty()).then_some(Self { candidates, at: 0, length })
+        if candidates.is_empty() {
+            return None;
+        }
+        Some(Self { candidates, at: 0, length })
     }
 
     /// Returns how many bytes before the cursor to replace, and by what.
     pub(crate) fn step(&mut self, back: bool) -> (usize, String) {
         let candidate = self.candidates.get(self.at).cloned().unwrap_or_default();
         let count = self.candidates.len();
-        self.at = if back { self.at + count - 1 } else { self.at + 1 } % count.max(1);
-        (std::mem::replace(&mut self.length, candidate.len()), candidate)
+        let next = if back { self.at + count - 1 } else { self.at + 1 };
+        self.at = next % count.max(1);
+        let replaced_length = std::mem::replace(&mut self.length, candidate.len());
+        (replaced_length, candidate)
     }
 }
 
@@ -71,7 +76,7 @@ mod tests {
 
     #[track_caller]
     fn check(before: &str, expect: &[&str]) {
-        let known = Known { rooms: vec!["general", "rust"], nicks: vec!["Ana", "andrea", "bob", "zoë"] };
+        let known = Vocabulary { rooms: vec!["general", "rust"], nicks: vec!["Ana", "andrea", "bob", "zoë"] };
         let mut text = before.to_owned();
         let mut seen = Vec::new();
         if let Some(mut completion) = Completion::start(before, &known) {

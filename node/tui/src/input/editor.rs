@@ -11,7 +11,7 @@ use unicode_segmentation::UnicodeSegmentation;
 use crate::wrap::{cells, columns};
 
 /// How many changes can be undone.
-const UNDO: usize = 1_000;
+const UNDO_STEPS: usize = 1_000;
 
 /// The text that is being typed, with a cursor in it.
 #[derive(Debug)]
@@ -21,7 +21,7 @@ pub(crate) struct Editor {
 
 /// The text in rows, and where the cursor is.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Shown {
+pub(crate) struct WrappedInput {
     pub(crate) rows: Vec<String>,
     /// Row and column.
     pub(crate) cursor: (usize, usize),
@@ -30,7 +30,7 @@ pub(crate) struct Shown {
 impl Default for Editor {
     fn default() -> Self {
         let mut area = TextArea::default();
-        area.set_max_histories(UNDO);
+        area.set_max_histories(UNDO_STEPS);
         Self { area }
     }
 }
@@ -66,15 +66,19 @@ impl Editor {
         }
     }
 
-    /// Whether the cursor is in the first line, and whether it is in the last.
-    pub(crate) fn at_ends(&self) -> (bool, bool) {
-        let row = self.area.cursor().0;
-        (row == 0, row + 1 == self.area.lines().len())
+    pub(crate) fn is_in_first_line(&self) -> bool {
+        let (row, _) = self.row_and_column();
+        row == 0
+    }
+
+    pub(crate) fn is_in_last_line(&self) -> bool {
+        let (row, _) = self.row_and_column();
+        row + 1 == self.area.lines().len()
     }
 
     /// Whether no text is behind the cursor.
     pub(crate) fn is_at_end(&self) -> bool {
-        self.at_ends().1 && self.around_cursor().1.is_empty()
+        self.is_in_last_line() && self.after_cursor().is_empty()
     }
 
     /// Whether a block of code has begun and not ended.
@@ -84,11 +88,17 @@ impl Editor {
 
     /// Returns the part of the current line before the cursor.
     pub(crate) fn before_cursor(&self) -> &str {
-        self.around_cursor().0
+        let (before, _) = self.around_cursor();
+        before
+    }
+
+    fn after_cursor(&self) -> &str {
+        let (_, after) = self.around_cursor();
+        after
     }
 
     fn around_cursor(&self) -> (&str, &str) {
-        let (row, column) = self.place();
+        let (row, column) = self.row_and_column();
         let line = self.area.lines().get(row).map_or("", String::as_str);
         line.split_at(line.char_indices().nth(column).map_or(line.len(), |(at, _)| at))
     }
@@ -102,7 +112,7 @@ impl Editor {
         self.insert(text);
     }
 
-    fn place(&self) -> (usize, usize) {
+    fn row_and_column(&self) -> (usize, usize) {
         let cursor = self.area.cursor();
         (cursor.0, cursor.1)
     }
@@ -126,7 +136,7 @@ impl Editor {
     }
 
     fn chars_after(&self) -> usize {
-        self.around_cursor().1.graphemes(true).next().map_or(1, |grapheme| grapheme.chars().count())
+        self.after_cursor().graphemes(true).next().map_or(1, |grapheme| grapheme.chars().count())
     }
 
     /// Handles a key. Returns whether it has a meaning here.
@@ -147,7 +157,7 @@ impl Editor {
             (KeyCode::End, false, _) | (KeyCode::Char('e'), true, false) => area.move_cursor(CursorMove::End),
             (KeyCode::Backspace, false, false) | (KeyCode::Char('h'), true, false) => {
                 let chars = self.chars_before();
-                let start = self.place() == (0, 0);
+                let start = self.row_and_column() == (0, 0);
                 self.back(chars);
                 if !start {
                     self.area.delete_str(chars);
@@ -156,13 +166,27 @@ impl Editor {
             (KeyCode::Delete, ..) | (KeyCode::Char('d'), true, false) => {
                 self.area.delete_str(self.chars_after());
             }
-            (KeyCode::Backspace, ..) | (KeyCode::Char('w'), true, false) => drop(area.delete_word()),
-            (KeyCode::Char('d'), false, true) => drop(area.delete_next_word()),
-            (KeyCode::Char('k'), true, false) => drop(area.delete_line_by_end()),
-            (KeyCode::Char('u'), true, false) => drop(area.delete_line_by_head()),
-            (KeyCode::Char('y'), true, false) => drop(area.paste()),
-            (KeyCode::Char('z' | '_' | '7'), true, false) => drop(area.undo()),
-            (KeyCode::Char('z'), false, true) => drop(area.redo()),
+            (KeyCode::Backspace, ..) | (KeyCode::Char('w'), true, false) => {
+                area.delete_word();
+            }
+            (KeyCode::Char('d'), false, true) => {
+                area.delete_next_word();
+            }
+            (KeyCode::Char('k'), true, false) => {
+                area.delete_line_by_end();
+            }
+            (KeyCode::Char('u'), true, false) => {
+                area.delete_line_by_head();
+            }
+            (KeyCode::Char('y'), true, false) => {
+                area.paste();
+            }
+            (KeyCode::Char('z' | '_' | '7'), true, false) => {
+                area.undo();
+            }
+            (KeyCode::Char('z'), false, true) => {
+                area.redo();
+            }
             _ => return false,
         }
         true
@@ -174,13 +198,15 @@ impl Editor {
     }
 
     /// Returns the text in rows of `width` columns.
-    pub(crate) fn shown(&self, width: usize) -> Shown {
+    pub(crate) fn shown(&self, width: usize) -> WrappedInput {
         let width = width.max(2);
-        let (cursor_line, cursor_char) = self.place();
+        let (cursor_line, cursor_char) = self.row_and_column();
         let mut rows = Vec::new();
         let mut cursor = (0, 0);
         for (number, line) in self.area.lines().iter().enumerate() {
-            let (mut row, mut column, mut chars) = (String::new(), 0, 0);
+            let mut row = String::new();
+            let mut column = 0;
+            let mut chars = 0;
             for grapheme in line.graphemes(true) {
                 let shown = visible(grapheme);
                 let shown_columns = columns(&shown);
@@ -204,7 +230,7 @@ impl Editor {
             }
             rows.push(row);
         }
-        Shown { rows, cursor }
+        WrappedInput { rows, cursor }
     }
 }
 
@@ -286,7 +312,7 @@ mod tests {
             let mut editor = editor(text);
             press(&mut editor, keys);
             let rows: Vec<String> = rows.into_iter().map(str::to_owned).collect();
-            assert_eq!(editor.shown(width), Shown { rows, cursor }, "{text:?} {keys}");
+            assert_eq!(editor.shown(width), WrappedInput { rows, cursor }, "{text:?} {keys}");
         }
     }
 

@@ -1,6 +1,6 @@
 //! The lines that were typed before.
 
-use distchat_client::memory::MOST_TYPED as MOST;
+use distchat_client::memory::MOST_TYPED;
 use distchat_client::slash::has_secret;
 use distchat_node::{Lifetime, RoomName};
 
@@ -8,15 +8,15 @@ use distchat_node::{Lifetime, RoomName};
 #[derive(Debug, Default)]
 pub(crate) struct History {
     /// Oldest first.
-    lines: Vec<Typed>,
+    lines: Vec<TypedLine>,
     /// The index of the line that is shown, and the text that was being typed before.
     at: Option<(usize, String)>,
 }
 
 #[derive(Debug, Default)]
-struct Typed {
+struct TypedLine {
     text: String,
-    /// Only of a line of this run.
+    /// Where the line was typed. This is not known for the lines of previous runs.
     room: Option<RoomName>,
     /// When [`History::expire`] first saw it, in milliseconds since 1970.
     since_ms: Option<u64>,
@@ -25,7 +25,7 @@ struct Typed {
 impl History {
     /// Starts with the lines of previous runs.
     pub(crate) fn new(lines: Vec<String>) -> Self {
-        Self { lines: lines.into_iter().map(|text| Typed { text, ..Typed::default() }).collect(), at: None }
+        Self { lines: lines.into_iter().map(|text| TypedLine { text, ..TypedLine::default() }).collect(), at: None }
     }
 
     /// Returns the lines of previous runs, and of the rooms that `is_kept` selects.
@@ -40,32 +40,34 @@ impl History {
         if line.is_empty() || has_secret(line) || self.lines.last().is_some_and(|last| last.text == line) {
             return;
         }
-        if self.lines.len() >= MOST {
+        if self.lines.len() >= MOST_TYPED {
             self.lines.remove(0);
         }
-        self.lines.push(Typed { text: line.to_owned(), room: room.cloned(), since_ms: None });
+        self.lines.push(TypedLine { text: line.to_owned(), room: room.cloned(), since_ms: None });
     }
 
-    /// Forgets such lines.
-    pub(crate) fn erase(&mut self, is_it: impl Fn(&str) -> bool) {
-        if let Some((_, draft)) = self.at.as_mut().filter(|(_, draft)| is_it(draft)) {
+    /// Forgets the matching lines.
+    pub(crate) fn erase(&mut self, should_forget: impl Fn(&str) -> bool) {
+        if let Some((_, draft)) = self.at.as_mut().filter(|(_, draft)| should_forget(draft)) {
             draft.clear();
         }
-        self.remove(|line| is_it(&line.text));
+        self.remove(|line| should_forget(&line.text));
     }
 
     /// Forgets what was typed in a room longer ago than it keeps lines.
     pub(crate) fn expire(&mut self, room: &RoomName, lifetime: Lifetime, now_ms: u64) {
-        self.lines.iter_mut().for_each(|line| _ = line.since_ms.get_or_insert(now_ms));
+        for line in &mut self.lines {
+            line.since_ms.get_or_insert(now_ms);
+        }
         let is_over = |since_ms: u64| since_ms + lifetime.millis() <= now_ms;
         self.remove(|line| line.room.as_ref() == Some(room) && line.since_ms.is_some_and(is_over));
     }
 
-    fn remove(&mut self, is_it: impl Fn(&Typed) -> bool) {
+    fn remove(&mut self, should_forget: impl Fn(&TypedLine) -> bool) {
         if let Some((at, _)) = &mut self.at {
-            *at -= self.lines.iter().take(*at).filter(|line| is_it(line)).count();
+            *at -= self.lines.iter().take(*at).filter(|line| should_forget(line)).count();
         }
-        self.lines.retain(|line| !is_it(line));
+        self.lines.retain(|line| !should_forget(line));
     }
 
     /// Returns the line before the one that is shown. `typed` is the current text, which [`Self::newer`] gives back in
@@ -101,7 +103,9 @@ mod tests {
 
     #[test]
     fn line_expires_with_its_room() {
-        let (mut history, room, hour) = (History::default(), "team".parse().unwrap(), "1h".parse().unwrap());
+        let mut history = History::default();
+        let room = "team".parse().unwrap();
+        let hour = "1h".parse().unwrap();
         history.add("elsewhere", None);
         history.add("secret", Some(&room));
         for (now_ms, newest) in [(5, "secret"), (3_600_004, "secret"), (3_600_005, "elsewhere")] {
@@ -123,11 +127,11 @@ mod tests {
         assert_eq!(history.newer().as_deref(), Some("three"));
         assert_eq!(history.newer().as_deref(), Some("typing"));
         assert_eq!(history.newer(), None);
-        for _ in 0..2 * MOST {
+        for _ in 0..2 * MOST_TYPED {
             history.add("a", None);
             history.add("b", None);
         }
-        assert_eq!(history.lines(|_| true).len(), MOST);
+        assert_eq!(history.lines(|_| true).len(), MOST_TYPED);
     }
 
     #[test]

@@ -20,9 +20,12 @@ use unicode_properties::{GeneralCategoryGroup, UnicodeGeneralCategory};
 
 /// Whether terminals may disagree with us about the width of a cell's content.
 fn is_doubtful(symbol: &str) -> bool {
-    let mut chars = symbol.chars();
-    let mark = |c: char| c.general_category_group() == GeneralCategoryGroup::Mark;
-    !symbol.is_ascii() && (chars.next().is_some_and(mark) || chars.next().is_some())
+    if symbol.is_ascii() {
+        return false;
+    }
+    let is_mark = |character: char| character.general_category_group() == GeneralCategoryGroup::Mark;
+    let has_several_code_points = symbol.chars().nth(1).is_some();
+    symbol.starts_with(is_mark) || has_several_code_points
 }
 
 /// Whether a cell is part of a line that the chat has drawn. Users' text has no style.
@@ -51,28 +54,30 @@ pub(super) fn write_doubtful_rows(buffer: &mut Buffer, before: &mut BTreeSet<usi
 
 /// Crossterm's backend, which writes doubtful text in one piece. It never asks the terminal for the
 /// cursor's position: the answer would arrive among the keys.
-pub(super) struct Placing<W: io::Write> {
+pub(super) struct WidthSafeBackend<W: io::Write> {
     inner: CrosstermBackend<W>,
     cursor: Position,
     /// The texts of the last frame that were written in one piece, with the place of each cell.
     pieces: Vec<Vec<(Position, Cell)>>,
 }
 
-impl<W: io::Write> Placing<W> {
+impl<W: io::Write> WidthSafeBackend<W> {
     pub(super) fn new(writer: W) -> Self {
         Self { inner: CrosstermBackend::new(writer), cursor: Position::ORIGIN, pieces: Vec::new() }
     }
 
     /// Clears the cells, and writes their text in one piece.
     fn draw_piece(&mut self, cells: &[(u16, u16, &Cell)]) -> io::Result<()> {
-        let (mut piece, mut blanks, mut free) = (Vec::new(), Vec::new(), 0);
+        let mut piece = Vec::new();
+        let mut blanks = Vec::new();
+        let mut first_free_column = 0;
         for &(column, row, cell) in cells {
             // A wide character covers the next cell.
-            if column >= free {
-                free = column + cell.symbol().cell_width().max(1);
+            if column >= first_free_column {
+                first_free_column = column + cell.symbol().cell_width().max(1);
                 let mut blank = cell.clone();
                 blank.set_symbol(" ");
-                blanks.extend((column..free).map(|column| (column, row, blank.clone())));
+                blanks.extend((column..first_free_column).map(|column| (column, row, blank.clone())));
                 piece.push((Position::new(column, row), cell.clone()));
             }
         }
@@ -94,7 +99,7 @@ fn write_in_one<W: io::Write>(backend: &mut CrosstermBackend<W>, cells: &[(Posit
     queue!(backend, EnableLineWrap)
 }
 
-impl<W: io::Write> Backend for Placing<W> {
+impl<W: io::Write> Backend for WidthSafeBackend<W> {
     type Error = io::Error;
 
     fn draw<'a, I>(&mut self, content: I) -> io::Result<()>
@@ -102,8 +107,11 @@ impl<W: io::Write> Backend for Placing<W> {
         I: Iterator<Item = (u16, u16, &'a Cell)>,
     {
         self.pieces.clear();
-        let (cells, mut plain): (Vec<_>, Vec<_>) = (content.collect(), Vec::new());
-        for part in cells.chunk_by(|a, b| a.1 == b.1 && !is_border(a.2) && !is_border(b.2)) {
+        let cells: Vec<_> = content.collect();
+        let between_borders = cells
+            .chunk_by(|(_, row, cell), (_, next_row, next)| row == next_row && !is_border(cell) && !is_border(next));
+        let mut plain = Vec::new();
+        for part in between_borders {
             if part.iter().any(|(_, _, cell)| is_doubtful(cell.symbol())) {
                 self.inner.draw(plain.drain(..))?;
                 self.draw_piece(part)?;
@@ -129,8 +137,10 @@ impl<W: io::Write> Backend for Placing<W> {
     fn set_cursor_position<P: Into<Position>>(&mut self, position: P) -> io::Result<()> {
         self.cursor = position.into();
         // Only the terminal knows where doubtful text ends. Writing it again leaves the cursor there.
-        let before =
-            self.pieces.iter().find_map(|piece| piece.get(..piece.iter().position(|(at, _)| *at == self.cursor)?));
+        let before = self.pieces.iter().find_map(|piece| {
+            let cursor_index = piece.iter().position(|(at, _)| *at == self.cursor)?;
+            piece.get(..cursor_index)
+        });
         match before.filter(|cells| !cells.is_empty()) {
             Some(cells) => write_in_one(&mut self.inner, cells),
             None => self.inner.set_cursor_position(self.cursor),
@@ -180,7 +190,7 @@ mod tests {
         }
         let options = TerminalOptions { viewport: Viewport::Fixed(Rect::new(0, 0, 6, 2)) };
         let mut written = Vec::new();
-        let mut terminal = Terminal::with_options(Placing::new(&mut written), options).unwrap();
+        let mut terminal = Terminal::with_options(WidthSafeBackend::new(&mut written), options).unwrap();
         let mut before = BTreeSet::new();
         for text in ["e\u{301}b", "cb"] {
             let drawn = terminal.draw(|frame| {

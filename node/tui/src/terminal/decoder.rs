@@ -4,7 +4,7 @@
 
 use crossterm::event::Event;
 
-use super::keyboard::Input;
+use super::keyboard::TerminalInput;
 use crate::theme::Ground;
 
 const ESCAPE: u8 = 0x1b;
@@ -21,7 +21,7 @@ const MAX_ANSWER: usize = 40;
 pub(super) struct Decoder {
     /// The start of a sequence or a character.
     pending: Vec<u8>,
-    decoded: Vec<Input>,
+    decoded: Vec<TerminalInput>,
     /// Whether the terminal has sent text that is not UTF-8.
     has_sent_latin1: bool,
     /// Whether an answer has just ended with an escape. Most terminals send a backslash behind it.
@@ -30,7 +30,7 @@ pub(super) struct Decoder {
 
 impl Decoder {
     /// Returns the input that these bytes complete. `is_cut_off` says that more bytes are waiting.
-    pub(super) fn feed(&mut self, bytes: &[u8], is_cut_off: bool) -> Vec<Input> {
+    pub(super) fn feed(&mut self, bytes: &[u8], is_cut_off: bool) -> Vec<TerminalInput> {
         self.push_all(bytes, is_cut_off);
         std::mem::take(&mut self.decoded)
     }
@@ -69,7 +69,9 @@ impl Decoder {
     fn key(&mut self) {
         match terminput::Event::parse_from(&self.pending) {
             Ok(None) => return,
-            Ok(Some(event)) => self.decoded.extend(terminput_crossterm::to_crossterm(event).ok().map(Input::Event)),
+            Ok(Some(event)) => {
+                self.decoded.extend(terminput_crossterm::to_crossterm(event).ok().map(TerminalInput::Event))
+            }
             Err(_) => tracing::debug!("the terminal has sent an unknown sequence"),
         }
         self.pending.clear();
@@ -84,7 +86,7 @@ impl Decoder {
         self.pending.pop();
         let answer = std::mem::take(&mut self.pending);
         let colour = answer.strip_prefix(BACKGROUND).and_then(|colour| str::from_utf8(colour).ok());
-        self.decoded.extend(colour.and_then(ground_of).map(Input::Background));
+        self.decoded.extend(colour.and_then(ground_of).map(TerminalInput::Background));
     }
 
     fn paste(&mut self) {
@@ -97,7 +99,7 @@ impl Decoder {
             text.extend(chunk.invalid().iter().copied().map(latin1));
         }
         self.pending = Vec::new();
-        self.decoded.push(Input::Event(Event::Paste(text)));
+        self.decoded.push(TerminalInput::Event(Event::Paste(text)));
         if !is_utf8 {
             self.note_latin1();
         }
@@ -121,7 +123,7 @@ impl Decoder {
 
     fn note_latin1(&mut self) {
         self.has_sent_latin1 = true;
-        self.decoded.push(Input::NotUtf8);
+        self.decoded.push(TerminalInput::NotUtf8);
     }
 }
 
@@ -156,12 +158,12 @@ mod tests {
         let mut decoder = Decoder::default();
         let inputs = reads.iter().flat_map(|bytes| decoder.feed(bytes, false));
         let shown = inputs.map(|input| match input {
-            Input::Event(Event::Key(key)) => match key.code {
+            TerminalInput::Event(Event::Key(key)) => match key.code {
                 KeyCode::Char(character) => character.to_string(),
                 code => format!("[{code:?}]"),
             },
-            Input::Event(Event::Mouse(mouse)) if mouse.kind == MouseEventKind::ScrollUp => "[wheel]".to_owned(),
-            Input::NotUtf8 => "!".to_owned(),
+            TerminalInput::Event(Event::Mouse(mouse)) if mouse.kind == MouseEventKind::ScrollUp => "[wheel]".to_owned(),
+            TerminalInput::NotUtf8 => "!".to_owned(),
             other => format!("[{other:?}]"),
         });
         shown.collect()

@@ -18,7 +18,7 @@ const QUEUE: usize = 64;
 /// Something from the terminal.
 #[derive(Debug)]
 #[cfg_attr(not(unix), expect(dead_code, reason = "the console of Windows sends only events"))]
-pub(crate) enum Input {
+pub(crate) enum TerminalInput {
     Event(Event),
     Resized,
     /// The answer to [`Screen::ask_for_background`](super::screen::Screen::ask_for_background).
@@ -29,7 +29,7 @@ pub(crate) enum Input {
 
 /// The input from the terminal.
 pub(crate) struct Keyboard {
-    queue: mpsc::Receiver<io::Result<Input>>,
+    queue: mpsc::Receiver<io::Result<TerminalInput>>,
     #[cfg(unix)]
     resizes: tokio::signal::unix::Signal,
 }
@@ -53,13 +53,13 @@ impl Keyboard {
     }
 
     /// Returns the next input, or `None` when the terminal is gone. Cancel safe.
-    pub(crate) async fn next(&mut self) -> Option<io::Result<Input>> {
+    pub(crate) async fn next(&mut self) -> Option<io::Result<TerminalInput>> {
         #[cfg(unix)]
         let resized = self.resizes.recv();
         #[cfg(not(unix))]
         let resized = std::future::pending::<Option<()>>();
         tokio::select! {
-            Some(()) = resized => Some(Ok(Input::Resized)),
+            Some(()) = resized => Some(Ok(TerminalInput::Resized)),
             input = self.queue.recv() => input,
         }
     }
@@ -67,7 +67,7 @@ impl Keyboard {
 
 /// Passes on the input until the terminal or the chat is gone. Blocks.
 #[cfg(unix)]
-fn forward(inputs: &mpsc::Sender<io::Result<Input>>) -> io::Result<()> {
+fn forward(inputs: &mpsc::Sender<io::Result<TerminalInput>>) -> io::Result<()> {
     use rustix::io::{Errno, read};
 
     let mut decoder = super::decoder::Decoder::default();
@@ -92,13 +92,14 @@ fn forward(inputs: &mpsc::Sender<io::Result<Input>>) -> io::Result<()> {
 
 /// Passes on the input until the console or the chat is gone. Blocks.
 #[cfg(windows)]
-fn forward(inputs: &mpsc::Sender<io::Result<Input>>) -> io::Result<()> {
+fn forward(inputs: &mpsc::Sender<io::Result<TerminalInput>>) -> io::Result<()> {
     use crossterm::event::{poll, read};
 
     loop {
-        let read_within = |timeout| poll(timeout)?.then(read).transpose();
+        let read_within =
+            |timeout| -> io::Result<Option<Event>> { if poll(timeout)? { read().map(Some) } else { Ok(None) } };
         for event in super::paste::detect(read()?, read_within)? {
-            if inputs.blocking_send(Ok(Input::Event(event))).is_err() {
+            if inputs.blocking_send(Ok(TerminalInput::Event(event))).is_err() {
                 return Ok(());
             }
         }

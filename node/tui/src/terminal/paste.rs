@@ -20,7 +20,8 @@ pub(super) fn detect(
     first: Event,
     mut next: impl FnMut(Duration) -> io::Result<Option<Event>>,
 ) -> io::Result<Vec<Event>> {
-    let (mut events, mut text) = (Vec::new(), String::new());
+    let mut events = Vec::new();
+    let mut text = String::new();
     let mut pending = Some(first);
     while let Some(event) = &pending {
         if !event.is_key_release() {

@@ -27,7 +27,7 @@ use tokio::sync::mpsc;
 use super::{backend, gate};
 
 /// How long to wait, at the end, for a terminal that accepts nothing.
-const PATIENCE: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Whether the terminal has to be restored.
 static TAKEN: AtomicBool = AtomicBool::new(false);
@@ -48,15 +48,15 @@ pub fn is_supported() -> bool {
 
 /// The buffer in which a frame is composed.
 #[derive(Clone, Default)]
-struct Bytes(Arc<Mutex<Vec<u8>>>);
+struct FrameBuffer(Arc<Mutex<Vec<u8>>>);
 
-impl Bytes {
+impl FrameBuffer {
     fn take(&self) -> Vec<u8> {
         std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
-impl Write for Bytes {
+impl Write for FrameBuffer {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).extend_from_slice(bytes);
         Ok(bytes.len())
@@ -69,8 +69,8 @@ impl Write for Bytes {
 
 /// The terminal while the chat uses it.
 pub(crate) struct Screen {
-    terminal: Terminal<backend::Placing<Bytes>>,
-    bytes: Bytes,
+    terminal: Terminal<backend::WidthSafeBackend<FrameBuffer>>,
+    bytes: FrameBuffer,
     /// Whether the terminal may no longer show the last frame.
     stale: bool,
     /// See [`backend::write_doubtful_rows`].
@@ -93,16 +93,15 @@ impl Screen {
     }
 
     fn set_up(mouse: bool) -> std::io::Result<Self> {
-        let mut bytes = Bytes::default();
+        let mut bytes = FrameBuffer::default();
         queue!(bytes, EnterAlternateScreen, EnableBracketedPaste, EnableFocusChange)?;
         if mouse {
             bytes.queue(EnableMouseCapture)?;
         }
-        let terminal = Terminal::new(backend::Placing::new(bytes.clone()))?;
+        let terminal = Terminal::new(backend::WidthSafeBackend::new(bytes.clone()))?;
         let (frames, queue) = mpsc::channel(1);
         let writer = std::thread::Builder::new().name("screen".to_owned()).spawn(move || write(queue))?;
-        let (stale, doubtful) = (false, BTreeSet::new());
-        Ok(Self { terminal, bytes, stale, doubtful, frames, writer: Some(writer), mouse })
+        Ok(Self { terminal, bytes, stale: false, doubtful: BTreeSet::new(), frames, writer: Some(writer), mouse })
     }
 
     /// Waits until the last frame has been written, for ever if the terminal is gone. Cancel safe.
@@ -114,7 +113,7 @@ impl Screen {
 
     /// Draws a frame, unless the last one has not been written yet. The caller then has to draw again.
     pub(crate) fn draw(&mut self, draw: impl FnOnce(&mut Frame<'_>)) -> std::io::Result<()> {
-        let Ok(place) = self.frames.try_reserve() else { return Ok(()) };
+        let Ok(permit) = self.frames.try_reserve() else { return Ok(()) };
         self.bytes.queue(BeginSynchronizedUpdate)?;
         if std::mem::take(&mut self.stale) {
             self.terminal.clear()?;
@@ -126,7 +125,7 @@ impl Screen {
             backend::write_doubtful_rows(frame.buffer_mut(), doubtful);
         })?;
         self.bytes.queue(EndSynchronizedUpdate)?;
-        place.send(self.bytes.take());
+        permit.send(self.bytes.take());
         Ok(())
     }
 
@@ -156,8 +155,8 @@ impl Screen {
         for line in lines {
             write!(bytes, "{line}\r\n")?;
         }
-        if let Ok(place) = self.frames.try_reserve() {
-            place.send(self.bytes.take());
+        if let Ok(permit) = self.frames.try_reserve() {
+            permit.send(self.bytes.take());
         }
         Ok(())
     }
@@ -179,7 +178,7 @@ impl Screen {
         if let Some(writer) = self.writer.take() {
             let ended = tokio::task::spawn_blocking(move || writer.join().is_ok());
             // A terminal that accepts nothing must not keep the program from ending.
-            let _ = tokio::time::timeout(PATIENCE, ended).await;
+            let _ = tokio::time::timeout(CLOSE_TIMEOUT, ended).await;
         }
     }
 }
@@ -215,7 +214,7 @@ pub fn restore() {
     if !TAKEN.swap(false, Ordering::SeqCst) {
         return;
     }
-    let until = Instant::now() + PATIENCE;
+    let until = Instant::now() + CLOSE_TIMEOUT;
     while WRITING.load(Ordering::SeqCst) && Instant::now() < until {
         std::thread::sleep(Duration::from_millis(5));
     }
@@ -272,7 +271,8 @@ mod tests {
         let written = String::from_utf8_lossy(&written);
         let restored = written.find("\u{1b}[?1049l").unwrap_or_else(|| panic!("nothing is given back: {written:?}"));
         for mode in ["1049", "2004", "1004", "1000", "1002", "1003", "1006"] {
-            let (on, off) = (format!("\u{1b}[?{mode}h"), format!("\u{1b}[?{mode}l"));
+            let on = format!("\u{1b}[?{mode}h");
+            let off = format!("\u{1b}[?{mode}l");
             assert!(written.rfind(&on).is_none_or(|at| at < restored), "{mode}: {written:?}");
             assert!(written.contains(&off), "{mode}: {written:?}");
         }

@@ -10,7 +10,7 @@ use distchat_samples::room_name;
 
 use super::scene::{OWN, Scene, member, message, who};
 use crate::app::done::Done;
-use crate::app::{Effect, Request};
+use crate::app::{Effect, IoRequest};
 
 fn enter(scene: &mut Scene, line: &str) {
     scene.types(line);
@@ -87,7 +87,8 @@ fn history_lists_the_newest() {
 #[test]
 fn quotes_lists_and_code_are_drawn_and_the_selected_line_names_who_reacted() {
     let text = "*plan*\n> is it _ready_\n7. one two three four five six seven\n9) ~ten~\n```\n*code*\n```";
-    let (plan, mut scene) = (message(0, 2, text), Scene::new(30, 24));
+    let plan = message(0, 2, text);
+    let mut scene = Scene::new(30, 24);
     scene.arrives(plan.clone());
     scene.reacts(3, plan.key, "+");
     scene.settle();
@@ -100,7 +101,7 @@ fn quotes_lists_and_code_are_drawn_and_the_selected_line_names_who_reacted() {
         "  ┆ *code*",
         "  + 1",
     ] {
-        assert!(scene.rows().iter().any(|it| it.trim_end().ends_with(row)), "{row}\n{}", scene.screen());
+        assert!(scene.rows().iter().any(|shown| shown.trim_end().ends_with(row)), "{row}\n{}", scene.screen());
     }
     scene.key(KeyCode::Up, KeyModifiers::CONTROL);
     scene.shows("+ 1 bob");
@@ -112,7 +113,7 @@ fn first_position_does_not_wait_for_another_room() {
     scene.comes(message(1, 2, "second"));
     scene.app.want();
     let saves = std::mem::take(&mut scene.app.effects);
-    assert!(saves.iter().any(|effect| matches!(effect, Effect::Request(Request::SavePosition { .. }))), "{saves:?}");
+    assert!(saves.iter().any(|effect| matches!(effect, Effect::Request(IoRequest::SavePosition { .. }))), "{saves:?}");
     scene.open("rust");
     scene.settle();
     assert_eq!(scene.state.read(&room_name("rust")), Some(distchat_node::Key::MIN));
@@ -120,7 +121,8 @@ fn first_position_does_not_wait_for_another_room() {
 
 #[test]
 fn expired_pin_leaves_the_open_list() {
-    let (mut scene, room) = (Scene::new(80, 24).with_history([]), room_name("general"));
+    let mut scene = Scene::new(80, 24).with_history([]);
+    let room = room_name("general");
     scene.change_state(StateChange::Lifetime {
         room: room.clone(),
         lifetime: distchat_client::units::lifetime("1d").ok(),
@@ -138,7 +140,8 @@ fn expired_pin_leaves_the_open_list() {
 
 #[test]
 fn unread_mark_of_another_window_stays_until_the_user_writes() {
-    let (first, room) = (message(0, 2, "one"), room_name("general"));
+    let first = message(0, 2, "one");
+    let room = room_name("general");
     let mut scene = Scene::new(80, 24).with_history([first.clone(), message(1, 2, "two")]);
     scene.change_state(StateChange::Unread { room: room.clone(), from: Some(first.key) });
     scene.arrives(message(2, 2, "three"));
@@ -155,7 +158,8 @@ fn position_that_cannot_be_saved_is_not_tried_again_and_again() {
     scene.app.effects.clear();
     scene.app.done(Done::PositionReported { room: room_name("general"), is_saved: false });
     scene.app.want();
-    let repeats = |effect: &Effect| matches!(effect, Effect::Count(_) | Effect::Request(Request::SavePosition { .. }));
+    let repeats =
+        |effect: &Effect| matches!(effect, Effect::Count(_) | Effect::Request(IoRequest::SavePosition { .. }));
     assert!(!scene.app.effects.iter().any(repeats), "{:?}", scene.app.effects);
 }
 
@@ -164,7 +168,7 @@ fn unread_mark_keeps_a_position_that_waits_to_be_saved() {
     let mut scene = Scene::new(80, 24).with_history([message(0, 2, "one")]);
     scene.comes(message(1, 2, "two"));
     scene.app.want();
-    scene.app.effects.retain(|effect| !matches!(effect, Effect::Request(Request::SavePosition { .. })));
+    scene.app.effects.retain(|effect| !matches!(effect, Effect::Request(IoRequest::SavePosition { .. })));
     scene.arrives(message(2, 2, "three"));
     scene.key(KeyCode::Char('u'), KeyModifiers::ALT);
     scene.app.done(Done::PositionReported { room: room_name("general"), is_saved: true });
@@ -174,7 +178,8 @@ fn unread_mark_keeps_a_position_that_waits_to_be_saved() {
 
 #[test]
 fn own_bot_is_news_and_is_deleted_only_on_purpose() {
-    let (typed, alert) = (message(0, OWN, "typo"), message(1, OWN, "[bot] alertmanager: \ndisk full"));
+    let typed = message(0, OWN, "typo");
+    let alert = message(1, OWN, "[bot] alertmanager: \ndisk full");
     let mut scene = Scene::new(80, 24).with_history([typed.clone()]);
     scene.app.focus(false);
     scene.arrives(alert.clone());
@@ -186,7 +191,7 @@ fn own_bot_is_news_and_is_deleted_only_on_purpose() {
     enter(&mut scene, "/delete");
     scene.key(KeyCode::Up, KeyModifiers::CONTROL);
     enter(&mut scene, "/delete");
-    let targets = Vec::from_iter(scene.posted().iter_mut().filter_map(|post| post.target_mut().copied()));
+    let targets: Vec<_> = scene.posted().iter_mut().filter_map(|post| post.target_mut().copied()).collect();
     assert_eq!(targets, [alert.key, typed.key, alert.key]);
 }
 
@@ -198,7 +203,9 @@ fn slow_load_of_the_inbox_does_not_undo_a_mark() {
     let mut scene = Scene::new(80, 24).with_history([mention]);
     let begins_load = |scene: &mut Scene| {
         scene.app.want();
-        std::mem::take(&mut scene.app.effects).iter().any(|it| matches!(it, Effect::Request(Request::Inbox(_))))
+        std::mem::take(&mut scene.app.effects)
+            .iter()
+            .any(|effect| matches!(effect, Effect::Request(IoRequest::Inbox(_))))
     };
     let shows = |scene: &mut Scene, text: &str| {
         scene.draw();

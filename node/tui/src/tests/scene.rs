@@ -22,7 +22,7 @@ use ratatui::layout::Rect;
 
 use crate::app::done::Done;
 use crate::app::draw;
-use crate::app::{App, Effect, Request};
+use crate::app::{App, Effect, IoRequest};
 use crate::room::Fetched;
 use crate::terminal::gate;
 use crate::theme::{Ground, Theme};
@@ -104,7 +104,7 @@ pub(super) fn message(second: u64, by: u8, text: &str) -> Message {
 
 fn app() -> App {
     let mut app = App::new(who(OWN), Theme::new(Ground::Dark), Clock::utc(), NOON);
-    // The scene judges no lines, like a released node.
+    // Like a node of an older release, the scene leaves it to the chat to decide which lines notify.
     app.capabilities = Capabilities { inbox: false, ..Capabilities::ALL };
     app
 }
@@ -128,7 +128,7 @@ impl Scene {
             counted: BTreeSet::new(),
             now: NOON + 3_600_000,
         };
-        scene.perform(Effect::Request(Request::Inbox(0)));
+        scene.perform(Effect::Request(IoRequest::Inbox(0)));
         scene.open("general");
         scene.app.switch(&room_name("general"));
         scene
@@ -155,7 +155,9 @@ impl Scene {
     /// Ends the chat and starts it again, without any rooms.
     pub(super) fn begin_again(&mut self) {
         let memory = self.app.memory().clone();
-        self.app.unsaved_positions().into_iter().for_each(|change| self.change_state(change));
+        for change in self.app.unsaved_positions() {
+            self.change_state(change);
+        }
         self.app = app();
         self.app.remember(memory);
         self.app.done(Done::State(self.state.clone()));
@@ -163,18 +165,19 @@ impl Scene {
 
     /// Begins the chat with these options, and returns the rooms that it lists.
     pub(super) fn begin(&mut self, rooms: &[RoomName], rooms_are_given: bool) -> Vec<RoomName> {
-        let (nick, linger, download_dir, requests, attached, second_window) = Default::default();
         self.app.begin(&Options {
             rooms: rooms.to_vec(),
             rooms_are_given,
-            nick,
-            linger,
-            download_dir,
-            requests,
-            attached,
-            second_window,
+            nick: None,
+            linger: Default::default(),
+            download_dir: None,
+            requests: false,
+            attached: None,
+            second_window: None,
         });
-        std::mem::take(&mut self.app.effects).into_iter().for_each(|effect| self.perform(effect));
+        for effect in std::mem::take(&mut self.app.effects) {
+            self.perform(effect);
+        }
         self.app.rooms.iter().map(|room| room.name.clone()).collect()
     }
 
@@ -228,7 +231,8 @@ impl Scene {
     /// Has a message arrive in that room, without drawing anything.
     pub(super) fn comes_in(&mut self, room: &str, message: Message) {
         let room = room_name(room);
-        let (history, mut line) = (self.history.entry(room.clone()).or_default(), Line::from(message));
+        let history = self.history.entry(room.clone()).or_default();
+        let mut line = Line::from(message);
         if let Some(quote) = &mut line.quote {
             quote.line = history.get(&quote.key).cloned().map(Box::new);
         }
@@ -264,7 +268,8 @@ impl Scene {
     }
 
     pub(super) fn click(&mut self, column: u16, row: usize) {
-        let (kind, row) = (MouseEventKind::Down(MouseButton::Left), row as u16);
+        let kind = MouseEventKind::Down(MouseButton::Left);
+        let row = row as u16;
         self.app.mouse(MouseEvent { kind, column, row, modifiers: KeyModifiers::NONE });
         self.settle();
     }
@@ -289,13 +294,14 @@ impl Scene {
             self.app.want();
             let mut effects = std::mem::take(&mut self.app.effects);
             // The chat repeats these as long as there are no receipts, or there are peers.
-            effects.retain(|effect| !matches!(effect, Effect::Request(Request::Unsettled { .. } | Request::Contacts)));
+            effects
+                .retain(|effect| !matches!(effect, Effect::Request(IoRequest::Unsettled { .. } | IoRequest::Contacts)));
             // And it asks for the members as long as it has peers.
-            let rests = effects.iter().all(|effect| matches!(effect, Effect::Request(Request::Members(_)))) && polled;
+            let rests = effects.iter().all(|effect| matches!(effect, Effect::Request(IoRequest::Members(_)))) && polled;
             if effects.is_empty() || rests {
                 return;
             }
-            polled = effects.iter().all(|effect| matches!(effect, Effect::Request(Request::Members(_))));
+            polled = effects.iter().all(|effect| matches!(effect, Effect::Request(IoRequest::Members(_))));
             for effect in effects {
                 self.perform(effect);
             }
@@ -313,9 +319,9 @@ impl Scene {
 
     fn perform(&mut self, effect: Effect) {
         match effect {
-            Effect::Request(Request::Load { .. }) if self.slow => self.waiting.push(effect),
-            Effect::Request(Request::Load { .. }) => self.load(effect),
-            Effect::Request(Request::SavePosition { room, position }) => {
+            Effect::Request(IoRequest::Load { .. }) if self.slow => self.waiting.push(effect),
+            Effect::Request(IoRequest::Load { .. }) => self.load(effect),
+            Effect::Request(IoRequest::SavePosition { room, position }) => {
                 self.late_and_read.insert(room.clone(), self.late_lines(&room));
                 self.change_state(position);
                 self.app.done(Done::PositionReported { room, is_saved: true });
@@ -324,18 +330,21 @@ impl Scene {
                 self.counted.insert(room.clone());
                 self.count(room);
             }
-            Effect::Request(Request::Inbox(_)) => {
+            Effect::Request(IoRequest::Inbox(_)) => {
                 self.app.done(Done::Inbox(Err(Problem::new("node-too-old", "no inbox"))))
             }
-            Effect::Request(Request::LoadState) => self.app.done(Done::State(self.state.clone())),
-            Effect::Request(Request::ChangeState(change)) => self.change_state(change),
-            Effect::Request(Request::MarkUnread { position, mark }) => {
-                position.into_iter().chain([mark]).for_each(|change| self.change_state(change))
+            Effect::Request(IoRequest::LoadState) => self.app.done(Done::State(self.state.clone())),
+            Effect::Request(IoRequest::ChangeState(change)) => self.change_state(change),
+            Effect::Request(IoRequest::MarkUnread { position, mark }) => {
+                if let Some(position) = position {
+                    self.change_state(position);
+                }
+                self.change_state(mark);
             }
-            Effect::Request(Request::Members(room)) => {
+            Effect::Request(IoRequest::Members(room)) => {
                 self.app.done(Done::Fetched(room, Fetched::Members(self.members.clone())))
             }
-            Effect::Request(Request::TopicAndFuture { room, .. }) => {
+            Effect::Request(IoRequest::TopicAndFuture { room, .. }) => {
                 self.app.done(Done::Fetched(room, Fetched::TopicAndFuture(None, Vec::new())))
             }
             effect => {
@@ -377,26 +386,26 @@ impl Scene {
             line.future = line.key.time > info.horizon;
             line
         };
-        let lines = self.history.get(&room).map(|lines| Vec::from_iter(lines.values().map(dated)));
-        let unread = lines.map(|lines| self.with_mutes(&room, lines));
+        let Some(history) = self.history.get(&room) else { return };
+        let mut lines = self.with_mutes(&room, history.values().map(dated).collect());
         let read = self.state.read(&room);
         let seen = &self.late_and_read[&room];
         let is_new = |line: &Line| Some(line.key) > read || late.contains(&line.key) && !seen.contains(&line.key);
-        let unread = unread.map(|lines| Vec::from_iter(lines.into_iter().filter(is_new)));
-        let unread = unread.map(|lines| Unread::among(&lines, read.and(Some(Key::MIN)), &info));
-        if let Some(unread) = unread {
-            self.app.done(Done::View(ViewChange::Counted(Count { room, unread, is_outdated: false })));
-        }
+        lines.retain(is_new);
+        let unread = Unread::among(&lines, read.and(Some(Key::MIN)), &info);
+        self.app.done(Done::View(ViewChange::Counted(Count { room, unread, is_outdated: false })));
     }
 
     fn with_mutes(&self, room: &RoomName, mut lines: Vec<Line>) -> Vec<Line> {
-        lines.iter_mut().for_each(|line| line.muted = self.state.is_muted(room, line.author));
+        for line in &mut lines {
+            line.muted = self.state.is_muted(room, line.author);
+        }
         lines
     }
 
     /// Loads messages as the library does.
     fn load(&mut self, effect: Effect) {
-        let Effect::Request(Request::Load { room, number, load, horizon }) = effect else { return };
+        let Effect::Request(IoRequest::Load { room, number, load, horizon }) = effect else { return };
         let Some(all) = self.history.get(&room) else {
             let result = Err(Problem::new("room-not-open", "the room is not open"));
             return self.app.done(Done::Loaded { room, number, result });

@@ -12,7 +12,7 @@ use distchat_samples::{NOON, room_name};
 
 use super::scene::{OWN, Scene, member, message, who};
 use crate::app::done::Done;
-use crate::app::{Effect, Request};
+use crate::app::{Effect, IoRequest};
 use crate::room::Fetched;
 
 const DAY: u64 = 86_400;
@@ -61,7 +61,9 @@ fn receipt_marks_follow_own_lines() {
     let words = "word ".repeat(30);
     let texts = ["nobody", "some", "all", &words];
     let own: Vec<Message> = texts.iter().zip(1..).map(|(text, second)| message(second, OWN, text)).collect();
-    own.iter().for_each(|message| scene.arrives(message.clone()));
+    for message in &own {
+        scene.arrives(message.clone());
+    }
     let before = scene.rows();
     let mut lines: Vec<Line> = own.into_iter().map(Line::from).collect();
     for (line, (on, of)) in lines.iter_mut().zip([(0, 0), (3, 5), (5, 5), (1, 12)]) {
@@ -427,8 +429,8 @@ fn room_that_is_left_before_its_turn_is_not_opened() {
         scene.app.done(Done::Opened(Outcome::default()));
         scene.settle();
     }
-    scene.effects.retain(|effect| matches!(effect, Effect::Request(Request::Open(_))));
-    assert_eq!(scene.effects, ["a", "c"].map(room_name).map(Request::Open).map(Effect::Request));
+    scene.effects.retain(|effect| matches!(effect, Effect::Request(IoRequest::Open(_))));
+    assert_eq!(scene.effects, ["a", "c"].map(room_name).map(IoRequest::Open).map(Effect::Request));
 }
 
 #[test]
@@ -436,7 +438,9 @@ fn reading_in_another_front_end_lowers_the_count() {
     let mut scene = Scene::new(80, 24);
     scene.open("rust");
     scene.settle();
-    (1..=3).for_each(|second| scene.arrives_in("rust", message(second, 2, "new")));
+    for second in 1..=3 {
+        scene.arrives_in("rust", message(second, 2, "new"));
+    }
     scene.shows("2 rust 3");
     scene.change_state(distchat_node::StateChange::Read { room: room_name("rust"), up_to: message(2, 2, "").key });
     scene.settle();
@@ -488,7 +492,9 @@ fn unread_marker_stays_until_seen() {
         scene.open(room);
         scene.arrives_in(room, message(1, 2, "seen"));
     }
-    (2..100).for_each(|second| scene.arrives_in("rust", message(second, 2, "unseen")));
+    for second in 2..100 {
+        scene.arrives_in("rust", message(second, 2, "unseen"));
+    }
     scene.arrives_in("rust", message(100, 2, "me: look"));
     scene.arrives_in("zoo", message(2, 2, "elsewhere"));
     for shown in ["┃ me: look", "│ elsewhere"] {
@@ -523,7 +529,9 @@ fn line_both_loaded_and_received_counts_once() {
     scene.history.get_mut(&room_name("rust")).unwrap().extend(new().map(|message| (message.key, message.into())));
     scene.restart();
     scene.shows("2 rust 599");
-    new().for_each(|message| scene.comes_in("rust", message));
+    for message in new() {
+        scene.comes_in("rust", message);
+    }
     scene.settle();
     scene.shows("2 rust 599");
     scene.arrives_in("rust", message(601, 2, "one more"));

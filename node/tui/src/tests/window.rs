@@ -103,9 +103,10 @@ fn late_message_is_shown_in_place_while_following() {
 
 #[test]
 fn reply_targets_a_visible_line() {
-    const UP: (KeyCode, KeyModifiers) = (KeyCode::Up, KeyModifiers::CONTROL);
     // In the longer history, the newest messages are no longer in the window.
-    for (count, code, modifiers) in [(80, KeyCode::PageUp, KeyModifiers::NONE), (5_000, KeyCode::Home, UP.1)] {
+    for (count, code, modifiers) in
+        [(80, KeyCode::PageUp, KeyModifiers::NONE), (5_000, KeyCode::Home, KeyModifiers::CONTROL)]
+    {
         let mut scene = scene(count);
         let say = |number: u64| {
             let key = message(number * 10, (2 + number % 3) as u8, "").key;
@@ -118,14 +119,14 @@ fn reply_targets_a_visible_line() {
         scene.shows("› /reply agreed");
         let shown = on_screen(&scene);
         for _ in 0..4 {
-            scene.key(UP.0, UP.1);
+            scene.key(KeyCode::Up, KeyModifiers::CONTROL);
         }
         assert_eq!(on_screen(&scene), shown);
         scene.press(KeyCode::Enter);
         assert_eq!(scene.posted(), say(shown[shown.len() - 4]));
 
         // What is selected is shown again before it is answered.
-        scene.key(UP.0, UP.1);
+        scene.key(KeyCode::Up, KeyModifiers::CONTROL);
         scene.key(code, modifiers);
         scene.types("/reply agreed");
         scene.press(KeyCode::Enter);
@@ -190,7 +191,8 @@ fn selection_stays_on_screen() {
             scene.app.key(KeyEvent::new(code, KeyModifiers::CONTROL));
             scene.settle();
             let room = scene.app.room().unwrap();
-            let (seen, selected) = (room.transcript.seen().unwrap(), room.selected.unwrap());
+            let seen = room.transcript.seen().unwrap();
+            let selected = room.selected.unwrap();
             assert!(seen.first <= selected && selected <= seen.last, "{}", scene.screen());
         }
     }

@@ -18,7 +18,8 @@ pub(super) fn row(line: &Line) -> Option<String> {
         FileState::Waiting { done: 0 } => "waiting: nobody online has it".to_owned(),
         FileState::Waiting { done } => format!("waiting at {} %: nobody online has it", percent(*done, file.size)),
         FileState::Fetching { done, rate } => {
-            let (percent, pace) = (percent(*done, file.size), pace(file.size.saturating_sub(*done), *rate));
+            let percent = percent(*done, file.size);
+            let pace = pace(file.size.saturating_sub(*done), *rate);
             let bar: String = (0..BAR).map(|at| if at < percent * BAR / 100 { '█' } else { '░' }).collect();
             format!("{bar} {percent} % · {pace} · /cancel")
         }

@@ -21,18 +21,20 @@ use std::time::Duration;
 use distchat_node::{AuthorId, Body, Key, Line, MessageId, Timestamp};
 
 /// How many messages the window holds before those that are far away are dropped.
-const MOST: usize = 2_000;
+const WINDOW_SIZE: usize = 2_000;
 /// How many messages are loaded at once.
-const LOAD: usize = 200;
+const LOAD_SIZE: usize = 200;
 /// How many messages are left between the reader and an end of the window when more is loaded.
-const NEAR: usize = 100;
+const PREFETCH_DISTANCE: usize = 100;
 /// How many messages may arrive during a load, or wait for the reader to move. If there are more, the window is loaded
 /// again.
-const MEANWHILE: usize = 1_024;
+const MAX_PENDING: usize = 1_024;
 /// How many unsettled lines are read again at once.
-const UNSETTLED: usize = 64;
+const MAX_UNSETTLED: usize = 64;
 /// How many late messages are pointed out.
-const EARLIER: usize = 1_000;
+const MAX_EARLIER: usize = 1_000;
+/// How many rows are shown above a message that the reader jumps to.
+const CONTEXT_ROWS: isize = 3;
 /// A smaller delay is not mentioned: messages overtake each other on the way.
 const LATE: Duration = Duration::from_secs(2);
 
@@ -52,7 +54,7 @@ pub(super) enum Position {
 
 /// What was on the screen in the last frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Seen {
+pub(super) struct VisibleRange {
     pub(super) first: Key,
     pub(super) last: Key,
     /// The distance of the first row, as in [`Position::At`].
@@ -89,7 +91,7 @@ pub(super) struct Transcript {
     /// The covered range, with both ends. If it extends to [`END`], new messages belong into it.
     covered: Option<(Key, Key)>,
     position: Position,
-    seen: Option<Seen>,
+    seen: Option<VisibleRange>,
     /// Lines that arrived between those on the screen, and those there that others have reacted to.
     held: BTreeMap<Key, Arc<Line>>,
     /// Whether more has arrived there than can be held back.
@@ -123,7 +125,7 @@ impl Transcript {
         &self.entries
     }
 
-    pub(super) fn seen(&self) -> Option<Seen> {
+    pub(super) fn seen(&self) -> Option<VisibleRange> {
         self.seen
     }
 
@@ -192,15 +194,16 @@ impl Transcript {
 
     /// Returns the lines that the reader had on the screen in the last frame.
     pub(super) fn on_screen(&self) -> impl Iterator<Item = &Line> {
-        let seen = self.seen.filter(|_| self.is_in_place()).into_iter();
-        seen.flat_map(|seen| self.entries.range(seen.first..=seen.last)).map(|(_, line)| &**line)
+        let seen = if self.is_in_place() { self.seen } else { None };
+        seen.into_iter().flat_map(|seen| self.entries.range(seen.first..=seen.last)).map(|(_, line)| &**line)
     }
 
     /// Whether the first message after that place was on the screen in the last frame, with the line above it.
     pub(super) fn shows_after(&self, key: Key) -> bool {
-        let Some((next, _)) = self.entries.range(key.next()..).next().filter(|_| self.covers(key)) else {
+        if !self.covers(key) {
             return false;
-        };
+        }
+        let Some((next, _)) = self.entries.range(key.next()..).next() else { return false };
         self.shows(*next) && self.seen.is_some_and(|seen| seen.first < *next || seen.behind < 0)
     }
 
@@ -213,7 +216,8 @@ impl Transcript {
             Some(key) => self.entries.range(..key).next_back().map(|(key, _)| *key),
             None if !down => Some(seen.last),
             // Nothing comes after the newest messages.
-            None => Some(seen.first).filter(|_| !self.is_following()),
+            None if self.is_following() => None,
+            None => Some(seen.first),
         }
     }
 
@@ -235,8 +239,8 @@ impl Transcript {
         }
         let load = if std::mem::take(&mut self.stale) {
             match self.position {
-                Position::Following => Load::Newest(LOAD),
-                Position::At { top, .. } => Load::Around(top, LOAD),
+                Position::Following => Load::Newest(LOAD_SIZE),
+                Position::At { top, .. } => Load::Around(top, LOAD_SIZE),
             }
         } else {
             self.wanted_near()?
@@ -250,12 +254,15 @@ impl Transcript {
     fn wanted_near(&self) -> Option<Load> {
         let (from, to) = self.covered?;
         let seen = self.seen;
-        let above = |first| self.entries.range(..first).rev().take(NEAR).count();
-        let below = |last| self.entries.range(last..).skip(1).take(NEAR).count();
-        if from != Key::MIN && seen.is_none_or(|seen| above(seen.first) < NEAR) {
-            return Some(Load::Before(from, LOAD));
+        let above = |first| self.entries.range(..first).rev().take(PREFETCH_DISTANCE).count();
+        let below = |last| self.entries.range(last..).skip(1).take(PREFETCH_DISTANCE).count();
+        if from != Key::MIN && seen.is_none_or(|seen| above(seen.first) < PREFETCH_DISTANCE) {
+            return Some(Load::Before(from, LOAD_SIZE));
         }
-        (to != END && seen.is_none_or(|seen| below(seen.last) < NEAR)).then_some(Load::After(to, LOAD))
+        if to != END && seen.is_none_or(|seen| below(seen.last) < PREFETCH_DISTANCE) {
+            return Some(Load::After(to, LOAD_SIZE));
+        }
+        None
     }
 
     /// Takes the result of a load. `None` if it failed.
@@ -289,7 +296,7 @@ impl Transcript {
         };
         let from = if from_start { Key::MIN } else { from };
         let to = if to_end { END } else { to };
-        self.covered = (from <= to).then_some((from, to));
+        self.covered = if from <= to { Some((from, to)) } else { None };
         for mut line in lines {
             line.delivery = known.get(&line.key).and_then(|known| known.delivery);
             self.insert(Arc::new(line));
@@ -298,9 +305,14 @@ impl Transcript {
 
     /// Keeps a line until the load in progress is done, which may have missed it.
     fn keep_meanwhile(&mut self, line: &Arc<Line>) {
-        if self.loading.is_some() {
-            self.stale |= self.meanwhile.len() >= MEANWHILE;
-            self.meanwhile.extend(Some(Arc::clone(line)).filter(|_| !self.stale));
+        if self.loading.is_none() {
+            return;
+        }
+        if self.meanwhile.len() >= MAX_PENDING {
+            self.stale = true;
+        }
+        if !self.stale {
+            self.meanwhile.push(Arc::clone(line));
         }
     }
 
@@ -311,7 +323,7 @@ impl Transcript {
         if lateness(line).is_some() && !line.is_by_user() && !line.muted {
             // If the next frame shows it, it is not pointed out.
             let below = self.seen.is_some_and(|seen| key > seen.last);
-            if !below && self.earlier.len() < EARLIER {
+            if !below && self.earlier.len() < MAX_EARLIER {
                 self.earlier.insert(key);
             }
         }
@@ -336,7 +348,7 @@ impl Transcript {
             takes_line || (seen.first < key && key < seen.last)
         });
         if between && !self.is_following() && !self.entries.contains_key(&key) {
-            if self.held.len() < MEANWHILE {
+            if self.held.len() < MAX_PENDING {
                 self.held.insert(key, line);
             } else {
                 self.held_more = true;
@@ -359,12 +371,14 @@ impl Transcript {
     /// Takes a line that has changed. `user` is the author who reads.
     pub(super) fn changed(&mut self, line: Arc<Line>, user: AuthorId) {
         self.keep_meanwhile(&line);
-        let own_reaction =
-            |line: &Line| line.reactions.iter().find(|it| it.authors.contains(&user)).map(|it| it.emoji.clone());
+        let own_reaction = |line: &Line| {
+            let reaction = line.reactions.iter().find(|reaction| reaction.authors.contains(&user));
+            reaction.map(|reaction| reaction.emoji.clone())
+        };
         // A reaction may need a row of its own, which would move the rows below. The user's own is shown at once.
         let is_reaction_of_others = self.entries.get(&line.key).is_some_and(|shown| {
-            (&shown.body, &shown.quote, own_reaction(shown)) == (&line.body, &line.quote, own_reaction(&line))
-                && shown.reactions != line.reactions
+            let has_same_content = shown.body == line.body && shown.quote == line.quote;
+            has_same_content && own_reaction(shown) == own_reaction(&line) && shown.reactions != line.reactions
         });
         if is_reaction_of_others && self.shows(line.key) && !self.is_following() {
             self.held.insert(line.key, line);
@@ -380,7 +394,7 @@ impl Transcript {
     /// Returns the lines on the screen that change without a report, up to a limit.
     pub(super) fn unsettled(&self) -> Vec<Key> {
         let shown = self.seen.into_iter().flat_map(|seen| self.entries.range(seen.first..=seen.last));
-        shown.filter(|(_, line)| !line.is_settled()).map(|(key, _)| *key).take(UNSETTLED).collect()
+        shown.filter(|(_, line)| !line.is_settled()).map(|(key, _)| *key).take(MAX_UNSETTLED).collect()
     }
 
     /// Takes the delivery of a line that was read again, and the state of its file. The rest may be out of date already.
@@ -396,7 +410,7 @@ impl Transcript {
     fn forget_far(&mut self) {
         let Some((from, to)) = self.covered else { return };
         // Do this only now and then, since it walks through the whole window.
-        if self.entries.len() <= MOST + LOAD {
+        if self.entries.len() <= WINDOW_SIZE + LOAD_SIZE {
             return;
         }
         let top = match self.position {
@@ -404,21 +418,21 @@ impl Transcript {
             Position::At { top, .. } => top,
         };
         let above = self.entries.range(..top).count();
-        if above > MOST / 2 {
-            let keep = self.entries.keys().nth(self.entries.len() - MOST).copied().unwrap_or(from).min(top);
+        if above > WINDOW_SIZE / 2 {
+            let keep = self.entries.keys().nth(self.entries.len() - WINDOW_SIZE).copied().unwrap_or(from).min(top);
             self.entries = self.entries.split_off(&keep);
             self.covered = Some((keep, to));
-        } else if let Some(last) = self.entries.keys().nth(MOST - 1).copied() {
+        } else if let Some(last) = self.entries.keys().nth(WINDOW_SIZE - 1).copied() {
             drop(self.entries.split_off(&last.next()));
             self.covered = Some((from, last));
         }
     }
 
     /// Notes what is on the screen now.
-    pub(super) fn shown(&mut self, seen: Option<Seen>, position: Position) {
+    pub(super) fn shown(&mut self, seen: Option<VisibleRange>, position: Position) {
         self.seen = seen;
         self.position = position;
-        if let Some(Seen { first, last, .. }) = seen {
+        if let Some(VisibleRange { first, last, .. }) = seen {
             if self.is_following() {
                 self.unseen = 0;
                 self.release();
@@ -430,7 +444,10 @@ impl Transcript {
 
     /// Inserts everything that was held back. For when the reader moves.
     pub(super) fn release(&mut self) {
-        self.stale |= std::mem::take(&mut self.held_more);
+        if self.held_more {
+            self.held_more = false;
+            self.stale = true;
+        }
         for line in std::mem::take(&mut self.held).into_values() {
             self.insert(line);
         }
@@ -453,7 +470,7 @@ impl Transcript {
 
     /// Moves the reader to that message.
     pub(super) fn jump(&mut self, to: Key) {
-        self.move_to(Position::At { top: to, behind: -3 });
+        self.move_to(Position::At { top: to, behind: -CONTEXT_ROWS });
         if !self.covers(to) {
             self.leave_window();
         }

@@ -7,6 +7,9 @@ use distchat_client::profile::is_unknown;
 use distchat_client::text::with_bot;
 use distchat_node::{AuthorId, Line, Member, look};
 
+/// How many characters of a name are shown.
+pub(crate) const NICK_CHARS: usize = 32;
+
 /// The names of a room's members.
 #[derive(Debug, Default)]
 pub(crate) struct Names {
@@ -39,7 +42,10 @@ impl Names {
 
     /// Returns the name of an author, or the digits of the key if that is not a member yet.
     pub(crate) fn of(&self, author: AuthorId) -> String {
-        self.get(&author).map_or_else(|| author.short(), |member| self.shown(author, &member.nick))
+        match self.get(&author) {
+            Some(member) => self.shown(author, &member.nick),
+            None => author.short(),
+        }
     }
 
     /// Whether another author has a name that looks like this one.
@@ -50,7 +56,7 @@ impl Names {
     /// Returns a name, with its author's digits if another looks like it.
     pub(crate) fn shown(&self, author: AuthorId, nick: &str) -> String {
         let is_doubtful = self.is_doubtful(author, nick) && nick != author.short();
-        if is_doubtful { format!("≈{}", named(author, nick)) } else { visible_start(nick, 32) }
+        if is_doubtful { format!("≈{}", named(author, nick)) } else { visible_start(nick, NICK_CHARS) }
     }
 
     /// Like [`Self::shown`], with a word in place of the digits of an [unknown](is_unknown) member.
@@ -66,13 +72,17 @@ impl Names {
     pub(crate) fn called(&self, line: &Line) -> String {
         let Line { author, nick, nick_shared, .. } = line;
         let is_unclear = *nick_shared || self.is_doubtful(*author, nick);
-        with_bot(line, if is_unclear { named(*author, nick) } else { visible_start(nick, 32) })
+        with_bot(line, if is_unclear { named(*author, nick) } else { visible_start(nick, NICK_CHARS) })
     }
 }
 
 /// Returns a name with its author's digits. For places where it is unknown who else has that name.
 pub(crate) fn named(author: AuthorId, nick: &str) -> String {
-    if nick == author.short() { author.short() } else { format!("{}·{}", visible_start(nick, 32), author.short()) }
+    if nick == author.short() {
+        author.short()
+    } else {
+        format!("{}·{}", visible_start(nick, NICK_CHARS), author.short())
+    }
 }
 
 #[cfg(test)]

@@ -7,10 +7,10 @@ use distchat_client::escape::visible_start;
 use distchat_client::report;
 use distchat_node::{AuthorId, Key, Member, RoomTopic};
 
-use super::names::Names;
+use super::names::{NICK_CHARS, Names};
 
 /// How many notes a room keeps.
-const MOST: usize = 500;
+const MAX_NOTES: usize = 500;
 /// More notes in a row are folded into one line.
 const UNFOLDED: usize = 3;
 
@@ -28,19 +28,20 @@ impl Note {
     pub(crate) fn changes(before: &Names, after: &Names) -> Vec<Self> {
         let mut notes = Vec::new();
         for member in after.members() {
-            let (author, known) = (member.author, before.get(&member.author));
+            let author = member.author;
+            let known = before.get(&member.author);
             match (known.is_some_and(|known| known.online), member.online) {
                 _ if member.own => {}
                 (false, true) => notes.push(Self::Joined(member.clone())),
                 (true, false) => notes.push(Self::Left(member.clone())),
                 _ => {}
             }
-            // The first name is no change.
+            // Choosing a name for the first time does not count as a change of name.
             if let Some(known) = known.filter(|known| known.nick != member.nick && known.nick != author.short()) {
                 notes.push(Self::Renamed { author, before: known.nick.clone(), after: member.nick.clone() });
             }
         }
-        // Who has written nothing is no member any more.
+        // Somebody who leaves without having written anything vanishes from the list.
         let gone = before.members().iter().filter(|known| known.online && after.get(&known.author).is_none());
         notes.extend(gone.cloned().map(Self::Left));
         notes
@@ -53,7 +54,7 @@ impl Note {
             Self::Joined(member) => format!("{} joined", name(member)),
             Self::Left(member) => format!("{} left", name(member)),
             Self::Renamed { author, before, after } => {
-                format!("{} is now {}", visible_start(before, 32), names.shown(*author, after))
+                format!("{} is now {}", visible_start(before, NICK_CHARS), names.shown(*author, after))
             }
             Self::Topic(topic) => format!("{} {}", names.of(topic.author), report::topic(topic)),
             Self::Restarted => "the room crashed, and is back with all messages".to_owned(),
@@ -79,7 +80,7 @@ pub(crate) struct Notes(VecDeque<(Key, Note)>);
 impl Notes {
     pub(crate) fn add(&mut self, place: Key, note: Note) {
         self.0.push_back((place, note));
-        if self.0.len() > MOST {
+        if self.0.len() > MAX_NOTES {
             self.0.pop_front();
         }
     }
@@ -92,11 +93,14 @@ impl Notes {
     pub(crate) fn lines(&self, places: impl RangeBounds<Key>, names: &Names) -> Vec<String> {
         let notes: Vec<&Note> =
             self.0.iter().filter(|(place, _)| places.contains(place)).map(|(_, note)| note).collect();
-        let Some((last, folded)) = notes.split_last().filter(|_| notes.len() > UNFOLDED) else {
+        if notes.len() <= UNFOLDED {
             return notes.iter().map(|note| note.line(names)).collect();
-        };
+        }
+        let Some((last, folded)) = notes.split_last() else { return Vec::new() };
         let mut counts = std::collections::BTreeMap::<&str, usize>::new();
-        folded.iter().for_each(|note| *counts.entry(note.kind()).or_default() += 1);
+        for note in folded {
+            *counts.entry(note.kind()).or_default() += 1;
+        }
         let counts: Vec<String> = counts.iter().map(|(kind, count)| format!("{kind}: {count}")).collect();
         vec![counts.join(", "), last.line(names)]
     }

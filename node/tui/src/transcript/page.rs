@@ -6,7 +6,7 @@
 use distchat_node::{Key, Line};
 
 use super::rows::Look;
-use super::{Position, Seen, Transcript};
+use super::{Position, Transcript, VisibleRange};
 
 /// The rows of a message.
 #[derive(Debug, Default)]
@@ -42,17 +42,23 @@ fn rows(transcript: &Transcript, look: &Look<'_>, entry: &Line) -> impl DoubleEn
 }
 
 /// Returns the rows before `to`, from the bottom up.
-fn up(transcript: &Transcript, look: &Look<'_>, to: Option<(Key, isize)>) -> impl Iterator<Item = Row> {
+fn rows_above(transcript: &Transcript, look: &Look<'_>, to: Option<(Key, isize)>) -> impl Iterator<Item = Row> {
     let entries = transcript.entries();
-    let reach = to.map_or_else(|| entries.range(..), |(key, _)| entries.range(..=key));
+    let reach = match to {
+        Some((key, _)) => entries.range(..=key),
+        None => entries.range(..),
+    };
     reach.rev().flat_map(move |(key, entry)| {
-        let past = to.filter(|(top, _)| top == key).map_or(isize::MAX, |(_, behind)| behind);
+        let past = match to {
+            Some((top, behind)) if top == *key => behind,
+            _ => isize::MAX,
+        };
         rows(transcript, look, entry).filter(move |row| row.behind < past).rev()
     })
 }
 
 /// Returns the row of message `top` at the distance `behind`, and the rows after it.
-fn down(transcript: &Transcript, look: &Look<'_>, top: Key, behind: isize) -> impl Iterator<Item = Row> {
+fn rows_from(transcript: &Transcript, look: &Look<'_>, top: Key, behind: isize) -> impl Iterator<Item = Row> {
     transcript.entries().range(top..).flat_map(move |(_, entry)| {
         rows(transcript, look, entry).filter(move |row| row.key != top || row.behind >= behind)
     })
@@ -60,10 +66,10 @@ fn down(transcript: &Transcript, look: &Look<'_>, top: Key, behind: isize) -> im
 
 /// Scrolls just as far as it takes to show that message. If it does not fit on the screen, its start is shown.
 pub(crate) fn reveal(transcript: &mut Transcript, look: &Look<'_>, key: Key, height: usize) {
-    let Some(Seen { first, behind, .. }) = transcript.seen() else { return };
-    let above = up(transcript, look, Some((first, behind))).take_while(|row| row.key >= key).count();
-    let before = down(transcript, look, first, behind).take_while(|row| row.key < key).count();
-    let with = down(transcript, look, first, behind).take_while(|row| row.key <= key).count();
+    let Some(VisibleRange { first, behind, .. }) = transcript.seen() else { return };
+    let above = rows_above(transcript, look, Some((first, behind))).take_while(|row| row.key >= key).count();
+    let before = rows_from(transcript, look, first, behind).take_while(|row| row.key < key).count();
+    let with = rows_from(transcript, look, first, behind).take_while(|row| row.key <= key).count();
     let below = with.saturating_sub(height).min(before);
     if above != below {
         scroll(transcript, look, below as isize - above as isize, height);
@@ -74,15 +80,19 @@ pub(crate) fn reveal(transcript: &mut Transcript, look: &Look<'_>, key: Key, hei
 pub(crate) fn scroll(transcript: &mut Transcript, look: &Look<'_>, step: isize, height: usize) {
     // Keys can come faster than frames, and each counts.
     page(transcript, look, height);
-    let Some(Seen { first, behind, .. }) = transcript.seen() else { return };
+    let Some(VisibleRange { first, behind, .. }) = transcript.seen() else { return };
     transcript.release();
     let by = step.unsigned_abs();
     if step < 0 {
-        let above = up(transcript, look, Some((first, behind))).take(by).last();
-        // If there is none, this is the very first row. Hold it, so that messages that arrive before it do not move it.
-        return transcript.move_to(above.map_or(Position::At { top: first, behind }, |row| row.position()));
+        let above = rows_above(transcript, look, Some((first, behind))).take(by).last();
+        let position = match above {
+            Some(row) => row.position(),
+            // This is the very first row. Hold it, so that messages that arrive before it do not move it.
+            None => Position::At { top: first, behind },
+        };
+        return transcript.move_to(position);
     }
-    let rest: Vec<Row> = down(transcript, look, first, behind).skip(by).take(height + 1).collect();
+    let rest: Vec<Row> = rows_from(transcript, look, first, behind).skip(by).take(height + 1).collect();
     match rest.first() {
         Some(row) if rest.len() > height || !transcript.is_to_end() => transcript.move_to(row.position()),
         _ => transcript.follow(),
@@ -94,16 +104,18 @@ pub(crate) fn page(transcript: &mut Transcript, look: &Look<'_>, height: usize) 
     let mut position = transcript.position;
     let rows = match position {
         Position::Following => None,
-        Position::At { top, behind } => at(transcript, look, top, behind, height),
+        Position::At { top, behind } => page_at(transcript, look, top, behind, height),
     };
     // Near the end there are not enough rows below. Then the last screen is shown, and new messages are followed.
     if rows.is_none() && transcript.is_to_end() {
         position = Position::Following;
     }
-    let rows = rows.unwrap_or_else(|| last(transcript, look, height));
-    let ends = rows.first().zip(rows.last());
-    let seen = ends.map(|(top, end)| Seen { first: top.key, last: end.key, behind: top.behind });
-    if let (Position::At { top, .. }, Some(Seen { first, behind, .. })) = (position, seen)
+    let rows = rows.unwrap_or_else(|| last_page(transcript, look, height));
+    let seen = match (rows.first(), rows.last()) {
+        (Some(top), Some(end)) => Some(VisibleRange { first: top.key, last: end.key, behind: top.behind }),
+        _ => None,
+    };
+    if let (Position::At { top, .. }, Some(VisibleRange { first, behind, .. })) = (position, seen)
         && transcript.covers(top)
     {
         // Hold the row that is on the screen: what arrives before it must not move it.
@@ -113,22 +125,23 @@ pub(crate) fn page(transcript: &mut Transcript, look: &Look<'_>, height: usize) 
     rows
 }
 
-fn last(transcript: &Transcript, look: &Look<'_>, height: usize) -> Vec<Row> {
-    let mut rows: Vec<Row> = up(transcript, look, None).take(height).collect();
+fn last_page(transcript: &Transcript, look: &Look<'_>, height: usize) -> Vec<Row> {
+    let mut rows: Vec<Row> = rows_above(transcript, look, None).take(height).collect();
     rows.reverse();
     rows
 }
 
 /// Returns the rows of a screen that begins with the given row, or `None` if the history ends on that screen.
-fn at(transcript: &Transcript, look: &Look<'_>, top: Key, behind: isize, height: usize) -> Option<Vec<Row>> {
-    let first = down(transcript, look, top, isize::MIN).next()?;
+fn page_at(transcript: &Transcript, look: &Look<'_>, top: Key, behind: isize, height: usize) -> Option<Vec<Row>> {
+    let first = rows_from(transcript, look, top, isize::MIN).next()?;
     let missing = if first.key == top { first.behind.saturating_sub(behind) } else { 0 };
     let mut rows: Vec<Row> = match usize::try_from(missing) {
-        Ok(above @ 1..) => up(transcript, look, Some((top, isize::MIN))).take(above.min(height)).collect(),
+        Ok(above @ 1..) => rows_above(transcript, look, Some((top, isize::MIN))).take(above.min(height)).collect(),
         _ => Vec::new(),
     };
     rows.reverse();
-    rows.extend(down(transcript, look, top, behind).take(height - rows.len()));
-    // The rows below may not be loaded yet. Then the rest of the screen stays empty for a moment.
-    (rows.len() >= height || !transcript.is_to_end()).then_some(rows)
+    rows.extend(rows_from(transcript, look, top, behind).take(height - rows.len()));
+    // If the rows below are only not loaded yet, the rest of the screen stays empty for a moment.
+    let history_ends = rows.len() < height && transcript.is_to_end();
+    if history_ends { None } else { Some(rows) }
 }

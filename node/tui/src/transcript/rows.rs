@@ -9,7 +9,7 @@ use distchat_node::{AuthorId, Body, Concern, Delivery, Key, Line, Quote, Reactio
 use ratatui::style::{Modifier, Style};
 use ratatui::text::Span;
 
-use super::names::Names;
+use super::names::{NICK_CHARS, Names};
 use super::notes::Notes;
 use super::page::Block;
 use super::styled::{Paragraph, paragraphs};
@@ -18,15 +18,24 @@ use crate::theme::Theme;
 use crate::wrap::{cells, columns, fit, span_columns, wrap};
 
 /// How many rows of a message are shown before the rest is folded.
-const FOLDED: usize = 16;
+const FOLDED_ROWS: usize = 16;
 /// How many rows of a message are shown if the user has unfolded it.
-const WHOLE: usize = 20_000;
+const UNFOLDED_ROWS: usize = 20_000;
 /// From which width on names have a column of their own, and from which it is wider.
 const ALIGNED: usize = 56;
 const WIDE: usize = 96;
+/// How many columns a name may take: without a column of its own, with one, and with the wider one.
+const INLINE_NAME_WIDTH: usize = 20;
+const NAME_WIDTH: usize = 16;
+const WIDE_NAME_WIDTH: usize = 18;
+/// The width of the time of day, with the blank behind it.
+const TIME_WIDTH: usize = 6;
+/// How many characters of a quoted message are shown, and how many of a reaction.
+const QUOTE_CHARS: usize = 200;
+const REACTION_CHARS: usize = 12;
 
 /// The width of the mark of an own line's delivery. It is reserved from the start, so that a mark that comes later moves no row.
-const MARK: usize = 7;
+const MARK_WIDTH: usize = 7;
 /// What follows a bot's name.
 const BOT: &str = " bot";
 
@@ -53,24 +62,20 @@ impl Look<'_> {
     pub(super) fn block(&self, transcript: &Transcript, before: Option<&Line>, line: &Line) -> Block {
         let mut rows = self.lead(transcript, before, line);
         let lead = rows.len();
-        let (head, indent) =
-            self.head(line, line.concern.is_some_and(|it| it != Concern::Direct) || line.concerns(self.own_nick));
-        rows.extend(
-            line.quote.as_ref().filter(|quote| Some(quote.key) != self.thread).map(|quote| self.quote(&head, quote)),
-        );
-        let most = if transcript.expanded.contains(&line.key) { WHOLE } else { FOLDED };
-        let first = if rows.len() > lead { indent.clone() } else { head };
-        let marked = line.own && self.width >= ALIGNED;
-        let width = if marked { self.width - MARK } else { self.width };
-        let (mut text, cut) = wrap_all(first, &indent, self.text(line, most), width, most);
-        if let (Some(mark), Some(last)) = (line.delivery.and_then(delivery_mark).filter(|_| marked), text.last_mut()) {
-            let missing = self.width.saturating_sub(span_columns(&last.spans) + columns(&mark));
-            last.push_span(Span::styled(format!("{}{mark}", " ".repeat(missing)), self.theme.dim));
+
+        let concerns_reader =
+            line.concern.is_some_and(|concern| concern != Concern::Direct) || line.concerns(self.own_nick);
+        let (mut head, indent) = self.head(line, concerns_reader);
+        if let Some(quote) = &line.quote
+            && Some(quote.key) != self.thread
+        {
+            rows.push(self.quote(&head, quote));
+            // The time and the name stand beside the quote, and are not repeated.
+            head.clone_from(&indent);
         }
-        if cut {
-            text.push(self.aside(&indent, "… more: select this and press Enter"));
-        }
-        rows.append(&mut text);
+        let max_rows = if transcript.expanded.contains(&line.key) { UNFOLDED_ROWS } else { FOLDED_ROWS };
+        rows.extend(self.text_rows(line, head, &indent, max_rows));
+
         rows.extend(files::row(line).map(|state| self.aside(&indent, &state)));
         rows.extend(self.reactions(&indent, line));
         if line.replies > 0 && self.thread.is_none() {
@@ -94,6 +99,24 @@ impl Look<'_> {
             None => {}
         }
         Block { rows, lead }
+    }
+
+    /// Returns the rows of a line's text, with the mark of its delivery. What exceeds `max_rows` is folded.
+    fn text_rows(&self, line: &Line, head: Vec<Span<'static>>, indent: &[Span<'static>], max_rows: usize) -> Vec<Row> {
+        let has_mark = line.own && self.width >= ALIGNED;
+        let width = if has_mark { self.width - MARK_WIDTH } else { self.width };
+        let (mut rows, is_cut) = wrap_all(head, indent, self.text(line, max_rows), width, max_rows);
+        if has_mark
+            && let Some(mark) = line.delivery.and_then(delivery_mark)
+            && let Some(last) = rows.last_mut()
+        {
+            let padding = self.width.saturating_sub(span_columns(&last.spans) + columns(&mark));
+            last.push_span(Span::styled(format!("{}{mark}", " ".repeat(padding)), self.theme.dim));
+        }
+        if is_cut {
+            rows.push(self.aside(indent, "… more: select this and press Enter"));
+        }
+        rows
     }
 
     /// Returns the rows between the message and the one before it.
@@ -123,9 +146,11 @@ impl Look<'_> {
     }
 
     fn divider(&self, before: Option<&Line>, after: Option<&Line>) -> Option<Row> {
-        let [before, after] = [before, after].map(|line| line?.earlier.as_ref());
-        divider(before, after)
-            .map(|text| self.rule(&fit(&visible(&text), self.width.saturating_sub(2)), self.theme.warning))
+        let before = before.and_then(|line| line.earlier.as_ref());
+        let after = after.and_then(|line| line.earlier.as_ref());
+        let text = divider(before, after)?;
+        let text = fit(&visible(&text), self.width.saturating_sub(2));
+        Some(self.rule(&text, self.theme.warning))
     }
 
     fn rule(&self, text: &str, style: Style) -> Row {
@@ -148,11 +173,11 @@ impl Look<'_> {
             None => self.name(line, width),
         };
         let column = match self.width {
-            WIDE.. => 18,
-            ALIGNED.. => 16,
+            WIDE.. => WIDE_NAME_WIDTH,
+            ALIGNED.. => NAME_WIDTH,
             _ => {
                 let mut head = vec![time, Span::raw(" ")];
-                head.extend(name(20));
+                head.extend(name(INLINE_NAME_WIDTH));
                 head.push(Span::raw(" "));
                 return (head, vec![Span::raw("  ")]);
             }
@@ -169,7 +194,7 @@ impl Look<'_> {
         let mut head = vec![time, Span::raw(" ".repeat(missing + 1))];
         head.extend(name);
         head.extend([Span::raw(" ".repeat(spare)), bar.clone()]);
-        (head, vec![Span::raw(" ".repeat(6 + column)), bar])
+        (head, vec![Span::raw(" ".repeat(TIME_WIDTH + column)), bar])
     }
 
     /// Returns the author's name, in at most `width` columns. It has the digits of their key if it may pass for another.
@@ -187,7 +212,7 @@ impl Look<'_> {
         if *nick == author.short() {
             return vec![Span::styled(nick.clone(), style)];
         }
-        let nick = fit(&visible_start(nick, 32), width.saturating_sub(columns(&tag) + columns(mark)));
+        let nick = fit(&visible_start(nick, NICK_CHARS), width.saturating_sub(columns(&tag) + columns(mark)));
         vec![
             Span::styled(mark, self.theme.warning),
             Span::styled(nick, style),
@@ -204,21 +229,32 @@ impl Look<'_> {
         };
         let mut lead = Vec::new();
         if line.body.is_action() || line.bot.is_some() {
-            lead.extend(line.bot.is_some().then(|| ("via ".to_owned(), self.theme.dim)));
-            lead.extend(self.name(line, 32).into_iter().map(|span| (span.content.into_owned(), span.style)));
-            lead.extend(line.bot.is_some().then(|| (":".to_owned(), self.theme.dim)));
+            if line.bot.is_some() {
+                lead.push(("via ".to_owned(), self.theme.dim));
+            }
+            lead.extend(self.name(line, NICK_CHARS).into_iter().map(|span| (span.content.into_owned(), span.style)));
+            if line.bot.is_some() {
+                lead.push((":".to_owned(), self.theme.dim));
+            }
             lead.push((" ".to_owned(), Style::new()));
         }
         // Only what the author has typed has markup, and not a file's name.
-        let (whole, typed) = (line.display_text(), line.text());
+        let whole = line.display_text();
+        let typed = line.text();
         let described = whole.strip_suffix(typed).filter(|described| !described.is_empty());
         let style = if matches!(line.body, Body::Deleted { .. }) { self.theme.dim } else { Style::new() };
         lead.extend(described.map(|described| (shown(described), style)));
-        let called = line
-            .mentions
-            .iter()
-            .filter(|it| line.is_by_user() || it.authors.is_empty() || it.authors.contains(&self.own));
-        let names = Vec::from_iter(called.map(|it| &*it.text).chain((!line.is_by_user()).then_some(self.own_nick)));
+
+        let mut names: Vec<&str> = Vec::new();
+        for mention in &line.mentions {
+            let includes_user = mention.authors.is_empty() || mention.authors.contains(&self.own);
+            if line.is_by_user() || includes_user {
+                names.push(&mention.text);
+            }
+        }
+        if !line.is_by_user() {
+            names.push(self.own_nick);
+        }
         let mut paragraphs = paragraphs(lead, &shown(typed), &names, self.theme);
         if let Some(Paragraph { pieces, .. }) = paragraphs.last_mut() {
             pieces.push((marks(line, Wording::Plain), self.theme.dim));
@@ -235,7 +271,7 @@ impl Look<'_> {
         let Some(quoted) = quote.line.as_ref().filter(|quoted| !quoted.muted) else {
             return self.aside(head, "↪ an earlier message");
         };
-        let start = visible_start(quoted.display_text().lines().next().unwrap_or_default(), 200);
+        let start = visible_start(quoted.display_text().lines().next().unwrap_or_default(), QUOTE_CHARS);
         self.aside(head, &format!("↪ {}: {start}", self.names.called(quoted)))
     }
 
@@ -248,22 +284,24 @@ impl Look<'_> {
 
     /// Returns the rows with the reactions to the line. Those of the selected line name their authors.
     fn reactions(&self, indent: &[Span<'static>], line: &Line) -> Vec<Row> {
-        let counted = |it: &Reactions| {
-            let own = if it.authors.contains(&self.own) { "*" } else { "" };
-            format!("{} {}{own}", visible_start(&it.emoji, 12), it.authors.len())
+        let counted = |reaction: &Reactions| {
+            let own = if reaction.authors.contains(&self.own) { "*" } else { "" };
+            format!("{} {}{own}", visible_start(&reaction.emoji, REACTION_CHARS), reaction.authors.len())
         };
         if line.reactions.is_empty() {
             return Vec::new();
         } else if self.selected != Some(line.key) {
             return vec![self.aside(indent, &line.reactions.iter().map(counted).collect::<Vec<_>>().join("  "))];
         }
-        let named = |it: &Reactions| {
-            let names: Vec<_> = it.authors.iter().map(|author| self.names.of(*author)).collect();
-            (format!("{} {}  ", counted(it), names.join(", ")), self.theme.dim)
+        let named = |reaction: &Reactions| {
+            let names: Vec<_> = reaction.authors.iter().map(|author| self.names.of(*author)).collect();
+            (format!("{} {}  ", counted(reaction), names.join(", ")), self.theme.dim)
         };
         let pieces: Vec<_> = line.reactions.iter().map(named).collect();
-        let (mut rows, cut) = wrap(indent.to_vec(), indent.to_vec(), &pieces, self.width, FOLDED);
-        rows.extend(cut.then(|| self.aside(indent, "…")));
+        let (mut rows, cut) = wrap(indent.to_vec(), indent.to_vec(), &pieces, self.width, FOLDED_ROWS);
+        if cut {
+            rows.push(self.aside(indent, "…"));
+        }
         rows
     }
 }
@@ -276,7 +314,8 @@ fn wrap_all(
     width: usize,
     most: usize,
 ) -> (Vec<Row>, bool) {
-    let (mut rows, mut head) = (Vec::new(), Some(head));
+    let mut rows = Vec::new();
+    let mut head = Some(head);
     for paragraph in paragraphs {
         let first = [head.take().unwrap_or_else(|| indent.to_vec()), paragraph.head].concat();
         let (more, cut) =

@@ -24,7 +24,9 @@ pub(super) fn paragraphs(lead: Vec<Piece>, text: &str, names: &[&str], theme: &T
     let blocks = markup::parse(text).unwrap_or_else(|| vec![Block::plain(text)]);
     let mut paragraphs: Vec<_> = blocks.iter().map(|block| paragraph(block, names, theme)).collect();
     match paragraphs.first_mut() {
-        Some(first) if first.head.is_empty() || lead.is_empty() => _ = first.pieces.splice(..0, lead),
+        Some(first) if first.head.is_empty() || lead.is_empty() => {
+            first.pieces.splice(..0, lead);
+        }
         _ => paragraphs.insert(0, Paragraph { pieces: lead, ..Paragraph::default() }),
     }
     paragraphs
@@ -33,7 +35,8 @@ pub(super) fn paragraphs(lead: Vec<Piece>, text: &str, names: &[&str], theme: &T
 /// Returns a text in which these ranges stand out. They may overlap.
 pub(crate) fn highlighted(text: &str, mut ranges: Vec<Range<usize>>, style: Style, theme: &Theme) -> Vec<Piece> {
     ranges.sort_by_key(|range| range.start);
-    let (mut pieces, mut at) = (Vec::new(), 0);
+    let mut pieces = Vec::new();
+    let mut at = 0;
     let part = |start: usize, end: usize| text.get(start..end).unwrap_or_default().to_owned();
     for Range { start, end } in ranges {
         pieces.extend([(part(at, start), style), (part(start.max(at), end), style.patch(theme.mention))]);
@@ -46,8 +49,12 @@ pub(crate) fn highlighted(text: &str, mut ranges: Vec<Range<usize>>, style: Styl
 fn paragraph(block: &Block, names: &[&str], theme: &Theme) -> Paragraph {
     let mut paragraph = Paragraph::default();
     let Paragraph { head, indent, pieces } = &mut paragraph;
-    head.extend(block.quoted.then(|| Span::styled("▎ ", theme.dim)));
-    head.extend((block.kind == BlockKind::Code).then(|| Span::styled("┆ ", theme.dim)));
+    if block.quoted {
+        head.push(Span::styled("▎ ", theme.dim));
+    }
+    if block.kind == BlockKind::Code {
+        head.push(Span::styled("┆ ", theme.dim));
+    }
     indent.clone_from(head);
     match block.kind {
         BlockKind::Bullet | BlockKind::Number => {
@@ -60,11 +67,14 @@ fn paragraph(block: &Block, names: &[&str], theme: &Theme) -> Paragraph {
         BlockKind::Code | BlockKind::Text => {}
     }
     let base = if block.kind == BlockKind::Code { theme.code } else { Style::new() };
-    // Many terminals cannot strike text, and none says so. Without its tildes, it would say the opposite.
+    // Struck text keeps its tildes: many terminals silently ignore that style, which would reverse the meaning.
     let tilde = || ("~".to_owned(), theme.dim);
+    let backtick = || ("`".to_owned(), theme.dim);
     let mut is_struck = false;
     for markup::Span { text, styles } in &block.spans {
-        if std::mem::replace(&mut is_struck, styles.contains(&SpanStyle::Strike)) != is_struck {
+        let was_struck = is_struck;
+        is_struck = styles.contains(&SpanStyle::Strike);
+        if is_struck != was_struck {
             pieces.push(tilde());
         }
         let style = styles.iter().fold(base, |style, each| match each {
@@ -75,13 +85,19 @@ fn paragraph(block: &Block, names: &[&str], theme: &Theme) -> Paragraph {
             // A click finds a link by exactly this style.
             SpanStyle::Link => theme.link,
         });
-        let tick =
-            (styles.contains(&SpanStyle::Code) && theme.code == Style::new()).then(|| ("`".to_owned(), theme.dim));
-        pieces.extend(tick.clone());
-        pieces.extend(highlighted(text, names.iter().flat_map(|name| mentioned(text, name)).collect(), style, theme));
-        pieces.extend(tick);
+        let keeps_backticks = styles.contains(&SpanStyle::Code) && theme.code == Style::new();
+        if keeps_backticks {
+            pieces.push(backtick());
+        }
+        let mentions = names.iter().flat_map(|name| mentioned(text, name)).collect();
+        pieces.extend(highlighted(text, mentions, style, theme));
+        if keeps_backticks {
+            pieces.push(backtick());
+        }
     }
-    pieces.extend(is_struck.then(tilde));
+    if is_struck {
+        pieces.push(tilde());
+    }
     paragraph
 }
 
