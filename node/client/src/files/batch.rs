@@ -9,7 +9,7 @@ use distchat_node::{AuthorId, FileError, FileState, Key, SharedFile};
 use tokio::time::Instant;
 
 use super::find::Wanted;
-use super::get::{self, Mode, Saved, Target};
+use super::get::{self, Mode, SavedFile, Target};
 use super::pieces::NO_HOLDER;
 use super::report::FileReport;
 use super::{Progress, blocking, extract, part, some};
@@ -70,9 +70,18 @@ impl Batch {
             .map(|status| status.file.name.clone())
             .collect();
         files.sort_by_cached_key(|status| (waiting.contains(&status.file.name), status.file.name.clone()));
-        let (total, files) = (files.len(), files.into_iter().map(|status| status.file).collect());
-        let (put_off, absent, failures) = Default::default();
-        Ok(Self { files, total, is_several, target, extracts, put_off, absent, failures })
+        let total = files.len();
+        let files = files.into_iter().map(|status| status.file).collect();
+        Ok(Self {
+            files,
+            total,
+            is_several,
+            target,
+            extracts,
+            put_off: BTreeMap::new(),
+            absent: BTreeSet::new(),
+            failures: Vec::new(),
+        })
     }
 
     pub fn next_file(&mut self) -> Option<SharedFile> {
@@ -92,19 +101,21 @@ impl Batch {
         file: &SharedFile,
         progress: impl FnMut(Progress) -> Result<(), Problem>,
     ) -> Result<Vec<Report>, Problem> {
-        let (name, extracts) = (room.name().clone(), self.extracts && extract::stem(&file.name).is_some());
+        let name = room.name().clone();
+        let extracts = self.extracts && extract::stem(&file.name).is_some();
         let mode = match (extracts, self.is_several) {
             (true, _) => Mode::Extract,
             (false, true) => Mode::Once,
             (false, false) => Mode::Copy,
         };
         if let (Target::Folder(folder), Mode::Once) = (&self.target, mode) {
-            let (folder, copy) = (folder.clone(), file.clone());
+            let folder = folder.clone();
+            let copy = file.clone();
             if let Some(path) = blocking(move || Ok(present(&folder, &copy))).await? {
                 return Ok(vec![Report::File(FileReport::Present { room: name, file: file.clone(), path }.into())]);
             }
         }
-        let Saved { path, existed, left_out } = match self.take_turn(room, file, mode, progress).await {
+        let SavedFile { path, existed, left_out } = match self.take_turn(room, file, mode, progress).await {
             Err(problem) if problem.code == LATER => return Ok(Vec::new()),
             Err(Problem { code, message }) if self.total > 1 && self.is_of_one_file(&code).await => {
                 self.failures.push(code.clone());
@@ -123,11 +134,15 @@ impl Batch {
         if self.extracts && !extracts && !self.is_several {
             reports.push(Report::Notice(format!("{} is no .tar archive, so it is saved as it is", file.name)));
         }
-        let (room, file) = (name, file.clone());
-        let report = |path| {
-            if existed { FileReport::Present { room, file, path } } else { FileReport::Saved { room, file, path } }
-        };
-        reports.extend(path.map(|path| Report::File(report(path).into())));
+        if let Some(path) = path {
+            let file = file.clone();
+            let report = if existed {
+                FileReport::Present { room: name, file, path }
+            } else {
+                FileReport::Saved { room: name, file, path }
+            };
+            reports.push(Report::File(report.into()));
+        }
         Ok(reports)
     }
 
@@ -138,8 +153,9 @@ impl Batch {
         file: &SharedFile,
         mode: Mode,
         mut progress: impl FnMut(Progress) -> Result<(), Problem>,
-    ) -> Result<Saved, Problem> {
-        let (now, asked) = (Instant::now(), self.put_off.get(&file.key).map(|put_off| put_off.asked));
+    ) -> Result<SavedFile, Problem> {
+        let now = Instant::now();
+        let asked = self.put_off.get(&file.key).map(|put_off| put_off.asked);
         // The user may have cancelled it between its turns.
         if asked.is_some()
             && let Some(status) = room.files_among(vec![file.key]).await?.pop()
@@ -156,7 +172,10 @@ impl Batch {
         let progress = |step| match step {
             // The user is told once every file has had a turn.
             Progress::NoHolder if others_wait => {
-                asked.map_or(Ok(()), |_| progress(step)).and(Err(Problem::new(LATER, "")))
+                if asked.is_some() {
+                    progress(step)?;
+                }
+                Err(Problem::new(LATER, ""))
             }
             step => progress(step),
         };
@@ -177,13 +196,17 @@ impl Batch {
     /// Fails with the code of the first failure, if there was one.
     pub fn finish(self) -> Result<(), Problem> {
         let message = format!("{} of {} files could not be saved", self.failures.len(), self.total);
-        self.failures.into_iter().next().map_or(Ok(()), |code| Err(Problem { code, message }))
+        match self.failures.into_iter().next() {
+            Some(code) => Err(Problem { code, message }),
+            None => Ok(()),
+        }
     }
 }
 
 /// Returns where a folder has this file from an earlier run. Blocks.
 fn present(folder: &Path, file: &SharedFile) -> Option<PathBuf> {
     let paths = part::numbered(&file.name).map(|name| folder.join(name));
-    std::path::absolute(paths.take_while(|path| path.symlink_metadata().is_ok()).find(|path| get::is_copy(path, file))?)
-        .ok()
+    let mut existing = paths.take_while(|path| path.symlink_metadata().is_ok());
+    let copy = existing.find(|path| get::is_copy(path, file))?;
+    std::path::absolute(copy).ok()
 }

@@ -8,9 +8,18 @@ const VARIABLE: &str = "XDG_DOWNLOAD_DIR";
 /// Returns the folder that the environment or the desktop names, or else `~/Downloads`, or else the current one. Blocks.
 pub(super) fn folder() -> PathBuf {
     let home = env::home_dir().unwrap_or_default();
-    let given = env::var(VARIABLE).ok().and_then(|value| path(&value, &home));
-    let usual = || of_desktop(&home).into_iter().chain([home.join("Downloads")]).find(|folder| folder.is_dir());
-    given.or_else(usual).unwrap_or_else(|| ".".into())
+    if let Ok(value) = env::var(VARIABLE)
+        && let Some(folder) = path(&value, &home)
+    {
+        return folder;
+    }
+    if let Some(folder) = of_desktop(&home)
+        && folder.is_dir()
+    {
+        return folder;
+    }
+    let usual = home.join("Downloads");
+    if usual.is_dir() { usual } else { ".".into() }
 }
 
 /// Reads `user-dirs.dirs`, which has the assignments of a shell. There, the home directory means "none".
@@ -19,14 +28,27 @@ fn of_desktop(home: &Path) -> Option<PathBuf> {
     let text = std::fs::read(config.unwrap_or_else(|| home.join(".config")).join("user-dirs.dirs")).ok()?;
     let text = String::from_utf8_lossy(&text);
     let value = text.lines().rev().find_map(|line| line.trim().strip_prefix(VARIABLE)?.strip_prefix('='))?;
-    let (mut chars, mut unquoted) = (value.strip_prefix('"').unwrap_or(value).chars(), String::new());
-    while let Some(c) = chars.next().filter(|c| *c != '"') {
-        unquoted.extend(if c == '\\' { chars.next() } else { Some(c) });
+    path(&unquote(value), home).filter(|folder| folder != home)
+}
+
+fn unquote(value: &str) -> String {
+    let mut unquoted = String::new();
+    let mut chars = value.strip_prefix('"').unwrap_or(value).chars();
+    while let Some(character) = chars.next() {
+        match character {
+            '"' => break,
+            '\\' => unquoted.extend(chars.next()),
+            _ => unquoted.push(character),
+        }
     }
-    path(&unquoted, home).filter(|folder| folder != home)
+    unquoted
 }
 
 fn path(value: &str, home: &Path) -> Option<PathBuf> {
     let below_home = ["$HOME", "${HOME}", "~"].iter().find_map(|start| Path::new(value).strip_prefix(start).ok());
-    Some(below_home.map_or_else(|| value.into(), |rest| home.join(rest))).filter(|path| path.is_absolute())
+    let path = match below_home {
+        Some(rest) => home.join(rest),
+        None => PathBuf::from(value),
+    };
+    path.is_absolute().then_some(path)
 }

@@ -45,7 +45,8 @@ impl Exclusion {
     }
 
     pub(super) fn matches(&self, names: &Names<'_>) -> bool {
-        let (path, real) = (slashed(names.path), slashed(names.real));
+        let path = slashed(names.path);
+        let real = slashed(names.real);
         // As for rsync and git, `/sub` is at the top of the folder.
         let from_top = format!("/{}", slashed(names.within));
         let mut ends = path.match_indices('/').map(|(at, _)| path.split_at(at + 1).1).chain([&*path, &*from_top]);

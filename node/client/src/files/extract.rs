@@ -36,7 +36,8 @@ pub(super) fn stem(name: &str) -> Option<&str> {
 /// Fails with [`ErrorKind::InvalidData`] if the archive is at fault.
 pub(super) fn unpack(mut content: impl Read, name: &str, part: &Writer) -> io::Result<Unpacked> {
     let root = part.with(|part| fs::create_dir(part.join(ROOT)).map(|()| part.join(ROOT)))?;
-    let (mut tops, mut entries) = (BTreeSet::new(), Entries::default());
+    let mut tops = BTreeSet::new();
+    let mut entries = Entries::default();
     untar::for_each(&mut content, malformed, |entry| {
         let (kind, raw) = match untar::sparse_path(entry).map_err(malformed)? {
             Some(path) => (EntryType::GNUSparse, path.into()),
@@ -60,21 +61,8 @@ pub(super) fn unpack(mut content: impl Read, name: &str, part: &Writer) -> io::R
         })
     })?;
     let only = tops.first().filter(|top| tops.len() == 1 && root.join(top).is_dir());
-    // A hard link must not reach its file through a symbolic one.
-    let mut later = Vec::from_iter(entries.later);
-    later.sort_by_key(|(_, (kind, _))| kind.is_symlink());
-    let mut left_out = Vec::new();
-    for (path, (kind, to)) in later {
-        let depth = path.iter().count().saturating_sub(1 + usize::from(only.is_some()));
-        let is_made = part.with(|_| {
-            Ok(match (kind, inside(&to)) {
-                (EntryType::Link, Some(to)) => fs::hard_link(root.join(to), root.join(&path)).is_ok(),
-                (EntryType::Symlink, _) => stays_inside(&to, depth) && symlink(&to, root.join(&path)).is_ok(),
-                _ => false,
-            })
-        })?;
-        left_out.extend((!is_made).then(|| path.display().to_string()));
-    }
+    let left_out = make_links(entries.later, &root, only.is_some(), part)?;
+
     // One call instead of one for each file, which would take minutes for a large folder.
     #[cfg(target_os = "linux")]
     rustix::fs::syncfs(fs::File::open(&root)?)?;
@@ -85,13 +73,49 @@ pub(super) fn unpack(mut content: impl Read, name: &str, part: &Writer) -> io::R
     Ok(Unpacked { folder, name, left_out })
 }
 
+/// Creates the links among the entries without content. Returns the paths of the entries that were left out.
+fn make_links(
+    entries: BTreeMap<PathBuf, DeferredEntry>,
+    root: &Path,
+    has_one_top: bool,
+    part: &Writer,
+) -> io::Result<Vec<String>> {
+    // A hard link must not reach its file through a symbolic one.
+    let mut entries: Vec<_> = entries.into_iter().collect();
+    entries.sort_by_key(|(_, entry)| entry.kind.is_symlink());
+
+    // A link's depth counts neither its own name nor a single top folder, which becomes the new folder.
+    let uncounted = if has_one_top { 2 } else { 1 };
+    let mut left_out = Vec::new();
+    for (path, DeferredEntry { kind, to }) in entries {
+        let depth = path.iter().count().saturating_sub(uncounted);
+        let is_made = part.with(|_| {
+            Ok(match (kind, inside(&to)) {
+                (EntryType::Link, Some(to)) => fs::hard_link(root.join(to), root.join(&path)).is_ok(),
+                (EntryType::Symlink, _) if stays_inside(&to, depth) => symlink(&to, root.join(&path)).is_ok(),
+                _ => false,
+            })
+        })?;
+        if !is_made {
+            left_out.push(path.display().to_string());
+        }
+    }
+    Ok(left_out)
+}
+
+/// An entry without content, such as a link. It waits until all files are written.
+struct DeferredEntry {
+    kind: EntryType,
+    to: PathBuf,
+}
+
 /// What has been read of an archive. Of entries with one path, as `tar -u` makes them, the last counts.
 #[derive(Default)]
 struct Entries {
     /// The hashes of the paths that files were written to.
     files: BTreeSet<[u8; 32]>,
     /// The entries without content, and where they lead.
-    later: BTreeMap<PathBuf, (EntryType, PathBuf)>,
+    later: BTreeMap<PathBuf, DeferredEntry>,
 }
 
 impl Entries {
@@ -122,9 +146,16 @@ impl Entries {
         })?;
         match kind {
             EntryType::Directory => {}
-            EntryType::Regular | EntryType::Continuous => self.files.extend(write(entry, path, part)?.then_some(hash)),
+            EntryType::Regular | EntryType::Continuous => {
+                let has_own_name = write(entry, path, part)?;
+                if has_own_name {
+                    self.files.insert(hash);
+                }
+            }
             _ if self.later.len() == MAX_LINKS => return Err(invalid(format!("it has more than {MAX_LINKS} links"))),
-            _ => drop(self.later.insert(path.to_owned(), (kind, to))),
+            _ => {
+                self.later.insert(path.to_owned(), DeferredEntry { kind, to });
+            }
         }
         Ok(())
     }
@@ -132,8 +163,9 @@ impl Entries {
 
 /// Writes a file. Returns whether it has its own name: it gets a number if the volume takes two names for the same.
 fn write(entry: &mut Entry<'_, impl Read>, path: &Path, part: &Writer) -> io::Result<bool> {
-    let (mode, time, path) =
-        (entry.header().mode().unwrap_or(0o666), entry.header().mtime(), Path::new(ROOT).join(path));
+    let mode = entry.header().mode().unwrap_or(0o666);
+    let time = entry.header().mtime();
+    let path = Path::new(ROOT).join(path);
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let (written, mut file) = part.file(&path, mode).or_else(|error| match error.kind() {
         ErrorKind::AlreadyExists => part::with_free_name(&name, |name| part.file(&path.with_file_name(name), mode)),
@@ -154,7 +186,7 @@ fn write(entry: &mut Entry<'_, impl Read>, path: &Path, part: &Writer) -> io::Re
 /// Returns a path as plain names, unless it is absolute or goes up.
 fn inside(path: &Path) -> Option<PathBuf> {
     let plain = |component| match component {
-        // There, `a:b` is a stream of `a`, and `CON` a device.
+        // On Windows, `a:b` is a stream of `a`, and `CON` a device.
         Component::Normal(name) if cfg!(windows) => {
             let name = name.to_string_lossy();
             let bare = name.trim_start_matches(['.', '-', '~']);
@@ -176,7 +208,7 @@ fn stays_inside(to: &Path, depth: usize) -> bool {
 #[cfg(unix)]
 use std::os::unix::fs::symlink;
 
-/// Links need a privilege there.
+/// Links need a privilege on Windows.
 #[cfg(not(unix))]
 fn symlink(_to: &Path, _path: impl AsRef<Path>) -> io::Result<()> {
     Err(ErrorKind::Unsupported.into())

@@ -15,6 +15,10 @@ use crate::rpc::{Problem, Room};
 const SEARCHED: usize = 100_000;
 /// How many similar names are offered for one that is not found.
 const SUGGESTED: usize = 3;
+/// How many ids are offered for a name that several files have.
+const SUGGESTED_IDS: usize = 10;
+/// A shorter word is never taken for the start of an id.
+const MIN_ID_DIGITS: usize = 8;
 /// The forms in which names are compared, the strictest first.
 const FORMS: [fn(&str) -> String; 3] = [|name| name.nfc().collect(), fold, without_accents];
 
@@ -22,8 +26,13 @@ const FORMS: [fn(&str) -> String; 3] = [|name| name.nfc().collect(), fold, witho
 pub struct Listing {
     room: RoomName,
     own: AuthorId,
-    /// Each with its name in all [`FORMS`].
-    files: Vec<(FileStatus, [String; 3])>,
+    files: Vec<ListedFile>,
+}
+
+struct ListedFile {
+    status: FileStatus,
+    /// The file's name in each of the [`FORMS`].
+    forms: [String; 3],
 }
 
 /// The files that a user has asked for.
@@ -36,7 +45,7 @@ pub struct Wanted {
 
 /// The argument of `/get`.
 #[derive(Debug, Default)]
-pub(super) struct Typed {
+pub(super) struct GetArguments {
     pub(super) wanted: Wanted,
     pub(super) folder: Option<PathBuf>,
     pub(super) extracts: bool,
@@ -47,10 +56,12 @@ pub async fn among<T: Send + 'static>(
     room: &Room,
     find: impl FnOnce(&Listing) -> Result<T, Problem> + Send + 'static,
 ) -> Result<T, Problem> {
-    let (files, own, room) = (room.files(SEARCHED).await?, room.own_author(), room.name().clone());
+    let files = room.files(SEARCHED).await?;
+    let own = room.own_author();
+    let room = room.name().clone();
     let with_forms = |status: FileStatus| {
         let forms = FORMS.map(|form| form(&status.file.name));
-        (status, forms)
+        ListedFile { status, forms }
     };
     super::blocking(move || find(&Listing { room, own, files: files.into_iter().map(with_forms).collect() })).await
 }
@@ -77,8 +88,7 @@ impl Listing {
             wanted.files.extend(matching);
             wanted.is_several = true;
         }
-        let mut seen = BTreeSet::new();
-        wanted.files.retain(|status| seen.insert((status.file.name.clone(), status.file.root)));
+        remove_duplicates(&mut wanted.files);
         Ok(wanted)
     }
 
@@ -88,13 +98,17 @@ impl Listing {
     }
 
     /// Reads the argument of `/get`: options, names, and perhaps a folder. A name with spaces needs no quotes. Blocks.
-    pub(super) fn read(&self, text: &str) -> Result<Typed, Problem> {
-        let (mut typed, mut words, mut all, mut rest) = (Typed::default(), Vec::new(), false, text.trim());
+    pub(super) fn read(&self, text: &str) -> Result<GetArguments, Problem> {
+        let mut typed = GetArguments::default();
+        let mut words = Vec::new();
+        let mut all = false;
+        let mut rest = text.trim();
         if let Some(start) = rest.strip_suffix(" --extract") {
-            (rest, typed.extracts) = (start.trim_end(), true);
+            rest = start.trim_end();
+            typed.extracts = true;
         }
         let is_known = |word: &str| !self.candidates(word).is_empty() || !self.matching(word).is_empty();
-        // Without a name before it, a path to nothing is rather meant as the name.
+        // A path with no name before it counts as the folder only if it exists. Otherwise it is probably a file's name.
         let is_alone = |text: &str, folder: &PathBuf| paths::is_place(text) && folder.is_dir();
         while !rest.is_empty() {
             let (word, mut after) = paths::raw_word(rest);
@@ -105,7 +119,8 @@ impl Listing {
             } else if let Some(folder) =
                 folder(rest).filter(|folder| all || !words.is_empty() || is_alone(rest, folder))
             {
-                (typed.folder, after) = (Some(folder), "");
+                typed.folder = Some(folder);
+                after = "";
             } else if let Some((name, end)) = paths::prefixes(rest).find(|(start, _)| is_known(start)) {
                 words.push(name.to_owned());
                 after = end;
@@ -119,11 +134,11 @@ impl Listing {
         if all && !words.is_empty() {
             return Err(Problem::new("usage", "give either names or --all"));
         }
-        Ok(Typed { wanted: self.wanted(&words, all)?, ..typed })
+        Ok(GetArguments { wanted: self.wanted(&words, all)?, ..typed })
     }
 
     fn all(&self) -> impl Iterator<Item = &FileStatus> {
-        self.files.iter().map(|(status, _)| status)
+        self.files.iter().map(|file| &file.status)
     }
 
     fn matching(&self, word: &str) -> Vec<FileStatus> {
@@ -138,7 +153,7 @@ impl Listing {
         let Some((newest, older)) = found.split_first() else { return Ok(None) };
         // Anybody can share something else under the same name.
         if older.iter().any(|other| other.file.author != newest.file.author && other.file.root != newest.file.root) {
-            let ids: Vec<String> = found.iter().take(10).map(|status| status.file.key.id.short()).collect();
+            let ids: Vec<String> = found.iter().take(SUGGESTED_IDS).map(|status| status.file.key.id.short()).collect();
             let why = format!("several people have shared a file {word}: give one of the ids {}", ids.join(", "));
             return Err(Problem::new("ambiguous-file", why));
         }
@@ -147,40 +162,63 @@ impl Listing {
 
     fn candidates(&self, word: &str) -> Vec<&FileStatus> {
         let digits = word.to_lowercase();
-        if digits.len() >= 8 && digits.chars().all(|c| c.is_ascii_hexdigit()) {
+        if digits.len() >= MIN_ID_DIGITS && digits.chars().all(|c| c.is_ascii_hexdigit()) {
             let by_id: Vec<_> =
                 self.all().filter(|status| status.file.key.id.to_string().starts_with(&digits)).collect();
             if !by_id.is_empty() {
                 return by_id;
             }
         }
-        let (bare, mut names) = (word.trim_end_matches('/'), vec![word.to_owned()]);
+        let bare = word.trim_end_matches('/');
+        let mut names = vec![word.to_owned()];
         if !bare.is_empty() && !bare.contains(['/', '\\', '*', '?']) {
             // The names that the sender's file, or folder, got in the room.
             names.extend([safe_name(bare), safe_name(&format!("{bare}.tar"))]);
         }
-        let tries = names.iter().flat_map(|name| FORMS.iter().map(|form| form(name)).enumerate());
-        let mut found = tries.map(|(form, name)| {
-            let same = self.files.iter().filter(|(_, forms)| forms.get(form) == Some(&name));
-            same.map(|(status, _)| status).collect::<Vec<_>>()
-        });
-        found.find(|found| !found.is_empty()).unwrap_or_default()
+        for name in &names {
+            for (index, form) in FORMS.iter().enumerate() {
+                let name = form(name);
+                let same = self.files.iter().filter(|file| file.forms.get(index) == Some(&name));
+                let found: Vec<_> = same.map(|file| &file.status).collect();
+                if !found.is_empty() {
+                    return found;
+                }
+            }
+        }
+        Vec::new()
     }
 
     fn missing(&self, word: &str) -> Problem {
         let part = without_accents(word);
-        let similar = self.files.iter().filter(|(_, [.., plain])| plain.contains(&part));
-        let names = BTreeSet::from_iter(similar.map(|(status, _)| status.file.name.clone()));
+        let mut names = BTreeSet::new();
+        for file in &self.files {
+            let [.., unaccented] = &file.forms;
+            if unaccented.contains(&part) {
+                names.insert(file.status.file.name.clone());
+            }
+        }
         let but = if names.is_empty() {
             String::new()
         } else {
-            format!(", but it has {}", super::some(Vec::from_iter(names), SUGGESTED))
+            format!(", but it has {}", super::some(names.into_iter().collect(), SUGGESTED))
         };
         Problem::new("no-such-file", format!("{} has no file {word}{but}; `files` lists them", self.room))
     }
 }
 
-/// Leaves out the files of earlier rooms, unless there are no others. So a script gets what it got before these were listed.
+/// Keeps only the first of the files that have the same name and content.
+fn remove_duplicates(files: &mut Vec<FileStatus>) {
+    let mut seen = BTreeSet::new();
+    for status in std::mem::take(files) {
+        let is_new = seen.insert((status.file.name.clone(), status.file.root));
+        if is_new {
+            files.push(status);
+        }
+    }
+}
+
+/// Leaves out the files of earlier rooms, unless there are no others. Scripts written for releases that did not list
+/// those files then get the same result.
 fn since_move(mut files: Vec<&FileStatus>) -> Vec<&FileStatus> {
     if files.iter().any(|status| status.earlier.is_none()) {
         files.retain(|status| status.earlier.is_none());

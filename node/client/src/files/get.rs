@@ -10,7 +10,7 @@ use futures::TryFutureExt;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-use super::part::{self, Part};
+use super::part::{self, PartFolder};
 use super::pieces::{Piece, Pieces, Stop};
 use super::{Progress, blocking, extract, secrets};
 use crate::rpc::{Problem, Room};
@@ -36,7 +36,7 @@ pub(super) enum Mode {
 
 /// Where a file has gone.
 #[derive(Debug, Default)]
-pub(super) struct Saved {
+pub(super) struct SavedFile {
     /// `None` for stdout.
     pub(super) path: Option<PathBuf>,
     /// Whether another `get` has saved it there meanwhile.
@@ -67,20 +67,35 @@ impl Target {
 
     /// Fails if nothing can be written there.
     pub async fn check(&self) -> Result<(), Problem> {
-        in_target(self, |target| target.begin().map(|part| part.iter().for_each(Part::remove))).await
+        in_target(self, |target| {
+            if let Some(part) = target.begin()? {
+                part.remove();
+            }
+            Ok(())
+        })
+        .await
     }
 
     /// Blocks.
-    fn begin(&self) -> io::Result<Option<Part>> {
+    fn begin(&self) -> io::Result<Option<PartFolder>> {
         match self {
-            Self::Folder(folder) => std::fs::create_dir_all(folder).and_then(|()| Part::create(folder)).map(Some),
-            Self::File(path) => Part::create(path.parent().unwrap_or(path)).map(Some),
+            Self::Folder(folder) => {
+                std::fs::create_dir_all(folder)?;
+                PartFolder::create(folder).map(Some)
+            }
+            Self::File(path) => PartFolder::create(path.parent().unwrap_or(path)).map(Some),
             Self::Stdout => Ok(None),
         }
     }
 
     /// Writes the content into the part, and then gives it its name. Blocks.
-    fn write(&self, part: &part::Writer, mut content: Content, file: &SharedFile, mode: Mode) -> io::Result<Saved> {
+    fn write(
+        &self,
+        part: &part::Writer,
+        mut content: PieceReader,
+        file: &SharedFile,
+        mode: Mode,
+    ) -> io::Result<SavedFile> {
         let name = &file.name;
         let (whole, name, left_out) = if mode == Mode::Extract {
             let unpacked = extract::unpack(content, name, part)?;
@@ -103,10 +118,12 @@ impl Target {
         }?;
         // The file is there by now, and not every folder can be opened or synced.
         #[cfg(unix)]
-        if let Some(Err(error)) = path.parent().map(|folder| File::open(folder)?.sync_all()) {
+        if let Some(folder) = path.parent()
+            && let Err(error) = File::open(folder).and_then(|folder| folder.sync_all())
+        {
             tracing::info!(path = %path.display(), %error, "the name of a saved file is not synced");
         }
-        Ok(Saved { path: Some(path), existed, left_out })
+        Ok(SavedFile { path: Some(path), existed, left_out })
     }
 }
 
@@ -119,22 +136,22 @@ pub(super) fn is_copy(path: &Path, file: &SharedFile) -> bool {
 }
 
 /// The content of a file, as it comes from the node. Reading blocks, and fails if the content is cut off. Only
-/// [`Content::save_to`] takes the pieces in any order.
-struct Content {
+/// [`PieceReader::save_to`] takes the pieces in any order.
+struct PieceReader {
     pieces: mpsc::Receiver<Piece>,
     piece: Cursor<Vec<u8>>,
     /// How many bytes are still to come.
     left: u64,
 }
 
-impl Content {
+impl PieceReader {
     fn next(&mut self) -> io::Result<Option<Piece>> {
         if self.left == 0 {
             return Ok(None);
         }
-        let piece = self.pieces.blocking_recv().ok_or_else(|| io::Error::other("the transfer has ended"))?;
-        self.left = self.left.saturating_sub(piece.1.len() as u64);
-        Ok(Some(piece))
+        let (offset, bytes) = self.pieces.blocking_recv().ok_or_else(|| io::Error::other("the transfer has ended"))?;
+        self.left = self.left.saturating_sub(bytes.len() as u64);
+        Ok(Some((offset, bytes)))
     }
 
     fn copy_to(&mut self, to: &mut impl Write) -> io::Result<()> {
@@ -157,10 +174,11 @@ impl Content {
     }
 }
 
-impl Read for Content {
+impl Read for PieceReader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if self.piece.position() == self.piece.get_ref().len() as u64 {
-            self.piece = Cursor::new(self.next()?.unwrap_or_default().1);
+            let (_, bytes) = self.next()?.unwrap_or_default();
+            self.piece = Cursor::new(bytes);
         }
         self.piece.read(buffer)
     }
@@ -175,7 +193,7 @@ pub(super) async fn get(
     mode: Mode,
     patient_until: Instant,
     progress: impl FnMut(Progress) -> Result<(), Problem>,
-) -> Result<Saved, Problem> {
+) -> Result<SavedFile, Problem> {
     // A folder that cannot be written to is an error before the fetch, which may take hours.
     target.check().await?;
     let mut pieces = Pieces::new(room, file, patient_until, progress);
@@ -196,35 +214,43 @@ async fn save(
     file: &SharedFile,
     target: &Target,
     mode: Mode,
-) -> Result<Saved, Stop> {
-    // It stays here, since the program may end without waiting for the thread that writes.
+) -> Result<SavedFile, Stop> {
+    // This task owns the folder, since the program may end without waiting for the thread that writes.
     let part = in_target(target, Target::begin).await?;
     let (sender, receiver) = mpsc::channel(2);
-    let (writer, copy, to) = (part.as_ref().map(Part::writer), file.clone(), target.clone());
-    let mut content = Content { pieces: receiver, piece: Cursor::default(), left: file.size };
+    let writer = part.as_ref().map(PartFolder::writer);
+    let copy = file.clone();
+    let to = target.clone();
+    let mut content = PieceReader { pieces: receiver, piece: Cursor::default(), left: file.size };
     let writing = blocking(move || {
-        let (name, extracts) = (&copy.name, mode == Mode::Extract);
         let written = match writer {
             Some(writer) => to.write(&writer, content, &copy, mode),
-            None => content.copy_to(&mut io::stdout()).map(|()| Saved::default()),
+            None => content.copy_to(&mut io::stdout()).map(|()| SavedFile::default()),
         };
-        written.map_err(|error| match error.kind() {
-            ErrorKind::InvalidData if extracts => Problem::new(
-                "unreadable",
-                format!("{name} is not unpacked: {error}; without --extract it is saved as it is"),
-            ),
-            _ if extracts => {
-                Problem::new("unwritable", format!("{name} cannot be unpacked into {}: {error}", to.path().display()))
-            }
-            _ => unwritable(to.path())(error),
-        })
+        written.map_err(|error| write_problem(error, &copy.name, &to, mode))
     });
     let saved = tokio::try_join!(writing.map_err(Stop::Failed), Box::pin(pieces.send(sender)));
     blocking(move || {
-        part.iter().for_each(Part::remove);
+        if let Some(part) = &part {
+            part.remove();
+        }
         Ok(saved.map(|(saved, ())| saved))
     })
     .await?
+}
+
+fn write_problem(error: io::Error, name: &str, to: &Target, mode: Mode) -> Problem {
+    let extracts = mode == Mode::Extract;
+    match error.kind() {
+        ErrorKind::InvalidData if extracts => Problem::new(
+            "unreadable",
+            format!("{name} is not unpacked: {error}; without --extract it is saved as it is"),
+        ),
+        _ if extracts => {
+            Problem::new("unwritable", format!("{name} cannot be unpacked into {}: {error}", to.path().display()))
+        }
+        _ => unwritable(to.path())(error),
+    }
 }
 
 async fn in_target<T: Send + 'static>(

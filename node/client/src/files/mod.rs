@@ -68,7 +68,9 @@ pub async fn list(room: &Room, newest: usize) -> Result<FileReport, Problem> {
 pub fn some(mut names: Vec<String>, most: usize) -> String {
     let more = names.len().saturating_sub(most);
     names.truncate(most);
-    names.extend((more > 0).then(|| format!("and {more} more")));
+    if more > 0 {
+        names.push(format!("and {more} more"));
+    }
     if names.is_empty() { "none".to_owned() } else { names.join(", ") }
 }
 

@@ -1,6 +1,6 @@
 //! The hidden folder in which a file, or an unpacked archive, grows. Everything here blocks.
 //!
-//! The invariant: it gets its name only when it is whole, and replaces nothing. Once the [`Part`] is dropped, the folder is
+//! The invariant: it gets its name only when it is whole, and replaces nothing. Once the [`PartFolder`] is dropped, the folder is
 //! removed, even if another thread still writes. That alone does not block. What a killed program has left is removed by
 //! the next one that saves something there.
 
@@ -26,19 +26,24 @@ static SWEPT: Mutex<Option<PathBuf>> = Mutex::new(None);
 static REMOVING: Mutex<Vec<JoinHandle<()>>> = Mutex::new(Vec::new());
 
 /// Removes the folder when it is dropped.
-pub(super) struct Part(Writer);
+pub(super) struct PartFolder {
+    writer: Writer,
+}
 
 /// Creates things in the folder, as long as that exists.
 #[derive(Clone)]
-pub(super) struct Writer(Arc<Mutex<Option<Locked>>>);
+pub(super) struct Writer {
+    /// `None` once the folder is removed.
+    folder: Arc<Mutex<Option<LockedFolder>>>,
+}
 
 /// The lock is closed first, because some file systems keep an open file.
-struct Locked {
+struct LockedFolder {
     _lock: File,
     folder: TempDir,
 }
 
-impl Part {
+impl PartFolder {
     pub(super) fn create(target: &Path) -> io::Result<Self> {
         let swept = SWEPT.lock().unwrap_or_else(PoisonError::into_inner).replace(target.to_owned());
         if swept.as_deref() != Some(target) {
@@ -49,21 +54,23 @@ impl Part {
         if lock.try_lock().is_ok() {
             lock.write_all(b"\n")?;
         }
-        Ok(Self(Writer(Arc::new(Mutex::new(Some(Locked { _lock: lock, folder }))))))
+        let locked = LockedFolder { _lock: lock, folder };
+        let writer = Writer { folder: Arc::new(Mutex::new(Some(locked))) };
+        Ok(Self { writer })
     }
 
     pub(super) fn writer(&self) -> Writer {
-        self.0.clone()
+        self.writer.clone()
     }
 
     pub(super) fn remove(&self) {
-        self.0.remove();
+        self.writer.remove();
     }
 }
 
-impl Drop for Part {
+impl Drop for PartFolder {
     fn drop(&mut self) {
-        if self.0.0.try_lock().is_ok_and(|folder| folder.is_none()) {
+        if self.writer.folder.try_lock().is_ok_and(|folder| folder.is_none()) {
             return;
         }
         // It may have a million files, and this may be the thread that draws the screen.
@@ -79,15 +86,21 @@ impl Drop for Part {
 fn remove_abandoned(target: &Path) {
     for entry in fs::read_dir(target).into_iter().flatten().flatten() {
         let is_part = entry.file_name().to_str().is_some_and(|name| name.starts_with(PREFIX) && name.ends_with(SUFFIX));
-        let (part, lock) = (entry.path(), entry.path().join(LOCK));
-        if is_part
-            && lock.symlink_metadata().is_ok_and(|lock| lock.is_file() && lock.len() > 0)
-            && File::options().write(true).open(&lock).is_ok_and(|lock| lock.try_lock().is_ok())
-            && let Err(error) = fs::remove_dir_all(&part)
-        {
+        let part = entry.path();
+        let lock = entry.path().join(LOCK);
+        let was_locked = is_part && lock.symlink_metadata().is_ok_and(|lock| lock.is_file() && lock.len() > 0);
+        if !was_locked || !can_lock(&lock) {
+            continue;
+        }
+        if let Err(error) = fs::remove_dir_all(&part) {
             tracing::warn!(path = %part.display(), %error, "an unfinished download cannot be removed");
         }
     }
+}
+
+fn can_lock(path: &Path) -> bool {
+    let Ok(file) = File::options().write(true).open(path) else { return false };
+    file.try_lock().is_ok()
 }
 
 /// Waits until the folders of all dropped parts are gone.
@@ -101,13 +114,14 @@ pub fn wait_removed() {
 
 impl Writer {
     fn remove(&self) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).take();
+        self.folder.lock().unwrap_or_else(PoisonError::into_inner).take();
     }
 
     /// Runs a short step on the folder, which is not removed meanwhile.
     pub(super) fn with<T>(&self, step: impl FnOnce(&Path) -> io::Result<T>) -> io::Result<T> {
-        let folder = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        step(folder.as_ref().ok_or_else(|| io::Error::other("the transfer has ended"))?.folder.path())
+        let folder = self.folder.lock().unwrap_or_else(PoisonError::into_inner);
+        let locked = folder.as_ref().ok_or_else(|| io::Error::other("the transfer has ended"))?;
+        step(locked.folder.path())
     }
 
     /// Creates a file at a path within the folder. It is marked as a download, and is not executable.
@@ -137,10 +151,15 @@ impl Writer {
             }
             // Unlike a rename, a link fails if the name was taken meanwhile. Where there are no hard links, an empty file
             // reserves the name.
-            fs::hard_link(from, to).or_else(|_| {
-                File::create_new(to)?;
-                fs::rename(from, to).or_else(|error| fs::remove_file(to).and(Err(error)))
-            })
+            if fs::hard_link(from, to).is_ok() {
+                return Ok(());
+            }
+            File::create_new(to)?;
+            let renamed = fs::rename(from, to);
+            if renamed.is_err() {
+                fs::remove_file(to)?;
+            }
+            renamed
         })
     }
 }
@@ -169,10 +188,14 @@ fn mark(path: &Path) {
 }
 
 /// Calls `create` with a name, and then with numbered ones for as long as they are taken.
-pub(super) fn with_free_name<T>(name: &str, create: impl FnMut(String) -> io::Result<T>) -> io::Result<T> {
-    let is_taken =
-        |result: &io::Result<T>| result.as_ref().is_err_and(|error| error.kind() == ErrorKind::AlreadyExists);
-    numbered(name).map(create).find(|result| !is_taken(result)).unwrap_or(Err(ErrorKind::AlreadyExists.into()))
+pub(super) fn with_free_name<T>(name: &str, mut create: impl FnMut(String) -> io::Result<T>) -> io::Result<T> {
+    for candidate in numbered(name) {
+        match create(candidate) {
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
+            result => return result,
+        }
+    }
+    Err(ErrorKind::AlreadyExists.into())
 }
 
 /// Returns a name, and then the same with a number before the extension: `a (1).tar.gz`.
@@ -187,8 +210,9 @@ mod tests {
 
     #[test]
     fn only_abandoned_parts_are_removed() {
-        let (target, elsewhere) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let running = Part::create(target.path()).unwrap();
+        let target = tempfile::tempdir().unwrap();
+        let elsewhere = tempfile::tempdir().unwrap();
+        let running = PartFolder::create(target.path()).unwrap();
         let (content, _) = running.writer().file(Path::new("content"), 0o666).unwrap();
         let [killed, released] =
             ["killed", "released"].map(|name| target.path().join(format!("{PREFIX}{name}{SUFFIX}")));
@@ -198,7 +222,7 @@ mod tests {
         }
         fs::write(killed.join(LOCK), "\n").unwrap();
         for folder in [&elsewhere, &target] {
-            Part::create(folder.path()).unwrap().remove();
+            PartFolder::create(folder.path()).unwrap().remove();
         }
         assert_eq!([content, killed, released].map(|path| path.exists()), [true, false, true]);
         running.remove();

@@ -13,7 +13,7 @@ const COMPLETIONS: usize = 200;
 
 /// The argument of `/share`.
 #[derive(Debug, Default)]
-pub(super) struct Split {
+pub(super) struct ShareArguments {
     pub(super) paths: Vec<PathBuf>,
     pub(super) caption: String,
     pub(super) filter: Filter,
@@ -28,18 +28,14 @@ pub(super) struct Split {
 /// A path with spaces needs no quotes if it exists. A folder is never guessed: it is the only path and has no caption, or
 /// it stands in quotes. Relative paths and patterns after the first path count if `--` follows them, or if the first
 /// is a pattern and there is no caption: otherwise they may be the first words of the caption.
-pub(super) fn split(text: &str) -> Result<Split, Problem> {
-    let mut split = Split::default();
+pub(super) fn split(text: &str) -> Result<ShareArguments, Problem> {
+    let mut split = ShareArguments::default();
     let text = options(text, &mut split.filter)?;
     if text.is_empty() {
         return Err(Problem::new("usage", "/share needs a path"));
     }
-    let literal = prefixes(text).map(|(path, rest)| (expand(path), rest)).find(|(path, _)| path.exists());
-    let matched = || prefixes(text).map(|(path, rest)| (expand(path), rest)).find(|(path, _)| matches_files(path));
-    let readings = || prefixes(text).map(|(path, rest)| (expand(path), rest)).chain([word(text)]);
-    let alike = || readings().find_map(|(path, rest)| Some((pattern::lookalike(&path)?, rest)));
-    let (first, rest) =
-        literal.or_else(matched).or_else(|| (!word(text).0.exists()).then(alike)?).unwrap_or_else(|| word(text));
+
+    let (first, rest) = first_path(text);
     let mut rest = options(rest, &mut split.filter)?;
     if first.is_dir() && !rest.is_empty() && !is_quoted(text) {
         let why = format!(
@@ -50,9 +46,13 @@ pub(super) fn split(text: &str) -> Result<Split, Problem> {
     }
     split.paths = selection::expand(first.clone())?;
     split.has_pattern = split.paths != [first];
-    let (mut guessed, mut caption, is_list) = (Vec::new(), rest, split.has_pattern);
+
+    let mut guessed = Vec::new();
+    let mut caption = rest;
+    let is_list = split.has_pattern;
     while let Some((paths, after)) = further(rest) {
-        let is_named = is_list || paths == [word(rest).0];
+        let (typed, _) = word(rest);
+        let is_named = is_list || paths == [typed];
         let is_certain = is_named && guessed.is_empty() && paths.iter().all(|path| path.is_absolute());
         rest = options(after, &mut split.filter)?;
         guessed.extend(paths);
@@ -61,23 +61,51 @@ pub(super) fn split(text: &str) -> Result<Split, Problem> {
             caption = rest;
         }
     }
-    if let Some(option) = stray_option(rest).filter(|_| !rest.starts_with("-- ")) {
+
+    if !rest.starts_with("-- ")
+        && let Some(option) = stray_option(rest)
+    {
         let hint =
             "--exclude and --skip-unreadable stand before the caption, and -- before a caption that has an option";
         return Err(Problem::new("usage", format!("{option} is not understood here, so nothing was shared: {hint}")));
     }
     let is_several = is_list || !guessed.is_empty();
-    match rest.strip_prefix("-- ").or((rest == "--" || rest.is_empty() && is_list).then_some("")) {
-        Some(after) if is_several || further(after).is_some() || stray_option(after).is_some() => {
-            split.paths.append(&mut guessed);
-            caption = after;
-        }
-        _ if split.has_pattern && word(rest).0.to_string_lossy().contains("*.") => {
-            return Err(selection::no_match(&word(rest).0));
-        }
-        _ => split.doubt = (!guessed.is_empty()).then(|| (guessed, rest.to_owned())),
+    let has_no_caption = rest == "--" || (rest.is_empty() && is_list);
+    let after_separator = if has_no_caption { Some("") } else { rest.strip_prefix("-- ") };
+    let (next_word, _) = word(rest);
+    if let Some(after) = after_separator
+        && (is_several || further(after).is_some() || stray_option(after).is_some())
+    {
+        split.paths.append(&mut guessed);
+        caption = after;
+    } else if split.has_pattern && next_word.to_string_lossy().contains("*.") {
+        return Err(selection::no_match(&next_word));
+    } else if !guessed.is_empty() {
+        split.doubt = Some((guessed, rest.to_owned()));
     }
-    Ok(Split { caption: caption.trim().to_owned(), ..split })
+    Ok(ShareArguments { caption: caption.trim().to_owned(), ..split })
+}
+
+/// Reads the path with which a text begins, and returns the rest. Prefers a path that exists, then a pattern that
+/// matches files, and then a file whose name only looks the same.
+fn first_path(text: &str) -> (PathBuf, &str) {
+    let readings = || prefixes(text).map(|(path, rest)| (expand(path), rest));
+    if let Some(literal) = readings().find(|(path, _)| path.exists()) {
+        return literal;
+    }
+    if let Some(matched) = readings().find(|(path, _)| matches_files(path)) {
+        return matched;
+    }
+
+    let (first_word, after_word) = word(text);
+    if !first_word.exists() {
+        for (path, rest) in readings().chain([word(text)]) {
+            if let Some(lookalike) = pattern::lookalike(&path) {
+                return (lookalike, rest);
+            }
+        }
+    }
+    (first_word, after_word)
 }
 
 /// Finds a word of a caption that is rather a mistyped or misplaced option.
@@ -90,11 +118,13 @@ fn stray_option(caption: &str) -> Option<&str> {
 fn further(text: &str) -> Option<(Vec<PathBuf>, &str)> {
     let (path, after) = word(text);
     if path.exists() {
-        return (!path.is_dir() || path.is_absolute() && is_quoted(text)).then(|| (vec![path], after));
+        let is_meant = !path.is_dir() || (path.is_absolute() && is_quoted(text));
+        return if is_meant { Some((vec![path], after)) } else { None };
     }
     // In a caption, `*this*` is emphasis, and `why?` a question.
     let is_pattern = path.extension().is_some() || path.components().count() > 1;
-    Some((pattern::files(&path), after)).filter(|(paths, _)| is_pattern && !paths.is_empty())
+    let paths = pattern::files(&path);
+    if is_pattern && !paths.is_empty() { Some((paths, after)) } else { None }
 }
 
 fn matches_files(path: &Path) -> bool {
@@ -137,7 +167,8 @@ fn is_quoted(text: &str) -> bool {
 
 /// Whether a text begins with a path that cannot be the name of a shared file: `/a`, `~/a`, `./a` or `..`.
 pub fn is_place(text: &str) -> bool {
-    word(text).0.components().next().is_some_and(|first| !matches!(first, Component::Normal(_)))
+    let (path, _) = word(text);
+    path.components().next().is_some_and(|first| !matches!(first, Component::Normal(_)))
 }
 
 /// Whether a text looks like the path of a dropped file.
@@ -150,13 +181,16 @@ pub fn is_dropped(text: &str) -> bool {
 pub fn complete(typed: &str) -> Vec<String> {
     let (folder, start) = typed.split_at(typed.rfind(std::path::is_separator).map_or(0, |at| at + 1));
     let entries = std::fs::read_dir(if folder.is_empty() { ".".into() } else { expand(folder) });
-    let fitting = entries.into_iter().flatten().flatten().filter_map(|entry| {
-        let name = entry.file_name().into_string().ok()?;
+    let mut paths = Vec::new();
+    for entry in entries.into_iter().flatten().flatten() {
+        let Ok(name) = entry.file_name().into_string() else { continue };
         let is_hidden = name.starts_with('.') && start.is_empty();
         let fits = fold(&name).starts_with(&fold(start)) && !name.contains(char::is_control);
-        (fits && !is_hidden).then(|| format!("{folder}{name}{}", if entry.path().is_dir() { "/" } else { "" }))
-    });
-    let mut paths: Vec<String> = fitting.collect();
+        if fits && !is_hidden {
+            let slash = if entry.path().is_dir() { "/" } else { "" };
+            paths.push(format!("{folder}{name}{slash}"));
+        }
+    }
     paths.sort();
     paths.truncate(COMPLETIONS);
     paths
@@ -174,7 +208,9 @@ pub(super) fn word(text: &str) -> (PathBuf, &str) {
 }
 
 pub(super) fn raw_word(text: &str) -> (String, &str) {
-    let (mut chars, mut word, mut quote) = (text.trim_start().chars(), String::new(), None);
+    let mut chars = text.trim_start().chars();
+    let mut word = String::new();
+    let mut quote = None;
     while let Some(c) = chars.next() {
         match (c, quote) {
             ('\'' | '"', None) => quote = Some(c),
@@ -189,7 +225,12 @@ pub(super) fn raw_word(text: &str) -> (String, &str) {
 
 pub(super) fn expand(word: &str) -> PathBuf {
     let Some(url) = word.strip_prefix("file://") else { return in_home(word.as_ref()).unwrap_or(word.into()) };
-    let mut parts = url.strip_prefix(if cfg!(windows) { "/" } else { "localhost" }).unwrap_or(url).split('%');
+    let before_path = if cfg!(windows) { "/" } else { "localhost" };
+    percent_decoded(url.strip_prefix(before_path).unwrap_or(url))
+}
+
+fn percent_decoded(path: &str) -> PathBuf {
+    let mut parts = path.split('%');
     let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
     for part in parts {
         let escape = part.split_at_checked(2).and_then(|(hex, rest)| Some((u8::from_str_radix(hex, 16).ok()?, rest)));
@@ -213,7 +254,8 @@ mod tests {
     #[test]
     fn folder_is_never_guessed() {
         let folder = tempfile::tempdir().unwrap();
-        let (at, file) = (folder.path().display(), folder.path().join("a"));
+        let at = folder.path().display();
+        let file = folder.path().join("a");
         std::fs::write(&file, "").unwrap();
         for text in [format!("{at} howto.pfd"), format!("{at}/ a"), format!("{at} {at}/a")] {
             assert!(super::split(&text).is_err(), "{text}");
@@ -229,7 +271,9 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let at = folder.path().display();
         let [one, two] = ["Bob's 写真.png", "b"].map(|name| folder.path().join(name));
-        [&one, &two].iter().for_each(|path| std::fs::write(path, "").unwrap());
+        for path in [&one, &two] {
+            std::fs::write(path, "").unwrap();
+        }
         for form in [
             format!("{at}/Bob's 写真.png"),
             format!(r"{at}/Bob\'s\ 写真.png"),

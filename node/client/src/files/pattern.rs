@@ -20,7 +20,8 @@ impl Pattern {
 
     /// Returns the pattern that a word is, if it has a wildcard.
     pub(super) fn in_word(word: &str) -> Option<Self> {
-        word.contains(['*', '?', '[']).then(|| Self::new(word)).flatten()
+        let has_wildcard = word.contains(['*', '?', '[']);
+        if has_wildcard { Self::new(word) } else { None }
     }
 
     /// The same for the user's own files, where case matters as it does to the system.
@@ -34,7 +35,8 @@ impl Pattern {
 
     pub(super) fn matches(&self, name: &str) -> bool {
         let options = glob::MatchOptions { require_literal_separator: true, ..glob::MatchOptions::new() };
-        self.glob.matches_with(&if self.ignores_case { fold(name) } else { as_typed(name) }, options)
+        let name = if self.ignores_case { fold(name) } else { as_typed(name) };
+        self.glob.matches_with(&name, options)
     }
 }
 
@@ -54,12 +56,14 @@ fn as_typed(name: &str) -> String {
     name.chars().filter_map(key).nfc().collect()
 }
 
-/// Returns the one file whose name looks like that of a path to nothing. Blocks.
+/// For a path that does not exist, returns the only file whose name looks the same. Blocks.
 pub(super) fn lookalike(path: &Path) -> Option<PathBuf> {
     let typed = as_typed(path.file_name()?.to_str()?);
     let names = fs::read_dir(Path::new(".").join(path.parent()?)).ok()?.flatten().map(|entry| entry.file_name());
     let mut alike = names.filter(|name| name.to_str().is_some_and(|name| as_typed(name) == typed));
-    Some(path.with_file_name(alike.next()?)).filter(|found| alike.next().is_none() && found.is_file())
+    let found = path.with_file_name(alike.next()?);
+    let is_unique = alike.next().is_none();
+    if is_unique && found.is_file() { Some(found) } else { None }
 }
 
 /// Returns the files that a path with wildcards stands for, by name. As in a shell, a hidden name needs its dot. Folders

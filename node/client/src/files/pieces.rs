@@ -45,7 +45,7 @@ impl From<Problem> for Stop {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Fetch {
+enum FetchStage {
     Stalled,
     GoesOn,
     EndsSoon,
@@ -58,13 +58,13 @@ pub(super) struct Pieces<'a, P> {
     /// Before this, the file is not reported to have no holder.
     patient_until: Instant,
     progress: P,
-    fetch: Fetch,
+    fetch: FetchStage,
     copy: Option<Arc<CopyReader>>,
 }
 
 impl<'a, P: FnMut(Progress) -> Result<(), Problem>> Pieces<'a, P> {
     pub(super) fn new(room: &'a Room, file: &'a SharedFile, patient_until: Instant, progress: P) -> Self {
-        Self { room, file, patient_until, progress, fetch: Fetch::Stalled, copy: None }
+        Self { room, file, patient_until, progress, fetch: FetchStage::Stalled, copy: None }
     }
 
     /// Waits until the node holds the file. If the pieces may come `in_any_order`, waits only until it soon will.
@@ -72,8 +72,8 @@ impl<'a, P: FnMut(Progress) -> Result<(), Problem>> Pieces<'a, P> {
         self.room.fetch_file(self.file.key).await?;
         loop {
             match self.follow_fetch().await? {
-                Fetch::Held => return Ok(()),
-                Fetch::EndsSoon if in_any_order && self.file.size >= LARGE => return Ok(()),
+                FetchStage::Held => return Ok(()),
+                FetchStage::EndsSoon if in_any_order && self.file.size >= LARGE => return Ok(()),
                 _ => sleep(POLL_INTERVAL).await,
             }
         }
@@ -82,14 +82,15 @@ impl<'a, P: FnMut(Progress) -> Result<(), Problem>> Pieces<'a, P> {
     /// Sends each piece once, after [`Self::fetch`]. The last one is sent only when the node holds all. Ends early if the
     /// receiver has failed, or has reached the end of an archive.
     pub(super) async fn send(&mut self, to: mpsc::Sender<Piece>) -> Result<(), Stop> {
-        let (mut sent, until) = (BTreeSet::new(), Instant::now() + Duration::from_secs(6 * HEAD_START));
-        while self.fetch != Fetch::Held && !to.is_closed() {
+        let mut sent = BTreeSet::new();
+        let until = Instant::now() + Duration::from_secs(6 * HEAD_START);
+        while self.fetch != FetchStage::Held && !to.is_closed() {
             if self.send_arrived(&to, &mut sent).await < ROUND {
                 sleep(POLL_INTERVAL).await;
             }
             match self.follow_fetch().await? {
-                Fetch::Stalled => return Err(Stop::Stalled),
-                Fetch::GoesOn if Instant::now() > until => return Err(Stop::Stalled),
+                FetchStage::Stalled => return Err(Stop::Stalled),
+                FetchStage::GoesOn if Instant::now() > until => return Err(Stop::Stalled),
                 _ => {}
             }
         }
@@ -115,18 +116,20 @@ impl<'a, P: FnMut(Progress) -> Result<(), Problem>> Pieces<'a, P> {
     }
 
     async fn state(&mut self) -> Result<FileState, Problem> {
-        Ok(self.room.files_among(vec![self.file.key]).await?.pop().ok_or(FileError::Unknown)?.state)
+        let mut statuses = self.room.files_among(vec![self.file.key]).await?;
+        let status = statuses.pop().ok_or(FileError::Unknown)?;
+        Ok(status.state)
     }
 
     /// Asks how far the fetch has come, and reports that.
-    async fn follow_fetch(&mut self) -> Result<Fetch, Problem> {
+    async fn follow_fetch(&mut self) -> Result<FetchStage, Problem> {
         let state = self.state().await?;
         let left = |done| self.file.size.saturating_sub(done);
         self.fetch = match state {
-            FileState::Held => Fetch::Held,
-            FileState::Fetching { done, rate } if left(done) < rate.saturating_mul(HEAD_START) => Fetch::EndsSoon,
-            FileState::Fetching { .. } => Fetch::GoesOn,
-            _ => Fetch::Stalled,
+            FileState::Held => FetchStage::Held,
+            FileState::Fetching { done, rate } if left(done) < rate.saturating_mul(HEAD_START) => FetchStage::EndsSoon,
+            FileState::Fetching { .. } => FetchStage::GoesOn,
+            _ => FetchStage::Stalled,
         };
         match state {
             FileState::Held => {}
@@ -162,12 +165,24 @@ impl<'a, P: FnMut(Progress) -> Result<(), Problem>> Pieces<'a, P> {
     /// Asks the node for its copy, and opens that unless it is open.
     async fn open_copy(&mut self) -> Option<CopyOnDisk> {
         let asked = self.room.file_on_disk(self.file.key).await;
-        let copy = asked.inspect_err(|problem| tracing::debug!(%problem, "the node does not name its copy")).ok()??;
+        let copy = match asked {
+            Ok(copy) => copy?,
+            Err(problem) => {
+                tracing::debug!(%problem, "the node does not name its copy");
+                return None;
+            }
+        };
         if self.copy.is_none() {
-            let (path, file) = (copy.path.clone(), self.file.clone());
+            let path = copy.path.clone();
+            let file = self.file.clone();
             let opened = blocking(move || Ok(CopyReader::open(&path, &file))).await.ok()?;
-            let opened = opened.inspect_err(|error| tracing::debug!(%error, "the node's copy cannot be opened"));
-            self.copy = Some(Arc::new(opened.ok()?));
+            match opened {
+                Ok(reader) => self.copy = Some(Arc::new(reader)),
+                Err(error) => {
+                    tracing::debug!(%error, "the node's copy cannot be opened");
+                    return None;
+                }
+            }
         }
         Some(copy)
     }

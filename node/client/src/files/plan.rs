@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use distchat_node::ByteSize;
 
 use super::exclusion::Exclusion;
-use super::paths::{self, Split};
+use super::paths::{self, ShareArguments};
 use super::selection::Filter;
 use super::source::Source;
 use super::{Action, some};
@@ -44,7 +44,7 @@ impl Plan {
     /// Reads the argument of `/share`. If the user is asked first, the plan may go further than what they have clearly
     /// said. A person who cannot be asked is stopped instead, and a script is told. Blocks.
     pub(super) fn read(text: &str, asks: bool, is_typed: bool) -> Result<(Self, Warnings), Problem> {
-        let Split { mut paths, mut caption, mut filter, has_pattern, doubt } = paths::split(text)?;
+        let ShareArguments { mut paths, mut caption, mut filter, has_pattern, doubt } = paths::split(text)?;
         let mut warnings = Warnings::default();
         match doubt {
             Some((more, rest)) if asks => {
@@ -64,17 +64,20 @@ impl Plan {
             )),
             None => {}
         }
-        let mut seen = BTreeSet::new();
-        paths.retain(|path| seen.insert(path.clone()));
-        let (sources, notes) =
-            Filter { skips_unreadable: filter.skips_unreadable || asks, ..filter.clone() }.select(&paths)?;
+
+        let paths = without_duplicates(paths);
+        // A user who is asked can choose to share the readable files only.
+        let skips_unreadable = filter.skips_unreadable || asks;
+        let (sources, notes) = Filter { skips_unreadable, ..filter.clone() }.select(&paths)?;
         filter.check_used(&notes)?;
         filter.skips_unreadable |= !notes.unreadable.is_empty();
         if paths.len() > 1 || has_pattern {
             let size = ByteSize(sources.iter().map(|source| source.content_size).sum());
             let names = some(sources.iter().map(|source| source.name.clone()).collect(), LISTED);
             warnings.lines.push(format!("{}, {size}: {names}", count(sources.len() as u64, "file")));
-            warnings.lines.extend((!caption.is_empty()).then(|| format!("the caption: {caption}")));
+            if !caption.is_empty() {
+                warnings.lines.push(format!("the caption: {caption}"));
+            }
         }
         warnings.look_into(&sources)?;
         warnings.lines.extend(notes.notices());
@@ -90,7 +93,8 @@ impl Plan {
 
     pub(super) async fn question(self, warnings: Warnings, room: &Room) -> Result<Question, Problem> {
         let others = room.members(MEMBERS).await?.into_iter().filter(|member| !member.own);
-        let (readers, now) = (audience(room.name()), some(others.map(|member| member.nick).collect(), NAMED));
+        let readers = audience(room.name());
+        let now = some(others.map(|member| member.nick).collect(), NAMED);
         let text = format!("{}\n\nIt goes to {readers}.\nOthers there so far: {now}", warnings.lines.join("\n"));
         let verb = if self.filter.skips_unreadable { "share the rest" } else { "share" };
         let mut answers = vec![(verb.to_owned(), self.clone())];
@@ -102,33 +106,51 @@ impl Plan {
             ];
         }
         if warnings.has_hidden {
-            let without = |(label, mut plan): (String, Self)| {
+            for (label, mut plan) in answers.clone() {
                 plan.filter.excluded.push(Exclusion::hidden());
-                (format!("{label}, but no hidden files"), plan)
-            };
-            answers.extend(answers.clone().into_iter().map(without));
+                answers.push((format!("{label}, but no hidden files"), plan));
+            }
         }
-        let add = |question: Question, (label, plan): (String, Self)| {
-            question.answer(label, Command::File(Action::Send(plan)))
-        };
-        Ok(answers.into_iter().fold(Question::new("share", text).about(room.name()), add))
+
+        let mut question = Question::new("share", text).about(room.name());
+        for (label, plan) in answers {
+            question = question.answer(label, Command::File(Action::Send(plan)));
+        }
+        Ok(question)
     }
+}
+
+fn without_duplicates(paths: Vec<PathBuf>) -> Vec<PathBuf> {
+    let mut seen = BTreeSet::new();
+    let mut unique = Vec::new();
+    for path in paths {
+        let is_new = seen.insert(path.clone());
+        if is_new {
+            unique.push(path);
+        }
+    }
+    unique
 }
 
 impl Warnings {
     /// Describes the folders, and the photos with a position. Blocks.
     fn look_into(&mut self, sources: &[Source]) -> Result<(), Problem> {
-        let (mut photos, mut unchecked) = (Vec::new(), Vec::new());
+        let mut photos = Vec::new();
+        let mut unchecked = Vec::new();
         for source in sources {
-            let (at, positions) = (source.path.as_deref().unwrap_or(Path::new("")), source.positions()?);
+            let at = source.path.as_deref().unwrap_or(Path::new(""));
+            let positions = source.positions()?;
             unchecked.extend(positions.unchecked);
             let positions = positions.removable;
             if source.is_folder {
                 let files = source.files.iter().map(|file| file.strip_prefix(at).unwrap_or(file).display().to_string());
-                let (count, size) = (count(source.files.len() as u64, "file"), ByteSize(source.content_size));
+                let count = count(source.files.len() as u64, "file");
+                let size = ByteSize(source.content_size);
                 let files = some(files.collect(), NAMED);
                 self.lines.push(format!("the folder {} has {count}, {size}: {files}", at.display()));
-                self.lines.extend((positions > 0).then(|| format!("photos in it with a GPS position: {positions}")));
+                if positions > 0 {
+                    self.lines.push(format!("photos in it with a GPS position: {positions}"));
+                }
             } else if positions > 0 {
                 photos.push(at.display().to_string());
             }

@@ -54,27 +54,36 @@ impl FileReport {
     }
 
     pub fn json(&self) -> Value {
-        let (event, room, object, more) = match self {
-            Self::Arrived { room, file } => ("file", room, object(file), json!({})),
-            Self::Transfer { room, status } => ("transfer", room, object(&status.file), json!(status.state)),
-            Self::Shared { room, file } => ("shared", room, object(file), json!({})),
-            Self::Holders { room, file, holders } => ("holders", room, object(file), json!({"holders": holders})),
-            Self::NoHolder { room, file } => ("no_holder", room, object(file), json!({})),
-            Self::Saved { room, file, path } => ("saved", room, object(file), json!({"path": path.to_string_lossy()})),
+        match self {
+            Self::Arrived { room, file } => file_event("file", room, file, json!({})),
+            Self::Transfer { room, status } => file_event("transfer", room, &status.file, json!(status.state)),
+            Self::Shared { room, file } => file_event("shared", room, file, json!({})),
+            Self::Holders { room, file, holders } => file_event("holders", room, file, json!({"holders": holders})),
+            Self::NoHolder { room, file } => file_event("no_holder", room, file, json!({})),
+            Self::Saved { room, file, path } => {
+                file_event("saved", room, file, json!({"path": path.to_string_lossy()}))
+            }
             Self::Present { room, file, path } => {
-                ("saved", room, object(file), json!({"path": path.to_string_lossy(), "existed": true}))
+                file_event("saved", room, file, json!({"path": path.to_string_lossy(), "existed": true}))
             }
             Self::List { room, files, .. } => {
-                let listed = |FileStatus { file, state, earlier, .. }: &FileStatus| {
-                    let earlier = earlier.as_ref().map_or(json!({}), |room| json!({"earlier": room}));
-                    merge([object(file), json!(state), earlier])
-                };
-                let files: Value = files.iter().map(listed).collect();
-                ("files", room, json!({"files": files}), json!({}))
+                let files: Value = files.iter().map(list_item).collect();
+                json!({"event": "files", "room": room, "files": files})
             }
-        };
-        merge([json!({"event": event, "room": room}), object, more])
+        }
     }
+}
+
+fn file_event(event: &str, room: &RoomName, file: &SharedFile, details: Value) -> Value {
+    merge([json!({"event": event, "room": room}), object(file), details])
+}
+
+fn list_item(status: &FileStatus) -> Value {
+    let earlier = match &status.earlier {
+        Some(room) => json!({"earlier": room}),
+        None => json!({}),
+    };
+    merge([object(&status.file), json!(status.state), earlier])
 }
 
 fn object(SharedFile { key, author, name, size, root, media_type, caption, .. }: &SharedFile) -> Value {
@@ -98,7 +107,9 @@ fn row(FileStatus { file, state, .. }: &FileStatus, nick: Option<&String>, clock
         FileState::Failed { code, .. } if code != "cancelled" => "failed".to_owned(),
         _ => "-".to_owned(),
     };
-    let (id, size, at) = (file.key.id.short(), ByteSize(file.size), file.key.time.millis());
+    let id = file.key.id.short();
+    let size = ByteSize(file.size);
+    let at = file.key.time.millis();
     let who = nick.map_or_else(|| file.author.short(), |nick| name(nick));
     let what = format!("{} <{who}> {}", visible(&file.name), visible_start(&file.caption, 200));
     format!("{id}  {}  {size:>6}  {state:<7}  {}", clock.date_time(at), what.trim_end())

@@ -21,14 +21,19 @@ const BACKUP: &[u8] = b"distchat-backup.json\0";
 /// Refuses a path that leads to a profile, or into one.
 pub(super) fn check_outside(path: &Path) -> Result<(), Problem> {
     // A pipe has no real path.
-    path.canonicalize().iter().flat_map(|real| real.ancestors()).try_for_each(check_no_profile)
+    let Ok(real) = path.canonicalize() else { return Ok(()) };
+    for folder in real.ancestors() {
+        check_no_profile(folder)?;
+    }
+    Ok(())
 }
 
 /// Refuses an upload that has the name and size of a key, or of a file of this profile. A browser does not tell the path.
 pub fn check_upload(profile: Option<&Path>, name: &str, size: u64) -> Result<(), Problem> {
     let mut files = profile.and_then(|profile| fs::read_dir(profile).ok()).into_iter().flatten().flatten();
-    let is_it = |file: fs::DirEntry| file.file_name() == name && file.metadata().is_ok_and(|file| file.len() == size);
-    if (name == "key" && KEY_SIZES.contains(&size)) || files.any(is_it) {
+    let is_same_file =
+        |file: fs::DirEntry| file.file_name() == name && file.metadata().is_ok_and(|file| file.len() == size);
+    if (name == "key" && KEY_SIZES.contains(&size)) || files.any(is_same_file) {
         return Err(Problem::new(
             "in-profile",
             format!("{name} is a file of a profile, with its key and its private rooms"),
@@ -40,8 +45,9 @@ pub fn check_upload(profile: Option<&Path>, name: &str, size: u64) -> Result<(),
 pub fn check_no_profile(folder: &Path) -> Result<(), Problem> {
     let has = |name| folder.join(name).is_file();
     let is_key = |file: Metadata| file.is_file() && KEY_SIZES.contains(&file.len());
-    let has_key = || fs::metadata(folder.join("key")).is_ok_and(is_key);
-    if !(has_key() && ["lock", "history.sqlite3", "account.cbor", "private.cbor"].into_iter().any(has)) {
+    let has_key = fs::metadata(folder.join("key")).is_ok_and(is_key);
+    let is_profile = has_key && ["lock", "history.sqlite3", "account.cbor", "private.cbor"].into_iter().any(has);
+    if !is_profile {
         return Ok(());
     }
     let why = format!(
@@ -55,7 +61,8 @@ pub fn check_no_profile(folder: &Path) -> Result<(), Problem> {
 /// Reads enough for [`check_start`].
 pub(super) fn read_start(from: impl Read) -> io::Result<Vec<u8>> {
     let mut start = Vec::new();
-    from.take(BACKUP.len() as u64).read_to_end(&mut start).map(|_| start)
+    from.take(BACKUP.len() as u64).read_to_end(&mut start)?;
+    Ok(start)
 }
 
 /// Refuses content that begins as a backup does.

@@ -22,17 +22,17 @@ pub struct Filter {
 }
 
 /// What a walk finds at a path.
-pub(super) enum Found {
+pub(super) enum WalkItem {
     Entry(Metadata),
     /// By these exclusions, as they were typed.
     Excluded(Vec<String>),
     Unreadable(io::Error),
 }
 
-/// The paths that the user may not expect to go, or to stay.
+/// The paths that the user may not expect to be shared, or to be left out.
 #[derive(Debug, Default)]
 pub struct Notes {
-    /// These do go.
+    /// Hidden files, which are shared.
     pub(super) hidden: Vec<String>,
     excluded: Vec<String>,
     pub(super) unreadable: Vec<String>,
@@ -47,31 +47,36 @@ impl Filter {
         Ok(Self { excluded, skips_unreadable })
     }
 
-    /// Returns [`Found::Excluded`], if that is so.
-    fn exclusion(&self, names: &Names<'_>) -> Option<Found> {
+    /// Returns [`WalkItem::Excluded`], if that is so.
+    fn exclusion(&self, names: &Names<'_>) -> Option<WalkItem> {
         let matching = self.excluded.iter().filter(|exclusion| exclusion.matches(names));
         let by: Vec<String> = matching.map(|exclusion| exclusion.typed.clone()).collect();
-        (!by.is_empty()).then_some(Found::Excluded(by))
+        if by.is_empty() { None } else { Some(WalkItem::Excluded(by)) }
     }
 
     /// Looks at all paths before any is shared, so that a problem with one shares nothing.
     pub fn select(&self, paths: &[PathBuf]) -> Result<(Vec<Source>, Notes), Problem> {
-        let (mut sources, mut notes) = (Vec::new(), Notes::default());
+        let mut sources = Vec::new();
+        let mut notes = Notes::default();
         for path in paths {
             // Of a single folder, the user means what is in it.
             let may_be_excluded = path.is_file() || paths.len() > 1 && path.is_dir() && path.file_name().is_some();
             let plain = path.components().as_path();
             let names = Names { path: plain, within: plain, real: &exclusion::real(path) };
-            if let Some(excluded) = self.exclusion(&names).filter(|_| may_be_excluded) {
+            if let Some(excluded) = self.exclusion(&names)
+                && may_be_excluded
+            {
                 notes.record("".as_ref(), path, &excluded);
                 continue;
             }
             secrets::check_outside(path)?;
-            if let Some(error) = path.is_file().then(|| File::open(path).err()).flatten() {
+            if path.is_file()
+                && let Err(error) = File::open(path)
+            {
                 if paths.len() == 1 {
                     return Err(unreadable(path)(error));
                 }
-                notes.record(path, path, &Found::Unreadable(error));
+                notes.record(path, path, &WalkItem::Unreadable(error));
             } else {
                 sources.push(Source::at(path.clone(), self, &mut notes)?);
             }
@@ -104,7 +109,7 @@ impl Filter {
     pub(super) fn walk(
         &self,
         folder: &Path,
-        visit: &mut impl FnMut(&Path, Found) -> Result<(), Problem>,
+        visit: &mut impl FnMut(&Path, WalkItem) -> Result<(), Problem>,
     ) -> Result<(), Problem> {
         self.walk_below(folder, folder, visit)
     }
@@ -113,7 +118,7 @@ impl Filter {
         &self,
         top: &Path,
         folder: &Path,
-        visit: &mut impl FnMut(&Path, Found) -> Result<(), Problem>,
+        visit: &mut impl FnMut(&Path, WalkItem) -> Result<(), Problem>,
     ) -> Result<(), Problem> {
         secrets::check_no_profile(folder)?;
         let real = folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
@@ -121,18 +126,19 @@ impl Filter {
         let mut paths: Vec<PathBuf> = paths.map_err(unreadable(folder))?;
         paths.sort();
         for path in paths {
-            let (within, name) = (path.strip_prefix(top).unwrap_or(&path), path.file_name().unwrap_or_default());
+            let within = path.strip_prefix(top).unwrap_or(&path);
+            let name = path.file_name().unwrap_or_default();
             if let Some(excluded) = self.exclusion(&Names { path: &path, within, real: &real.join(name) }) {
                 visit(&path, excluded)?;
                 continue;
             }
             match readable(&path) {
-                Err(error) => visit(&path, Found::Unreadable(error))?,
+                Err(error) => visit(&path, WalkItem::Unreadable(error))?,
                 Ok(metadata) if metadata.is_dir() => {
-                    visit(&path, Found::Entry(metadata))?;
+                    visit(&path, WalkItem::Entry(metadata))?;
                     self.walk_below(top, &path, visit)?;
                 }
-                Ok(metadata) if metadata.is_file() || metadata.is_symlink() => visit(&path, Found::Entry(metadata))?,
+                Ok(metadata) if metadata.is_file() || metadata.is_symlink() => visit(&path, WalkItem::Entry(metadata))?,
                 Ok(_) => {}
             }
         }
@@ -151,32 +157,39 @@ fn readable(path: &Path) -> io::Result<Metadata> {
 }
 
 impl Notes {
-    /// Records an entry of a folder, if it is worth a word.
-    pub(super) fn record(&mut self, folder: &Path, path: &Path, found: &Found) {
+    /// Records an entry of a folder, if the user should be told of it.
+    pub(super) fn record(&mut self, folder: &Path, path: &Path, found: &WalkItem) {
         let within = path.strip_prefix(folder).unwrap_or(path);
         let is_hidden = |name: &std::ffi::OsStr| name.as_encoded_bytes().starts_with(b".");
         match found {
-            Found::Excluded(by) => {
+            WalkItem::Excluded(by) => {
                 self.excluded.push(within.display().to_string());
                 self.used.extend(by.iter().cloned());
             }
-            Found::Unreadable(error) => self.unreadable.push(format!("{} ({})", path.display(), error.kind())),
+            WalkItem::Unreadable(error) => self.unreadable.push(format!("{} ({})", path.display(), error.kind())),
             // A hidden folder stands for all that is in it.
-            Found::Entry(_) if within.iter().position(is_hidden).is_some_and(|at| at + 1 == within.iter().count()) => {
+            WalkItem::Entry(_)
+                if within.iter().position(is_hidden).is_some_and(|at| at + 1 == within.iter().count()) =>
+            {
                 self.hidden.push(within.display().to_string());
             }
-            Found::Entry(_) => {}
+            WalkItem::Entry(_) => {}
         }
     }
 
     pub fn notices(&self) -> Vec<String> {
-        let lists = [
-            ("hidden files are included", &self.hidden, "; --exclude '.*' leaves them out"),
-            ("excluded", &self.excluded, ""),
-            ("left out, since it cannot be read", &self.unreadable, ""),
-        ];
-        let filled = lists.into_iter().filter(|(_, paths, _)| !paths.is_empty());
-        filled.map(|(what, paths, hint)| format!("{what}: {}{hint}", some(paths.clone(), NAMED))).collect()
+        let mut notices = Vec::new();
+        if !self.hidden.is_empty() {
+            let hidden = some(self.hidden.clone(), NAMED);
+            notices.push(format!("hidden files are included: {hidden}; --exclude '.*' leaves them out"));
+        }
+        if !self.excluded.is_empty() {
+            notices.push(format!("excluded: {}", some(self.excluded.clone(), NAMED)));
+        }
+        if !self.unreadable.is_empty() {
+            notices.push(format!("left out, since it cannot be read: {}", some(self.unreadable.clone(), NAMED)));
+        }
+        notices
     }
 }
 
@@ -185,7 +198,8 @@ pub fn expand(path: PathBuf) -> Result<Vec<PathBuf>, Problem> {
     if path.exists() || Pattern::in_word(&path.to_string_lossy()).is_none() {
         return Ok(vec![path]);
     }
-    Some(pattern::files(&path)).filter(|files| !files.is_empty()).ok_or_else(|| no_match(&path))
+    let files = pattern::files(&path);
+    if files.is_empty() { Err(no_match(&path)) } else { Ok(files) }
 }
 
 pub(super) fn no_match(pattern: &Path) -> Problem {

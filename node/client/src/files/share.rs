@@ -13,8 +13,10 @@ use super::blocking;
 use super::source::Source;
 use crate::rpc::{Bytes, Problem, Room, UPLOAD_PART};
 
-/// How often the peers are asked whether they hold a file: at first, and at least.
-const ASK: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(2));
+/// The pause between two questions to the peers whether they hold a file. It grows in steps.
+const FIRST_PAUSE: Duration = Duration::from_millis(100);
+const PAUSE_STEP: Duration = Duration::from_millis(10);
+const LONGEST_PAUSE: Duration = Duration::from_secs(2);
 
 /// A source that the node has, and nobody else yet.
 pub struct Upload {
@@ -34,7 +36,7 @@ pub async fn upload(
     let upload = room.begin_upload(source.name.clone(), caption, source.size.unwrap_or(0)).await?;
     let (sender, mut parts) = mpsc::channel(2);
     let reading = blocking(move || {
-        let mut parts = Parts { part: Vec::new(), sender };
+        let mut parts = PartWriter { part: Vec::new(), sender };
         let may_have_position = source.write_to(&mut parts)?;
         // If the receiver has gone, it has an error of its own.
         let _ = parts.flush();
@@ -77,24 +79,25 @@ pub async fn holders(
     until: Option<Instant>,
     known: Vec<AuthorId>,
 ) -> Result<Vec<AuthorId>, Problem> {
-    let (mut holders, mut pause) = (BTreeSet::from_iter(known), ASK.0);
+    let mut holders: BTreeSet<_> = known.into_iter().collect();
+    let mut pause = FIRST_PAUSE;
     loop {
         holders.extend(room.file_holders(file.key).await?);
         if holders.len() >= wanted || until.is_some_and(|until| until <= Instant::now()) {
             return Ok(holders.into_iter().collect());
         }
         sleep(pause).await;
-        pause = ASK.1.min(pause + ASK.0 / 10);
+        pause = LONGEST_PAUSE.min(pause + PAUSE_STEP);
     }
 }
 
 /// Cuts what is written into parts. It blocks while their receiver is busy.
-struct Parts {
+struct PartWriter {
     part: Vec<u8>,
     sender: mpsc::Sender<Vec<u8>>,
 }
 
-impl Write for Parts {
+impl Write for PartWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         if self.part.len() == UPLOAD_PART {
             self.flush()?;

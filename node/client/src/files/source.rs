@@ -6,12 +6,14 @@ use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
 use super::secrets;
-use super::selection::{Filter, Found, Notes};
+use super::selection::{Filter, Notes, WalkItem};
 use crate::files::photo::{self, PositionFilter};
 use crate::rpc::Problem;
 
 /// How many bytes of a photo are filtered at once.
 const PART: u64 = 256 << 10;
+/// In a tar archive, a header takes one block, and content is padded to whole blocks.
+const TAR_BLOCK: u64 = 512;
 
 #[derive(Clone, Debug, Default)]
 pub struct Source {
@@ -59,27 +61,38 @@ impl Source {
         let name = named.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let mut source = Self { name, path: Some(path.clone()), filter: filter.clone(), ..Self::default() };
         if metadata.is_file() {
-            (source.size, source.content_size) = (Some(metadata.len()), metadata.len());
+            source.size = Some(metadata.len());
+            source.content_size = metadata.len();
             source.files.push(path);
         } else if metadata.is_dir() {
             source.name.push_str(".tar");
             source.is_folder = true;
-            let size = source.size.insert(0);
-            filter.walk(&path, &mut |entry, found| {
-                notes.record(&path, entry, &found);
-                if let Found::Entry(metadata) = found {
-                    *size += 512;
-                    if metadata.is_file() {
-                        *size += metadata.len().next_multiple_of(512);
-                        source.content_size += metadata.len();
-                        source.files.push(entry.to_owned());
-                    }
-                }
-                Ok(())
-            })?;
+            source.add_folder(&path, notes)?;
         }
-        source.files.iter().try_for_each(|file| secrets::check_no_backup(file))?;
+
+        for file in &source.files {
+            secrets::check_no_backup(file)?;
+        }
         Ok(source)
+    }
+
+    /// Lists the files below a folder, and estimates the size of their archive.
+    fn add_folder(&mut self, folder: &Path, notes: &mut Notes) -> Result<(), Problem> {
+        let mut archive_size = 0;
+        self.filter.walk(folder, &mut |entry, found| {
+            notes.record(folder, entry, &found);
+            if let WalkItem::Entry(metadata) = found {
+                archive_size += TAR_BLOCK;
+                if metadata.is_file() {
+                    archive_size += metadata.len().next_multiple_of(TAR_BLOCK);
+                    self.content_size += metadata.len();
+                    self.files.push(entry.to_owned());
+                }
+            }
+            Ok(())
+        })?;
+        self.size = Some(archive_size);
+        Ok(())
     }
 
     pub fn named(self, name: String) -> Self {
@@ -96,9 +109,15 @@ impl Source {
         let mut positions = Positions::default();
         for file in &self.files {
             let findings = photo::inspect(file).map_err(unreadable(file))?;
-            positions.removable += usize::from(findings.has_position);
-            positions.archives.extend(findings.is_archive.then(|| file.display().to_string()));
-            positions.unchecked.extend(findings.is_unchecked.then(|| file.display().to_string()));
+            if findings.has_position {
+                positions.removable += 1;
+            }
+            if findings.is_archive {
+                positions.archives.push(file.display().to_string());
+            }
+            if findings.is_unchecked {
+                positions.unchecked.push(file.display().to_string());
+            }
         }
         Ok(positions)
     }
@@ -108,18 +127,23 @@ impl Source {
         let Some(path) = &self.path else { return self.write_file("stdin".as_ref(), io::stdin().lock(), to) };
         let before = fs::metadata(path).map_err(unreadable(path))?;
         if before.is_dir() {
-            return self.write_folder(path, to).map(|()| false);
+            self.write_folder(path, to)?;
+            return Ok(false);
         }
         let is_unchecked = self.write_file(path, File::open(path).map_err(unreadable(path))?, to)?;
-        check_unchanged(path, &before).map(|()| is_unchecked && !before.is_file())
+        check_unchanged(path, &before)?;
+        Ok(is_unchecked && !before.is_file())
     }
 
     fn write_file(&self, name: &Path, file: impl Read, to: &mut impl Write) -> Result<bool, Problem> {
         if !self.without_position {
-            return copy(name, file, to).map(|()| false);
+            copy(name, file, to)?;
+            return Ok(false);
         }
         let mut file = WithoutPosition::new(file);
-        copy(name, &mut file, to).map(|()| file.filter.findings()).map(|it| it.is_unchecked || it.is_archive)
+        copy(name, &mut file, to)?;
+        let findings = file.filter.findings();
+        Ok(findings.is_unchecked || findings.is_archive)
     }
 
     fn write_folder(&self, path: &Path, to: &mut impl Write) -> Result<(), Problem> {
@@ -132,9 +156,9 @@ impl Source {
         archive.append_dir(top, path).map_err(unreadable(path))?;
         self.filter.walk(path, &mut |entry, found| {
             let before = &match found {
-                Found::Entry(metadata) => metadata,
-                Found::Unreadable(error) if !self.filter.skips_unreadable => return Err(unreadable(entry)(error)),
-                Found::Unreadable(_) | Found::Excluded(_) => return Ok(()),
+                WalkItem::Entry(metadata) => metadata,
+                WalkItem::Unreadable(error) if !self.filter.skips_unreadable => return Err(unreadable(entry)(error)),
+                WalkItem::Unreadable(_) | WalkItem::Excluded(_) => return Ok(()),
             };
             let name = top.join(entry.strip_prefix(path).unwrap_or(entry));
             let appended = if self.without_position && before.is_file() {
@@ -144,7 +168,8 @@ impl Source {
             } else {
                 archive.append_path_with_name(entry, name)
             };
-            check_unchanged(entry, before).and(appended.map_err(unreadable(entry)))
+            check_unchanged(entry, before)?;
+            appended.map_err(unreadable(entry))
         })?;
         archive.finish().map_err(unreadable(path))
     }
@@ -173,7 +198,8 @@ impl<R: Read> Read for WithoutPosition<R> {
             if file.take(PART).read_to_end(&mut part)? > 0 {
                 self.ready = self.filter.push(&part).into();
             } else {
-                (self.ready, self.file) = (self.filter.finish().into(), None);
+                self.ready = self.filter.finish().into();
+                self.file = None;
             }
         }
         self.ready.read(buffer)

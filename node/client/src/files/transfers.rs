@@ -20,7 +20,7 @@ use crate::report::Report;
 use crate::rpc::{Client, Problem, Room};
 
 /// How many transfers may run.
-const MOST: usize = 64;
+const MAX_TRANSFERS: usize = 64;
 /// How many files are listed, and looked at for fetches to cancel.
 pub const LISTED: usize = 1_000;
 /// From which size on the user is told that a file is being read.
@@ -29,7 +29,8 @@ const LARGE: u64 = 50_000_000;
 pub struct Transfers {
     running: FuturesUnordered<BoxFuture<'static, Vec<Report>>>,
     /// What transfers report before they end.
-    news: (mpsc::Sender<Report>, mpsc::Receiver<Report>),
+    news: mpsc::Receiver<Report>,
+    news_sender: mpsc::Sender<Report>,
     /// Cancels the transfers of each room.
     stops: BTreeMap<RoomName, CancellationToken>,
     /// Cancels each share, oldest first. A share that ends cancels its own.
@@ -50,15 +51,16 @@ pub struct Transfers {
 
 impl Default for Transfers {
     fn default() -> Self {
-        let (running, stops, shares, leaving, shared, download_dir) = Default::default();
+        let (news_sender, news) = mpsc::channel(MAX_TRANSFERS);
         Self {
-            running,
-            news: mpsc::channel(MOST),
-            stops,
-            shares,
-            leaving,
-            shared,
-            download_dir,
+            running: FuturesUnordered::new(),
+            news,
+            news_sender,
+            stops: BTreeMap::new(),
+            shares: Vec::new(),
+            leaving: CancellationToken::new(),
+            shared: VecDeque::new(),
+            download_dir: None,
             asks: false,
             is_typed: false,
             takes_name: false,
@@ -78,7 +80,9 @@ impl Transfers {
     /// Cancels the newest share that is under way in a room. Returns whether there is one.
     pub(crate) fn cancel_share(&mut self, room: &RoomName) -> bool {
         let newest = self.shares.iter().rfind(|(to, stop)| to == room && !stop.is_cancelled());
-        newest.inspect(|(_, stop)| stop.cancel()).is_some()
+        let Some((_, stop)) = newest else { return false };
+        stop.cancel();
+        true
     }
 
     /// Drops all transfers. The node goes on with the fetches, also after its next start.
@@ -90,10 +94,10 @@ impl Transfers {
     pub async fn next(&mut self) -> Option<Vec<Report>> {
         let reports = tokio::select! {
             biased;
-            Some(report) = self.news.1.recv() => vec![report],
+            Some(report) = self.news.recv() => vec![report],
             reports = self.running.next() => {
                 // A transfer may have sent news just before its end.
-                std::iter::from_fn(|| self.news.1.try_recv().ok()).chain(reports?).collect()
+                std::iter::from_fn(|| self.news.try_recv().ok()).chain(reports?).collect()
             }
         };
         for report in &reports {
@@ -101,7 +105,7 @@ impl Transfers {
                 && let FileReport::Shared { room, file } = &**report
                 && file.size <= AUTO_FETCH
             {
-                self.shared.truncate(MOST);
+                self.shared.truncate(MAX_TRANSFERS);
                 self.shared.push_front((room.clone(), file.clone()));
             }
         }
@@ -110,8 +114,14 @@ impl Transfers {
 
     /// Waits until somebody else holds each small file that was shared, if the node ends with this program.
     pub(crate) fn handed_over(&self, node: &Client) -> impl Future<Output = ()> + use<> {
-        let shared = self.shared.iter().filter(|_| node.attached_to().is_none());
-        let shared: Vec<_> = shared.filter_map(|(room, file)| Some((node.room(room)?, file.clone()))).collect();
+        let mut shared = Vec::new();
+        if node.attached_to().is_none() {
+            for (name, file) in &self.shared {
+                if let Some(room) = node.room(name) {
+                    shared.push((room, file.clone()));
+                }
+            }
+        }
         async move {
             for (room, file) in shared {
                 // This fails if the file was deleted, or the room was left.
@@ -127,21 +137,30 @@ impl Transfers {
         let job = self.job(node, room, &action);
         self.running.push(Box::pin(async move {
             let mut reports = Vec::new();
-            let done = async { job?.run(action, &mut reports).await }.await;
+            let done = match job {
+                Ok(job) => job.run(action, &mut reports).await,
+                Err(problem) => Err(problem),
+            };
             // `/cancel` and `/delete` have their own answers.
-            reports.extend(done.err().filter(|problem| problem.code != FileError::Cancelled.code()).map(Report::from));
+            if let Err(problem) = done
+                && problem.code != FileError::Cancelled.code()
+            {
+                reports.push(Report::from(problem));
+            }
             reports
         }));
     }
 
     fn job(&mut self, node: &Client, room: Option<RoomName>, action: &Action) -> Result<Job, Problem> {
         let room = room.ok_or_else(Problem::no_room)?;
-        if self.running.len() >= MOST && !matches!(action, Action::Cancel(_)) {
-            let why = format!("{MOST} transfers run, which is the limit: /cancel stops them");
+        if self.running.len() >= MAX_TRANSFERS && !matches!(action, Action::Cancel(_)) {
+            let why = format!("{MAX_TRANSFERS} transfers run, which is the limit: /cancel stops them");
             return Err(Problem::new("too-many-transfers", why));
         }
-        if *action == Action::Cancel(None) {
-            self.stops.remove(&room).inspect(|stop| stop.cancel());
+        if *action == Action::Cancel(None)
+            && let Some(stop) = self.stops.remove(&room)
+        {
+            stop.cancel();
         }
         let stop = self.stops.entry(room.clone()).or_default().child_token();
         self.shares.retain(|(_, stop)| !stop.is_cancelled());
@@ -154,7 +173,7 @@ impl Transfers {
             is_typed: self.is_typed,
             takes_name: self.takes_name,
             room: Room::new(node.clone(), room),
-            news: self.news.0.clone(),
+            news: self.news_sender.clone(),
             leaving: self.leaving.clone(),
             download_dir: self.download_dir.clone(),
         })
@@ -188,10 +207,12 @@ impl Job {
 
     async fn share(&self, text: String, reports: &mut Vec<Report>) -> Result<(), Problem> {
         let line = format!("/share {text}");
-        let (asks, is_typed) = (self.asks, self.is_typed);
+        let asks = self.asks;
+        let is_typed = self.is_typed;
         let (plan, warnings) = self.read_disk(move || Plan::read(&text, asks, is_typed)).await?;
         if asks && !warnings.lines.is_empty() {
-            reports.push(Report::Question(plan.question(warnings, &self.room).await?.holding(line).into()));
+            let question = plan.question(warnings, &self.room).await?;
+            reports.push(Report::Question(question.holding(line).into()));
             return Ok(());
         }
         for text in warnings.lines {
@@ -207,11 +228,14 @@ impl Job {
         work: impl FnOnce() -> Result<T, Problem> + Send + 'static,
     ) -> Result<T, Problem> {
         let found = self.stop.run_until_cancelled(blocking(work)).await;
-        found.filter(|_| !self.stop.is_cancelled()).unwrap_or(Err(FileError::Cancelled.into()))
+        match found {
+            Some(result) if !self.stop.is_cancelled() => result,
+            _ => Err(FileError::Cancelled.into()),
+        }
     }
 
     async fn send(&self, plan: Plan, reports: &mut Vec<Report>) -> Result<(), Problem> {
-        // Only the first file has it.
+        // Only the first file gets the caption.
         let mut caption = plan.caption.clone();
         for source in self.read_disk(move || plan.sources()).await? {
             if let Some(size) = source.size.filter(|size| *size >= LARGE) {
@@ -258,15 +282,19 @@ impl Job {
                 Err(Problem::new("no-holder", why))
             }
             Progress::NoHolder => {
-                untold =
-                    untold.take().and_then(|report| self.news.try_send(report).err()).map(|full| full.into_inner());
+                if let Some(report) = untold.take()
+                    && let Err(full) = self.news.try_send(report)
+                {
+                    untold = Some(full.into_inner());
+                }
                 Ok(())
             }
             _ => Ok(()),
         };
         let Some(reports) = self.stop.run_until_cancelled(Box::pin(batch.save(&self.room, &file, progress))).await
         else {
-            return self.room.cancel_fetch(file.key).await.and(Err(FileError::Cancelled.into()));
+            self.room.cancel_fetch(file.key).await?;
+            return Err(FileError::Cancelled.into());
         };
         reports
     }

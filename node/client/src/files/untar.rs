@@ -22,7 +22,8 @@ impl Read for Budgeted<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let read = self.stream.read(buffer)?;
         let too_long = || too_long(format!("an entry has a name or attributes of more than {} MiB", MAX_HEADERS >> 20));
-        self.budget.set(self.budget.get().checked_sub(read as u64).ok_or_else(too_long)?);
+        let left = self.budget.get().checked_sub(read as u64).ok_or_else(too_long)?;
+        self.budget.set(left);
         Ok(read)
     }
 }
@@ -53,14 +54,19 @@ pub(super) fn sparse_path(entry: &mut Entry<'_, impl Read>) -> io::Result<Option
     if !entry.header().entry_type().is_file() {
         return Ok(None);
     }
-    let (mut path, mut is_sparse) = (entry.path_bytes().into_owned(), false);
+    let mut path = entry.path_bytes().into_owned();
+    let mut is_sparse = false;
     for record in entry.pax_extensions()?.into_iter().flatten().flatten() {
         is_sparse |= record.key_bytes().starts_with(b"GNU.sparse.");
         if record.key_bytes() == b"GNU.sparse.name" {
             path = record.value_bytes().to_vec();
         }
     }
-    check_path(&path).map(|()| is_sparse.then(|| String::from_utf8_lossy(&path).into_owned()))
+    check_path(&path)?;
+    if !is_sparse {
+        return Ok(None);
+    }
+    Ok(Some(String::from_utf8_lossy(&path).into_owned()))
 }
 
 fn check_path(path: &[u8]) -> io::Result<()> {

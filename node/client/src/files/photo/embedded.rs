@@ -10,21 +10,33 @@ pub(super) fn scan(bytes: &mut [u8], end: usize, findings: &mut Findings) -> usi
     while at < end {
         at += match &mut bytes[at..] {
             rest @ ([b'I', b'I', b'*', 0, _, _, 0..16, 0, ..] | [b'M', b'M', 0, b'*', 0, 0..16, ..]) => {
-                findings.has_position |= findings.admit_block() && exif::clear(in_view(rest)).is_some();
+                let is_admitted = findings.admit_block();
+                if is_admitted {
+                    findings.has_position |= exif::clear(in_view(rest)).is_some();
+                }
                 // Its thumbnail may have Exif, too.
                 1
             }
-            rest @ [b'<', b'r', b'd', b'f', b':', b'R', b'D', b'F', ..] if findings.admit_block() => {
-                let length = find(in_view(rest), b"</rdf:RDF");
-                findings.is_unchecked |= length.is_none();
-                findings.has_position |= length.is_some_and(|length| xmp::clear(&mut rest[..length]));
-                length.unwrap_or(1)
-            }
+            rest @ [b'<', b'r', b'd', b'f', b':', b'R', b'D', b'F', ..] => clear_xmp(rest, findings),
             rest @ [0, _, _, _, b'A'..=u8::MAX, ..] => video::clear_box(rest, findings),
             _ => 1,
         };
     }
     at
+}
+
+/// Clears the XMP with which the bytes begin. Returns where the search goes on.
+fn clear_xmp(bytes: &mut [u8], findings: &mut Findings) -> usize {
+    let is_admitted = findings.admit_block();
+    if !is_admitted {
+        return 1;
+    }
+    let Some(length) = find(in_view(bytes), b"</rdf:RDF") else {
+        findings.is_unchecked = true;
+        return 1;
+    };
+    findings.has_position |= xmp::clear(&mut bytes[..length]);
+    length
 }
 
 /// More may be in memory, but the result must not depend on how the file was cut into parts.

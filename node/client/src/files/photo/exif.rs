@@ -23,8 +23,12 @@ pub(super) fn clear(bytes: &mut [u8]) -> Option<()> {
     let mut tiff = Tiff { is_big_endian: bytes.starts_with(b"MM"), bytes };
     let image = tiff.number(4, 4)?;
     let next = tiff.number(image, 2).and_then(|count| tiff.number(image + 2 + count * ENTRY, 4));
-    let of_thumbnail = next.filter(|&next| next != 0).and_then(|thumbnail| tiff.remove_gps(thumbnail));
-    tiff.remove_gps(image).or(of_thumbnail)
+    let of_thumbnail = match next {
+        None | Some(0) => None,
+        Some(thumbnail) => tiff.remove_gps(thumbnail),
+    };
+    let of_image = tiff.remove_gps(image);
+    of_image.or(of_thumbnail)
 }
 
 impl Tiff<'_> {
@@ -41,6 +45,7 @@ impl Tiff<'_> {
     }
 
     fn value(&self, entry: usize) -> Option<Range<usize>> {
+        // The size of one value, by the number of its TIFF type.
         let unit = match self.number(entry + 2, 2)? {
             3 | 8 => 2,
             4 | 9 | 11 => 4,
@@ -54,7 +59,9 @@ impl Tiff<'_> {
 
     /// Cameras without a fix write the directory all the same, with numerators of zero.
     fn is_coordinate(&self, entry: usize) -> bool {
-        let is_set = |value: Range<usize>| self.bytes[value].chunks(8).flat_map(|r| r.iter().take(4)).any(|&b| b != 0);
+        let is_set = |value: Range<usize>| {
+            self.bytes[value].chunks(8).flat_map(|fraction| fraction.iter().take(4)).any(|&byte| byte != 0)
+        };
         self.number(entry, 2).is_some_and(|tag| COORDINATES.contains(&tag)) && self.value(entry).is_some_and(is_set)
     }
 
@@ -63,11 +70,17 @@ impl Tiff<'_> {
         let pointer = *entries.iter().find(|&&entry| self.number(entry, 2) == Some(GPS))?;
         let mut tags = self.entries(self.number(pointer + 8, 4)?)?;
         tags.truncate(MAX_TAGS);
-        tags.iter().find(|&&tag| self.is_coordinate(tag))?;
-        let values: Vec<_> = tags.iter().filter_map(|&tag| self.value(tag)).collect();
-        for range in values.into_iter().chain(Some(tags.first()? - 2..tags.last()? + ENTRY)) {
-            self.bytes[range].fill(0);
+        if !tags.iter().any(|&tag| self.is_coordinate(tag)) {
+            return None;
         }
+
+        let values: Vec<_> = tags.iter().filter_map(|&tag| self.value(tag)).collect();
+        let gps_directory = tags.first()? - 2..tags.last()? + ENTRY;
+        self.bytes[gps_directory].fill(0);
+        for value in values {
+            self.bytes[value].fill(0);
+        }
+
         // The later entries, and the offset of the next directory, move up.
         let end = self.bytes.len().min(entries.last()? + ENTRY + 4);
         self.bytes.copy_within(pointer + ENTRY..end, pointer);

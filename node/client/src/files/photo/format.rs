@@ -84,10 +84,14 @@ impl Format {
     pub(super) fn step(&mut self, bytes: &mut [u8], end: usize, findings: &mut Findings) -> u64 {
         match self {
             Self::Jpeg => jpeg::scan(bytes, end, true, findings) as u64,
-            Self::Png => png::chunk(bytes, findings).unwrap_or_else(|| {
-                *self = Self::Embedding;
-                0
-            }),
+            Self::Png => match png::chunk(bytes, findings) {
+                Some(length) => length,
+                None => {
+                    // Metadata may be appended after the end of the image.
+                    *self = Self::Embedding;
+                    0
+                }
+            },
             Self::Tiff => {
                 embedded::scan(bytes, end.min(WINDOW), findings);
                 REST

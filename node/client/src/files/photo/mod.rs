@@ -54,18 +54,24 @@ pub fn unchecked_warning(names: &str) -> String {
 
 /// Looks at a file, without reading the frames of a video. A folder or a pipe is not read. Blocks.
 pub fn inspect(path: &Path) -> io::Result<Findings> {
-    let (metadata, mut filter) = (fs::metadata(path)?, PositionFilter::default());
+    let metadata = fs::metadata(path)?;
+    let mut filter = PositionFilter::default();
     if !metadata.is_file() {
         return Ok(filter.findings);
     }
-    let (mut file, mut part, mut length) = (File::open(path)?, Vec::new(), format::SIGNATURE);
+    let mut file = File::open(path)?;
+    let mut part = Vec::new();
+    let mut length = format::SIGNATURE;
     while filter.skip < metadata.len() {
-        file.seek(SeekFrom::Current(std::mem::take(&mut filter.skip).cast_signed()))?;
-        if (&file).take(std::mem::replace(&mut length, WINDOW) as u64).read_to_end(&mut part)? == 0 {
+        file.seek(SeekFrom::Current(filter.skip.cast_signed()))?;
+        filter.skip = 0;
+        let read = (&file).take(length as u64).read_to_end(&mut part)?;
+        if read == 0 {
             break;
         }
         filter.push(&part);
         part.clear();
+        length = WINDOW;
     }
     filter.finish();
     Ok(filter.findings)
@@ -110,7 +116,8 @@ impl PositionFilter {
             format
         });
         while let Some(at) = usize::try_from(self.skip).ok().filter(|at| *at < end) {
-            self.skip = self.skip.saturating_add(format.step(&mut self.held[at..], end - at, &mut self.findings));
+            let stepped = format.step(&mut self.held[at..], end - at, &mut self.findings);
+            self.skip = self.skip.saturating_add(stepped);
         }
         let done = usize::try_from(self.skip).unwrap_or(usize::MAX).min(self.held.len());
         self.skip -= done as u64;

@@ -16,9 +16,16 @@ pub(super) fn chunk(bytes: &mut [u8], findings: &mut Findings) -> Option<u64> {
     let length = big_endian(bytes.get(..4)?) + 12;
     match bytes.get(4..8)? {
         b"IEND" => return None,
-        b"eXIf" | b"exIf" | b"tEXt" | b"zTXt" | b"iTXt" if findings.admit_block() => {
-            let whole = usize::try_from(length).ok().filter(|length| *length <= WINDOW);
-            let is_done = whole.and_then(|length| clear(bytes.get_mut(4..length)?, findings)).is_some();
+        b"eXIf" | b"exIf" | b"tEXt" | b"zTXt" | b"iTXt" => {
+            let is_admitted = findings.admit_block();
+            if !is_admitted {
+                return Some(length);
+            }
+            let whole = if length <= WINDOW as u64 { bytes.get_mut(4..length as usize) } else { None };
+            let is_done = match whole {
+                Some(chunk) => clear(chunk, findings).is_some(),
+                None => false,
+            };
             findings.is_unchecked |= !is_done;
         }
         b"zXIf" | b"zxIf" => findings.is_unchecked = true,
@@ -31,7 +38,7 @@ pub(super) fn chunk(bytes: &mut [u8], findings: &mut Findings) -> Option<u64> {
 fn clear(chunk: &mut [u8], findings: &mut Findings) -> Option<()> {
     let (content, checksum) = chunk.split_last_chunk_mut::<4>()?;
     let (kind, data) = content.split_at_mut(4);
-    let mut has_changed = has_position(data, findings);
+    let mut has_changed = clear_position(data, findings);
     // What is compressed or encoded would not fit into its place again, so the whole chunk goes.
     if !has_changed && kind.ends_with(b"Xt") && text_has_position(kind, data, findings)? {
         kind.copy_from_slice(BLANK);
@@ -39,13 +46,14 @@ fn clear(chunk: &mut [u8], findings: &mut Findings) -> Option<()> {
         has_changed = true;
     }
     if has_changed {
-        (*checksum, findings.has_position) = (crc32(content).to_be_bytes(), true);
+        *checksum = crc32(content).to_be_bytes();
+        findings.has_position = true;
     }
     Some(())
 }
 
 /// Clears a position in these bytes, and returns whether there was one.
-fn has_position(bytes: &mut [u8], findings: &mut Findings) -> bool {
+fn clear_position(bytes: &mut [u8], findings: &mut Findings) -> bool {
     let before = std::mem::take(&mut findings.has_position);
     embedded::scan(bytes, bytes.len(), findings);
     std::mem::replace(&mut findings.has_position, before)
@@ -54,7 +62,8 @@ fn has_position(bytes: &mut [u8], findings: &mut Findings) -> bool {
 /// ImageMagick and GIMP write each Exif tag as a text, or all of them as one in hex.
 fn text_has_position(kind: &[u8], data: &[u8], findings: &mut Findings) -> Option<bool> {
     let mut parts = data.splitn(2, |byte| *byte == 0);
-    let (keyword, rest) = (String::from_utf8_lossy(parts.next()?).to_lowercase(), parts.next()?);
+    let keyword = String::from_utf8_lossy(parts.next()?).to_lowercase();
+    let rest = parts.next()?;
     if ["latitude", "longitude", "gpsaltitude", "gpsposition"].iter().any(|name| keyword.contains(name)) {
         return Some(true);
     }
@@ -69,9 +78,10 @@ fn text_has_position(kind: &[u8], data: &[u8], findings: &mut Findings) -> Optio
     if keyword.starts_with("raw profile type") {
         // An empty line, a name and the length come first.
         let digits = text.splitn(4, |byte| *byte == b'\n').nth(3)?.iter().copied().filter(u8::is_ascii_hexdigit);
-        text = HEXLOWER_PERMISSIVE.decode(&Vec::from_iter(digits)).ok()?;
+        let digits: Vec<u8> = digits.collect();
+        text = HEXLOWER_PERMISSIVE.decode(&digits).ok()?;
     }
-    Some(has_position(&mut text, findings))
+    Some(clear_position(&mut text, findings))
 }
 
 fn inflate(compressed: &[u8]) -> Option<Vec<u8>> {

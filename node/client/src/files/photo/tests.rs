@@ -42,7 +42,8 @@ fn filtered(bytes: &[u8]) -> (bool, Vec<u8>) {
 }
 
 fn in_parts(bytes: &[u8], length: usize) -> (Findings, Vec<u8>) {
-    let (mut filter, mut copy) = (PositionFilter::default(), Vec::new());
+    let mut filter = PositionFilter::default();
+    let mut copy = Vec::new();
     for part in bytes.chunks(length) {
         copy.extend(filter.push(part));
         assert!(filter.held.len() < 2 * WINDOW);
@@ -122,7 +123,8 @@ fn videos_lose_their_position_and_keep_their_frames() {
         (value(b"+49-89-1234"), value(b"+49-89-1234")),
         (value(b"+1-555.123.4567"), value(b"+1-555.123.4567")),
     ] {
-        let (has_position, file) = (with != without, tempfile::NamedTempFile::new().unwrap());
+        let has_position = with != without;
+        let file = tempfile::NamedTempFile::new().unwrap();
         assert!(filtered(&movie(3 * WINDOW, &with)) == (has_position, movie(3 * WINDOW, &without)), "{with:?}");
         fs::write(&file, movie(3 * WINDOW, &with)).unwrap();
         assert_eq!(inspect(file.path()).unwrap().has_position, has_position);
@@ -132,7 +134,8 @@ fn videos_lose_their_position_and_keep_their_frames() {
 
 #[test]
 fn what_cannot_be_checked_is_reported() {
-    let (tiff, track) = (exif(true, None)[6..].to_vec(), movie(9, &boxed(b"stsd", &[&[0; 12][..], b"gpmd"].concat())));
+    let tiff = exif(true, None)[6..].to_vec();
+    let track = movie(9, &boxed(b"stsd", &[&[0; 12][..], b"gpmd"].concat()));
     assert_eq!(filtered(&exif(true, Some(LATITUDE))[6..]), (true, tiff.clone()));
     let subtitled = b"\x1a\x45\xdf\xa3\x80\x86\x8bS_TEXT/UTF8".to_vec();
     let nikon = movie(9, &boxed(b"NCDT", &[7; 100_000]));
@@ -204,7 +207,9 @@ proptest! {
         let videos = [movie(9, &boxed(b"loci", &[0; 9])), matroska(b"+48.1+11.5/")];
         let mut bytes = images(Some(LATITUDE)).into_iter().chain(videos).nth(format).unwrap();
         let length = bytes.len();
-        damage.into_iter().for_each(|(at, byte)| bytes[at % length] = byte);
+        for (at, byte) in damage {
+            bytes[at % length] = byte;
+        }
         for end in [cut % length, length] {
             prop_assert_eq!(filtered(&bytes[..end]).1.len(), end);
         }
@@ -213,7 +218,9 @@ proptest! {
     #[test]
     fn damaged_metadata_keeps_its_length(damage in prop::collection::vec((3..200_usize, any::<u8>()), 0..6), cut in 0..200_usize) {
         let mut bytes = [jpeg(&exif(true, Some(LATITUDE))), xmp("<a:GPSLatitude>1</a:GPSLatitude> a:gps='1'")].concat();
-        damage.into_iter().for_each(|(at, byte)| bytes[at] = byte);
+        for (at, byte) in damage {
+            bytes[at] = byte;
+        }
         prop_assert_eq!(filtered(&bytes[..cut]).1.len(), cut);
     }
 }

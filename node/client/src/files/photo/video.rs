@@ -30,7 +30,8 @@ impl Boxes {
             let start = &bytes[..bytes.len().min(self.left.min(256) as usize)];
             match start.get(4..8) {
                 Some(b"ftyp") => {
-                    self.is_image |= [b"mif1", b"msf1", b"heic", b"avif"].iter().any(|it| find(start, *it).is_some());
+                    self.is_image |=
+                        [b"mif1", b"msf1", b"heic", b"avif"].iter().any(|brand| find(start, *brand).is_some());
                 }
                 Some(b"mdat") if !self.is_image => return std::mem::take(&mut self.left),
                 // No box, but something that a camera has appended.
@@ -50,7 +51,8 @@ pub(super) fn clear_box(bytes: &mut [u8], findings: &mut Findings) -> usize {
     let Some((&mut [0, a, b, c, ref mut kind @ ..], rest)) = bytes.split_first_chunk_mut::<8>() else { return 1 };
     let Some(length) = (big_endian(&[a, b, c]) as usize).checked_sub(8) else { return 1 };
     // A location is short. Of any other box, the start is enough.
-    let (is_short, in_view) = (length < 1024, length.min(rest.len()));
+    let is_short = length < 1024;
+    let in_view = length.min(rest.len());
     let body = &mut rest[..in_view];
     match (&kind[..], &mut *body) {
         // That of Android, and that of 3GPP. They become a box that players skip.
@@ -94,7 +96,7 @@ pub(super) fn matroska(bytes: &mut [u8], end: usize, findings: &mut Findings) ->
             }
             // A track of subtitles or photos, or an attached photo.
             [0x86 | 0x60, 0x80..=u8::MAX, name @ ..] => {
-                findings.is_unchecked |= [b"S_TEXT", b"V_MJPE", b"image/"].iter().any(|it| name.starts_with(*it));
+                findings.is_unchecked |= [b"S_TEXT", b"V_MJPE", b"image/"].iter().any(|codec| name.starts_with(*codec));
             }
             // The tags. Again, what follows tells them from the index.
             [0x12, 0x54, 0xc3, 0x67, rest @ ..] => {
@@ -137,7 +139,8 @@ fn clear_tags(tags: &mut [u8]) -> bool {
 fn element_size(bytes: &[u8]) -> Option<(usize, u64)> {
     let width = bytes.first().filter(|first| **first != 0)?.leading_zeros() as usize + 1;
     let unknown = (1 << (7 * width)) - 1;
-    Some((width, big_endian(bytes.get(..width)?) & unknown)).filter(|(_, length)| *length != unknown)
+    let length = big_endian(bytes.get(..width)?) & unknown;
+    if length == unknown { None } else { Some((width, length)) }
 }
 
 /// Whether a text is a place by ISO 6709, such as `+48.1372+011.5756/`.
@@ -147,7 +150,8 @@ fn is_coordinates(text: &[u8]) -> bool {
     let is_number =
         |part: &[u8]| part.first().is_some_and(u8::is_ascii_digit) && part.split(|byte| *byte == b'.').count() <= 2;
     let parts: Vec<&[u8]> = numbers.split(|byte| b"+-".contains(byte)).collect();
-    matches!(parts[..], [[], latitude, longitude, ..] if is_number(latitude) && is_number(longitude))
-        && (matches!(rest, [b'/'] | [b'/', 0, ..] | [b'C', b'R', b'S', ..])
-            || matches!(rest, [] | [0, ..]) && numbers.contains(&b'.'))
+    let [[], latitude, longitude, ..] = parts[..] else { return false };
+    let has_terminator = matches!(rest, [b'/'] | [b'/', 0, ..] | [b'C', b'R', b'S', ..]);
+    let is_bare_decimal = matches!(rest, [] | [0, ..]) && numbers.contains(&b'.');
+    is_number(latitude) && is_number(longitude) && (has_terminator || is_bare_decimal)
 }

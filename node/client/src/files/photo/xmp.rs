@@ -9,15 +9,21 @@ pub(super) fn begins(body: &[u8]) -> bool {
 
 /// Overwrites the GPS properties with spaces, if they have a position. Returns whether they had.
 pub(super) fn clear(xml: &mut [u8]) -> bool {
-    let (mut properties, mut has_position, mut at) = (Vec::new(), false, 0);
+    let mut properties = Vec::new();
+    let mut has_position = false;
+    let mut at = 0;
     while at < xml.len() {
         let length = xml[at..].iter().take_while(|byte| byte.is_ascii_alphanumeric() || b":-_".contains(byte)).count();
         let name = String::from_utf8_lossy(&xml[at..at + length]).to_ascii_lowercase();
-        let local = name.split_once(':').filter(|(prefix, _)| *prefix != "xmlns").map_or("", |(_, local)| local);
+        let local = match name.split_once(':') {
+            None | Some(("xmlns", _)) => "",
+            Some((_, local)) => local,
+        };
         // The last is how DJI spells it.
         let is_coordinate = ["latitude", "longitude", "longtitude"].iter().any(|end| local.ends_with(end));
         let is_gps = is_coordinate || local.starts_with("gps");
-        match is_gps.then(|| property(xml, at..at + length)).flatten() {
+        let gps_property = if is_gps { property(xml, at..at + length) } else { None };
+        match gps_property {
             Some(property) => {
                 let is_set = xml[at + length..property.end].iter().any(|byte| matches!(byte, b'1'..=b'9'));
                 has_position |= is_set && (is_coordinate || local == "gpscoordinates");
@@ -28,7 +34,9 @@ pub(super) fn clear(xml: &mut [u8]) -> bool {
         }
     }
     if has_position {
-        properties.into_iter().for_each(|property| xml[property].fill(b' '));
+        for property in properties {
+            xml[property].fill(b' ');
+        }
     }
     has_position
 }
@@ -42,7 +50,9 @@ fn property(xml: &[u8], name: Range<usize>) -> Option<Range<usize>> {
     if xml[..name.start].ends_with(b"<") {
         let mut end = after(name.end, b">");
         if !xml[..end].ends_with(b"/>") {
-            end = after(after(end, &[b"</", &xml[name.clone()]].concat()), b">");
+            let closing_tag = [b"</", &xml[name.clone()]].concat();
+            let after_name = after(end, &closing_tag);
+            end = after(after_name, b">");
         }
         return Some(name.start - 1..end);
     }
