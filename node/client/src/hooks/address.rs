@@ -18,8 +18,13 @@ pub(super) fn bind(address: Option<SocketAddr>) -> Result<Listener, HookError> {
     if address.port() != 0 {
         return bind(address);
     }
-    let any = || bind((address.ip(), rand::random_range(PORTS)).into());
-    (1..ATTEMPTS).find_map(|_| any().ok()).map_or_else(any, Ok)
+    let bind_random_port = || bind((address.ip(), rand::random_range(PORTS)).into());
+    for _ in 1..ATTEMPTS {
+        if let Ok(listener) = bind_random_port() {
+            return Ok(listener);
+        }
+    }
+    bind_random_port()
 }
 
 /// Returns the address for a URL. For all interfaces, that is the first one on a network.
@@ -28,7 +33,10 @@ pub(super) async fn reachable(address: SocketAddr) -> SocketAddr {
         return address;
     }
     let interfaces = tokio::task::spawn_blocking(if_addrs::get_if_addrs).await.into_iter().flatten().flatten();
-    let ips =
-        interfaces.filter(|it| !it.is_link_local()).map(|it| it.ip()).filter(|ip| ip.is_ipv4() == address.is_ipv4());
-    (ips.min_by_key(IpAddr::is_loopback).unwrap_or(address.ip()), address.port()).into()
+    let ips = interfaces
+        .filter(|interface| !interface.is_link_local())
+        .map(|interface| interface.ip())
+        .filter(|ip| ip.is_ipv4() == address.is_ipv4());
+    let ip = ips.min_by_key(IpAddr::is_loopback).unwrap_or(address.ip());
+    SocketAddr::new(ip, address.port())
 }

@@ -35,14 +35,14 @@ pub(crate) trait KeepOpen: std::fmt::Debug + Send + Sync {
 #[derive(Debug)]
 pub(super) struct Endpoint {
     rooms: Arc<dyn KeepOpen>,
-    served: Mutex<Vec<Served>>,
+    served: Mutex<Vec<ServedHook>>,
 }
 
 #[derive(Debug)]
-struct Served {
+struct ServedHook {
     hook: SavedHook,
     /// When the whole burst is available again.
-    rested: Instant,
+    refilled_at: Instant,
     /// When the user was last told of each kind of refusal.
     warned: BTreeMap<StatusCode, Instant>,
 }
@@ -66,8 +66,11 @@ impl Endpoint {
 
     /// Serves these hooks from now on.
     pub(super) fn set(&self, hooks: &[SavedHook]) {
-        let served =
-            hooks.iter().map(|hook| Served { hook: hook.clone(), rested: Instant::now(), warned: BTreeMap::new() });
+        let served = hooks.iter().map(|hook| ServedHook {
+            hook: hook.clone(),
+            refilled_at: Instant::now(),
+            warned: BTreeMap::new(),
+        });
         *self.served() = served.collect();
     }
 
@@ -86,7 +89,7 @@ impl Endpoint {
         })?;
         self.rooms.keep_open(room.name());
         // Nobody is there to read a warning, as with `send`.
-        let is_of_room = |it: &Move| it.room == *room.name() && !it.is_rival;
+        let is_of_room = |moved: &Move| moved.room == *room.name() && !moved.is_rival;
         if room.name().is_private() && node.moves().await?.iter().any(is_of_room) {
             return Err(HookError::Moved(room.name().clone()));
         }
@@ -98,7 +101,7 @@ impl Endpoint {
             // With any other body, Alertmanager repeats the alert.
             return "ok".into_response();
         };
-        if let Some(served) = self.served().iter_mut().find(|it| it.hook.token.is(token)) {
+        if let Some(served) = self.served().iter_mut().find(|served| served.hook.token.is(token)) {
             served.warn(&refusal);
         }
         (refusal.status, refusal.retry_after.map(|seconds| [(RETRY_AFTER, seconds)]), refusal.cause).into_response()
@@ -107,8 +110,7 @@ impl Endpoint {
     async fn post(&self, node: &Node, token: &str, body: Body) -> Result<(), Refusal> {
         let body = tokio::time::timeout(BODY_TIMEOUT, receive(body)).await;
         let body = body.map_err(|_| Refusal::new(StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time"))??;
-        let hook = self.served().iter_mut().find(|it| it.hook.token.is(token)).map(|it| it.admit(body.len()));
-        let hook = hook.ok_or_else(|| Refusal::new(StatusCode::NOT_FOUND, HookError::Unknown))??;
+        let hook = self.admit(token, body.len())?;
         let text = payload::read(&body).map_err(|why| Refusal::new(StatusCode::BAD_REQUEST, why))?;
         if hook.target.shown(node).is_private() {
             // Another device may have removed somebody meanwhile.
@@ -128,21 +130,30 @@ impl Endpoint {
         }
     }
 
+    /// Finds the hook with this token, and counts a post against its rate limit.
+    fn admit(&self, token: &str, bytes: usize) -> Result<SavedHook, Refusal> {
+        match self.served().iter_mut().find(|served| served.hook.token.is(token)) {
+            Some(served) => served.admit(bytes),
+            None => Err(Refusal::new(StatusCode::NOT_FOUND, HookError::Unknown)),
+        }
+    }
+
     /// A poisoned lock can be used: no change takes two steps.
-    fn served(&self) -> MutexGuard<'_, Vec<Served>> {
+    fn served(&self) -> MutexGuard<'_, Vec<ServedHook>> {
         self.served.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Served {
+impl ServedHook {
     fn admit(&mut self, bytes: usize) -> Result<SavedHook, Refusal> {
         let now = Instant::now();
-        let rested = self.rested.max(now) + INTERVAL * u32::try_from(1 + bytes / POST_BYTES).unwrap_or(BURST);
-        if let Some(wait) = rested.checked_duration_since(now + INTERVAL * BURST) {
+        let posts = u32::try_from(1 + bytes / POST_BYTES).unwrap_or(BURST);
+        let refilled_at = self.refilled_at.max(now) + INTERVAL * posts;
+        if let Some(wait) = refilled_at.checked_duration_since(now + INTERVAL * BURST) {
             let refusal = Refusal::new(StatusCode::TOO_MANY_REQUESTS, "too many posts in a short time");
             return Err(Refusal { retry_after: Some(wait.as_secs() + 1), ..refusal });
         }
-        self.rested = rested;
+        self.refilled_at = refilled_at;
         Ok(self.hook.clone())
     }
 
@@ -156,7 +167,9 @@ impl Served {
 }
 
 async fn receive(body: Body) -> Result<Vec<u8>, Refusal> {
-    let (mut chunks, mut bytes, mut length) = (body.into_data_stream(), Vec::new(), 0);
+    let mut chunks = body.into_data_stream();
+    let mut bytes = Vec::new();
+    let mut length = 0;
     while length < MAX_DRAINED
         && let Some(chunk) = chunks.next().await
     {
@@ -166,7 +179,8 @@ async fn receive(body: Body) -> Result<Vec<u8>, Refusal> {
             bytes.extend_from_slice(&chunk);
         }
     }
-    let too_large =
-        || Refusal::new(StatusCode::PAYLOAD_TOO_LARGE, format!("a payload has at most {MAX_PAYLOAD} bytes"));
-    (length <= MAX_PAYLOAD).then_some(bytes).ok_or_else(too_large)
+    if length > MAX_PAYLOAD {
+        return Err(Refusal::new(StatusCode::PAYLOAD_TOO_LARGE, format!("a payload has at most {MAX_PAYLOAD} bytes")));
+    }
+    Ok(bytes)
 }

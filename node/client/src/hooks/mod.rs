@@ -38,20 +38,26 @@ const RETRY: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub(crate) struct Hooks {
     endpoint: Arc<Endpoint>,
-    state: Mutex<State>,
+    state: Mutex<HooksState>,
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct HooksState {
     saved: Saved,
     is_loaded: bool,
     has_ended: bool,
-    serving: Option<(CancellationToken, AbortOnDropHandle<()>)>,
+    serving: Option<ListenerTask>,
 }
 
-impl State {
+#[derive(Debug)]
+struct ListenerTask {
+    stop: CancellationToken,
+    task: AbortOnDropHandle<()>,
+}
+
+impl HooksState {
     async fn close(&mut self) {
-        if let Some((stop, task)) = self.serving.take() {
+        if let Some(ListenerTask { stop, task }) = self.serving.take() {
             stop.cancel();
             if let Err(error) = task.await {
                 tracing::error!(%error, "the webhooks' listener has crashed");
@@ -70,7 +76,12 @@ impl Hooks {
         let start = async || self.resume(node, &mut *self.state(node).await?);
         if let Err(error) = start().await {
             tracing::warn!("{error}");
-            while tokio::time::timeout(RETRY, stop.cancelled()).await.is_err() && start().await.is_err() {}
+            while tokio::time::timeout(RETRY, stop.cancelled()).await.is_err() {
+                let started = start().await;
+                if started.is_ok() {
+                    break;
+                }
+            }
         }
         stop.cancelled().await;
         let mut state = self.state.lock().await;
@@ -83,9 +94,13 @@ impl Hooks {
         let mut state = self.state(node).await?;
         let unserved = self.resume(node, &mut state).err().map(|error| error.to_string());
         let Saved { address, hooks } = state.saved.clone();
-        let Some(address) = address.filter(|_| !hooks.is_empty()) else { return Ok(Vec::new()) };
+        let Some(address) = address else { return Ok(Vec::new()) };
+        if hooks.is_empty() {
+            return Ok(Vec::new());
+        }
         drop(state);
-        let (address, mut list) = (address::reachable(address).await, Vec::new());
+        let address = address::reachable(address).await;
+        let mut list = Vec::new();
         for hook in hooks {
             let room = hook.target.shown(node);
             let refused = self.endpoint.room(node, &hook).await.err().map(|error| error.to_string());
@@ -100,39 +115,37 @@ impl Hooks {
         let target = Target::of(node, &node.open_to_post(room).await?);
         let mut state = self.state(node).await?;
         let mut saved = state.saved.clone();
-        let is_namesake = |it: &SavedHook| it.name == name && it.target.shown(node) == *room;
+        let is_namesake = |hook: &SavedHook| hook.name == name && hook.target.shown(node) == *room;
         // The URL of a forgotten room must not lead into another one that has got its alias.
-        saved.hooks.retain(|it| !is_namesake(it) || it.target.current(node).is_ok());
+        saved.hooks.retain(|hook| !is_namesake(hook) || hook.target.current(node).is_ok());
         if !saved.hooks.iter().any(is_namesake) {
             if saved.hooks.len() >= MAX_HOOKS {
                 return Err(HookError::TooMany(MAX_HOOKS));
             }
             saved.hooks.push(SavedHook { name: name.clone(), token: Credential::random(), target });
-            let listener = state.serving.is_none().then(|| address::bind(saved.address)).transpose()?;
+            let listener = if state.serving.is_none() { Some(address::bind(saved.address)?) } else { None };
             self.commit(node, &mut state, saved, listener).await?;
         }
         drop(state);
-        self.list(node)
-            .await?
-            .into_iter()
-            .find(|it| it.room == *room && it.name == name.as_str())
-            .ok_or(HookError::Unknown)
+        let hooks = self.list(node).await?;
+        hooks.into_iter().find(|hook| hook.room == *room && hook.name == name.as_str()).ok_or(HookError::Unknown)
     }
 
     /// Returns the room in which the hook was.
     pub(crate) async fn remove(&self, node: &Node, room: Option<&RoomName>, name: &str) -> Result<RoomName, HookError> {
         let mut state = self.state(node).await?;
         let mut saved = state.saved.clone();
-        let is_meant = |it: &mut SavedHook| {
-            (it.name.as_str() == name || name.ends_with(it.token.expose()))
-                && room.is_none_or(|room| it.target.shown(node) == *room)
+        let is_meant = |hook: &mut SavedHook| {
+            let is_named = hook.name.as_str() == name || name.ends_with(hook.token.expose());
+            is_named && room.is_none_or(|room| hook.target.shown(node) == *room)
         };
-        let mut rooms = Vec::from_iter(saved.hooks.extract_if(.., is_meant).map(|it| it.target.shown(node)));
+        let mut rooms: Vec<_> = saved.hooks.extract_if(.., is_meant).map(|hook| hook.target.shown(node)).collect();
         let room = rooms.pop().ok_or(HookError::Unknown)?;
         if rooms.iter().any(|other| *other != room) {
             return Err(HookError::Ambiguous);
         }
-        self.commit(node, &mut state, saved, None).await.map(|()| room)
+        self.commit(node, &mut state, saved, None).await?;
+        Ok(room)
     }
 
     /// Serves all hooks on another address from now on.
@@ -141,24 +154,33 @@ impl Hooks {
         // The new address may have the same port.
         state.close().await;
         let saved = state.saved.clone();
-        let moved = async { self.commit(node, &mut state, saved, Some(address::bind(Some(address))?)).await }.await;
-        moved.and(self.resume(node, &mut state))
+        let moved = match address::bind(Some(address)) {
+            Ok(listener) => self.commit(node, &mut state, saved, Some(listener)).await,
+            Err(error) => Err(error),
+        };
+        // After a failure, this listens on the old address again.
+        let resumed = self.resume(node, &mut state);
+        moved.and(resumed)
     }
 
     /// Saves which successors the hooks post to. Once an earlier room is forgotten, the node cannot tell any more.
     pub(crate) async fn follow(&self, node: &Node) -> Result<(), HookError> {
         let mut state = self.state(node).await?;
-        let (mut saved, mut has_changed) = (state.saved.clone(), false);
+        let mut saved = state.saved.clone();
+        let mut has_changed = false;
         for hook in &mut saved.hooks {
             has_changed |= hook.target.follow(node);
         }
         if has_changed { self.commit(node, &mut state, saved, None).await } else { Ok(()) }
     }
 
-    async fn state(&self, node: &Node) -> Result<MutexGuard<'_, State>, HookError> {
+    async fn state(&self, node: &Node) -> Result<MutexGuard<'_, HooksState>, HookError> {
         let mut state = self.state.lock().await;
-        if let Some(profile) = node.directory().filter(|_| !state.is_loaded) {
-            (state.saved, state.is_loaded) = (Saved::load(profile).await?, true);
+        if let Some(profile) = node.directory()
+            && !state.is_loaded
+        {
+            state.saved = Saved::load(profile).await?;
+            state.is_loaded = true;
             self.endpoint.set(&state.saved.hooks);
         }
         Ok(state)
@@ -167,11 +189,13 @@ impl Hooks {
     async fn commit(
         &self,
         node: &Node,
-        state: &mut State,
+        state: &mut HooksState,
         mut saved: Saved,
         listener: Option<Listener>,
     ) -> Result<(), HookError> {
-        saved.address = listener.as_ref().map(|it| it.address).or(saved.address);
+        if let Some(listener) = &listener {
+            saved.address = Some(listener.address);
+        }
         saved.store(node.directory().ok_or(HookError::InMemory)?).await?;
         self.endpoint.set(&saved.hooks);
         state.saved = saved;
@@ -184,18 +208,19 @@ impl Hooks {
     }
 
     /// Listens on the saved address, if that is due. Another port would break every URL.
-    fn resume(&self, node: &Node, state: &mut State) -> Result<(), HookError> {
+    fn resume(&self, node: &Node, state: &mut HooksState) -> Result<(), HookError> {
         if state.serving.is_none() && !state.saved.hooks.is_empty() {
             self.start(node, state, address::bind(state.saved.address)?);
         }
         Ok(())
     }
 
-    fn start(&self, node: &Node, state: &mut State, listener: Listener) {
+    fn start(&self, node: &Node, state: &mut HooksState, listener: Listener) {
         if !state.has_ended {
-            let (stop, router) = (CancellationToken::new(), Arc::clone(&self.endpoint).router(node.clone()));
+            let stop = CancellationToken::new();
+            let router = Arc::clone(&self.endpoint).router(node.clone());
             let task = tokio::spawn(listener.serve_until(router, MAX_CONNECTIONS, stop.clone()));
-            state.serving = Some((stop, AbortOnDropHandle::new(task)));
+            state.serving = Some(ListenerTask { stop, task: AbortOnDropHandle::new(task) });
         }
     }
 }

@@ -56,7 +56,10 @@ impl Target {
     /// Becomes its last successor. Returns whether that is a change.
     pub(super) fn follow(&mut self, node: &Node) -> bool {
         let Some((room, topic)) = self.topic.and_then(|topic| node.current_room(topic)) else { return false };
-        std::mem::replace(self, Self { room, topic: Some(topic) }) != *self
+        let successor = Self { room, topic: Some(topic) };
+        let has_changed = successor != *self;
+        *self = successor;
+        has_changed
     }
 
     pub(super) fn shown(&self, node: &Node) -> RoomName {
@@ -75,7 +78,8 @@ impl Saved {
     }
 
     pub(super) async fn store(&self, profile: &Path) -> Result<(), HookError> {
-        let (saved, directory) = (self.clone(), profile.to_owned());
+        let saved = self.clone();
+        let directory = profile.to_owned();
         let written = spawn_blocking(move || saved.write(&directory)).await;
         written.map_err(io::Error::from).flatten().map_err(|error| HookError::Unwritable(profile.join(FILE), error))
     }
@@ -97,5 +101,6 @@ impl Saved {
 /// Lists a profile's hooks for a notice, if it has any. A damaged file is reported when the node starts.
 pub async fn names_in(profile: &Path) -> Option<String> {
     let hooks = Saved::load(profile).await.ok()?.hooks;
-    hooks.iter().map(|hook| format!("{} in {}", hook.name, hook.target.room)).reduce(|all, one| format!("{all}, {one}"))
+    let names: Vec<_> = hooks.iter().map(|hook| format!("{} in {}", hook.name, hook.target.room)).collect();
+    if names.is_empty() { None } else { Some(names.join(", ")) }
 }

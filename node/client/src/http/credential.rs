@@ -25,6 +25,13 @@ impl Credential {
     /// Takes the same time wherever the two differ.
     pub fn is(&self, given: &str) -> bool {
         let own = self.expose();
-        own.len() == given.len() && own.bytes().zip(given.bytes()).fold(0, |differ, (a, b)| differ | (a ^ b)) == 0
+        if own.len() != given.len() {
+            return false;
+        }
+        let mut differing_bits = 0;
+        for (own_byte, given_byte) in own.bytes().zip(given.bytes()) {
+            differing_bits |= own_byte ^ given_byte;
+        }
+        differing_bits == 0
     }
 }

@@ -29,7 +29,7 @@ const IDLE: Duration = Duration::from_secs(20);
 /// How long a connection keeps its place in any case, after it was opened or used. Its next request may be on the way.
 const GRACE: Duration = Duration::from_secs(1);
 /// How long the requests that are under way may take at the end.
-const PARTING: Duration = Duration::from_secs(2);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub struct Listener {
     pub address: SocketAddr,
@@ -56,13 +56,14 @@ impl Listener {
         let mut connections = JoinSet::new();
         stop.run_until_cancelled(self.accept(router, places, &mut connections, &stop)).await;
         let parting = async { while connections.join_next().await.is_some() {} };
-        if tokio::time::timeout(PARTING, parting).await.is_err() {
+        if tokio::time::timeout(SHUTDOWN_TIMEOUT, parting).await.is_err() {
             tracing::debug!("an unfinished HTTP request gets no answer");
         }
     }
 
     async fn accept(mut self, router: Router, places: usize, connections: &mut JoinSet<()>, stop: &CancellationToken) {
-        let (places, scarce) = (Arc::new(Semaphore::new(places)), Arc::new(Notify::new()));
+        let places = Arc::new(Semaphore::new(places));
+        let scarce = Arc::new(Notify::new());
         loop {
             let (stream, _) = axum::serve::Listener::accept(&mut self.tcp).await;
             let place = loop {
@@ -70,12 +71,14 @@ impl Listener {
                     break place;
                 }
                 scarce.notify_waiters();
-                // Those within their grace are asked again.
+                // A connection that was used within `GRACE` stays open, so the notification is repeated.
                 drop(tokio::time::timeout(GRACE / 4, places.acquire()).await);
             };
             connections.spawn(answer(Connection::new(stream, place), router.clone(), scarce.clone(), stop.clone()));
-            for error in std::iter::from_fn(|| connections.try_join_next()).filter_map(Result::err) {
-                tracing::error!(%error, "an HTTP request has crashed");
+            while let Some(ended) = connections.try_join_next() {
+                if let Err(error) = ended {
+                    tracing::error!(%error, "an HTTP request has crashed");
+                }
             }
         }
     }
@@ -84,7 +87,8 @@ impl Listener {
 /// Answers the requests of a connection, until it ends or becomes a WebSocket.
 async fn answer(connection: Connection, router: Router, scarce: Arc<Notify>, stop: CancellationToken) {
     let Ok(local) = connection.stream.local_addr() else { return };
-    let (routes, used) = (TowerToHyperService::new(router), Mutex::new(Instant::now()));
+    let routes = TowerToHyperService::new(router);
+    let used = Mutex::new(Instant::now());
     let used = || used.lock().unwrap_or_else(PoisonError::into_inner);
     let service = service_fn(|mut request: hyper::Request<hyper::body::Incoming>| {
         *used() = Instant::now();
@@ -126,8 +130,9 @@ impl Connection {
     fn new(stream: TcpStream, place: OwnedSemaphorePermit) -> Self {
         // A phone that leaves the network closes nothing.
         let keepalive = socket2::TcpKeepalive::new().with_time(Duration::from_secs(60));
-        if let Err(error) = stream.set_nodelay(true).and(socket2::SockRef::from(&stream).set_tcp_keepalive(&keepalive))
-        {
+        let nodelay_set = stream.set_nodelay(true);
+        let keepalive_set = socket2::SockRef::from(&stream).set_tcp_keepalive(&keepalive);
+        if let Err(error) = nodelay_set.and(keepalive_set) {
             tracing::debug!(%error, "an HTTP connection keeps its default options");
         }
         Self { stream, _place: place }

@@ -8,12 +8,14 @@ use std::time::{Duration, Instant};
 /// After how long a command is ended, and how often it is looked at.
 const TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// The exit code of a shell that cannot find the program.
+const NOT_FOUND: i32 = 127;
 
 /// The error continues a sentence about the command.
 pub(super) async fn run(line: String, input: String) -> Result<(), String> {
     match tokio::task::spawn_blocking(move || wait(&line, &input)).await.unwrap_or_else(|error| Err(error.into())) {
         Ok(Some(status)) if status.success() => Ok(()),
-        Ok(Some(status)) if status.code() == Some(127) => Err("names a program that was not found".to_owned()),
+        Ok(Some(status)) if status.code() == Some(NOT_FOUND) => Err("names a program that was not found".to_owned()),
         Ok(Some(status)) => Err(format!("failed ({status})")),
         Ok(None) => Err(format!("was stopped after {} seconds", TIMEOUT.as_secs())),
         Err(error) => Err(format!("could not be started: {error}")),
@@ -28,7 +30,9 @@ fn wait(line: &str, input: &str) -> io::Result<Option<ExitStatus>> {
     // A chat owns the terminal, and a script reads stdout.
     let mut child = command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
     // A command need not read the event.
-    let _ = child.stdin.take().map(|mut stdin| stdin.write_all(input.as_bytes()));
+    if let Some(mut stdin) = child.stdin.take() {
+        let _ = stdin.write_all(input.as_bytes());
+    }
     let started = Instant::now();
     while started.elapsed() < TIMEOUT {
         if let Some(status) = child.try_wait()? {
@@ -38,7 +42,9 @@ fn wait(line: &str, input: &str) -> io::Result<Option<ExitStatus>> {
     }
     #[cfg(unix)]
     rustix::process::kill_process_group(rustix::process::Pid::from_child(&child), rustix::process::Signal::KILL).ok();
-    child.kill().and_then(|()| child.wait()).map(|_| None)
+    child.kill()?;
+    child.wait()?;
+    Ok(None)
 }
 
 /// In a group of its own, a whole pipeline can be ended.

@@ -30,12 +30,16 @@ impl Event {
     pub(super) fn of(update: Update) -> Option<Self> {
         match update {
             Update::Notification { room, line } => {
-                let (key, author) = (line.key, line.author);
+                let key = line.key;
+                let author = line.author;
                 let digits = if line.nick_shared { format!(" ({})", author.short()) } else { String::new() };
                 let place = if room.is_conversation() { "to you".to_owned() } else { format!("in {room}") };
                 let title = with_bot(&line, visible(&format!("{}{digits} {place}", line.nick)).into_owned());
-                let (reason, text) =
-                    (line.concern.map_or(json!("message"), |it| json!(it)), line.display_text().into_owned());
+                let reason = match line.concern {
+                    Some(concern) => json!(concern),
+                    None => json!("message"),
+                };
+                let text = line.display_text().into_owned();
                 Some(Self {
                     room,
                     key,
@@ -50,10 +54,13 @@ impl Event {
                 })
             }
             Update::Invited(invitation) => {
-                let (key, author) = (invitation.key, invitation.from.author);
+                let key = invitation.key;
+                let author = invitation.from.author;
                 let nick = invitation.from.nick.unwrap_or_else(|| author.short());
                 let title = visible(&format!("{nick} invites you to {}", invitation.label)).into_owned();
-                let (room, reason, text) = (invitation.via, json!("invitation"), title.clone());
+                let room = invitation.via;
+                let reason = json!("invitation");
+                let text = title.clone();
                 Some(Self {
                     room,
                     key,

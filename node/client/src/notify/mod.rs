@@ -49,8 +49,14 @@ pub async fn beside<T>(node: Client, options: Options, mut front_end: impl Futur
     if !options.desktop && options.command.is_none() {
         return front_end.await;
     }
-    let (events, (desktop, throttle)) = (node.more_notices().await, Default::default());
-    let notifier = Notifier { node, options, desktop, throttle, running: Semaphore::new(MAX_RUNNING) };
+    let events = node.more_notices().await;
+    let notifier = Notifier {
+        node,
+        options,
+        desktop: Desktop::default(),
+        throttle: Mutex::default(),
+        running: Semaphore::new(MAX_RUNNING),
+    };
     tokio::select! {
         result = &mut front_end => result,
         () = Box::pin(notifier.run(events)) => front_end.await,
@@ -88,7 +94,9 @@ impl Notifier {
     }
 
     async fn notify(&self, event: Event) {
-        tokio::time::sleep(if event.time + OLD_MS < now_millis() { FOR_DEVICES } else { FOR_WINDOWS }).await;
+        let is_old = event.time + OLD_MS < now_millis();
+        let delay = if is_old { FOR_DEVICES } else { FOR_WINDOWS };
+        tokio::time::sleep(delay).await;
         if !self.is_settled(&event).await {
             tokio::join!(self.on_desktop(&event), self.by_command(&event));
         }
@@ -96,16 +104,27 @@ impl Notifier {
 
     /// Whether the message has been read, deleted or silenced meanwhile. If the node cannot tell, it has not.
     async fn is_settled(&self, Event { room, key, is_line, .. }: &Event) -> bool {
-        let Some(open) = self.node.room(room).filter(|_| *is_line) else { return false };
+        if !is_line {
+            return false;
+        }
+        let Some(open) = self.node.room(room) else { return false };
         let lines = open.lines(distchat_node::Page::These(vec![*key])).await;
         lines.is_ok_and(|lines| !lines.iter().any(|line| line.notifies)) || open.is_unread(*key).await == Ok(false)
     }
 
     async fn on_desktop(&self, event: &Event) {
-        if self.options.desktop
-            && self.node.claim_notification(event.key, None).await.unwrap_or(true)
-            && self.throttle.lock().await.admits(event.author, event.bot.is_some(), now_millis())
-            && let Err(why) = self.desktop.clone().show(event.title.clone(), event.excerpt()).await
+        if !self.options.desktop {
+            return;
+        }
+        let is_first = self.node.claim_notification(event.key, None).await.unwrap_or(true);
+        if !is_first {
+            return;
+        }
+        let is_admitted = self.throttle.lock().await.admits(event.author, event.bot.is_some(), now_millis());
+        if !is_admitted {
+            return;
+        }
+        if let Err(why) = self.desktop.clone().show(event.title.clone(), event.excerpt()).await
             && self.options.expects_desktop
         {
             tracing::warn!("{why}");

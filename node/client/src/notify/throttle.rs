@@ -12,23 +12,36 @@ const REMEMBERED: usize = 1024;
 
 /// The recent notifications, oldest first.
 #[derive(Debug, Default)]
-pub struct Throttle(VecDeque<((AuthorId, bool), u64)>);
+pub struct Throttle {
+    recent: VecDeque<ShownNotification>,
+}
+
+#[derive(Debug)]
+struct ShownNotification {
+    author: AuthorId,
+    is_bot: bool,
+    time: u64,
+}
 
 impl Throttle {
     /// Whether an author may notify the user at this time. If so, counts that. Their bots share a limit of their own.
     pub fn admits(&mut self, author: AuthorId, is_bot: bool, now: u64) -> bool {
-        let sender = (author, is_bot);
         // The clock may have been set back.
-        self.0.retain(|(_, at)| at.abs_diff(now) < WINDOW_MS);
-        let is_admitted = self.0.iter().filter(|(other, _)| *other == sender).count() < BURST;
-        self.0.extend(is_admitted.then_some((sender, now)));
-        self.0.drain(..self.0.len().saturating_sub(REMEMBERED));
+        self.recent.retain(|shown| shown.time.abs_diff(now) < WINDOW_MS);
+        let of_sender = self.recent.iter().filter(|shown| shown.author == author && shown.is_bot == is_bot);
+        let is_admitted = of_sender.count() < BURST;
+        if is_admitted {
+            self.recent.push_back(ShownNotification { author, is_bot, time: now });
+        }
+        if self.recent.len() > REMEMBERED {
+            self.recent.pop_front();
+        }
         is_admitted
     }
 
     /// The user has come to look, so whatever comes next is news.
     pub fn reset(&mut self) {
-        self.0.clear();
+        self.recent.clear();
     }
 }
 
@@ -38,8 +51,14 @@ mod tests {
 
     #[test]
     fn author_notifies_again_after_a_minute() {
-        let (mut throttle, bot) = (Throttle::default(), AuthorId([1; 32]));
-        let admitted: Vec<u64> = (0..100).filter(|second| throttle.admits(bot, true, second * 1000)).collect();
+        let mut throttle = Throttle::default();
+        let bot = AuthorId([1; 32]);
+        let mut admitted = Vec::<u64>::new();
+        for second in 0..100 {
+            if throttle.admits(bot, true, second * 1000) {
+                admitted.push(second);
+            }
+        }
         assert_eq!(admitted, [0, 1, 2, 60, 61, 62]);
         assert!(throttle.admits(bot, false, 99_000), "a bot does not silence its owner");
     }

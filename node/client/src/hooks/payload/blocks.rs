@@ -12,7 +12,8 @@ pub(super) fn items(list: &Value) -> impl Iterator<Item = &Value> {
 
 /// Joins the parts that are not blank.
 pub(super) fn joined(parts: impl IntoIterator<Item = String>, between: &str) -> String {
-    Vec::from_iter(parts.into_iter().filter(|part| !part.trim().is_empty())).join(between)
+    let filled: Vec<_> = parts.into_iter().filter(|part| !part.trim().is_empty()).collect();
+    filled.join(between)
 }
 
 /// Returns a value as it is. Tools put numbers where Slack asks for strings.
@@ -42,34 +43,58 @@ pub(super) fn render(blocks: &Value) -> String {
     joined(items(blocks).map(block), "\n")
 }
 
-fn block(it: &Value) -> String {
-    let (elements, inline) = (&it["elements"], || String::from_iter(items(&it["elements"]).map(span)));
-    match it["type"].as_str().unwrap_or_default() {
-        "header" => styled(&text(&it["text"]), "*"),
+fn block(element: &Value) -> String {
+    let elements = &element["elements"];
+    let inline = || items(&element["elements"]).map(span).collect::<String>();
+    match element["type"].as_str().unwrap_or_default() {
+        "header" => styled(&text(&element["text"]), "*"),
         "context" | "actions" => joined(items(elements).map(block), " · "),
-        "button" => link(&text(&it["text"]), &plain(&it["url"])),
-        "image" => link(&joined([text(&it["title"]), text(&it["alt_text"])], ": "), &plain(&it["image_url"])),
-        "video" => link(&text(&it["title"]), &plain(&it["video_url"])),
-        "table" => joined(items(&it["rows"]).map(|row| Vec::from_iter(items(row).map(block)).join(" | ")), "\n"),
+        "button" => link(&text(&element["text"]), &plain(&element["url"])),
+        "image" => {
+            link(&joined([text(&element["title"]), text(&element["alt_text"])], ": "), &plain(&element["image_url"]))
+        }
+        "video" => link(&text(&element["title"]), &plain(&element["video_url"])),
+        "table" => joined(items(&element["rows"]).map(table_row), "\n"),
         "rich_text_section" => inline().trim_end().to_owned(),
         "rich_text_preformatted" => format!("```\n{}\n```", inline()),
         "rich_text_quote" => joined(inline().lines().map(|line| format!("> {line}")), "\n"),
-        "rich_text_list" => {
-            let indent = String::from_iter((0..it["indent"].as_u64().unwrap_or(0).min(3)).map(|_| "  "));
-            let marker = |number: u32| if it["style"] == "ordered" { format!("{number}.") } else { "-".to_owned() };
-            joined(items(elements).zip(1..).map(|(item, n)| format!("{indent}{} {}", marker(n), block(item))), "\n")
-        }
-        _ => {
-            let texts = [it, &it["title"], &it["text"]["text"]].into_iter().chain(items(&it["fields"])).map(text);
-            joined(texts.chain([render(elements)]).chain(it.get("accessory").map(block)), "\n")
-        }
+        "rich_text_list" => list(element),
+        _ => other_block(element),
     }
 }
 
+fn table_row(row: &Value) -> String {
+    let cells: Vec<_> = items(row).map(block).collect();
+    cells.join(" | ")
+}
+
+fn list(list: &Value) -> String {
+    const MAX_DEPTH: u64 = 3;
+    let depth = list["indent"].as_u64().unwrap_or(0).min(MAX_DEPTH);
+    let indent = "  ".repeat(depth as usize);
+    let mut rows = Vec::new();
+    for (index, item) in items(&list["elements"]).enumerate() {
+        let marker = if list["style"] == "ordered" { format!("{}.", index + 1) } else { "-".to_owned() };
+        rows.push(format!("{indent}{marker} {}", block(item)));
+    }
+    joined(rows, "\n")
+}
+
+/// Renders the fields in which blocks usually have their texts.
+fn other_block(element: &Value) -> String {
+    let mut rows = vec![text(element), text(&element["title"]), text(&element["text"]["text"])];
+    rows.extend(items(&element["fields"]).map(text));
+    rows.push(render(&element["elements"]));
+    if let Some(accessory) = element.get("accessory") {
+        rows.push(block(accessory));
+    }
+    joined(rows, "\n")
+}
+
 /// An element of rich text, which has no escapes.
-fn span(it: &Value) -> String {
-    let field = |name: &str| plain(&it[name]);
-    let text = match it["type"].as_str().unwrap_or_default() {
+fn span(element: &Value) -> String {
+    let field = |name: &str| plain(&element[name]);
+    let mut text = match element["type"].as_str().unwrap_or_default() {
         "link" => return link(&field("text"), &field("url")),
         "emoji" => mrkdwn::convert(&format!(":{}:", field("name"))),
         "broadcast" => format!("@{}", field("range")),
@@ -80,5 +105,10 @@ fn span(it: &Value) -> String {
         _ => field("text"),
     };
     let styles = [("code", "`"), ("italic", "_"), ("bold", "*"), ("strike", "~")];
-    styles.iter().filter(|(name, _)| it["style"][name] == true).fold(text, |text, (_, marker)| styled(&text, marker))
+    for (name, marker) in styles {
+        if element["style"][name] == true {
+            text = styled(&text, marker);
+        }
+    }
+    text
 }

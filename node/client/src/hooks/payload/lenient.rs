@@ -4,17 +4,24 @@ use serde_json::Value;
 
 /// The error is that of the text as it was sent.
 pub(super) fn parse(json: &[u8]) -> serde_json::Result<Value> {
-    serde_json::from_slice(json)
-        .or_else(|error| serde_json::from_str(&mended(&String::from_utf8_lossy(json))).or(Err(error)))
+    let error = match serde_json::from_slice(json) {
+        Ok(value) => return Ok(value),
+        Err(error) => error,
+    };
+    let mended = mended(&String::from_utf8_lossy(json));
+    serde_json::from_str(&mended).map_err(|_| error)
 }
 
 /// Escapes the control characters in strings, and replaces lone surrogates.
 fn mended(mut rest: &str) -> String {
-    let (mut json, mut in_string) = (String::new(), false);
+    let mut json = String::new();
+    let mut in_string = false;
     let unit = |text: &str| u16::from_str_radix(text.strip_prefix("\\u")?.get(..4)?, 16).ok();
     loop {
         let mut units = Vec::new();
-        while let Some((unit, after)) = unit(rest).zip(rest.get(6..)) {
+        while let Some(unit) = unit(rest)
+            && let Some(after) = rest.get(r"\u0000".len()..)
+        {
             units.push(unit);
             rest = after;
         }
@@ -25,7 +32,9 @@ fn mended(mut rest: &str) -> String {
             Some('\\') => json.extend(['\\'].into_iter().chain(chars.next())),
             Some(control @ ..' ') if in_string => json += &format!("\\u{:04x}", u32::from(control)),
             Some(other) => {
-                in_string ^= other == '"';
+                if other == '"' {
+                    in_string = !in_string;
+                }
                 json.push(other);
             }
         }

@@ -31,41 +31,56 @@ pub enum Invalid {
 /// Returns the message in a request's body.
 pub fn read(body: &[u8]) -> Result<String, Invalid> {
     let payload = json(body)?;
+    check_types(&payload)?;
+
+    let lead = text(&payload["text"]);
+    let blocks = blocks::render(&payload["blocks"]);
+    // Beside blocks, the text may be a copy of them, a stub, or the only place of a mention.
+    let blocks_repeat_lead = !blocks.is_empty() && words(&blocks).contains(&words(&lead));
+    let mut rows = if blocks_repeat_lead { vec![blocks] } else { vec![lead, blocks] };
+    rows.push(fields(&payload));
+    rows.extend(items(&payload["attachments"]).map(attachment));
+
+    let message = uncoloured(&joined(rows, "\n")).replace("\r\n", "\n").replace('\r', "\n");
+    let message = message.trim_start_matches('\n').trim_end();
+    if message.is_empty() { Err(Invalid::Empty) } else { Ok(message.to_owned()) }
+}
+
+fn check_types(payload: &Value) -> Result<(), Invalid> {
     if payload["text"].is_array() || payload["text"].is_object() {
         return Err(Invalid::Type("text", "a string"));
     }
     for field in ["blocks", "attachments"] {
         let is_list =
-            payload[field].as_array().is_some_and(|list| list.iter().all(|it| it.is_object() || it.is_null()));
+            payload[field].as_array().is_some_and(|list| list.iter().all(|item| item.is_object() || item.is_null()));
         if !is_list && !payload[field].is_null() {
             return Err(Invalid::Type(field, "a list of objects"));
         }
     }
-    let (lead, blocks) = (text(&payload["text"]), blocks::render(&payload["blocks"]));
-    // Beside blocks, the text may be a copy of them, a stub, or the only place of a mention.
-    let lead = (!words(&blocks).contains(&words(&lead)) || blocks.is_empty()).then_some(lead);
-    let fields = fields(&payload);
-    let message =
-        joined(lead.into_iter().chain([blocks, fields]).chain(items(&payload["attachments"]).map(attachment)), "\n");
-    let message = uncoloured(&message).replace("\r\n", "\n").replace('\r', "\n");
-    Some(message.trim_start_matches('\n').trim_end().to_owned()).filter(|it| !it.is_empty()).ok_or(Invalid::Empty)
+    Ok(())
 }
 
 /// Removes the colour codes of a terminal, which build logs have.
 fn uncoloured(text: &str) -> String {
     let mut parts = text.split("\x1b[");
-    let first = parts.next().unwrap_or_default().to_owned();
-    parts.fold(first, |all, part| {
-        match part.trim_start_matches(|it| matches!(it, '0'..='9' | ';')).strip_prefix(['m', 'K']) {
-            Some(rest) => all + rest,
-            None => all + "\x1b[" + part,
+    let mut plain = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let after_parameters = part.trim_start_matches(|character| matches!(character, '0'..='9' | ';'));
+        if let Some(rest) = after_parameters.strip_prefix(['m', 'K']) {
+            plain.push_str(rest);
+        } else {
+            plain.push_str("\x1b[");
+            plain.push_str(part);
         }
-    })
+    }
+    plain
 }
 
 /// Returns a text without its styles, and with one space around each word.
 fn words(text: &str) -> String {
-    format!(" {} ", Vec::from_iter(text.replace(['*', '_', '~', '`'], "").split_whitespace()).join(" "))
+    let unstyled = text.replace(['*', '_', '~', '`'], "");
+    let words: Vec<_> = unstyled.split_whitespace().collect();
+    format!(" {} ", words.join(" "))
 }
 
 /// The body itself tells its format: `curl -d` calls JSON a form.
@@ -77,8 +92,12 @@ fn json(body: &[u8]) -> Result<Value, Invalid> {
     let field = body.split(|byte| *byte == b'&').find_map(|field| field.strip_prefix(b"payload="));
     // Shell scripts often do not encode the form, so that an `&` in the text seems to end it.
     let unencoded = || lenient::parse(body.strip_prefix(b"payload=")?).ok();
-    let payload = lenient::parse(&decoded(field.ok_or(Invalid::Format)?)).or_else(|error| unencoded().ok_or(error))?;
-    Some(payload).filter(Value::is_object).ok_or(Invalid::Format)
+    let field = field.ok_or(Invalid::Format)?;
+    let payload = match lenient::parse(&decoded(field)) {
+        Ok(payload) => payload,
+        Err(error) => unencoded().ok_or(error)?,
+    };
+    if payload.is_object() { Ok(payload) } else { Err(Invalid::Format) }
 }
 
 fn decoded(mut field: &[u8]) -> Vec<u8> {
@@ -98,24 +117,26 @@ fn decoded(mut field: &[u8]) -> Vec<u8> {
     bytes
 }
 
-fn attachment(it: &Value) -> String {
-    let title = link(&styled(&text(&it["title"]), "*"), &plain(&it["title_link"]));
-    let content = [text(&it["text"]), fields(it), blocks::render(&it["blocks"])];
-    let (pretext, content) = (text(&it["pretext"]), joined(content, "\n"));
-    let needs_fallback = content.is_empty() && plain(&it["title"]).is_empty() && it["fallback"] != it["pretext"];
+fn attachment(attachment: &Value) -> String {
+    let title = link(&styled(&text(&attachment["title"]), "*"), &plain(&attachment["title_link"]));
+    let content = [text(&attachment["text"]), fields(attachment), blocks::render(&attachment["blocks"])];
+    let pretext = text(&attachment["pretext"]);
+    let content = joined(content, "\n");
+    let needs_fallback =
+        content.is_empty() && plain(&attachment["title"]).is_empty() && attachment["fallback"] != attachment["pretext"];
     let rows = [
         pretext,
-        link(&text(&it["author_name"]), &plain(&it["author_link"])),
+        link(&text(&attachment["author_name"]), &plain(&attachment["author_link"])),
         title,
-        if needs_fallback { text(&it["fallback"]) } else { content },
-        plain(&it["image_url"]),
-        blocks::render(&it["actions"]),
-        text(&it["footer"]),
+        if needs_fallback { text(&attachment["fallback"]) } else { content },
+        plain(&attachment["image_url"]),
+        blocks::render(&attachment["actions"]),
+        text(&attachment["footer"]),
     ];
     joined(rows, "\n")
 }
 
-fn fields(it: &Value) -> String {
+fn fields(object: &Value) -> String {
     let field = |field: &Value| joined([styled(&text(&field["title"]), "*"), text(&field["value"])], ": ");
-    joined(items(&it["fields"]).map(field), "\n")
+    joined(items(&object["fields"]).map(field), "\n")
 }

@@ -3,9 +3,13 @@
 //! Mattermost's clients escape nothing, so whatever is not clearly one of these stays as it is.
 
 pub(super) fn convert(text: &str) -> String {
-    let (mut converted, mut rest, mut is_code) = (String::with_capacity(text.len()), text, false);
+    let mut converted = String::with_capacity(text.len());
+    let mut rest = text;
+    let mut is_code = false;
     while let Some(first) = rest.chars().next() {
-        is_code ^= first == '`';
+        if first == '`' {
+            is_code = !is_code;
+        }
         let found = match first {
             '<' => bracketed(rest),
             // Times and IPv6 addresses have colons, too.
@@ -38,7 +42,8 @@ pub(super) fn link(label: &str, url: &str) -> String {
 fn bracketed(text: &str) -> Option<(String, &str)> {
     let text = text.strip_prefix('<')?;
     let (inner, rest) = text.split_at_checked(text.find(['<', '>', '\n'])?)?;
-    let (rest, (target, label)) = (rest.strip_prefix('>')?, inner.split_once('|').unwrap_or((inner, "")));
+    let rest = rest.strip_prefix('>')?;
+    let (target, label) = inner.split_once('|').unwrap_or((inner, ""));
     let replacement = match target.split_at_checked(1)? {
         ("!", all @ ("channel" | "here" | "everyone" | "all")) => format!("@{all}"),
         ("!", special) if special.contains('^') && !label.is_empty() => label.to_owned(),

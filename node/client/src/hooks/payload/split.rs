@@ -9,7 +9,9 @@ const FENCE: &str = "```";
 pub fn split(bot: &BotName, text: &str, max: usize) -> Vec<String> {
     let prefix = bot.prefix();
     let space = max - prefix.len() - 2 * (FENCE.len() + 2);
-    let (mut parts, mut rest, mut is_code) = (Vec::new(), text, false);
+    let mut parts = Vec::new();
+    let mut rest = text;
+    let mut is_code = false;
     while !rest.is_empty() {
         let (part, after) = cut(rest, space);
         let opening = match is_code {
@@ -18,8 +20,11 @@ pub fn split(bot: &BotName, text: &str, max: usize) -> Vec<String> {
             false if [FENCE, "> ", "- ", "* ", "• ", "1. "].iter().any(|marker| part.starts_with(marker)) => "\n",
             false => "",
         };
-        is_code = (is_code != (part.matches(FENCE).count() % 2 == 1)) && after.contains(FENCE);
-        parts.push(format!("{prefix}{opening}{part}{}", if is_code { "\n```" } else { "" }));
+        let has_unpaired_fence = part.matches(FENCE).count() % 2 == 1;
+        let ends_in_code = is_code != has_unpaired_fence;
+        is_code = ends_in_code && after.contains(FENCE);
+        let closing = if is_code { "\n```" } else { "" };
+        parts.push(format!("{prefix}{opening}{part}{closing}"));
         rest = after;
     }
     parts
@@ -28,6 +33,13 @@ pub fn split(bot: &BotName, text: &str, max: usize) -> Vec<String> {
 fn cut(text: &str, space: usize) -> (&str, &str) {
     let (most, rest) = text.split_at(text.floor_char_boundary(space));
     let end = |blank| most.rfind(blank).filter(|at| !rest.is_empty() && *at > space / 2);
-    let (part, rest) = text.split_at(end('\n').or_else(|| Some(end(' ')? + 1)).unwrap_or(most.len()));
+    let length = if let Some(line_end) = end('\n') {
+        line_end
+    } else if let Some(word_end) = end(' ') {
+        word_end + 1
+    } else {
+        most.len()
+    };
+    let (part, rest) = text.split_at(length);
     (part, rest.strip_prefix('\n').unwrap_or(rest))
 }
