@@ -15,24 +15,24 @@ use tokio::task::JoinHandle;
 
 use super::Capabilities;
 use super::events::{Events, Subscribe};
-use super::holder::{self, Got, OpenError};
+use super::holder::{self, FoundNode, OpenError};
 use super::operation::{Effect, Operation};
 use super::operations::{ClientSession, TABLES};
 use super::problem::Problem;
-use super::remote::{Greeted, Order, Remote};
+use super::remote::{Greeted, PendingRequest, Remote};
 use super::room::Room;
 use super::server::Server;
 use super::wire::{FrontEnd, Request, State};
 
 /// How long another process's node may take, at shutdown, to take up the last requests.
-const PARTING: Duration = Duration::from_secs(2);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The node of a profile, in this process or another. Cloning is cheap.
 #[derive(Clone, Debug)]
-pub struct Client(Arc<Inner>);
+pub struct Client(Arc<ClientState>);
 
 #[derive(Debug)]
-struct Inner {
+struct ClientState {
     author: AuthorId,
     profile: String,
     directory: Option<PathBuf>,
@@ -40,7 +40,7 @@ struct Inner {
     warnings: Vec<String>,
     /// The process that runs the node, if it is another one.
     host: Option<u32>,
-    behind: watch::Sender<Behind>,
+    location: watch::Sender<NodeLocation>,
     server: Mutex<Option<Server>>,
     /// The task that maintains the connection to another process's node.
     keeper: Mutex<Option<JoinHandle<()>>>,
@@ -52,7 +52,7 @@ struct Inner {
 
 /// Where the node is.
 #[derive(Clone, Debug)]
-pub(super) enum Behind {
+pub(super) enum NodeLocation {
     Here(Arc<ClientSession>),
     /// Behind the socket, also if this process is a stand-in.
     There(Remote),
@@ -65,8 +65,8 @@ impl Client {
     pub async fn open(config: impl Into<Builder>, front_end: FrontEnd) -> Result<Self, OpenError> {
         let config = config.into();
         Ok(match holder::attach_or_start(&config).await? {
-            Got::Here(node) => Self::host(node, front_end, false),
-            Got::There(greeted) => Self::attached(*greeted, None, config, front_end),
+            FoundNode::Here(node) => Self::host(node, front_end, false),
+            FoundNode::There(greeted) => Self::attached(*greeted, None, config, front_end),
         })
     }
 
@@ -75,8 +75,8 @@ impl Client {
         let mut server = None;
         let greeted = loop {
             let host = match holder::attach_or_start(&config).await? {
-                Got::Here(node) => Self::host(node, front_end, true),
-                Got::There(greeted) => break greeted,
+                FoundNode::Here(node) => Self::host(node, front_end, true),
+                FoundNode::There(greeted) => break greeted,
             };
             server = lock(&host.0.server).take();
             if server.is_none() {
@@ -84,7 +84,7 @@ impl Client {
             }
         };
         let client = Self::attached(*greeted, server, config, front_end);
-        *lock(&client.0.first_events) = Some(Events::of(&client.0.behind.borrow(), Node::subscribe));
+        *lock(&client.0.first_events) = Some(Events::of(&client.0.location.borrow(), Node::subscribe));
         Ok(client)
     }
 
@@ -94,18 +94,19 @@ impl Client {
     }
 
     fn host(node: Node, front_end: FrontEnd, is_stand_in: bool) -> Self {
-        let (mut warnings, shared) = (Vec::new(), Arc::default());
+        let mut warnings = Vec::new();
+        let shared = Arc::default();
         let server = Server::start(&node, &shared, front_end, is_stand_in).unwrap_or_else(|error| {
             warnings.push(format!("other programs cannot connect to this distchat: {error}"));
             None
         });
-        Self(Arc::new(Inner {
+        Self(Arc::new(ClientState {
             author: node.author(),
             profile: node.profile().to_owned(),
             directory: node.directory().map(Path::to_owned),
             warnings,
             host: None,
-            behind: watch::Sender::new(Behind::Here(Arc::new(ClientSession::new(node, shared)))),
+            location: watch::Sender::new(NodeLocation::Here(Arc::new(ClientSession::new(node, shared)))),
             server: Mutex::new(server),
             keeper: Mutex::new(None),
             kept_events: Mutex::new(None),
@@ -113,18 +114,18 @@ impl Client {
         }))
     }
 
-    /// `server` is that of a stand-in.
+    /// `server` is given if this process runs the node as a stand-in: see [`holder`].
     fn attached(greeted: Greeted, server: Option<Server>, config: Builder, front_end: FrontEnd) -> Self {
         let (remote, mut attached) = greeted.attach(server.is_some());
         attached.addresses.clone_from(&config.config().connect);
         let hello = Arc::clone(&remote.hello);
-        let client = Self(Arc::new(Inner {
+        let client = Self(Arc::new(ClientState {
             author: hello.author,
             profile: hello.profile.clone(),
             directory: Some(attached.directory.clone()),
             warnings: hello.warnings.clone(),
             host: server.is_none().then_some(hello.pid),
-            behind: watch::Sender::new(Behind::There(remote)),
+            location: watch::Sender::new(NodeLocation::There(remote)),
             server: Mutex::new(server),
             keeper: Mutex::new(None),
             kept_events: Mutex::new(None),
@@ -134,7 +135,7 @@ impl Client {
         let keeper = tokio::spawn(async move {
             let serve = |server| *lock(&inner.server) = Some(server);
             if let Err(problem) = holder::keep(attached, config, front_end, serve).await {
-                inner.behind.send_replace(Behind::Nowhere(problem.message.into()));
+                inner.location.send_replace(NodeLocation::Nowhere(problem.message.into()));
             }
         });
         *lock(&client.0.keeper) = Some(keeper);
@@ -174,10 +175,10 @@ impl Client {
 
     /// Looks up something that is known without a request.
     fn read_state<T: Default>(&self, here: impl FnOnce(&Node) -> T, there: impl FnOnce(&State) -> T) -> T {
-        match &*self.0.behind.borrow() {
-            Behind::Here(session) => here(&session.node),
-            Behind::There(remote) => there(&remote.state.borrow()),
-            Behind::Nowhere(_) => T::default(),
+        match &*self.0.location.borrow() {
+            NodeLocation::Here(session) => here(&session.node),
+            NodeLocation::There(remote) => there(&remote.state.borrow()),
+            NodeLocation::Nowhere(_) => T::default(),
         }
     }
 
@@ -238,7 +239,7 @@ impl Client {
 
     /// Returns the session with a node in this process. Stubs call it directly, without JSON.
     pub(super) fn local_session(&self) -> Option<Arc<ClientSession>> {
-        if let Behind::Here(session) = &*self.0.behind.borrow() { Some(Arc::clone(session)) } else { None }
+        if let NodeLocation::Here(session) = &*self.0.location.borrow() { Some(Arc::clone(session)) } else { None }
     }
 
     /// What a stub does if the node is not in this process.
@@ -264,25 +265,28 @@ impl Client {
         self.ask(Request::new(effect, request)).await
     }
 
-    /// Returns what the node can do that runs now.
+    /// Returns the capabilities of the node that is running now.
     pub fn capabilities(&self) -> Capabilities {
-        self.remote().map_or(Capabilities::ALL, |remote| Capabilities::of_level(remote.level()))
+        match self.remote() {
+            Some(remote) => Capabilities::of_level(remote.level()),
+            None => Capabilities::ALL,
+        }
     }
 
     /// Returns the connection to the node, if another process runs it.
     pub(super) fn remote(&self) -> Option<Remote> {
-        if let Behind::There(remote) = &*self.0.behind.borrow() { Some(remote.clone()) } else { None }
+        if let NodeLocation::There(remote) = &*self.0.location.borrow() { Some(remote.clone()) } else { None }
     }
 
     /// Sends a request to the node. Requests take effect in the order in which these futures are first polled.
     fn ask(&self, request: Request) -> BoxFuture<'_, Result<String, Problem>> {
         Box::pin(async move {
-            let behind = self.0.behind.borrow().clone();
-            match behind {
-                Behind::Here(session) => perform(&session, &request).await,
-                Behind::There(remote) => {
+            let location = self.0.location.borrow().clone();
+            match location {
+                NodeLocation::Here(session) => perform(&session, &request).await,
+                NodeLocation::There(remote) => {
                     let (reply, answer) = oneshot::channel();
-                    remote.order(Order { request: request.clone(), reply }).await;
+                    remote.order(PendingRequest { request: request.clone(), reply }).await;
                     let answer =
                         answer.await.unwrap_or_else(|_| Err(closed("disconnected from the running distchat".into())));
                     if remote.level() > 0 {
@@ -290,7 +294,7 @@ impl Client {
                     }
                     super::compat::state::complete(self, &request.fields(), answer).await
                 }
-                Behind::Nowhere(why) => Err(closed(why)),
+                NodeLocation::Nowhere(why) => Err(closed(why)),
             }
         })
     }
@@ -333,7 +337,7 @@ impl Client {
     }
 
     async fn new_events(&self, subscribe: Subscribe) -> Events {
-        let events = Events::of(&self.0.behind.borrow(), subscribe);
+        let events = Events::of(&self.0.location.borrow(), subscribe);
         // The result does not matter: a node in this process needs no such request, and a node that comes back gets it
         // again.
         let _ = self.watch().await;
@@ -343,10 +347,10 @@ impl Client {
     /// Stops the node if it runs in this process; attached programs still get the answers that are under way. Leaves
     /// another process's node running.
     pub async fn shutdown(&self) {
-        if matches!(&*self.0.behind.borrow(), Behind::There(_)) {
+        if matches!(&*self.0.location.borrow(), NodeLocation::There(_)) {
             // Requests are taken up in order. So once this one is answered, all earlier ones have been taken up, and
             // the node completes them even though this program leaves.
-            let _ = tokio::time::timeout(PARTING, self.watch()).await;
+            let _ = tokio::time::timeout(SHUTDOWN_TIMEOUT, self.watch()).await;
         }
         let keeper = lock(&self.0.keeper).take();
         if let Some(keeper) = keeper {
@@ -358,11 +362,11 @@ impl Client {
         if let Some(server) = server {
             server.stop().await;
         }
-        let behind = self.0.behind.borrow().clone();
-        match behind {
-            Behind::Here(session) => session.node.shutdown().await,
-            Behind::There(_) | Behind::Nowhere(_) => {
-                self.0.behind.send_replace(Behind::Nowhere("disconnected from the running distchat".into()));
+        let location = self.0.location.borrow().clone();
+        match location {
+            NodeLocation::Here(session) => session.node.shutdown().await,
+            NodeLocation::There(_) | NodeLocation::Nowhere(_) => {
+                self.0.location.send_replace(NodeLocation::Nowhere("disconnected from the running distchat".into()));
             }
         }
     }
@@ -372,7 +376,9 @@ impl Client {
 async fn perform(session: &ClientSession, request: &Request) -> Result<String, Problem> {
     let fields = request.fields();
     let operation = Operation::find(TABLES, &request.verb).or_else(|| super::compat::released_operation(&fields));
-    operation.ok_or_else(|| Problem::unknown_verb(&request.verb))?.call(&fields)?.perform(session).await
+    let operation = operation.ok_or_else(|| Problem::unknown_verb(&request.verb))?;
+    let call = operation.call(&fields)?;
+    call.perform(session).await
 }
 
 fn decoded<T: DeserializeOwned>(result: &str) -> Result<T, Problem> {

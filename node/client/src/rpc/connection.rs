@@ -27,15 +27,15 @@ use super::unaccepted;
 use super::wire::{FromNode, FrontEnd, GIVE_WAY, Hello, LEVEL, MAX_ANSWER, MAX_QUESTION, State, VERSION};
 
 /// How many unanswered requests a program may have.
-const IN_FLIGHT: usize = 256;
+const MAX_IN_FLIGHT: usize = 256;
 /// How often to check whether the state has changed, for programs that watch it.
-const LOOK: Duration = Duration::from_millis(100);
+const STATE_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// The minimum time between two state updates in which only times have changed. It grows by the same amount for every
 /// [`FEW_ROOMS`] rooms, because each update lists them all.
-const TIME_GOES_ON: Duration = Duration::from_secs(1);
+const TIME_UPDATE_INTERVAL: Duration = Duration::from_secs(1);
 const FEW_ROOMS: usize = 256;
 /// How long, at shutdown, requests in progress may take. Some wait for other nodes' disks.
-const ANSWERING: Duration = Duration::from_secs(1);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 /// How many events are written before anything else gets its turn.
 const BATCH: usize = 256;
 /// A longer answer is written before the next one is encoded.
@@ -59,8 +59,15 @@ pub(super) struct Host {
 
 impl Host {
     pub(super) fn new(node: Node, shared: Arc<Shared>, front_end: FrontEnd, is_stand_in: bool) -> Self {
-        let (stop, asking, gives_way) = Default::default();
-        Self { node, shared, front_end, stop, asking, is_stand_in, gives_way }
+        Self {
+            node,
+            shared,
+            front_end,
+            stop: CancellationToken::new(),
+            asking: TaskTracker::new(),
+            is_stand_in,
+            gives_way: AtomicBool::new(false),
+        }
     }
 
     /// Stops the node for a daemon.
@@ -106,7 +113,7 @@ struct Connection<'a> {
     events: Option<Watched>,
     watcher: Watcher,
     knows_teams: bool,
-    /// Whether the node has had any. Events may follow when the last one is forgotten.
+    /// Whether the node has ever had a team. Events may follow after the last one is forgotten.
     has_teams: bool,
     known: State,
     state_sent: Instant,
@@ -146,7 +153,7 @@ impl Connection<'_> {
     async fn run(&mut self) -> Result<(), LinesCodecError> {
         let hello = serde_json::to_string(&self.host.hello()).map_err(std::io::Error::from)?;
         self.lines.send(hello).await?;
-        let mut state_checks = tokio::time::interval(LOOK);
+        let mut state_checks = tokio::time::interval(STATE_CHECK_INTERVAL);
         state_checks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             self.write().await?;
@@ -154,9 +161,9 @@ impl Connection<'_> {
             // rest: each answer takes a batch of them along.
             tokio::select! {
                 biased;
-                () = self.host.stop.cancelled() => return self.part().await,
+                () = self.host.stop.cancelled() => return self.say_goodbye().await,
                 answered = self.open.next() => self.answer_all(answered),
-                line = self.lines.next(), if self.open.len() < IN_FLIGHT => match line {
+                line = self.lines.next(), if self.open.len() < MAX_IN_FLIGHT => match line {
                     Some(line) => self.take_up_all(&line?).await?,
                     None => return Ok(()),
                 },
@@ -187,8 +194,14 @@ impl Connection<'_> {
             _ => line,
         };
         match encode(frame).map(mark).and_then(|line| limited(line, MAX_ANSWER)) {
-            Ok(line) if self.hides_teams(&line) => self.out.extend(teams::hidden(&line)),
-            Ok(line) => self.out.push_back(line),
+            Ok(line) => {
+                let hides_teams = self.hides_teams(&line);
+                if hides_teams {
+                    self.out.extend(teams::hidden(&line));
+                } else {
+                    self.out.push_back(line);
+                }
+            }
             Err(problem) => tracing::error!(%problem, "a line for a client is left out"),
         }
     }
@@ -211,18 +224,28 @@ impl Connection<'_> {
             self.take_events(Some(event));
         }
         self.send_state();
-        // An answer that is about nothing else is to a request about a team.
-        let result =
-            result.map(|answer| self.hides_teams(&answer).then(|| teams::hidden(&answer)).flatten().unwrap_or(answer));
-        match result.and_then(|answer| limited(format!(r#"{{"id":{id},"answer":{answer}}}"#), MAX_ANSWER)) {
+        let line = match result {
+            Ok(answer) => self.answer_line(id, answer),
+            Err(problem) => Err(problem),
+        };
+        match line {
             Ok(line) => self.out.push_back(line),
             Err(problem) => self.send(&FromNode::Problem { id, problem }),
         }
     }
 
+    fn answer_line(&mut self, id: u64, mut answer: String) -> Result<String, Problem> {
+        let hides_teams = self.hides_teams(&answer);
+        // If nothing is left without teams, the client has asked about a team, and gets the whole answer.
+        if hides_teams && let Some(without_teams) = teams::hidden(&answer) {
+            answer = without_teams;
+        }
+        limited(format!(r#"{{"id":{id},"answer":{answer}}}"#), MAX_ANSWER)
+    }
+
     fn take_events(&mut self, first: Option<Update>) {
         let Some(first) = first else {
-            // The node has stopped. The program learns that from `part`.
+            // The node has stopped. The program learns that from `say_goodbye`.
             self.events = None;
             return;
         };
@@ -238,8 +261,11 @@ impl Connection<'_> {
             self.send_state();
         }
         events.retain(|update| self.knows_teams || !matches!(update, Update::Team { .. }));
-        let watcher = self.watcher;
-        events.into_iter().filter_map(|update| watcher.frame(update)).for_each(|frame| self.send(&frame));
+        for update in events {
+            if let Some(frame) = self.watcher.frame(update) {
+                self.send(&frame);
+            }
+        }
     }
 
     /// Sends the state if it has changed.
@@ -248,7 +274,7 @@ impl Connection<'_> {
             return;
         }
         let state = state(&self.host.node);
-        let pause = TIME_GOES_ON * u32::try_from(1 + state.rooms.len() / FEW_ROOMS).unwrap_or(u32::MAX);
+        let pause = TIME_UPDATE_INTERVAL * u32::try_from(1 + state.rooms.len() / FEW_ROOMS).unwrap_or(u32::MAX);
         let recent = self.state_sent.elapsed() < pause;
         if state != self.known && !(recent && state.timeless() == self.known.timeless()) {
             self.state_sent = Instant::now();
@@ -262,7 +288,7 @@ impl Connection<'_> {
         self.take_up(first).await;
         while self.out.is_empty()
             && !self.host.stop.is_cancelled()
-            && self.open.len() < IN_FLIGHT
+            && self.open.len() < MAX_IN_FLIGHT
             && let Some(Some(line)) = self.lines.next().now_or_never()
         {
             self.take_up(&line?).await;
@@ -302,15 +328,17 @@ impl Connection<'_> {
     }
 
     /// Answers the requests in progress, except those that take long, and says good-bye.
-    async fn part(&mut self) -> Result<(), LinesCodecError> {
-        let until = Instant::now() + ANSWERING;
+    async fn say_goodbye(&mut self) -> Result<(), LinesCodecError> {
+        let until = Instant::now() + SHUTDOWN_TIMEOUT;
         while self.open.are_due()
             && let Ok(answered) = tokio::time::timeout_at(until, self.open.next()).await
         {
             self.answer(answered);
             self.write().await?;
         }
-        if let Some(mut events) = self.events.take_if(|_| self.watcher.to_end) {
+        if self.watcher.to_end
+            && let Some(mut events) = self.events.take()
+        {
             self.asking = None;
             while let Some(update) = events.next().await {
                 // The rooms close with the node, but nobody has left them.

@@ -3,7 +3,7 @@
 use distchat_node::{Change, Event, Node, Subscription, Update};
 use tokio::sync::broadcast;
 
-use super::client::Behind;
+use super::client::NodeLocation;
 
 /// An update, or a notice about the node.
 #[derive(Clone, Debug)]
@@ -20,10 +20,10 @@ pub(super) type Subscribe = fn(&Node) -> Subscription<Update>;
 
 /// The node's events from the moment at which this was created.
 #[derive(Debug)]
-pub struct Events(Source);
+pub struct Events(EventSource);
 
 #[derive(Debug)]
-enum Source {
+enum EventSource {
     Here(Subscription<Update>),
     There(broadcast::Receiver<Notification>),
     /// There is no node, and there will be none.
@@ -31,11 +31,11 @@ enum Source {
 }
 
 impl Events {
-    pub(super) fn of(behind: &Behind, subscribe: Subscribe) -> Self {
-        Self(match behind {
-            Behind::Here(session) => Source::Here(subscribe(&session.node)),
-            Behind::There(remote) => Source::There(remote.happens.subscribe()),
-            Behind::Nowhere(_) => Source::Nowhere,
+    pub(super) fn of(location: &NodeLocation, subscribe: Subscribe) -> Self {
+        Self(match location {
+            NodeLocation::Here(session) => EventSource::Here(subscribe(&session.node)),
+            NodeLocation::There(remote) => EventSource::There(remote.notifications.subscribe()),
+            NodeLocation::Nowhere(_) => EventSource::Nowhere,
         })
     }
 
@@ -52,15 +52,15 @@ impl Events {
 
     async fn receive(&mut self) -> Option<Notification> {
         match &mut self.0 {
-            Source::Here(events) => events.next().await.map(Notification::Update),
-            Source::There(happens) => match happens.recv().await {
+            EventSource::Here(events) => events.next().await.map(Notification::Update),
+            EventSource::There(notifications) => match notifications.recv().await {
                 Ok(notification) => Some(notification),
                 Err(broadcast::error::RecvError::Lagged(missed)) => {
                     Some(Notification::Update(Event::Lagged { missed }.into()))
                 }
                 Err(broadcast::error::RecvError::Closed) => None,
             },
-            Source::Nowhere => None,
+            EventSource::Nowhere => None,
         }
     }
 }

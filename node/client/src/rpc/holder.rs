@@ -13,18 +13,18 @@ use tokio::time::Instant;
 
 use super::operation::Effect;
 use super::problem::Problem;
-use super::remote::{self, Attached, Order};
+use super::remote::{self, Attached, PendingRequest};
 use super::server::Server;
 use super::wire::{FrontEnd, GIVE_WAY, Hello, Request};
 
 /// How long to wait for a node that holds the profile but has no socket, because it is starting or stopping.
-const BETWEEN: Duration = Duration::from_secs(10);
+const SOCKET_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a daemon waits for a command to end, or for a stand-in to stop its node.
 const DAEMON_WAITS: Duration = Duration::from_secs(15);
 /// The pause between two attempts to get a node.
-const PAUSE: Duration = Duration::from_millis(25);
+const RETRY_PAUSE: Duration = Duration::from_millis(25);
 /// How long a node may take to answer a single request.
-const ANSWER: Duration = Duration::from_secs(2);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// The library's exit code for a profile that is in use.
 const IN_USE: u8 = 3;
 
@@ -39,14 +39,15 @@ pub enum OpenError {
 }
 
 /// The node that was found or started.
-pub(super) enum Got {
+pub(super) enum FoundNode {
     Here(Node),
     There(Box<remote::Greeted>),
 }
 
 /// Connects to the profile's node if it is running, otherwise starts it.
-pub(super) async fn attach_or_start(config: &Builder) -> Result<Got, OpenError> {
-    let (until, mut has_waited) = (Instant::now() + BETWEEN, false);
+pub(super) async fn attach_or_start(config: &Builder) -> Result<FoundNode, OpenError> {
+    let until = Instant::now() + SOCKET_TIMEOUT;
+    let mut has_waited = false;
     loop {
         // A socket that another user has prepared could lead to another node of this user, who would then speak there
         // under the wrong name. So a directory that is not safe is left to the start, which corrects or refuses it.
@@ -54,12 +55,14 @@ pub(super) async fn attach_or_start(config: &Builder) -> Result<Got, OpenError> 
             && let Some(mut greeted) = remote::greet(&directory).await?
         {
             greeted.from_start = has_waited;
-            return Ok(Got::There(greeted.into()));
+            return Ok(FoundNode::There(greeted.into()));
         }
         match config.clone().backlog(true).start().await {
-            Ok(node) => return Ok(Got::Here(node)),
+            Ok(node) => return Ok(FoundNode::Here(node)),
             // Another process has just begun to start the node, or has not quite stopped it.
-            Err(error) if error.exit_code() == IN_USE && Instant::now() < until => tokio::time::sleep(PAUSE).await,
+            Err(error) if error.exit_code() == IN_USE && Instant::now() < until => {
+                tokio::time::sleep(RETRY_PAUSE).await
+            }
             Err(error) => return Err(error.into()),
         }
         has_waited = true;
@@ -76,7 +79,7 @@ pub(super) async fn start(config: Builder) -> Result<Node, StartError> {
         };
         match ask_once(config.config(), GIVE_WAY).await {
             Some((hello, Some(Err(_)))) if hello.front_end != FrontEnd::Command => return Err(in_use),
-            _ => tokio::time::sleep(PAUSE).await,
+            _ => tokio::time::sleep(RETRY_PAUSE).await,
         }
     }
 }
@@ -91,12 +94,13 @@ pub async fn running_node(config: &Config) -> Option<(Vec<PeerInfo>, Vec<HeldPee
 
 /// Returns the first line of the profile's node, if one runs, and its answer to a request, if it gives one.
 async fn ask_once(config: &Config, verb: &str) -> Option<(Arc<Hello>, Option<Result<String, Problem>>)> {
-    let (remote, attached) = remote::attach(config.private_directory().await.ok()??).await.ok()??;
+    let directory = config.private_directory().await.ok()??;
+    let (remote, attached) = remote::attach(directory).await.ok()??;
     let (reply, mut answer) = oneshot::channel();
-    remote.order(Order { request: Request::new(Effect::Idempotent, &json!({"do": verb})), reply }).await;
+    remote.order(PendingRequest { request: Request::new(Effect::Idempotent, &json!({"do": verb})), reply }).await;
     let answer = tokio::select! {
         answer = &mut answer => answer.ok(),
-        _ = tokio::time::timeout(ANSWER, Box::pin(attached.run())) => answer.try_recv().ok(),
+        _ = tokio::time::timeout(ANSWER_TIMEOUT, Box::pin(attached.run())) => answer.try_recv().ok(),
     };
     Some((remote.hello, answer))
 }
@@ -130,12 +134,15 @@ async fn next_node(
 ) -> Result<Box<remote::Greeted>, OpenError> {
     loop {
         let node = match attach_or_start(config).await? {
-            Got::There(greeted) => return Ok(greeted),
-            Got::Here(node) => node,
+            FoundNode::There(greeted) => return Ok(greeted),
+            FoundNode::Here(node) => node,
         };
-        node.warnings().iter().for_each(|warning| tracing::warn!("{warning}"));
+        for warning in node.warnings() {
+            tracing::warn!("{warning}");
+        }
         match Server::start(&node, &Arc::default(), front_end, true) {
-            Ok(server) => server.into_iter().for_each(serve),
+            Ok(Some(server)) => serve(server),
+            Ok(None) => {}
             Err(error) => {
                 node.shutdown().await;
                 return Err(Problem::new("attach", format!("no socket can be made for the next one: {error}")).into());

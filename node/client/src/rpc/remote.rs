@@ -26,7 +26,7 @@ const EVENT_BUFFER: usize = 4096;
 /// The same for a program that starts the node, and so sees all of its catching up.
 const OWN_EVENT_BUFFER: usize = 32 * 1024;
 /// How long the node may take to send its first line.
-const HELLO: Duration = Duration::from_secs(10);
+const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long to wait for a service to come back: it is restarted within seconds. Other programs are not restarted.
 const GRACE: Duration = Duration::from_secs(5);
 /// The pause between two attempts to reach the node.
@@ -34,7 +34,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 
 /// A request, and where its result goes.
 #[derive(Debug)]
-pub(super) struct Order {
+pub(super) struct PendingRequest {
     pub(super) request: Request,
     pub(super) reply: oneshot::Sender<Result<String, Problem>>,
 }
@@ -42,13 +42,13 @@ pub(super) struct Order {
 /// A handle to a connection that is restored when it is lost.
 #[derive(Clone, Debug)]
 pub(super) struct Remote {
-    /// That of the first node.
+    /// The greeting of the first node.
     pub(super) hello: std::sync::Arc<Hello>,
     level: watch::Receiver<u32>,
-    orders: mpsc::Sender<Order>,
+    orders: mpsc::Sender<PendingRequest>,
     turn: std::sync::Arc<tokio::sync::Mutex<()>>,
     pub(super) state: watch::Receiver<State>,
-    pub(super) happens: broadcast::Sender<Notification>,
+    pub(super) notifications: broadcast::Sender<Notification>,
     /// The state that this client keeps in place of a released node, as last read. Empty with a later node.
     pub(super) profile: watch::Sender<ProfileState>,
 }
@@ -60,7 +60,7 @@ impl Remote {
     }
 
     /// Queues a request, in the order in which callers are first polled. If the connection has ended, its reply is dropped.
-    pub(super) async fn order(&self, order: Order) {
+    pub(super) async fn order(&self, order: PendingRequest) {
         // The channel alone would let a new caller overtake one that has waited and is about to be woken.
         let _turn = self.turn.lock().await;
         let _ = self.orders.send(order).await;
@@ -90,14 +90,14 @@ impl Greeted {
         let level = watch::Sender::new(hello.level);
         let (orders, order_receiver) = mpsc::channel(QUEUE);
         let (state, state_receiver) = watch::channel(hello.state.clone());
-        let happens = broadcast::Sender::new(if is_own { OWN_EVENT_BUFFER } else { EVENT_BUFFER });
+        let notifications = broadcast::Sender::new(if is_own { OWN_EVENT_BUFFER } else { EVENT_BUFFER });
         let remote = Remote {
             hello: std::sync::Arc::new(hello),
             orders,
             level: level.subscribe(),
             turn: Default::default(),
             state: state_receiver,
-            happens: happens.clone(),
+            notifications: notifications.clone(),
             profile: watch::Sender::default(),
         };
         let attached = Attached {
@@ -109,15 +109,15 @@ impl Greeted {
             profile: remote.profile.subscribe(),
             orders: order_receiver,
             state,
-            happens,
-            open: BTreeMap::new(),
+            notifications,
+            unanswered: BTreeMap::new(),
             opened: Vec::new(),
             watching: false,
-            next: 0,
+            next_id: 0,
             unwritten: VecDeque::new(),
             lines: Some(lines),
             gone: false,
-            returning: None,
+            takeover: None,
         };
         (remote, attached)
     }
@@ -133,7 +133,7 @@ pub(super) async fn greet(directory: &std::path::Path) -> Result<Option<Greeted>
         return Ok(None);
     };
     let mut lines = Framed::new(stream, LinesCodec::new_with_max_length(MAX_ANSWER));
-    let line = match tokio::time::timeout(HELLO, lines.next()).await {
+    let line = match tokio::time::timeout(HELLO_TIMEOUT, lines.next()).await {
         Ok(Some(Ok(line))) => line,
         // The node is about to end.
         Ok(None | Some(Err(_))) => return Ok(None),
@@ -144,7 +144,8 @@ pub(super) async fn greet(directory: &std::path::Path) -> Result<Option<Greeted>
     };
     let any: AnyHello = serde_json::from_str(&line).map_err(|error| failed(error.to_string()))?;
     if any.distchat != VERSION {
-        let (pid, version) = (any.pid, any.distchat);
+        let pid = any.pid;
+        let version = any.distchat;
         let why = format!(
             "process {pid} speaks version {version} of the socket's protocol, and this program version {VERSION}; stop \
              that process, or use the same version of the program"
@@ -172,31 +173,31 @@ pub(super) struct Attached {
     /// What this program was told to connect to. Each later node does so, too.
     pub(super) addresses: Vec<Multiaddr>,
     profile: watch::Receiver<ProfileState>,
-    orders: mpsc::Receiver<Order>,
+    orders: mpsc::Receiver<PendingRequest>,
     state: watch::Sender<State>,
-    happens: broadcast::Sender<Notification>,
-    open: BTreeMap<u64, Order>,
+    notifications: broadcast::Sender<Notification>,
+    unanswered: BTreeMap<u64, PendingRequest>,
     /// The requests that have opened this program's rooms, unless somebody has left these since. They are repeated on
     /// the next node.
     opened: Vec<Request>,
     watching: bool,
-    next: u64,
+    next_id: u64,
     /// Requests to be written, in order, with their numbers.
     unwritten: VecDeque<(u64, String)>,
     lines: Option<Lines>,
     /// Whether [`Notification::Gone`] was sent, and [`Notification::Back`] not yet.
     gone: bool,
-    returning: Option<Returning>,
+    takeover: Option<Takeover>,
 }
 
 /// A new node that has not yet opened the rooms of the previous one. Until it has, requests are held back, because it
 /// would refuse those for rooms that are not open yet, and readers see the previous node's state.
 #[derive(Debug)]
-struct Returning {
+struct Takeover {
     /// The numbers of the unanswered requests that open those rooms.
     asked: BTreeSet<u64>,
     /// The requests that the previous node did not answer, in order.
-    held: Vec<Order>,
+    held: Vec<PendingRequest>,
     /// The new node's latest state.
     state: State,
 }
@@ -206,16 +207,19 @@ impl Attached {
     pub(super) fn resume(&mut self, Greeted { lines, hello, .. }: Greeted) {
         // If only the connection was lost, the node's first events have come already.
         self.from_start = self.watching && hello.state.peer_id != self.state.borrow().peer_id;
-        (self.front_end, self.lines) = (hello.front_end, Some(lines));
+        self.front_end = hello.front_end;
+        self.lines = Some(lines);
         self.level.send_replace(hello.level);
-        self.bring_back(hello.state);
+        self.begin_takeover(hello.state);
     }
 
     /// Answers all requests, because there will be no other node.
     pub(super) fn fail(mut self, problem: &Problem) {
         let waiting = std::iter::from_fn(|| self.orders.try_recv().ok());
         // A caller may have given up.
-        self.open.into_values().chain(waiting).for_each(|order| _ = order.reply.send(Err(problem.clone())));
+        for order in self.unanswered.into_values().chain(waiting) {
+            let _ = order.reply.send(Err(problem.clone()));
+        }
     }
 
     /// Sends requests and receives answers. Returns `None` once nobody can send requests any more, and itself if the node has
@@ -223,7 +227,7 @@ impl Attached {
     pub(super) async fn run(mut self) -> Option<Self> {
         loop {
             let Some(lines) = self.lines.take() else {
-                let Some(greeted) = self.again().await else { return Some(self) };
+                let Some(greeted) = self.reconnect().await else { return Some(self) };
                 self.resume(greeted);
                 continue;
             };
@@ -231,21 +235,22 @@ impl Attached {
                 Ended::Unwanted => return None,
                 Ended::Lost(bye) => bye,
             };
-            if !std::mem::replace(&mut self.gone, true) {
+            if !self.gone {
+                self.gone = true;
                 // Here and below, an error only means that nobody listens.
-                let _ = self.happens.send(Notification::Gone);
+                let _ = self.notifications.send(Notification::Gone);
             }
-            self.give_up_what_is_uncertain(bye);
+            self.fail_uncertain_requests(bye);
             // Requests that were held back for the lost node go to the next one.
-            for open in self.returning.take().into_iter().flat_map(|returning| returning.held) {
-                self.open.insert(self.next, open);
-                self.next += 1;
+            for open in self.takeover.take().into_iter().flat_map(|takeover| takeover.held) {
+                self.unanswered.insert(self.next_id, open);
+                self.next_id += 1;
             }
         }
     }
 
     /// Waits for the node to come back.
-    async fn again(&self) -> Option<Greeted> {
+    async fn reconnect(&self) -> Option<Greeted> {
         let grace = if self.front_end == FrontEnd::Daemon { GRACE } else { Duration::ZERO };
         let until = Instant::now() + grace;
         loop {
@@ -258,58 +263,72 @@ impl Attached {
     }
 
     /// Has the new node send its events and open the previous node's rooms.
-    fn bring_back(&mut self, state: State) {
-        // This loses nothing: unwritten requests are also in `open`.
+    fn begin_takeover(&mut self, state: State) {
+        // This loses nothing: unwritten requests are also in `unanswered`.
         self.unwritten.clear();
-        let held = std::mem::take(&mut self.open).into_values().collect();
+        let held = std::mem::take(&mut self.unanswered).into_values().collect();
         // `Watch` comes first. Then the state that lists a room arrives before the answer that the room is open.
-        let watch = self.watching.then(|| Request::new(Effect::Idempotent, &json!({"do": "watch"})));
-        let connect = |address| Request::new(Effect::Idempotent, &json!({"do": "connect", "address": address}));
-        let asking =
-            watch.into_iter().chain(self.opened.clone()).chain(self.addresses.iter().map(connect)).collect::<Vec<_>>();
-        let asked = asking.iter().filter_map(|request| match self.number(request) {
-            Ok(id) => Some(id),
-            Err(problem) => {
-                tracing::warn!(%problem, "the new node could not take over from the previous one");
-                None
+        let mut requests = Vec::new();
+        if self.watching {
+            requests.push(Request::new(Effect::Idempotent, &json!({"do": "watch"})));
+        }
+        requests.extend_from_slice(&self.opened);
+        for address in &self.addresses {
+            requests.push(Request::new(Effect::Idempotent, &json!({"do": "connect", "address": address})));
+        }
+
+        let mut asked = BTreeSet::new();
+        for request in &requests {
+            match self.enqueue(request) {
+                Ok(id) => {
+                    asked.insert(id);
+                }
+                Err(problem) => tracing::warn!(%problem, "the new node could not take over from the previous one"),
             }
-        });
-        let asked = asked.collect();
-        self.returning = Some(Returning { asked, held, state });
-        self.go_on_once_back();
+        }
+        self.takeover = Some(Takeover { asked, held, state });
+        self.finish_takeover_if_ready();
     }
 
     /// Once the new node has opened the rooms, publishes its state and sends it the requests that were held back.
-    fn go_on_once_back(&mut self) {
-        let Some(Returning { held, state, .. }) = self.returning.take_if(|returning| returning.asked.is_empty()) else {
+    fn finish_takeover_if_ready(&mut self) {
+        let Some(Takeover { held, state, .. }) = self.takeover.take_if(|takeover| takeover.asked.is_empty()) else {
             return;
         };
         self.state.send_replace(state);
-        held.into_iter().for_each(|open| self.ask(open));
-        if std::mem::take(&mut self.gone) {
-            let _ = self.happens.send(Notification::Back);
+        for order in held {
+            self.ask(order);
+        }
+        if self.gone {
+            self.gone = false;
+            let _ = self.notifications.send(Notification::Back);
         }
     }
 
     /// Queues a request to be written, and keeps it until it is answered.
-    fn ask(&mut self, open: Order) {
-        match self.number(&open.request) {
-            Ok(id) => _ = self.open.insert(id, open),
+    fn ask(&mut self, open: PendingRequest) {
+        match self.enqueue(&open.request) {
+            Ok(id) => {
+                self.unanswered.insert(id, open);
+            }
             // The caller may have given up.
-            Err(problem) => _ = open.reply.send(Err(problem)),
+            Err(problem) => {
+                let _ = open.reply.send(Err(problem));
+            }
         }
     }
 
     /// Gives a request its number and queues it to be written. Refuses one that is too long: the node would disconnect
     /// because of it, and it would be sent again, for ever.
-    fn number(&mut self, request: &Request) -> Result<u64, Problem> {
+    fn enqueue(&mut self, request: &Request) -> Result<u64, Problem> {
         if request.may_be_done && !super::Capabilities::of_level(*self.level.borrow()).tokens {
             return Err(node_gone());
         }
-        let id = self.next;
+        let id = self.next_id;
         let adapted = compat::request_for(*self.level.borrow(), request).map(|fields| fields.to_string());
         let json = adapted.as_deref().unwrap_or(&request.json);
-        let (fields, flags) = (json.strip_suffix('}').unwrap_or(json), compat::flags_for(*self.level.borrow()));
+        let fields = json.strip_suffix('}').unwrap_or(json);
+        let flags = compat::flags_for(*self.level.borrow());
         let from_start = if self.from_start && request.verb == "watch" { r#","from_start":true"# } else { "" };
         let line = format!(r#"{fields}{flags}{from_start},"id":{id}}}"#);
         if line.len() > MAX_QUESTION {
@@ -317,7 +336,7 @@ impl Attached {
             let message = format!("the request has {length} bytes, and the limit is {MAX_QUESTION}: do it in parts");
             return Err(Problem::new("too-long", message));
         }
-        self.next += 1;
+        self.next_id += 1;
         self.unwritten.push_back((id, line));
         Ok(id)
     }
@@ -326,39 +345,31 @@ impl Attached {
     /// other to read.
     async fn attend(&mut self, lines: Lines) -> Ended {
         let (mut sink, mut stream) = lines.split::<String>();
-        let (mut bye, mut unflushed, mut writable) = (None, false, true);
+        let mut bye = None;
+        let mut unflushed = false;
+        let mut writable = true;
         loop {
             let waiting = !self.unwritten.is_empty();
             tokio::select! {
-                order = self.orders.recv(), if self.returning.is_none() && self.unwritten.len() < QUEUE => {
+                order = self.orders.recv(), if self.takeover.is_none() && self.unwritten.len() < QUEUE => {
                     let Some(order) = order else { return Ended::Unwanted };
-                    self.note(&order.request);
+                    self.remember_for_next_node(&order.request);
                     self.ask(order);
                 }
                 line = stream.next() => {
                     let Some(Ok(line)) = line else { return Ended::Lost(bye) };
-                    if let Ok(RawAnswer { id, answer }) = serde_json::from_str(&line) {
-                        self.answered(id, Ok(answer.values().next().map_or(NO_RESULT, |result| result.get()).into()));
-                        continue;
-                    }
-                    match serde_json::from_str(&line) {
-                        Ok(FromNode::Bye { bye: last, daemon }) => {
-                            bye = Some(last);
-                            if daemon {
-                                self.front_end = FrontEnd::Daemon;
-                            }
-                        }
-                        Ok(frame) => self.receive(frame),
-                        Err(error) => tracing::warn!(%error, "a line from the node cannot be decoded"),
-                    }
+                    self.receive_line(&line, &mut bye);
                 }
                 ready = poll_fn(|cx| match waiting {
                     true => sink.poll_ready_unpin(cx),
                     false => sink.poll_flush_unpin(cx),
                 }), if writable && (waiting || unflushed) => {
-                    let line = ready.as_ref().ok().and_then(|()| self.unwritten.pop_front());
+                    let line = if ready.is_ok() { self.unwritten.pop_front() } else { None };
                     unflushed = line.is_some();
-                    let written = line.map_or(ready, |(_, line)| sink.start_send_unpin(line));
+                    let written = match line {
+                        Some((_, line)) => sink.start_send_unpin(line),
+                        None => ready,
+                    };
                     // An error means that the node has closed the connection. Its last answers and its good-bye may
                     // still wait to be read, so only the end of the stream ends this.
                     writable = written.is_ok();
@@ -367,8 +378,27 @@ impl Attached {
         }
     }
 
+    /// Handles a line from the node. The content of a good-bye is stored in `bye`: see [`Ended::Lost`].
+    fn receive_line(&mut self, line: &str, bye: &mut Option<Option<u64>>) {
+        if let Ok(RawAnswer { id, answer }) = serde_json::from_str(line) {
+            let result = answer.values().next().map_or(NO_RESULT, |result| result.get());
+            self.answered(id, Ok(result.into()));
+            return;
+        }
+        match serde_json::from_str(line) {
+            Ok(FromNode::Bye { bye: last, daemon }) => {
+                *bye = Some(last);
+                if daemon {
+                    self.front_end = FrontEnd::Daemon;
+                }
+            }
+            Ok(frame) => self.receive(frame),
+            Err(error) => tracing::warn!(%error, "a line from the node cannot be decoded"),
+        }
+    }
+
     /// Notes what the next node must do first.
-    fn note(&mut self, request: &Request) {
+    fn remember_for_next_node(&mut self, request: &Request) {
         match &*request.verb {
             "open" if !self.opened.contains(request) => self.opened.push(request.clone()),
             "watch" => self.watching = true,
@@ -384,7 +414,10 @@ impl Attached {
     /// Whether a room is open, as far as the node has said.
     fn is_open(&self, room: &RoomName) -> bool {
         let lists = |state: &State| state.rooms.iter().any(|open| open.name == *room);
-        self.returning.as_ref().map_or_else(|| lists(&self.state.borrow()), |returning| lists(&returning.state))
+        match &self.takeover {
+            Some(takeover) => lists(&takeover.state),
+            None => lists(&self.state.borrow()),
+        }
     }
 
     fn receive(&mut self, frame: FromNode) {
@@ -403,33 +436,39 @@ impl Attached {
                 for update in
                     compat::updates_of(*self.level.borrow(), &self.profile.borrow(), update).into_iter().flatten()
                 {
-                    let _ = self.happens.send(Notification::Update(update));
+                    let _ = self.notifications.send(Notification::Update(update));
                 }
             }
-            FromNode::State { state } => match &mut self.returning {
-                Some(returning) => returning.state = state,
-                None => drop(self.state.send_replace(state)),
+            FromNode::State { state } => match &mut self.takeover {
+                Some(takeover) => takeover.state = state,
+                None => {
+                    self.state.send_replace(state);
+                }
             },
             FromNode::Bye { .. } => {}
         }
     }
 
     fn answered(&mut self, id: u64, result: Result<String, Problem>) {
-        if let Some(returning) = &mut self.returning
-            && returning.asked.remove(&id)
+        if let Some(takeover) = &mut self.takeover
+            && takeover.asked.remove(&id)
         {
             if let Err(problem) = result {
                 tracing::warn!(%problem, "the new node could not take over from the previous one");
             }
-            return self.go_on_once_back();
+            return self.finish_takeover_if_ready();
         }
-        if let Some(open) = self.open.remove(&id) {
+        if let Some(open) = self.unanswered.remove(&id) {
             match (&*open.request.verb, &result) {
                 // Not earlier: requests made before this one may still have to be repeated on another node, which needs
                 // the room open.
-                ("leave", Ok(_)) => open.request.room().iter().for_each(|room| self.left_room(room)),
+                ("leave", Ok(_)) => {
+                    if let Some(room) = open.request.room() {
+                        self.left_room(&room);
+                    }
+                }
                 // Once more, because the room may have been left between the request and its turn.
-                (_, Ok(_)) => self.note(&open.request),
+                (_, Ok(_)) => self.remember_for_next_node(&open.request),
                 _ => {}
             }
             // The caller may have given up.
@@ -438,22 +477,32 @@ impl Attached {
     }
 
     /// Fails the requests that the node may or may not have carried out before it ended and that must not be repeated.
-    /// A post with a token can be.
-    /// If it said good-bye, `bye` is the last request that it took up. Requests that were never written were not
+    /// A post with a token can be repeated safely, so it is kept.
+    /// If the node said good-bye, `bye` is the last request that it took up. Requests that were never written were not
     /// carried out.
-    fn give_up_what_is_uncertain(&mut self, bye: Option<Option<u64>>) {
+    fn fail_uncertain_requests(&mut self, bye: Option<Option<u64>>) {
         let unwritten = self.unwritten.front().map(|(id, _)| *id);
         let written = |id: u64| unwritten.is_none_or(|unwritten| id < unwritten);
-        let taken_up = |id: u64| written(id) && bye.is_none_or(|last| last.is_some_and(|last| id <= last));
-        let is_exact = |request: &Request| {
+        for (&id, order) in &mut self.unanswered {
+            let may_be_taken_up = match bye {
+                None => true,
+                Some(None) => false,
+                Some(Some(last)) => id <= last,
+            };
+            if written(id) && may_be_taken_up && order.request.effect == Effect::Once {
+                order.request.may_be_done = true;
+            }
+        }
+
+        let is_repeatable = |request: &Request| {
             super::Capabilities::of_level(*self.level.borrow()).tokens && request.fields()["token"].is_string()
         };
-        let uncertain = self.open.extract_if(.., |id, Order { request, .. }| {
-            request.may_be_done |= taken_up(*id) && request.effect == Effect::Once;
-            request.may_be_done && !is_exact(request)
-        });
+        let uncertain =
+            self.unanswered.extract_if(.., |_, order| order.request.may_be_done && !is_repeatable(&order.request));
         // A caller may have given up.
-        uncertain.for_each(|(_, order)| _ = order.reply.send(Err(node_gone())));
+        for (_, order) in uncertain {
+            let _ = order.reply.send(Err(node_gone()));
+        }
     }
 }
 

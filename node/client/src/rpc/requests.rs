@@ -23,9 +23,9 @@ use super::{Problem, compat, unaccepted};
 pub(super) type Answered = (u64, Result<String, Problem>);
 
 /// How many characters of a panic message are passed on.
-const LONGEST: usize = 300;
+const MAX_PANIC_TEXT: usize = 300;
 
-type Doing = JoinSet<Result<String, Problem>>;
+type RequestTasks = JoinSet<Result<String, Problem>>;
 
 /// A valid request of a client.
 #[derive(Debug)]
@@ -46,34 +46,44 @@ pub fn parse(request: &Value) -> Result<Parsed, Problem> {
 pub(super) struct Requests {
     session: Arc<ClientSession>,
     /// Requests that change something.
-    changing: Doing,
+    changing: RequestTasks,
     /// Requests that only read.
-    looking: Doing,
-    /// The request number of each task, and its verb.
-    numbers: HashMap<Id, (u64, &'static str)>,
+    reading: RequestTasks,
+    running: HashMap<Id, RunningRequest>,
+}
+
+#[derive(Debug)]
+struct RunningRequest {
+    /// The number that the client has given the request.
+    id: u64,
+    verb: &'static str,
 }
 
 impl Requests {
     pub(super) fn new(session: ClientSession) -> Self {
-        Self { session: Arc::new(session), changing: JoinSet::new(), looking: JoinSet::new(), numbers: HashMap::new() }
+        Self { session: Arc::new(session), changing: JoinSet::new(), reading: JoinSet::new(), running: HashMap::new() }
     }
 
     pub(super) fn len(&self) -> usize {
-        self.numbers.len()
+        self.running.len()
     }
 
     /// Whether any is worth waiting for at the end. A bot always has `arrivals` open, and repeats that on the next node.
     pub(super) fn are_due(&self) -> bool {
-        self.numbers.values().any(|(_, verb)| *verb != "arrivals")
+        self.running.values().any(|request| request.verb != "arrivals")
     }
 
     /// Starts a request, after those taken up before it. Returns the answer if it is available immediately.
     pub(super) fn take_up(&mut self, id: u64, Parsed { operation, call, room }: Parsed) -> Option<Answered> {
-        let doing = if operation.effect == Effect::Read { &mut self.looking } else { &mut self.changing };
+        let tasks = if operation.effect == Effect::Read { &mut self.reading } else { &mut self.changing };
         let session = Arc::clone(&self.session);
         let performing = async move {
-            let result = unaccepted::mark_answer(&session.node, room.as_ref(), call.perform(&session).await?);
-            Ok(operation.answer.map_or_else(|| r#""done""#.to_owned(), |name| format!(r#"{{"{name}":{result}}}"#)))
+            let result = call.perform(&session).await?;
+            let result = unaccepted::mark_answer(&session.node, room.as_ref(), result);
+            Ok(match operation.answer {
+                Some(name) => format!(r#"{{"{name}":{result}}}"#),
+                None => r#""done""#.to_owned(),
+            })
         };
         // What the requests share stays usable when any task panics.
         let performing = AssertUnwindSafe(performing).catch_unwind();
@@ -84,7 +94,8 @@ impl Requests {
         if let Some(result) = tokio::task::unconstrained(&mut performing).now_or_never() {
             return Some((id, result));
         }
-        self.numbers.insert(doing.spawn(performing).id(), (id, operation.verb));
+        let task = tasks.spawn(performing);
+        self.running.insert(task.id(), RunningRequest { id, verb: operation.verb });
         None
     }
 
@@ -93,14 +104,14 @@ impl Requests {
         loop {
             let ended = tokio::select! {
                 Some(ended) = self.changing.join_next_with_id() => ended,
-                Some(ended) = self.looking.join_next_with_id() => ended,
+                Some(ended) = self.reading.join_next_with_id() => ended,
                 else => std::future::pending().await,
             };
             let (task, result) = match ended {
                 Ok((task, result)) => (task, result),
                 Err(error) => (error.id(), Err(crashed(&error.to_string()))),
             };
-            if let Some((id, _)) = self.numbers.remove(&task) {
+            if let Some(RunningRequest { id, .. }) = self.running.remove(&task) {
                 return (id, result);
             }
         }
@@ -109,7 +120,7 @@ impl Requests {
     /// Completes the requests that change something, aborts the others, and ends the program's visits. For when nobody
     /// waits for the answers any more.
     pub(super) async fn finish(mut self) {
-        self.looking.abort_all();
+        self.reading.abort_all();
         while let Some(ended) = self.changing.join_next().await {
             if let Err(error) = ended {
                 crashed(&error.to_string());
@@ -122,7 +133,7 @@ impl Requests {
 /// Logs that a request panicked, and returns the error that answers it.
 fn crashed(what: &str) -> Problem {
     tracing::error!(what, "a client's request crashed");
-    let what: String = what.chars().take(LONGEST).collect();
+    let what: String = what.chars().take(MAX_PANIC_TEXT).collect();
     Problem::new("crashed", format!("this request crashed ({what}), which is a bug: the log has details"))
 }
 

@@ -78,19 +78,14 @@ impl Room {
 
     /// Reads any number of lines.
     pub async fn lines(&self, page: Page) -> Result<Vec<Line>, Problem> {
-        let (mut next, mut pages) = (Some(page), Vec::new());
+        let mut next = Some(page);
+        let mut pages = Vec::new();
         while let Some(page) = next {
             let lines = match self.line_page(page.clone(), self.since_move).await {
                 Err(problem) if problem.code == "node-too-old" => Box::pin(self.released_lines(page.clone())).await?,
                 lines => lines?,
             };
-            next = match (page, lines.first().zip(lines.get(PAGE - 1))) {
-                (Page::Newest(count) | Page::Before(_, count), Some((first, _))) if count > PAGE => {
-                    Some(Page::Before(first.key, count - PAGE))
-                }
-                (Page::After(_, count), Some((_, last))) if count > PAGE => Some(Page::After(last.key, count - PAGE)),
-                _ => None,
-            };
+            next = remaining_page(page, &lines);
             pages.push(lines);
         }
         pages.sort_by_key(|lines| lines.first().map(|line| line.key));
@@ -101,7 +96,8 @@ impl Room {
     pub async fn files(&self, newest: usize) -> Result<Vec<FileStatus>, Problem> {
         let mut files = Vec::<FileStatus>::new();
         loop {
-            let (before, count) = (files.last().map(|last| last.file.key), newest - files.len());
+            let before = files.last().map(|last| last.file.key);
+            let count = newest - files.len();
             let page = self.file_page(before, count).await?;
             let is_last = page.len() < PAGE || page.len() >= count;
             files.extend(page);
@@ -109,5 +105,17 @@ impl Room {
                 return Ok(files);
             }
         }
+    }
+}
+
+/// Returns what is left to read of a page, after the node has answered with these lines.
+fn remaining_page(page: Page, lines: &[Line]) -> Option<Page> {
+    let first = lines.first()?;
+    // An answer that is not full is the last one.
+    let last = lines.get(PAGE - 1)?;
+    match page {
+        Page::Newest(count) | Page::Before(_, count) if count > PAGE => Some(Page::Before(first.key, count - PAGE)),
+        Page::After(_, count) if count > PAGE => Some(Page::After(last.key, count - PAGE)),
+        _ => None,
     }
 }

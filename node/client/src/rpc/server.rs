@@ -23,7 +23,7 @@ const MAX_WAITING: usize = 64;
 const WAIT: Duration = Duration::from_secs(5);
 /// How long attached programs may take, at shutdown, to read their last answers, and their requests to complete. A
 /// program knows that a request without an answer by then may not have been carried out.
-const PARTING: Duration = Duration::from_secs(2);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 /// The pause after an error in accepting, for example when no file descriptors are left.
 const PAUSE: Duration = Duration::from_millis(100);
 
@@ -59,12 +59,15 @@ impl Server {
 
 /// The webhooks go with the socket, so that they pass to whichever process runs the node.
 async fn serve(socket: Socket, host: Host) {
-    let (node, shared, stop) = (host.node.clone(), Arc::clone(&host.shared), host.stop.clone());
+    let node = host.node.clone();
+    let shared = Arc::clone(&host.shared);
+    let stop = host.stop.clone();
     tokio::join!(host.asking.track_future(shared.hooks.serve(&node, &stop)), accept(socket, host, WAIT));
 }
 
 async fn accept(socket: Socket, host: Host, wait: Duration) {
-    let (host, places) = (Arc::new(host), Arc::new(Semaphore::new(MAX_ATTACHED)));
+    let host = Arc::new(host);
+    let places = Arc::new(Semaphore::new(MAX_ATTACHED));
     let mut attached = JoinSet::new();
     loop {
         tokio::select! {
@@ -84,7 +87,7 @@ async fn accept(socket: Socket, host: Host, wait: Duration) {
     // First close the socket: no program may connect while the attached ones finish.
     drop(socket);
     host.asking.close();
-    let is_answered = tokio::time::timeout(PARTING, host.asking.wait()).await.is_ok();
+    let is_answered = tokio::time::timeout(SHUTDOWN_TIMEOUT, host.asking.wait()).await.is_ok();
     // Those that watch stay connected, since messages arrive until the node has stopped.
     host.node.shutdown().await;
     let parting = async {
@@ -92,7 +95,7 @@ async fn accept(socket: Socket, host: Host, wait: Duration) {
             log(ended);
         }
     };
-    if tokio::time::timeout(PARTING, parting).await.is_err() || !is_answered {
+    if tokio::time::timeout(SHUTDOWN_TIMEOUT, parting).await.is_err() || !is_answered {
         tracing::warn!("a client does not read its answers, or its request takes too long: not waiting for it");
     }
 }

@@ -33,7 +33,7 @@ impl Socket {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             _ => {}
         }
-        let listener = reached(directory, |near| UnixListener::bind(near))?;
+        let listener = with_socket_path(directory, |short_path| UnixListener::bind(short_path))?;
         // The directory is private, so nobody else could connect before this call.
         fs::set_permissions(&path, Permissions::from_mode(0o600))?;
         Ok(Self { listener, path })
@@ -71,8 +71,9 @@ fn is_trusted(stream: &Stream, directory: &Path) -> bool {
 /// Connects to the node that uses `directory`. Returns `None` if there is none.
 pub(super) async fn connect(directory: &Path) -> io::Result<Option<Stream>> {
     let place = directory.to_owned();
-    let connected =
-        tokio::task::spawn_blocking(move || reached(&place, |near| std::os::unix::net::UnixStream::connect(near)));
+    let connected = tokio::task::spawn_blocking(move || {
+        with_socket_path(&place, |short_path| std::os::unix::net::UnixStream::connect(short_path))
+    });
     match connected.await? {
         Ok(stream) => {
             stream.set_nonblocking(true)?;
@@ -88,7 +89,7 @@ pub(super) async fn connect(directory: &Path) -> io::Result<Option<Stream>> {
 }
 
 /// Calls `with` with the socket's path, or with a shorter path to it if that one is too long.
-fn reached<T>(directory: &Path, with: impl FnOnce(&Path) -> io::Result<T>) -> io::Result<T> {
+fn with_socket_path<T>(directory: &Path, with: impl FnOnce(&Path) -> io::Result<T>) -> io::Result<T> {
     let path = directory.join(NAME);
     if path.as_os_str().len() <= MAX_PATH {
         return with(&path);
@@ -126,12 +127,13 @@ mod tests {
         let top = tempfile::tempdir().unwrap();
         let directory = top.path().join("d".repeat(200));
         fs::create_dir(&directory).unwrap();
-        let connect = || through_link(&directory, |near| UnixStream::connect(near));
+        let connect = || through_link(&directory, |short_path| UnixStream::connect(short_path));
         assert_eq!(connect().unwrap_err().kind(), io::ErrorKind::NotFound);
-        let (listener, near) =
-            through_link(&directory, |near| Ok((UnixListener::bind(near)?, near.to_owned()))).unwrap();
+        let (listener, short_path) =
+            through_link(&directory, |short_path| Ok((UnixListener::bind(short_path)?, short_path.to_owned())))
+                .unwrap();
         assert!(directory.join(NAME).exists());
-        assert!(!near.ancestors().nth(2).unwrap().exists());
+        assert!(!short_path.ancestors().nth(2).unwrap().exists());
         assert!(connect().is_ok() && listener.accept().is_ok());
     }
 

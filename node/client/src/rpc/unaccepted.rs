@@ -30,7 +30,9 @@ fn marked(node: &Node, conversation: Option<String>, json: &str, is_update: bool
         return None;
     }
     let mut value: Value = serde_json::from_str(json).ok()?;
-    if !mark(&mut value, &rooms, conversation.is_some_and(|it| rooms.contains(&it)), is_update) {
+    let is_inside = conversation.is_some_and(|conversation| rooms.contains(&conversation));
+    let is_marked = mark(&mut value, &rooms, is_inside, is_update);
+    if !is_marked {
         return None;
     }
     if is_update {
@@ -42,16 +44,28 @@ fn marked(node: &Node, conversation: Option<String>, json: &str, is_update: bool
 /// Returns whether anything was marked. Other objects stay as they are: an enum's must have exactly one field.
 fn mark(value: &mut Value, rooms: &[String], is_inside: bool, is_update: bool) -> bool {
     match value {
-        Value::Array(items) => items.iter_mut().fold(false, |any, item| any | mark(item, rooms, is_inside, is_update)),
+        Value::Array(items) => {
+            let mut is_marked = false;
+            for item in items {
+                is_marked |= mark(item, rooms, is_inside, is_update);
+            }
+            is_marked
+        }
         Value::Object(fields) => {
             let room = fields.get("room").and_then(Value::as_str);
-            let is_inside = room.map_or(is_inside, |room| rooms.iter().any(|it| it == room));
+            let is_inside = match room {
+                Some(room) => rooms.iter().any(|unaccepted| unaccepted == room),
+                None => is_inside,
+            };
             let is_message = fields.contains_key("key") && fields.contains_key("author");
-            let is_marked = is_inside && (is_message || (is_update && room.is_some()));
+            let mut is_marked = is_inside && (is_message || (is_update && room.is_some()));
             if is_marked {
                 fields.insert(MARK.into(), true.into());
             }
-            fields.values_mut().fold(is_marked, |any, field| any | mark(field, rooms, is_inside, is_update))
+            for field in fields.values_mut() {
+                is_marked |= mark(field, rooms, is_inside, is_update);
+            }
+            is_marked
         }
         _ => false,
     }

@@ -15,7 +15,7 @@ use futures::future::join_all;
 /// The rooms that programs have opened on a node, and who needs them.
 #[derive(Debug, Default)]
 pub(super) struct Visits {
-    rooms: Mutex<BTreeMap<RoomName, Needed>>,
+    rooms: Mutex<BTreeMap<RoomName, RoomUsers>>,
     visitors: AtomicU64,
 }
 
@@ -25,7 +25,7 @@ pub(super) struct Visitor(u64);
 
 /// Who needs a room.
 #[derive(Debug, Default)]
-struct Needed {
+struct RoomUsers {
     /// Whether the room stays open until somebody leaves it.
     for_good: bool,
     visitors: BTreeSet<Visitor>,
@@ -42,7 +42,9 @@ impl Visits {
         let mut rooms = self.rooms();
         let needed = rooms.entry(room.clone()).or_default();
         match visitor {
-            Some(visitor) => _ = needed.visitors.insert(visitor),
+            Some(visitor) => {
+                needed.visitors.insert(visitor);
+            }
             None => needed.for_good = true,
         }
     }
@@ -70,7 +72,8 @@ impl Visits {
         let leaving = {
             let mut rooms = self.rooms();
             let unneeded = rooms.extract_if(.., |_, needed| {
-                needed.visitors.remove(&visitor) && needed.visitors.is_empty() && !needed.for_good
+                let was_visiting = needed.visitors.remove(&visitor);
+                was_visiting && needed.visitors.is_empty() && !needed.for_good
             });
             let mut leaving = Box::pin(join_all(unneeded.map(|(room, _)| leave(room))));
             // The node opens and leaves rooms in the order of the first polls. This one happens under the lock, so that
@@ -85,7 +88,7 @@ impl Visits {
     }
 
     /// Locks the rooms. A poisoned lock can be used: nothing that may panic runs while it is held.
-    fn rooms(&self) -> MutexGuard<'_, BTreeMap<RoomName, Needed>> {
+    fn rooms(&self) -> MutexGuard<'_, BTreeMap<RoomName, RoomUsers>> {
         self.rooms.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -119,8 +119,12 @@ impl State {
     /// Returns a copy without the fields that change as time passes.
     pub(super) fn timeless(&self) -> Self {
         let mut state = self.clone();
-        state.rooms.iter_mut().for_each(|room| room.horizon = Timestamp::default());
-        state.peers.iter_mut().for_each(|peer| peer.clock_offset_ms = None);
+        for room in &mut state.rooms {
+            room.horizon = Timestamp::default();
+        }
+        for peer in &mut state.peers {
+            peer.clock_offset_ms = None;
+        }
         state
     }
 }

@@ -1,4 +1,4 @@
-//! Who moves on to a successor, beside a node of a release up to 0.5, which cannot say.
+//! Works out who moves on to a successor room. Nodes of the releases up to 0.5 have no operation for that.
 
 use distchat_node::{AuthorId, Exclusion, Member, RoomName, Standing};
 
@@ -18,21 +18,39 @@ impl Client {
         }
         let mut members = self.members(room.clone(), MEMBERS).await?;
         for person in self.invited(room.clone()).await.unwrap_or_default() {
-            let (author, [nick_shared, online, own, forked]) = (person.author, [false; 4]);
+            let author = person.author;
+            if members.iter().any(|member| member.author == author) {
+                continue;
+            }
             let nick = person.nick.unwrap_or_else(|| author.short());
-            let member = Member { author, nick, nick_shared, online, own, forked, messages: 0, missing: 0 };
-            members.extend(members.iter().all(|it| it.author != author).then_some(member));
+            members.push(Member {
+                author,
+                nick,
+                nick_shared: false,
+                online: false,
+                own: false,
+                forked: false,
+                messages: 0,
+                missing: 0,
+            });
         }
         members.retain(|member| !member.own && !removed.contains(&member.author));
-        let (contacts, retired) = (self.contacts().await?, self.retirements().await.unwrap_or_default());
-        let exclusion =
-            |member: &Member| match contacts.iter().find(|it| it.author == member.author).map(|it| it.standing) {
-                _ if retired.iter().any(|it| it.author == member.author) => Some(Exclusion::Retired),
+        let contacts = self.contacts().await?;
+        let retired = self.retirements().await.unwrap_or_default();
+        let exclusion = |member: &Member| {
+            if retired.iter().any(|retirement| retirement.author == member.author) {
+                return Some(Exclusion::Retired);
+            }
+            let contact = contacts.iter().find(|contact| contact.author == member.author);
+            let is_offered_key = retired.iter().any(|retirement| retirement.offered.contains(&member.author));
+            match contact.map(|contact| contact.standing) {
                 Some(Standing::Blocked) => Some(Exclusion::Blocked),
                 Some(Standing::Accepted) => None,
-                _ if retired.iter().any(|it| it.offered.contains(&member.author)) => Some(Exclusion::Unconfirmed),
-                _ => member.is_guest().then_some(Exclusion::Guest),
-            };
+                _ if is_offered_key => Some(Exclusion::Unconfirmed),
+                _ if member.is_guest() => Some(Exclusion::Guest),
+                _ => None,
+            }
+        };
         Ok(members.iter().map(|member| (member.clone(), exclusion(member))).collect())
     }
 }

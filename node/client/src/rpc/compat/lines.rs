@@ -26,7 +26,8 @@ operations! {
     /// Returns at most [`PAGE`] messages.
     #[operation("messages", Read)]
     fn message_page(&self, room: RoomName, which: Which, count: usize) -> Vec<Message> {
-        let (room, count) = (self.room(room)?, count.min(PAGE));
+        let room = self.room(room)?;
+        let count = count.min(PAGE);
         Ok(match which {
             Which::Newest => room.messages(count).await?,
             Which::Before(key) => room.messages_before(key, count).await?,
@@ -78,15 +79,20 @@ impl Room {
             _ => return Err(super::or_too_old(Problem::new("question", ""))),
         };
         let mut lines: Vec<Line> = self.message_page(which, count).await?.into_iter().map(Line::from).collect();
-        lines.retain(|line| !matches!(&page, Page::These(keys) if !keys.contains(&line.key)));
+        if let Page::These(keys) = &page {
+            lines.retain(|line| keys.contains(&line.key));
+        }
         if let Some(remote) = self.client().remote() {
-            lines.iter_mut().for_each(|line| line.muted = remote.profile.borrow().is_muted(self.name(), line.author));
+            for line in &mut lines {
+                line.muted = remote.profile.borrow().is_muted(self.name(), line.author);
+            }
         }
         let keys: Vec<Key> = lines.iter().map(|line| line.key).collect();
         // Release 0.4 knows neither edits nor files.
         let revisions = self.revisions(keys.clone()).await.unwrap_or_default();
         let files = self.files_among(keys.clone()).await.unwrap_or_default();
-        let (reactions, quoted) = (self.reactions(keys).await?, lines.clone());
+        let reactions = self.reactions(keys).await?;
+        let quoted = lines.clone();
         for line in lines.iter_mut().filter(|line| !line.body.is_deleted()) {
             line.edited = revisions.iter().any(|revision| revision.to == line.key);
             if let Some(status) = files.iter().find(|status| status.file.key == line.key) {
@@ -95,20 +101,22 @@ impl Room {
             if let Some(quote) = &mut line.quote {
                 quote.line = quoted.iter().find(|line| line.key == quote.key).cloned().map(Box::new);
             }
-            for Reaction { emoji, author, .. } in
-                reactions.iter().filter(|it| it.to == line.key && !it.emoji.is_empty())
-            {
-                match line.reactions.iter_mut().find(|group| group.emoji == *emoji) {
-                    Some(group) => group.authors.push(*author),
-                    None => line.reactions.extend(
-                        serde_json::from_value::<distchat_node::Reactions>(
-                            json!({"emoji": emoji, "authors": [author]}),
-                        )
-                        .ok(),
-                    ),
+            for reaction in &reactions {
+                if reaction.to == line.key && !reaction.emoji.is_empty() {
+                    add_reaction(line, reaction);
                 }
             }
         }
         Ok(lines)
     }
+}
+
+fn add_reaction(line: &mut Line, Reaction { emoji, author, .. }: &Reaction) {
+    if let Some(group) = line.reactions.iter_mut().find(|group| group.emoji == *emoji) {
+        group.authors.push(*author);
+        return;
+    }
+    let fields = json!({"emoji": emoji, "authors": [author]});
+    let group = serde_json::from_value::<distchat_node::Reactions>(fields);
+    line.reactions.extend(group.ok());
 }

@@ -21,7 +21,8 @@ use super::operation::verb_of;
 use super::problem::Problem;
 use super::wire::{FromNode, Request, State};
 
-/// `rooms` and `peers` leave aliases out, and `private` those of teams. If that is any, `teams` has the whole lists.
+/// The state as every release can decode it. `rooms` and `peers` have only public rooms. `private` repeats both lists with
+/// the private rooms added, and `teams` with the rooms of teams as well. Each is present only if it adds something.
 #[derive(Serialize, Deserialize)]
 pub(super) struct EncodedState {
     peer_id: String,
@@ -47,14 +48,17 @@ impl State {
         let mut names = rooms.iter().map(|room| &room.name).chain(peers.iter().flat_map(|peer| &peer.rooms));
         let whole = names.any(is_hidden).then(|| Lists { rooms: rooms.clone(), peers: peers.clone() });
         rooms.retain(|room| !is_hidden(&room.name));
-        peers.iter_mut().for_each(|peer| peer.rooms.retain(|room| !is_hidden(room)));
+        for peer in peers {
+            peer.rooms.retain(|room| !is_hidden(room));
+        }
         whole
     }
 }
 
 impl From<State> for EncodedState {
     fn from(mut state: State) -> Self {
-        let (teams, private) = (state.hide(|room| room.team().is_some()), state.hide(RoomName::is_alias));
+        let teams = state.hide(|room| room.team().is_some());
+        let private = state.hide(RoomName::is_alias);
         let State { peer_id, rooms, peers, listen } = state;
         Self { peer_id, rooms, peers, listen, private, teams }
     }
@@ -120,7 +124,10 @@ impl Watcher {
             return None;
         }
         let is_later = matches!(update, Update::Held(_) | Update::Moved(_) | Update::State(_) | Update::Record { .. });
-        (self.alerts || !is_later).then_some(FromNode::Update { update })
+        if is_later && !self.alerts {
+            return None;
+        }
+        Some(FromNode::Update { update })
     }
 }
 

@@ -25,7 +25,8 @@ pub(in crate::rpc) fn complete<'a>(
             "profile-state" if is_unknown => return encode(&stored(client, None).await?),
             "change-state" if is_unknown => {
                 let change = StateChange::deserialize(&request["change"]).map_err(Problem::invalid_request)?;
-                return stored(client, Some(change)).await.and_then(|_| encode(&()));
+                stored(client, Some(change)).await?;
+                return encode(&());
             }
             "unread" if is_unknown => {
                 let info = client.room_info(&room()?).ok_or(RoomError::Left(room()?))?;
@@ -48,19 +49,23 @@ pub(in crate::rpc) fn complete<'a>(
 }
 
 async fn leave(client: &Client, room: RoomName) -> Result<(), Problem> {
-    let messages = client.stored_rooms().await?.iter().find(|stored| stored.name == room).map_or(0, |it| it.messages);
+    let rooms = client.stored_rooms().await?;
+    let messages = rooms.iter().find(|stored| stored.name == room).map_or(0, |stored| stored.messages);
     client.change_state(StateChange::Left { room, messages }).await
 }
 
 /// Returns the state in the profile's directory, after making a change there and reporting it to this client.
 async fn stored(client: &Client, change: Option<StateChange>) -> Result<ProfileState, Problem> {
-    let (directory, update) = (client.directory().map(ToOwned::to_owned).unwrap_or_default(), change.clone());
+    let directory = client.directory().map(ToOwned::to_owned).unwrap_or_default();
+    let update = change.clone();
     let result = tokio::task::spawn_blocking(move || ProfileState::beside_released_node(&directory, change.as_ref()));
     let state = result.await.map_err(|error| Problem::new("crashed", error.to_string()))??;
     if let Some(remote) = client.remote() {
         remote.profile.send_replace(state.clone());
         // An error only means that nobody listens.
-        update.and_then(|change| remote.happens.send(Notification::Update(Update::State(change))).ok());
+        if let Some(change) = update {
+            let _ = remote.notifications.send(Notification::Update(Update::State(change)));
+        }
     }
     Ok(state)
 }

@@ -22,7 +22,8 @@ pub(in crate::rpc) fn are_asked_for(request: &Value) -> bool {
 /// Returns JSON without the items of lists and maps that are about teams, or `None` if all of it is.
 pub(in crate::rpc) fn hidden(json: &str) -> Option<String> {
     let mut value = serde_json::from_str(json).ok()?;
-    strip(&mut value, false).then(|| value.to_string())
+    let is_anything_left = strip(&mut value, false);
+    if is_anything_left { Some(value.to_string()) } else { None }
 }
 
 /// Returns whether anything is left. A text is a name only in one of the [`FIELDS`].
@@ -35,8 +36,16 @@ fn strip(value: &mut Value, is_name: bool) -> bool {
         }
         Value::Object(fields) => {
             fields.retain(|key, _| !is_team_room(key));
-            fields.get("is_team") != Some(&Value::Bool(true))
-                && fields.iter_mut().all(|(key, value)| strip(value, FIELDS.contains(&&**key)))
+            if fields.get("is_team") == Some(&Value::Bool(true)) {
+                return false;
+            }
+            for (key, value) in fields {
+                let is_left = strip(value, FIELDS.contains(&key.as_str()));
+                if !is_left {
+                    return false;
+                }
+            }
+            true
         }
         _ => true,
     }

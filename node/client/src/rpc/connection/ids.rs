@@ -82,7 +82,8 @@ impl Scope {
     /// Leaves what is neither an id nor a key to the request's parser.
     async fn resolve(&self, node: &Node, value: &mut Value, meaning: Meaning) -> Result<(), Problem> {
         if let Ok(id) = MessageId::deserialize(&*value) {
-            *value = json!(self.find(node, id, None).await?.ok_or_else(|| self.unknown(id))?);
+            let key = self.find(node, id, None).await?.ok_or_else(|| self.unknown(id))?;
+            *value = json!(key);
         } else if let Ok(Key { time, id }) = Key::deserialize(&*value) {
             let found = match self.find(node, id, Some(time)).await {
                 Ok(None) if meaning == Meaning::Message => self.find(node, id, None).await,
@@ -109,7 +110,9 @@ impl Scope {
             Self::Room(name) => {
                 Ok(node.room(name).ok_or_else(|| RoomError::Left(name.clone()))?.key_of(id, near).await?)
             }
-            Self::Invitations => Ok(node.invitations().await?.iter().map(|it| it.key).find(|key| key.id == id)),
+            Self::Invitations => {
+                Ok(node.invitations().await?.iter().map(|invitation| invitation.key).find(|key| key.id == id))
+            }
             Self::OpenRooms => {
                 // A room that has failed matters only if no other has the message.
                 let mut otherwise = Ok(None);

@@ -44,9 +44,9 @@ async fn ask(client: &mut Stream, questions: impl IntoIterator<Item = Value>) {
     client.write_all(lines.as_bytes()).await.unwrap();
 }
 
-/// Waits for an event for which `so` returns true.
-async fn until(events: &mut Events, mut so: impl FnMut(&Event) -> bool) {
-    let happened = async { while !so(&events.next().await.unwrap()) {} };
+/// Waits for an event for which `is_wanted` returns true.
+async fn until(events: &mut Events, mut is_wanted: impl FnMut(&Event) -> bool) {
+    let happened = async { while !is_wanted(&events.next().await.unwrap()) {} };
     tokio::time::timeout(LONG, happened).await.expect("it happens");
 }
 
@@ -221,7 +221,9 @@ async fn an_answer_does_not_wait_for_all_events() {
     futures::future::try_join_all((0..EVENTS).map(|_| room.broadcast(&text))).await.unwrap();
     let mut happened = 0;
     until(&mut events, |event| {
-        happened += usize::from(matches!(event, Event::Message { .. }));
+        if matches!(event, Event::Message { .. }) {
+            happened += 1;
+        }
         happened == EVENTS
     })
     .await;

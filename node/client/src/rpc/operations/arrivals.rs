@@ -22,13 +22,15 @@ operations! {
         #[serde(default)] wait_ms: u64,
         #[serde(default)] history: bool,
     ) -> ArrivalPage {
-        let (arrivals, at_most) = (self.node.arrivals(&room).with_history(history), at_most.unwrap_or(PAGE));
-        let Some(cursor) = cursor.filter(|it| !it.trim().is_empty()) else {
+        let arrivals = self.node.arrivals(&room).with_history(history);
+        let at_most = at_most.unwrap_or(PAGE);
+        let Some(cursor) = cursor.filter(|cursor| !cursor.trim().is_empty()) else {
             let end = arrivals.end().await?;
             let mut page = arrivals.read(&end, 1).await?;
             // What has arrived meanwhile is left for the next request: a caller that crashed over it could not resume.
             page.has_more |= !page.lines.is_empty();
-            (page.lines, page.cursor) = (Vec::new(), end);
+            page.lines = Vec::new();
+            page.cursor = end;
             return Ok(page);
         };
         let cursor = cursor.parse()?;

@@ -34,7 +34,9 @@ operations! {
     /// Returns a code, which works only while this client is there.
     #[operation("offer-link", Once, answer = "code")]
     fn offer_link(&self) -> Secret<String> {
-        Ok(self.offer().insert(self.node.offer_link()?).code().reveal().into())
+        let mut current = self.offer();
+        let offer = current.insert(self.node.offer_link()?);
+        Ok(offer.code().reveal().into())
     }
 
     /// Returns how far this client's offer has come, if it has made one.

@@ -48,7 +48,8 @@ operations! {
         #[serde(default)] caption: String,
         #[serde(default)] size: u64,
     ) -> u32 {
-        let (number, upload) = (rand::random(), self.files(room)?.upload(&name, &caption, size).await?);
+        let number = rand::random();
+        let upload = self.files(room)?.upload(&name, &caption, size).await?;
         let mut all = self.uploads.all();
         if all.len() >= MAX_UPLOADS {
             let why = format!("{MAX_UPLOADS} files are being shared, which is the limit: try again later");

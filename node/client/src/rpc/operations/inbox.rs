@@ -56,7 +56,8 @@ operations! {
     /// Returns whether the caller is the first to notify of a message: on the desktop, or by this command.
     #[operation("claim-notification", Idempotent, answer = "first")]
     fn claim_notification(&self, key: Key, command: Option<String>) -> bool {
-        let (mut claims, claim) = (CLAIMS.lock().unwrap_or_else(PoisonError::into_inner), (key, command));
+        let mut claims = CLAIMS.lock().unwrap_or_else(PoisonError::into_inner);
+        let claim = (key, command);
         let is_first = !claims.contains(&claim);
         claims.truncate(MAX_CLAIMS - 1);
         claims.push_front(claim);

@@ -75,9 +75,17 @@ pub struct ClientSession {
 
 impl ClientSession {
     pub(super) fn new(node: Node, shared: Arc<Shared>) -> Self {
-        let (visits, hooks) = (Arc::clone(&shared.visits), Arc::clone(&shared.hooks));
-        let (verification, uploads, offer) = Default::default();
-        Self { node, visitor: visits.visitor(), visits, hooks, verification, uploads, offer }
+        let visits = Arc::clone(&shared.visits);
+        let hooks = Arc::clone(&shared.hooks);
+        Self {
+            node,
+            visitor: visits.visitor(),
+            visits,
+            hooks,
+            verification: Mutex::default(),
+            uploads: Uploads::default(),
+            offer: std::sync::Mutex::default(),
+        }
     }
 
     /// Ends the client's visits, because it has gone.

@@ -76,7 +76,9 @@ operations! {
         };
         let step = running.step().await?.map(Step::from);
         // After the last step the verification is dropped, and the next request starts a new one.
-        *verification = step.is_some().then_some(running);
+        if step.is_some() {
+            *verification = Some(running);
+        }
         Ok(step)
     }
 
@@ -99,6 +101,7 @@ operations! {
     #[operation("forget", Once)]
     fn forget(&self, address: Multiaddr) {
         let unknown = Problem::new("unknown-address", format!("{address} is not a remembered address, and no connection to it is being tried"));
-        self.node.forget(address).await?.then_some(()).ok_or(unknown)
+        let was_known = self.node.forget(address).await?;
+        if was_known { Ok(()) } else { Err(unknown) }
     }
 }

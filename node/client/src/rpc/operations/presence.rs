@@ -11,7 +11,11 @@ operations! {
     #[operation("set-typing", Idempotent)]
     fn set_typing(&self, room: RoomName, guest: Option<GuestId>, typing: bool) {
         let room = self.room(room)?;
-        Ok(guest.map_or_else(|| room.set_typing(typing), |guest| room.set_guest_typing(guest, typing))?)
+        match guest {
+            Some(guest) => room.set_guest_typing(guest, typing)?,
+            None => room.set_typing(typing)?,
+        }
+        Ok(())
     }
 
     #[operation("set-guest-online", Idempotent)]

@@ -18,7 +18,8 @@ operations! {
     fn attend_room(&self, room: RoomName, #[serde(default)] visit: bool) {
         // The node opens private rooms by itself, and a visitor must not close these.
         let is_kept = room.is_alias() && self.node.room(&room).is_some() && !self.visits.knows(&room);
-        self.visits.open(&room, (visit && !is_kept).then_some(self.visitor));
+        let visitor = if visit && !is_kept { Some(self.visitor) } else { None };
+        self.visits.open(&room, visitor);
         let opened = match visit {
             false => self.node.join(&room).await.map_err(Problem::from),
             true => self.node.open_room(&room).await.map_err(Problem::from),
@@ -40,7 +41,8 @@ operations! {
         self.follow_hooks().await;
         self.visits.forget(&room);
         let unknown = Problem::new("no-such-room", format!("this profile has no room {room}"));
-        self.node.forget_room(&room).await?.then_some(()).ok_or(unknown)
+        let was_known = self.node.forget_room(&room).await?;
+        if was_known { Ok(()) } else { Err(unknown) }
     }
 
     /// Returns the post as a line of the transcript, if it is one. With a token, it can be repeated.

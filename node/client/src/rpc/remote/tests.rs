@@ -15,7 +15,7 @@ fn post(text: String) -> Request {
 /// Gives the client a request. Returns where its answer will arrive.
 fn order(remote: &Remote, request: Request) -> oneshot::Receiver<Result<String, Problem>> {
     let (reply, answer) = oneshot::channel();
-    remote.orders.try_send(Order { request, reply }).unwrap();
+    remote.orders.try_send(PendingRequest { request, reply }).unwrap();
     answer
 }
 
@@ -71,7 +71,7 @@ async fn last_answers_arrive_after_the_node_stops_reading() {
     for answer in answers {
         assert_eq!(answer.await.unwrap(), Ok(NO_RESULT.to_owned()));
     }
-    assert!(left.open.values().map(|order| &order.request).eq(&later), "what was not taken up can be repeated");
+    assert!(left.unanswered.values().map(|order| &order.request).eq(&later), "what was not taken up can be repeated");
     drop(unanswered);
 }
 
@@ -87,7 +87,7 @@ async fn only_a_valid_bye_ends_the_connection_cleanly() {
     drop(stream);
     // Nobody knows whether the message was stored, so it must not be sent to the next node.
     assert_eq!(answer.await.unwrap().unwrap_err().code, "node-gone");
-    assert!(running.await.unwrap().expect("there is no other node").open.is_empty());
+    assert!(running.await.unwrap().expect("there is no other node").unanswered.is_empty());
 
     let parse = |line| serde_json::from_str::<FromNode>(line);
     assert!(matches!(parse(r#"{"bye":null}"#), Ok(FromNode::Bye { bye: None, .. })), "it took up nothing");
@@ -101,14 +101,18 @@ async fn unconfirmed_post_is_repeated_only_between_nodes_that_know_tokens() {
         fields["token"] = json!(distchat_node::PostToken::random());
         let post = Request::new(Effect::Once, &fields);
         let (remote, attached, mut stream) = attach_to_test(lost).await;
-        let (running, answer) = (tokio::spawn(attached.run()), order(&remote, post.clone()));
+        let running = tokio::spawn(attached.run());
+        let answer = order(&remote, post.clone());
         stream.read_line(&mut String::new()).await.unwrap();
         drop(stream);
 
         let (remote, attached, mut stream) = attach_to_test(next).await;
         let left = running.await.unwrap().unwrap();
-        left.open.into_values().for_each(|order| remote.orders.try_send(order).unwrap());
-        let (running, mut line) = (tokio::spawn(attached.run()), String::new());
+        for order in left.unanswered.into_values() {
+            remote.orders.try_send(order).unwrap();
+        }
+        let running = tokio::spawn(attached.run());
+        let mut line = String::new();
         if is_repeated {
             stream.read_line(&mut line).await.unwrap();
             assert_eq!(serde_json::from_str::<Value>(&line).unwrap()["token"], fields["token"]);
