@@ -12,7 +12,7 @@ pub(super) const MARK: &str = "Written by `distchat service install`";
 /// Windows skips a longer command at login, without a word.
 const LONGEST_RUN_VALUE: usize = 260;
 
-pub(super) struct Entry {
+pub(super) struct LoginEntry {
     pub(super) name: String,
     pub(super) program: String,
     pub(super) arguments: Vec<String>,
@@ -20,11 +20,16 @@ pub(super) struct Entry {
 
 /// Returns the name of a profile's entry. It must never change, since installed entries are found by it.
 pub(super) fn name(profile: &str, data_dir: &Path) -> String {
-    let fnv = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
-    format!("distchat-{profile}-{:08x}", data_dir.to_string_lossy().bytes().fold(0x811c_9dc5, fnv))
+    const FNV_OFFSET_BASIS: u32 = 0x811c_9dc5;
+    const FNV_PRIME: u32 = 0x0100_0193;
+    let mut hash = FNV_OFFSET_BASIS;
+    for byte in data_dir.to_string_lossy().bytes() {
+        hash = (hash ^ u32::from(byte)).wrapping_mul(FNV_PRIME);
+    }
+    format!("distchat-{profile}-{hash:08x}")
 }
 
-impl Entry {
+impl LoginEntry {
     pub(super) fn text(&self, system: System) -> Result<String, Problem> {
         if let Some(word) = self.words().find(|word| word.contains(char::is_control)) {
             return Err(failed(format!("{word:?} has a control character, and cannot be used at login: rename it")));
@@ -32,11 +37,14 @@ impl Entry {
         match system {
             System::Linux => Ok(self.unit()),
             System::MacOs => Ok(self.agent()),
-            System::Windows => Some(windows_line(&self.program, &self.arguments))
-                .filter(|line| line.encode_utf16().count() < LONGEST_RUN_VALUE)
-                .ok_or_else(|| {
-                    failed("the paths are too long for Windows to start at login: move the program to a shorter one")
-                }),
+            System::Windows => {
+                let line = windows_line(&self.program, &self.arguments);
+                if line.encode_utf16().count() >= LONGEST_RUN_VALUE {
+                    let why = "the paths are too long for Windows to start at login: move the program to a shorter one";
+                    return Err(failed(why));
+                }
+                Ok(line)
+            }
         }
     }
 
@@ -46,7 +54,7 @@ impl Entry {
 
     fn unit(&self) -> String {
         let escape = |word: &str| word.replace('\\', r"\\").replace('"', "\\\"").replace('%', "%%").replace('$', "$$");
-        let words = Vec::from_iter(self.words().map(|word| format!("\"{}\"", escape(word)))).join(" ");
+        let words = self.words().map(|word| format!("\"{}\"", escape(word))).collect::<Vec<_>>().join(" ");
         // systemd refuses a program whose path has a quote or a backslash, but passes such arguments on.
         format!(
             r#"# {MARK}, which replaces this file. `systemctl --user edit` keeps your changes.
@@ -74,7 +82,7 @@ WantedBy=default.target
 
     fn agent(&self) -> String {
         let escape = |word: &str| word.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
-        let words = Vec::from_iter(self.words().map(|word| format!("<string>{}</string>", escape(word)))).concat();
+        let words = self.words().map(|word| format!("<string>{}</string>", escape(word))).collect::<Vec<_>>().concat();
         format!(
             r#"<?xml version="1.0" encoding="UTF-8"?>
 <!-- {MARK}, which replaces this file. -->
@@ -97,18 +105,23 @@ WantedBy=default.target
 /// Returns a command line of Windows. There, backslashes are special only before a quote.
 pub(super) fn windows_line(program: &str, arguments: &[String]) -> String {
     let before_quote = |part: &str| format!("{part}{}", &part[part.trim_end_matches('\\').len()..]);
-    arguments.iter().fold(format!("\"{program}\""), |line, word| {
-        format!("{line} \"{}\"", Vec::from_iter(word.split('"').map(before_quote)).join("\\\""))
-    })
+    let mut line = format!("\"{program}\"");
+    for argument in arguments {
+        let parts: Vec<_> = argument.split('"').map(before_quote).collect();
+        line += &format!(" \"{}\"", parts.join("\\\""));
+    }
+    line
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn entry(argument: &str) -> Entry {
-        Entry {
-            name: name("ann", Path::new("a")), program: "/Zoë's R&D/chat".into(), arguments: vec![argument.into()]
+    fn entry(argument: &str) -> LoginEntry {
+        LoginEntry {
+            name: name("ann", Path::new("a")),
+            program: "/Zoë's R&D/chat".into(),
+            arguments: vec![argument.into()],
         }
     }
 

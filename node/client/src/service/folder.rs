@@ -54,12 +54,12 @@ fn modified(program: &str) -> Option<SystemTime> {
 
 /// How far the last run has come.
 #[derive(Serialize, Deserialize)]
-pub(super) enum Outcome {
+pub(super) enum RunOutcome {
     Serving(Launch),
     Failed { code: u8, message: String },
 }
 
-pub(super) enum State {
+pub(super) enum RunState {
     Stopped,
     /// It is starting or ending.
     Changing,
@@ -67,7 +67,9 @@ pub(super) enum State {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Folder(PathBuf);
+pub(super) struct Folder {
+    path: PathBuf,
+}
 
 impl Folder {
     pub(super) fn beside(profile: &Path, name: &str) -> Result<Self, Problem> {
@@ -77,55 +79,61 @@ impl Folder {
         #[cfg(unix)]
         for path in [&path, profile] {
             use std::os::unix::fs::MetadataExt;
-            if path.metadata().is_ok_and(|it| it.uid() != rustix::process::geteuid().as_raw()) {
+            if path.metadata().is_ok_and(|metadata| metadata.uid() != rustix::process::geteuid().as_raw()) {
                 return Err(failed(format!("{} belongs to another user: run this as that user", path.display())));
             }
         }
-        Ok(Self(path))
+        Ok(Self { path })
     }
 
     pub(super) fn exists(&self) -> bool {
-        self.0.is_dir()
+        self.path.is_dir()
     }
 
     pub(super) fn log(&self) -> PathBuf {
-        self.0.join("log")
+        self.path.join("log")
     }
 
     /// Waits until no other command changes anything, for as long as the result is kept.
     pub(super) fn turn(&self) -> Result<File, Problem> {
-        self.lock_file(TURN).and_then(|file| file.lock().map(|()| file)).map_err(unusable(&self.0))
+        let file = self.lock_file(TURN).map_err(unusable(&self.path))?;
+        file.lock().map_err(unusable(&self.path))?;
+        Ok(file)
     }
 
     pub(super) fn is_awaited(&self) -> bool {
-        is_held(&self.0.join(TURN))
+        is_held(&self.path.join(TURN))
     }
 
     /// Makes this process the background program, for as long as the result is kept. `None` if another one is.
     pub(super) fn occupy(&self) -> Result<Option<File>, Problem> {
-        let file = self.lock_file(RUNNING).map_err(unusable(&self.0))?;
+        let file = self.lock_file(RUNNING).map_err(unusable(&self.path))?;
         for _ in 0..ATTEMPTS {
             match file.try_lock() {
                 Ok(()) => {
-                    return self.clear_outcome().and(self.write(PROCESS, &std::process::id())).map(|()| Some(file));
+                    let cleared = self.clear_outcome();
+                    let written = self.write(PROCESS, &std::process::id());
+                    cleared?;
+                    written?;
+                    return Ok(Some(file));
                 }
                 Err(TryLockError::WouldBlock) => std::thread::sleep(POLL),
-                Err(TryLockError::Error(error)) => return Err(unusable(&self.0)(error)),
+                Err(TryLockError::Error(error)) => return Err(unusable(&self.path)(error)),
             }
         }
         Ok(None)
     }
 
-    pub(super) fn state(&self) -> State {
-        match (is_held(&self.0.join(RUNNING)), self.outcome()) {
-            (false, _) => State::Stopped,
-            (true, Some(Outcome::Serving(launch))) if !self.is_to_quit() => State::Serving(launch),
-            (true, _) => State::Changing,
+    pub(super) fn state(&self) -> RunState {
+        match (is_held(&self.path.join(RUNNING)), self.outcome()) {
+            (false, _) => RunState::Stopped,
+            (true, Some(RunOutcome::Serving(launch))) if !self.is_to_quit() => RunState::Serving(launch),
+            (true, _) => RunState::Changing,
         }
     }
 
     pub(super) fn serving(&self) -> Option<Launch> {
-        if let State::Serving(launch) = self.state() { Some(launch) } else { None }
+        if let RunState::Serving(launch) = self.state() { Some(launch) } else { None }
     }
 
     pub(super) fn process(&self) -> Option<u32> {
@@ -133,23 +141,23 @@ impl Folder {
     }
 
     pub(super) fn ask_to_quit(&self) -> Result<(), Problem> {
-        delete(&self.0.join(PROCESS))
+        delete(&self.path.join(PROCESS))
     }
 
     pub(super) fn is_to_quit(&self) -> bool {
-        matches!(self.0.join(PROCESS).try_exists(), Ok(false))
+        matches!(self.path.join(PROCESS).try_exists(), Ok(false))
     }
 
-    pub(super) fn outcome(&self) -> Option<Outcome> {
+    pub(super) fn outcome(&self) -> Option<RunOutcome> {
         self.read(OUTCOME).ok()
     }
 
-    pub(super) fn report(&self, outcome: &Outcome) -> Result<(), Problem> {
+    pub(super) fn report(&self, outcome: &RunOutcome) -> Result<(), Problem> {
         self.write(OUTCOME, outcome)
     }
 
     pub(super) fn clear_outcome(&self) -> Result<(), Problem> {
-        delete(&self.0.join(OUTCOME))
+        delete(&self.path.join(OUTCOME))
     }
 
     pub(super) fn installed(&self) -> Result<Option<Launch>, Problem> {
@@ -158,7 +166,7 @@ impl Folder {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
             Err(error) => Err(failed(format!(
                 "{} cannot be read ({error}): run `distchat service install` or `distchat service remove`",
-                self.0.join(INSTALLED).display()
+                self.path.join(INSTALLED).display()
             ))),
         }
     }
@@ -168,20 +176,20 @@ impl Folder {
     }
 
     pub(super) fn uninstall(&self) -> Result<(), Problem> {
-        delete(&self.0.join(INSTALLED))
+        delete(&self.path.join(INSTALLED))
     }
 
     fn lock_file(&self, name: &str) -> io::Result<File> {
-        owner_only::folder().recursive(true).create(&self.0)?;
-        owner_only::file().write(true).open(self.0.join(name))
+        owner_only::folder().recursive(true).create(&self.path)?;
+        owner_only::file().write(true).open(self.path.join(name))
     }
 
     fn read<T: DeserializeOwned>(&self, name: &str) -> io::Result<T> {
-        Ok(serde_json::from_slice(&fs::read(self.0.join(name))?)?)
+        Ok(serde_json::from_slice(&fs::read(self.path.join(name))?)?)
     }
 
     fn write(&self, name: &str, value: &impl Serialize) -> Result<(), Problem> {
-        replace(&self.0.join(name), &serde_json::to_string(value).map_err(|error| failed(error.to_string()))?)
+        replace(&self.path.join(name), &serde_json::to_string(value).map_err(|error| failed(error.to_string()))?)
     }
 }
 

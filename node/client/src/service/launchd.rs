@@ -2,11 +2,11 @@
 
 use std::path::PathBuf;
 
-use super::entry::Entry;
+use super::entry::LoginEntry;
 use super::{failed, folder, unicode, unix};
 use crate::rpc::Problem;
 
-fn path(entry: &Entry) -> Result<PathBuf, Problem> {
+fn path(entry: &LoginEntry) -> Result<PathBuf, Problem> {
     Ok(unix::home()?.join(format!("Library/LaunchAgents/{}.plist", entry.name)))
 }
 
@@ -14,7 +14,7 @@ fn domain() -> String {
     format!("gui/{}", rustix::process::getuid().as_raw())
 }
 
-fn launchctl(verb: &str, entry: &Entry) -> Result<(), Problem> {
+fn launchctl(verb: &str, entry: &LoginEntry) -> Result<(), Problem> {
     unix::run("launchctl", &[verb, &format!("{}/{}", domain(), entry.name)]).map(drop)
 }
 
@@ -24,35 +24,38 @@ fn switches() -> Result<String, Problem> {
         .map_err(|why| failed(format!("this user has no desktop session ({why}): log in at this Mac, and use no sudo")))
 }
 
-pub(super) fn find(entry: &Entry) -> Result<Option<String>, Problem> {
+pub(super) fn find(entry: &LoginEntry) -> Result<Option<String>, Problem> {
     Ok(unix::find(&path(entry)?))
 }
 
-pub(super) fn check(entry: &Entry) -> Result<(), Problem> {
+pub(super) fn check(entry: &LoginEntry) -> Result<(), Problem> {
     let switches = switches()?;
     // The word depends on the version of macOS.
     let is_off = ["disabled", "true"].iter().any(|word| switches.contains(&format!("\"{}\" => {word}", entry.name)));
     if is_off { Err(failed("it is switched off in the Login Items of macOS")) } else { Ok(()) }
 }
 
-pub(super) fn prepare(entry: &Entry) -> Result<(), Problem> {
-    unix::check_own(&path(entry)?).and_then(|()| switches().map(drop))
+pub(super) fn prepare(entry: &LoginEntry) -> Result<(), Problem> {
+    unix::check_own(&path(entry)?)?;
+    switches().map(drop)
 }
 
-pub(super) fn add(entry: &Entry) -> Result<(), Problem> {
-    unix::write(&path(entry)?, entry).and_then(|()| launchctl("enable", entry))
+pub(super) fn add(entry: &LoginEntry) -> Result<(), Problem> {
+    unix::write(&path(entry)?, entry)?;
+    launchctl("enable", entry)
 }
 
-pub(super) fn remove(entry: &Entry) -> Result<(), Problem> {
+pub(super) fn remove(entry: &LoginEntry) -> Result<(), Problem> {
     let path = path(entry)?;
-    unix::check_own(&path).and_then(|()| folder::delete(&path))
+    unix::check_own(&path)?;
+    folder::delete(&path)
 }
 
-pub(super) fn start(entry: &Entry) -> Option<Result<(), Problem>> {
+pub(super) fn start(entry: &LoginEntry) -> Option<Result<(), Problem>> {
     Some(path(entry).and_then(|path| unix::run("launchctl", &["bootstrap", &domain(), &unicode(&path)?]).map(drop)))
 }
 
-pub(super) fn halt(entry: &Entry) {
+pub(super) fn halt(entry: &LoginEntry) {
     // This fails if the agent is not loaded. The caller checks that the program ends.
     let _ = launchctl("bootout", entry);
 }

@@ -26,8 +26,8 @@ use std::time::{Duration, Instant};
 use distchat_node::Config;
 use serde::Serialize;
 
-use self::entry::Entry;
-use self::folder::{Folder, Launch, Outcome, State};
+use self::entry::LoginEntry;
+use self::folder::{Folder, Launch, RunOutcome, RunState};
 #[cfg(target_os = "macos")]
 use self::launchd as login;
 pub use self::page::Page;
@@ -101,7 +101,7 @@ impl Service {
     }
 
     pub fn is_running(&self) -> bool {
-        !matches!(self.folder.state(), State::Stopped)
+        !matches!(self.folder.state(), RunState::Stopped)
     }
 
     /// Whether a command waits for the program to start, so that the user has just asked for it.
@@ -143,9 +143,9 @@ impl Service {
         self.own.options.iter().filter(|option| !theirs.contains(option)).cloned().collect()
     }
 
-    fn entry(&self, launch: &Launch) -> Entry {
+    fn entry(&self, launch: &Launch) -> LoginEntry {
         let name = entry::name(&self.name, &program::resolved(Path::new(&self.data_dir)));
-        Entry {
+        LoginEntry {
             name,
             program: program::windowless(&launch.program),
             arguments: self.arguments(&["service", "login"], &[]),
@@ -158,20 +158,23 @@ impl Service {
     }
 
     fn read_status(&self) -> Result<Status, Problem> {
-        let (entry, state) = (self.entry(&self.own), self.folder.state());
-        let (place, installed) = (login::find(&entry)?, self.folder.installed().unwrap_or_default());
-        let broken = place.as_ref().and_then(|_| match &installed {
+        let entry = self.entry(&self.own);
+        let state = self.folder.state();
+        let place = login::find(&entry)?;
+        let installed = self.folder.installed().unwrap_or_default();
+        let broken = match &installed {
+            _ if place.is_none() => None,
             None => Some("its options are lost".to_owned()),
             Some(launch) if launch.is_missing() => Some(format!("the program is no longer at {}", launch.program)),
             Some(_) => login::check(&entry).err().map(|problem| problem.message),
-        });
+        };
         // Looking for the page could take its lock from a program that is starting.
-        let page = if matches!(state, State::Changing) { None } else { self.page() };
+        let page = if matches!(state, RunState::Changing) { None } else { self.page() };
         let trouble = match (&state, self.folder.outcome()) {
-            (State::Serving(launch), _) if launch.is_replaced() => Some(
+            (RunState::Serving(launch), _) if launch.is_replaced() => Some(
                 "the program was updated or moved, and the old one still runs: quit it, and open it again".to_owned(),
             ),
-            (State::Stopped, Some(Outcome::Failed { message, .. })) if page.is_none() => {
+            (RunState::Stopped, Some(RunOutcome::Failed { message, .. })) if page.is_none() => {
                 Some(format!("its last run has failed: {message}"))
             }
             _ => None,
@@ -180,7 +183,7 @@ impl Service {
             starts_at_login: place.is_some() && broken.is_none(),
             entry: place,
             options: installed.map(|launch| launch.options).unwrap_or_default(),
-            process: self.folder.process().filter(|_| !matches!(state, State::Stopped)),
+            process: if matches!(state, RunState::Stopped) { None } else { self.folder.process() },
             url: page.map(|page| page.url()),
             problem: broken.map(|why| format!("{why}; to start at login, run `distchat service install`")).or(trouble),
         })
@@ -196,7 +199,7 @@ impl Service {
         .await
     }
 
-    /// Has this program start at login. Returns what did so before, which stays if this fails.
+    /// Has this program start at login. Returns the previous installation, which stays if this fails.
     fn register(&self) -> Result<Option<Launch>, Problem> {
         if self.own.is_missing() {
             return Err(failed(format!(
@@ -207,14 +210,23 @@ impl Service {
         login::prepare(&self.entry(&self.own))?;
         // Installing again is how damaged options are repaired.
         let before = self.folder.installed().unwrap_or_default();
-        self.store(Some(&self.own)).inspect_err(|_| warn_unless_undone(self.store(before.as_ref())))?;
+        if let Err(problem) = self.store(Some(&self.own)) {
+            warn_unless_undone(self.store(before.as_ref()));
+            return Err(problem);
+        }
         Ok(before)
     }
 
     fn store(&self, launch: Option<&Launch>) -> Result<(), Problem> {
         match launch {
-            Some(launch) => self.folder.install(launch).and_then(|()| login::add(&self.entry(launch))),
-            None => login::remove(&self.entry(&self.own)).and_then(|()| self.folder.uninstall()),
+            Some(launch) => {
+                self.folder.install(launch)?;
+                login::add(&self.entry(launch))
+            }
+            None => {
+                login::remove(&self.entry(&self.own))?;
+                self.folder.uninstall()
+            }
         }
     }
 
@@ -228,29 +240,45 @@ impl Service {
         if login::find(&entry)?.is_none() || login::check(&entry).is_err() {
             return Ok(());
         }
-        login::add(&entry).and_then(|()| self.folder.install(&launch))
+        login::add(&entry)?;
+        self.folder.install(&launch)
     }
 
     /// Registers the program, and has the system start it. If it does not come up, all is put back.
     pub fn install(&self) -> Result<Page, Failure> {
         let _turn = self.folder.turn()?;
-        let (running, before) = (self.folder.serving(), self.register()?);
-        let started = self.end().map_err(Failure::from).and_then(|()| self.await_page(|| self.start_entry(&self.own)));
-        started.inspect_err(|_| {
-            warn_unless_undone(self.end().and(self.store(before.as_ref())));
-            if let Some(running) = running {
-                let start = || match before.as_ref().filter(|before| before.options == running.options) {
-                    Some(before) => self.start_entry(before),
-                    None => self.spawn(&running.options),
-                };
-                warn_unless_undone(self.await_page(start).map(drop).map_err(|failure| failed(failure.message)));
-            }
-        })
+        let running = self.folder.serving();
+        let before = self.register()?;
+        let started = match self.end() {
+            Ok(()) => self.await_page(|| self.start_entry(&self.own)),
+            Err(problem) => Err(Failure::from(problem)),
+        };
+        if started.is_err() {
+            self.undo_install(before, running);
+        }
+        started
+    }
+
+    /// Restores the previous installation, and restarts the program that was running.
+    fn undo_install(&self, before: Option<Launch>, running: Option<Launch>) {
+        let ended = self.end();
+        let restored = self.store(before.as_ref());
+        warn_unless_undone(ended.and(restored));
+
+        if let Some(running) = running {
+            let start = || match before.as_ref().filter(|before| before.options == running.options) {
+                Some(before) => self.start_entry(before),
+                None => self.spawn(&running.options),
+            };
+            warn_unless_undone(self.await_page(start).map(drop).map_err(|failure| failed(failure.message)));
+        }
     }
 
     pub fn remove(&self) -> Result<(), Problem> {
-        let _turn = self.folder.exists().then(|| self.folder.turn()).transpose()?;
-        self.hand_over().and(self.store(None))
+        let _turn = if self.folder.exists() { Some(self.folder.turn()?) } else { None };
+        let stopped = self.hand_over();
+        let removed = self.store(None);
+        stopped.and(removed)
     }
 
     /// Returns the page, and starts the program if nothing serves it.
@@ -261,7 +289,7 @@ impl Service {
 
     /// Returns once the program has let go of the profile.
     pub fn stop(&self) -> Result<(), Problem> {
-        let _turn = self.folder.exists().then(|| self.folder.turn()).transpose()?;
+        let _turn = if self.folder.exists() { Some(self.folder.turn()?) } else { None };
         self.hand_over()
     }
 
@@ -285,20 +313,24 @@ impl Service {
     }
 
     fn await_page(&self, start: impl Fn() -> Result<(), Problem>) -> Result<Page, Failure> {
-        let (began, mut progress, mut is_started) = (Instant::now(), Instant::now(), false);
+        let began = Instant::now();
+        let mut progress = Instant::now();
+        let mut is_started = false;
         while began.elapsed() < LONGEST_START && progress.elapsed() < PATIENCE {
             let state = self.folder.state();
-            if matches!(state, State::Changing) {
+            if matches!(state, RunState::Changing) {
                 progress = Instant::now();
             } else if let Some(page) = self.page() {
                 return Ok(page);
-            } else if matches!(state, State::Serving(_)) && !self.profile().exists() {
+            } else if matches!(state, RunState::Serving(_)) && !self.profile().exists() {
                 let remedy = "bring it back, or run `distchat service stop`";
                 return Err(Failure::unexpected(format!("the folder {} is gone: {remedy}", self.profile().display())));
-            } else if matches!(state, State::Stopped) && !is_started {
-                self.folder.clear_outcome().and_then(|()| start())?;
-                (progress, is_started) = (Instant::now(), true);
-            } else if let Some(Outcome::Failed { code, message }) = self.folder.outcome() {
+            } else if matches!(state, RunState::Stopped) && !is_started {
+                self.folder.clear_outcome()?;
+                start()?;
+                progress = Instant::now();
+                is_started = true;
+            } else if let Some(RunOutcome::Failed { code, message }) = self.folder.outcome() {
                 return Err(Failure { message, code });
             }
             std::thread::sleep(POLL);
@@ -308,7 +340,8 @@ impl Service {
     }
 
     fn end(&self) -> Result<(), Problem> {
-        let (began, process) = (Instant::now(), self.folder.process());
+        let began = Instant::now();
+        let process = self.folder.process();
         login::halt(&self.entry(&self.own));
         while self.is_running() {
             if began.elapsed() > PATIENCE {
@@ -331,20 +364,23 @@ impl Service {
     pub fn run(&self, serve: impl FnOnce() -> Result<(), Failure>) -> Result<(), Failure> {
         let Some(_running) = self.folder.occupy()? else { return Ok(()) };
         program::leave_terminal();
-        serve().map_err(|Failure { message, code }| {
-            let is_told = self.folder.report(&Outcome::Failed { code, message: message.clone() }).is_ok();
-            Failure { message: if is_told && self.folder.is_awaited() { String::new() } else { message }, code }
-        })
+        let Err(Failure { mut message, code }) = serve() else { return Ok(()) };
+        let is_told = self.folder.report(&RunOutcome::Failed { code, message: message.clone() }).is_ok();
+        if is_told && self.folder.is_awaited() {
+            message.clear();
+        }
+        Err(Failure { message, code })
     }
 
     /// Reports that this process serves the page, and returns when it is asked to end.
     pub async fn serving(&self) -> Result<(), Problem> {
-        let (folder, outcome) = (self.folder.clone(), Outcome::Serving(self.own.clone()));
+        let folder = self.folder.clone();
+        let outcome = RunOutcome::Serving(self.own.clone());
         blocking(move || folder.report(&outcome)).await?;
         loop {
             let folder = self.folder.clone();
             let is_to_quit = blocking(move || Ok(folder.is_to_quit())).await?;
-            // Also before the end, so that a page that has asked gets its answer.
+            // The pause comes before the return, so that a page that has asked to quit still gets its answer.
             tokio::time::sleep(QUIT_POLL).await;
             if is_to_quit {
                 return Ok(());

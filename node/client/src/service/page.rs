@@ -15,7 +15,7 @@ const LONGEST_RESPONSE: u64 = 8192;
 
 /// What is needed of `web.json`. All releases that have a page write it.
 #[derive(Deserialize)]
-struct Saved {
+struct WebFile {
     token: Credential,
     ports: [Option<u16>; 2],
 }
@@ -29,8 +29,11 @@ pub struct Page {
 impl Page {
     pub(super) fn find(profile: &Path) -> Option<Self> {
         // Without the lock, the port may be anybody's by now.
-        folder::is_held(&profile.join("web.lock")).then_some(())?;
-        let Saved { token, ports } = serde_json::from_slice(&std::fs::read(profile.join("web.json")).ok()?).ok()?;
+        if !folder::is_held(&profile.join("web.lock")) {
+            return None;
+        }
+        let json = std::fs::read(profile.join("web.json")).ok()?;
+        let WebFile { token, ports } = serde_json::from_slice(&json).ok()?;
         Some(Self { profile: profile.to_owned(), address: (Ipv4Addr::LOCALHOST, ports[0]?).into(), token })
     }
 
@@ -51,19 +54,26 @@ impl Page {
             std::thread::sleep(POLL);
             let remedy = "end `distchat web` or run `distchat service stop`, and try again";
             let silent = failed(format!("the page at {} does not answer ({error}): {remedy}", self.url()));
-            *self = Self::find(&self.profile).filter(|_| began.elapsed() < PATIENCE).ok_or(silent)?;
+            match Self::find(&self.profile) {
+                Some(page) if began.elapsed() < PATIENCE => *self = page,
+                _ => return Err(silent),
+            }
         }
     }
 
     fn ask_for_ticket(&self) -> io::Result<Option<String>> {
-        let (host, token, mut response) = (self.address, self.token.expose(), String::new());
+        let host = self.address;
+        let token = self.token.expose();
+        let mut response = String::new();
         let mut stream = TcpStream::connect_timeout(&host, PATIENCE)?;
         stream.set_read_timeout(Some(PATIENCE))?;
         write!(stream, "POST /ticket HTTP/1.0\r\nHost: {host}\r\nAuthorization: Bearer {token}\r\n\r\n")?;
         stream.take(LONGEST_RESPONSE).read_to_string(&mut response)?;
-        match response.split(' ').nth(1).zip(response.split_once("\r\n\r\n")) {
-            Some(("200", (_, ticket))) => Ok(Some(ticket.to_owned())),
-            Some(("404" | "405", _)) => Ok(None),
+        let status = response.split(' ').nth(1);
+        let body = response.split_once("\r\n\r\n").map(|(_, body)| body);
+        match (status, body) {
+            (Some("200"), Some(ticket)) => Ok(Some(ticket.to_owned())),
+            (Some("404" | "405"), Some(_)) => Ok(None),
             _ => Err(io::Error::other(response.lines().next().unwrap_or("no response"))),
         }
     }

@@ -17,8 +17,11 @@ pub struct Holder {
 impl Holder {
     pub(super) fn of(profile: &Path) -> Option<Self> {
         let lock = profile.join("lock");
-        let process = || fs::read_to_string(&lock).ok()?.trim().parse().ok();
-        folder::is_held(&lock).then(|| Self { process: process() })
+        if !folder::is_held(&lock) {
+            return None;
+        }
+        let text = fs::read_to_string(&lock).unwrap_or_default();
+        Some(Self { process: text.trim().parse().ok() })
     }
 
     /// Says how to end it.
@@ -30,7 +33,10 @@ impl Holder {
 impl fmt::Display for Holder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("a chat, daemon or command")?;
-        self.process.map_or(Ok(()), |process| write!(f, " (process {process})"))
+        if let Some(process) = self.process {
+            write!(f, " (process {process})")?;
+        }
+        Ok(())
     }
 }
 
@@ -53,12 +59,16 @@ pub struct Profile {
 /// Returns the profiles of a data directory, by name.
 pub(super) fn list(data_dir: &Path) -> Vec<Profile> {
     let entries = fs::read_dir(data_dir).into_iter().flatten().flatten();
-    let has_data = |entry: &fs::DirEntry| ["key", "history.sqlite3"].iter().any(|it| entry.path().join(it).exists());
-    let mut profiles = Vec::from_iter(entries.filter(has_data).map(|entry| Profile {
-        name: entry.file_name().display().to_string(),
-        directory: entry.path().display().to_string(),
-        holder: Holder::of(&entry.path()),
-    }));
+    let has_data =
+        |entry: &fs::DirEntry| ["key", "history.sqlite3"].iter().any(|file| entry.path().join(file).exists());
+    let mut profiles = Vec::new();
+    for entry in entries.filter(has_data) {
+        profiles.push(Profile {
+            name: entry.file_name().display().to_string(),
+            directory: entry.path().display().to_string(),
+            holder: Holder::of(&entry.path()),
+        });
+    }
     profiles.sort_by(|a, b| a.name.cmp(&b.name));
     profiles
 }

@@ -8,7 +8,8 @@ use crate::rpc::Problem;
 /// Returns this program's path. A link to it in `PATH` is preferred: package managers keep that when they upgrade.
 pub(super) fn own() -> Result<String, Problem> {
     let own = std::env::current_exe().map_err(|error| failed(format!("the program cannot find itself: {error}")))?;
-    let (real, folders) = (resolved(&own), std::env::var_os("PATH").unwrap_or_default());
+    let real = resolved(&own);
+    let folders = std::env::var_os("PATH").unwrap_or_default();
     let mut links = std::env::split_paths(&folders).map(|folder| folder.join(own.file_name().unwrap_or_default()));
     let link = links.find(|link| link.is_absolute() && resolved(link) == real);
     unicode(&link.unwrap_or(own))
@@ -16,16 +17,22 @@ pub(super) fn own() -> Result<String, Problem> {
 
 /// Returns one spelling for all paths to a place, which need not exist.
 pub(super) fn resolved(path: &Path) -> PathBuf {
-    path.canonicalize().unwrap_or_else(|_| match path.parent().zip(path.file_name()) {
-        Some((parent, name)) => resolved(parent).join(name),
-        None => path.to_owned(),
-    })
+    if let Ok(real) = path.canonicalize() {
+        return real;
+    }
+    match (path.parent(), path.file_name()) {
+        (Some(parent), Some(name)) => resolved(parent).join(name),
+        _ => path.to_owned(),
+    }
 }
 
 /// Returns the launcher of the package for Windows, if it lies beside the program. Without it, a console shows during the start.
 pub(super) fn windowless(program: &str) -> String {
     let launcher = Path::new(program).with_file_name("DistributedChat.exe");
-    launcher.to_str().filter(|_| cfg!(windows) && launcher.is_file()).unwrap_or(program).to_owned()
+    match launcher.to_str() {
+        Some(path) if cfg!(windows) && launcher.is_file() => path.to_owned(),
+        _ => program.to_owned(),
+    }
 }
 
 /// The caller's own folder could not be unmounted or deleted while the program runs.
@@ -49,8 +56,10 @@ pub(super) fn spawn(program: &str, arguments: &[String], log: &Path) -> Result<(
 pub(super) fn spawn(program: &str, arguments: &[String], _log: &Path) -> Result<(), Problem> {
     use winsafe::{CreateProcess, STARTUPINFO, co::CREATE};
 
-    let (line, folder) = (super::entry::windows_line(program, arguments), working_folder());
-    let (flags, mut info) = (CREATE::NO_WINDOW | CREATE::NEW_PROCESS_GROUP, STARTUPINFO::default());
+    let line = super::entry::windows_line(program, arguments);
+    let folder = working_folder();
+    let flags = CREATE::NO_WINDOW | CREATE::NEW_PROCESS_GROUP;
+    let mut info = STARTUPINFO::default();
     let created = CreateProcess(Some(program), Some(&line), None, None, false, flags, &[], folder.to_str(), &mut info);
     created.map(drop).map_err(|error| failed(format!("{program} cannot be started: {error}")))
 }

@@ -2,7 +2,7 @@
 
 use winsafe::{HKEY, RegistryValue, co};
 
-use super::entry::Entry;
+use super::entry::LoginEntry;
 use super::failed;
 use crate::rpc::Problem;
 use crate::system::System;
@@ -22,20 +22,20 @@ fn if_found<T>(key: &str, result: Result<T, co::ERROR>) -> Result<Option<T>, Pro
     }
 }
 
-fn read(key: &str, entry: &Entry) -> Result<Option<RegistryValue>, Problem> {
+fn read(key: &str, entry: &LoginEntry) -> Result<Option<RegistryValue>, Problem> {
     if_found(key, HKEY::CURRENT_USER.RegGetValue(Some(key), Some(&entry.name), co::RRF::RT_ANY))
 }
 
-fn delete(key: &str, entry: &Entry) -> Result<(), Problem> {
+fn delete(key: &str, entry: &LoginEntry) -> Result<(), Problem> {
     let opened = HKEY::CURRENT_USER.RegOpenKeyEx(Some(key), co::REG_OPTION::default(), co::KEY::SET_VALUE);
     if_found(key, opened.and_then(|key| key.RegDeleteValue(Some(&entry.name)))).map(drop)
 }
 
-pub(super) fn find(entry: &Entry) -> Result<Option<String>, Problem> {
+pub(super) fn find(entry: &LoginEntry) -> Result<Option<String>, Problem> {
     Ok(read(RUN, entry)?.map(|_| format!(r"HKCU\{RUN}\{}", entry.name)))
 }
 
-pub(super) fn check(entry: &Entry) -> Result<(), Problem> {
+pub(super) fn check(entry: &LoginEntry) -> Result<(), Problem> {
     match read(APPROVED, entry)? {
         Some(RegistryValue::Binary(bytes)) if bytes.first().is_some_and(|byte| byte & 1 == 1) => {
             Err(failed("it is switched off in the startup apps of Windows"))
@@ -44,22 +44,23 @@ pub(super) fn check(entry: &Entry) -> Result<(), Problem> {
     }
 }
 
-pub(super) fn prepare(entry: &Entry) -> Result<(), Problem> {
+pub(super) fn prepare(entry: &LoginEntry) -> Result<(), Problem> {
     entry.text(System::Windows).map(drop)
 }
 
-pub(super) fn add(entry: &Entry) -> Result<(), Problem> {
+pub(super) fn add(entry: &LoginEntry) -> Result<(), Problem> {
     let line = RegistryValue::Sz(entry.text(System::Windows)?);
     HKEY::CURRENT_USER.RegSetKeyValue(Some(RUN), Some(&entry.name), line).map_err(|error| refused(RUN, error))?;
     delete(APPROVED, entry)
 }
 
-pub(super) fn remove(entry: &Entry) -> Result<(), Problem> {
-    delete(RUN, entry).and_then(|()| delete(APPROVED, entry))
+pub(super) fn remove(entry: &LoginEntry) -> Result<(), Problem> {
+    delete(RUN, entry)?;
+    delete(APPROVED, entry)
 }
 
-pub(super) fn start(_: &Entry) -> Option<Result<(), Problem>> {
+pub(super) fn start(_: &LoginEntry) -> Option<Result<(), Problem>> {
     None
 }
 
-pub(super) fn halt(_: &Entry) {}
+pub(super) fn halt(_: &LoginEntry) {}

@@ -2,17 +2,20 @@
 
 use std::path::PathBuf;
 
-use super::entry::Entry;
+use super::entry::LoginEntry;
 use super::{failed, folder, unicode, unix};
 use crate::rpc::Problem;
 
-fn unit(entry: &Entry) -> String {
+fn unit(entry: &LoginEntry) -> String {
     format!("{}.service", entry.name)
 }
 
-fn path(entry: &Entry) -> Result<PathBuf, Problem> {
+fn path(entry: &LoginEntry) -> Result<PathBuf, Problem> {
     let given = std::env::var_os("XDG_CONFIG_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
-    let config = given.map_or_else(|| unix::home().map(|home| home.join(".config")), Ok)?;
+    let config = match given {
+        Some(config) => config,
+        None => unix::home()?.join(".config"),
+    };
     Ok(config.join("systemd/user").join(unit(entry)))
 }
 
@@ -31,21 +34,22 @@ fn session() -> Result<(), Problem> {
 }
 
 /// Returns where the entry is, if it exists.
-pub(super) fn find(entry: &Entry) -> Result<Option<String>, Problem> {
+pub(super) fn find(entry: &LoginEntry) -> Result<Option<String>, Problem> {
     Ok(unix::find(&path(entry)?))
 }
 
 /// Fails if the system will not start an entry that exists.
-pub(super) fn check(entry: &Entry) -> Result<(), Problem> {
+pub(super) fn check(entry: &LoginEntry) -> Result<(), Problem> {
     systemctl(&["is-enabled", &unit(entry)]).map_err(|why| failed(format!("systemd does not have it enabled ({why})")))
 }
 
 /// Fails if it is known that the entry cannot be added. Changes nothing.
-pub(super) fn prepare(entry: &Entry) -> Result<(), Problem> {
-    unix::check_own(&path(entry)?).and_then(|()| session())
+pub(super) fn prepare(entry: &LoginEntry) -> Result<(), Problem> {
+    unix::check_own(&path(entry)?)?;
+    session()
 }
 
-pub(super) fn add(entry: &Entry) -> Result<(), Problem> {
+pub(super) fn add(entry: &LoginEntry) -> Result<(), Problem> {
     let path = path(entry)?;
     unix::write(&path, entry)?;
     // By its path, because systemd may have another XDG_CONFIG_HOME.
@@ -53,8 +57,8 @@ pub(super) fn add(entry: &Entry) -> Result<(), Problem> {
     systemctl(&["daemon-reload"])
 }
 
-/// A program that runs goes on.
-pub(super) fn remove(entry: &Entry) -> Result<(), Problem> {
+/// Removes the entry. A running program is not stopped.
+pub(super) fn remove(entry: &LoginEntry) -> Result<(), Problem> {
     let path = path(entry)?;
     unix::check_own(&path)?;
     let is_known = path.exists() && session().is_ok();
@@ -67,14 +71,16 @@ pub(super) fn remove(entry: &Entry) -> Result<(), Problem> {
 }
 
 /// Has the system start the entry now. `None` on a system that cannot.
-pub(super) fn start(entry: &Entry) -> Option<Result<(), Problem>> {
+pub(super) fn start(entry: &LoginEntry) -> Option<Result<(), Problem>> {
     Some(systemctl(&["restart", &unit(entry)]))
 }
 
 /// Keeps the system from restarting a program that has failed, and has it forget such failures.
-pub(super) fn halt(entry: &Entry) {
+pub(super) fn halt(entry: &LoginEntry) {
     if matches!(find(entry), Ok(Some(_))) {
         // These fail if systemd does not run the unit. The caller checks that the program ends.
-        let _ = ["stop", "reset-failed"].map(|verb| systemctl(&[verb, &unit(entry)]));
+        for verb in ["stop", "reset-failed"] {
+            let _ = systemctl(&[verb, &unit(entry)]);
+        }
     }
 }

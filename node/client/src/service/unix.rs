@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::entry::{Entry, MARK};
+use super::entry::{LoginEntry, MARK};
 use super::{failed, folder, unusable};
 use crate::rpc::Problem;
 use crate::system::System;
@@ -25,7 +25,7 @@ pub(super) fn check_own(path: &Path) -> Result<(), Problem> {
     Ok(())
 }
 
-pub(super) fn write(path: &Path, entry: &Entry) -> Result<(), Problem> {
+pub(super) fn write(path: &Path, entry: &LoginEntry) -> Result<(), Problem> {
     check_own(path)?;
     fs::create_dir_all(path.parent().unwrap_or(path)).map_err(unusable(path))?;
     folder::replace(path, &entry.text(System::CURRENT)?)
@@ -34,10 +34,12 @@ pub(super) fn write(path: &Path, entry: &Entry) -> Result<(), Problem> {
 /// Runs a tool, and returns its output.
 pub(super) fn run(tool: &str, arguments: &[&str]) -> Result<String, Problem> {
     let output = Command::new(tool).args(arguments).output().map_err(|error| failed(format!("{tool}: {error}")))?;
-    let [out, error] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    let out = String::from_utf8_lossy(&output.stdout);
     if output.status.success() {
         return Ok(out.into_owned());
     }
-    let said = Vec::from_iter(error.lines().chain(out.lines())).join(" ");
-    Err(failed(format!("{tool}: {}", if said.is_empty() { output.status.to_string() } else { said })))
+    let error = String::from_utf8_lossy(&output.stderr);
+    let said = error.lines().chain(out.lines()).collect::<Vec<_>>().join(" ");
+    let cause = if said.is_empty() { output.status.to_string() } else { said };
+    Err(failed(format!("{tool}: {cause}")))
 }

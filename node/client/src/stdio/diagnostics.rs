@@ -21,10 +21,10 @@ const PATIENCE: Duration = Duration::from_secs(1);
 
 /// A channel for everything except data. Cheap to clone.
 #[derive(Clone)]
-pub struct Diagnostics(Arc<Inner>);
+pub struct Diagnostics(Arc<CountingSink>);
 
-struct Inner {
-    way: Sink,
+struct CountingSink {
+    sink: Sink,
     dropped: AtomicU64,
 }
 
@@ -44,13 +44,13 @@ impl Diagnostics {
         terminal: bool,
         restore: fn(),
     ) -> std::io::Result<(Self, Option<mpsc::Receiver<String>>)> {
-        let (way, lines) = if terminal && std::io::stderr().is_terminal() {
+        let (sink, lines) = if terminal && std::io::stderr().is_terminal() {
             let (sender, lines) = mpsc::channel(QUEUE);
             (Sink::Chat(sender), Some(lines))
         } else {
             (Sink::Stderr(Pipe::start("stderr", QUEUE, std::io::stderr())?), None)
         };
-        let diagnostics = Self(Arc::new(Inner { way, dropped: AtomicU64::new(0) }));
+        let diagnostics = Self(Arc::new(CountingSink { sink, dropped: AtomicU64::new(0) }));
         let log = tracing_subscriber::fmt().with_env_filter(EnvFilter::new(filter)).with_ansi(false);
         // Fails only if there is a log already.
         let _ = log.with_writer(diagnostics.clone()).try_init();
@@ -61,7 +61,7 @@ impl Diagnostics {
     /// Creates diagnostics without a log, which send their lines to the returned receiver.
     pub fn kept(size: usize) -> (Self, mpsc::Receiver<String>) {
         let (sender, lines) = mpsc::channel(size);
-        (Self(Arc::new(Inner { way: Sink::Chat(sender), dropped: AtomicU64::new(0) })), lines)
+        (Self(Arc::new(CountingSink { sink: Sink::Chat(sender), dropped: AtomicU64::new(0) })), lines)
     }
 
     /// Writes a line, which must already be escaped.
@@ -73,7 +73,7 @@ impl Diagnostics {
         }
         text.push_str(line);
         text.push('\n');
-        let sent = match &self.0.way {
+        let sent = match &self.0.sink {
             Sink::Stderr(pipe) => pipe.try_send(text),
             Sink::Chat(sender) => sender.try_send(text).is_ok(),
         };
@@ -84,7 +84,7 @@ impl Diagnostics {
 
     /// Waits a moment until everything has been written.
     pub async fn finish(&self) {
-        if let Sink::Stderr(pipe) = &self.0.way {
+        if let Sink::Stderr(pipe) = &self.0.sink {
             // A reader that is too slow misses the rest.
             let _ = tokio::time::timeout(PATIENCE, pipe.drained()).await;
         }

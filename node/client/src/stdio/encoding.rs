@@ -2,6 +2,9 @@
 
 use std::borrow::Cow;
 
+const HIGH_SURROGATES: std::ops::Range<u16> = 0xd800..0xdc00;
+const INVALID_UTF8: u8 = 0xff;
+
 /// Converts a stream that arrives in pieces.
 #[derive(Debug, Default)]
 pub(super) struct Decoder {
@@ -37,7 +40,12 @@ impl Decoder {
             return bytes.into();
         }
         self.held.extend_from_slice(bytes);
-        self.encoding = self.encoding.or_else(|| Encoding::of(&self.held)).or(last.then_some(Encoding::Utf8));
+        if self.encoding.is_none() {
+            self.encoding = Encoding::of(&self.held);
+        }
+        if self.encoding.is_none() && last {
+            self.encoding = Some(Encoding::Utf8);
+        }
         match self.encoding {
             None => Cow::default(),
             Some(Encoding::Utf8) => std::mem::take(&mut self.held).into(),
@@ -49,16 +57,21 @@ impl Decoder {
     fn utf16(&mut self, big_endian: bool, last: bool) -> Vec<u8> {
         let unit = if big_endian { u16::from_be_bytes } else { u16::from_le_bytes };
         let mut units: Vec<u16> = self.held.as_chunks().0.iter().copied().map(unit).collect();
-        units.pop_if(|unit| !last && (0xd800..0xdc00).contains(unit));
+        if !last {
+            // The second half of the character comes with the next piece.
+            units.pop_if(|unit| HIGH_SURROGATES.contains(unit));
+        }
         self.held.drain(..2 * units.len());
         let mut text = Vec::new();
         for c in char::decode_utf16(units) {
             match c {
                 Ok(c) => text.extend_from_slice(c.encode_utf8(&mut [0; 4]).as_bytes()),
-                Err(_) => text.push(0xff),
+                Err(_) => text.push(INVALID_UTF8),
             }
         }
-        text.extend((last && !self.held.is_empty()).then_some(0xff));
+        if last && !self.held.is_empty() {
+            text.push(INVALID_UTF8);
+        }
         text
     }
 }

@@ -47,7 +47,7 @@ pub struct Splitter {
     replaced: bool,
     /// The byte that ends lines, once that is known.
     separator: Option<u8>,
-    /// The text before that.
+    /// The text that has arrived while the separator is unknown.
     start: Vec<u8>,
 }
 
@@ -101,17 +101,23 @@ impl Splitter {
             found.push(Input::TooLong(length));
             return;
         }
-        while line.pop_if(|byte| *byte == b'\r').is_some() {}
-        // Files that were concatenated have one in the middle, too.
+        while line.ends_with(b"\r") {
+            line.pop();
+        }
+        // Files that were concatenated have a byte order mark in the middle, too.
         if line.starts_with(BYTE_ORDER_MARK) {
             line.drain(..BYTE_ORDER_MARK.len());
         }
-        let line = String::from_utf8(line).unwrap_or_else(|error| {
-            if !std::mem::replace(&mut self.replaced, true) {
-                found.push(Input::Replaced);
+        let line = match String::from_utf8(line) {
+            Ok(line) => line,
+            Err(error) => {
+                if !self.replaced {
+                    self.replaced = true;
+                    found.push(Input::Replaced);
+                }
+                String::from_utf8_lossy(error.as_bytes()).into_owned()
             }
-            String::from_utf8_lossy(error.as_bytes()).into_owned()
-        });
+        };
         found.push(Input::Line(line));
     }
 
@@ -138,8 +144,11 @@ fn pump(mut stream: impl Read, limit: usize, lines: &mpsc::Sender<Vec<Input>>) {
             }
             Ok(read) => {
                 splitter.feed(bytes.get(..read).unwrap_or_default(), &mut found);
-                found.extend((splitter.length > limit).then_some(Input::Endless(limit)));
-                splitter.length > limit
+                let is_endless = splitter.length > limit;
+                if is_endless {
+                    found.push(Input::Endless(limit));
+                }
+                is_endless
             }
             Err(error) if error.kind() == ErrorKind::Interrupted => continue,
             Err(error) => {
@@ -148,8 +157,13 @@ fn pump(mut stream: impl Read, limit: usize, lines: &mpsc::Sender<Vec<Input>>) {
             }
         };
         // Send all lines of a chunk at once: each send wakes the receiver.
-        let gone = !found.is_empty() && lines.blocking_send(std::mem::take(&mut found)).is_err();
-        if end || gone {
+        if !found.is_empty() {
+            let sent = lines.blocking_send(std::mem::take(&mut found));
+            if sent.is_err() {
+                return;
+            }
+        }
+        if end {
             return;
         }
     }

@@ -81,7 +81,7 @@ impl Pipe {
         self.items.try_send(Item::Text(text)).is_ok()
     }
 
-    async fn why(&mut self) -> Closed {
+    async fn close_reason(&mut self) -> Closed {
         match self.failure.take() {
             Some(failure) => failure.await.map_or(Closed::ByReader, Closed::from),
             None => Closed::ByReader,
@@ -91,7 +91,10 @@ impl Pipe {
     /// Waits until everything sent so far has been written. Returns whether it was.
     pub async fn drained(&self) -> bool {
         let (sender, done) = oneshot::channel();
-        self.items.send(Item::Flush(sender)).await.is_ok() && done.await.is_ok()
+        if self.items.send(Item::Flush(sender)).await.is_err() {
+            return false;
+        }
+        done.await.is_ok()
     }
 }
 
@@ -190,8 +193,8 @@ impl Output {
     /// Sends the pending text. Cancel safe: nothing is lost or sent twice.
     pub async fn send(&mut self) -> Result<(), Closed> {
         if self.is_pending() {
-            let Ok(room) = self.pipe.items.reserve().await else { return Err(self.pipe.why().await) };
-            room.send(Item::Text(std::mem::take(&mut self.pending)));
+            let Ok(permit) = self.pipe.items.reserve().await else { return Err(self.pipe.close_reason().await) };
+            permit.send(Item::Text(std::mem::take(&mut self.pending)));
         }
         Ok(())
     }
@@ -199,7 +202,7 @@ impl Output {
     /// Sends the pending text, and waits until everything has been written.
     pub async fn finish(&mut self) -> Result<(), Closed> {
         self.send().await?;
-        if self.pipe.drained().await { Ok(()) } else { Err(self.pipe.why().await) }
+        if self.pipe.drained().await { Ok(()) } else { Err(self.pipe.close_reason().await) }
     }
 }
 
@@ -211,13 +214,16 @@ mod tests {
 
     /// Stores what is written, or fails.
     #[derive(Clone, Default)]
-    struct Store(Arc<Mutex<Vec<u8>>>, Option<ErrorKind>);
+    struct Store {
+        written: Arc<Mutex<Vec<u8>>>,
+        error: Option<ErrorKind>,
+    }
 
     impl Write for Store {
         fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
-            match self.1 {
+            match self.error {
                 Some(kind) => Err(kind.into()),
-                None => self.0.lock().unwrap().write(bytes),
+                None => self.written.lock().unwrap().write(bytes),
             }
         }
 
@@ -240,16 +246,16 @@ mod tests {
         }
         output.finish().await.unwrap();
         assert!(!output.is_pending());
-        assert_eq!(String::from_utf8(store.0.lock().unwrap().clone()).unwrap(), expect);
+        assert_eq!(String::from_utf8(store.written.lock().unwrap().clone()).unwrap(), expect);
     }
 
     #[tokio::test]
     async fn closed_reader_is_distinguished_from_a_failure() {
-        let mut left = Output::to(Store(Arc::default(), Some(ErrorKind::BrokenPipe))).unwrap();
+        let mut left = Output::to(Store { error: Some(ErrorKind::BrokenPipe), ..Store::default() }).unwrap();
         left.push("x");
         assert!(matches!(left.finish().await, Err(Closed::ByReader)));
         assert!(matches!(left.finish().await, Err(Closed::ByReader)));
-        let mut full = Output::to(Store(Arc::default(), Some(ErrorKind::StorageFull))).unwrap();
+        let mut full = Output::to(Store { error: Some(ErrorKind::StorageFull), ..Store::default() }).unwrap();
         full.push("x");
         assert!(matches!(full.finish().await, Err(Closed::Failed(_))));
     }

@@ -9,9 +9,15 @@ pub fn raise_limit() -> u64 {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-    let (current, wanted) = (current.unwrap_or(FILES), maximum.unwrap_or(FILES).min(FILES));
-    let is_raised = current < wanted && setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), maximum }).is_ok();
-    if is_raised { wanted } else { current.min(FILES) }
+    let current = current.unwrap_or(FILES);
+    let wanted = maximum.unwrap_or(FILES).min(FILES);
+    if current >= wanted {
+        return current.min(FILES);
+    }
+    match setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), maximum }) {
+        Ok(()) => wanted,
+        Err(_) => current,
+    }
 }
 
 #[cfg(not(unix))]

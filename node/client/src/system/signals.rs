@@ -33,8 +33,12 @@ mod unix {
         /// Waits for the next signal.
         pub async fn recv(&mut self) {
             std::future::poll_fn(|context| {
-                let has_come = self.0.iter_mut().any(|signal| signal.poll_recv(context).is_ready());
-                if has_come { Poll::Ready(()) } else { Poll::Pending }
+                for signal in &mut self.0 {
+                    if signal.poll_recv(context).is_ready() {
+                        return Poll::Ready(());
+                    }
+                }
+                Poll::Pending
             })
             .await;
         }
@@ -45,7 +49,11 @@ mod unix {
     fn ignores_hangup() -> bool {
         let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
         let mask = status.lines().find_map(|line| u128::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
-        mask.map_or_else(|| !std::io::stderr().is_terminal(), |mask| mask & 1 == 1)
+        match mask {
+            // SIGHUP is signal 1, and has the lowest bit.
+            Some(mask) => mask & 1 == 1,
+            None => !std::io::stderr().is_terminal(),
+        }
     }
 }
 
@@ -54,20 +62,24 @@ mod windows {
     use tokio::signal::windows::{CtrlBreak, CtrlC, CtrlClose, ctrl_break, ctrl_c, ctrl_close};
 
     /// The console events that end the program.
-    pub struct Signals(CtrlC, CtrlBreak, CtrlClose);
+    pub struct Signals {
+        ctrl_c: CtrlC,
+        ctrl_break: CtrlBreak,
+        ctrl_close: CtrlClose,
+    }
 
     impl Signals {
         /// Replaces the system's default reaction, which would not restore the console.
         pub fn listen(_terminal: bool) -> std::io::Result<Self> {
-            Ok(Self(ctrl_c()?, ctrl_break()?, ctrl_close()?))
+            Ok(Self { ctrl_c: ctrl_c()?, ctrl_break: ctrl_break()?, ctrl_close: ctrl_close()? })
         }
 
         /// Waits for the next event.
         pub async fn recv(&mut self) {
             tokio::select! {
-                _ = self.0.recv() => {}
-                _ = self.1.recv() => {}
-                _ = self.2.recv() => {}
+                _ = self.ctrl_c.recv() => {}
+                _ = self.ctrl_break.recv() => {}
+                _ = self.ctrl_close.recv() => {}
             }
         }
     }

@@ -3,40 +3,45 @@
 use jiff::Span;
 use jiff::civil::Date;
 
-use super::Unread;
+use super::ParseError;
 
 /// Reads a day from lower-case text. Without a year, it is the last such day up to today.
-pub(super) fn read(text: &str, today: Date) -> Result<Date, Unread> {
+pub(super) fn read(text: &str, today: Date) -> Result<Date, ParseError> {
     let words: Vec<&str> = text.split([' ', '-', '/', '.', ',']).filter(|word| !matches!(*word, "" | "of")).collect();
     let weekday =
-        |name, skipped| today.series(Span::new().days(-1)).skip(skipped).take(7).find(|day| is(*day, "%A", name));
+        |name, skipped| today.series(Span::new().days(-1)).skip(skipped).take(7).find(|day| is_named(*day, "%A", name));
     let has_weekday = words.len() > 2 && weekday(words[0], 0).is_some();
-    let (one, other, year) = match words[usize::from(has_weekday)..] {
-        ["today"] => return Ok(today),
-        ["yesterday"] => return today.yesterday().map_err(|_| Unread::Malformed),
-        ["tomorrow"] => return today.tomorrow().map_err(|_| Unread::Malformed),
-        ["last", name] => return weekday(name, 1).ok_or(Unread::Malformed),
-        [word] => return word.parse().ok().or_else(|| weekday(word, 0)).ok_or(Unread::Malformed),
-        [year, month, day] if is_year(year) => return date(day, month, Some(year), today).ok_or(Unread::Malformed),
-        [one, other, year] if is_year(year) => (one, other, Some(year)),
+    let date_start = if has_weekday { 1 } else { 0 };
+    match words[date_start..] {
+        ["today"] => Ok(today),
+        ["yesterday"] => today.yesterday().map_err(|_| ParseError::Malformed),
+        ["tomorrow"] => today.tomorrow().map_err(|_| ParseError::Malformed),
+        ["last", name] => weekday(name, 1).ok_or(ParseError::Malformed),
+        [word] => word.parse().ok().or_else(|| weekday(word, 0)).ok_or(ParseError::Malformed),
+        [year, month, day] if is_year(year) => date(day, month, Some(year), today).ok_or(ParseError::Malformed),
+        [one, other, year] if is_year(year) => in_either_order(text, one, other, Some(year), today),
         // `1.5` is rather a duration without its unit.
         [one, other] if text.contains(|c: char| c.is_alphabetic() || c == '/') || text.ends_with('.') => {
-            (one, other, None)
+            in_either_order(text, one, other, None, today)
         }
-        _ => return Err(Unread::Malformed),
-    };
+        _ => Err(ParseError::Malformed),
+    }
+}
+
+/// Reads two words of `text` as a day and a month, of which either may come first.
+fn in_either_order(text: &str, one: &str, other: &str, year: Option<&str>, today: Date) -> Result<Date, ParseError> {
     match (date(one, other, year, today), date(other, one, year, today)) {
         // With dots, the day comes first everywhere.
         (Some(one), Some(other)) if one != other && !text.contains('.') => {
-            Err(Unread::Ambiguous(one.to_string(), other.to_string()))
+            Err(ParseError::Ambiguous(one.to_string(), other.to_string()))
         }
-        (one, other) => one.or(other).ok_or(Unread::Malformed),
+        (one, other) => one.or(other).ok_or(ParseError::Malformed),
     }
 }
 
 fn date(day: &str, month: &str, year: Option<&str>, today: Date) -> Option<Date> {
     let day = ["st", "nd", "rd", "th"].iter().find_map(|end| day.strip_suffix(end)).unwrap_or(day).parse().ok()?;
-    let named = || (1..=12).find(|number| Date::new(2000, *number, 1).is_ok_and(|first| is(first, "%B", month)));
+    let named = || (1..=12).find(|number| Date::new(2000, *number, 1).is_ok_and(|first| is_named(first, "%B", month)));
     let month = month.parse().ok().or_else(named)?;
     match year {
         Some(year) => Date::new(year.parse().ok()?, month, day).ok(),
@@ -49,6 +54,6 @@ fn is_year(word: &str) -> bool {
 }
 
 /// Whether a word is the name that this `strftime` format gives a day, or at least three letters of it.
-fn is(day: Date, format: &str, word: &str) -> bool {
+fn is_named(day: Date, format: &str, word: &str) -> bool {
     word.len() >= 3 && day.strftime(format).to_string().to_lowercase().starts_with(word)
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use distchat_node::Lifetime;
 use jiff::Span;
 
-use super::Unread;
+use super::ParseError;
 use super::number::Number;
 
 const MINUTE: u64 = 60_000;
@@ -28,7 +28,7 @@ const UNITS: [(&[&str], u64); 8] = [
 pub(super) struct Terms(Vec<(Number, u64)>);
 
 impl Terms {
-    pub(super) fn read(text: &str) -> Result<Self, Unread> {
+    pub(super) fn read(text: &str) -> Result<Self, ParseError> {
         let word = |word| match &*str::to_lowercase(word) {
             "a" | "an" | "one" => "1",
             "two" => "2",
@@ -37,29 +37,36 @@ impl Terms {
             _ => word,
         };
         let text = text.split_whitespace().map(word).collect::<Vec<_>>().join(" ");
-        let (mut terms, mut rest) = (Vec::new(), &*text);
+        let mut terms = Vec::new();
+        let mut rest = &*text;
         while terms.is_empty() || !rest.is_empty() {
             let (number, after) = Number::read(rest)?;
             let (name, after) = after.split_at(after.find(|c: char| !c.is_alphabetic()).unwrap_or(after.len()));
             if matches!((name, terms.last()), ("M", None) | ("M" | "m", Some((_, YEAR)))) {
-                return Err(Unread::Ambiguous("min for minutes".to_owned(), "mo for months".to_owned()));
+                return Err(ParseError::Ambiguous("min for minutes".to_owned(), "mo for months".to_owned()));
             }
-            let name = name.to_lowercase();
-            let find = |name: &str| UNITS.iter().find(|(names, _)| names.contains(&name));
-            terms.push((number, find(&name).or_else(|| find(name.strip_suffix('s')?)).ok_or(Unread::Malformed)?.1));
+            let unit = unit_millis(&name.to_lowercase()).ok_or(ParseError::Malformed)?;
+            terms.push((number, unit));
             rest = after.trim_start_matches([',', ' ']);
         }
-        terms.is_sorted_by(|(_, one), (_, next)| one > next).then_some(Self(terms)).ok_or(Unread::Malformed)
+        let is_descending = terms.is_sorted_by(|(_, one), (_, next)| one > next);
+        if is_descending { Ok(Self(terms)) } else { Err(ParseError::Malformed) }
     }
 
     /// Its length, with months of 30 days and years of 365.
-    fn millis(&self) -> Result<u64, Unread> {
-        self.0.iter().try_fold(0_u64, |sum, (number, unit)| Ok(sum.saturating_add(number.times(*unit)?)))
+    fn millis(&self) -> Result<u64, ParseError> {
+        let mut sum = 0_u64;
+        for (number, unit) in &self.0 {
+            sum = sum.saturating_add(number.times(*unit)?);
+        }
+        Ok(sum)
     }
 
     /// Its length in the calendar, where days and months vary.
     pub(super) fn span(&self) -> Option<Span> {
-        let (mut months, mut days, mut millis) = (0_i64, 0, 0);
+        let mut months = 0_i64;
+        let mut days = 0;
+        let mut millis = 0;
         for &(number, unit) in &self.0 {
             let (sum, factor) = match unit {
                 _ if number.has_decimals() => (&mut millis, unit),
@@ -73,22 +80,37 @@ impl Terms {
     }
 }
 
+/// Returns the length of the unit with this lower-case name, which may be a plural.
+fn unit_millis(name: &str) -> Option<u64> {
+    let find = |name: &str| UNITS.iter().find(|(names, _)| names.contains(&name));
+    let (_, millis) = find(name).or_else(|| find(name.strip_suffix('s')?))?;
+    Some(*millis)
+}
+
 /// Reads a time to wait. A number without a unit is seconds.
 pub fn seconds(text: &str) -> Result<Duration, String> {
     const USAGE: &str = "give a number of seconds from 0 to 86400, or a duration such as 5m";
-    let has_unit = text.contains(char::is_alphabetic);
-    let typed = || Terms::read(&format!("{text}{}", if has_unit { "" } else { "s" }))?.millis();
-    let seconds = text.parse().or_else(|_| typed().map(|millis| millis as f64 / 1000.));
-    let seconds: f64 = seconds.map_err(|why| why.explain(USAGE))?;
+    let seconds = if let Ok(seconds) = text.parse::<f64>() {
+        seconds
+    } else {
+        let missing_unit = if text.contains(char::is_alphabetic) { "" } else { "s" };
+        let terms = Terms::read(&format!("{text}{missing_unit}")).map_err(|why| why.explain(USAGE))?;
+        let millis = terms.millis().map_err(|why| why.explain(USAGE))?;
+        millis as f64 / 1000.
+    };
     if (0.0..=86_400.0).contains(&seconds) { Ok(Duration::from_secs_f64(seconds)) } else { Err(USAGE.to_owned()) }
 }
 
 /// Reads for how long messages are kept.
 pub fn lifetime(text: &str) -> Result<Lifetime, String> {
-    let typed = || format!("{}m", Terms::read(text)?.millis()? / MINUTE).parse().map_err(|_| Unread::Malformed);
     // The library's own form comes first: there, `90M` is minutes.
+    if let Ok(lifetime) = text.parse() {
+        return Ok(lifetime);
+    }
     let usage = "give a time with its unit, from 1h to 3650d: such as 90m, 12h, 7d or 4w";
-    text.parse().or_else(|_| typed()).map_err(|why| why.explain(usage))
+    let terms = Terms::read(text).map_err(|why| why.explain(usage))?;
+    let millis = terms.millis().map_err(|why| why.explain(usage))?;
+    format!("{}m", millis / MINUTE).parse().map_err(|_| usage.to_owned())
 }
 
 #[cfg(test)]

@@ -14,13 +14,13 @@ pub use self::size::{rate, size};
 
 /// Why a text has no value.
 #[derive(Debug, PartialEq, Eq)]
-enum Unread {
+enum ParseError {
     Malformed,
     /// The two things that it may mean.
     Ambiguous(String, String),
 }
 
-impl Unread {
+impl ParseError {
     /// `usage` says what a right value looks like.
     fn explain(self, usage: &str) -> String {
         match self {

@@ -5,7 +5,7 @@ use jiff::civil::{DateTime, Time};
 use jiff::{Span, Zoned};
 
 use super::duration::Terms;
-use super::{Unread, date};
+use super::{ParseError, date};
 
 /// A moment, in milliseconds since 1970.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,8 +18,11 @@ impl Moment {
     }
 
     fn read(text: &str, now: &Zoned) -> Result<Self, String> {
-        let moment = exact(text.trim(), now).map_or_else(|| typed(text, now), Ok);
-        let millis = moment.and_then(|moment| moment.as_millisecond().try_into().map_err(|_| Unread::Malformed));
+        let moment = match exact(text.trim(), now) {
+            Some(moment) => Ok(moment),
+            None => typed(text, now),
+        };
+        let millis = moment.and_then(|moment| moment.as_millisecond().try_into().map_err(|_| ParseError::Malformed));
         let usage = "give a duration like 10m, 2h or 1d, or a time like today, 09:00, 2026-11-23 or 2026-11-23T18:00";
         millis.map(Self).map_err(|why| why.explain(usage))
     }
@@ -40,12 +43,15 @@ fn exact(text: &str, now: &Zoned) -> Option<jiff::Timestamp> {
         ago(span, now)
     } else if let Some(seconds) = text.strip_prefix('@') {
         jiff::Timestamp::from_second(seconds.parse().ok()?).ok()
+    } else if let Ok(timestamp) = text.parse::<jiff::Timestamp>() {
+        Some(timestamp)
     } else {
-        text.parse().ok().or_else(|| now.time_zone().to_timestamp(text.replace('/', "-").parse().ok()?).ok())
+        let local: DateTime = text.replace('/', "-").parse().ok()?;
+        now.time_zone().to_timestamp(local).ok()
     }
 }
 
-fn typed(text: &str, now: &Zoned) -> Result<jiff::Timestamp, Unread> {
+fn typed(text: &str, now: &Zoned) -> Result<jiff::Timestamp, ParseError> {
     let is = |word: &str, wanted: &str| word.eq_ignore_ascii_case(wanted);
     let words: Vec<&str> = text.split_whitespace().filter(|word| !is(word, "at")).collect();
     let duration = match &words[..] {
@@ -57,12 +63,12 @@ fn typed(text: &str, now: &Zoned) -> Result<jiff::Timestamp, Unread> {
     };
     let moment = match Terms::read(&duration) {
         Ok(terms) => terms.span().and_then(|span| ago(span, now)),
-        Err(Unread::Malformed) => {
+        Err(ParseError::Malformed) => {
             now.time_zone().to_timestamp(local(&words.join(" ").to_lowercase(), now.datetime())?).ok()
         }
         Err(ambiguous) => return Err(ambiguous),
     };
-    moment.ok_or(Unread::Malformed)
+    moment.ok_or(ParseError::Malformed)
 }
 
 fn ago(span: Span, now: &Zoned) -> Option<jiff::Timestamp> {
@@ -70,18 +76,30 @@ fn ago(span: Span, now: &Zoned) -> Option<jiff::Timestamp> {
 }
 
 /// Reads a day, a time of day, or both. A time alone is the last one that has passed.
-fn local(text: &str, now: DateTime) -> Result<DateTime, Unread> {
+fn local(text: &str, now: DateTime) -> Result<DateTime, ParseError> {
     if let Some(time) = time_of_day(text) {
         let day = if time <= now.time() { Ok(now.date()) } else { now.date().yesterday() };
-        return day.map(|day| day.to_datetime(time)).map_err(|_| Unread::Malformed);
+        return day.map(|day| day.to_datetime(time)).map_err(|_| ParseError::Malformed);
     }
-    // The shortest end first, so that the day of `nov 1 2pm` does not become part of the time.
-    let mut splits = text.rmatch_indices(' ').map(|(at, _)| text.split_at(at));
-    let (day, time) =
-        splits.find_map(|(day, time)| Some((day, time_of_day(time)?))).unwrap_or((text, Time::midnight()));
-    let mut splits = day.match_indices(' ').map(|(at, _)| day.split_at(at)).filter(|_| day == text).rev();
-    let (day, time) = splits.find_map(|(time, day)| Some((day, time_of_day(time)?))).unwrap_or((day, time));
+    let (day, time) = split_day_and_time(text);
     Ok(date::read(day, now.date())?.to_datetime(time))
+}
+
+/// The time may stand after the day or before it. Without a time, the day's start is meant.
+fn split_day_and_time(text: &str) -> (&str, Time) {
+    // The shortest end first, so that the day of `nov 1 2pm` does not become part of the time.
+    let splits = || text.rmatch_indices(' ').map(|(at, _)| text.split_at(at));
+    for (start, end) in splits() {
+        if let Some(time) = time_of_day(end) {
+            return (start, time);
+        }
+    }
+    for (start, end) in splits() {
+        if let Some(time) = time_of_day(start) {
+            return (end, time);
+        }
+    }
+    (text, Time::midnight())
 }
 
 fn time_of_day(text: &str) -> Option<Time> {

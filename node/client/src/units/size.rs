@@ -1,6 +1,6 @@
 //! Sizes. As in coreutils, `G` and `GiB` are powers of 1024, and `GB` is a power of 1000, which is what the program prints.
 
-use super::Unread;
+use super::ParseError;
 use super::number::Number;
 
 const PREFIXES: [[&str; 3]; 4] =
@@ -14,31 +14,37 @@ pub fn size(text: &str) -> Result<u64, String> {
 /// Reads a number of bytes a second. The speed of a link is often given in bits.
 pub fn rate(text: &str) -> Result<u64, String> {
     let text = text.replace("Bps", "B");
-    let amount =
-        text.split_once('/').filter(|(_, unit)| unit.trim().eq_ignore_ascii_case("s")).map_or(&*text, |it| it.0).trim();
+    let amount = match text.split_once('/') {
+        Some((amount, unit)) if unit.trim().eq_ignore_ascii_case("s") => amount.trim(),
+        _ => text.trim(),
+    };
     let before = |ends: &[&str]| ends.iter().find_map(|end| amount.strip_suffix(end));
     let rate = match (before(&["bit", "bits", "Bit", "BIT", "bps"]), before(&["b"])) {
         (Some(start), _) => bytes(&format!("{start}B")).map(|bits| bits / 8),
-        (_, Some(start)) => bytes(amount).and(Err(Unread::Ambiguous(format!("{start}B/s"), format!("{start}bit/s")))),
+        (_, Some(start)) => {
+            bytes(amount).and(Err(ParseError::Ambiguous(format!("{start}B/s"), format!("{start}bit/s"))))
+        }
         (None, None) => bytes(amount),
     };
     rate.map_err(|why| why.explain("give the bytes a second, such as 10M, 125 MB or 100 Mbit/s"))
 }
 
-fn bytes(text: &str) -> Result<u64, Unread> {
+fn bytes(text: &str) -> Result<u64, ParseError> {
     let (number, unit) = Number::read(text.trim().trim_start_matches('+'))?;
     let unit = unit.to_lowercase().replace("bytes", "b").replace("byte", "b");
     if matches!(&*unit, "" | "b") && !number.has_decimals() {
         return number.times(1);
     }
-    let factor = PREFIXES.iter().zip(1..).find_map(|([short, decimal, binary], power)| {
-        match [short, decimal, binary].map(|prefix| unit.strip_prefix(prefix)) {
-            [Some("b"), ..] | [_, Some("b"), _] => Some(1000_u64.pow(power)),
-            [Some("" | "i" | "ib"), ..] | [.., Some("b")] => Some(1024_u64.pow(power)),
-            _ => None,
+    for (power, [short, decimal, binary]) in (1..).zip(PREFIXES) {
+        let after_short = unit.strip_prefix(short);
+        if after_short == Some("b") || unit.strip_prefix(decimal) == Some("b") {
+            return number.times(1000_u64.pow(power));
         }
-    });
-    number.times(factor.ok_or(Unread::Malformed)?)
+        if matches!(after_short, Some("" | "i" | "ib")) || unit.strip_prefix(binary) == Some("b") {
+            return number.times(1024_u64.pow(power));
+        }
+    }
+    Err(ParseError::Malformed)
 }
 
 #[cfg(test)]
