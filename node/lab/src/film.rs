@@ -5,44 +5,43 @@ use serde_json::{Value, json};
 use super::explain;
 use super::lessons::{LESSONS, Lesson, SANDBOX, SEED};
 use super::play::checker::{Agreement, Verdict};
-use super::play::recording::{Changes, Conditions, Flight, Node, Post, State};
+use super::play::recording::{Changes, Conditions, Node, NodeState, Post, Recording};
 use super::play::{history, play};
 use super::script::{Design, NAMES, Script};
 
 pub fn lessons() -> Value {
-    let lesson = |it: &Lesson| {
+    let describe = |lesson: &Lesson| {
         json!({
-            "id": it.id, "title": it.title, "story": it.story, "crdt": it.crdt.text, "original": it.original.text,
-            "exercise": it.exercise, "code": it.code, "seed": SEED, "actions": it.actions,
+            "id": lesson.id,
+            "title": lesson.title,
+            "story": lesson.story,
+            "crdt": lesson.crdt.text,
+            "original": lesson.original.text,
+            "exercise": lesson.exercise,
+            "code": lesson.code,
+            "seed": SEED,
+            "actions": lesson.actions,
         })
     };
-    LESSONS.iter().chain([&SANDBOX]).map(lesson).collect()
+    LESSONS.iter().chain([&SANDBOX]).map(describe).collect()
 }
 
 /// Runs a script. This blocks.
 pub fn of(script: &Script) -> Result<Value, String> {
     let recording = play(script)?;
-    let packet = |it: &Flight| {
-        let (kind, says) = explain::packet(&it.cargo, &recording.posts);
-        json!({
-            "from": NAMES[it.from], "to": NAMES[it.to], "sent": it.sent, "arrives": it.arrives,
-            "ends": it.dropped.unwrap_or(it.arrives), "kind": kind, "says": says,
-            "bytes": explain::bytes(&it.cargo, &recording.posts),
-            "branch": script.lesson.has_history.then(|| explain::branch(&it.cargo)),
-        })
-    };
     let full_copy = script.lesson.has_history.then(|| match script.design {
         Design::Crdt => history::disk(0).bodies.values().map(Vec::len).sum(),
         Design::Original => history::LENGTH * history::text(0).len(),
     });
-    let nodes = recording.nodes.iter().zip(NAMES).map(|(it, name)| changes(it, |it| node(name, it)));
+    let nodes = recording.nodes.iter().zip(NAMES).map(|(states, name)| changes(states, |state| node(name, state)));
+    let packets = (0..recording.flights.len()).map(|index| packet(index, &recording, script.lesson));
     Ok(Value::from_iter([
         ("end", json!(recording.now)),
         ("actions", changes(&script.actions, |action| action.describe().into())),
         ("logged_before", json!(recording.logged_before)),
         ("log", json!(recording.log)),
         ("posts", recording.posts.iter().map(post).collect()),
-        ("packets", recording.flights.iter().map(packet).collect()),
+        ("packets", packets.collect()),
         ("nodes", nodes.collect()),
         ("conditions", changes(&recording.past_conditions, conditions)),
         ("verdicts", changes(&recording.verdicts, verdict)),
@@ -50,39 +49,69 @@ pub fn of(script: &Script) -> Result<Value, String> {
     ]))
 }
 
-fn changes<T>(changes: &Changes<T>, value: impl Fn(&T) -> Value) -> Value {
-    changes.iter().map(|(at, it)| Value::from([(*at).into(), value(it)])).collect()
-}
-
-fn post(it: &Post) -> Value {
+fn packet(index: usize, recording: &Recording, lesson: &Lesson) -> Value {
+    let flight = &recording.flights[index];
+    let (kind, says) = explain::packet(&flight.payload, &recording.posts);
+    let branch = if lesson.has_history { explain::branch(&flight.payload) } else { None };
     json!({
-        "author": NAMES[it.author], "text": it.text, "forged": it.forger.is_some(),
-        "acknowledged": it.acknowledged, "facts": explain::post(it),
+        "from": NAMES[flight.from],
+        "to": NAMES[flight.to],
+        "sent": flight.sent,
+        "arrives": flight.arrives,
+        "ends": flight.dropped.unwrap_or(flight.arrives),
+        "kind": kind,
+        "says": says,
+        "bytes": explain::bytes(&flight.payload, &recording.posts),
+        "branch": branch,
+        "posts": explain::carried_posts(&flight.payload, &recording.posts),
+        "dropped_by": recording.dropped_by.get(&index),
     })
 }
 
-fn node(name: &str, it: &Node) -> Value {
-    let state = match it.state {
-        State::Running => "running",
-        State::Writing => "writing",
-        State::Copying => "copying",
-        State::Crashed => "crashed",
-        State::Failed => "failed",
-        State::Off => "off",
+fn changes<T>(changes: &Changes<T>, value: impl Fn(&T) -> Value) -> Value {
+    changes.iter().map(|(at, state)| Value::from([(*at).into(), value(state)])).collect()
+}
+
+fn post(post: &Post) -> Value {
+    json!({
+        "author": NAMES[post.author],
+        "text": post.text,
+        "forged": post.forger.is_some(),
+        "acknowledged": post.acknowledged,
+        "facts": explain::post(post),
+    })
+}
+
+fn node(name: &str, node: &Node) -> Value {
+    let state = match node.state {
+        NodeState::Running => "running",
+        NodeState::Writing => "writing",
+        NodeState::Copying => "copying",
+        NodeState::Crashed => "crashed",
+        NodeState::Failed => "failed",
+        NodeState::Off => "off",
     };
     json!({
-        "name": name, "state": state, "fingerprint": it.fingerprint,
-        "earlier": it.transcript.earlier, "posts": it.transcript.posts,
+        "name": name,
+        "state": state,
+        "fingerprint": node.fingerprint,
+        "earlier": node.transcript.earlier,
+        "posts": node.transcript.posts,
     })
 }
 
-fn conditions(it: &Conditions) -> Value {
-    let cuts: Vec<String> = it.cuts.iter().map(|(a, b)| format!("{} {}", NAMES[*a], NAMES[*b])).collect();
-    json!({ "cuts": cuts, "clocks": it.clocks, "gossip": it.gossip, "anti-entropy": it.anti_entropy })
+fn conditions(conditions: &Conditions) -> Value {
+    let cuts: Vec<String> = conditions.cuts.iter().map(|(a, b)| format!("{} {}", NAMES[*a], NAMES[*b])).collect();
+    json!({
+        "cuts": cuts,
+        "clocks": conditions.clocks,
+        "gossip": conditions.gossip,
+        "anti-entropy": conditions.anti_entropy,
+    })
 }
 
-fn verdict(it: &Verdict) -> Value {
-    let agreement = match it.agreement {
+fn verdict(verdict: &Verdict) -> Value {
+    let agreement = match verdict.agreement {
         Agreement::Agreed => "agreed",
         Agreement::InFlight => "in-flight",
         Agreement::Partitioned => "partitioned",
@@ -90,7 +119,10 @@ fn verdict(it: &Verdict) -> Value {
         Agreement::NobodyRuns => "nobody-runs",
     };
     json!({
-        "agreement": agreement, "lost": it.lost, "forged": it.forged,
-        "misordered": it.misordered, "violations": it.violations,
+        "agreement": agreement,
+        "lost": verdict.lost,
+        "forged": verdict.forged,
+        "misordered": verdict.misordered,
+        "violations": verdict.violations,
     })
 }

@@ -1,4 +1,4 @@
-//! The lessons. What they expect is only compared with a run, and never shown in its place.
+//! The lessons. The page shows the verdict of a real run; the expected verdicts here serve only to check the lessons.
 
 use super::play::checker::{Agreement, Verdict};
 use super::script::{Design, Script};
@@ -51,10 +51,11 @@ pub(crate) static SANDBOX: Lesson = Lesson {
     story: "Five nodes and an empty room. Choose a node to post, to cut its links or to break it.",
     crdt: claim(
         FINE,
-        "Each node keeps a sorted set of signed messages on disk. Gossip spreads them, and anti-entropy repairs.",
+        "Each node keeps a replica of a CRDT on disk: a grow-only set of signed messages. Gossip spreads new \
+         messages, and anti-entropy repairs what gossip has missed.",
     ),
     original: claim(FINE, "Each node keeps a list in memory, and casts its posts to the nodes that are connected."),
-    exercise: "Lose an acknowledged message, in either design.",
+    exercise: "Try to lose an acknowledged message. Only one of the two designs lets you.",
     code: &["crdt/src/sync/replica/mod.rs"],
     has_history: false,
     actions: &[],
@@ -67,7 +68,8 @@ pub static LESSONS: [Lesson; 7] = [
         story: "Ben and Cleo post in the same millisecond. Each has their own message before the other's arrives.",
         crdt: claim(
             FINE,
-            "Every node sorts by timestamp, and then by the message's hash. This order is total, so the order of \
+            "The room is a CRDT, a conflict-free replicated data type: nodes with the same messages show the same. \
+             Every node sorts by timestamp, and then by the message's hash. This order is total, so the order of \
              arrival does not matter.",
         ),
         original: claim(
@@ -75,7 +77,7 @@ pub static LESSONS: [Lesson; 7] = [
             "Every node appends in the order of arrival. Nothing is lost, yet the transcripts differ, and \
              nothing ever compares them.",
         ),
-        exercise: "Switch the design. Then pause, choose a packet and drop it. Does its message still arrive?",
+        exercise: "Pause, choose a packet and drop it. Does its message still arrive? Then switch the design.",
         code: &["crdt/src/key.rs"],
         has_history: false,
         actions: &["100 post Ben Pizza?", "100 post Cleo Sushi?"],
@@ -86,16 +88,17 @@ pub static LESSONS: [Lesson; 7] = [
         story: "Eve is cut off, and both sides go on posting. Fifteen seconds later the links are back.",
         crdt: claim(
             FINE,
-            "Gossip passes a message on only while it is new, so it never crosses the healed links. Anti-entropy \
-             does: nodes compare fingerprints, and fetch what they lack.",
+            "Gossip passes a message on only while it is new, so it does not make up for the partition. Anti-entropy \
+             does: nodes compare fingerprints, which are hashes of all their messages, and fetch what they lack.",
         ),
         original: claim(
             DIVERGED,
-            "A cast goes to the nodes that are connected at that moment. Nobody sends it again when a link \
+            "A cast is a one-way message. \
+             It goes to the nodes that are connected at that moment. Nobody sends it again when a link \
              comes back. A cut ends the connections here, as a change of networks does. Erlang would ride out a link \
              that is only silent for less than a minute or so.",
         ),
-        exercise: "With “This design” chosen, rewind, switch anti-entropy off, and play. Then try anti-entropy without gossip.",
+        exercise: "With “CRDT design” chosen, rewind, switch anti-entropy off, and play. Then try anti-entropy without gossip.",
         code: &["crdt/src/sync/replica/schedule.rs"],
         has_history: false,
         actions: &["100 cut Eve", "500 post Ana Lunch at noon", "1000 post Eve Anybody there?", "15100 heal Eve"],
@@ -106,7 +109,8 @@ pub static LESSONS: [Lesson; 7] = [
         story: "Ana, the first node, loses her connections and misses a message. When she is back, the others restart one by one.",
         crdt: claim(
             FINE,
-            "Two nodes merge by taking the union of their sets. A union only adds, so it is safe to ask a stale \
+            "This CRDT is a grow-only set. \
+             Two nodes merge by taking the union of their sets. A union only adds, so it is safe to ask a stale \
              node, and no node needs to be the primary.",
         ),
         original: claim(
@@ -142,7 +146,8 @@ pub static LESSONS: [Lesson; 7] = [
             "The crash does no harm: Ben copies Ana's list. But lists are only in memory, so the power cut takes \
              messages that their authors saw as sent.",
         ),
-        exercise: "With “This design” chosen, play on, and crash one task again and again until its supervisor gives up.",
+        exercise: "With “CRDT design” chosen, play on, and crash one task six times within a minute. Its supervisor \
+                   gives up. The lab restarts the task within 20 seconds, as a user would have to.",
         code: &["node/src/util/restart.rs", "crdt/src/sync/replica/commits.rs"],
         has_history: false,
         actions: &[
@@ -169,15 +174,15 @@ pub static LESSONS: [Lesson; 7] = [
         crdt: claim(
             FINE,
             "A hybrid logical clock stamps a message later than those that its author has seen, with a counter if \
-             need be. So a cause stays before its effect. Only a message dated over two minutes ahead is ignored, so that \
-             nobody can drag the clock along.",
+             need be. So a cause stays before its effect. A message dated over two minutes ahead is kept, but the \
+             clock does not follow it, so that nobody can drag the clock along.",
         ),
         original: claim(
             FINE,
             "It reads no clock, so it does fine here. An answer comes first only where it overtakes the \
              question on the network.",
         ),
-        exercise: "With “This design” chosen, choose both messages, and compare their stamps. Then leave only Dev's clock wrong: the others outvote it.",
+        exercise: "With “CRDT design” chosen, choose both messages, and compare their stamps. Then leave only Dev's clock wrong: the others outvote it.",
         code: &["crdt/src/clock.rs", "crdt/src/room/mod.rs"],
         has_history: false,
         actions: &[
@@ -192,14 +197,14 @@ pub static LESSONS: [Lesson; 7] = [
     Lesson {
         id: "one-missing",
         title: "One message missing among 10,000",
-        story: "Eve lacks one old message. Her link to Ana comes back, and later her task restarts.",
+        story: "Eve is cut off, and lacks one old message. Her link to Ana comes back, and later her task restarts.",
         crdt: claim(
             FINE,
             "The fingerprint is the root of a Merkle tree. Nodes compare the hashes of its branches, and descend \
              only where they differ.",
         ),
         original: claim(FINE, "Nobody notices the gap. The restart does repair it, by copying the whole list."),
-        exercise: "With “This design” chosen, drop a packet of the descent. Or add a node, which does need everything.",
+        exercise: "With “CRDT design” chosen, drop a packet of the descent. Or add a node, which does need everything.",
         code: &["crdt/src/sync/session.rs", "crdt/src/index/mod.rs"],
         has_history: true,
         actions: &["100 heal Eve Ana", "3000 crash Eve"],
@@ -218,7 +223,7 @@ pub static LESSONS: [Lesson; 7] = [
             "It trusts every node of the cluster, and a name is only text. All agree on something that \
              Ana never said.",
         ),
-        exercise: "With “This design” chosen, compare the hash in Eve's packet with the one that Ana's second message names.",
+        exercise: "With “CRDT design” chosen, compare the hash in Eve's packet with the one that Ana's second message names.",
         code: &["crdt/src/room/authenticity.rs"],
         has_history: false,
         actions: &["100 post Ana I owe Eve 5", "600 post Ana See you", "1200 forge Eve Ana I owe Eve 500"],

@@ -31,7 +31,7 @@ impl Design {
 
 /// What a learner does.
 #[derive(Clone, Debug)]
-pub enum Action {
+pub enum LabAction {
     Post(usize, String),
     Forge {
         by: usize,
@@ -64,7 +64,7 @@ pub struct Script {
     pub design: Design,
     pub seed: u32,
     /// With their times in milliseconds, in order.
-    pub actions: Vec<(u64, Action)>,
+    pub actions: Vec<(u64, LabAction)>,
 }
 
 impl Script {
@@ -76,15 +76,21 @@ impl Script {
         let [lesson, design, seed] = lines.next().unwrap_or_default().split(' ').collect::<Vec<_>>()[..] else {
             return Err("a run begins with a lesson, a design and a seed".to_owned());
         };
-        let lesson = LESSONS.iter().chain([&SANDBOX]).find(|it| it.id == lesson).ok_or("there is no such lesson")?;
-        let design = Design::ALL.into_iter().find(|it| it.name() == design).ok_or("there is no such design")?;
+        let lesson =
+            LESSONS.iter().chain([&SANDBOX]).find(|known| known.id == lesson).ok_or("there is no such lesson")?;
+        let design = Design::ALL.into_iter().find(|known| known.name() == design).ok_or("there is no such design")?;
         let seed = seed.parse().map_err(|_| format!("a seed is a number up to {}", u32::MAX))?;
-        let actions = lines.zip(1..).map(|(line, n)| timed(line).map_err(|why| format!("action {n}: {why}")));
-        let actions: Vec<_> = actions.collect::<Result<_, _>>()?;
+
+        let mut actions = Vec::new();
+        for (index, line) in lines.enumerate() {
+            let action = timed(line).map_err(|why| format!("action {}: {why}", index + 1))?;
+            actions.push(action);
+        }
         if !actions.is_sorted_by_key(|(at, _)| *at) {
             return Err("the actions are not in the order of their times".to_owned());
         }
-        if FIRST_NODES + actions.iter().filter(|(_, action)| matches!(action, Action::Add)).count() > NAMES.len() {
+        let added = actions.iter().filter(|(_, action)| matches!(action, LabAction::Add)).count();
+        if FIRST_NODES + added > NAMES.len() {
             return Err(format!("a run has at most {} nodes", NAMES.len()));
         }
         Ok(Self { lesson, design, seed, actions })
@@ -95,24 +101,36 @@ pub fn too_long() -> String {
     format!("the run is too long: it may have {MAX_ACTIONS} actions and {MAX_BYTES} bytes")
 }
 
-fn timed(line: &str) -> Result<(u64, Action), String> {
+fn timed(line: &str) -> Result<(u64, LabAction), String> {
     let (at, action) = line.split_once(' ').unwrap_or_default();
-    let at = at.parse().ok().filter(|at| *at <= MAX_MINUTES * 60_000);
-    Ok((at.ok_or(format!("its time must be within {MAX_MINUTES} minutes"))?, Action::parse(action)?))
+    match at.parse::<u64>() {
+        Ok(at) if at <= MAX_MINUTES * 60_000 => Ok((at, LabAction::parse(action)?)),
+        _ => Err(format!("its time must be within {MAX_MINUTES} minutes")),
+    }
 }
 
 fn node(word: &str) -> Result<usize, &'static str> {
     NAMES.iter().position(|name| *name == word).ok_or("there is no such node")
 }
 
+fn clock_offset(word: &str) -> Result<i64, &'static str> {
+    match word.parse::<i64>() {
+        Ok(seconds) if seconds.unsigned_abs() <= MAX_CLOCK_SECONDS => Ok(seconds),
+        _ => Err("a clock is wrong by whole seconds, and by a day at most"),
+    }
+}
+
 fn text(words: &[&str]) -> Result<String, String> {
     // A link loses the blanks at its end, and must give the same message.
     let text = words.join(" ").trim().to_owned();
     let fits = !text.is_empty() && text.chars().count() <= MAX_TEXT && !text.contains(char::is_control);
-    fits.then_some(text).ok_or(format!("a message has 1 to {MAX_TEXT} printable characters"))
+    if !fits {
+        return Err(format!("a message has 1 to {MAX_TEXT} printable characters"));
+    }
+    Ok(text)
 }
 
-impl Action {
+impl LabAction {
     fn parse(line: &str) -> Result<Self, String> {
         Ok(match line.split(' ').collect::<Vec<_>>()[..] {
             ["post", by, ref words @ ..] => Self::Post(node(by)?, text(words)?),
@@ -130,10 +148,7 @@ impl Action {
             },
             ["crash", at] => Self::Crash(node(at)?),
             ["power", at, state @ ("on" | "off")] => Self::Power(node(at)?, state == "on"),
-            ["clock", at, seconds] => {
-                let seconds = seconds.parse().ok().filter(|it: &i64| it.unsigned_abs() <= MAX_CLOCK_SECONDS);
-                Self::Clock(node(at)?, seconds.ok_or("a clock is wrong by whole seconds, and by a day at most")?)
-            }
+            ["clock", at, seconds] => Self::Clock(node(at)?, clock_offset(seconds)?),
             ["add"] => Self::Add,
             ["gossip", state @ ("on" | "off")] => Self::Gossip(state == "on"),
             ["anti-entropy", state @ ("on" | "off")] => Self::AntiEntropy(state == "on"),

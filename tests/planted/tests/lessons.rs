@@ -10,7 +10,7 @@ use distchat_lab::{
 
 #[test]
 fn planted_bugs_change_the_results_of_lessons() {
-    let with = |bug, id| {
+    let verdict_with = |bug, id| {
         let lesson = LESSONS.iter().find(|lesson| lesson.id == id).unwrap();
         let verdict = || play(&lesson.script(Design::Crdt).unwrap()).unwrap().verdict();
         Bug::plant(None);
@@ -18,6 +18,6 @@ fn planted_bugs_change_the_results_of_lessons() {
         Bug::plant(Some(bug));
         verdict()
     };
-    assert_eq!(with(Bug::OrderIgnoresId, "concurrent-posts").agreement, Agreement::Diverged);
-    assert!(with(Bug::AcknowledgesUnsynced, "power-cut").violations > 0);
+    assert_eq!(verdict_with(Bug::OrderIgnoresId, "concurrent-posts").agreement, Agreement::Diverged);
+    assert!(verdict_with(Bug::AcknowledgesUnsynced, "power-cut").violations > 0);
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Model;
-use super::recording::{Node, Recording, State};
+use super::recording::{Node, NodeState, Post, Recording};
 
 /// Whether the nodes that have power show the same.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -35,21 +35,39 @@ pub struct Verdict {
 pub(super) fn judge(model: &dyn Model, nodes: &[Node], recording: &Recording, is_overdue: bool) -> Verdict {
     let posts = &recording.posts;
     let transcripts: BTreeSet<&[usize]> = nodes.iter().map(|node| &*node.transcript.posts).collect();
-    let (mut shown, mut misordered) = (BTreeSet::new(), BTreeSet::new());
+    let mut shown: BTreeSet<usize> = BTreeSet::new();
+    let mut misordered = BTreeSet::new();
     for transcript in transcripts {
-        let mut places = vec![None; posts.len()];
-        transcript.iter().enumerate().rev().for_each(|(place, post)| places[*post] = Some(place));
-        let is_early = |post: &usize| posts[*post].seen.iter().any(|seen| places[*seen] > places[*post]);
-        misordered.extend(transcript.iter().copied().filter(is_early));
-        shown.extend(transcript.iter().copied());
+        misordered.extend(misordered_posts(transcript, posts));
+        shown.extend(transcript);
     }
+
+    /// Returns the posts that a transcript shows before a post that their author had seen.
+    fn misordered_posts(transcript: &[usize], posts: &[Post]) -> Vec<usize> {
+        // The original design can show a post twice. Its first place counts.
+        let mut places: Vec<Option<usize>> = vec![None; posts.len()];
+        for (place, post) in transcript.iter().enumerate() {
+            places[*post].get_or_insert(place);
+        }
+        let is_early = |post: &usize| posts[*post].seen.iter().any(|seen| places[*seen] > places[*post]);
+        transcript.iter().copied().filter(is_early).collect()
+    }
+
+    /// Counts the messages of a lesson's long history that no node and no packet has any more.
+    fn lost_history(model: &dyn Model, nodes: &[Node], recording: &Recording) -> usize {
+        let first_states = recording.nodes.iter().filter_map(|changes| changes.first());
+        let at_start = first_states.map(|(_, node)| node.transcript.earlier).max().unwrap_or(0);
+        let on_nodes = nodes.iter().map(|node| node.transcript.earlier).max().unwrap_or(0);
+        let in_packets = model.carried_history(recording);
+        at_start.saturating_sub(on_nodes.max(in_packets))
+    }
+
     let is_lost =
         |post: &usize| posts[*post].acknowledged.is_some() && !shown.contains(post) && !model.carries(*post, recording);
-    let history = recording.nodes.iter().filter_map(|changes| Some(changes.first()?.1.transcript.earlier)).max();
-    let kept = nodes.iter().map(|node| node.transcript.earlier).fold(model.carried_history(recording), usize::max);
+    let lost_posts = (0..posts.len()).filter(is_lost).count();
     Verdict {
         agreement: agreement(model, nodes, recording, is_overdue),
-        lost: (0..posts.len()).filter(is_lost).count() + history.unwrap_or(0).saturating_sub(kept),
+        lost: lost_posts + lost_history(model, nodes, recording),
         forged: shown.iter().filter(|post| posts[**post].forger.is_some()).count(),
         misordered: misordered.len(),
         violations: recording.violations,
@@ -57,9 +75,9 @@ pub(super) fn judge(model: &dyn Model, nodes: &[Node], recording: &Recording, is
 }
 
 fn agreement(model: &dyn Model, nodes: &[Node], recording: &Recording, is_overdue: bool) -> Agreement {
-    let powered = || (0..nodes.len()).filter(|node| nodes[*node].state != State::Off);
+    let powered = || (0..nodes.len()).filter(|node| nodes[*node].state != NodeState::Off);
     let differing = || powered().flat_map(|a| powered().map(move |b| (a, b))).filter(|(a, b)| nodes[*a] != nodes[*b]);
-    let is_idle = powered().all(|node| nodes[node].state == State::Running);
+    let is_idle = powered().all(|node| nodes[node].state == NodeState::Running);
     if powered().next().is_none() {
         Agreement::NobodyRuns
     } else if is_idle && differing().next().is_none() {

@@ -10,30 +10,48 @@ use crate::world::disk::Durable;
 use crate::world::host::{START_MS, room_id};
 
 pub(crate) const LENGTH: usize = 10_000;
-/// The node that lacks a message, and that message.
+/// The node that lacks a message.
 pub(super) const LACKING: usize = FIRST_NODES - 1;
+/// The index of the message that it lacks.
 const MISSING: usize = 6180;
 /// The history ends before any time to which a clock can be set.
 pub(super) const END_MS: u64 = START_MS - 2 * 86_400_000;
 /// Somebody who has left.
 const AUTHOR: Author = Author(99);
 
-/// A disk with all messages, and one without the missing message.
-static DISKS: LazyLock<[Durable; 2]> = LazyLock::new(|| {
+struct Disks {
+    complete: Durable,
+    /// Has all messages but the missing one.
+    lacking: Durable,
+}
+
+static DISKS: LazyLock<Disks> = LazyLock::new(|| {
+    let mut messages = messages();
+    let missing = messages.remove(MISSING);
+    let reader = Author(0).author();
+    let mut room = Room::new(room_id(), reader, Arc::new(Cheap));
+
+    let mut lacking = Durable::default();
+    lacking.write(reader, &room.merge(messages).commit);
+    let mut complete = lacking.clone();
+    complete.write(reader, &room.merge(vec![missing]).commit);
+    Disks { complete, lacking }
+});
+
+/// Returns the history: one message a minute, by one author.
+fn messages() -> Vec<Message> {
     let mut messages: Vec<Message> = Vec::new();
     for n in 0..LENGTH {
         let time = Timestamp::from_millis(END_MS - (LENGTH - n) as u64 * 60_000);
-        let (prev, body) = (messages.last().map(Message::key), text(n).into_bytes());
+        let prev = messages.last().map(Message::key);
+        let body = text(n).into_bytes();
         let draft = Draft { room: room_id(), seq: n as u64, time, prev, seen: Vec::new(), kind: kind::TEXT, body };
-        messages.extend(draft.sign(&AUTHOR));
+        if let Ok(message) = draft.sign(&AUTHOR) {
+            messages.push(message);
+        }
     }
-    let (missing, reader) = (messages.remove(MISSING), Author(0).author());
-    let (mut room, mut lacking) = (Room::new(room_id(), reader, Arc::new(Cheap)), Durable::default());
-    lacking.write(reader, &room.merge(messages).commit);
-    let mut whole = lacking.clone();
-    whole.write(reader, &room.merge(vec![missing]).commit);
-    [whole, lacking]
-});
+    messages
+}
 
 /// All texts have the same length.
 pub fn text(n: usize) -> String {
@@ -41,5 +59,5 @@ pub fn text(n: usize) -> String {
 }
 
 pub fn disk(node: usize) -> &'static Durable {
-    &DISKS[usize::from(node == LACKING)]
+    if node == LACKING { &DISKS.lacking } else { &DISKS.complete }
 }

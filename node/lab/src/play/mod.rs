@@ -7,11 +7,11 @@ pub(crate) mod recording;
 pub mod replicas;
 
 use self::checker::Agreement;
-use self::recording::{Conditions, Node, Post, Recording, State, change};
-use super::script::{Action, Design, FIRST_NODES, NAMES, Script};
+use self::recording::{Conditions, Node, NodeState, Post, Recording, change};
+use super::script::{Design, FIRST_NODES, LabAction, NAMES, Script};
 
 /// A packet takes between half of this and all of it.
-const LATENCY_MS: u64 = 100;
+pub(crate) const LATENCY_MS: u64 = 100;
 /// How long a run goes on at least after its last action.
 const AFTERMATH_MS: u64 = 1000;
 /// How long connected nodes may differ after an action. The simulator allows the same.
@@ -52,7 +52,9 @@ pub fn play(script: &Script) -> Result<Recording, String> {
     let mut conditions =
         Conditions { clocks: vec![0; FIRST_NODES], gossip: true, anti_entropy: true, ..Conditions::default() };
     if script.lesson.has_history {
-        conditions.cuts.extend((0..history::LACKING).flat_map(|n| [(n, history::LACKING), (history::LACKING, n)]));
+        for node in 0..history::LACKING {
+            conditions.set_link(node, history::LACKING, false);
+        }
     }
     let mut recording = Recording { conditions, nodes: vec![Vec::new(); FIRST_NODES], ..Recording::default() };
     let model: Box<dyn Model> = match script.design {
@@ -61,11 +63,11 @@ pub fn play(script: &Script) -> Result<Recording, String> {
     };
     let mut player = Player { model, recording, deadline: HEALING_MS };
     player.observe();
-    for (at, action) in &script.actions {
+    for (index, (at, action)) in script.actions.iter().enumerate() {
         player.run_until(*at)?;
         player.deadline = at + HEALING_MS;
         player.recording.logged_before.push(player.recording.log.len());
-        if let Err(why) = player.act(action) {
+        if let Err(why) = player.act(index, action) {
             player.recording.tell(format!("Nothing happens: {why}"));
         }
         player.model.advance(&mut player.recording);
@@ -88,7 +90,8 @@ struct Player {
 impl Player {
     fn is_busy(&self) -> bool {
         let Recording { flights, now, .. } = &self.recording;
-        self.recording.verdict().agreement == Agreement::InFlight || flights.iter().rev().any(|it| it.arrives > *now)
+        self.recording.verdict().agreement == Agreement::InFlight
+            || flights.iter().rev().any(|flight| flight.arrives > *now)
     }
 
     fn run_until(&mut self, end: u64) -> Result<(), String> {
@@ -99,9 +102,17 @@ impl Player {
     }
 
     fn step(&mut self, end: u64) -> Result<(), String> {
-        let deadline = Some(self.deadline).filter(|deadline| *deadline > self.recording.now);
-        self.recording.now = self.model.next_at().into_iter().chain(deadline).fold(end, u64::min);
-        if self.model.advance(&mut self.recording) || self.recording.now == self.deadline {
+        let mut next = end;
+        if let Some(event_at) = self.model.next_at() {
+            next = next.min(event_at);
+        }
+        if self.deadline > self.recording.now {
+            next = next.min(self.deadline);
+        }
+        self.recording.now = next;
+
+        let has_changed = self.model.advance(&mut self.recording);
+        if has_changed || next == self.deadline {
             self.observe();
         }
         if self.recording.flights.len() > MAX_PACKETS {
@@ -111,68 +122,91 @@ impl Player {
     }
 
     fn observe(&mut self) {
-        let (now, recording) = (self.recording.now, &mut self.recording);
+        let recording = &mut self.recording;
+        let now = recording.now;
         let nodes: Vec<Node> = (0..recording.nodes.len()).map(|node| self.model.node(node)).collect();
         let verdict = checker::judge(&*self.model, &nodes, recording, now >= self.deadline);
         change(&mut recording.verdicts, now, verdict);
         change(&mut recording.past_conditions, now, recording.conditions.clone());
-        recording.nodes.iter_mut().zip(nodes).for_each(|(changes, node)| change(changes, now, node));
+        for (changes, node) in recording.nodes.iter_mut().zip(nodes) {
+            change(changes, now, node);
+        }
     }
 
     /// An action may have become impossible, in the other design or after a change to the past.
-    fn act(&mut self, action: &Action) -> Result<(), String> {
+    fn act(&mut self, index: usize, action: &LabAction) -> Result<(), String> {
         match *action {
-            Action::Post(by, ref text) => self.post(by, by, text)?,
-            Action::Forge { by, victim, ref text } => self.post(by, victim, text)?,
-            Action::Link { node, other, up } => {
-                self.present(node.max(other.unwrap_or(0)))?;
-                let others = other.map_or(0..self.recording.nodes.len(), |other| other..other + 1);
-                others.filter(|other| *other != node).for_each(|other| self.link(node, other, up));
+            LabAction::Post(by, ref text) => self.post(by, by, text)?,
+            LabAction::Forge { by, victim, ref text } => self.post(by, victim, text)?,
+            LabAction::Link { node, other: Some(other), up } => {
+                // Nodes are added in the order of their numbers.
+                self.present(node.max(other))?;
+                self.link(node, other, up);
             }
-            Action::Drop { from, to, nth } => {
-                let flight = *self.recording.under_way(from, to).get(nth).ok_or("no such packet is under way")?;
+            LabAction::Link { node, other: None, up } => {
+                self.present(node)?;
+                for other in 0..self.recording.nodes.len() {
+                    if other != node {
+                        self.link(node, other, up);
+                    }
+                }
+            }
+            LabAction::Drop { from, to, nth } => {
+                let under_way = self.recording.under_way(from, to);
+                let flight = *under_way.get(nth).ok_or("no such packet is under way in this design")?;
+                self.recording.dropped_by.insert(flight, index);
                 self.model.drop_packet(flight, &mut self.recording);
             }
-            Action::Crash(node) => {
+            LabAction::Crash(node) => {
                 self.running(node)?;
                 self.model.crash(node, &mut self.recording);
             }
-            Action::Power(node, on) => {
-                if (self.present(node)?.state != State::Off) == on {
+            LabAction::Power(node, on) => {
+                let is_on = self.present(node)?.state != NodeState::Off;
+                if is_on == on {
                     return Err(format!("{}'s power is that way already", NAMES[node]));
                 }
                 self.model.power(node, on, &mut self.recording);
             }
-            Action::Clock(node, seconds) => {
+            LabAction::Clock(node, seconds) => {
                 self.present(node)?;
                 self.recording.conditions.clocks[node] = seconds;
             }
-            Action::Add => {
+            LabAction::Add => {
                 self.recording.nodes.push(Vec::new());
                 self.recording.conditions.clocks.push(0);
                 self.model.power(self.recording.nodes.len() - 1, true, &mut self.recording);
             }
-            Action::Gossip(on) => self.recording.conditions.gossip = on,
-            Action::AntiEntropy(on) => self.recording.conditions.anti_entropy = on,
+            LabAction::Gossip(on) => self.recording.conditions.gossip = on,
+            LabAction::AntiEntropy(on) => self.recording.conditions.anti_entropy = on,
         }
         Ok(())
     }
 
     fn present(&self, node: usize) -> Result<Node, String> {
-        let is_present = node < self.recording.nodes.len();
-        is_present.then(|| self.model.node(node)).ok_or_else(|| format!("{} has not been added", NAMES[node]))
+        if node >= self.recording.nodes.len() {
+            return Err(format!("{} has not been added", NAMES[node]));
+        }
+        Ok(self.model.node(node))
     }
 
     fn running(&self, node: usize) -> Result<Node, String> {
-        let runs = |it: &Node| matches!(it.state, State::Running | State::Writing | State::Copying);
-        Some(self.present(node)?).filter(runs).ok_or_else(|| format!("{}'s task is not running", NAMES[node]))
+        let found = self.present(node)?;
+        match found.state {
+            NodeState::Running | NodeState::Writing | NodeState::Copying => Ok(found),
+            NodeState::Crashed | NodeState::Failed | NodeState::Off => {
+                Err(format!("{}'s task is not running", NAMES[node]))
+            }
+        }
     }
 
     fn post(&mut self, by: usize, author: usize, text: &str) -> Result<(), String> {
         self.present(author)?;
-        let (seen, recording) = (self.running(by)?.transcript.posts, &mut self.recording);
+        let seen = self.running(by)?.transcript.posts;
+        let recording = &mut self.recording;
         let clock = recording.now.cast_signed() + recording.conditions.clocks[by] * 1000;
-        let (text, forger) = (text.to_owned(), (by != author).then_some(by));
+        let text = text.to_owned();
+        let forger = if by == author { None } else { Some(by) };
         recording.posts.push(Post { author, text, forger, clock, seen, acknowledged: None, message: None });
         self.model.post(by, recording.posts.len() - 1, recording);
         Ok(())
@@ -180,8 +214,7 @@ impl Player {
 
     fn link(&mut self, a: usize, b: usize, up: bool) {
         if self.recording.joins(a, b) != up {
-            let cuts = &mut self.recording.conditions.cuts;
-            *cuts = &*cuts ^ &[(a, b), (b, a)].into();
+            self.recording.conditions.set_link(a, b, up);
             self.model.link(a, b, &mut self.recording);
         }
     }

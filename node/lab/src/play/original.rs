@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
-use super::recording::{Cargo, Flight, Node, Recording, State, Transcript};
+use super::recording::{Flight, Node, NodeState, Payload, Recording, Transcript};
 use super::{LATENCY_MS, Model, history};
 use crate::script::{FIRST_NODES, NAMES, Script};
 use crate::world::random::Random;
@@ -29,17 +29,25 @@ enum Server {
 
 pub(super) struct Original {
     servers: [Server; NAMES.len()],
-    /// The flights under way, each after its time of arrival.
+    /// The time of arrival and the index of each flight that is under way.
     queue: BTreeSet<(u64, usize)>,
     random: Random,
 }
 
 impl Original {
     pub(super) fn new(script: &Script) -> Self {
-        let server = |node| {
-            let earlier =
-                if script.lesson.has_history { history::LENGTH - usize::from(node == history::LACKING) } else { 0 };
-            if node < FIRST_NODES { Server::Running(Transcript { earlier, posts: Vec::new() }) } else { Server::Off }
+        let server = |node: usize| {
+            if node >= FIRST_NODES {
+                return Server::Off;
+            }
+            let earlier = if !script.lesson.has_history {
+                0
+            } else if node == history::LACKING {
+                history::LENGTH - 1
+            } else {
+                history::LENGTH
+            };
+            Server::Running(Transcript { earlier, posts: Vec::new() })
         };
         Self {
             servers: std::array::from_fn(server),
@@ -48,12 +56,12 @@ impl Original {
         }
     }
 
-    fn send(&mut self, from: usize, to: usize, cargo: Cargo, delay: u64, recording: &mut Recording) {
+    fn send(&mut self, from: usize, to: usize, payload: Payload, delay: u64, recording: &mut Recording) {
         let soonest = recording.now + delay + self.random.between(LATENCY_MS / 2, LATENCY_MS);
-        let ahead = self.flights(recording).filter(|it| (it.from, it.to) == (from, to));
-        let arrives = ahead.map(|it| it.arrives).fold(soonest, u64::max);
+        let ahead = self.flights(recording).filter(|flight| flight.goes(from, to));
+        let arrives = ahead.map(|flight| flight.arrives).fold(soonest, u64::max);
         self.queue.insert((arrives, recording.flights.len()));
-        recording.flights.push(Flight { from, to, sent: recording.now, arrives, dropped: None, cargo });
+        recording.flights.push(Flight { from, to, sent: recording.now, arrives, dropped: None, payload });
     }
 
     /// Returns what is under way, in the order of arrival.
@@ -64,22 +72,27 @@ impl Original {
     /// Returns the lists under way, each with its receiver. One that was sent arrives even if its sender crashes.
     fn lists<'a>(&'a self, recording: &'a Recording) -> impl Iterator<Item = (usize, &'a Transcript)> {
         self.flights(recording)
-            .filter_map(|it| if let Cargo::List(list) = &it.cargo { Some((it.to, list)) } else { None })
+            .filter_map(|flight| if let Payload::List(list) = &flight.payload { Some((flight.to, list)) } else { None })
     }
 
     /// Takes packets off the network, and returns what they held.
-    fn lose(&mut self, recording: &mut Recording, is_lost: impl Fn(usize, &Flight) -> bool) -> Vec<Cargo> {
+    fn lose(&mut self, recording: &mut Recording, is_lost: impl Fn(usize, &Flight) -> bool) -> Vec<Payload> {
         let lost: Vec<_> = self.queue.extract_if(.., |(_, n)| is_lost(*n, &recording.flights[*n])).collect();
-        lost.iter().for_each(|(_, n)| recording.flights[*n].dropped = Some(recording.now));
-        lost.iter().map(|(_, n)| recording.flights[*n].cargo.clone()).collect()
+        let mut payloads = Vec::new();
+        for (_, index) in lost {
+            let flight = &mut recording.flights[index];
+            flight.dropped = Some(recording.now);
+            payloads.push(flight.payload.clone());
+        }
+        payloads
     }
 
     /// Ends a server and its call for a list.
     fn stop(&mut self, node: usize, recording: &mut Recording) {
         self.servers[node] = Server::Off;
-        self.lose(recording, |_, it| match it.cargo {
-            Cargo::GetList => it.from == node,
-            Cargo::List(_) => it.to == node,
+        self.lose(recording, |_, flight| match flight.payload {
+            Payload::GetList => flight.from == node,
+            Payload::List(_) => flight.to == node,
             _ => false,
         });
     }
@@ -92,7 +105,7 @@ impl Original {
         if let Some(from) = (0..NAMES.len()).find(|other| recording.joins(node, *other) && self.is_running(*other)) {
             recording.tell(format!("{} starts, and asks for {}'s list", NAMES[node], NAMES[from]));
             self.servers[node] = Server::Copying { from, mailbox: Vec::new() };
-            self.send(node, from, Cargo::GetList, 0, recording);
+            self.send(node, from, Payload::GetList, 0, recording);
         } else {
             recording.tell(format!("{} starts alone, with an empty list", NAMES[node]));
             self.servers[node] = Server::Running(Transcript::default());
@@ -102,10 +115,10 @@ impl Original {
     /// A call fails when its server or its link is gone, and the supervisor starts the caller again.
     fn fail_calls(&mut self, recording: &mut Recording) {
         for node in 0..NAMES.len() {
-            if let Server::Copying { from, .. } = self.servers[node]
-                && !(recording.joins(node, from) && self.is_running(from))
-                && self.lists(recording).all(|(to, _)| to != node)
-            {
+            let Server::Copying { from, .. } = self.servers[node] else { continue };
+            let can_answer = recording.joins(node, from) && self.is_running(from);
+            let has_answered = self.lists(recording).any(|(to, _)| to == node);
+            if !can_answer && !has_answered {
                 self.stop(node, recording);
                 self.start(node, recording);
             }
@@ -113,13 +126,15 @@ impl Original {
     }
 
     fn arrive(&mut self, flight: usize, recording: &mut Recording) {
-        let Flight { from, to, ref cargo, .. } = recording.flights[flight];
-        match (cargo.clone(), self.servers[to].clone()) {
-            (Cargo::Cast(post), _) => self.post(to, post, recording),
-            (Cargo::GetList, Server::Running(list)) => self.send(to, from, Cargo::List(list), 0, recording),
-            (Cargo::List(list), Server::Copying { mailbox, .. }) => {
+        let Flight { from, to, ref payload, .. } = recording.flights[flight];
+        match (payload.clone(), self.servers[to].clone()) {
+            (Payload::Cast(post), _) => self.post(to, post, recording),
+            (Payload::GetList, Server::Running(list)) => self.send(to, from, Payload::List(list), 0, recording),
+            (Payload::List(list), Server::Copying { mailbox, .. }) => {
                 self.servers[to] = Server::Running(list);
-                mailbox.into_iter().for_each(|post| self.post(to, post, recording));
+                for post in mailbox {
+                    self.post(to, post, recording);
+                }
             }
             _ => {}
         }
@@ -132,7 +147,9 @@ impl Model for Original {
     }
 
     fn advance(&mut self, recording: &mut Recording) -> bool {
-        while let Some((_, flight)) = self.queue.first().copied().filter(|(at, _)| *at <= recording.now) {
+        while let Some(&(at, flight)) = self.queue.first()
+            && at <= recording.now
+        {
             self.queue.pop_first();
             self.arrive(flight, recording);
         }
@@ -141,12 +158,12 @@ impl Model for Original {
 
     fn node(&self, node: usize) -> Node {
         let (state, transcript) = match &self.servers[node] {
-            Server::Off => (State::Off, Transcript::default()),
-            Server::Copying { .. } => (State::Copying, Transcript::default()),
-            Server::Running(list) => (State::Running, list.clone()),
+            Server::Off => (NodeState::Off, Transcript::default()),
+            Server::Copying { .. } => (NodeState::Copying, Transcript::default()),
+            Server::Running(list) => (NodeState::Running, list.clone()),
         };
         let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(&transcript);
-        Node { state, transcript, fingerprint: (state == State::Running).then(|| format!("{:08x}", hash >> 32)) }
+        Node { state, transcript, fingerprint: (state == NodeState::Running).then(|| format!("{:08x}", hash >> 32)) }
     }
 
     /// Appends a post. Its sender also casts it.
@@ -156,29 +173,32 @@ impl Model for Original {
             Server::Copying { mailbox, .. } => return mailbox.push(post),
             Server::Running(list) => list.posts.push(post),
         }
-        match recording.posts[post].forger {
+        let forger = recording.posts[post].forger;
+        let sender = forger.unwrap_or(recording.posts[post].author);
+        if node != sender {
+            return;
+        }
+        if forger.is_none() {
             // A cast promises nothing, so the acknowledgement is that the author sees the message.
-            None if recording.posts[post].author == node => recording.acknowledge(post),
-            Some(forger) if forger == node => {}
-            _ => return,
+            recording.acknowledge(post);
         }
         for to in 0..NAMES.len() {
             if recording.joins(node, to) && !matches!(self.servers[to], Server::Off) {
-                self.send(node, to, Cargo::Cast(post), 0, recording);
+                self.send(node, to, Payload::Cast(post), 0, recording);
             }
         }
     }
 
     fn link(&mut self, a: usize, b: usize, recording: &mut Recording) {
-        self.lose(recording, |_, it| [(a, b), (b, a)].contains(&(it.from, it.to)));
+        self.lose(recording, |_, flight| flight.goes(a, b) || flight.goes(b, a));
         self.fail_calls(recording);
     }
 
     fn drop_packet(&mut self, flight: usize, recording: &mut Recording) {
         let Flight { from, to, .. } = recording.flights[flight];
         recording.tell("TCP sends the packet again, and later ones wait behind it".to_owned());
-        for cargo in self.lose(recording, |n, it| n >= flight && (it.from, it.to) == (from, to)) {
-            self.send(from, to, cargo, RETRANSMISSION_MS, recording);
+        for payload in self.lose(recording, |n, other| n >= flight && other.goes(from, to)) {
+            self.send(from, to, payload, RETRANSMISSION_MS, recording);
         }
     }
 
@@ -193,13 +213,13 @@ impl Model for Original {
             return self.start(node, recording);
         }
         self.stop(node, recording);
-        self.lose(recording, |_, it| it.to == node);
+        self.lose(recording, |_, flight| flight.to == node);
         self.fail_calls(recording);
     }
 
     fn carries(&self, post: usize, recording: &Recording) -> bool {
-        self.servers.iter().any(|it| matches!(it, Server::Copying { mailbox, .. } if mailbox.contains(&post)))
-            || self.flights(recording).any(|it| matches!(it.cargo, Cargo::Cast(cast) if cast == post))
+        self.servers.iter().any(|server| matches!(server, Server::Copying { mailbox, .. } if mailbox.contains(&post)))
+            || self.flights(recording).any(|flight| matches!(flight.payload, Payload::Cast(cast) if cast == post))
             || self.lists(recording).any(|(_, list)| list.posts.contains(&post))
     }
 
@@ -211,11 +231,12 @@ impl Model for Original {
     fn is_beyond_repair(&self, recording: &Recording) -> bool {
         let mut servers = self.servers.clone();
         for flight in self.flights(recording) {
-            if let (Cargo::Cast(post), Server::Running(list)) = (&flight.cargo, &mut servers[flight.to]) {
+            if let (Payload::Cast(post), Server::Running(list)) = (&flight.payload, &mut servers[flight.to]) {
                 list.posts.push(*post);
             }
         }
-        let mut lists = servers.iter().filter_map(|it| if let Server::Running(list) = it { Some(list) } else { None });
+        let mut lists =
+            servers.iter().filter_map(|server| if let Server::Running(list) = server { Some(list) } else { None });
         lists.next().is_some_and(|first| lists.any(|list| list != first))
     }
 }

@@ -1,6 +1,6 @@
 //! Everything that happened in a run. Times are milliseconds since its start.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_crdt::Message;
 
@@ -12,12 +12,14 @@ pub struct Recording {
     pub now: u64,
     pub posts: Vec<Post>,
     pub(crate) flights: Vec<Flight>,
+    /// For each flight that a `drop` action has hit, the index of that action.
+    pub(crate) dropped_by: BTreeMap<usize, usize>,
     pub log: Vec<(u64, String)>,
     /// For each action, how many lines of the log came before it.
     pub(crate) logged_before: Vec<usize>,
-    /// How many of the simulator's demands were broken. The log names them.
+    /// How many of the simulator's invariants were broken. The log names them.
     pub violations: usize,
-    /// As they are now.
+    /// The conditions at `now`.
     pub(crate) conditions: Conditions,
     pub(crate) past_conditions: Changes<Conditions>,
     pub nodes: Vec<Changes<Node>>,
@@ -44,6 +46,18 @@ pub(crate) struct Conditions {
     pub(crate) anti_entropy: bool,
 }
 
+impl Conditions {
+    pub(super) fn set_link(&mut self, a: usize, b: usize, up: bool) {
+        for direction in [(a, b), (b, a)] {
+            if up {
+                self.cuts.remove(&direction);
+            } else {
+                self.cuts.insert(direction);
+            }
+        }
+    }
+}
+
 /// A message that was posted or forged. Others name it by its place in [`Recording::posts`].
 pub struct Post {
     pub author: usize,
@@ -58,20 +72,27 @@ pub struct Post {
     pub message: Option<Message>,
 }
 
-/// A packet's way.
+/// One packet's trip from a node to another.
 pub(crate) struct Flight {
     pub from: usize,
     pub to: usize,
     pub sent: u64,
     pub arrives: u64,
     pub dropped: Option<u64>,
-    pub cargo: Cargo,
+    pub payload: Payload,
+}
+
+impl Flight {
+    pub(super) fn goes(&self, from: usize, to: usize) -> bool {
+        self.from == from && self.to == to
+    }
 }
 
 #[derive(Clone)]
-pub(crate) enum Cargo {
+pub(crate) enum Payload {
     /// A replica's packet, and the world's number for it.
     Real(u64, Packet),
+    /// The original design's packet for a new post.
     Cast(usize),
     GetList,
     List(Transcript),
@@ -86,13 +107,13 @@ pub struct Transcript {
 
 #[derive(Clone, PartialEq)]
 pub struct Node {
-    pub state: State,
+    pub state: NodeState,
     pub transcript: Transcript,
     pub fingerprint: Option<String>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum State {
+pub enum NodeState {
     Running,
     Writing,
     /// It waits for the first node's list.
@@ -114,7 +135,7 @@ impl Recording {
 
     /// Returns the flights that are under way in one direction, the oldest first.
     pub(super) fn under_way(&self, from: usize, to: usize) -> Vec<usize> {
-        let is_meant = |it: &Flight| (it.from, it.to) == (from, to) && it.dropped.is_none() && it.arrives > self.now;
+        let is_meant = |flight: &Flight| flight.goes(from, to) && flight.dropped.is_none() && flight.arrives > self.now;
         (0..self.flights.len()).filter(|n| is_meant(&self.flights[*n])).collect()
     }
 

@@ -1,4 +1,4 @@
-//! This project's design: the real replicas, in the simulator's world.
+//! The CRDT design: the real replicas, in the simulator's world.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use std::time::Duration;
 use distchat_crdt::sync::{Input, Verdict};
 use distchat_crdt::{Draft, Key, Message, MessageId, Signer, Timestamp, kind};
 
-use super::recording::{Cargo, Flight, Node, Recording, State, Transcript};
+use super::recording::{Conditions, Flight, Node, NodeState, Payload, Recording, Transcript};
 use super::{LATENCY_MS, Model, history};
 use crate::script::{FIRST_NODES, NAMES, Script};
 use crate::world::forge::Unsigned;
@@ -31,6 +31,14 @@ pub(super) struct Replicas {
     forgeries: BTreeSet<u64>,
 }
 
+/// Changes whenever a node does, and is cheaper to compare than a transcript.
+#[derive(PartialEq)]
+struct HostOutline {
+    tasks: u32,
+    pending_writes: usize,
+    messages: usize,
+}
+
 impl Replicas {
     pub(super) fn new(script: &Script, recording: &mut Recording) -> Self {
         let host = |n| HostPlan { present: n < FIRST_NODES, clock_ms: 0, drift: 0, disk: DISK, liar: false };
@@ -45,9 +53,13 @@ impl Replicas {
         };
         let mut world = World::new(plan, Trace::silent());
         if script.lesson.has_history {
-            (0..FIRST_NODES).for_each(|node| world.hosts[node].disk.durable = history::disk(node).clone());
+            for node in 0..FIRST_NODES {
+                world.hosts[node].disk.durable = history::disk(node).clone();
+            }
         }
-        recording.conditions.cuts.iter().for_each(|(from, to)| world.network.cut(*from, *to));
+        for (from, to) in &recording.conditions.cuts {
+            world.network.cut(*from, *to);
+        }
         world.begin();
         let mut replicas = Self { world, posts: BTreeMap::new(), forgeries: BTreeSet::new() };
         replicas.advance(recording);
@@ -57,10 +69,16 @@ impl Replicas {
     fn record(&mut self, note: Note, recording: &mut Recording) {
         match note {
             Note::Sent { number, from, to, arrives, packet } => {
-                let (sent, arrives, cargo) = (recording.now, millis(arrives), Cargo::Real(number, packet));
-                recording.flights.push(Flight { from, to, sent, arrives, dropped: None, cargo });
+                let sent = recording.now;
+                let arrives = millis(arrives);
+                let payload = Payload::Real(number, packet);
+                recording.flights.push(Flight { from, to, sent, arrives, dropped: None, payload });
             }
-            Note::Signed(messages) => messages.into_iter().for_each(|message| self.name_last_post(message, recording)),
+            Note::Signed(messages) => {
+                for message in messages {
+                    self.attach_to_last_post(message, recording);
+                }
+            }
             Note::Acknowledged(messages) => {
                 for post in messages.iter().filter_map(|message| self.posts.get(&message.id())) {
                     recording.acknowledge(*post);
@@ -75,7 +93,8 @@ impl Replicas {
                 recording.tell(format!("{} has synced with {}: got {received}, gave {sent}", NAMES[host], NAMES[peer]));
             }
             Note::Restarted { host, by_hand } => {
-                let who = if by_hand { "The supervisor had given up. A person" } else { "The supervisor" };
+                let who =
+                    if by_hand { "The supervisor had given up. In place of a user, the lab" } else { "The supervisor" };
                 recording.tell(format!("{who} restarts {}'s task from the disk", NAMES[host]));
             }
             Note::Judged { .. } | Note::Synced { .. } => {}
@@ -83,7 +102,7 @@ impl Replicas {
     }
 
     /// A replica signs at once, so a new message is always that of the last post.
-    fn name_last_post(&mut self, message: Message, recording: &mut Recording) {
+    fn attach_to_last_post(&mut self, message: Message, recording: &mut Recording) {
         let post = recording.posts.len() - 1;
         self.posts.insert(message.id(), post);
         recording.posts[post].message = Some(message);
@@ -91,7 +110,8 @@ impl Replicas {
 
     /// Rewrites the victim's first message that the forger has, or else makes one up.
     fn forge(&mut self, node: usize, post: usize, recording: &mut Recording) {
-        let (post, host) = (&recording.posts[post], &self.world.hosts[node]);
+        let post = &recording.posts[post];
+        let host = &self.world.hosts[node];
         let mut seen = post.seen.iter().map(|seen| &recording.posts[*seen]);
         let genuine = seen.find(|seen| seen.author == post.author).and_then(|seen| seen.message.as_ref());
         let draft = Draft {
@@ -110,16 +130,39 @@ impl Replicas {
             Ok(message) => {
                 let frame = Frame::new(message.bytes().to_vec());
                 self.forgeries.insert(frame.hash);
-                self.world.spread((node, host.incarnation), None, Arc::new(frame));
-                self.name_last_post(message, recording);
+                self.world.spread(host.process_id(), None, Arc::new(frame));
+                self.attach_to_last_post(message, recording);
             }
             Err(error) => recording.tell(format!("Nothing happens: {error}")),
         }
     }
 
-    /// Changes whenever a node does, and is cheaper than comparing transcripts.
-    fn outline(&self) -> Vec<(u32, usize, usize)> {
-        self.world.hosts.iter().map(|host| (host.tasks, host.disk.backlog(), host.disk.durable.bodies.len())).collect()
+    fn outline(&self) -> Vec<HostOutline> {
+        let outline = |host: &Host| HostOutline {
+            tasks: host.tasks,
+            pending_writes: host.disk.backlog(),
+            messages: host.disk.durable.bodies.len(),
+        };
+        self.world.hosts.iter().map(outline).collect()
+    }
+
+    /// Gives the world the switches and the clocks that the learner has set.
+    fn apply(&mut self, conditions: &Conditions) {
+        self.world.switches = Switches { gossip: conditions.gossip, anti_entropy: conditions.anti_entropy };
+        for (node, seconds) in conditions.clocks.iter().enumerate() {
+            let change = seconds * 1000 - self.world.hosts[node].clock_ms;
+            if change != 0 {
+                self.world.act(Action::SetClock(node, change));
+            }
+        }
+    }
+
+    /// Runs the world, and stops early at a broken invariant. The last action may have broken one already.
+    fn run_until(&mut self, end: Duration) -> Result<(), String> {
+        match self.world.broken.take() {
+            Some(broken) => Err(broken),
+            None => self.world.run_until(end),
+        }
     }
 }
 
@@ -128,13 +171,13 @@ fn millis(time: Duration) -> u64 {
     (time.as_nanos().div_ceil(1_000_000) as u64).saturating_sub(WARM_UP_MS)
 }
 
-fn state(host: &Host) -> State {
+fn state(host: &Host) -> NodeState {
     match &host.process {
-        None => State::Off,
-        Some(process) if process.failed => State::Failed,
-        Some(process) if process.replica.is_none() => State::Crashed,
-        Some(_) if host.disk.backlog() > 0 => State::Writing,
-        Some(_) => State::Running,
+        None => NodeState::Off,
+        Some(process) if process.failed => NodeState::Failed,
+        Some(process) if process.replica.is_none() => NodeState::Crashed,
+        Some(_) if host.disk.backlog() > 0 => NodeState::Writing,
+        Some(_) => NodeState::Running,
     }
 }
 
@@ -144,23 +187,19 @@ impl Model for Replicas {
     }
 
     fn advance(&mut self, recording: &mut Recording) -> bool {
-        let (before, conditions) = ((self.outline(), recording.violations), &recording.conditions);
-        self.world.switches = Switches { gossip: conditions.gossip, anti_entropy: conditions.anti_entropy };
-        for (node, seconds) in conditions.clocks.iter().enumerate() {
-            let change = seconds * 1000 - self.world.hosts[node].clock_ms;
-            if change != 0 {
-                self.world.act(Action::SetClock(node, change));
-            }
-        }
+        let outline_before = self.outline();
+        let violations_before = recording.violations;
+        self.apply(&recording.conditions);
+
         let end = Duration::from_millis(WARM_UP_MS + recording.now);
-        while let Some(broken) = self.world.broken.take().or_else(|| self.world.run_until(end).err()) {
+        while let Err(broken) = self.run_until(end) {
             recording.violations += 1;
             recording.tell(format!("An invariant is broken: {broken}"));
         }
         for note in self.world.notes.replace(Vec::new()).unwrap_or_default() {
             self.record(note, recording);
         }
-        before != (self.outline(), recording.violations)
+        self.outline() != outline_before || recording.violations != violations_before
     }
 
     fn node(&self, node: usize) -> Node {
@@ -176,27 +215,30 @@ impl Model for Replicas {
         if recording.posts[post].forger.is_some() {
             return self.forge(node, post, recording);
         }
-        let (ticket, body) = (self.world.ticket(), recording.posts[post].text.clone().into_bytes());
+        let ticket = self.world.ticket();
+        let body = recording.posts[post].text.clone().into_bytes();
         self.world.input(node, Input::Say { ticket, said: vec![(kind::TEXT, body)] });
     }
 
     fn link(&mut self, a: usize, b: usize, recording: &mut Recording) {
         for (from, to) in [(a, b), (b, a)] {
             self.world.act(if recording.joins(a, b) { Action::Mend(from, to) } else { Action::Cut(from, to) });
-            recording.under_way(from, to).into_iter().for_each(|flight| self.drop_packet(flight, recording));
+            for flight in recording.under_way(from, to) {
+                self.drop_packet(flight, recording);
+            }
         }
     }
 
     fn drop_packet(&mut self, flight: usize, recording: &mut Recording) {
         recording.flights[flight].dropped = Some(recording.now);
-        if let Cargo::Real(number, _) = recording.flights[flight].cargo {
+        if let Payload::Real(number, _) = recording.flights[flight].payload {
             self.world.lose(number);
         }
     }
 
     fn crash(&mut self, node: usize, recording: &mut Recording) {
         self.world.act(Action::CrashTask(node));
-        if state(&self.world.hosts[node]) == State::Failed {
+        if state(&self.world.hosts[node]) == NodeState::Failed {
             recording.tell(format!("{}'s supervisor gives up: the task has crashed too often", NAMES[node]));
         }
     }

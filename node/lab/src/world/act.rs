@@ -6,9 +6,9 @@ use distchat_crdt::{Key, Timestamp, kind, sync::Input};
 use distchat_node::restart::{Decision, Intensity};
 
 use super::{
-    Event, Frame, World,
+    Call, Event, Frame, REQUEST_TIME, World,
     faults::Fault,
-    host::{Host, peer_of, room_id},
+    host::{ProcessId, room_id},
     liar::Mischief,
     observe::Note,
     plan::Action,
@@ -18,8 +18,12 @@ use super::{
 const DETECTION: Duration = Duration::from_secs(10);
 /// How long until a lost connection is tried again.
 const REDIAL: Duration = Duration::from_secs(2);
-/// How long until a request to a process that has died is given up.
-const REQUEST_TIME: Duration = Duration::from_secs(10);
+/// How long after a link is mended its hosts try to connect.
+const RECONNECT: Duration = Duration::from_millis(100);
+/// How long a simulated user takes at most to restart a task on which the supervisor has given up.
+const MANUAL_RESTART: Duration = Duration::from_secs(20);
+/// How many correct hosts stay in every run.
+const MIN_HOSTS: usize = 2;
 
 impl World {
     pub fn act(&mut self, action: Action) {
@@ -33,7 +37,7 @@ impl World {
             }
             Action::Mend(from, to) => {
                 self.network.mend(from, to);
-                self.after(self.network_pause(), Event::TryConnect(from.min(to), from.max(to)));
+                self.after(RECONNECT, Event::TryConnect(from.min(to), from.max(to)));
             }
             Action::MendAll => self.network.mend_all(),
             Action::Crash(host, downtime) => self.crash(host, Some(downtime)),
@@ -43,19 +47,11 @@ impl World {
                 self.hosts[host].copies.push(copy);
             }
             Action::Restore(host, downtime) => self.restore(host, downtime),
-            Action::Join(host) => {
-                if !self.hosts[host].present && !self.hosts[host].left {
-                    self.hosts[host].present = true;
-                    if self.correct().any(|host| host.room().is_some_and(|room| !room.index().is_empty())) {
-                        self.hits.hit(Fault::Joined);
-                    }
-                    self.power_on(host);
-                }
-            }
+            Action::Join(host) => self.join(host),
             Action::Leave(host) => self.leave(host),
             Action::LeaveRoom(host, time) => {
                 self.leave_room(host);
-                self.after(time, Event::TaskOn { at: (host, self.hosts[host].incarnation), by_hand: true });
+                self.after(time, Event::TaskOn { at: self.hosts[host].process_id(), by_hand: true });
             }
             Action::SetClock(host, ahead_ms) => {
                 if self.hosts[host].process.is_some() {
@@ -71,8 +67,16 @@ impl World {
         }
     }
 
-    fn network_pause(&self) -> Duration {
-        Duration::from_millis(100)
+    fn join(&mut self, host: usize) {
+        if self.hosts[host].present || self.hosts[host].left {
+            return;
+        }
+        self.hosts[host].present = true;
+        let has_history = self.correct().filter_map(|other| other.room()).any(|room| !room.index().is_empty());
+        if has_history {
+            self.hits.hit(Fault::Joined);
+        }
+        self.power_on(host);
     }
 
     fn say(&mut self, host: usize, lines: usize, length: usize) {
@@ -108,9 +112,10 @@ impl World {
 
     /// Cuts a host's power. It comes back after `downtime`, if that is given.
     pub(crate) fn crash(&mut self, host: usize, downtime: Option<Duration>) {
-        if self.hosts[host].process.take().is_none() {
+        if self.hosts[host].process.is_none() {
             return;
         }
+        self.hosts[host].process = None;
         self.hits.hit(Fault::Crashed);
         let own = distchat_crdt::Signer::author(&self.hosts[host].author);
         let kept = self.random.below(self.hosts[host].disk.backlog() + 1);
@@ -120,10 +125,9 @@ impl World {
             self.hits.hit(Fault::LostUnsynced);
         }
         self.trace.tell(self.now, || format!("h{host} loses power, and {} commits that were not on disk", lost.len()));
-        let incarnation = self.hosts[host].incarnation;
+        let process_id = self.hosts[host].process_id();
         for other in 0..self.hosts.len() {
-            let connected = self.hosts[other].process.as_ref().and_then(|process| process.connected.get(&host));
-            if connected == Some(&incarnation) {
+            if self.hosts[other].is_connected_to(process_id) {
                 self.connection_lost(other, host);
             }
         }
@@ -135,14 +139,10 @@ impl World {
 
     /// Hosts with an open request to this host learn some time later that no answer will come.
     fn leave_unanswered(&mut self, host: usize) {
-        let calls: Vec<_> = self
-            .calls
-            .values()
-            .filter(|call| call.answerer.0 == host)
-            .map(|call| Event::Unanswered { at: call.asker, peer: call.answerer, id: call.id })
-            .collect();
-        for call in calls {
-            self.after(REQUEST_TIME, call);
+        let open_calls = self.calls.values().filter(|call| call.answerer.host == host);
+        let timeouts: Vec<Event> = open_calls.map(Call::timeout).collect();
+        for timeout in timeouts {
+            self.after(REQUEST_TIME, timeout);
         }
     }
 
@@ -150,12 +150,13 @@ impl World {
         // Like the node's supervisor: it counts crashes, restarts after a pause, and gives up after too many.
         let epoch = self.epoch;
         let now = self.now;
-        let incarnation = self.hosts[host].incarnation;
+        let process_id = self.hosts[host].process_id();
         let idle_at = self.hosts[host].disk.idle_at();
         let Some(process) = &mut self.hosts[host].process else { return };
-        if process.replica.take().is_none() {
+        if process.replica.is_none() {
             return;
         }
+        process.replica = None;
         process.tick_at = None;
         self.hits.hit(Fault::TaskCrashed);
         match process.intensity.crashed(epoch + now) {
@@ -163,53 +164,53 @@ impl World {
                 // Commits on their way to the disk get there first.
                 let at = (now + pause).max(idle_at);
                 self.trace.tell(now, || format!("h{host}'s task crashes"));
-                self.at(at, Event::TaskOn { at: (host, incarnation), by_hand: false });
+                self.at(at, Event::TaskOn { at: process_id, by_hand: false });
             }
             Decision::GiveUp => {
                 process.failed = true;
                 process.mailbox.clear();
                 self.hits.hit(Fault::GaveUp);
                 self.trace.tell(now, || format!("h{host}'s task has crashed too often and stays down"));
-                let wait = Duration::from_secs(20).mul_f64(self.random.share());
-                self.after(wait, Event::TaskOn { at: (host, incarnation), by_hand: true });
+                let wait = MANUAL_RESTART.mul_f64(self.random.share());
+                self.after(wait, Event::TaskOn { at: process_id, by_hand: true });
             }
         }
         self.leave_unanswered(host);
     }
 
-    pub(crate) fn task_on(&mut self, at: (usize, u32), by_hand: bool) {
-        let idle_at = self.hosts[at.0].disk.idle_at();
-        let down = self.hosts[at.0].process.as_ref().is_some_and(|process| process.replica.is_none());
-        if !self.runs(at) || !down || self.hosts[at.0].left {
+    pub(crate) fn task_on(&mut self, at: ProcessId, by_hand: bool) {
+        let idle_at = self.hosts[at.host].disk.idle_at();
+        let down = self.hosts[at.host].is_task_down();
+        if !self.runs(at) || !down || self.hosts[at.host].left {
             return;
         }
         if idle_at > self.now {
             return self.at(idle_at + Duration::from_micros(1), Event::TaskOn { at, by_hand });
         }
         let seed = self.random.bytes();
-        let host = &mut self.hosts[at.0];
+        let host = &mut self.hosts[at.host];
         host.start_task(self.now, seed);
         let Some(process) = &mut host.process else { return };
         if by_hand {
             process.intensity = Intensity::default();
         }
         let waiting = std::mem::take(&mut process.mailbox);
-        let peers: Vec<_> = process.connected.iter().map(|(host, there)| peer_of(*host, *there)).collect();
-        self.trace.tell(self.now, || format!("h{}'s task runs again", at.0));
-        self.note(|| Note::Restarted { host: at.0, by_hand });
+        let peers: Vec<_> = process.neighbours().map(ProcessId::peer).collect();
+        self.trace.tell(self.now, || format!("h{}'s task runs again", at.host));
+        self.note(|| Note::Restarted { host: at.host, by_hand });
         for peer in peers {
-            self.input(at.0, Input::PeerUp(peer));
+            self.input(at.host, Input::PeerUp(peer));
         }
         for input in waiting {
-            self.input(at.0, input);
+            self.input(at.host, input);
         }
     }
 
     /// A user restarts a task that has failed.
     pub fn restart_by_hand(&mut self, host: usize) {
-        let incarnation = self.hosts[host].incarnation;
-        if self.hosts[host].process.as_ref().is_some_and(|process| process.replica.is_none()) {
-            self.after(Duration::ZERO, Event::TaskOn { at: (host, incarnation), by_hand: true });
+        let process_id = self.hosts[host].process_id();
+        if self.hosts[host].is_task_down() {
+            self.after(Duration::ZERO, Event::TaskOn { at: process_id, by_hand: true });
         }
     }
 
@@ -225,15 +226,16 @@ impl World {
             self.hits.hit(Fault::Restored);
         }
         self.trace.tell(self.now, || format!("h{host}'s disk is replaced by a copy without {} messages", gone.len()));
-        self.forgive(host, &gone);
+        self.write_off(host, &gone);
         self.hosts[host].disk.durable = copy;
         self.hosts[host].restored = true;
         self.after(downtime, Event::PowerOn(host));
     }
 
     fn leave(&mut self, host: usize) {
-        if !self.hosts[host].present || self.hosts[host].left || self.correct().filter(|host| host.present).count() <= 2
-        {
+        let takes_part = self.hosts[host].present && !self.hosts[host].left;
+        let present = self.correct().filter(|host| host.present).count();
+        if !takes_part || present <= MIN_HOSTS {
             return;
         }
         if self.random.chance(0.5) {
@@ -244,14 +246,16 @@ impl World {
         self.hits.hit(Fault::Left);
         let gone: BTreeSet<Key> = self.hosts[host].disk.durable.bodies.keys().copied().collect();
         self.hosts[host].left = true;
-        self.forgive(host, &gone);
+        self.write_off(host, &gone);
         self.trace.tell(self.now, || format!("h{host} leaves for good"));
     }
 
     /// Closes the room on a host. The program runs on and stays connected, and says that it does not know the room.
     fn leave_room(&mut self, host: usize) {
         let Some(process) = &mut self.hosts[host].process else { return };
-        (process.away, process.replica, process.tick_at) = (true, None, None);
+        process.away = true;
+        process.replica = None;
+        process.tick_at = None;
         process.mailbox.clear();
         self.hits.hit(Fault::LeftRoom);
         self.trace.tell(self.now, || format!("h{host} leaves the room"));
@@ -259,14 +263,12 @@ impl World {
     }
 
     /// Stops demanding the messages that were only on the disk that is gone.
-    fn forgive(&mut self, host: usize, gone: &BTreeSet<Key>) {
-        let held = |key: &Key| {
-            let others = self.hosts.iter().filter(|other| other.number != host && other.liar.is_none() && !other.left);
-            others.into_iter().any(|other: &Host| other.disk.durable.bodies.contains_key(key))
-        };
-        let lost: Vec<Key> = gone.iter().filter(|key| !held(key)).copied().collect();
-        for key in lost {
-            self.ledger.acknowledged.remove(&key);
+    fn write_off(&mut self, host: usize, gone: &BTreeSet<Key>) {
+        for key in gone {
+            let is_elsewhere = self.correct().any(|other| other.number != host && other.has_on_disk(key));
+            if !is_elsewhere {
+                self.ledger.acknowledged.remove(key);
+            }
         }
     }
 
@@ -279,10 +281,13 @@ impl World {
         let now = Timestamp::from_millis(self.hosts[host].clock(self.now).wall_ms);
         let victim = self.hosts[self.random.below(self.plan.correct())].author;
         let Some(liar) = &mut self.hosts[host].liar else { return };
-        let mischief = liar.mischief(room_id(), now, victim, &mut self.hits);
-        let me = (host, self.hosts[host].incarnation);
-        let connected = self.hosts[host].process.as_ref().map(|process| process.connected.clone()).unwrap_or_default();
-        for mischief in mischief {
+        let lies = liar.mischief(room_id(), now, victim, &mut self.hits);
+        let me = self.hosts[host].process_id();
+        let neighbours: Vec<ProcessId> = match &self.hosts[host].process {
+            Some(process) => process.neighbours().collect(),
+            None => Vec::new(),
+        };
+        for mischief in lies {
             self.trace.tell(self.now, || format!("liar{host} is up to mischief"));
             let (one, two) = match mischief {
                 Mischief::All(frame) => (frame.clone(), frame),
@@ -290,8 +295,10 @@ impl World {
             };
             self.ledger.bytes += one.len() + two.len();
             let frames = [Arc::new(Frame::new(one)), Arc::new(Frame::new(two))];
-            for (n, to) in connected.iter().enumerate().filter(|(n, _)| !frames[n % 2].bytes.is_empty()) {
-                self.send_frame(me, (*to.0, *to.1), &frames[n % 2]);
+            for (to, frame) in neighbours.iter().zip(frames.iter().cycle()) {
+                if !frame.bytes.is_empty() {
+                    self.send_frame(me, *to, frame);
+                }
             }
         }
         let wait = Duration::from_millis(self.random.between(500, 5000));
@@ -300,28 +307,35 @@ impl World {
 
     /// Plans when `at` notices that its connection to `other` is gone. Each end notices it in its own time.
     fn connection_lost(&mut self, at: usize, other: usize) {
-        let (here, there) = (self.hosts[at].incarnation, self.hosts[other].incarnation);
+        let at = self.hosts[at].process_id();
+        let other = self.hosts[other].process_id();
         let wait = DETECTION.mul_f64(self.random.share());
-        self.after(wait, Event::Connected { at: (at, here), other: (other, there), up: false });
+        self.after(wait, Event::Connected { at, other, up: false });
     }
 
     /// Connects two hosts if that is possible.
     pub(crate) fn try_connect(&mut self, a: usize, b: usize) {
-        let (here, there) = ((a, self.hosts[a].incarnation), (b, self.hosts[b].incarnation));
-        if !self.runs(here) || !self.runs(there) || !self.network.joins(a, b) || self.is_dropped(a, b) {
+        let here = self.hosts[a].process_id();
+        let there = self.hosts[b].process_id();
+        if !self.can_connect(here, there) {
             return;
         }
         for (at, other) in [(here, there), (there, here)] {
-            let known = self.hosts[at.0].process.as_ref().and_then(|process| process.connected.get(&other.0).copied());
-            if known == Some(other.1) {
+            let known = self.hosts[at.host].connection_to(other.host);
+            if known == Some(other) {
                 continue;
             }
             if let Some(former) = known {
-                self.connected(at, (other.0, former), false);
+                self.connected(at, former, false);
             }
             let soon = Duration::from_millis(self.random.between(1, 30));
             self.after(soon, Event::Connected { at, other, up: true });
         }
+    }
+
+    fn can_connect(&self, a: ProcessId, b: ProcessId) -> bool {
+        let both_run = self.runs(a) && self.runs(b);
+        both_run && self.network.joins(a.host, b.host) && !self.is_dropped(a.host, b.host)
     }
 
     fn is_dropped(&self, a: usize, b: usize) -> bool {
@@ -330,30 +344,42 @@ impl World {
         drops(a, b) || drops(b, a)
     }
 
-    pub fn connected(&mut self, at: (usize, u32), other: (usize, u32), up: bool) {
+    pub fn connected(&mut self, at: ProcessId, other: ProcessId, up: bool) {
         if !self.runs(at) {
             return;
         }
-        let can = self.runs(other) && self.network.joins(at.0, other.0) && !self.is_dropped(at.0, other.0);
-        let mutual = self.hosts[other.0].process.as_ref().is_some_and(|it| it.connected.get(&at.0) == Some(&at.1));
-        let Some(process) = &mut self.hosts[at.0].process else { return };
-        let known = process.connected.get(&other.0).copied();
         if up {
-            if can && known.is_none() {
-                process.connected.insert(other.0, other.1);
-                *self.meetings.entry((at.0, other.0)).or_default() += 1;
-                self.input(at.0, Input::PeerUp(peer_of(other.0, other.1)));
-            } else if !can {
-                // The other side may already believe that it is connected.
-                self.connection_lost(other.0, at.0);
-            }
+            self.open_connection(at, other);
+        } else {
+            self.close_connection(at, other);
+        }
+    }
+
+    fn open_connection(&mut self, at: ProcessId, other: ProcessId) {
+        if !self.can_connect(at, other) {
+            // The other side may already believe that it is connected.
+            self.connection_lost(other.host, at.host);
             return;
         }
-        if known == Some(other.1) && !(can && mutual) {
-            process.connected.remove(&other.0);
-            self.input(at.0, Input::PeerDown(peer_of(other.0, other.1)));
-            self.connection_lost(other.0, at.0);
-            self.after(REDIAL, Event::TryConnect(at.0.min(other.0), at.0.max(other.0)));
+        if self.hosts[at.host].connection_to(other.host).is_some() {
+            return;
         }
+        let Some(process) = &mut self.hosts[at.host].process else { return };
+        process.connected.insert(other.host, other.incarnation);
+        *self.meetings.entry((at.host, other.host)).or_default() += 1;
+        self.input(at.host, Input::PeerUp(other.peer()));
+    }
+
+    fn close_connection(&mut self, at: ProcessId, other: ProcessId) {
+        // A connection survives a cut that is mended before either end notices it.
+        let has_survived = self.can_connect(at, other) && self.hosts[other.host].is_connected_to(at);
+        if has_survived || !self.hosts[at.host].is_connected_to(other) {
+            return;
+        }
+        let Some(process) = &mut self.hosts[at.host].process else { return };
+        process.connected.remove(&other.host);
+        self.input(at.host, Input::PeerDown(other.peer()));
+        self.connection_lost(other.host, at.host);
+        self.after(REDIAL, Event::TryConnect(at.host.min(other.host), at.host.max(other.host)));
     }
 }

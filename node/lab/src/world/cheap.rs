@@ -12,7 +12,8 @@ impl Signer for Author {
     fn author(&self) -> AuthorId {
         let [high, low] = self.0.to_be_bytes();
         let mut id = [high ^ low; 32];
-        (id[0], id[1]) = (high, low);
+        id[0] = high;
+        id[1] = low;
         AuthorId(id)
     }
 

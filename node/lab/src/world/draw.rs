@@ -9,6 +9,7 @@ use super::link::Link;
 use super::plan::{Action, HostPlan, Plan, Weather};
 use super::random::Random;
 
+const HOUR_MS: u64 = 3_600_000;
 const SECOND: Duration = Duration::from_secs(1);
 
 impl Plan {
@@ -25,8 +26,16 @@ impl Plan {
         let mut hosts: Vec<HostPlan> = (0..correct + liars).map(|n| host(&mut random, n >= correct)).collect();
         let edges = edges(&mut random, correct, liars);
         let weather = weather(&mut random);
-        let repair = SECOND * u32::try_from(random.between(20, if correct > 12 { 60 } else { 150 })).unwrap_or(60);
-        let mut actions = actions(&mut random, correct, &hosts, &edges, repair);
+        let max_seconds = if correct > 12 { 60 } else { 150 };
+        let repair = Duration::from_secs(random.between(20, max_seconds));
+
+        let mut schedule = Schedule { random: &mut random, correct, repair, actions: Vec::new() };
+        schedule.add_posts();
+        schedule.add_partitions(hosts.len(), &edges);
+        schedule.add_crashes();
+        schedule.add_disk_and_clock_faults();
+        schedule.add_joins_and_leaves();
+        let mut actions = schedule.actions;
         actions.sort_by_key(|(at, _)| *at);
         for (_, action) in &actions {
             if let Action::Join(host) = action {
@@ -39,7 +48,6 @@ impl Plan {
 }
 
 fn host(random: &mut Random, liar: bool) -> HostPlan {
-    const HOUR_MS: u64 = 3_600_000;
     let sign = if random.chance(0.5) { 1 } else { -1 };
     let clock_ms = match random.below(10) {
         0..6 => random.between(0, 50),
@@ -88,104 +96,163 @@ fn weather(random: &mut Random) -> Weather {
         let value = random.share() * most;
         if random.chance(probability) { value } else { 0. }
     };
-    let (loss, duplication, delay) = (sometimes(0.5, 0.3), sometimes(0.5, 0.2), sometimes(0.4, 0.2));
+    let loss = sometimes(0.5, 0.3);
+    let duplication = sometimes(0.5, 0.2);
+    let delay = sometimes(0.4, 0.2);
     Weather { loss, duplication, delay, latency: random.time_up_to(Duration::from_millis(300)) }
 }
 
 /// In some runs one or two hosts have a link of 64 kbit/s to 8 Mbit/s.
 fn links(random: &mut Random, correct: usize) -> BTreeMap<usize, Link> {
     let count = if random.chance(0.2) { random.between(1, 2) } else { 0 };
-    let link = |_| {
-        let (bits_per_second, round_trip) = (64_000 << random.below(8), random.time_up_to(Duration::from_millis(300)));
-        (random.below(correct), Link { bits_per_second, round_trip })
-    };
-    (0..count).map(link).collect()
+    let mut links = BTreeMap::new();
+    for _ in 0..count {
+        let bits_per_second = 64_000 << random.below(8);
+        let round_trip = random.time_up_to(Duration::from_millis(300));
+        links.insert(random.below(correct), Link { bits_per_second, round_trip });
+    }
+    links
 }
 
 /// Draws what happens. Each run has its own mix: some kinds of trouble often, some not at all.
-fn actions(
-    random: &mut Random,
+struct Schedule<'a> {
+    random: &'a mut Random,
+    /// How many hosts tell the truth.
     correct: usize,
-    hosts: &[HostPlan],
-    edges: &BTreeSet<(usize, usize)>,
+    /// When all faults end.
     repair: Duration,
-) -> Vec<(Duration, Action)> {
-    let mut actions = Vec::new();
-    let any_time = |random: &mut Random| repair.mul_f64(random.share());
-    for _ in 0..random.between(5, 40) {
-        let (lines, length) = match random.below(40) {
-            0..32 => (random.between(1, 3), random.between(0, 100)),
-            32..39 => (random.between(5, 30), random.between(0, 300)),
-            _ => (random.between(30, 150), 10),
-        };
-        let (at, host) = (any_time(random), random.below(correct));
-        actions.push((at, Action::Say(host, lines as usize, length as usize)));
-        if random.chance(0.02) {
-            // The worst moment: the messages are said, and may or may not be on disk.
-            let moment = random.time_up_to(SECOND);
-            actions.push((at + moment, Action::Crash(host, SECOND)));
-        }
+    actions: Vec<(Duration, Action)>,
+}
+
+impl Schedule<'_> {
+    fn any_time(&mut self) -> Duration {
+        self.repair.mul_f64(self.random.share())
     }
-    if correct <= 6 && random.chance(0.03) {
-        // More than fits into a page.
-        for _ in 0..random.between(1, 4) {
-            actions.push((any_time(random), Action::Say(random.below(correct), 90, 15_000)));
-        }
+
+    fn any_host(&mut self) -> usize {
+        self.random.below(self.correct)
     }
-    let mut some = |probability: f64, most: u64, make: &mut dyn FnMut(&mut Random, Duration, &mut Vec<_>)| {
-        if random.chance(probability) {
-            for _ in 0..random.between(1, most) {
-                let at = any_time(random);
-                make(random, at, &mut actions);
-            }
-        }
-    };
-    some(0.4, 4, &mut |random, at, actions| {
-        let until = at + random.time_up_to(SECOND * 60);
-        let side: Vec<bool> = (0..hosts.len()).map(|_| random.chance(0.5)).collect();
-        let both_ways = random.chance(0.6);
-        for (a, b) in edges {
-            let cuts = match (side[*a], side[*b]) {
-                (true, false) => [Some((*a, *b)), both_ways.then_some((*b, *a))],
-                (false, true) => [Some((*b, *a)), both_ways.then_some((*a, *b))],
-                _ => [None, None],
+
+    /// Draws how often something happens in this run: 1 to `most` times with this probability, and otherwise never.
+    fn how_often(&mut self, probability: f64, most: u64) -> u64 {
+        if self.random.chance(probability) { self.random.between(1, most) } else { 0 }
+    }
+
+    fn add_posts(&mut self) {
+        for _ in 0..self.random.between(5, 40) {
+            let (lines, length) = match self.random.below(40) {
+                0..32 => (self.random.between(1, 3), self.random.between(0, 100)),
+                32..39 => (self.random.between(5, 30), self.random.between(0, 300)),
+                _ => (self.random.between(30, 150), 10),
             };
-            for (from, to) in cuts.into_iter().flatten() {
-                actions.push((at, Action::Cut(from, to)));
-                actions.push((until, Action::Mend(from, to)));
+            let at = self.any_time();
+            let host = self.any_host();
+            self.actions.push((at, Action::Say(host, lines as usize, length as usize)));
+            if self.random.chance(0.02) {
+                // The worst moment for a crash: the messages are signed, and may or may not be on disk.
+                let moment = self.random.time_up_to(SECOND);
+                self.actions.push((at + moment, Action::Crash(host, SECOND)));
             }
         }
-    });
-    let downtime = |random: &mut Random| random.time_up_to(SECOND * 40);
-    some(0.4, 6, &mut |random, at, actions| {
-        actions.push((at, Action::Crash(random.below(correct), downtime(random))));
-    });
-    some(0.3, 5, &mut |random, at, actions| actions.push((at, Action::CrashTask(random.below(correct)))));
-    some(0.1, 2, &mut |random, at, actions| {
-        let host = random.below(correct);
-        for n in 0..random.between(5, 8) {
-            actions.push((at + Duration::from_millis(200) * n as u32, Action::CrashTask(host)));
+        if self.correct <= 6 {
+            // More than fits into one page of a sync.
+            for _ in 0..self.how_often(0.03, 4) {
+                let at = self.any_time();
+                let host = self.any_host();
+                self.actions.push((at, Action::Say(host, 90, 15_000)));
+            }
         }
-    });
-    some(0.25, 2, &mut |random, at, actions| {
-        let host = random.below(correct);
-        actions.push((at, Action::Copy(host)));
-        actions.push((at + (repair - at).mul_f64(random.share()), Action::Restore(host, downtime(random))));
-    });
-    some(0.2, 3, &mut |random, at, actions| {
-        let ahead = random.between(0, 7_200_000) as i64 - 3_600_000;
-        actions.push((at, Action::SetClock(random.below(correct), ahead)));
-    });
-    some(0.3, 3, &mut |random, at, actions| {
-        actions.push((at, Action::SlowDisk(random.below(correct), random.time_up_to(SECOND * 30))));
-    });
-    some(0.25, 2, &mut |random, at, actions| actions.push((at, Action::Join(random.below(correct)))));
-    // No quorum is needed, but somebody has to stay.
-    some(0.2, (correct as u64 - 2).min(3), &mut |random, at, actions| {
-        actions.push((at, Action::Leave(random.below(correct))));
-    });
-    some(0.2, 4, &mut |random, at, actions| {
-        actions.push((at, Action::LeaveRoom(random.below(correct), random.time_up_to(SECOND * 20))));
-    });
-    actions
+    }
+
+    /// Splits the hosts into two sides for a while. Sometimes only the packets from left to right vanish.
+    fn add_partitions(&mut self, hosts: usize, edges: &BTreeSet<(usize, usize)>) {
+        for _ in 0..self.how_often(0.4, 4) {
+            let at = self.any_time();
+            let until = at + self.random.time_up_to(SECOND * 60);
+            let is_left: Vec<bool> = (0..hosts).map(|_| self.random.chance(0.5)).collect();
+            let both_ways = self.random.chance(0.6);
+            for &(a, b) in edges {
+                if is_left[a] == is_left[b] {
+                    continue;
+                }
+                let left = if is_left[a] { a } else { b };
+                let right = if is_left[a] { b } else { a };
+                self.add_cut(left, right, at, until);
+                if both_ways {
+                    self.add_cut(right, left, at, until);
+                }
+            }
+        }
+    }
+
+    fn add_cut(&mut self, from: usize, to: usize, at: Duration, until: Duration) {
+        self.actions.push((at, Action::Cut(from, to)));
+        self.actions.push((until, Action::Mend(from, to)));
+    }
+
+    fn add_crashes(&mut self) {
+        for _ in 0..self.how_often(0.4, 6) {
+            let at = self.any_time();
+            let host = self.any_host();
+            let downtime = self.random.time_up_to(SECOND * 40);
+            self.actions.push((at, Action::Crash(host, downtime)));
+        }
+        for _ in 0..self.how_often(0.3, 5) {
+            let at = self.any_time();
+            let host = self.any_host();
+            self.actions.push((at, Action::CrashTask(host)));
+        }
+        // A series of crashes, after which the supervisor may give up.
+        for _ in 0..self.how_often(0.1, 2) {
+            let at = self.any_time();
+            let host = self.any_host();
+            for n in 0..self.random.between(5, 8) {
+                self.actions.push((at + Duration::from_millis(200 * n), Action::CrashTask(host)));
+            }
+        }
+    }
+
+    fn add_disk_and_clock_faults(&mut self) {
+        for _ in 0..self.how_often(0.25, 2) {
+            let at = self.any_time();
+            let host = self.any_host();
+            self.actions.push((at, Action::Copy(host)));
+            let restored_at = at + (self.repair - at).mul_f64(self.random.share());
+            let downtime = self.random.time_up_to(SECOND * 40);
+            self.actions.push((restored_at, Action::Restore(host, downtime)));
+        }
+        for _ in 0..self.how_often(0.2, 3) {
+            let at = self.any_time();
+            let ahead_ms = self.random.between(0, 2 * HOUR_MS) as i64 - HOUR_MS as i64;
+            let host = self.any_host();
+            self.actions.push((at, Action::SetClock(host, ahead_ms)));
+        }
+        for _ in 0..self.how_often(0.3, 3) {
+            let at = self.any_time();
+            let host = self.any_host();
+            let duration = self.random.time_up_to(SECOND * 30);
+            self.actions.push((at, Action::SlowDisk(host, duration)));
+        }
+    }
+
+    fn add_joins_and_leaves(&mut self) {
+        for _ in 0..self.how_often(0.25, 2) {
+            let at = self.any_time();
+            let host = self.any_host();
+            self.actions.push((at, Action::Join(host)));
+        }
+        // No quorum is needed, but somebody has to stay.
+        let most_leaving = (self.correct as u64 - 2).min(3);
+        for _ in 0..self.how_often(0.2, most_leaving) {
+            let at = self.any_time();
+            let host = self.any_host();
+            self.actions.push((at, Action::Leave(host)));
+        }
+        for _ in 0..self.how_often(0.2, 4) {
+            let at = self.any_time();
+            let host = self.any_host();
+            let absence = self.random.time_up_to(SECOND * 20);
+            self.actions.push((at, Action::LeaveRoom(host, absence)));
+        }
+    }
 }

@@ -4,27 +4,21 @@
 use std::{sync::Arc, time::Duration};
 
 use distchat_crdt::{
-    Message, Timestamp,
+    Commit, Key, Message, Timestamp,
     clock::FUTURE_LIMIT_MS,
     sync::{Greeting, Input, List, Output, Peer, Refusal, Request, Response, RoomGreeting, Verdict},
 };
 
 use super::{
-    Call, Event, Frame, Packet, World,
-    disk::Writing,
-    faults::Fault,
-    host::{peer_of, process_of},
-    observe::Note,
+    Call, Event, Frame, Packet, REQUEST_TIME, World, disk::Writing, faults::Fault, host::ProcessId, observe::Note,
 };
 
-/// How long until the transport gives up on a request.
-pub(super) const REQUEST_TIME: Duration = Duration::from_secs(10);
 /// How many offences are too many, so that the peer is dropped.
 const MAX_OFFENCES: u32 = 8;
-/// How many times a liar may send a host everything that exists (the network duplicates some packets), and how many
-/// bytes it may make up in a minute.
-const TIMES: usize = 4;
-const MAX_LIES: usize = 3 * 1024 * 1024;
+/// How many times a liar may send a host everything that exists. The network duplicates some packets.
+const MAX_FULL_COPIES: usize = 4;
+/// How many bytes a liar may make up in a minute.
+const MAX_INVENTED_BYTES: usize = 3 * 1024 * 1024;
 /// To how many neighbours a host sends gossip at once.
 const MESH: usize = 6;
 /// How many inputs wait for a task that is down. Further ones are refused, as by a full mailbox.
@@ -40,7 +34,7 @@ impl World {
         let Some(replica) = &mut process.replica else {
             if process.away {
                 if let Input::Asked { ticket, request, .. } = input {
-                    self.answer((host, self.hosts[host].incarnation), ticket, unknown(&request, clock.wall_ms));
+                    self.answer(self.hosts[host].process_id(), ticket, unknown_room(&request, clock.wall_ms));
                 }
             } else if process.mailbox.len() < MAILBOX && !process.failed {
                 process.mailbox.push_back(input);
@@ -65,9 +59,8 @@ impl World {
             let Some(process) = &self.hosts[peer].process else { return false };
             own.connected.keys().all(|other| *other == peer || process.connected.contains_key(other))
         };
-        let crowd = own.connected.iter().filter(|(peer, _)| reaches_all(**peer));
-        let crowd: Vec<Peer> = crowd.map(|(peer, incarnation)| peer_of(*peer, *incarnation)).collect();
-        if let Some(replica) = self.hosts[host].process.as_mut().and_then(|process| process.replica.as_mut()) {
+        let crowd: Vec<Peer> = own.neighbours().filter(|other| reaches_all(other.host)).map(ProcessId::peer).collect();
+        if let Some(replica) = self.hosts[host].replica_mut() {
             replica.set_crowd(crowd);
         }
     }
@@ -79,58 +72,37 @@ impl World {
         let at = (process.started + deadline).max(now);
         if process.tick_at.is_none_or(|tick| at < tick) {
             process.tick_at = Some(at);
-            let incarnation = self.hosts[host].incarnation;
-            self.at(at, Event::Tick { at: (host, incarnation) });
+            let process_id = self.hosts[host].process_id();
+            self.at(at, Event::Tick { at: process_id });
         }
     }
 
-    pub fn tick(&mut self, at: (usize, u32)) {
+    pub fn tick(&mut self, at: ProcessId) {
         if !self.runs(at) {
             return;
         }
         let now = self.now;
-        let Some(process) = &mut self.hosts[at.0].process else { return };
+        let Some(process) = &mut self.hosts[at.host].process else { return };
         if process.tick_at != Some(now) {
             return;
         }
         process.tick_at = None;
         let due = process.replica.as_ref().and_then(|replica| replica.next_deadline());
         if due.is_some_and(|due| process.started + due <= now) {
-            self.set_crowd(at.0);
-            self.input(at.0, Input::Tick);
+            self.set_crowd(at.host);
+            self.input(at.host, Input::Tick);
         } else {
-            self.schedule_tick(at.0);
+            self.schedule_tick(at.host);
         }
     }
 
     fn output(&mut self, host: usize, output: Output, is_say: bool) {
-        let me = (host, self.hosts[host].incarnation);
+        let me = self.hosts[host].process_id();
         match output {
             Output::Ask { peer, id, request } => self.ask(me, &peer, id, request),
             Output::Answer { ticket, response } => self.answer(me, ticket, response),
             Output::Read { id, keys, max_bytes } => self.read(me, id, &keys, max_bytes),
-            Output::Commit { number, commit } => {
-                let slow = self.now < self.hosts[host].slow_until;
-                let usual = if self.repaired { Duration::from_millis(1) } else { self.plan.hosts[host].disk };
-                let takes = if slow { self.random.time_up_to(Duration::from_secs(8)) } else { usual };
-                let task = self.hosts[host].tasks;
-                if is_say {
-                    self.note(|| Note::Signed(commit.messages.clone()));
-                    self.ledger.bytes += commit.messages.iter().map(|message| message.bytes().len()).sum::<usize>();
-                }
-                if is_say && self.hosts[host].liar.is_none() {
-                    self.ledger.signed.extend(commit.messages.iter().map(Message::key));
-                    self.check_dates(host, &commit.messages);
-                }
-                let now = self.now;
-                let writing = Writing { number, task, said: is_say, commit };
-                let safe_at = self.hosts[host].disk.submit(now, takes, writing);
-                if safe_at - now > Duration::from_secs(1) {
-                    self.hits.hit(Fault::SlowDisk);
-                }
-                let cut = self.cuts[host];
-                self.at(safe_at, Event::Written { host, cut });
-            }
+            Output::Commit { number, commit } => self.commit(host, number, commit, is_say),
             Output::Publish { frame } => {
                 if self.hosts[host].liar.is_none() {
                     self.demand_on_disk(host, &frame);
@@ -139,23 +111,21 @@ impl World {
             }
             Output::Said { messages, error, .. } => {
                 self.note(|| Note::Acknowledged(messages.clone()));
-                let durable = &self.hosts[host].disk.durable;
-                let safe = messages.iter().all(|message| durable.bodies.contains_key(&message.key()));
+                let safe = self.are_on_disk(host, &messages);
                 self.demand(safe, || format!("h{host} acknowledged what is not on its disk"));
                 self.demand(error.is_none(), || format!("h{host} could not say something: {error:?}"));
             }
             Output::Verdict { .. } => {}
             Output::Stored { messages, .. } => {
-                let durable = &self.hosts[host].disk.durable;
-                let safe = messages.iter().all(|message| durable.bodies.contains_key(&message.key()));
+                let safe = self.are_on_disk(host, &messages);
                 self.demand(safe, || format!("h{host} showed what is not on its disk"));
             }
             Output::Entered { .. } | Output::Imported { .. } => {}
             Output::Receipt { author, through } => self.check_receipt(host, author, through),
             Output::Holds { author, keys } => self.check_holds(host, author, &keys),
             Output::Synced { peer, received, sent, .. } => {
-                if let Some((peer, _)) = process_of(&peer) {
-                    self.note(|| Note::Synced { host, peer, received, sent });
+                if let Some(process) = ProcessId::of(&peer) {
+                    self.note(|| Note::Synced { host, peer: process.host, received, sent });
                 }
                 let name = self.name_of(&peer);
                 self.trace.tell(self.now, || format!("h{host} and {name} are in sync: {received} came, {sent} went"));
@@ -164,58 +134,107 @@ impl World {
         }
     }
 
+    /// Hands a commit to a host's disk. `is_say` tells that the host's own user has written its messages.
+    fn commit(&mut self, host: usize, number: u64, commit: Commit, is_say: bool) {
+        let now = self.now;
+        let takes = if now < self.hosts[host].slow_until {
+            self.random.time_up_to(Duration::from_secs(8))
+        } else if self.repaired {
+            Duration::from_millis(1)
+        } else {
+            self.plan.hosts[host].disk
+        };
+        if is_say {
+            self.record_signed(host, &commit.messages);
+        }
+
+        let writing = Writing { number, task: self.hosts[host].tasks, said: is_say, commit };
+        let safe_at = self.hosts[host].disk.submit(now, takes, writing);
+        if safe_at - now > Duration::from_secs(1) {
+            self.hits.hit(Fault::SlowDisk);
+        }
+        let cut = self.cuts[host];
+        self.at(safe_at, Event::Written { host, cut });
+    }
+
+    fn record_signed(&mut self, host: usize, messages: &[Message]) {
+        self.note(|| Note::Signed(messages.to_vec()));
+        self.ledger.bytes += messages.iter().map(|message| message.bytes().len()).sum::<usize>();
+        if self.hosts[host].liar.is_none() {
+            self.ledger.signed.extend(messages.iter().map(Message::key));
+            self.check_dates(host, messages);
+        }
+    }
+
+    fn are_on_disk(&self, host: usize, messages: &[Message]) -> bool {
+        messages.iter().all(|message| self.hosts[host].has_on_disk(&message.key()))
+    }
+
     /// Demands that nobody drags a room's clock along. What a correct author writes must be dated by the clocks of
     /// correct hosts, unless most of the clocks that it can see belong to liars.
     fn check_dates(&mut self, host: usize, messages: &[Message]) {
-        let clocks_set = self.hits.of(Fault::ClockSet) > 0;
-        let replica = self.hosts[host].process.as_ref().and_then(|process| process.replica.as_ref());
-        let now = self.hosts[host].clock(self.now);
-        let peers = replica.into_iter().flat_map(|replica| replica.peers().map(move |(peer, _)| (replica, peer)));
-        let (mut lying, mut clocks) = (0, 1);
-        for (replica, peer) in peers {
-            if replica.clock_offset_ms(now, peer).is_some() {
-                clocks += 1;
-                lying += usize::from(process_of(peer).is_some_and(|(peer, _)| self.hosts[peer].liar.is_some()));
-            }
-        }
-        if clocks - lying <= (clocks - 1) / 2 {
+        if self.is_outvoted_by_liars(host) {
             return;
         }
         let latest =
             self.hosts.iter().filter(|host| host.liar.is_none()).map(|host| host.clock(self.now).wall_ms).max();
         let limit = latest.unwrap_or(0) + FUTURE_LIMIT_MS;
         let dragged = messages.iter().find(|message| message.time().millis() > limit).map(Message::time);
+        let clocks_set = self.hits.of(Fault::ClockSet) > 0;
         self.demand(dragged.is_none() || clocks_set, || format!("h{host} was made to write at {dragged:?}"));
     }
 
+    /// Returns whether most of the clocks that a host knows, its own included, belong to liars.
+    fn is_outvoted_by_liars(&self, host: usize) -> bool {
+        let Some(replica) = self.hosts[host].replica() else { return false };
+        let now = self.hosts[host].clock(self.now);
+        let mut honest = 1;
+        let mut lying = 0;
+        for (peer, _) in replica.peers() {
+            if replica.clock_offset_ms(now, peer).is_none() {
+                continue;
+            }
+            let is_liar = ProcessId::of(peer).is_some_and(|process| self.hosts[process.host].liar.is_some());
+            if is_liar {
+                lying += 1;
+            } else {
+                honest += 1;
+            }
+        }
+        lying > honest
+    }
+
     pub(crate) fn name_of(&self, peer: &Peer) -> String {
-        process_of(peer).map_or_else(|| "nobody".to_owned(), |(host, _)| self.hosts[host].name())
+        match ProcessId::of(peer) {
+            Some(process) => self.hosts[process.host].name(),
+            None => "nobody".to_owned(),
+        }
     }
 
     /// Demands that what a correct host writes is on its disk before any peer gets it. (What it passes on is read from
     /// there.)
     fn demand_on_disk(&mut self, host: usize, bytes: &[u8]) {
-        let durable = &self.hosts[host].disk.durable;
-        let safe = Message::decode_all(bytes)
-            .is_ok_and(|messages| messages.iter().all(|message| durable.bodies.contains_key(&message.key())));
+        let safe = Message::decode_all(bytes).is_ok_and(|messages| self.are_on_disk(host, &messages));
         self.demand(safe, || format!("h{host}: what is not on its disk was spread by gossip"));
     }
 
-    fn ask(&mut self, me: (usize, u32), peer: &Peer, id: u64, request: Request) {
-        let Some(there) = process_of(peer) else { return };
-        let request = match &mut self.hosts[me.0].liar {
+    fn ask(&mut self, me: ProcessId, peer: &Peer, id: u64, request: Request) {
+        let Some(there) = ProcessId::of(peer) else { return };
+        let request = match &mut self.hosts[me.host].liar {
             Some(liar) => liar.twist_request(request, &mut self.hits),
             None => request,
         };
-        if let (Request::Hello(_), Some(process)) = (&request, &mut self.hosts[me.0].process) {
+        if matches!(request, Request::Hello(_))
+            && let Some(process) = &mut self.hosts[me.host].process
+        {
             process.hellos += 1;
         }
-        self.trace.tell(self.now, || format!("{} asks {}: {}", me.0, there.0, brief_request(&request)));
-        let connected = self.hosts[me.0].process.as_ref().and_then(|process| process.connected.get(&there.0).copied());
-        if connected != Some(there.1) || !self.switches.anti_entropy {
+        self.trace.tell(self.now, || format!("{} asks {}: {}", me.host, there.host, brief_request(&request)));
+        if !self.hosts[me.host].is_connected_to(there) || !self.switches.anti_entropy {
             return self.after(Duration::from_millis(1), Event::Unanswered { at: me, peer: there, id });
         }
-        let arrivals = self.network.send(self.now, (me.0, there.0), FRAMING + request_weight(&request), &mut self.hits);
+        let arrivals =
+            self.network.send(self.now, (me.host, there.host), FRAMING + request_weight(&request), &mut self.hits);
         if arrivals == [None; 2] {
             return self.after(REQUEST_TIME, Event::Unanswered { at: me, peer: there, id });
         }
@@ -227,27 +246,31 @@ impl World {
         }
     }
 
-    fn answer(&mut self, me: (usize, u32), ticket: u64, response: Response) {
+    fn answer(&mut self, me: ProcessId, ticket: u64, response: Response) {
         let Some(call) = self.calls.remove(&ticket) else { return };
         if call.answerer != me {
             return;
         }
-        let its_time = Timestamp::from_millis(self.hosts[me.0].clock(self.now).wall_ms);
-        let response = match &mut self.hosts[me.0].liar {
+        let its_time = Timestamp::from_millis(self.hosts[me.host].clock(self.now).wall_ms);
+        let response = match &mut self.hosts[me.host].liar {
             Some(liar) => liar.twist_response(response, its_time, &mut self.hits),
             None => Some((response, Duration::ZERO)),
         };
         let Some((response, late)) = response else {
-            return self.after(REQUEST_TIME, Event::Unanswered { at: call.asker, peer: me, id: call.id });
+            return self.after(REQUEST_TIME, call.timeout());
         };
         if late > Duration::ZERO && self.repaired {
             self.count_hellos();
         }
-        self.trace.tell(self.now, || format!("{} answers {}: {}", me.0, call.asker.0, brief_response(&response)));
-        let arrivals =
-            self.network.send(self.now, (me.0, call.asker.0), FRAMING + response_weight(&response), &mut self.hits);
+        self.trace.tell(self.now, || format!("{} answers {}: {}", me.host, call.asker.host, brief_response(&response)));
+        let arrivals = self.network.send(
+            self.now,
+            (me.host, call.asker.host),
+            FRAMING + response_weight(&response),
+            &mut self.hits,
+        );
         if arrivals == [None; 2] {
-            return self.after(REQUEST_TIME, Event::Unanswered { at: call.asker, peer: me, id: call.id });
+            return self.after(REQUEST_TIME, call.timeout());
         }
         for at in arrivals.into_iter().flatten() {
             let packet = Packet::Response { id: call.id, response: response.clone() };
@@ -255,8 +278,8 @@ impl World {
         }
     }
 
-    fn read(&mut self, me: (usize, u32), id: u64, keys: &[distchat_crdt::Key], max_bytes: usize) {
-        let host = &self.hosts[me.0];
+    fn read(&mut self, me: ProcessId, id: u64, keys: &[Key], max_bytes: usize) {
+        let host = &self.hosts[me.host];
         let mut left = max_bytes;
         let mut bodies = Vec::new();
         let mut safe = true;
@@ -265,15 +288,16 @@ impl World {
                 safe = false;
                 break;
             };
-            match left.checked_sub(body.len()) {
-                None if n > 0 => break,
-                rest => left = rest.unwrap_or(0),
+            // The first message is read even if it exceeds the budget.
+            if n > 0 && body.len() > left {
+                break;
             }
+            left = left.saturating_sub(body.len());
             bodies.push((*key, body.clone()));
         }
         let task = host.tasks;
         let slow = self.now < host.slow_until;
-        self.demand(safe, || format!("h{} wants to read what is not on its disk", me.0));
+        self.demand(safe, || format!("h{} wants to read what is not on its disk", me.host));
         let takes = if slow { self.random.time_up_to(Duration::from_secs(2)) } else { Duration::from_micros(200) };
         self.after(takes, Event::Read { at: me, task, input: Input::Read { id, bodies } });
     }
@@ -298,50 +322,53 @@ impl World {
         }
     }
 
-    pub(crate) fn arrive(&mut self, from: (usize, u32), to: (usize, u32), packet: Packet) {
-        if !self.runs(to) {
+    pub(crate) fn arrive(&mut self, from: ProcessId, to: ProcessId, packet: Packet) {
+        let is_deliverable = self.runs(to) && self.hosts[to.host].is_connected_to(from);
+        if !is_deliverable {
             if let Packet::Request { ticket, .. } = packet {
                 self.refuse(ticket);
             }
             return;
         }
-        let connected = self.hosts[to.0].process.as_ref().and_then(|process| process.connected.get(&from.0).copied());
-        if connected != Some(from.1) {
-            if let Packet::Request { ticket, .. } = packet {
-                self.refuse(ticket);
-            }
-            return;
-        }
-        let peer = peer_of(from.0, from.1);
-        if self.hosts[from.0].liar.is_some() && self.hosts[to.0].liar.is_none() {
-            let cost = self.costs.entry((to.0, from.0)).or_default();
-            *cost += weight(&packet);
-            // A liar may send everything that it has, a few times. And it may make up some more before it is left
-            // alone: once a minute, once on every connection, and once for every further task, which has forgotten it.
-            let meetings = self.meetings.get(&(to.0, from.0)).copied().unwrap_or(0);
-            let chances = self.now.as_secs() as usize / 60 + meetings + self.hosts[to.0].tasks as usize - 1;
-            let (cost, limit) = (*cost, TIMES * self.ledger.bytes + chances * MAX_LIES);
-            self.demand(cost <= limit, || format!("liar{} cost h{} {cost} bytes, more than {limit}", from.0, to.0));
+        let peer = from.peer();
+        if self.hosts[from.host].liar.is_some() && self.hosts[to.host].liar.is_none() {
+            self.charge_liar(from.host, to.host, weight(&packet));
         }
         match packet {
             Packet::Frame(frame) => {
-                let new = self.hosts[to.0].process.as_mut().is_some_and(|process| process.heard.insert(frame.hash));
+                let Some(process) = &mut self.hosts[to.host].process else { return };
+                let is_new = process.heard.insert(frame.hash);
                 // The transport recognises most repetitions, but not all.
-                if new || self.random.chance(0.1) {
+                if is_new || self.random.chance(0.1) {
                     self.on_gossip(to, peer, frame);
                 }
             }
-            Packet::Request { ticket, request } => self.input(to.0, Input::Asked { peer, ticket, request }),
+            Packet::Request { ticket, request } => self.input(to.host, Input::Asked { peer, ticket, request }),
             Packet::Response { id, response } => {
-                self.input(to.0, Input::Answered { peer, id, response: Some(response) });
+                self.input(to.host, Input::Answered { peer, id, response: Some(response) });
             }
         }
     }
 
+    /// Counts the bytes that a liar has sent to a correct host, and demands that they stay bounded.
+    fn charge_liar(&mut self, liar: usize, victim: usize, bytes: usize) {
+        let total = self.costs.entry((victim, liar)).or_default();
+        *total += bytes;
+        let cost = *total;
+
+        // A victim gives a liar a new chance every minute, on every connection, and after every restart of its task.
+        let minutes = self.now.as_secs() as usize / 60;
+        let meetings = self.meetings.get(&(victim, liar)).copied().unwrap_or(0);
+        let restarts = self.hosts[victim].tasks as usize - 1;
+        let chances = minutes + meetings + restarts;
+        let limit = MAX_FULL_COPIES * self.ledger.bytes + chances * MAX_INVENTED_BYTES;
+        self.demand(cost <= limit, || format!("liar{liar} cost h{victim} {cost} bytes, more than {limit}"));
+    }
+
     /// Handles a gossip frame. If it is good, it is passed on.
-    fn on_gossip(&mut self, me: (usize, u32), peer: Peer, frame: Arc<Frame>) {
-        let clock = self.hosts[me.0].clock(self.now);
-        let Some(replica) = self.hosts[me.0].process.as_mut().and_then(|process| process.replica.as_mut()) else {
+    fn on_gossip(&mut self, me: ProcessId, peer: Peer, frame: Arc<Frame>) {
+        let clock = self.hosts[me.host].clock(self.now);
+        let Some(replica) = self.hosts[me.host].replica_mut() else {
             return;
         };
         self.steps += 1;
@@ -349,23 +376,24 @@ impl World {
         let outputs = replica.handle(clock, input);
         for output in outputs {
             if let Output::Verdict { verdict, .. } = output {
-                self.note(|| Note::Judged { host: me.0, frame: frame.hash, verdict });
+                self.note(|| Note::Judged { host: me.host, frame: frame.hash, verdict });
             }
             if matches!(output, Output::Verdict { verdict: Verdict::Accept, .. }) {
-                self.spread(me, process_of(&peer), frame.clone());
+                self.spread(me, ProcessId::of(&peer), frame.clone());
             }
-            self.output(me.0, output, false);
+            self.output(me.host, output, false);
         }
-        self.schedule_tick(me.0);
+        self.schedule_tick(me.host);
     }
 
     /// Sends a frame to some neighbours.
-    pub fn spread(&mut self, me: (usize, u32), except: Option<(usize, u32)>, frame: Arc<Frame>) {
-        let Some(process) = &mut self.hosts[me.0].process else { return };
+    pub fn spread(&mut self, me: ProcessId, except: Option<ProcessId>, frame: Arc<Frame>) {
+        let Some(process) = &mut self.hosts[me.host].process else { return };
         process.heard.insert(frame.hash);
-        let mut neighbours: Vec<(usize, u32)> =
-            process.connected.iter().map(|(host, incarnation)| (*host, *incarnation)).collect();
-        neighbours.retain(|other| self.switches.gossip && Some(*other) != except);
+        if !self.switches.gossip {
+            return;
+        }
+        let mut neighbours: Vec<ProcessId> = process.neighbours().filter(|other| Some(*other) != except).collect();
         if neighbours.len() > MESH {
             self.random.shuffle(&mut neighbours);
             neighbours.truncate(MESH);
@@ -375,10 +403,9 @@ impl World {
         }
     }
 
-    pub(crate) fn send_frame(&mut self, me: (usize, u32), to: (usize, u32), frame: &Arc<Frame>) {
-        for at in
-            self.network.send(self.now, (me.0, to.0), FRAMING + frame.bytes.len(), &mut self.hits).into_iter().flatten()
-        {
+    pub(crate) fn send_frame(&mut self, me: ProcessId, to: ProcessId, frame: &Arc<Frame>) {
+        let arrivals = self.network.send(self.now, (me.host, to.host), FRAMING + frame.bytes.len(), &mut self.hits);
+        for at in arrivals.into_iter().flatten() {
             self.at(at, Event::Arrive { from: me, to, packet: Packet::Frame(frame.clone()) });
         }
     }
@@ -386,30 +413,33 @@ impl World {
     /// The process is not there to answer, which the asker learns later.
     pub(super) fn refuse(&mut self, ticket: u64) {
         if let Some(call) = self.calls.remove(&ticket) {
-            let (at, peer, id) = (call.asker, call.answerer, call.id);
-            self.after(REQUEST_TIME, Event::Unanswered { at, peer, id });
+            self.after(REQUEST_TIME, call.timeout());
         }
     }
 
-    pub fn unanswered(&mut self, at: (usize, u32), peer: (usize, u32), id: u64) {
+    pub fn unanswered(&mut self, at: ProcessId, peer: ProcessId, id: u64) {
         if self.runs(at) {
-            self.input(at.0, Input::Answered { peer: peer_of(peer.0, peer.1), id, response: None });
+            self.input(at.host, Input::Answered { peer: peer.peer(), id, response: None });
         }
     }
 
     fn offence(&mut self, host: usize, peer: &Peer, why: &'static str) {
-        let Some(offender) = process_of(peer) else { return };
-        let name = self.hosts[offender.0].name();
+        let Some(offender) = ProcessId::of(peer) else { return };
+        let name = self.hosts[offender.host].name();
         self.trace.tell(self.now, || format!("h{host} charges {name} with {why}"));
-        let honest = self.hosts[host].liar.is_none() && self.hosts[offender.0].liar.is_none();
+        let honest = self.hosts[host].liar.is_none() && self.hosts[offender.host].liar.is_none();
         self.demand(!honest, || format!("h{host} takes {name} for a liar: {why}"));
         let Some(process) = &mut self.hosts[host].process else { return };
         let offences = process.offences.entry(offender).or_default();
         *offences += 1;
-        if *offences >= MAX_OFFENCES && process.dropped.insert(offender.0) {
+        if *offences < MAX_OFFENCES {
+            return;
+        }
+        let is_newly_dropped = process.dropped.insert(offender.host);
+        if is_newly_dropped {
             self.hits.hit(Fault::LiarDropped);
             self.trace.tell(self.now, || format!("h{host} drops {name}"));
-            let me = (host, self.hosts[host].incarnation);
+            let me = self.hosts[host].process_id();
             self.after(Duration::ZERO, Event::Connected { at: me, other: offender, up: false });
             self.after(Duration::from_millis(20), Event::Connected { at: offender, other: me, up: false });
         }
@@ -427,7 +457,7 @@ impl Frame {
 }
 
 /// Returns how a node answers a request about a room that is not open there.
-fn unknown(request: &Request, clock: u64) -> Response {
+fn unknown_room(request: &Request, clock: u64) -> Response {
     match request {
         Request::Hello(hello) => {
             let rooms = hello.rooms.iter().map(|_| RoomGreeting::Refused(Refusal::Unknown)).collect();

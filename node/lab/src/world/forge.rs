@@ -4,9 +4,10 @@ use distchat_crdt::{AuthorId, Draft, Key, MessageId, RoomId, Signature, Signer, 
 
 use super::{cheap::Author, random::Random};
 
-/// How many messages with similar ids are made at once, and how many bits their ids have in common.
-const GROUND: usize = 24;
-const GROUND_BITS: u32 = 4;
+/// How many messages with similar ids are made at once.
+const SIMILAR_IDS: usize = 24;
+/// How many leading bits their ids have in common.
+const COMMON_BITS: u32 = 4;
 
 /// Writes messages in a liar's name.
 #[derive(Debug)]
@@ -47,7 +48,8 @@ impl Forge {
     /// Signs a draft. The next draft continues it.
     fn sign(&mut self, draft: &Draft) -> Vec<u8> {
         let Ok(message) = draft.sign(&self.author) else { return Vec::new() };
-        (self.prev, self.seq) = (Some(message.key()), draft.seq + 1);
+        self.prev = Some(message.key());
+        self.seq = draft.seq + 1;
         message.bytes().to_vec()
     }
 
@@ -62,12 +64,14 @@ impl Forge {
     /// Returns a message that refers to messages that nobody wrote.
     pub(crate) fn with_made_up_refs(&mut self, room: RoomId, now: Timestamp, random: &mut Random) -> Vec<u8> {
         let mut made_up =
-            |_| Key { time: Timestamp(random.between(1, now.0.max(2) - 1)), id: MessageId(random.bytes()) };
+            || Key { time: Timestamp(random.between(1, now.0.max(2) - 1)), id: MessageId(random.bytes()) };
         let mut draft = self.draft(room, now);
-        draft.seen = (0..8).map(&mut made_up).collect();
+        for _ in 0..8 {
+            draft.seen.push(made_up());
+        }
         draft.seen.sort_unstable();
         if draft.seq % 2 == 1 {
-            draft.prev = Some(made_up(8));
+            draft.prev = Some(made_up());
         }
         self.sign(&draft)
     }
@@ -84,7 +88,8 @@ impl Forge {
         let author = name.unwrap_or_else(|| self.author.author());
         let Ok(unsigned) = draft.sign(&Unsigned(author)) else { return Default::default() };
         let mut voucher = self.draft(room, Timestamp(unsigned.time().0 + 1));
-        (voucher.prev, voucher.seq) = (Some(unsigned.key()), unsigned.seq() + 1);
+        voucher.prev = Some(unsigned.key());
+        voucher.seq = unsigned.seq() + 1;
         [unsigned.bytes().to_vec(), self.sign(&voucher)]
     }
 
@@ -96,7 +101,8 @@ impl Forge {
         for n in 0..4 {
             let mut draft = self.draft(room, Timestamp(now.0.saturating_add(n)));
             if let Some((key, seq)) = last {
-                (draft.prev, draft.seq) = (Some(key), seq);
+                draft.prev = Some(key);
+                draft.seq = seq;
             }
             let Ok(unsigned) = draft.sign(&Unsigned(self.author.author())) else { return Default::default() };
             last = Some((unsigned.key(), unsigned.seq() + 1));
@@ -104,10 +110,10 @@ impl Forge {
         }
         let mut voucher = self.draft(room, later);
         if let Some((key, seq)) = last {
-            (voucher.prev, voucher.seq) = (Some(key), seq);
+            voucher.prev = Some(key);
+            voucher.seq = seq;
         }
-        // The next messages continue what was there before this one: nothing of now could follow a message from the
-        // future.
+        // The voucher does not become `self.prev`, because a message of the present cannot follow one from the future.
         let voucher = voucher.sign(&self.author).map(|message| message.bytes().to_vec()).unwrap_or_default();
         [chain, voucher]
     }
@@ -119,18 +125,18 @@ impl Forge {
     }
 
     /// Returns messages of the same time with similar ids, so that their keys crowd one place of the tree.
-    pub(crate) fn ground(&mut self, room: RoomId, now: Timestamp, random: &mut Random) -> Vec<u8> {
+    pub(crate) fn with_similar_ids(&mut self, room: RoomId, now: Timestamp, random: &mut Random) -> Vec<u8> {
         let mut frame = Vec::new();
         let nonce: u64 = random.between(0, u64::MAX - 1_000_000);
         let mut found = 0;
-        for n in 0..GROUND as u64 * (1 << GROUND_BITS) * 2 {
+        for n in 0..SIMILAR_IDS as u64 * (1 << COMMON_BITS) * 2 {
             let body = (nonce + n).to_be_bytes().to_vec();
             let draft = Draft { room, seq: 0, time: now, prev: None, seen: Vec::new(), kind: kind::TEXT, body };
             let Ok(message) = draft.sign(&self.author) else { continue };
-            if message.id().0[0] >> (8 - GROUND_BITS) == 0 {
+            if message.id().0[0] >> (8 - COMMON_BITS) == 0 {
                 frame.extend_from_slice(message.bytes());
                 found += 1;
-                if found == GROUND {
+                if found == SIMILAR_IDS {
                     break;
                 }
             }

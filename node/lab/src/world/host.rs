@@ -49,8 +49,9 @@ pub struct Host {
     pub liar: Option<Liar>,
     /// Until when the disk is slow.
     pub slow_until: Duration,
-    /// How far the clock is ahead at time zero, in milliseconds, and how much it gains in 1,000 seconds.
+    /// How far the clock is ahead at time zero, in milliseconds.
     pub clock_ms: i64,
+    /// How many milliseconds the clock gains in 1,000 seconds.
     drift: i64,
 }
 
@@ -71,7 +72,7 @@ pub struct Process {
     /// The processes it is connected to: host and incarnation.
     pub connected: BTreeMap<usize, u32>,
     /// How often each process broke the protocol.
-    pub(crate) offences: BTreeMap<(usize, u32), u32>,
+    pub(crate) offences: BTreeMap<ProcessId, u32>,
     /// Hosts that it no longer talks to.
     pub dropped: BTreeSet<usize>,
     /// The hashes of gossip frames that have passed here.
@@ -93,17 +94,36 @@ pub fn room_id() -> RoomId {
     *ROOM
 }
 
-/// Returns the peer id of a process. Each process has a new one.
-pub(crate) fn peer_of(host: usize, incarnation: u32) -> Peer {
-    let [a, b] = (host as u16).to_be_bytes();
-    let [c, d, e, f] = incarnation.to_be_bytes();
-    Peer::new(&[a, b, c, d, e, f])
+/// Identifies one process of a host. A packet or a timer that is meant for one process never reaches a later one.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ProcessId {
+    pub(crate) host: usize,
+    /// Counts the host's processes, from 1.
+    pub(crate) incarnation: u32,
 }
 
-/// Returns the process to which a peer id belongs.
-pub(crate) fn process_of(peer: &Peer) -> Option<(usize, u32)> {
-    let [a, b, c, d, e, f] = *peer.as_bytes() else { return None };
-    Some((usize::from(u16::from_be_bytes([a, b])), u32::from_be_bytes([c, d, e, f])))
+impl ProcessId {
+    /// Returns the id by which replicas know this process.
+    pub(crate) fn peer(self) -> Peer {
+        let [a, b] = (self.host as u16).to_be_bytes();
+        let [c, d, e, f] = self.incarnation.to_be_bytes();
+        Peer::new(&[a, b, c, d, e, f])
+    }
+
+    /// The inverse of [`Self::peer`].
+    pub(crate) fn of(peer: &Peer) -> Option<Self> {
+        let [a, b, c, d, e, f] = *peer.as_bytes() else { return None };
+        let host = usize::from(u16::from_be_bytes([a, b]));
+        let incarnation = u32::from_be_bytes([c, d, e, f]);
+        Some(Self { host, incarnation })
+    }
+}
+
+impl Process {
+    /// Returns the processes to which this one believes that it is connected.
+    pub(crate) fn neighbours(&self) -> impl Iterator<Item = ProcessId> {
+        self.connected.iter().map(|(&host, &incarnation)| ProcessId { host, incarnation })
+    }
 }
 
 impl Host {
@@ -169,10 +189,11 @@ impl Host {
     /// Starts the room's task from what is on disk.
     pub(crate) fn start_task(&mut self, now: Duration, seed: [u8; 32]) {
         let clock = self.clock(now);
-        let me = peer_of(self.number, self.incarnation);
+        let me = self.process_id().peer();
         let Some(process) = &mut self.process else { return };
         self.tasks += 1;
-        (process.failed, process.away) = (false, false);
+        process.failed = false;
+        process.away = false;
         let own = self.author.author();
         let room = Room::restore(room_id(), own, Arc::new(Cheap), self.disk.durable.snapshot());
         let config = ReplicaConfig {
@@ -187,6 +208,38 @@ impl Host {
 
     /// Returns the room, while its task runs.
     pub fn room(&self) -> Option<&Room> {
-        Some(self.process.as_ref()?.replica.as_ref()?.room())
+        Some(self.replica()?.room())
+    }
+
+    pub(crate) fn replica(&self) -> Option<&Replica> {
+        self.process.as_ref()?.replica.as_ref()
+    }
+
+    pub(crate) fn replica_mut(&mut self) -> Option<&mut Replica> {
+        self.process.as_mut()?.replica.as_mut()
+    }
+
+    /// Identifies the process that runs here, or else the last one that did.
+    pub(crate) fn process_id(&self) -> ProcessId {
+        ProcessId { host: self.number, incarnation: self.incarnation }
+    }
+
+    /// Returns the process of another host to which this host believes that it is connected.
+    pub(crate) fn connection_to(&self, host: usize) -> Option<ProcessId> {
+        let incarnation = *self.process.as_ref()?.connected.get(&host)?;
+        Some(ProcessId { host, incarnation })
+    }
+
+    pub(crate) fn is_connected_to(&self, other: ProcessId) -> bool {
+        self.connection_to(other.host) == Some(other)
+    }
+
+    /// Returns whether a process runs here without the room's task.
+    pub(crate) fn is_task_down(&self) -> bool {
+        self.process.is_some() && self.replica().is_none()
+    }
+
+    pub(crate) fn has_on_disk(&self, key: &Key) -> bool {
+        self.disk.durable.bodies.contains_key(key)
     }
 }

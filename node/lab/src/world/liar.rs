@@ -7,8 +7,8 @@ use distchat_crdt::{
     Fingerprint, Key, Message, RoomId, Signer, Timestamp,
     index::Prefix,
     sync::{
-        Blob, Branch, Difference, Greeting, List, Page, Refusal, Request, Response, RoomGreeting, RoomHello, Summaries,
-        Summary, Tail,
+        Blob, Branch, Difference, Greeting, Hello, List, Page, Refusal, Request, Response, RoomGreeting, RoomHello,
+        Summaries, Summary, Tail,
     },
 };
 
@@ -22,8 +22,8 @@ use super::{
 
 /// How many messages a liar remembers, to send them where they do not belong.
 const MEMORY: usize = 64;
-/// How many messages it drips before the repair, and again after it. This is limited, because the replicas cannot
-/// become equal as long as anybody writes.
+/// How often a liar *drips* before the repair, and again after it: it answers late, with a single new message.
+/// This is limited, because the replicas cannot become equal as long as anybody writes.
 const DRIPS: u32 = 6;
 
 /// How late an answer may come while the asker still waits for it.
@@ -35,7 +35,7 @@ pub struct Liar {
     /// The lies that it tells. A liar that told all of them would soon be dropped.
     lies: Vec<Fault>,
     /// How likely it lies when it could.
-    zeal: f64,
+    lie_rate: f64,
     random: Random,
     /// Makes the messages that it writes itself.
     forge: Forge,
@@ -81,8 +81,8 @@ impl Liar {
         let mut lies = LIES.to_vec();
         random.shuffle(&mut lies);
         lies.truncate(random.between(1, 6) as usize);
-        let zeal = 0.1 + 0.9 * random.share();
-        Self { lies, zeal, random, forge: Forge::new(Author(number as u16)), memory: Vec::new(), drips: DRIPS }
+        let lie_rate = 0.1 + 0.9 * random.share();
+        Self { lies, lie_rate, random, forge: Forge::new(Author(number as u16)), memory: Vec::new(), drips: DRIPS }
     }
 
     /// Lets the liar drip again, after everything else is repaired.
@@ -91,16 +91,16 @@ impl Liar {
     }
 
     /// Decides whether it tells this lie now. Counts it if so.
-    fn does(&mut self, lie: Fault, hits: &mut Hits) -> bool {
-        let does = self.lies.contains(&lie) && self.random.chance(self.zeal);
-        if does {
+    fn decides_on(&mut self, lie: Fault, hits: &mut Hits) -> bool {
+        let tells = self.lies.contains(&lie) && self.random.chance(self.lie_rate);
+        if tells {
             hits.hit(lie);
         }
-        does
+        tells
     }
 
     /// Remembers some of the messages that pass by.
-    pub(crate) fn sees(&mut self, bytes: &[u8]) {
+    pub(crate) fn remember(&mut self, bytes: &[u8]) {
         let Ok(messages) = Message::decode_all(bytes) else { return };
         for message in messages.into_iter().take(4) {
             if self.memory.len() < MEMORY {
@@ -122,27 +122,33 @@ impl Liar {
     }
 
     /// Returns what it asks instead of this.
-    pub(crate) fn twist_request(&mut self, request: Request, hits: &mut Hits) -> Request {
-        match request {
-            Request::Hello(mut hello) if self.does(Fault::LyingHello, hits) => {
-                hello.clock =
-                    if self.random.chance(0.5) { u64::from_be_bytes(self.random.bytes()) } else { hello.clock };
-                let root = self.any_root();
-                let count = self.any_count();
-                let lie = |room: &RoomHello| RoomHello { root, count, ..room.clone() };
-                hello.rooms = List::cut(hello.rooms.iter().map(lie).collect());
-                Request::Hello(hello)
+    pub(crate) fn twist_request(&mut self, mut request: Request, hits: &mut Hits) -> Request {
+        match &mut request {
+            Request::Hello(hello) => self.twist_hello(hello, hits),
+            Request::Offer(offer) => {
+                if self.decides_on(Fault::BadSignature, hits) {
+                    let spares_newest = self.random.chance(0.5);
+                    offer.messages = Blob::cut(bad_signatures(&offer.messages, spares_newest));
+                } else if self.decides_on(Fault::Garbage, hits) {
+                    offer.messages = Blob::cut(self.random.bytes::<100>().to_vec());
+                }
             }
-            Request::Offer(mut offer) if self.does(Fault::BadSignature, hits) => {
-                offer.messages = Blob::cut(bad_signatures(&offer.messages, self.random.chance(0.5)));
-                Request::Offer(offer)
-            }
-            Request::Offer(mut offer) if self.does(Fault::Garbage, hits) => {
-                offer.messages = Blob::cut(self.random.bytes::<100>().to_vec());
-                Request::Offer(offer)
-            }
-            other => other,
+            _ => {}
         }
+        request
+    }
+
+    fn twist_hello(&mut self, hello: &mut Hello, hits: &mut Hits) {
+        if !self.decides_on(Fault::LyingHello, hits) {
+            return;
+        }
+        if self.random.chance(0.5) {
+            hello.clock = u64::from_be_bytes(self.random.bytes());
+        }
+        let root = self.any_root();
+        let count = self.any_count();
+        let lie = |room: &RoomHello| RoomHello { root, count, ..room.clone() };
+        hello.rooms = List::cut(hello.rooms.iter().map(lie).collect());
     }
 
     /// Returns what it answers instead of this, and how much later, or `None` if it does not answer. `now` is the time
@@ -158,13 +164,13 @@ impl Liar {
             // It must enter the room, or it would not be a peer.
             return at_once(response);
         }
-        if self.does(Fault::Silent, hits) {
+        if self.decides_on(Fault::Silent, hits) {
             return None;
         }
-        if self.does(Fault::Garbage, hits) {
+        if self.decides_on(Fault::Garbage, hits) {
             return at_once(self.garbage());
         }
-        if self.does(Fault::Stalled, hits) {
+        if self.decides_on(Fault::Stalled, hits) {
             return at_once(match response {
                 Response::Hello(greeting) => {
                     let rooms = greeting.rooms.iter().map(|_| RoomGreeting::Refused(Refusal::Busy)).collect();
@@ -173,7 +179,8 @@ impl Liar {
                 _ => Response::Refused(Refusal::Busy),
             });
         }
-        if matches!(response, Response::Page(_)) && self.drips > 0 && self.does(Fault::Dripped, hits) {
+        let can_drip = matches!(response, Response::Page(_)) && self.drips > 0;
+        if can_drip && self.decides_on(Fault::Dripped, hits) {
             self.drips -= 1;
             let messages = Blob::cut(self.forge.dated(room_id(), now));
             let page = Page { done: 0, messages, cuts: List::default(), lacks: Blob::default() };
@@ -181,9 +188,15 @@ impl Liar {
         }
         at_once(match response {
             Response::Hello(greeting) => Response::Hello(self.greeting(greeting, hits)),
-            Response::Nodes(nodes) if self.does(Fault::ForgedNodes, hits) => Response::Nodes(self.forged_nodes(nodes)),
+            Response::Nodes(nodes) => {
+                let forges = self.decides_on(Fault::ForgedNodes, hits);
+                Response::Nodes(if forges { self.forged_nodes(nodes) } else { nodes })
+            }
             Response::Page(page) => Response::Page(self.page(page, hits)),
-            Response::Have(_) if self.does(Fault::FalseReceipt, hits) => Response::Have(Blob::cut(vec![0xff; 128])),
+            Response::Have(held) => {
+                let claims_all = self.decides_on(Fault::FalseReceipt, hits);
+                Response::Have(if claims_all { Blob::cut(vec![0xff; 128]) } else { held })
+            }
             other => other,
         })
     }
@@ -200,16 +213,17 @@ impl Liar {
     }
 
     fn greeting(&mut self, mut greeting: Greeting, hits: &mut Hits) -> Greeting {
-        if self.does(Fault::Withheld, hits) {
+        if self.decides_on(Fault::Withheld, hits) {
             greeting.rooms = List::cut(vec![RoomGreeting::Equal(0)]);
-        } else if self.does(Fault::LyingHello, hits) {
+        } else if self.decides_on(Fault::LyingHello, hits) {
             if self.random.chance(0.3) {
                 greeting.clock = u64::from_be_bytes(self.random.bytes());
             }
             let cuts = (0..self.random.below(8)).map(|_| Key::from_bytes(&self.random.bytes())).collect();
             let tail = Tail { messages: Blob::cut(self.memory.concat()), cuts: List::cut(cuts) };
             let tail = self.random.chance(0.5).then_some(tail);
-            let (count, root) = (self.any_count(), self.any_root());
+            let count = self.any_count();
+            let root = self.any_root();
             let later = self.random.between(0, 3);
             greeting.rooms = List::cut(vec![match self.random.below(4) {
                 0 => RoomGreeting::Equal(later),
@@ -235,21 +249,17 @@ impl Liar {
                 Summary::Branch(region, Branch { prefix: region, children: u16::MAX, hashes })
             }
         };
-        let random = &mut self.random;
-        let summaries = nodes
-            .summaries
-            .iter()
-            .map(|summary| {
-                let (Summary::Keys(region, _) | Summary::Branch(region, _)) = summary;
-                forge(random, *region)
-            })
-            .collect();
+        let mut summaries = Vec::new();
+        for summary in nodes.summaries.iter() {
+            let (Summary::Keys(region, _) | Summary::Branch(region, _)) = summary;
+            summaries.push(forge(&mut self.random, *region));
+        }
         Summaries { done: nodes.done, summaries: List::cut(summaries) }
     }
 
     fn page(&mut self, mut page: Page, hits: &mut Hits) -> Page {
-        self.sees(&page.messages);
-        if self.does(Fault::Withheld, hits) {
+        self.remember(&page.messages);
+        if self.decides_on(Fault::Withheld, hits) {
             page.messages = Blob::default();
         } else if !self.memory.is_empty() && self.lies.contains(&Fault::Treadmill) {
             // It does so every time, or the asker would get away.
@@ -260,9 +270,9 @@ impl Liar {
                 cuts: List::default(),
                 lacks: Blob::default(),
             };
-        } else if self.does(Fault::WrongRange, hits) {
+        } else if self.decides_on(Fault::WrongRange, hits) {
             page.messages = Blob::cut(self.memory.concat());
-        } else if self.does(Fault::BadSignature, hits) {
+        } else if self.decides_on(Fault::BadSignature, hits) {
             page.messages = Blob::cut(bad_signatures(&page.messages, self.random.chance(0.5)));
         }
         page
@@ -272,73 +282,72 @@ impl Liar {
     pub(crate) fn mischief(&mut self, room: RoomId, now: Timestamp, victim: Author, hits: &mut Hits) -> Vec<Mischief> {
         let mut all = Vec::new();
         for lie in self.lies.clone() {
-            if !self.random.chance(self.zeal / 3.) {
+            if !self.random.chance(self.lie_rate / 3.) {
                 continue;
             }
-            let random = &mut self.random;
-            let mischief = match lie {
-                Fault::Equivocated => {
-                    let [one, two] = self.forge.two_under_one_number(room, now);
-                    vec![Mischief::Halves(one, two)]
-                }
-                Fault::ForgedRef => {
-                    let one = self.forge.with_made_up_refs(room, now, random);
-                    if random.chance(0.5) {
-                        vec![Mischief::All(one)]
-                    } else {
-                        vec![Mischief::Halves(one, self.forge.with_made_up_refs(room, now, random))]
-                    }
-                }
-                Fault::VouchedLater => {
-                    let ahead_ms = 1 << random.between(16, 45);
-                    let later = Timestamp::from_millis(now.millis().saturating_add(ahead_ms));
-                    let [chain, voucher] = self.forge.chain_and_voucher(room, now, later);
-                    let both = [voucher, chain].concat();
-                    // Usually only some peers ever see it.
-                    if random.chance(0.3) {
-                        vec![Mischief::All(both)]
-                    } else {
-                        vec![Mischief::Halves(both, Vec::new())]
-                    }
-                }
-                Fault::VouchedUnsigned => {
-                    let [unsigned, voucher] = self.forge.unsigned_and_voucher(room, now, None);
-                    if random.chance(0.5) {
-                        vec![Mischief::All(unsigned), Mischief::All(voucher)]
-                    } else {
-                        vec![Mischief::Halves(unsigned.clone(), voucher.clone()), Mischief::Halves(voucher, unsigned)]
-                    }
-                }
-                Fault::VouchedForAnother => {
-                    let victim = Some(victim.author());
-                    let [unsigned, voucher] = self.forge.unsigned_and_voucher(room, now, victim);
-                    vec![
-                        Mischief::All([unsigned.clone(), voucher.clone()].concat()),
-                        Mischief::Halves(voucher, unsigned),
-                    ]
-                }
-                Fault::BadSignature => match random.pick(&self.memory) {
-                    Some(message) => vec![Mischief::All(bad_signatures(message, false))],
-                    None => continue,
-                },
-                Fault::Backdated => vec![Mischief::All(self.forge.dated(room, Timestamp(random.between(1, 1 << 50))))],
-                Fault::ForwardDated => {
-                    let ahead_ms = 1 << random.between(10, 45);
-                    let time = Timestamp::from_millis(now.millis().saturating_add(ahead_ms));
-                    vec![Mischief::All(self.forge.dated(room, time))]
-                }
-                Fault::Replayed => match random.pick(&self.memory) {
-                    Some(message) => vec![Mischief::All(message.clone())],
-                    None => continue,
-                },
-                Fault::Garbage => vec![Mischief::All(random.bytes::<200>().to_vec())],
-                Fault::GroundId => vec![Mischief::All(self.forge.ground(room, now, random))],
-                _ => continue,
-            };
+            let Some(mischief) = self.gossip_for(lie, room, now, victim) else { continue };
             hits.hit(lie);
             all.extend(mischief);
         }
         all
+    }
+
+    /// Returns the frames that tell a lie, or `None` if gossip cannot tell that lie now.
+    fn gossip_for(&mut self, lie: Fault, room: RoomId, now: Timestamp, victim: Author) -> Option<Vec<Mischief>> {
+        let random = &mut self.random;
+        let mischief = match lie {
+            Fault::Equivocated => {
+                let [one, two] = self.forge.two_under_one_number(room, now);
+                vec![Mischief::Halves(one, two)]
+            }
+            Fault::ForgedRef => {
+                let one = self.forge.with_made_up_refs(room, now, random);
+                if random.chance(0.5) {
+                    vec![Mischief::All(one)]
+                } else {
+                    vec![Mischief::Halves(one, self.forge.with_made_up_refs(room, now, random))]
+                }
+            }
+            Fault::VouchedLater => {
+                let ahead_ms = 1 << random.between(16, 45);
+                let later = Timestamp::from_millis(now.millis().saturating_add(ahead_ms));
+                let [chain, voucher] = self.forge.chain_and_voucher(room, now, later);
+                let both = [voucher, chain].concat();
+                // Usually only some peers ever see it.
+                if random.chance(0.3) { vec![Mischief::All(both)] } else { vec![Mischief::Halves(both, Vec::new())] }
+            }
+            Fault::VouchedUnsigned => {
+                let [unsigned, voucher] = self.forge.unsigned_and_voucher(room, now, None);
+                if random.chance(0.5) {
+                    vec![Mischief::All(unsigned), Mischief::All(voucher)]
+                } else {
+                    vec![Mischief::Halves(unsigned.clone(), voucher.clone()), Mischief::Halves(voucher, unsigned)]
+                }
+            }
+            Fault::VouchedForAnother => {
+                let victim = Some(victim.author());
+                let [unsigned, voucher] = self.forge.unsigned_and_voucher(room, now, victim);
+                vec![Mischief::All([unsigned.clone(), voucher.clone()].concat()), Mischief::Halves(voucher, unsigned)]
+            }
+            Fault::BadSignature => {
+                let message = random.pick(&self.memory)?;
+                vec![Mischief::All(bad_signatures(message, false))]
+            }
+            Fault::Backdated => vec![Mischief::All(self.forge.dated(room, Timestamp(random.between(1, 1 << 50))))],
+            Fault::ForwardDated => {
+                let ahead_ms = 1 << random.between(10, 45);
+                let time = Timestamp::from_millis(now.millis().saturating_add(ahead_ms));
+                vec![Mischief::All(self.forge.dated(room, time))]
+            }
+            Fault::Replayed => {
+                let message = random.pick(&self.memory)?;
+                vec![Mischief::All(message.clone())]
+            }
+            Fault::Garbage => vec![Mischief::All(random.bytes::<200>().to_vec())],
+            Fault::GroundId => vec![Mischief::All(self.forge.with_similar_ids(room, now, random))],
+            _ => return None,
+        };
+        Some(mischief)
     }
 }
 
@@ -346,10 +355,11 @@ impl Liar {
 /// all if the first is valid.
 fn bad_signatures(messages: &[u8], spares_newest: bool) -> Vec<u8> {
     let Ok(messages) = Message::decode_all(messages) else { return Vec::new() };
-    let spared = messages.iter().map(Message::key).max().filter(|_| spares_newest);
+    let newest = messages.iter().map(Message::key).max();
     let spoil = |message: &Message| {
         let mut bytes = message.bytes().to_vec();
-        if let Some(last) = bytes.last_mut().filter(|_| Some(message.key()) != spared) {
+        let is_spared = spares_newest && Some(message.key()) == newest;
+        if !is_spared && let Some(last) = bytes.last_mut() {
             *last ^= 1;
         }
         bytes

@@ -33,7 +33,7 @@ use distchat_crdt::{
 
 use self::{
     faults::Hits,
-    host::Host,
+    host::{Host, ProcessId},
     liar::Liar,
     network::Network,
     observe::{Note, Switches},
@@ -42,26 +42,29 @@ use self::{
     trace::Trace,
 };
 
+/// How long the transport waits for an answer before it gives up on a request.
+const REQUEST_TIME: Duration = Duration::from_secs(10);
+
 /// Something that is going to happen.
 pub enum Event {
     /// A packet arrives, if both processes are still the same.
-    Arrive { from: (usize, u32), to: (usize, u32), packet: Packet },
+    Arrive { from: ProcessId, to: ProcessId, packet: Packet },
     /// A process learns that it is connected to another, or that it no longer is.
-    Connected { at: (usize, u32), other: (usize, u32), up: bool },
+    Connected { at: ProcessId, other: ProcessId, up: bool },
     /// The transport gives up on a request.
-    Unanswered { at: (usize, u32), peer: (usize, u32), id: u64 },
+    Unanswered { at: ProcessId, peer: ProcessId, id: u64 },
     /// The oldest commit on its way is on disk.
     Written { host: usize, cut: u32 },
     /// Data has been read for a task.
-    Read { at: (usize, u32), task: u32, input: Input },
+    Read { at: ProcessId, task: u32, input: Input },
     /// A replica's deadline.
-    Tick { at: (usize, u32) },
+    Tick { at: ProcessId },
     /// The plan's next action.
     Act(usize),
     /// A host's power is back.
     PowerOn(usize),
     /// A crashed task is started again.
-    TaskOn { at: (usize, u32), by_hand: bool },
+    TaskOn { at: ProcessId, by_hand: bool },
     /// Two hosts try to connect.
     TryConnect(usize, usize),
     /// A liar does something of its own accord.
@@ -84,12 +87,19 @@ pub struct Frame {
 
 /// A request that waits for its answer.
 pub struct Call {
-    pub(crate) asker: (usize, u32),
-    pub(crate) answerer: (usize, u32),
+    pub(crate) asker: ProcessId,
+    pub(crate) answerer: ProcessId,
     pub id: u64,
 }
 
-/// The messages for which promises were made.
+impl Call {
+    /// Returns the event that tells the asker that no answer will come.
+    fn timeout(&self) -> Event {
+        Event::Unanswered { at: self.asker, peer: self.answerer, id: self.id }
+    }
+}
+
+/// What was written during a run, for the checks at its end.
 #[derive(Default)]
 pub struct Ledger {
     /// Everything that correct authors ever signed.
@@ -103,9 +113,11 @@ pub struct Ledger {
 pub struct World {
     pub plan: Plan,
     pub now: Duration,
+    /// The time and the number of each event to come, the earliest first.
     queue: BinaryHeap<Reverse<(Duration, u64)>>,
     events: BTreeMap<u64, Event>,
-    next: u64,
+    /// The last number that was given to an event or a ticket.
+    last_number: u64,
     pub hosts: Vec<Host>,
     /// How often each host's disk has lost its unfinished commits. This tells whether a commit is from before such a
     /// loss.
@@ -119,6 +131,7 @@ pub struct World {
     /// What has happened since an observer last took this. `None` if nobody observes.
     pub notes: Option<Vec<Note>>,
     pub(crate) switches: Switches,
+    /// Whether all faults have ended, so that the replicas must now converge.
     pub repaired: bool,
     /// The bytes of answers and frames that each liar cost each correct host.
     pub costs: BTreeMap<(usize, usize), usize>,
@@ -129,7 +142,7 @@ pub struct World {
     pub steps: u64,
     /// When virtual time begins, for real code that needs an `Instant`.
     pub(crate) epoch: tokio::time::Instant,
-    /// The first promise that was broken.
+    /// The first invariant that was broken.
     pub(crate) broken: Option<String>,
 }
 
@@ -149,7 +162,7 @@ impl World {
             now: Duration::ZERO,
             queue: BinaryHeap::new(),
             events: BTreeMap::new(),
-            next: 0,
+            last_number: 0,
             cuts: vec![0; hosts.len()],
             hosts,
             network,
@@ -181,7 +194,7 @@ impl World {
             }
         }
         for n in 0..self.plan.actions.len() {
-            let at = self.plan.actions[n].0;
+            let (at, _) = self.plan.actions[n];
             self.at(at, Event::Act(n));
         }
     }
@@ -196,7 +209,7 @@ impl World {
         self.hosts.iter().filter(|host| host.liar.is_none() && !host.left)
     }
 
-    /// Stops early at a broken promise. Another call goes on from there.
+    /// Stops early at a broken invariant. Another call goes on from there.
     pub fn run_until(&mut self, end: Duration) -> Result<(), String> {
         while let Some(Reverse((at, number))) = self.queue.peek().copied() {
             if at > end {
@@ -216,13 +229,13 @@ impl World {
     }
 
     pub fn at(&mut self, at: Duration, event: Event) {
-        self.next += 1;
+        self.last_number += 1;
         if let Event::Arrive { from, to, packet } = &event {
-            let number = self.next;
-            self.note(|| Note::Sent { number, from: from.0, to: to.0, arrives: at, packet: packet.clone() });
+            let number = self.last_number;
+            self.note(|| Note::Sent { number, from: from.host, to: to.host, arrives: at, packet: packet.clone() });
         }
-        self.queue.push(Reverse((at, self.next)));
-        self.events.insert(self.next, event);
+        self.queue.push(Reverse((at, self.last_number)));
+        self.events.insert(self.last_number, event);
     }
 
     pub(crate) fn after(&mut self, wait: Duration, event: Event) {
@@ -230,11 +243,11 @@ impl World {
     }
 
     pub(crate) fn ticket(&mut self) -> u64 {
-        self.next += 1;
-        self.next
+        self.last_number += 1;
+        self.last_number
     }
 
-    /// Notes a broken promise. Only the first one counts.
+    /// Notes a broken invariant. Only the first one counts.
     pub(crate) fn demand(&mut self, holds: bool, what: impl FnOnce() -> String) {
         if !holds && self.broken.is_none() {
             self.broken = Some(what());
@@ -242,8 +255,9 @@ impl World {
     }
 
     /// Returns whether this process is still running.
-    pub fn runs(&self, (host, incarnation): (usize, u32)) -> bool {
-        self.hosts[host].incarnation == incarnation && self.hosts[host].process.is_some()
+    pub fn runs(&self, process: ProcessId) -> bool {
+        let host = &self.hosts[process.host];
+        host.incarnation == process.incarnation && host.process.is_some()
     }
 
     fn happen(&mut self, event: Event) {
@@ -253,20 +267,21 @@ impl World {
             Event::Unanswered { at, peer, id } => self.unanswered(at, peer, id),
             Event::Written { host, cut } => self.written(host, cut),
             Event::Read { at, task, input } => {
-                let wanted = self.hosts[at.0].process.is_some() && self.hosts[at.0].tasks == task;
-                if self.runs(at) && wanted {
-                    self.input(at.0, input);
+                let is_same_task = self.runs(at) && self.hosts[at.host].tasks == task;
+                if is_same_task {
+                    self.input(at.host, input);
                 }
             }
             Event::Tick { at } => self.tick(at),
             Event::Act(n) => {
                 if !self.repaired {
-                    let action = self.plan.actions[n].1.clone();
+                    let (_, action) = self.plan.actions[n].clone();
                     self.act(action);
                 }
             }
             Event::PowerOn(host) => {
-                if self.hosts[host].process.is_none() && !self.hosts[host].left && self.hosts[host].present {
+                let takes_part = self.hosts[host].present && !self.hosts[host].left;
+                if takes_part && self.hosts[host].process.is_none() {
                     self.power_on(host);
                 }
             }

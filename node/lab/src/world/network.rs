@@ -36,8 +36,15 @@ impl Network {
     /// Creates a network with this weather and these links, and with nothing cut.
     pub fn new(weather: Weather, links: &BTreeMap<usize, Link>, random: Random) -> Self {
         let queues = || links.iter().map(|(host, link)| (*host, Queue::new(*link))).collect();
-        let (cuts, last_arrival) = (BTreeSet::new(), BTreeMap::new());
-        Self { weather, cuts, random, last_arrival, up: queues(), down: queues(), bytes: 0 }
+        Self {
+            weather,
+            cuts: BTreeSet::new(),
+            random,
+            last_arrival: BTreeMap::new(),
+            up: queues(),
+            down: queues(),
+            bytes: 0,
+        }
     }
 
     /// Returns how many bytes have been sent.
@@ -90,28 +97,36 @@ impl Network {
             hits.hit(Fault::Lost);
             return [None; 2];
         }
-        let queues = self.up.get_mut(&from).into_iter().chain(self.down.get_mut(&to));
-        let passed = queues.fold(now, |at, queue| queue.pass(at, bytes));
+
+        let mut passed = now;
+        if let Some(uplink) = self.up.get_mut(&from) {
+            passed = uplink.pass(passed, bytes);
+        }
+        if let Some(downlink) = self.down.get_mut(&to) {
+            passed = downlink.pass(passed, bytes);
+        }
         if passed - now > Duration::from_secs(1) {
             hits.hit(Fault::SlowLink);
         }
         if passed - now > MAX_QUEUED {
             return [None; 2];
         }
-        let first = passed + self.under_way(hits);
+        let first = passed + self.draw_latency(hits);
         let last = self.last_arrival.entry((from, to)).or_default();
         if first < *last {
             hits.hit(Fault::Reordered);
         }
         *last = first.max(*last);
-        let again = self.random.chance(self.weather.duplication).then(|| {
-            hits.hit(Fault::Duplicated);
-            passed + self.under_way(hits)
-        });
-        [Some(first), again]
+
+        if !self.random.chance(self.weather.duplication) {
+            return [Some(first), None];
+        }
+        hits.hit(Fault::Duplicated);
+        let second = passed + self.draw_latency(hits);
+        [Some(first), Some(second)]
     }
 
-    fn under_way(&mut self, hits: &mut Hits) -> Duration {
+    fn draw_latency(&mut self, hits: &mut Hits) -> Duration {
         if self.random.chance(self.weather.delay) {
             let delay = MAX_DELAY.mul_f64(self.random.share());
             if delay > Duration::from_secs(1) {

@@ -1,10 +1,10 @@
 //! Watching a world step by step, and reaching into it. None of this draws a random number, so watching changes no run.
 
-use std::time::Duration;
+use std::{cmp::Reverse, time::Duration};
 
 use distchat_crdt::{Message, sync::Verdict};
 
-use super::{Event, Packet, World, drive::REQUEST_TIME};
+use super::{Event, Packet, REQUEST_TIME, World};
 
 /// Something that has happened.
 pub enum Note {
@@ -37,7 +37,8 @@ impl World {
 
     /// Returns when the next event is due.
     pub(crate) fn next_at(&self) -> Option<Duration> {
-        self.queue.peek().map(|next| next.0.0)
+        let Reverse((at, _)) = self.queue.peek()?;
+        Some(*at)
     }
 
     /// Loses a packet that is under way.

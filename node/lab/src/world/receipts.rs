@@ -9,7 +9,12 @@ impl World {
     pub(crate) fn watch_receipts(&mut self, host: usize) {
         let here: Vec<Key> = self.hosts[host].disk.durable.bodies.keys().copied().collect();
         let wanted = self.random.below(4);
-        let of = (0..wanted).filter_map(|_| self.random.pick(&here).copied()).collect();
+        let mut of = Vec::new();
+        for _ in 0..wanted {
+            if let Some(key) = self.random.pick(&here) {
+                of.push(*key);
+            }
+        }
         self.input(host, Input::WatchReceipts { of });
     }
 
@@ -20,23 +25,22 @@ impl World {
         let Some(process) = &mut self.hosts[host].process else { return };
         let Some(replica) = &process.replica else { return };
         let before = std::mem::replace(&mut process.delivered, replica.delivered());
-        if before || !process.delivered || !nobody_lies {
+        let is_newly_delivered = process.delivered && !before;
+        if !is_newly_delivered || !nobody_lies {
             return;
         }
         // The disk that confirmed it may be gone.
-        let disks_last = self.hits.of(Fault::Restored) + self.hits.of(Fault::Left) == 0;
+        let is_a_disk_gone = self.hits.of(Fault::Restored) + self.hits.of(Fault::Left) > 0;
         let said = process.said.clone();
-        let arrived = self
-            .hosts
-            .iter()
-            .any(|other| other.number != host && said.iter().all(|key| other.disk.durable.bodies.contains_key(key)));
-        self.demand(arrived || !disks_last, || format!("h{host} has a receipt for what is on no other disk"));
+        let arrived =
+            self.hosts.iter().any(|other| other.number != host && said.iter().all(|key| other.has_on_disk(key)));
+        self.demand(arrived || is_a_disk_gone, || format!("h{host} has a receipt for what is on no other disk"));
     }
 
     /// Checks a receipt from an author: everything said up to `through` must be on the disk of one of this author's
     /// nodes.
     pub(crate) fn check_receipt(&mut self, host: usize, author: AuthorId, through: Key) {
-        if !self.receipts_last() {
+        if !self.receipts_are_reliable() {
             return;
         }
         let Some(process) = &self.hosts[host].process else { return };
@@ -46,39 +50,39 @@ impl World {
         let said: Vec<Key> = process.said.iter().take(last + 1).copied().collect();
         let held = self.holds(host, author, &said);
         self.demand(held, || format!("h{host} has a receipt of {} for what is not on their disk", author.short()));
-        let known =
-            self.hosts[host].process.as_ref().and_then(|process| process.replica.as_ref()).is_some_and(|replica| {
-                said.iter()
-                    .all(|key| replica.holders(*key).is_some_and(|mut holders| holders.any(|holder| holder == author)))
-            });
+        let known = self.knows_holder(host, author, &said);
         self.demand(known, || format!("h{host} does not know of the receipt that {} gave", author.short()));
     }
 
     /// Checks the same for messages that were asked about by key.
     pub(crate) fn check_holds(&mut self, host: usize, author: AuthorId, keys: &[Key]) {
-        if !self.receipts_last() {
+        if !self.receipts_are_reliable() {
             return;
         }
         let held = self.holds(host, author, keys);
         self.demand(held, || format!("h{host} was told that {} has what is not on their disk", author.short()));
-        let replica = self.hosts[host].process.as_ref().and_then(|process| process.replica.as_ref());
-        let known = replica.is_some_and(|replica| {
-            keys.iter().all(|key| replica.holders(*key).is_some_and(|mut holders| holders.any(|one| one == author)))
-        });
+        let known = self.knows_holder(host, author, keys);
         self.demand(known, || format!("h{host} does not know what {} said to have", author.short()));
     }
 
+    /// Returns whether a host's replica lists this author as a holder of all these messages.
+    fn knows_holder(&self, host: usize, author: AuthorId, keys: &[Key]) -> bool {
+        let Some(replica) = self.hosts[host].replica() else { return false };
+        keys.iter().all(|key| {
+            let Some(mut holders) = replica.holders(*key) else { return false };
+            holders.any(|holder| holder == author)
+        })
+    }
+
     /// Returns whether nobody lies about what they have, and no disk was lost.
-    fn receipts_last(&self) -> bool {
+    fn receipts_are_reliable(&self) -> bool {
         self.plan.correct() == self.hosts.len() && self.hits.of(Fault::Restored) + self.hits.of(Fault::Left) == 0
     }
 
     /// Returns whether another host of this author has all these messages on disk.
     fn holds(&self, host: usize, author: AuthorId, keys: &[Key]) -> bool {
         self.hosts.iter().any(|other| {
-            other.number != host
-                && other.author.author() == author
-                && keys.iter().all(|key| other.disk.durable.bodies.contains_key(key))
+            other.number != host && other.author.author() == author && keys.iter().all(|key| other.has_on_disk(key))
         })
     }
 }

@@ -35,7 +35,8 @@ impl Server {
     /// A given port is used or fails. If the default is taken, any other will do.
     pub async fn bind(port: Option<u16>) -> Result<Self, Problem> {
         blocking(|| Ok(LazyLock::force(&LAB_ASSETS))).await?;
-        let (wanted, bind) = (port.unwrap_or(DEFAULT_PORT), |port| Listener::bind((Ipv4Addr::LOCALHOST, port).into()));
+        let wanted = port.unwrap_or(DEFAULT_PORT);
+        let bind = |port: u16| Listener::bind((Ipv4Addr::LOCALHOST, port).into());
         let failed =
             |error| Problem::new("listen", format!("cannot listen on port {wanted}: {error}; --port sets another"));
         match bind(wanted) {
@@ -68,8 +69,8 @@ impl Server {
 async fn run(State(turns): State<Arc<Semaphore>>, body: Body) -> Result<Response, Problem> {
     let refused = |why: String| Problem::new("bad-run", why);
     let body = to_bytes(body, script::MAX_BYTES).await.map_err(|_| refused(script::too_long()))?;
-    let text = str::from_utf8(&body).map_err(|_| "a run is text in UTF-8".to_owned());
-    let script = text.and_then(Script::parse).map_err(refused)?;
+    let text = str::from_utf8(&body).map_err(|_| refused("a run is text in UTF-8".to_owned()))?;
+    let script = Script::parse(text).map_err(refused)?;
     let turn = turns.acquire_owned().await;
     blocking(move || {
         // The work keeps its turn even if the browser goes away.
