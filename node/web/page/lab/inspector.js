@@ -1,7 +1,7 @@
 // Explains the chosen node, packet or message, and offers what can be done to it.
 
 import { button, byId, h, update } from "../dom.js";
-import { seconds } from "./player.js";
+import { haveSameRoute, seconds } from "./player.js";
 import { KINDS } from "./stage.js";
 
 /** @import { Player } from "./player.js" */
@@ -23,7 +23,7 @@ export function drawInspector(player, scene) {
   const hadFocus = element.contains(document.activeElement);
   const host = scene.nodes.find(({ name }) => name === node);
   if (packet) {
-    const nth = scene.packets.filter(({ from, to }) => from === packet.from && to === packet.to).indexOf(packet);
+    const nth = scene.packets.filter((other) => haveSameRoute(other, packet)).indexOf(packet);
     update(element, [packet, nth], () => ofPacket(player, packet, nth));
   } else if (post) {
     update(element, post, () => ofPost(post));
@@ -32,16 +32,20 @@ export function drawInspector(player, scene) {
     refreshNode(player, host, scene);
   } else {
     const help = "Choose a node to post or to break it, a packet to read or drop it, or a link to cut it.";
-    update(element, null, () => [h("h2", {}, "Your turn"), h("p", {}, help)]);
+    update(element, null, () => [
+      h("h2", {}, "Your turn"),
+      h("p", {}, help),
+      h("p", {}, "Space plays and pauses. The keys ← and → step."),
+    ]);
   }
   if (hadFocus && !element.contains(document.activeElement)) element.focus();
 }
 
 /** @type {(player: Player, packet: Packet, nth: number) => Node[]} */
 const ofPacket = (player, { kind, from, to, says, bytes, sent, arrives, ends }, nth) => [
-  h("h2", {}, `${KINDS[kind][1]} from ${from} to ${to}`),
+  h("h2", {}, `${KINDS[kind].name} from ${from} to ${to}`),
   h("p", { class: "aside" }, says),
-  h("p", {}, KINDS[kind][2]),
+  h("p", {}, KINDS[kind].purpose),
   h("small", {}, `${bytes} bytes. Sent at ${seconds(sent)}, ${ends < arrives ? "lost" : "due"} at ${seconds(ends)}.`),
   button("Drop this packet", () => player.act(`drop ${from} ${to} ${nth}`), { disabled: nth < 0 }),
 ];
@@ -60,12 +64,20 @@ function ofNode(player, { name }, { nodes }) {
   const form = (action, label, ...fields) =>
     h(
       "form",
-      { class: "row", submit: (event) => (event.preventDefault(), action()) },
+      {
+        class: "row",
+        submit: (event) => {
+          event.preventDefault();
+          action();
+        },
+      },
       ...fields,
       h("button", {}, label),
     );
   const text = h("input", { "aria-label": "Message", placeholder: "Message", maxlength: 80, required: true });
-  const authors = nodes.map((it) => h("option", { value: it.name, selected: it.name === name }, `as ${it.name}`));
+  const authors = nodes.map((node) =>
+    h("option", { value: node.name, selected: node.name === name }, `as ${node.name}`),
+  );
   const author = h("select", { "aria-label": "Author; another name is a forgery" }, ...authors);
   const clock = h("input", {
     type: "number",
@@ -77,7 +89,8 @@ function ofNode(player, { name }, { nodes }) {
     const typed = text.value;
     text.value = "";
     const verb = author.value === name ? "post" : `forge ${name}`;
-    if (!(await player.act(`${verb} ${author.value} ${typed}`))) text.value ||= typed;
+    const isPosted = await player.act(`${verb} ${author.value} ${typed}`);
+    if (!isPosted) text.value ||= typed;
   };
   return [
     h("h2", {}, name),
@@ -93,7 +106,8 @@ function refreshNode(player, { name, state, posts, earlier }, { nodes, condition
   const place = player.run.design === "crdt" ? "on disk" : "in memory";
   const summary = `${STATES[state]} Messages ${place}: ${(earlier + posts.length).toLocaleString("en")}.`;
   update(byId("state"), summary, () => [new Text(summary)]);
-  const [isOff, isCut] = [state === "off", cuts.some((cut) => cut.startsWith(name))];
+  const isOff = state === "off";
+  const isCut = cuts.some((cut) => cut.startsWith(name));
   /** @param {Host} other */
   const link = (other) => {
     const isUp = !cuts.includes(`${name} ${other.name}`);

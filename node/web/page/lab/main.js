@@ -11,7 +11,7 @@ import { drawStage } from "./stage.js";
 
 /** More than the longest run takes with every byte escaped. */
 const MAX_LINK = 25_000;
-const DESIGNS = { crdt: "This design", original: "Original design" };
+const DESIGNS = { crdt: "CRDT design", original: "Original design" };
 const MODELS = {
   crdt: "The nodes run the chat's real replica and restart policy. Signatures and gossip are models, as are the network and the disks.",
   original:
@@ -34,7 +34,7 @@ async function goTo(player, lesson) {
   if (byId("problem").textContent) field("lessons").value = player.run.lesson;
 }
 
-/** @type {(player: Player, script: () => string) => unknown} */
+/** @type {(player: Player, script: () => string | Promise<string>) => unknown} */
 function begin(player, script) {
   player.isPaused = startsPaused();
   return player.load(script, 0);
@@ -64,7 +64,7 @@ function drawLesson(player, lessons) {
   });
   /** @param {Design} other */
   const choice = (other) => {
-    const choose = () => begin(player, () => scriptOf({ ...player.run, design: other }));
+    const choose = () => begin(player, () => player.switchedScript(other));
     return button(DESIGNS[other], choose, {
       class: other === design && "primary",
       "aria-pressed": String(other === design),
@@ -75,7 +75,8 @@ function drawLesson(player, lessons) {
 
 /** @param {Player} player */
 function drawTime({ time, film, isPaused, moments, moment }) {
-  const label = time >= film.end ? "Replay" : isPaused ? "Play" : "Pause";
+  let label = isPaused ? "Play" : "Pause";
+  if (time >= film.end) label = "Replay";
   update(byId("play"), label, () => [new Text(label)]);
   byId("time").textContent = seconds(time);
   Object.assign(field("timeline"), { max: moments.length - 1, value: moment });
@@ -104,24 +105,66 @@ function listen(player) {
   const sharing = /** @type {HTMLDialogElement} */ (byId("sharing"));
   const clicks = {
     rewind: () => player.pause(0),
-    back: () => player.pause(player.moments.findLast((at) => at < player.time)),
+    back: () => player.stepBack(),
     play: () => player.toggle(),
-    step: () => player.pause(player.moments[player.moment + 1]),
+    step: () => player.stepForward(),
     theme: switchTheme,
     share: () => {
       player.pause();
       sharing.showModal();
-      Object.assign(field("link"), { value: player.link }).select();
+      field("link").value = player.link;
+      field("link").select();
     },
     copy: () => navigator.clipboard.writeText(field("link").value).then(() => toast("Copied.")),
-    open: () => (sharing.close(), open(player, field("link").value)),
+    open: () => {
+      sharing.close();
+      return open(player, field("link").value);
+    },
     close: () => sharing.close(),
   };
   for (const [id, action] of Object.entries(clicks)) byId(id).addEventListener("click", () => attempt(action));
   byId("timeline").addEventListener("input", () => player.pause(player.moments[field("timeline").valueAsNumber]));
   byId("speed").addEventListener("change", () => (player.speed = Number(field("speed").value)));
-  window.addEventListener("hashchange", () => location.hash && open(player, location.href));
+  window.addEventListener("hashchange", () => {
+    if (location.hash) open(player, location.href);
+  });
   window.addEventListener("resize", player.draw);
+}
+
+/** Space plays and pauses, and the left and right arrows step. @param {Player} player */
+function listenToKeys(player) {
+  /** @type {Record<string, () => void>} */
+  const shortcuts = {
+    " ": () => player.toggle(),
+    ArrowLeft: () => player.stepBack(),
+    ArrowRight: () => player.stepForward(),
+  };
+  // A control that was reached with Tab keeps its own keys. One that has the focus only because of a click does not.
+  let usesPointer = false;
+  window.addEventListener("pointerdown", () => {
+    usesPointer = true;
+  });
+
+  /** @param {KeyboardEvent} event */
+  const isShortcut = (event) => {
+    const { key, target } = event;
+    const hasModifier = event.altKey || event.ctrlKey || event.metaKey || event.shiftKey;
+    if (!(key in shortcuts) || hasModifier || !(target instanceof Element)) return false;
+    if (target.closest("dialog[open], form")) return false;
+    const controlNeedsKey = target.matches(key === " " ? "button, select" : "select");
+    return usesPointer || !controlNeedsKey;
+  };
+  window.addEventListener("keydown", (event) => {
+    if (event.key === "Tab") usesPointer = false;
+    if (!isShortcut(event)) return;
+    event.preventDefault();
+    const isHeldSpace = event.repeat && event.key === " ";
+    if (!isHeldSpace) shortcuts[event.key]?.();
+  });
+  // A browser presses the focused button when Space is released.
+  window.addEventListener("keyup", (event) => {
+    if (isShortcut(event)) event.preventDefault();
+  });
 }
 
 applyTheme();
@@ -140,6 +183,7 @@ attempt(async () => {
     if (lesson) void goTo(player, lesson);
   });
   listen(player);
+  listenToKeys(player);
   if (location.hash) open(player, location.href);
   else if (startsPaused()) player.pause();
   else player.toggle();

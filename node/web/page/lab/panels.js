@@ -2,18 +2,18 @@
 
 import { button, byId, h, update } from "../dom.js";
 import { seconds } from "./player.js";
-import { hueOf } from "./stage.js";
+import { badges, hueOf } from "./stage.js";
 
 /** @import { Player } from "./player.js" */
-/** @import { Host, Post, Scene } from "./types.js" */
+/** @import { Host, Scene } from "./types.js" */
 /** @typedef {(player: Player, scene: Scene) => void} Panel */
 
 const AGREEMENTS = {
-  agreed: ["good", "The replicas agree"],
-  "in-flight": ["open", "Not equal yet: still in flight"],
-  partitioned: ["open", "They differ across cut links"],
-  diverged: ["bad", "Diverged: waiting will not help"],
-  "nobody-runs": ["open", "No node has power"],
+  agreed: { tone: "good", text: "The replicas agree" },
+  "in-flight": { tone: "open", text: "Not equal yet: still in flight" },
+  partitioned: { tone: "open", text: "They differ across cut links" },
+  diverged: { tone: "bad", text: "Diverged: waiting will not help" },
+  "nobody-runs": { tone: "open", text: "No node has power" },
 };
 
 /** @type {Panel} */
@@ -21,12 +21,16 @@ function checker(_, { verdict }) {
   const { agreement, lost, forged, misordered, violations } = verdict;
   const findings = [
     AGREEMENTS[agreement],
-    lost ? ["bad", `Acknowledged messages lost: ${lost}`] : ["good", "Nothing acknowledged is lost"],
-    forged && ["bad", `Forgeries accepted: ${forged}`],
-    misordered && ["bad", `Messages before their cause: ${misordered}`],
-    violations && ["bad", `Invariants broken: ${violations}`],
+    lost
+      ? { tone: "bad", text: `Acknowledged messages lost: ${lost}` }
+      : { tone: "good", text: "Nothing acknowledged is lost" },
+    forged && { tone: "bad", text: `Forgeries accepted: ${forged}` },
+    misordered && { tone: "bad", text: `Messages before their cause: ${misordered}` },
+    violations && { tone: "bad", text: `Invariants broken: ${violations}` },
   ];
-  update(byId("checker"), verdict, () => findings.flatMap((it) => (it ? h("b", { class: it[0] }, it[1]) : [])));
+  update(byId("checker"), verdict, () =>
+    findings.flatMap((finding) => (finding ? h("b", { class: finding.tone }, finding.text) : [])),
+  );
 }
 
 /** @type {Panel} */
@@ -37,12 +41,15 @@ function transcripts(player, { nodes }) {
     element.style.setProperty("--hue", hueOf(nodes.findIndex((node) => node.name === name)));
     return element;
   };
-  /** @param {Post} post */
-  const line = (post) => {
+  /** @param {number} index */
+  const line = (index) => {
+    const post = player.film.posts[index];
+    if (!post) return null;
     const author = nick(post.author);
     const label = h(
       "span",
       {},
+      badges([index]),
       author,
       " ",
       h("bdi", {}, post.text),
@@ -64,7 +71,7 @@ function transcripts(player, { nodes }) {
     const firstAlike = nodes.findIndex((other) => other.fingerprint === fingerprint);
     if (state === "running") print.style.background = `oklch(70% 0.15 ${hueOf(firstAlike)} / 30%)`;
     const older = earlier > 0 && h("li", { class: "dim" }, `${earlier.toLocaleString("en")} old messages`);
-    const lines = posts.flatMap((post) => player.film.posts[post] ?? []).map(line);
+    const lines = posts.map(line);
     const head = h("div", { class: "row" }, h("h2", {}, nick(name)), print);
     return h("article", { class: state }, head, h("div", { class: "lines" }, h("ul", {}, older, ...lines)));
   };
@@ -99,7 +106,13 @@ function cost({ film: { packets, full_copy: full }, time, run }) {
       h("meter", { value, max: Math.max(sent, full ?? 0) }),
     );
   const copy = run.design === "crdt" ? "A full copy" : "A full copy, texts only";
-  const descent = [...new Map(packets.flatMap(({ branch, sent }) => (branch?.[1] && sent <= time ? [branch] : [])))];
+  /** @type {Map<string, number>} How many messages lie under each branch that was visited. */
+  const descent = new Map();
+  for (const packet of packets) {
+    if (!packet.branch || packet.sent > time) continue;
+    const [digits, count] = packet.branch;
+    if (count > 0) descent.set(digits, count);
+  }
   /** @param {[string, number]} branch */
   const level = ([digits, count]) =>
     h("li", {}, "↳ ", h("code", {}, digits), ` holds ${count.toLocaleString("en")} messages`);
@@ -108,7 +121,7 @@ function cost({ film: { packets, full_copy: full }, time, run }) {
       ? [
           bar("All packets so far", sent),
           bar(copy, full),
-          h("ul", { "aria-label": "The descent" }, ...descent.map(level)),
+          h("ul", { "aria-label": "The descent" }, ...[...descent].map(level)),
         ]
       : [],
   );
@@ -125,14 +138,15 @@ function events(player) {
     action: run.actions[n] ?? "",
   }));
   const rows = [...actions, ...results].sort((a, b) => a.place - b.place);
-  const [list, current] = [byId("events"), rows.findLastIndex(({ at }) => at <= time)];
+  const list = byId("events");
+  const current = rows.findLastIndex(({ at }) => at <= time);
   update(list, [rows, current], () => {
     const items = rows.map(({ at, text, action }) => {
       // The second half of a double click would hit the row that has moved up.
-      const remove = (/** @type {Event} */ event) =>
-        event instanceof MouseEvent &&
-        event.detail < 2 &&
-        player.edit((all) => all.filter((_, n) => n !== all.lastIndexOf(action)));
+      const remove = (/** @type {Event} */ event) => {
+        const isFirstClick = event instanceof MouseEvent && event.detail < 2;
+        if (isFirstClick) void player.edit((all) => all.filter((_, n) => n !== all.lastIndexOf(action)));
+      };
       return h(
         "li",
         { class: at > time ? "dim" : action && "done" },

@@ -2,13 +2,18 @@
 
 import { byId, messageOf } from "../dom.js";
 
-/** @import { Changes, Conditions, Film, Run, Scene, Selection, Verdict } from "./types.js" */
+/** @import { Changes, Conditions, Design, Film, Packet, Run, Scene, Selection, Verdict } from "./types.js" */
 
 /** How much slower than life packets move. */
 const SLOW_MOTION = 14;
 /** The longest wait, in real milliseconds, while nothing moves. */
 const LULL = 500;
-export const isWide = matchMedia("(min-width: 1000px)");
+/** How much faster packets move while nodes only compare fingerprints. */
+const ROUTINE_SPEEDUP = 4;
+/** The most real milliseconds that one frame counts for, so that a tab that was hidden goes on where it was. */
+const MAX_FRAME = 200;
+/** Matches the layouts of lab.css in which the network is always in sight. */
+export const isWide = matchMedia("(min-width: 1000px), (min-width: 600px) and (orientation: landscape)");
 export const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
 
 /** @type {<T>(changes: Changes<T>, time: number) => T | undefined} */
@@ -39,6 +44,68 @@ function momentsOf({ actions, log, nodes, verdicts, packets, end }) {
   return [...new Set([...changes, ...flights, end])].filter((at) => at <= end).sort((a, b) => a - b);
 }
 
+/** Adds an action after all others of its time or earlier. @type {(actions: string[], action: string) => string[]} */
+const withAction = (actions, action) => [...actions, action].sort((a, b) => parseInt(a) - parseInt(b));
+
+/** @type {(packet: Packet, time: number) => boolean} */
+const isUnderWay = ({ sent, ends }, time) => sent <= time && time < ends;
+
+/** @type {(a: Packet, b: Packet) => boolean} */
+export const haveSameRoute = (a, b) => a.from === b.from && a.to === b.to;
+
+/**
+ * Finds the packet of the other design's film that does the job of a dropped one. It brings the same message to the
+ * same node, from the same sender if possible. Failing that, it takes the same route.
+ * @type {(dropped: Packet, film: Film, postsBefore: Film["posts"]) => Packet | undefined}
+ */
+function counterpartOf(dropped, film, postsBefore) {
+  /** @param {Packet} packet */
+  const distance = (packet) => Math.abs(packet.sent - dropped.sent);
+  const arriving = film.packets.filter(({ to, ends, arrives }) => to === dropped.to && ends === arrives);
+  arriving.sort((a, b) => distance(a) - distance(b));
+
+  // Indices may differ between the films, because a post can be impossible in one design.
+  const texts = dropped.posts.map((post) => postsBefore[post]?.text);
+  const withSameMessage = arriving.filter(({ posts }) => posts.some((post) => texts.includes(film.posts[post]?.text)));
+  /** @param {Packet} packet */
+  const hasSameSender = (packet) => packet.from === dropped.from;
+  return withSameMessage.find(hasSameSender) ?? withSameMessage[0] ?? arriving.find(hasSameSender);
+}
+
+/** Returns the action that drops a packet halfway. @type {(packet: Packet, film: Film) => string} */
+function dropAction(packet, film) {
+  const time = Math.floor((packet.sent + packet.arrives) / 2);
+  const onRoute = film.packets.filter((other) => haveSameRoute(other, packet) && isUnderWay(other, time));
+  return `${time} drop ${packet.from} ${packet.to} ${onRoute.indexOf(packet)}`;
+}
+
+/**
+ * Returns a run with the same faults in another design. The designs send their packets at different times, so each
+ * `drop` action is aimed anew. One whose packet has no counterpart stays as it is.
+ * @type {(run: Run, film: Film, design: Design) => Promise<Run>}
+ */
+async function translate(run, film, design) {
+  let pending = film.packets.filter((packet) => packet.dropped_by !== null);
+  /** @type {(action: string, index: number) => boolean} */
+  const isPending = (_, index) => pending.some((packet) => packet.dropped_by === index);
+  let actions = run.actions.filter((action, index) => !isPending(action, index));
+
+  // A drop changes the packets after it, so each round places only the earliest drop.
+  while (pending.length > 0) {
+    const { film: otherFilm } = await replay(scriptOf({ ...run, design, actions }));
+    const candidates = pending.flatMap((dropped) => {
+      const counterpart = counterpartOf(dropped, otherFilm, film.posts);
+      return counterpart ? [{ dropped, action: dropAction(counterpart, otherFilm) }] : [];
+    });
+    const [earliest] = candidates.sort((a, b) => parseInt(a.action) - parseInt(b.action));
+    if (!earliest) break;
+    actions = withAction(actions, earliest.action);
+    pending = pending.filter((packet) => packet !== earliest.dropped);
+  }
+  for (const action of run.actions.filter(isPending)) actions = withAction(actions, action);
+  return { ...run, design, actions };
+}
+
 export class Player {
   time = 0;
   speed = 1;
@@ -48,6 +115,8 @@ export class Player {
   selection = {};
   /** @type {Map<string, Run>} What the learner has last made of each lesson. */
   latest = new Map();
+  /** The scripts on both sides of the last switch of the design. */
+  #lastSwitch = { from: "", to: "" };
   #frame = 0;
   #loading = Promise.resolve(true);
 
@@ -64,7 +133,7 @@ export class Player {
     const { film, time } = this;
     return {
       nodes: film.nodes.flatMap((changes) => valueAt(changes, time) ?? []),
-      packets: film.packets.filter(({ sent, ends }) => sent <= time && time < ends),
+      packets: film.packets.filter((packet) => isUnderWay(packet, time)),
       conditions: /** @type {Conditions} */ (valueAt(film.conditions, time)),
       verdict: /** @type {Verdict} */ (valueAt(film.verdicts, time)),
     };
@@ -80,25 +149,14 @@ export class Player {
 
   /**
    * Replaces the run, after all earlier changes. Returns false, and says why, if it is refused.
-   * @param {() => string} script @param {number} time @param {string} refusal
+   * @param {() => string | Promise<string>} script @param {number} time @param {string} refusal
    */
   load(script, time, refusal = "That cannot be done") {
-    return (this.#loading = this.#loading.then(async () => {
+    this.#loading = this.#loading.then(async () => {
       cancelAnimationFrame(this.#frame);
       try {
-        const { link } = this;
-        const before = scriptOf(this.run);
-        Object.assign(this, await replay(script()));
-        this.moments = momentsOf(this.film);
-        this.time = Math.min(time, this.film.end);
-        this.selection = { node: this.selection.node };
-        // The browser's Back button undoes a change. A run that came by the address bar has its entry already.
-        const shown = new URLSearchParams(location.hash.slice(1)).get("run") ?? before;
-        if (shown === before && scriptOf(this.run) !== before) {
-          history.replaceState(null, "", link);
-          history.pushState(null, "", this.link);
-        } else history.replaceState(null, "", this.link);
-        this.latest.set(this.run.lesson, this.run);
+        const { run, film } = await replay(await script());
+        this.#show(run, film, time);
         byId("problem").textContent = "";
         return true;
       } catch (error) {
@@ -107,7 +165,40 @@ export class Player {
       } finally {
         this.#animate();
       }
-    }));
+    });
+    return this.#loading;
+  }
+
+  /** @param {Run} run @param {Film} film @param {number} time */
+  #show(run, film, time) {
+    const linkBefore = this.link;
+    const scriptBefore = scriptOf(this.run);
+    this.run = run;
+    this.film = film;
+    this.moments = momentsOf(film);
+    this.time = Math.min(time, film.end);
+    this.selection = { node: this.selection.node };
+    this.latest.set(run.lesson, run);
+
+    // The browser's Back button undoes a change. A run that came by the address bar has its entry already.
+    const scriptInAddress = new URLSearchParams(location.hash.slice(1)).get("run") ?? scriptBefore;
+    const needsEntry = scriptInAddress === scriptBefore && scriptOf(run) !== scriptBefore;
+    if (needsEntry) {
+      history.replaceState(null, "", linkBefore);
+      history.pushState(null, "", this.link);
+    } else {
+      history.replaceState(null, "", this.link);
+    }
+  }
+
+  /** Returns the run's script for a design. Switching straight back restores the run exactly. @param {Design} design */
+  async switchedScript(design) {
+    const from = scriptOf(this.run);
+    if (design === this.run.design) return from;
+    if (from === this.#lastSwitch.to) return this.#lastSwitch.from;
+    const to = scriptOf(await translate(this.run, this.film, design));
+    this.#lastSwitch = { from, to };
+    return to;
   }
 
   /** @param {(actions: string[]) => string[]} change */
@@ -118,7 +209,7 @@ export class Player {
   /** Adds an action now. Later ones stay. @param {string} action */
   act(action) {
     const line = `${Math.floor(this.time)} ${action}`;
-    return this.edit((actions) => [...actions, line].sort((a, b) => parseInt(a) - parseInt(b)));
+    return this.edit((actions) => withAction(actions, line));
   }
 
   /** @param {Selection} selection */
@@ -136,6 +227,14 @@ export class Player {
     this.#animate();
   }
 
+  stepBack() {
+    this.pause(this.moments.findLast((at) => at < this.time));
+  }
+
+  stepForward() {
+    this.pause(this.moments[this.moment + 1]);
+  }
+
   toggle() {
     const hasEnded = this.time >= this.film.end;
     this.isPaused = !this.isPaused && !hasEnded;
@@ -148,19 +247,24 @@ export class Player {
     this.draw();
     if (this.isPaused || this.time >= this.film.end) return;
     this.#frame = requestAnimationFrame((now) => {
-      // A tab that was hidden goes on where it was.
-      this.#advance(Math.max(0, Math.min(now - before, 200)) * this.speed);
+      this.#advance(Math.max(0, Math.min(now - before, MAX_FRAME)) * this.speed);
       this.#animate(now);
     });
+  }
+
+  /** Returns the simulated time that passes in a real millisecond. @param {number} gap From this moment to the next. */
+  #rate(gap) {
+    const { packets, verdict } = this.scene;
+    if (packets.length === 0) return Math.max(gap / LULL, 1 / SLOW_MOTION);
+    const isRoutine = verdict.agreement !== "in-flight" && packets.every(({ kind }) => kind === "hello");
+    return (isRoutine ? ROUTINE_SPEEDUP : 1) / SLOW_MOTION;
   }
 
   /** @param {number} elapsed Real milliseconds. */
   #advance(elapsed) {
     while (elapsed > 0 && this.time < this.film.end) {
       const [last = 0, next = this.film.end] = this.moments.slice(this.moment, this.moment + 2);
-      const { packets, verdict } = this.scene;
-      const isRoutine = verdict.agreement !== "in-flight" && packets.every(({ kind }) => kind === "hello");
-      const rate = packets.length ? (isRoutine ? 4 : 1) / SLOW_MOTION : Math.max((next - last) / LULL, 1 / SLOW_MOTION);
+      const rate = this.#rate(next - last);
       const needed = (next - this.time) / rate;
       this.time = elapsed < needed ? this.time + elapsed * rate : next;
       elapsed -= needed;

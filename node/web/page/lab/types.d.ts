@@ -9,10 +9,17 @@ export type Changes<T> = [number, T][];
 export type Kind = "gossip" | "handshake" | "hello" | "tree" | "transfer" | "cast" | "copy";
 type Times = Record<"sent" | "arrives" | "ends", number>;
 type Content = { kind: Kind; says: string; bytes: number; branch: [string, number] | null };
-export type Packet = Times & Content & { from: string; to: string };
+export type Packet = Times & Content & {
+  from: string;
+  to: string;
+  /** The messages that the packet carries, as indices into `Film.posts`. */
+  posts: number[];
+  /** The index of the `drop` action that hit the packet. */
+  dropped_by: number | null;
+};
 export type Post = { author: string; text: string; forged: boolean; acknowledged: number | null; facts: string[] };
-type State = "running" | "writing" | "copying" | "crashed" | "failed" | "off";
-export type Host = { name: string; state: State; fingerprint: string | null; earlier: number; posts: number[] };
+type NodeState = "running" | "writing" | "copying" | "crashed" | "failed" | "off";
+export type Host = { name: string; state: NodeState; fingerprint: string | null; earlier: number; posts: number[] };
 export type Conditions = { cuts: string[]; clocks: number[]; gossip: boolean; "anti-entropy": boolean };
 type Agreement = "agreed" | "in-flight" | "partitioned" | "diverged" | "nobody-runs";
 export type Verdict = { agreement: Agreement } & Record<"lost" | "forged" | "misordered" | "violations", number>;
