@@ -25,7 +25,7 @@ use libp2p::{
 use tokio::task::JoinSet;
 
 use crate::{
-    connection::{Known, hold},
+    connection::{Responder, hold},
     identity::identify,
 };
 
@@ -60,21 +60,21 @@ impl Awaiting {
     }
 
     /// Accepts every connection, as a program with this name and these protocols, and counts them.
-    pub async fn take(mut self, agent: &str, protocols: &[String], came: &AtomicUsize) {
+    pub async fn take(mut self, agent: &str, protocols: &[String], accepted: &AtomicUsize) {
         let mut taken = JoinSet::new();
         loop {
             let TransportEvent::Incoming { upgrade, .. } = self.transport.select_next_some().await else { continue };
             // This delays other connections, which does not matter between hosts that do nothing else.
             let Ok((peer, muxer)) = upgrade.await else { continue };
-            came.fetch_add(1, Ordering::Relaxed);
-            let known = Known {
+            accepted.fetch_add(1, Ordering::Relaxed);
+            let responder = Responder {
                 identity: Some(identify(&self.key, agent, protocols)),
                 me: Peer::new(&self.key.to_peer_id().to_bytes()),
                 node: Peer::new(&peer.to_bytes()),
                 answers: None,
                 heard: Arc::default(),
             };
-            taken.spawn(hold(muxer, known));
+            taken.spawn(hold(muxer, responder));
             while taken.try_join_next().is_some() {}
         }
     }

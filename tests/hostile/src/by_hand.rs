@@ -31,7 +31,7 @@ use libp2p::{
 };
 
 use crate::{
-    connection::{MULTISTREAM, a_node, line},
+    connection::{MULTISTREAM, default_identity, line},
     dialler::Dialler,
     identity::identify,
     member::{entering, framed},
@@ -78,9 +78,8 @@ impl ByHand {
         let how = DialOpts { role: Endpoint::Dialer, port_use: PortUse::New };
         let (peer, mut whole) = transport.dial(address, how).map_err(io::Error::other)?.await?;
         let io = poll_fn(|cx| Pin::new(&mut whole).poll_outbound(cx)).await?;
-        let (open, asked) = (BTreeMap::new(), BTreeMap::new());
         let node = Peer::new(&peer.to_bytes());
-        Ok(Self { io, key: keypair.public(), node, last: 0, open, asked, ping: None })
+        Ok(Self { io, key: keypair.public(), node, last: 0, open: BTreeMap::new(), asked: BTreeMap::new(), ping: None })
     }
 
     /// Opens a stream that speaks a protocol, and sends `body` on it. Ends its direction at once if `ends` is true.
@@ -93,7 +92,8 @@ impl ByHand {
         self.last = if self.last == 0 { 1 } else { self.last + 2 };
         self.open.insert(self.last, WINDOW);
         let said = [line(MULTISTREAM), line(protocol), body.to_vec()].concat();
-        self.data(self.last, SYN | if ends { FIN } else { 0 }, &said).await?;
+        let flags = if ends { SYN | FIN } else { SYN };
+        self.data(self.last, flags, &said).await?;
         Ok(self.last)
     }
 
@@ -148,8 +148,12 @@ impl ByHand {
         let mut header = [0; 12];
         self.io.read_exact(&mut header).await?;
         let number = |at: usize| u32::from_be_bytes([header[at], header[at + 1], header[at + 2], header[at + 3]]);
-        let (kind, stream, length) = (header[1], number(4), number(8));
-        let mut body = vec![0; if kind == DATA { length as usize } else { 0 }];
+        let kind = header[1];
+        let stream = number(4);
+        let length = number(8);
+        // In other frames, the length field is a window's increment or a ping's id.
+        let body_length = if kind == DATA { length as usize } else { 0 };
+        let mut body = vec![0; body_length];
         self.io.read_exact(&mut body).await?;
         match kind {
             DATA if stream % 2 == 1 => return Ok(Some((stream, body))),
@@ -169,17 +173,16 @@ impl ByHand {
         let Some(rest) = so_far.strip_prefix(&greeting[..]) else { return Ok(()) };
         let Some(end) = rest.iter().position(|byte| *byte == b'\n') else { return Ok(()) };
         let agreed = [&greeting, &rest[..=end]].concat();
-        let identity = rest[..end].ends_with(b"/ipfs/id/1.0.0").then(|| {
-            let (agent, protocols) = a_node();
-            identify(&self.key, &agent, &protocols)
-        });
+        let is_identify = rest[..end].ends_with(b"/ipfs/id/1.0.0");
         // What comes after that is ignored.
         *so_far = vec![0];
         self.data(stream, ACK, &agreed).await?;
-        match identity {
-            Some(identity) => self.data(stream, FIN, &identity).await,
-            None => Ok(()),
+        if is_identify {
+            let (agent, protocols) = default_identity();
+            let identity = identify(&self.key, &agent, &protocols);
+            self.data(stream, FIN, &identity).await?;
         }
+        Ok(())
     }
 
     /// Enters a room with a new author key.
@@ -197,7 +200,8 @@ impl ByHand {
 
     async fn ask(&mut self, request: &Request) -> io::Result<Response> {
         let asked = self.begin(SYNC_PROTOCOL, &framed(request), true).await?;
-        let (mut said, agreed) = (Vec::new(), line(MULTISTREAM).len() + line(SYNC_PROTOCOL).len());
+        let mut said = Vec::new();
+        let agreed = line(MULTISTREAM).len() + line(SYNC_PROTOCOL).len();
         loop {
             let Some((stream, bytes)) = self.next().await? else { continue };
             if stream != asked {
@@ -226,29 +230,29 @@ impl UpgradeInfo for Unmuxed {
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> InboundConnectionUpgrade<S> for Unmuxed {
-    type Output = Whole<S>;
+    type Output = SingleStream<S>;
     type Error = io::Error;
-    type Future = Ready<io::Result<Whole<S>>>;
+    type Future = Ready<io::Result<SingleStream<S>>>;
 
     fn upgrade_inbound(self, io: S, _: Self::Info) -> Self::Future {
-        ready(Ok(Whole(Some(io))))
+        ready(Ok(SingleStream(Some(io))))
     }
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> OutboundConnectionUpgrade<S> for Unmuxed {
-    type Output = Whole<S>;
+    type Output = SingleStream<S>;
     type Error = io::Error;
-    type Future = Ready<io::Result<Whole<S>>>;
+    type Future = Ready<io::Result<SingleStream<S>>>;
 
     fn upgrade_outbound(self, io: S, _: Self::Info) -> Self::Future {
-        ready(Ok(Whole(Some(io))))
+        ready(Ok(SingleStream(Some(io))))
     }
 }
 
 /// A connection that can be taken as a single stream, once.
-struct Whole<S>(Option<S>);
+struct SingleStream<S>(Option<S>);
 
-impl<S: AsyncRead + AsyncWrite + Unpin> StreamMuxer for Whole<S> {
+impl<S: AsyncRead + AsyncWrite + Unpin> StreamMuxer for SingleStream<S> {
     type Substream = S;
     type Error = io::Error;
 

@@ -45,7 +45,7 @@ const QUEUE: usize = 64;
 const KEPT: usize = 64 * 1024;
 
 /// Returns the name and the protocols that a client claims to have if a test does not say otherwise.
-pub(crate) fn a_node() -> (String, Vec<String>) {
+pub(crate) fn default_identity() -> (String, Vec<String>) {
     ("distchat/0.2.0".to_owned(), [SYNC_PROTOCOL, "/meshsub/1.1.0", "/ipfs/id/1.0.0"].map(str::to_owned).to_vec())
 }
 
@@ -66,7 +66,7 @@ impl Connection {
     /// # Errors
     /// If the node refuses the connection.
     pub async fn to(node: SocketAddr) -> io::Result<Self> {
-        let (agent, protocols) = a_node();
+        let (agent, protocols) = default_identity();
         Self::calling_itself(node, agent, protocols).await
     }
 
@@ -92,7 +92,7 @@ impl Connection {
     /// # Errors
     /// If the node refuses the connection.
     pub async fn answering(own: Option<IpAddr>, node: SocketAddr, answers: Answers) -> io::Result<Self> {
-        Self::open(Dialler(own), node, Some(a_node()), Some(answers)).await
+        Self::open(Dialler(own), node, Some(default_identity()), Some(answers)).await
     }
 
     /// Connects from one of the machine's own addresses.
@@ -100,7 +100,7 @@ impl Connection {
     /// # Errors
     /// If the node refuses the connection.
     pub async fn from(own: IpAddr, node: SocketAddr) -> io::Result<Self> {
-        Self::open(Dialler(Some(own)), node, Some(a_node()), None).await
+        Self::open(Dialler(Some(own)), node, Some(default_identity()), None).await
     }
 
     async fn open(
@@ -122,14 +122,14 @@ impl Connection {
         let mut tasks = JoinSet::new();
         tasks.spawn(drive(muxer, wanted, arrived));
         let heard: Arc<Gossip> = Arc::default();
-        let known = Arc::new(Known {
+        let responder = Arc::new(Responder {
             identity: name.map(|(agent, protocols)| identify(&key, &agent, &protocols)),
             me: Peer::new(&key.to_peer_id().to_bytes()),
             node: Peer::new(&peer.to_bytes()),
             answers,
             heard: Arc::clone(&heard),
         });
-        tasks.spawn(answer(streams, known));
+        tasks.spawn(answer(streams, responder));
         Ok(Self { key, peer, open, heard, tasks })
     }
 
@@ -159,9 +159,8 @@ impl Connection {
     /// If the connection has ended.
     pub async fn stream(&self) -> io::Result<Stream> {
         let (done, opened) = oneshot::channel();
-        let gone = |_| io::Error::from(io::ErrorKind::NotConnected);
         self.open.send(done).await.map_err(|_| io::Error::from(io::ErrorKind::NotConnected))?;
-        opened.await.map_err(gone)?
+        opened.await.map_err(|_| io::Error::from(io::ErrorKind::NotConnected))?
     }
 
     /// Opens a stream that speaks a protocol.
@@ -282,14 +281,14 @@ async fn drive(
 }
 
 /// Keeps a connection open until it ends, without opening streams.
-pub(crate) async fn hold(muxer: StreamMuxerBox, known: Known) {
+pub(crate) async fn hold(muxer: StreamMuxerBox, responder: Responder) {
     let (_open, wanted) = mpsc::channel(1);
     let (arrived, streams) = mpsc::channel(QUEUE);
-    futures::join!(drive(muxer, wanted, arrived), answer(streams, Arc::new(known)));
+    futures::join!(drive(muxer, wanted, arrived), answer(streams, Arc::new(responder)));
 }
 
 /// What a connection answers with.
-pub(crate) struct Known {
+pub(crate) struct Responder {
     pub(crate) identity: Option<Vec<u8>>,
     pub(crate) me: Peer,
     pub(crate) node: Peer,
@@ -307,37 +306,39 @@ pub(crate) struct Gossip {
 
 /// Answers the node's streams. It identifies itself if asked to, and answers requests about a room if it has answers.
 /// It reads everything else without an answer.
-async fn answer(mut streams: mpsc::Receiver<Stream>, known: Arc<Known>) {
+async fn answer(mut streams: mpsc::Receiver<Stream>, responder: Arc<Responder>) {
     let mut taken = JoinSet::new();
     while let Some(mut stream) = streams.recv().await {
         // Remove the tasks that have ended.
         while taken.try_join_next().is_some() {}
-        let known = known.clone();
+        let responder = responder.clone();
         taken.spawn(async move {
             // If one stream fails, the others go on.
-            let _ = answer_one(&mut stream, &known).await;
+            let _ = answer_one(&mut stream, &responder).await;
         });
     }
 }
 
-async fn answer_one(stream: &mut Stream, known: &Known) -> io::Result<()> {
+async fn answer_one(stream: &mut Stream, responder: &Responder) -> io::Result<()> {
     read_line(stream).await?;
     stream.write_all(&line(MULTISTREAM)).await?;
     let protocol = read_line(stream).await?;
     stream.write_all(&line(&protocol)).await?;
     if protocol == "/ipfs/id/1.0.0" {
-        let Some(identity) = &known.identity else { return std::future::pending().await };
+        let Some(identity) = &responder.identity else { return std::future::pending().await };
         stream.write_all(identity).await?;
         return stream.close().await;
     }
     stream.flush().await?;
-    if let (SYNC_PROTOCOL, Some(answers)) = (&*protocol, &known.answers) {
-        return answers.on(stream, &known.me, &known.node).await;
+    if let Some(answers) = &responder.answers {
+        match protocol.as_str() {
+            SYNC_PROTOCOL => return answers.on_sync(stream, &responder.me, &responder.node).await,
+            FILE_PROTOCOL => return answers.on_file(stream).await,
+            _ => {}
+        }
     }
-    if let (FILE_PROTOCOL, Some(answers)) = (&*protocol, &known.answers) {
-        return answers.on_file(stream).await;
-    }
-    swallow(stream, protocol.starts_with("/meshsub/").then_some(&*known.heard)).await
+    let gossip = if protocol.starts_with("/meshsub/") { Some(&*responder.heard) } else { None };
+    swallow(stream, gossip).await
 }
 
 /// Reads everything and throws it away. Of gossip, it counts the bytes and keeps the first ones.

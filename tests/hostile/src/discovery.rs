@@ -15,6 +15,12 @@ const TTL: [u8; 4] = [0x7f, 0xff, 0xff, 0xff];
 const SERVICE: &[u8] = b"\x04_p2p\x04_udp\x05local\0";
 /// Where the service's name is in a packet, so that other records can point at it.
 const SERVICE_AT: u16 = 12;
+/// Marks a name as a pointer to an earlier name in the packet.
+const NAME_POINTER: u16 = 0xc000;
+/// The type and class of a PTR record.
+const PTR_IN: [u8; 4] = [0, 12, 0, 1];
+/// The type and class of a TXT record that replaces cached ones.
+const TXT_IN_FLUSH: [u8; 4] = [0, 16, 0x80, 1];
 
 /// Sends mDNS packets in the name of a host.
 #[derive(Debug)]
@@ -50,13 +56,13 @@ fn packet(peers: &[(PeerId, Multiaddr)]) -> Vec<u8> {
     let mut packet = [&[0, 0, 0x84, 0, 0, 0][..], &count, &[0, 0], &count].concat();
     let name = |n: usize| [&[8][..], format!("{n:08x}").as_bytes(), &[0]].concat();
     for n in 0..peers.len() {
-        let service = if n == 0 { SERVICE.to_vec() } else { (0xc000 | SERVICE_AT).to_be_bytes().to_vec() };
-        record(&mut packet, &service, [0, 12, 0, 1], &name(n));
+        let service = if n == 0 { SERVICE.to_vec() } else { (NAME_POINTER | SERVICE_AT).to_be_bytes().to_vec() };
+        record(&mut packet, &service, PTR_IN, &name(n));
     }
     for (n, (peer, address)) in peers.iter().enumerate() {
         let text = format!("dnsaddr={address}/p2p/{peer}");
         let text = [&[text.len() as u8][..], text.as_bytes()].concat();
-        record(&mut packet, &name(n), [0, 16, 0x80, 1], &text);
+        record(&mut packet, &name(n), TXT_IN_FLUSH, &text);
     }
     packet
 }

@@ -54,7 +54,8 @@ impl Member {
     /// # Errors
     /// If the node refuses that.
     pub async fn answering_from(own: Option<IpAddr>, node: SocketAddr, answers: Answers) -> io::Result<Self> {
-        let (room, keys) = (answers.room(), answers.keys().clone());
+        let room = answers.room();
+        let keys = answers.keys().clone();
         Self::entering(Connection::answering(own, node, answers).await?, room, keys).await
     }
 
@@ -203,10 +204,14 @@ impl Member {
     }
 
     fn message(&self, before: Option<&Message>, time: Timestamp, text: String, signer: &dyn Signer) -> Message {
+        let time = match before {
+            Some(before) => time.max(Timestamp(before.time().0 + 1)),
+            None => time,
+        };
         let draft = Draft {
             room: self.room,
             seq: before.map_or(0, |before| before.seq() + 1),
-            time: before.map_or(time, |before| time.max(Timestamp(before.time().0 + 1))),
+            time,
             prev: before.map(Message::key),
             seen: Vec::new(),
             kind: distchat_crdt::kind::TEXT,
@@ -239,7 +244,9 @@ pub(crate) fn framed(request: &impl Serialize) -> Vec<u8> {
 
 /// Sends a request on a stream of its own and waits for the answer.
 async fn ask(connection: &Connection, request: &Request) -> io::Result<Response> {
-    Ok(finish(begin(connection, request).await?).await?.1)
+    let stream = begin(connection, request).await?;
+    let (_, response) = finish(stream).await?;
+    Ok(response)
 }
 
 async fn begin(connection: &Connection, request: &Request) -> io::Result<Stream> {

@@ -25,7 +25,10 @@ type FileAnswer = dyn Fn(&file::Request) -> file::Response + Send + Sync;
 
 /// What a member of a room answers. Clones count together.
 #[derive(Clone)]
-pub struct Answers(Arc<Shared>, Option<Arc<FileAnswer>>);
+pub struct Answers {
+    shared: Arc<Shared>,
+    file_answer: Option<Arc<FileAnswer>>,
+}
 
 struct Shared {
     room: RoomId,
@@ -43,52 +46,62 @@ impl Answers {
         keys: &Keypair,
         answer: impl Fn(&Request) -> Option<Response> + Send + Sync + 'static,
     ) -> Self {
-        let (asked, bytes) = (AtomicU64::new(0), AtomicU64::new(0));
-        Self(Arc::new(Shared { room, keys: keys.clone(), answer: Box::new(answer), asked, bytes }), None)
+        let shared = Shared {
+            room,
+            keys: keys.clone(),
+            answer: Box::new(answer),
+            asked: AtomicU64::new(0),
+            bytes: AtomicU64::new(0),
+        };
+        Self { shared: Arc::new(shared), file_answer: None }
     }
 
     /// Also answers requests for files.
     #[must_use]
     pub fn with_files(self, answer: impl Fn(&file::Request) -> file::Response + Send + Sync + 'static) -> Self {
-        Self(self.0, Some(Arc::new(answer)))
+        Self { file_answer: Some(Arc::new(answer)), ..self }
     }
 
     pub(crate) async fn on_file(&self, stream: &mut Stream) -> io::Result<()> {
         let mut bytes = [0; file::REQUEST_LEN];
         stream.read_exact(&mut bytes).await?;
         let request = file::Request::decode(&bytes).expect("a node sends valid requests");
-        let (header, payload) = self.1.as_ref().map_or(file::Response::Absent, |answer| answer(&request)).encode();
+        let response = match &self.file_answer {
+            Some(answer) => answer(&request),
+            None => file::Response::Absent,
+        };
+        let (header, payload) = response.encode();
         stream.write_all(&[&header[..], &payload].concat()).await?;
         stream.close().await
     }
 
     pub(crate) fn room(&self) -> RoomId {
-        self.0.room
+        self.shared.room
     }
 
     pub(crate) fn keys(&self) -> &Keypair {
-        &self.0.keys
+        &self.shared.keys
     }
 
     /// Returns how many requests there were, except those to enter.
     pub fn asked(&self) -> u64 {
-        self.0.asked.load(Ordering::Relaxed)
+        self.shared.asked.load(Ordering::Relaxed)
     }
 
     /// Returns how many bytes the answers to them had.
     pub fn bytes(&self) -> u64 {
-        self.0.bytes.load(Ordering::Relaxed)
+        self.shared.bytes.load(Ordering::Relaxed)
     }
 
     /// Answers the request on a stream, as `me` to `node`.
-    pub(crate) async fn on(&self, stream: &mut Stream, me: &Peer, node: &Peer) -> io::Result<()> {
+    pub(crate) async fn on_sync(&self, stream: &mut Stream, me: &Peer, node: &Peer) -> io::Result<()> {
         let mut length = [0; 4];
         stream.read_exact(&mut length).await?;
         let mut bytes = vec![0; (u32::from_be_bytes(length) as usize).min(MAX_FRAME)];
         stream.read_exact(&mut bytes).await?;
         let request: Request = ciborium::from_reader(&bytes[..]).map_err(io::Error::other)?;
         if let Request::Enter(_) = request {
-            let Shared { room, keys, .. } = &*self.0;
+            let Shared { room, keys, .. } = &*self.shared;
             let entered = Entered {
                 handle: 1,
                 proof: proof(room, me, node),
@@ -98,10 +111,10 @@ impl Answers {
             stream.write_all(&framed(&Response::Entered(entered))).await?;
             return stream.close().await;
         }
-        self.0.asked.fetch_add(1, Ordering::Relaxed);
-        let Some(response) = (self.0.answer)(&request) else { return std::future::pending().await };
+        self.shared.asked.fetch_add(1, Ordering::Relaxed);
+        let Some(response) = (self.shared.answer)(&request) else { return std::future::pending().await };
         let response = framed(&response);
-        self.0.bytes.fetch_add(response.len() as u64, Ordering::Relaxed);
+        self.shared.bytes.fetch_add(response.len() as u64, Ordering::Relaxed);
         stream.write_all(&response).await?;
         stream.close().await
     }

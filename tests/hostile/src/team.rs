@@ -15,14 +15,19 @@ impl Connection {
     /// If there is no answer.
     pub async fn echo_team(&self, team: TeamId, keys: &Keypair) -> io::Result<usize> {
         let theirs = self.greet(team, keys, Value::Map(Vec::new())).await?;
-        let echo = ["heads", "epoch"].into_iter().filter_map(|name| Some((name.into(), field(&theirs, name)?.clone())));
-        self.greet(team, keys, Value::Map(echo.collect())).await?;
+        let mut echo = Vec::new();
+        for name in ["heads", "epoch"] {
+            if let Some(value) = field(&theirs, name) {
+                echo.push((Value::from(name), value.clone()));
+            }
+        }
+        self.greet(team, keys, Value::Map(echo)).await?;
         Ok(field(&theirs, "entries").and_then(Value::as_array).map_or(0, Vec::len))
     }
 
     async fn greet(&self, team: TeamId, keys: &Keypair, greeting: Value) -> io::Result<Value> {
-        let (proof, signature) =
-            (team.proof(self.me().as_bytes(), self.peer().as_bytes()), sign_peer(keys, &self.me()));
+        let proof = team.proof(self.me().as_bytes(), self.peer().as_bytes());
+        let signature = sign_peer(keys, &self.me());
         let frame =
             cbor!({"team" => proof, "author" => keys.author(), "signature" => signature, "greeting" => greeting});
         let mut stream = self.speaking("/distchat/team/1").await?;

@@ -1,5 +1,9 @@
 //! Numbers as libp2p encodes them, and fields of Protocol Buffers.
 
+// The wire types of Protocol Buffers. A field's tag has the type in its lowest three bits, and the field's number above.
+const VARINT: u64 = 0;
+const LENGTH_DELIMITED: u64 = 2;
+
 /// Appends a number, seven bits a byte, the lowest first.
 pub(crate) fn varint(out: &mut Vec<u8>, mut number: u64) {
     while number >= 0x80 {
@@ -11,7 +15,7 @@ pub(crate) fn varint(out: &mut Vec<u8>, mut number: u64) {
 
 /// Appends a field that contains bytes.
 pub(crate) fn field(out: &mut Vec<u8>, number: u64, bytes: &[u8]) {
-    varint(out, number << 3 | 2);
+    varint(out, number << 3 | LENGTH_DELIMITED);
     varint(out, bytes.len() as u64);
     out.extend_from_slice(bytes);
 }
@@ -56,14 +60,15 @@ pub(crate) fn take_with_length<'a>(from: &mut &'a [u8]) -> Option<&'a [u8]> {
 pub(crate) fn fields(mut message: &[u8]) -> Vec<(u64, &[u8])> {
     let mut fields = Vec::new();
     while let Some(tag) = take_varint(&mut message) {
-        let field = match tag & 7 {
-            0 => take_varint(&mut message).map(|_| None),
-            2 => take_with_length(&mut message).map(Some),
-            _ => None,
-        };
-        match field {
-            None => break,
-            Some(field) => fields.extend(field.map(|bytes| (tag >> 3, bytes))),
+        match tag & 7 {
+            VARINT => {
+                let Some(_skipped) = take_varint(&mut message) else { break };
+            }
+            LENGTH_DELIMITED => {
+                let Some(bytes) = take_with_length(&mut message) else { break };
+                fields.push((tag >> 3, bytes));
+            }
+            _ => break,
         }
     }
     fields
