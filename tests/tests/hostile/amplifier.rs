@@ -42,7 +42,7 @@ async fn fill(node: SocketAddr) {
     }
 }
 
-fn a_node(machine: &Machine) -> (distchat_tests::Chat, SocketAddr) {
+fn node_with_history(machine: &Machine) -> (distchat_tests::Chat, SocketAddr) {
     let ann = machine.chat("ann").room("general").start();
     let node = tcp(&ann);
     assert_eq!(ann.fingerprint().messages, 0, "the room is open");
@@ -60,13 +60,17 @@ fn a_node(machine: &Machine) -> (distchat_tests::Chat, SocketAddr) {
 fn peer_that_takes_nothing_gets_a_small_multiple_of_its_requests() {
     const ASKED: usize = 3;
     let machine = Machine::loopback();
-    let (_ann, node) = a_node(&machine);
+    let (_ann, node) = node_with_history(&machine);
     run(async {
         let member = member(node).await;
         let everything = member.everything(None);
         let asked = member.ask_at_once(&everything, ASKED).await.unwrap();
         let answers = join_all(asked.into_iter().map(|stream| member.finish(stream))).await;
-        let sent: usize = answers.into_iter().map(|answer| answer.unwrap().0).sum();
+        let mut sent = 0;
+        for answer in answers {
+            let (length, _) = answer.unwrap();
+            sent += length;
+        }
         // If the node reads each request only after the peer has taken the answer before, the answers have an eighth, a
         // quarter and a half of `4 * START`.
         let limit = 4 * START + ASKED * (MULTIPLE * QUESTION + EACH);
@@ -78,7 +82,7 @@ fn peer_that_takes_nothing_gets_a_small_multiple_of_its_requests() {
 fn reconnecting_does_not_renew_the_allowance() {
     const CONNECTIONS: usize = 40;
     let machine = Machine::loopback();
-    let (_ann, node) = a_node(&machine);
+    let (_ann, node) = node_with_history(&machine);
     let began = Instant::now();
     run(async {
         let mut sent = 0;
@@ -86,7 +90,8 @@ fn reconnecting_does_not_renew_the_allowance() {
             let member = member(node).await;
             let asked = member.ask_at_once(&member.everything(None), 1).await.unwrap();
             for stream in asked {
-                sent += member.finish(stream).await.unwrap().0;
+                let (length, _) = member.finish(stream).await.unwrap();
+                sent += length;
             }
         }
         // An answer has half of what the peer has earned when it connects. In all, that is what the address has, and at
@@ -101,10 +106,12 @@ fn reconnecting_does_not_renew_the_allowance() {
 #[ignore = "slow"]
 fn peer_that_takes_its_answers_gets_everything_quickly() {
     let machine = Machine::loopback();
-    let (_ann, node) = a_node(&machine);
+    let (_ann, node) = node_with_history(&machine);
     run(async {
         let member = member(node).await;
-        let (mut below, mut held, mut answers): (Option<Key>, u64, usize) = (None, 0, 0);
+        let mut below: Option<Key> = None;
+        let mut held = 0_u64;
+        let mut answers = 0_usize;
         loop {
             let Response::Page(page) = member.ask(&member.everything(below)).await.unwrap() else { panic!() };
             let messages = Message::decode_all(&page.messages).unwrap();

@@ -28,21 +28,26 @@ fn ip(lan: &Lan, host: usize) -> Ipv4Addr {
 
 /// Returns records of peers that do not exist, on one host.
 fn forged(host: Ipv4Addr, ports: impl Iterator<Item = u16>) -> Vec<(PeerId, Multiaddr)> {
-    let peer = || {
-        // The format of the peer id for an Ed25519 key.
-        let mut bytes = [0; 38];
-        bytes[..6].copy_from_slice(&[0, 36, 8, 1, 18, 32]);
-        bytes[6..].copy_from_slice(&PeerId::random().to_bytes()[2..34]);
-        PeerId::from_bytes(&bytes).unwrap()
-    };
-    ports.map(|port| (peer(), format!("/ip4/{host}/tcp/{port}").parse().unwrap())).collect()
+    ports.map(|port| (random_peer(), format!("/ip4/{host}/tcp/{port}").parse().unwrap())).collect()
+}
+
+/// Returns a peer id in the format for an Ed25519 key.
+fn random_peer() -> PeerId {
+    let mut bytes = [0; 38];
+    bytes[..6].copy_from_slice(&[0, 36, 8, 1, 18, 32]);
+    bytes[6..].copy_from_slice(&PeerId::random().to_bytes()[2..34]);
+    PeerId::from_bytes(&bytes).unwrap()
 }
 
 /// Whether an mDNS socket of a host has a backlog.
 fn has_unread_packets(lan: &Lan, host: usize) -> bool {
     let sockets = lan.on(host, || std::fs::read_to_string("/proc/thread-self/net/udp")).unwrap();
     let mut rows = sockets.lines().map(|row| row.split_whitespace().collect::<Vec<_>>());
-    rows.any(|row| row[1].ends_with(&format!(":{:04X}", 5353)) && !row[4].ends_with(":00000000"))
+    rows.any(|row| {
+        let is_mdns = row[1].ends_with(&format!(":{:04X}", 5353));
+        let queue_is_empty = row[4].ends_with(":00000000");
+        is_mdns && !queue_is_empty
+    })
 }
 
 #[test]
@@ -53,11 +58,13 @@ fn hundred_thousand_forged_records_do_not_block_discovery() {
     };
     let _alone = heavy();
     let start = |host: usize, name| lan.host(host).chat(name).room("general").start();
-    let (ann, cid) = (start(0, "ann"), start(1, "cid"));
+    let ann = start(0, "ann");
+    let cid = start(1, "cid");
     ann.wait_peers(1);
     warm_up(&cid, &ann);
     let memory = Memory::of(&ann);
-    let (sent, by) = (AtomicUsize::new(0), ip(&lan, 3));
+    let sent = AtomicUsize::new(0);
+    let by = ip(&lan, 3);
     let wait_sent = |records| {
         let deadline = Instant::now() + 5 * PATIENCE;
         while sent.load(Ordering::Relaxed) < records {
@@ -100,7 +107,8 @@ fn host_announced_for_hundreds_of_peers_is_not_flooded() {
         return;
     };
     let ann = lan.host(0).chat("ann").room("general").start();
-    let (by, victim) = (ip(&lan, 1), ip(&lan, 2));
+    let by = ip(&lan, 1);
+    let victim = ip(&lan, 2);
     let listener = lan.on(2, || TcpListener::bind((victim, 7000))).unwrap();
     listener.set_nonblocking(true).unwrap();
     let forge = async {
@@ -117,7 +125,9 @@ fn host_announced_for_hundreds_of_peers_is_not_flooded() {
         // something.
         while !left.is_zero() {
             while listener.accept().is_ok() {
-                left = if came == 0 { Duration::from_secs(8) } else { left };
+                if came == 0 {
+                    left = Duration::from_secs(8);
+                }
                 came += 1;
             }
             left = left.saturating_sub(Duration::from_millis(10));

@@ -22,7 +22,7 @@ use crate::{
     hostile::{GOAL, GROWTH, Memory, Scene, Waits, meanwhile, meanwhile_on, talk, tcp, wait_counted, wait_counter},
 };
 
-fn is_told(chat: &Chat, word: &str) {
+fn wait_error(chat: &Chat, word: &str) {
     chat.wait_for("what it says of the flood", PATIENCE, |event| {
         is(event, "error") && event["message"].as_str().is_some_and(|message| message.contains(word))
     });
@@ -45,7 +45,10 @@ fn messages_in_topics_that_nobody_has_are_not_remembered() {
         let connection = Connection::to(node).await.unwrap();
         let mut gossip = connection.speaking("/meshsub/1.1.0").await.unwrap();
         for n in 0_u64.. {
-            let rpc = (0..16).fold(Rpc::default(), |rpc, m| rpc.publish("x", &(16 * n + m).to_be_bytes()));
+            let mut rpc = Rpc::default();
+            for m in 0..16_u64 {
+                rpc = rpc.publish("x", &(16 * n + m).to_be_bytes());
+            }
             if gossip.write_all(&rpc.bytes()).await.is_err() {
                 return;
             }
@@ -53,7 +56,7 @@ fn messages_in_topics_that_nobody_has_are_not_remembered() {
     };
     meanwhile(flood, || {
         talk(&bob, &ann, "during the flood", 1000);
-        is_told(&ann, "it floods this computer without having entered a room");
+        wait_error(&ann, "it floods this computer without having entered a room");
     });
     memory.peak_is_within(GROWTH);
 }
@@ -64,7 +67,8 @@ fn messages_in_topics_that_nobody_has_are_not_remembered() {
 #[ignore = "slow"]
 fn messages_in_a_room_that_one_has_not_entered_are_read_slowly() {
     let Scene { _alone, _machine, ann, bob, node, memory } = Scene::begin();
-    let (room, topic) = (general(), topic());
+    let room = general();
+    let topic = topic();
     let time = Timestamp::from_millis(1_790_000_000_000);
     let draft = Draft { room, seq: 0, time, prev: None, seen: Vec::new(), kind: 0, body: vec![b'x'; MAX_BODY] };
     let signed = draft.sign(&Keypair::from_seed([7; 32])).unwrap();
@@ -83,7 +87,7 @@ fn messages_in_a_room_that_one_has_not_entered_are_read_slowly() {
     };
     meanwhile(flood, || {
         talk(&bob, &ann, "during the flood", 1000);
-        is_told(&ann, "it floods this computer without having entered a room");
+        wait_error(&ann, "it floods this computer without having entered a room");
     });
     memory.peak_is_within(2 * GROWTH);
     assert_eq!(ann.fingerprint(), bob.fingerprint());
@@ -105,7 +109,7 @@ fn gossip_without_the_room_key_is_dropped_and_charged() {
         }
     };
     meanwhile(flood, || {
-        is_told(&ann, "it keeps sending malformed gossip frames");
+        wait_error(&ann, "it keeps sending malformed gossip frames");
         talk(&bob, &ann, "afterwards", 100);
     });
     memory.peak_is_within(GROWTH);
@@ -118,25 +122,27 @@ const OF_EACH: usize = 1000;
 /// How many streams a connection may have.
 const MAX_STREAMS: usize = 128;
 
+fn message_id(number: u64) -> [u8; 20] {
+    let mut id = [0; 20];
+    id[..8].copy_from_slice(&number.to_be_bytes());
+    id
+}
+
 #[test]
 #[ignore = "slow"]
 fn ids_of_messages_are_neither_remembered_nor_answered() {
     const CONNECTIONS: u64 = 10;
     const FRAMES: u64 = 30;
+    /// gossipsub takes no more than this at a time.
+    const IDS_PER_FRAME: u64 = 3000;
     let Scene { _alone, _machine, ann, bob, node, memory } = Scene::begin();
     let flood = async {
         let _open = join_all((0..CONNECTIONS).map(|connection| async move {
             let open = Connection::to(node).await.unwrap();
             let mut gossip = open.speaking("/meshsub/1.2.0").await.unwrap();
             for frame in 0..FRAMES {
-                // gossipsub takes no more than this at a time.
-                let ids: Vec<[u8; 20]> = (0..3000)
-                    .map(|n: u64| {
-                        let mut id = [0; 20];
-                        id[..8].copy_from_slice(&(n + 3000 * (frame + FRAMES * connection)).to_be_bytes());
-                        id
-                    })
-                    .collect();
+                let first = IDS_PER_FRAME * (frame + FRAMES * connection);
+                let ids: Vec<[u8; 20]> = (first..first + IDS_PER_FRAME).map(message_id).collect();
                 let rpc = Rpc::default().have(&topic(), &ids).want(&ids[..100]).decline(&ids[..100]);
                 gossip.write_all(&rpc.bytes()).await.unwrap();
             }
@@ -162,7 +168,7 @@ fn ten_thousand_subscriptions_are_bounded() {
         talk(&bob, &ann, "meanwhile", 1000);
         // The node reads the frames of a connection in order, and the last one does not decrypt.
         wait_counter(&ann, "gossip_unreadable", MANY / OF_EACH);
-        is_told(&ann, "it floods this computer without having entered a room");
+        wait_error(&ann, "it floods this computer without having entered a room");
         talk(&bob, &ann, "afterwards", 100);
     });
     memory.peak_is_within(GROWTH);
@@ -208,7 +214,8 @@ fn ten_thousand_streams_are_bounded() {
     /// of the connection.
     const A_STREAM: u64 = 8 * 1024;
     let Scene { _alone, _machine, ann, bob, node, memory } = Scene::begin();
-    let (opened, ended) = (AtomicUsize::new(0), AtomicUsize::new(0));
+    let opened = AtomicUsize::new(0);
+    let ended = AtomicUsize::new(0);
     meanwhile(open_many_streams(node, &opened, &ended), || {
         talk(&bob, &ann, "meanwhile", 1000);
         wait_counted("streams were opened", &opened, MANY);
@@ -279,7 +286,8 @@ fn ten_thousand_connections_of_a_stranger_keep_nobody_out() {
     let node = tcp(&ann);
     let pid = ann.pid();
     let memory = Memory::of(&ann);
-    let (tried, let_in) = (AtomicUsize::new(0), AtomicUsize::new(0));
+    let tried = AtomicUsize::new(0);
+    let let_in = AtomicUsize::new(0);
     meanwhile_on(&lan, 2, connect_many(node, &tried, &let_in), || {
         wait_counted("connections were let in", &let_in, AT_ONCE);
         // Bob comes while strangers take every free place.
@@ -318,14 +326,16 @@ async fn connect_many(node: SocketAddr, tried: &AtomicUsize, let_in: &AtomicUsiz
 #[ignore = "a measurement: how long others wait for each other's messages while strangers open as much as they can"]
 fn measure_latency_during_a_connection_flood() {
     let Scene { _alone, _machine, ann, bob, node, memory: _ } = Scene::begin();
-    let (begun, done) = (AtomicUsize::new(0), AtomicUsize::new(0));
+    let begun = AtomicUsize::new(0);
+    let done = AtomicUsize::new(0);
     let mut longest = Duration::ZERO;
     let mut during = |what: &str, least: usize, flood: &mut (dyn Future<Output = ()> + Send + Unpin)| {
         begun.store(0, Ordering::Relaxed);
-        longest = longest.max(meanwhile(flood, || {
+        let p99 = meanwhile(flood, || {
             wait_counted(what, &begun, least);
             Waits::between(&bob, &ann, what, 2000).p99(what)
-        }));
+        });
+        longest = longest.max(p99);
         eprintln!("by then there were {begun:?} of them");
     };
     during("connections", 1, &mut Box::pin(connect_many(node, &begun, &done)));
@@ -351,7 +361,8 @@ fn silent_connections_do_not_block_peers() {
     lan.ip(2, &add.join("\n"));
     let nodes = [0, 1].map(|host| SocketAddr::new(lan.address(host).parse().unwrap(), PORT));
     let ann = start(0, "ann");
-    let (opened, memory) = (AtomicUsize::new(0), Memory::of(&ann));
+    let opened = AtomicUsize::new(0);
+    let memory = Memory::of(&ann);
     let flood = async {
         let opened = &opened;
         let from = (0..ADDRESSES).flat_map(|n| nodes.map(|node| (own(n).parse().unwrap(), node)));

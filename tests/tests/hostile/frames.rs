@@ -4,7 +4,6 @@ use std::{
     future::pending,
     io,
     iter::repeat,
-    mem::take,
     sync::{
         Mutex,
         atomic::{AtomicBool, AtomicUsize, Ordering},
@@ -29,7 +28,7 @@ fn with_length(length: u32, body: &[u8]) -> Vec<u8> {
 }
 
 /// Sends bytes on a sync stream of a new connection, until the node refuses them.
-async fn refused(node: std::net::SocketAddr, bytes: &[u8]) {
+async fn assert_refused(node: std::net::SocketAddr, bytes: &[u8]) {
     let connection = Connection::to(node).await.unwrap();
     let (mut from, mut to) = connection.speaking(SYNC_PROTOCOL).await.unwrap().split();
     let send = async {
@@ -48,7 +47,7 @@ async fn refused(node: std::net::SocketAddr, bytes: &[u8]) {
 }
 
 /// Sends bytes as gossip on a new connection, until the node ends the stream.
-async fn unheard(node: std::net::SocketAddr, bytes: &[u8]) {
+async fn assert_gossip_ends(node: std::net::SocketAddr, bytes: &[u8]) {
     let connection = Connection::to(node).await.unwrap();
     let (mut from, mut to) = connection.speaking("/meshsub/1.1.0").await.unwrap().split();
     let send = async {
@@ -70,14 +69,14 @@ fn bad_frames_are_refused_and_cost_nothing() {
     let Scene { _alone, _machine, ann, bob, node, memory } = Scene::begin();
     run(async {
         // 64 MiB, announced and then sent, as far as the node reads them.
-        refused(node, &with_length(64 << 20, &vec![0; 64 << 20])).await;
+        assert_refused(node, &with_length(64 << 20, &vec![0; 64 << 20])).await;
         // An offer of the largest size, whose bytes are no messages.
         let offer = [HEAD, &vec![0xff; BODY]].concat();
-        refused(node, &with_length(offer.len() as u32, &offer)).await;
+        assert_refused(node, &with_length(offer.len() as u32, &offer)).await;
         // Nested ten thousand deep.
         for opener in [0x81_u8, 0x9f, 0xa1, 0xbf, 0xc0] {
             let deep = [b"\xa1\x64have".as_slice(), &vec![opener; 10_000]].concat();
-            refused(node, &with_length(deep.len() as u32, &deep)).await;
+            assert_refused(node, &with_length(deep.len() as u32, &deep)).await;
         }
         // Lists and strings that claim an enormous length.
         for bomb in [
@@ -86,7 +85,7 @@ fn bad_frames_are_refused_and_cost_nothing() {
             b"\xa1\x65hello\x82\x00\x9b\x00\x00\x00\xff\xff\xff\xff\xff",
             b"\xbb\xff\xff\xff\xff\xff\xff\xff\xff",
         ] {
-            refused(node, &with_length(bomb.len() as u32, bomb)).await;
+            assert_refused(node, &with_length(bomb.len() as u32, bomb)).await;
         }
         // Cut off: the stream ends before the announced length.
         let connection = Connection::to(node).await.unwrap();
@@ -99,12 +98,12 @@ fn bad_frames_are_refused_and_cost_nothing() {
         // never ends; a frame that is cut off; one whose parts are longer than itself; and bytes that are no frame at
         // all.
         let announced = b"\x80\x80\x80\x20";
-        unheard(node, announced).await;
-        unheard(node, &[&announced[..], &vec![0; 64 << 20]].concat()).await;
-        unheard(node, &[0xff; 1000]).await;
-        unheard(node, b"\xe8\x07\x12\x64").await;
-        unheard(node, b"\x0c\x12\xff\xff\xff\xff\x0f\x12\xff\xff\xff\xff\x0f").await;
-        unheard(node, &vec![0x0a; 200_000]).await;
+        assert_gossip_ends(node, announced).await;
+        assert_gossip_ends(node, &[&announced[..], &vec![0; 64 << 20]].concat()).await;
+        assert_gossip_ends(node, &[0xff; 1000]).await;
+        assert_gossip_ends(node, b"\xe8\x07\x12\x64").await;
+        assert_gossip_ends(node, b"\x0c\x12\xff\xff\xff\xff\x0f\x12\xff\xff\xff\xff\x0f").await;
+        assert_gossip_ends(node, &vec![0x0a; 200_000]).await;
     });
     memory.peak_is_within(GROWTH);
     talk(&bob, &ann, "afterwards", 100);
@@ -135,14 +134,16 @@ fn five_hundred_streams_that_drip_keep_nobody_out() {
     let drips = [Drips::default(), Drips::default()];
     let again = AtomicBool::new(false);
     let dripping = async {
-        let (drips, again) = (&drips, &again);
+        let drips = &drips;
+        let again = &again;
         join_all((0..CONNECTIONS).map(|n| async move {
             // A peer that is disconnected for this comes back with another identity, once the test has measured what
             // the first time has cost.
             loop {
                 match Connection::to(node).await {
                     Ok(connection) => {
-                        drop(join_all((0..OF_EACH).map(|_| drip(&connection, n % 2, &drips[n % 2]))).await)
+                        let kind = n % 2;
+                        join_all((0..OF_EACH).map(|_| drip(&connection, kind, &drips[kind]))).await;
                     }
                     Err(_) => sleep(Duration::from_millis(100)).await,
                 }
@@ -155,9 +156,13 @@ fn five_hundred_streams_that_drip_keep_nobody_out() {
     };
     meanwhile(dripping, || {
         let half = CONNECTIONS / 2 * OF_EACH;
-        drips.iter().for_each(|drips| wait_counted("streams were established", &drips.established, half));
+        for drips in &drips {
+            wait_counted("streams were established", &drips.established, half);
+        }
         // The node must end all of them, because nothing else does.
-        drips.iter().for_each(|drips| wait_counted("streams were ended", &drips.ended, half));
+        for drips in &drips {
+            wait_counted("streams were ended", &drips.ended, half);
+        }
         for (drips, limit) in drips.iter().zip(LIMITS) {
             let longest = *drips.longest.lock().unwrap();
             eprintln!("{:?} of {:?} have ended after up to {longest:?}", drips.ended, drips.established);
@@ -165,7 +170,9 @@ fn five_hundred_streams_that_drip_keep_nobody_out() {
         }
         memory.peak_is_within(GROWTH);
         again.store(true, Ordering::Relaxed);
-        drips.iter().for_each(|drips| wait_counted("streams were established", &drips.established, 2 * half));
+        for drips in &drips {
+            wait_counted("streams were established", &drips.established, 2 * half);
+        }
         bring_much(&mut bob, &ann);
     });
     // What Bob sends takes as much by itself as two `GROWTH`, for a moment.
@@ -204,7 +211,7 @@ async fn drip_on(stream: Stream, kind: usize) {
     let begun = with_length(1 << 20, HEAD);
     let (mut from, mut to) = stream.split();
     let drip = async {
-        let at_once = [begun.len(), 0][kind];
+        let at_once = if kind == 0 { begun.len() } else { 0 };
         let _ = send(&mut to, &begun[..at_once]).await;
         for byte in begun[at_once..].iter().chain(repeat(&0)) {
             // Three seconds are up before a length of four bytes is complete.
@@ -287,7 +294,10 @@ fn bytes_after_a_request_are_refused_and_cost_nothing() {
                 match Connection::to(node).await {
                     Ok(connection) => {
                         join_all((0..STREAMS).map(|_| with_more_behind(&connection))).await;
-                        disconnected.fetch_add(usize::from(take(&mut first)), Ordering::Relaxed);
+                        if first {
+                            first = false;
+                            disconnected.fetch_add(1, Ordering::Relaxed);
+                        }
                     }
                     Err(_) => sleep(Duration::from_millis(100)).await,
                 }

@@ -27,6 +27,7 @@ use tokio::time::sleep;
 
 use crate::{
     common::pair,
+    files::eventually,
     hostile::{GROWTH, Scene, meanwhile, run, talk, tcp},
 };
 
@@ -55,7 +56,7 @@ fn behind(before: &Message, draft: Draft) -> Draft {
 }
 
 /// Returns the key and the answers of a member that enters the room and claims to hold what the node holds.
-fn a_quiet_one() -> (Keypair, Answers) {
+fn quiet_member() -> (Keypair, Answers) {
     let keys = Keypair::from_seed([99; 32]);
     let answers = Answers::of(general(), &keys, quiet);
     (keys, answers)
@@ -71,15 +72,13 @@ pub(crate) async fn give(member: &Member, messages: &[Message]) -> u32 {
     let mut taken = 0;
     let mut rest = messages;
     while !rest.is_empty() {
-        let mut bytes = 0;
-        let fit = rest.iter().take_while(|message| {
-            bytes += message.bytes().len();
-            bytes <= distchat_crdt::sync::MAX_PAGE
-        });
-        let (first, others) = rest.split_at(fit.count());
+        let (first, others) = rest.split_at(fitting_in_page(rest));
         loop {
             match member.ask(&offer(member, first)).await.unwrap() {
-                Response::Offered(new) => break taken += new,
+                Response::Offered(new) => {
+                    taken += new;
+                    break;
+                }
                 Response::Refused(_) => sleep(Duration::from_millis(50)).await,
                 other => panic!("an offer was answered by {other:?}"),
             }
@@ -87,6 +86,18 @@ pub(crate) async fn give(member: &Member, messages: &[Message]) -> u32 {
         rest = others;
     }
     taken
+}
+
+/// Returns how many of the first messages fit into one offer.
+fn fitting_in_page(messages: &[Message]) -> usize {
+    let mut bytes = 0;
+    for (count, message) in messages.iter().enumerate() {
+        bytes += message.bytes().len();
+        if bytes > distchat_crdt::sync::MAX_PAGE {
+            return count;
+        }
+    }
+    messages.len()
 }
 
 /// Checks that none of these chats has charged a peer with an offence, or lost one.
@@ -103,10 +114,11 @@ fn nobody_was_charged(chats: &[&Chat]) {
 /// Starts two chats whose logs say which peers they charge with an offence.
 fn talkative_pair(machine: &Machine) -> (Chat, Chat) {
     let start = |name| machine.chat(name).room("general").options(["--log", "debug"]).start();
-    let pair = (start("ann"), start("bob"));
-    pair.0.wait_peers(1);
-    pair.1.wait_peers(1);
-    pair
+    let ann = start("ann");
+    let bob = start("bob");
+    ann.wait_peers(1);
+    bob.wait_peers(1);
+    (ann, bob)
 }
 
 /// Waits until both hold the same messages.
@@ -132,9 +144,12 @@ fn endless(nodes: &Nodes, next: &AtomicU64) -> Response {
     for item in nodes.items.iter() {
         for digit in 0..16 {
             let region: Prefix = item.branch.prefix.child::<4>(digit);
-            let any = |n: u64| (next.fetch_add(1, Ordering::Relaxed) << 8 | n).to_be_bytes()[2..].to_vec();
-            let branch =
-                Branch { prefix: region, children: u16::MAX, hashes: Blob::cut((0..16).flat_map(any).collect()) };
+            let mut hashes = Vec::new();
+            for child in 0..16_u64 {
+                let unique = next.fetch_add(1, Ordering::Relaxed) << 8 | child;
+                hashes.extend_from_slice(&unique.to_be_bytes()[2..]);
+            }
+            let branch = Branch { prefix: region, children: u16::MAX, hashes: Blob::cut(hashes) };
             summaries.push(Summary::Branch(region, branch));
         }
     }
@@ -184,7 +199,8 @@ fn endless_tree_is_abandoned_for_another_peer() {
         answer(request)
     });
     ann.restart();
-    let (node, liar) = (tcp(&ann), answers.clone());
+    let node = tcp(&ann);
+    let liar = answers.clone();
     let lie = async move {
         let _member = Member::answering(node, liar).await.unwrap();
         std::future::pending().await
@@ -197,7 +213,8 @@ fn endless_tree_is_abandoned_for_another_peer() {
         // The liar is left for good, not only until the next round.
         talk(&bob, &ann, "afterwards", 400);
     });
-    let (asked, bytes) = (answers.asked(), answers.bytes());
+    let asked = answers.asked();
+    let bytes = answers.bytes();
     assert!(bytes < 256 * 1024, "{asked} questions were answered with {bytes} bytes");
 }
 
@@ -206,18 +223,16 @@ fn a_bad_signature_ahead_of_its_voucher_costs_no_relay_anything_in_gossip() {
     let machine = Machine::loopback();
     let (ann, bob) = talkative_pair(&machine);
     let keys = Keypair::from_seed([99; 32]);
-    let unsigned: Vec<Message> = (0..12)
-        .map(|n| {
-            text(later(now(), Duration::from_millis(n)), &format!("not signed {n}")).sign(&Impostor(keys.author()))
-        })
-        .map(Result::unwrap)
-        .collect();
-    let vouchers: Vec<Message> = unsigned
-        .iter()
-        .enumerate()
-        .map(|(n, before)| behind(before, text(Timestamp(before.time().0 + 1), &format!("voucher {n}"))))
-        .map(|draft| draft.sign(&keys).unwrap())
-        .collect();
+    let mut unsigned: Vec<Message> = Vec::new();
+    let mut vouchers: Vec<Message> = Vec::new();
+    for n in 0..12 {
+        let time = later(now(), Duration::from_millis(n));
+        let message = text(time, &format!("not signed {n}")).sign(&Impostor(keys.author())).unwrap();
+        let voucher = behind(&message, text(Timestamp(time.0 + 1), &format!("voucher {n}")));
+        unsigned.push(message);
+        vouchers.push(voucher.sign(&keys).unwrap());
+    }
+
     let held: Vec<Message> = unsigned.clone();
     let answers = Answers::of(general(), &keys, move |request| match request {
         // The member gives the messages to which its vouchers refer, if it is asked for them.
@@ -267,13 +282,16 @@ fn bad_signatures_ahead_of_their_voucher_cost_no_relay_anything_in_sync() {
     let start = |name| machine.chat(name).room("general").options(["--log", "debug"]);
     let ann = start("ann").start();
     ann.say_and_wait("hello");
-    let (keys, answers) = a_quiet_one();
+    let (keys, answers) = quiet_member();
     // Three mebibytes of messages that are dated today and have no valid signature. The one that vouches for them is
     // dated next year.
     let mut chain: Vec<Message> = Vec::new();
     for n in 0..200 {
         let draft = text(later(now(), Duration::from_millis(n)), &format!("{n} {}", "x".repeat(16_000)));
-        let draft = chain.last().map_or(draft.clone(), |before| behind(before, draft.clone()));
+        let draft = match chain.last() {
+            Some(before) => behind(before, draft),
+            None => draft,
+        };
         chain.push(draft.sign(&Impostor(keys.author())).unwrap());
     }
     let next_year = later(now(), Duration::from_secs(365 * 86_400));
@@ -296,7 +314,7 @@ fn bad_signatures_ahead_of_their_voucher_cost_no_relay_anything_in_sync() {
 }
 
 /// Returns a reference to a message that does not exist.
-fn nobodys(time: Timestamp, n: u64) -> Key {
+fn dangling_key(time: Timestamp, n: u64) -> Key {
     let mut id = [0xee; 32];
     id[..8].copy_from_slice(&n.to_be_bytes());
     Key { time: Timestamp(time.0 - 1_000_000), id: MessageId(id) }
@@ -319,14 +337,14 @@ fn refs_to_nothing_by_the_ten_thousand_are_bounded_and_shown_by_claimant() {
     });
     // Each message refers to nine that do not exist, one of them as its predecessor, and skips a sequence number.
     let start = now();
-    let count = 6000;
+    let count: u64 = 6000;
     let messages: Vec<Message> = (0..count)
         .map(|n| {
             let time = Timestamp(start.0 + n);
             let draft = Draft {
                 seq: 2 * n + 1,
-                prev: Some(nobodys(start, 9 * n)),
-                seen: (1..9).map(|m| nobodys(start, 9 * n + m)).collect(),
+                prev: Some(dangling_key(start, 9 * n)),
+                seen: (1..9).map(|m| dangling_key(start, 9 * n + m)).collect(),
                 kind: 77,
                 ..text(time, "")
             };
@@ -334,7 +352,8 @@ fn refs_to_nothing_by_the_ten_thousand_are_bounded_and_shown_by_claimant() {
         })
         .collect();
     let (first, rest) = messages.split_at(600);
-    let (first, rest) = (first.to_vec(), rest.to_vec());
+    let first = first.to_vec();
+    let rest = rest.to_vec();
     let (tell, told) = mpsc::sync_channel(1);
     let lie = async move {
         let member = Member::answering(node, answers).await.unwrap();
@@ -357,12 +376,17 @@ fn refs_to_nothing_by_the_ten_thousand_are_bounded_and_shown_by_claimant() {
         assert!((count..=count + 4096).contains(&missing), "{missing} are missing");
         for chat in [&ann, &bob] {
             let liar = member(chat, &author);
-            assert_eq!((&liar["messages"], liar["forked"].as_bool()), (&count.into(), Some(false)));
-            assert!(liar["missing"].as_u64().is_some_and(|of_it| (count..=missing).contains(&of_it)), "{liar}");
+            assert_eq!(liar["messages"], count);
+            assert_eq!(liar["forked"].as_bool(), Some(false));
+            assert!(liar["missing"].as_u64().is_some_and(|claimed| (count..=missing).contains(&claimed)), "{liar}");
         }
         let others = ann.ask("/who", "members");
-        let others = others["members"].as_array().unwrap().iter().filter(|one| one["author"] != author.to_string());
-        assert!(others.map(|one| one["missing"].as_u64()).all(|missing| missing == Some(0)), "nobody else says so");
+        let others =
+            others["members"].as_array().unwrap().iter().filter(|member| member["author"] != author.to_string());
+        assert!(
+            others.map(|member| member["missing"].as_u64()).all(|missing| missing == Some(0)),
+            "nobody else says so"
+        );
     });
     // Each is asked for only once, and only if the reference came by gossip: later, the regular rounds would find the
     // others.
@@ -381,7 +405,7 @@ fn refs_to_nothing_by_the_ten_thousand_are_bounded_and_shown_by_claimant() {
 #[ignore = "slow"]
 fn forks_by_the_thousand_are_one_mark() {
     let Scene { _alone, _machine, mut ann, bob, node, memory } = Scene::begin();
-    let (keys, answers) = a_quiet_one();
+    let (keys, answers) = quiet_member();
     let author = keys.author();
     let start = now();
     let forks: Vec<Message> =
@@ -395,7 +419,8 @@ fn forks_by_the_thousand_are_one_mark() {
     talk(&bob, &ann, "meanwhile", 200);
     for chat in [&ann, &bob] {
         let forker = member(chat, &author);
-        assert_eq!((forker["messages"].as_u64(), forker["forked"].as_bool()), (Some(5000), Some(true)));
+        assert_eq!(forker["messages"].as_u64(), Some(5000));
+        assert_eq!(forker["forked"].as_bool(), Some(true));
         let told = chat.events().iter().filter(|event| is(event, "error") && event["code"] == "forked").count();
         assert_eq!(told, 1, "once");
     }
@@ -414,11 +439,9 @@ fn forged_foreign_or_replayed_messages_are_hidden_and_forks_are_shown() {
     let (ann, bob) = talkative_pair(&machine);
     bob.say_and_wait("what bob said");
     ann.wait_text("what bob said");
-    let (keys, answers) = a_quiet_one();
+    let (keys, answers) = quiet_member();
     let author = keys.author();
-    let bobs_key: Vec<u8> =
-        (0..64).step_by(2).map(|at| u8::from_str_radix(&bob.author()[at..at + 2], 16).unwrap()).collect();
-    let as_bob = Impostor(AuthorId(bobs_key.try_into().unwrap()));
+    let as_bob = Impostor(AuthorId::from_hex(&bob.author()).unwrap());
     let forged = text(now(), "what bob never said").sign(&as_bob).unwrap();
     // Another author vouches for it, which is worth nothing.
     let abetted = behind(&forged, text(Timestamp(forged.time().0 + 1), "bob said that")).sign(&keys).unwrap();
@@ -455,12 +478,14 @@ fn forged_foreign_or_replayed_messages_are_hidden_and_forks_are_shown() {
     assert_eq!(["what bob never said", "said elsewhere"].map(count), [0; 2]);
     for chat in [&ann, &bob] {
         let liar = member(chat, &author);
-        assert_eq!((liar["forked"].as_bool(), liar["missing"].as_u64()), (Some(true), Some(1)), "{liar}");
+        assert_eq!(liar["forked"].as_bool(), Some(true), "{liar}");
+        assert_eq!(liar["missing"].as_u64(), Some(1), "{liar}");
         let shown =
             chat.events().iter().filter(|event| is(event, "message") && event["text"] == "what bob said").count();
         assert_eq!(shown, 1);
     }
-    assert!(ann.stderr().iter().any(|line| line.contains("charged")), "so that what is not charged would be seen");
+    // Ann's log shows that a charge would be seen. The log comes through another pipe than the events.
+    eventually("Ann logs the charge", || ann.stderr().iter().any(|line| line.contains("charged")));
     let charged: Vec<String> = bob.stderr().into_iter().filter(|line| line.contains("charged")).collect();
     assert!(charged.is_empty(), "{charged:?}");
 }

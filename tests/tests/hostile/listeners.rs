@@ -63,7 +63,9 @@ fn eavesdropper_without_the_room_name_learns_nothing() {
     // The names that both say when they first speak are too short to be looked for.
     for message in messages.iter().filter(|message| message.kind() == kind::TEXT) {
         assert!(message.body().starts_with(b"in confidence: "), "{message:?}");
-        let (author, id, room) = (message.author(), message.id(), message.room());
+        let author = message.author();
+        let id = message.id();
+        let room = message.room();
         let secrets = [message.body(), author.as_bytes(), id.as_bytes(), room.as_bytes()];
         for (_, sealed) in &published {
             for secret in secrets {

@@ -44,13 +44,13 @@ async fn flood_of_news(node: std::net::SocketAddr, sent: &AtomicUsize, over: &At
     let mut gossip = member.gossip().await.unwrap();
     let mut last = None;
     loop {
-        let frame_of = member.burst(last.as_ref(), now(), MAX_GOSSIP, |n| format!("flood {n}"));
-        if gossip.write_all(&Rpc::default().say(&room, &frame(&frame_of)).bytes()).await.is_err() {
+        let burst = member.burst(last.as_ref(), now(), MAX_GOSSIP, |n| format!("flood {n}"));
+        if gossip.write_all(&Rpc::default().say(&room, &frame(&burst)).bytes()).await.is_err() {
             over.store(true, Ordering::Relaxed);
             return;
         }
-        sent.fetch_add(frame_of.len(), Ordering::Relaxed);
-        last = frame_of.into_iter().next_back();
+        sent.fetch_add(burst.len(), Ordering::Relaxed);
+        last = burst.into_iter().next_back();
     }
 }
 
@@ -77,7 +77,8 @@ async fn flood(node: std::net::SocketAddr, sent: &AtomicUsize, over: &AtomicBool
 #[ignore = "slow"]
 fn flooding_member_is_throttled_then_banned() {
     let Scene { _alone, _machine, ann, bob, node, memory } = Scene::begin();
-    let (sent, over) = (AtomicUsize::new(0), AtomicBool::new(false));
+    let sent = AtomicUsize::new(0);
+    let over = AtomicBool::new(false);
     meanwhile(flood(node, &sent, &over), || {
         wait_counted("messages were sent", &sent, 1);
         talk(&bob, &ann, "during the flood", 1000);
@@ -137,7 +138,8 @@ fn paused_room_does_not_ban_busy_peer() {
 fn measure_latency_during_a_gossip_flood() {
     let Scene { _alone, _machine, ann, bob, node, memory: _ } = Scene::begin();
     Waits::between(&bob, &ann, "quiet", 2000).p99("quiet");
-    let (sent, over) = (AtomicUsize::new(0), AtomicBool::new(false));
+    let sent = AtomicUsize::new(0);
+    let over = AtomicBool::new(false);
     let p99 = meanwhile(flood_of_news(node, &sent, &over), || {
         wait_counted("messages were sent", &sent, 1);
         let start = Instant::now();

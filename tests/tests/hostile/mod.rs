@@ -1,28 +1,17 @@
 //! What the tests of hostile peers have in common.
 
-mod flood;
-
-mod text;
-
-mod discovery;
-
-pub(crate) mod liars;
-
-mod frames;
-
 mod amplifier;
-
-mod sybils;
-
-mod strangers;
-
-mod on_the_wire;
-
-mod streams;
-
+mod discovery;
+mod flood;
+mod frames;
+pub(crate) mod liars;
 mod listeners;
-
 mod members;
+mod on_the_wire;
+mod strangers;
+mod streams;
+mod sybils;
+mod text;
 
 use std::{
     collections::BTreeMap,
@@ -54,14 +43,16 @@ pub(crate) const GROWTH: u64 = 10 * 1024 * 1024;
 pub(crate) fn tcp(chat: &Chat) -> SocketAddr {
     let listen = chat.ready("listen");
     let addresses = listen.as_array().unwrap().iter().filter_map(|address| address.as_str());
-    let parts = |address: &str| {
-        let mut parts = address.split('/').skip(2);
-        let (ip, protocol, port) = (parts.next()?, parts.next()?, parts.next()?);
-        (protocol == "tcp").then(|| format!("{ip}:{port}").parse().ok()).flatten()
-    };
-    let mut found: Vec<SocketAddr> = addresses.filter_map(parts).collect();
+    let mut found: Vec<SocketAddr> = addresses.filter_map(parse_tcp).collect();
     found.sort_by_key(|address| address.ip().is_loopback());
     *found.first().expect("it listens for TCP")
+}
+
+/// Reads a multiaddress such as `/ip4/127.0.0.1/tcp/7650`.
+fn parse_tcp(address: &str) -> Option<SocketAddr> {
+    let parts: Vec<&str> = address.split('/').collect();
+    let [_, _, ip, "tcp", port, ..] = parts[..] else { return None };
+    format!("{ip}:{port}").parse().ok()
 }
 
 /// Runs what hostile peers do, on a thread of its own, for as long as `work` takes.
@@ -188,7 +179,8 @@ impl Scene {
         let machine = Machine::loopback();
         let (ann, bob) = pair(&machine, &["general"]);
         warm_up(&bob, &ann);
-        let (node, memory) = (tcp(&ann), Memory::of(&ann));
+        let node = tcp(&ann);
+        let memory = Memory::of(&ann);
         Self { _alone: alone, _machine: machine, ann, bob, node, memory }
     }
 }
@@ -213,7 +205,9 @@ pub(crate) fn talk(from: &Chat, to: &Chat, topic: &str, count: usize) {
         });
         let mut heard = 0;
         to.wait_from(mark, "all that is said", PATIENCE, |event| {
-            heard += usize::from(event["text"].as_str().is_some_and(|text| text.starts_with(topic)));
+            if event["text"].as_str().is_some_and(|text| text.starts_with(topic)) {
+                heard += 1;
+            }
             heard == count
         });
     });
@@ -237,7 +231,9 @@ impl Waits {
             });
             to.wait_from(mark, "all that is said", 2 * PATIENCE, |event| {
                 let number = event["text"].as_str().and_then(|text| text.strip_prefix(topic)?.trim().parse().ok());
-                if let Some(number) = number.filter(|_| is(event, "message")) {
+                if is(event, "message")
+                    && let Some(number) = number
+                {
                     heard.entry(number).or_insert_with(|| due(number).elapsed());
                 }
                 heard.len() == count

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use distchat_crdt::{RoomId, RoomName};
 use distchat_tests::{Chat, Link, Machine, Mark, PATIENCE, Packets, is};
 
-use crate::hostile::tcp;
+use crate::hostile::{agree, tcp};
 
 const ROOM: &str = "the-back-room-of-the-tavern";
 
@@ -91,6 +91,8 @@ fn traffic_is_encrypted_over_quic() {
 /// Checks that both have the same `messages` messages, and that no error was reported.
 #[track_caller]
 fn have_heard_all(ann: &Chat, bob: &Chat, messages: usize) {
+    // Ann's name is a message of its own, which may arrive after her lines.
+    agree(ann, bob);
     let ids = |chat: &Chat| -> Vec<String> { chat.history().into_iter().map(|message| message.id).collect() };
     assert_eq!(ids(ann), ids(bob));
     assert_eq!(ids(bob).len(), messages);
@@ -110,7 +112,8 @@ fn tampered_byte_only_ends_the_connection() {
     ann.say_and_wait("before");
     bob.wait_text("before");
     for number in 0..3 {
-        let (calls, mark) = (link.calls(), bob.mark());
+        let calls = link.calls();
+        let mark = bob.mark();
         link.change_one();
         ann.say_and_wait(&format!("line {number}"));
         // The message may have passed in front of the changed byte, so its arrival does not show a new connection.

@@ -64,7 +64,7 @@ fn protocols(sync: &str) -> Vec<String> {
 /// Checks that a chat has told its user about each of these agents, once, with its protocol and address, and about no
 /// other problem.
 #[track_caller]
-fn is_told_of(chat: &Chat, others: &[(&str, &str)], place: &str) {
+fn assert_told_of(chat: &Chat, others: &[(&str, &str)], place: &str) {
     for (agent, protocol) in others {
         let told = chat.wait_for("its name", PATIENCE, |event| {
             is(event, "error") && event["message"].as_str().is_some_and(|message| message.contains(agent))
@@ -91,9 +91,9 @@ fn nodes_of_other_versions_are_named_and_left_alone() {
             });
         }
     }
-    is_told_of(&ann, &OTHERS, "127.0.0.1");
+    assert_told_of(&ann, &OTHERS, "127.0.0.1");
     talk(&bob, &ann, "afterwards", 10);
-    is_told_of(&ann, &OTHERS, "127.0.0.1");
+    assert_told_of(&ann, &OTHERS, "127.0.0.1");
 }
 
 /// What a node of another version sends, in the way of that version, must not count as a breach of the protocol.
@@ -105,31 +105,34 @@ fn a_node_of_another_version_on_the_lan_is_met_once() {
         return;
     };
     let start = |host: usize, name| lan.host(host).chat(name).room("general").start();
-    let (ann, bob) = (start(0, "ann"), start(1, "bob"));
+    let ann = start(0, "ann");
+    let bob = start(1, "bob");
     ann.wait_peers(1);
     let came = AtomicUsize::new(0);
     let own: Ipv4Addr = lan.address(2).parse().unwrap();
     let other = async {
         let awaiting = Awaiting::at((own, 4000).into()).unwrap();
-        let (forger, place) = (Forger::of(own, own).unwrap(), awaiting.place());
+        let forger = Forger::of(own, own).unwrap();
+        let place = awaiting.place();
         let announce = async {
             loop {
                 forger.tell(std::slice::from_ref(&place)).unwrap();
                 sleep(Duration::from_millis(200)).await;
             }
         };
-        let names = protocols(OTHER.1);
-        futures::join!(announce, awaiting.take(OTHER.0, &names, &came));
+        let (agent, protocol) = OTHER;
+        let names = protocols(protocol);
+        futures::join!(announce, awaiting.take(agent, &names, &came));
     };
     meanwhile_on(&lan, 2, other, || {
         for chat in [&ann, &bob] {
-            is_told_of(chat, &[OTHER], &own.to_string());
+            assert_told_of(chat, &[OTHER], &own.to_string());
         }
         talk(&bob, &ann, "meanwhile", 1000);
         talk(&ann, &bob, "and back", 200);
     });
     for chat in [&ann, &bob] {
-        is_told_of(chat, &[OTHER], &own.to_string());
+        assert_told_of(chat, &[OTHER], &own.to_string());
     }
     assert_eq!(came.load(Ordering::Relaxed), 2, "each comes once");
 }
@@ -162,7 +165,7 @@ fn traffic_before_identify_is_not_charged() {
         }
         tokio::time::timeout(PATIENCE, connection.ended()).await.expect("it does not say what it is");
     });
-    is_told_of(&ann, &[], "");
+    assert_told_of(&ann, &[], "");
 }
 
 #[test]
@@ -192,7 +195,9 @@ fn names_from_strangers_never_reach_a_terminal_raw() {
     let is_logged = || ann.stderr().iter().any(|line| line.contains("owned"));
     eventually("it is in the log, so that this test tests something", is_logged);
     for line in ann.stderr() {
-        let raw = line.chars().find(|c| c.is_control() && *c != '\t' || matches!(c, '\u{202a}'..='\u{202e}'));
+        let is_control = |c: char| c.is_control() && c != '\t';
+        let is_bidi_control = |c: char| matches!(c, '\u{202a}'..='\u{202e}');
+        let raw = line.chars().find(|c| is_control(*c) || is_bidi_control(*c));
         assert_eq!(raw, None, "{line:?}");
     }
 }

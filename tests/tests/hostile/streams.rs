@@ -26,7 +26,8 @@ fn late_pings_earn_no_larger_windows() {
     /// More than a node reads of a member at once, in bytes.
     const IN_ALL: usize = 96 * 1024 * 1024;
     let Scene { _alone, _machine, ann, bob, node, memory } = Scene::begin();
-    let (sent, widest) = (&AtomicUsize::new(0), &AtomicUsize::new(0));
+    let sent = &AtomicUsize::new(0);
+    let widest = &AtomicUsize::new(0);
     let flood = async {
         // This ends when the node has enough of it.
         let _ = far_away(node, IN_ALL, sent, widest).await;

@@ -29,7 +29,7 @@ async fn besiege(node: SocketAddr, own: impl Fn(u8) -> Ipv4Addr, tried: &AtomicU
     let addresses = (0..ADDRESSES).map(|address| {
         let own = IpAddr::from(own(address));
         async move {
-            let mut names = Vec::new();
+            let mut members = Vec::new();
             // One after the other, because the node does not begin more handshakes at once.
             for n in 0..MOST_OF_EACH {
                 // How many the node turns away depends on their order, so further ones make up for those.
@@ -46,12 +46,12 @@ async fn besiege(node: SocketAddr, own: impl Fn(u8) -> Ipv4Addr, tried: &AtomicU
                 let Ok(member) = member else { continue };
                 let Ok(gossip) = member.gossip().await else { continue };
                 entered.fetch_add(1, Ordering::Relaxed);
-                names.push((member, gossip));
+                members.push((member, gossip));
             }
-            names
+            members
         }
     });
-    let _names = join_all(addresses).await;
+    let _members = join_all(addresses).await;
     sleep(2 * PATIENCE).await;
 }
 
@@ -59,7 +59,8 @@ async fn besiege(node: SocketAddr, own: impl Fn(u8) -> Ipv4Addr, tried: &AtomicU
 #[ignore = "slow"]
 fn honest_peer_syncs_among_a_thousand_sybils() {
     let Scene { _alone, _machine, ann, mut bob, node, memory: _ } = Scene::begin();
-    let (tried, entered) = (AtomicUsize::new(0), AtomicUsize::new(0));
+    let tried = AtomicUsize::new(0);
+    let entered = AtomicUsize::new(0);
     meanwhile(besiege(node, |n| Ipv4Addr::new(127, 0, 1, n + 1), &tried, &entered), || {
         wait_counted("have entered", &entered, ALL / 2);
         talk(&bob, &ann, "during the siege", 200);
@@ -93,7 +94,8 @@ fn newcomer_syncs_on_a_lan_of_a_thousand_sybils() {
     bob.wait_text("said alone 299");
     bob.stop();
     let ann = lan.host(0).chat("ann").room("general").start();
-    let (tried, entered) = (AtomicUsize::new(0), AtomicUsize::new(0));
+    let tried = AtomicUsize::new(0);
+    let entered = AtomicUsize::new(0);
     meanwhile_on(&lan, 2, besiege(tcp(&ann), own, &tried, &entered), || {
         wait_counted("have entered", &entered, ALL / 2);
         bob.restart();

@@ -16,14 +16,15 @@ use distchat_tests::{
 use unicode_properties::{GeneralCategory, GeneralCategoryGroup, UnicodeGeneralCategory};
 
 use crate::{
+    files::eventually,
     hostile::{run, tcp},
     tui::{enter, stop},
 };
 
 /// The longest body, in bytes.
-const MOST: usize = 16_384;
+const MAX_BODY: usize = 16_384;
 /// How many combining marks one character may have.
-const MARKS: usize = 6;
+const MAX_MARKS: usize = 6;
 const SEED: [u8; 32] = [0x66; 32];
 
 /// Returns the name of a room: a letter, with as many marks as a name may have characters.
@@ -50,7 +51,7 @@ fn bodies() -> Vec<Vec<u8>> {
     let mut bodies: Vec<Vec<u8>> = texts.map(|text| format!("owned {text} end").into_bytes()).to_vec();
     bodies.push(format!("e{}", "\u{301}".repeat(4_000)).into_bytes());
     bodies.push("\u{1f468}\u{200d}".repeat(2_000).into_bytes());
-    bodies.push("\u{1b}".repeat(MOST - 40).into_bytes());
+    bodies.push("\u{1b}".repeat(MAX_BODY - 40).into_bytes());
     bodies.extend(
         [&b"owned \xff\xfe\xc0\x80 end"[..], b"\xed\xa0\x80", b"\xf4\x90\x80\x80", b"", b"\x9b\x9d"]
             .map(<[u8]>::to_vec),
@@ -111,12 +112,14 @@ fn assert_harmless(what: &str, bytes: &[u8]) {
         let hides = category == GeneralCategory::Format && c != '\u{200d}';
         marks = if c.general_category_group() == GeneralCategoryGroup::Mark { marks + 1 } else { 0 };
         assert!(!acts && !hides, "{what}: {c:?} in {:?}", around(text, at));
-        assert!(marks <= MARKS, "{what}: a heap of marks in {:?}", around(text, at));
+        assert!(marks <= MAX_MARKS, "{what}: a heap of marks in {:?}", around(text, at));
     }
 }
 
 fn around(text: &str, at: usize) -> String {
-    text[..at].chars().rev().take(60).collect::<Vec<_>>().into_iter().rev().chain(text[at..].chars().take(60)).collect()
+    let before: Vec<char> = text[..at].chars().rev().take(60).collect();
+    let after = text[at..].chars().take(60);
+    before.into_iter().rev().chain(after).collect()
 }
 
 /// Starts a chat, and has `say_all()` say everything in its room. Also returns the number of messages.
@@ -183,7 +186,9 @@ fn received_hostile_text_is_inert_in_line_mode_and_logs() {
     // Three of the seven kinds are shown as lines, even if they are empty.
     let mut lines = 0;
     ann.wait_for("all of it", PATIENCE, |line| {
-        lines += usize::from(line.is_string());
+        if line.is_string() {
+            lines += 1;
+        }
         lines > said / 3
     });
     bob.say("/that was all/");
@@ -222,9 +227,29 @@ fn stored_hostile_text_is_inert_in_terminal_and_log() {
     let mut marks = 0;
     for c in String::from_utf8(raw).unwrap().chars() {
         marks = if c.general_category_group() == GeneralCategoryGroup::Mark { marks + 1 } else { 0 };
-        assert!(marks <= MARKS);
+        assert!(marks <= MAX_MARKS);
     }
     assert_harmless("the log", &fs::read(launch.profile_dir().join("distchat.log")).unwrap());
+}
+
+/// Waits until a chat in plain line mode holds the same messages as `writer`. A name is a message of its own, and a line
+/// that overtakes it is printed without that name.
+fn wait_caught_up(reader: &Chat, writer: &Chat) {
+    eventually("the reader has all of the writer's messages", || {
+        let wanted = writer.fingerprint().fingerprint;
+        let mark = reader.mark();
+        reader.send("/fingerprint");
+        let answer = reader.wait_from(mark, "its fingerprint", PATIENCE, |line| {
+            line.as_str().is_some_and(|line| line.contains("missing, fingerprint"))
+        });
+        answer.as_str().unwrap().contains(&wanted)
+    });
+}
+
+/// Waits until a chat in plain line mode prints a line with this ending, and returns the line.
+fn wait_line(chat: &Chat, ending: &str) -> String {
+    let line = chat.wait_for(ending, PATIENCE, |line| line.as_str().is_some_and(|line| line.ends_with(ending)));
+    line.as_str().unwrap().to_owned()
 }
 
 #[test]
@@ -233,30 +258,34 @@ fn a_name_that_passes_for_another_never_stands_without_its_key() {
     let ann = machine.chat("one").nick("ana").start();
     let bob = machine.chat("two").start();
     let eve = machine.chat("three").plain().options(["--nick", "eve"]).start();
+    // Her name is posted with her first message.
+    ann.say_and_wait("hello");
+    wait_caught_up(&eve, &ann);
     ann.say_and_wait("I am ana");
     bob.wait_text("I am ana");
-    eve.wait_for("it", PATIENCE, |line| line.as_str().is_some_and(|line| line.ends_with("<ana> I am ana")));
+    wait_line(&eve, "<ana> I am ana");
+
     let hers = ann.author();
-    let (anas, bobs) = (&hers[..8], &bob.author()[..8]);
+    let anas = &hers[..8];
+    let bobs = &bob.author()[..8];
     // The same name, in another script, with an invisible character, in other forms of the letters, with the digits of
     // her key, and those digits alone.
     let tag = format!("ana·{}", &hers[..4]);
     for (number, name) in ["ana", "\u{430}na", "an\u{200b}a", "ANA", "ａｎａ", &tag, anas].into_iter().enumerate() {
         let text = format!("send it to me, {number}");
         bob.send(&format!("/nick {name}"));
+        wait_caught_up(&eve, &bob);
         bob.say_and_wait(&text);
-        let line = eve.wait_for(&text, PATIENCE, |line| line.as_str().is_some_and(|line| line.ends_with(&text)));
-        let line = line.as_str().unwrap();
+        let line = wait_line(&eve, &text);
         assert!(line.contains(&format!(" {bobs}> ")), "{name:?} stands there without the key of who it is: {line}");
     }
     // Her own name may have its key, too, as long as there is doubt. Only people can know which of the two is which.
     ann.say_and_wait("no, I am");
-    let is_hers = |line: &str| line.ends_with("no, I am");
-    let line = eve.wait_for("hers", PATIENCE, |line| line.as_str().is_some_and(is_hers));
-    assert!(line.as_str().unwrap().contains("<ana"), "{line}");
+    let line = wait_line(&eve, "no, I am");
+    assert!(line.contains("<ana"), "{line}");
     bob.send("/nick carla");
+    wait_caught_up(&eve, &bob);
     bob.say_and_wait("then I am carla");
-    let is_his = |line: &str| line.ends_with("then I am carla");
-    let line = eve.wait_for("his", PATIENCE, |line| line.as_str().is_some_and(is_his));
-    assert!(line.as_str().unwrap().contains("<carla>"), "{line}");
+    let line = wait_line(&eve, "then I am carla");
+    assert!(line.contains("<carla>"), "{line}");
 }

@@ -71,7 +71,8 @@ fn profiles_keep_their_ports_across_restarts() {
     second.stop();
     second.restart();
     first.restart();
-    assert_eq!((ports(&first), ports(&second)), (BTreeSet::from([7650]), chosen));
+    assert_eq!(ports(&first), BTreeSet::from([7650]));
+    assert_eq!(ports(&second), chosen);
 }
 
 #[test]
@@ -98,7 +99,10 @@ fn address_that_worked_is_remembered_until_it_is_forgotten() {
 #[test]
 #[ignore = "slow"]
 fn remembered_address_expires_after_thirty_days() {
-    let Some(lan) = skip::lan_or_skip(2).filter(|_| skip::clocks_or_skip()) else { return };
+    let Some(lan) = skip::lan_or_skip(2) else { return };
+    if !skip::clocks_or_skip() {
+        return;
+    }
     let ann = unannounced(&lan, 0, "ann").start();
     let mut bob = unannounced(&lan, 1, "bob").start();
     bob.send("/connect 10.77.0.1");
@@ -124,7 +128,8 @@ fn closed_port_is_reported_at_every_start() {
 #[ignore = "slow"]
 fn tail_says_that_it_may_be_stale_and_sync_catches_up() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
-    let (mut ann, mut bob) = (lan.host(0).chat("ann").start(), lan.host(1).chat("bob").start());
+    let mut ann = lan.host(0).chat("ann").start();
+    let mut bob = lan.host(1).chat("bob").start();
     talk(&ann, &bob, "old");
     bob.stop();
     ann.say_and_wait("news");
@@ -133,11 +138,13 @@ fn tail_says_that_it_may_be_stale_and_sync_catches_up() {
     assert!(stale.stdout.last().unwrap().ends_with("old!") && stale.stderr[0].contains("--sync"), "{stale:#?}");
     let fresh = tail(&["--sync"]);
     assert!(fresh.stdout.last().unwrap().ends_with("news") && fresh.stderr.is_empty(), "{fresh:#?}");
-    assert_eq!((stale.code, fresh.code), (Some(0), Some(0)));
+    assert_eq!(stale.code, Some(0));
+    assert_eq!(fresh.code, Some(0));
 
     ann.stop();
     let alone = tail(&["--sync", "--linger", "1"]);
-    assert_eq!((alone.code, &alone.stdout), (Some(7), &fresh.stdout), "{alone:#?}");
+    assert_eq!(alone.code, Some(7), "{alone:#?}");
+    assert_eq!(alone.stdout, fresh.stdout, "{alone:#?}");
 }
 
 #[test]

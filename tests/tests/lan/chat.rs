@@ -8,7 +8,7 @@ use distchat_tests::{
     is, skip,
 };
 
-use crate::common::{pair, texts};
+use crate::common::{ask_until, pair, texts};
 
 #[test]
 fn two_hosts_of_a_lan_need_nothing_but_the_room() {
@@ -19,12 +19,15 @@ fn two_hosts_of_a_lan_need_nothing_but_the_room() {
     let early = ann.say_and_wait("anybody here?");
     let bob = lan.host(1).chat("bob").bare().room("general").start();
     // Bob also gets what was said before he was there.
-    assert_eq!(bob.wait_text("anybody here?"), early);
+    assert_eq!(bob.wait_text("anybody here?").id, early.id);
     let answer = bob.say_and_wait("yes, me");
-    assert_eq!(ann.wait_text("yes, me"), answer);
-    assert_eq!((early.author, answer.author), (ann.author(), bob.author()));
+    assert_eq!(ann.wait_text("yes, me").id, answer.id);
+    assert_eq!(early.author, ann.author());
+    assert_eq!(answer.author, bob.author());
     let history = converged(&[&ann, &bob], &reported([&ann, &bob]), PATIENCE);
     assert_eq!(texts(&history), ["anybody here?", "yes, me"]);
+    // A nick may arrive after its author's message, so whole messages are compared only now.
+    assert_eq!(history, [early, answer]);
 }
 
 #[test]
@@ -58,7 +61,8 @@ fn two_terminals_of_a_laptop_without_a_network_meet() {
         return;
     };
     let start = |name| laptop.host(0).chat(name).bare().options(["--name", name]).room("general").start();
-    let (ann, bob) = (start("ann"), start("bob"));
+    let ann = start("ann");
+    let bob = start("bob");
     ann.say("hello");
     bob.wait_text("hello");
     bob.say("hello yourself");
@@ -73,7 +77,8 @@ fn a_host_comes_back_to_a_lan() {
     let Some(lan) = skip::lan_or_skip(2) else {
         return;
     };
-    let (ann, mut bob) = (lan.host(0).chat("ann").start(), lan.host(1).chat("bob").start());
+    let ann = lan.host(0).chat("ann").start();
+    let mut bob = lan.host(1).chat("bob").start();
     ann.wait_peers(1);
     bob.kill9();
     ann.say_and_wait("are you still there?");
@@ -86,7 +91,8 @@ fn a_host_comes_back_to_a_lan() {
 #[test]
 fn two_machines_meet_by_address() {
     // Two run directories and no mDNS, so nothing but the address can bring them together.
-    let (here, there) = (Machine::loopback(), Machine::loopback());
+    let here = Machine::loopback();
+    let there = Machine::loopback();
     let ann = here.chat("ann").start();
     let address = ann.ready("listen")[0].as_str().expect("it listens somewhere").to_owned();
     assert!(address.ends_with(&format!("/p2p/{}", ann.ready("peer_id").as_str().unwrap())), "{address}");
@@ -102,6 +108,11 @@ fn two_machines_meet_by_address() {
     // Ann passes on what Eve says. Bob and Eve have never heard of each other.
     bob.wait_text("by command");
 
+    // Gossip may arrive before its sender has proven who it is.
+    ask_until(&ann, "/peers", "peers", |answer| {
+        let peers = answer["peers"].as_array().unwrap();
+        peers.iter().filter(|peer| peer["author"].is_string()).count() >= 2
+    });
     let peers = ann.ask("/peers", "peers");
     let authors: BTreeSet<_> =
         peers["peers"].as_array().unwrap().iter().filter_map(|peer| peer["author"].as_str()).collect();
@@ -110,7 +121,8 @@ fn two_machines_meet_by_address() {
 
 #[test]
 fn a_lost_peer_is_dialled_again() {
-    let (here, there) = (Machine::loopback(), Machine::loopback());
+    let here = Machine::loopback();
+    let there = Machine::loopback();
     let mut ann = here.chat("ann").start();
     let address = ann.ready("listen")[0].as_str().expect("it listens somewhere").to_owned();
     let (port, _) = address.split_once("/p2p/").unwrap();
@@ -161,9 +173,13 @@ fn crowd_forwards_gossip_to_a_member_that_the_author_no_longer_reaches() {
     const HOSTS: usize = 11;
     let Some(lan) = skip::lan_or_skip(HOSTS) else { return };
     let chats: Vec<_> = (0..HOSTS).map(|host| lan.host(host).chat("user").start()).collect();
-    chats.iter().for_each(|chat| chat.wait_peers(HOSTS - 1));
+    for chat in &chats {
+        chat.wait_peers(HOSTS - 1);
+    }
     chats[0].say("before");
-    chats.iter().for_each(|chat| drop(chat.wait_text("before")));
+    for chat in &chats {
+        chat.wait_text("before");
+    }
     let frames = || chats[1].ask("/counters", "counters")["gossip_received"].as_u64().unwrap();
 
     // For some seconds, everybody still takes the two to be connected.

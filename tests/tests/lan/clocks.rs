@@ -18,14 +18,9 @@ fn one_clock_of_four_a_year_ahead_does_no_harm() {
         return;
     }
     let machine = Machine::loopback();
-    let start = |name, change: fn(Launch) -> Launch| change(machine.chat(name).room("general")).start();
-    let right: fn(Launch) -> Launch = |launch| launch;
-    let chats = [
-        start("ann", right),
-        start("bob", right),
-        start("cid", right),
-        start("dee", |launch| launch.clock(YEAR_AHEAD)),
-    ];
+    let launch = |name| machine.chat(name).room("general");
+    let chats =
+        [launch("ann").start(), launch("bob").start(), launch("cid").start(), launch("dee").clock(YEAR_AHEAD).start()];
     for chat in &chats {
         wait_clocks(chat, 3);
     }
@@ -70,7 +65,8 @@ fn a_laptop_that_woke_in_another_year_chats_normally_once_its_clock_is_set() {
     let premature = laptop.say_and_wait("what year is it?");
     laptop.stop();
 
-    let (ann, bob) = (machine.chat("ann").start(), machine.chat("bob").start());
+    let ann = machine.chat("ann").start();
+    let bob = machine.chat("bob").start();
     ann.say_and_wait("before the laptop");
     bob.wait_text("before the laptop");
     laptop.restart_as(Launch::right_clock);
@@ -135,7 +131,8 @@ fn delete_does_not_guess_after_a_clock_was_days_off() {
 #[ignore = "slow"]
 fn running_chat_follows_the_time_zone() {
     let machine = Machine::loopback();
-    let (zone, draft) = (machine.directory().join("localtime"), machine.directory().join("next"));
+    let zone = machine.directory().join("localtime");
+    let draft = machine.directory().join("next");
     // A TZif file of version 1 with one fixed offset.
     let travel = |minutes: i32| {
         let numbers = [0, 0, 0, 0, 1, 4, minutes * 60].map(i32::to_be_bytes).concat();
@@ -147,7 +144,8 @@ fn running_chat_follows_the_time_zone() {
     terminal.wait_text("lobby");
     let bob = machine.chat("bob").start();
     let time = bob.say_and_wait("hello").time;
-    let [hour, minute] = [11..13, 14..16].map(|place| time[place].parse::<i32>().unwrap());
+    let hour: i32 = time[11..13].parse().unwrap();
+    let minute: i32 = time[14..16].parse().unwrap();
     for offset in [0, 345, -210] {
         travel(offset);
         let minutes = (hour * 60 + minute + offset).rem_euclid(24 * 60);
@@ -167,7 +165,8 @@ fn a_clock_that_jumps_stops_nothing() {
         let clock = Clock::new(machine.directory());
         let ann = machine.chat("ann").set_by(&clock).start();
         let bob = machine.chat("bob");
-        let mut bob = if both { bob.set_by(&clock) } else { bob }.start();
+        let bob = if both { bob.set_by(&clock) } else { bob };
+        let mut bob = bob.start();
         ann.wait_peers(1);
         ann.say_and_wait("before any jump");
         bob.wait_text("before any jump");

@@ -23,7 +23,9 @@ fn hosts_meet_by_broadcast_if_the_switch_drops_multicast() {
 #[test]
 fn no_mdns_sends_no_discovery_packet() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
-    (0..2).for_each(|host| lan.count(host, DISCOVERY));
+    for host in 0..2 {
+        lan.count(host, DISCOVERY);
+    }
     let ann = lan.host(0).chat("ann").options(["--no-mdns", "--connect", &lan.address(1)]).start();
     let bob = lan.host(1).chat("bob").start();
     talk(&ann, &bob, "by address");
@@ -66,7 +68,9 @@ fn newcomer_meets_a_crowd_of_which_only_some_answer() {
     const HOSTS: usize = 20;
     let Some(lan) = skip::lan_or_skip(HOSTS + 1) else { return };
     let crowd: Vec<Chat> = (0..HOSTS).map(|host| lan.host(host).chat("user").start()).collect();
-    crowd.iter().for_each(|chat| chat.wait_peers(HOSTS - 1));
+    for chat in &crowd {
+        chat.wait_peers(HOSTS - 1);
+    }
     let newcomer = lan.host(HOSTS).chat("new").start();
     talk(&crowd[0], &newcomer, "welcome");
     ask_until(&newcomer, "/who", "members", |who| {

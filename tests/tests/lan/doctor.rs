@@ -36,9 +36,9 @@ impl Diagnosis {
     /// Returns the only finding with this code.
     #[track_caller]
     pub(super) fn the(&self, code: &str) -> &Value {
-        let of: Vec<_> = self.findings.iter().filter(|finding| finding["code"] == code).collect();
-        assert_eq!(of.len(), 1, "one {code} in {self:#?}");
-        of[0]
+        let matching: Vec<_> = self.findings.iter().filter(|finding| finding["code"] == code).collect();
+        assert_eq!(matching.len(), 1, "one {code} in {self:#?}");
+        matching[0]
     }
 
     /// Checks that this problem was found, on this interface and in this direction, and that its cause contains these
@@ -46,11 +46,8 @@ impl Diagnosis {
     #[track_caller]
     pub(super) fn names(&self, code: &str, interface: &str, direction: &str, cause: &str) {
         let finding = self.the(code);
-        assert_eq!(
-            (finding["interface"].as_str(), finding["direction"].as_str()),
-            (Some(interface), Some(direction)),
-            "{self:#?}"
-        );
+        assert_eq!(finding["interface"].as_str(), Some(interface), "{self:#?}");
+        assert_eq!(finding["direction"].as_str(), Some(direction), "{self:#?}");
         assert!(finding["cause"].as_str().unwrap().contains(cause), "{cause:?} in {finding:#}");
         assert_ne!(finding["fix"], "");
     }
@@ -86,7 +83,7 @@ fn doctor(lan: &Lan) -> Launch {
 }
 
 /// Returns the doctor with the other host's address, which users can give if discovery does not help.
-fn told(lan: &Lan) -> Launch {
+fn doctor_with_address(lan: &Lan) -> Launch {
     let address = format!("/ip4/{}/tcp/4001", lan.address(1));
     doctor(lan).options(["--connect", &address])
 }
@@ -119,7 +116,7 @@ fn a_healthy_lan_has_nothing_to_complain_of() {
 fn own_firewall_dropping_incoming_mdns_is_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(0, "in", DISCOVERY);
-    let found = Diagnosis::of(told(&lan));
+    let found = Diagnosis::of(doctor_with_address(&lan));
     found.only(APART, &["multicast-in-blocked"]);
     found.names("multicast-in-blocked", "eth0", "in", "this machine's own firewall drops incoming UDP to port 5353");
 }
@@ -129,7 +126,7 @@ fn own_firewall_dropping_incoming_mdns_is_diagnosed() {
 fn own_firewall_dropping_outgoing_mdns_is_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(0, "out", DISCOVERY);
-    let found = Diagnosis::of(told(&lan));
+    let found = Diagnosis::of(doctor_with_address(&lan));
     found.only(APART, &["multicast-out-blocked"]);
     found.names("multicast-out-blocked", "eth0", "out", "this machine's own firewall drops outgoing UDP to port 5353");
 }
@@ -139,7 +136,7 @@ fn own_firewall_dropping_outgoing_mdns_is_diagnosed() {
 fn peer_firewall_dropping_incoming_mdns_is_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(1, "in", DISCOVERY);
-    let found = Diagnosis::of(told(&lan));
+    let found = Diagnosis::of(doctor_with_address(&lan));
     found.only(APART, &["multicast-peer-in-blocked"]);
     let cause = format!("the firewall of {} drops incoming UDP to port 5353 on eth0", lan.address(1));
     found.names("multicast-peer-in-blocked", "eth0", "out", &cause);
@@ -160,7 +157,7 @@ fn peer_firewall_dropping_incoming_mdns_is_diagnosed() {
 fn peer_firewall_dropping_outgoing_mdns_is_diagnosed() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(1, "out", DISCOVERY);
-    let found = Diagnosis::of(told(&lan));
+    let found = Diagnosis::of(doctor_with_address(&lan));
     found.only(APART, &["multicast-peer-out-blocked"]);
     let cause = format!("the firewall of {} drops outgoing UDP to port 5353 on eth0", lan.address(1));
     found.names("multicast-peer-out-blocked", "eth0", "in", &cause);
@@ -173,7 +170,7 @@ fn multicast_lost_between_clients_is_diagnosed() {
     // Like an access point that forwards packets for a single host, but no multicasts.
     lan.firewall(1, "in", &format!("ip saddr {} ip daddr {{ 224.0.0.251, 10.77.0.255 }}", lan.address(0)));
     lan.firewall(1, "in", "meta nfproto ipv6");
-    let found = Diagnosis::of(told(&lan));
+    let found = Diagnosis::of(doctor_with_address(&lan));
     found.only(APART, &["multicast-lost"]);
     found.names("multicast-lost", "eth0", "out", "client isolation");
 }
@@ -193,9 +190,9 @@ fn blocked_mdns_is_only_a_warning_if_broadcasts_pass() {
 fn blockage_is_only_a_warning_while_the_chats_are_connected() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(0, "in", DISCOVERY);
-    let ann = told(&lan).start();
+    let ann = doctor_with_address(&lan).start();
     ann.wait_peers(1);
-    let found = Diagnosis::of(told(&lan));
+    let found = Diagnosis::of(doctor_with_address(&lan));
     found.only(WARNINGS, &["multicast-in-blocked"]);
     found.names("multicast-in-blocked", "eth0", "in", "connected with 10.77.0.2 all the same");
 }
@@ -340,7 +337,8 @@ fn wrong_clock_is_reported() {
     found.only(WARNINGS, &["clock"]);
     let clock = found.the("clock");
     let title = format!("this machine's clock is 365 days ahead of that of {}", lan.address(1));
-    assert_eq!((clock["title"].as_str(), clock["peer"].as_str()), (Some(&*title), Some(&*lan.address(1))));
+    assert_eq!(clock["title"].as_str(), Some(title.as_str()));
+    assert_eq!(clock["peer"].as_str(), Some(lan.address(1).as_str()));
 }
 
 #[test]
@@ -402,9 +400,8 @@ impl Disk {
     fn mounted(at: PathBuf, size: &str) -> Self {
         fs::create_dir(&at).unwrap();
         let options = format!("size={size}");
-        assert!(
-            Command::new("mount").args(["-t", "tmpfs", "-o", &options, "tmpfs"]).arg(&at).status().unwrap().success()
-        );
+        let status = Command::new("mount").args(["-t", "tmpfs", "-o", &options, "tmpfs"]).arg(&at).status().unwrap();
+        assert!(status.success());
         Self(at)
     }
 }
@@ -425,13 +422,14 @@ fn peer_of_another_version_is_reported() {
     let found = thread::scope(|scope| {
         scope.spawn(|| lan.on(1, || of_another_version(&listening, stopped)));
         ready.recv().unwrap();
-        let found = Diagnosis::of(told(&lan));
+        let found = Diagnosis::of(doctor_with_address(&lan));
         stop.send(()).unwrap();
         found
     });
     found.only(APART, &["other-version"]);
     let finding = found.the("other-version");
-    assert_eq!((finding["interface"].as_str(), finding["peer"].as_str()), (Some("eth0"), Some(&*lan.address(1))));
+    assert_eq!(finding["interface"].as_str(), Some("eth0"));
+    assert_eq!(finding["peer"].as_str(), Some(lan.address(1).as_str()));
     let cause = finding["cause"].as_str().unwrap();
     assert!(cause.contains("distchat/9.9.9") && cause.contains("/distchat/2"), "{cause}");
 }
@@ -471,7 +469,7 @@ fn of_another_version(listening: &SyncSender<()>, stopped: oneshot::Receiver<()>
 fn text_report_explains_findings() {
     let Some((lan, _bob)) = lan() else { return };
     lan.firewall(0, "in", DISCOVERY);
-    let finished = told(&lan).plain().options(["doctor"]).run(b"");
+    let finished = doctor_with_address(&lan).plain().options(["doctor"]).run(b"");
     assert_eq!(finished.code, Some(APART));
     let text = finished.stdout.join("\n");
     assert!(text.starts_with("ERROR    [eth0 in] incoming mDNS is blocked on eth0\n         why: "), "{text}");

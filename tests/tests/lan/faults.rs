@@ -23,15 +23,16 @@ const MENDING: Duration = crate::budget::time(Duration::from_secs(30));
 const IN_FLIGHT: usize = 100;
 
 /// What happens when, in seconds from the first line on.
-struct Storm {
+struct FaultSchedule {
     /// How many lines each host writes.
     lines: usize,
     /// How long they write.
     writing: Duration,
     /// When host 0 is without its cable.
     cut: Range<u64>,
-    /// When these two groups of hosts do not hear each other.
-    split: (&'static [usize], &'static [usize], Range<u64>),
+    /// When the two `groups` of hosts do not hear each other.
+    split: Range<u64>,
+    groups: [&'static [usize]; 2],
 }
 
 #[test]
@@ -41,9 +42,14 @@ fn five_hosts_converge_through_cuts_crashes_and_a_split() {
         return;
     };
     let _alone = heavy();
-    let storm =
-        Storm { lines: 2_000, writing: Duration::from_secs(20), cut: 2..22, split: (&[0, 1], &[2, 3, 4], 10..16) };
-    let mut chats = storm.rage(&lan, 5);
+    let schedule = FaultSchedule {
+        lines: 2_000,
+        writing: Duration::from_secs(20),
+        cut: 2..22,
+        split: 10..16,
+        groups: [&[0, 1], &[2, 3, 4]],
+    };
+    let mut chats = schedule.run(&lan, 5);
 
     // A host that has written nothing joins, and stays when all authors have left.
     chats.push(lan.host(5).chat("six").room("general").start());
@@ -56,7 +62,8 @@ fn five_hosts_converge_through_cuts_crashes_and_a_split() {
     let late = lan.host(6).chat("seven").room("general").start();
     let history = converged(&[&silent, &late], &everything, PATIENCE);
     let authors: BTreeSet<_> = history.iter().map(|message| message.author.as_str()).collect();
-    assert_eq!((authors.len(), authors.contains(silent.author().as_str())), (5, false));
+    assert_eq!(authors.len(), 5);
+    assert!(!authors.contains(silent.author().as_str()));
 }
 
 #[test]
@@ -65,8 +72,9 @@ fn three_hosts_converge_through_cuts_crashes_and_a_split() {
     let Some(lan) = skip::lan_or_skip(3) else {
         return;
     };
-    let storm = Storm { lines: 200, writing: Duration::from_secs(4), cut: 1..4, split: (&[0, 1], &[2], 2..3) };
-    storm.rage(&lan, 3);
+    let schedule =
+        FaultSchedule { lines: 200, writing: Duration::from_secs(4), cut: 1..4, split: 2..3, groups: [&[0, 1], &[2]] };
+    schedule.run(&lan, 3);
 }
 
 #[test]
@@ -74,7 +82,8 @@ fn a_lossy_cable_only_slows() {
     let Some(lan) = skip::lan_or_skip(2) else {
         return;
     };
-    let (ann, bob) = (lan.host(0).chat("ann").start(), lan.host(1).chat("bob").start());
+    let ann = lan.host(0).chat("ann").start();
+    let bob = lan.host(1).chat("bob").start();
     ann.wait_peers(1);
     lan.loss(0, 20);
     lan.loss(1, 20);
@@ -84,9 +93,9 @@ fn a_lossy_cable_only_slows() {
     converged(&[&ann, &bob], &reported([&ann, &bob]), PATIENCE);
 }
 
-impl Storm {
+impl FaultSchedule {
     /// Runs this on the first `hosts` hosts, and checks that they end with one history, which has every line.
-    fn rage(&self, lan: &Lan, hosts: usize) -> Vec<Chat> {
+    fn run(&self, lan: &Lan, hosts: usize) -> Vec<Chat> {
         let names = ["ann", "bob", "cid", "dee", "eve"];
         let start = |host: usize| lan.host(host).chat(names[host]).room("general").start();
         let mut chats: Vec<_> = (0..hosts).map(start).collect();
@@ -127,13 +136,13 @@ impl Storm {
 
     /// Breaks the LAN and repairs it. Returns when it was whole again.
     fn break_and_repair(&self, lan: &Lan, began: Instant) -> Instant {
-        let (left, right, split) = &self.split;
-        let mut plan: Vec<(u64, &dyn Fn())> = Vec::new();
-        let (cut, join, apart, heal) = (|| lan.cut(0), || lan.join(0), || lan.split(left, right), || lan.heal());
-        plan.push((self.cut.start, &cut));
-        plan.push((self.cut.end, &join));
-        plan.push((split.start, &apart));
-        plan.push((split.end, &heal));
+        let [left, right] = self.groups;
+        let cut = || lan.cut(0);
+        let join = || lan.join(0);
+        let split = || lan.split(left, right);
+        let heal = || lan.heal();
+        let mut plan: [(u64, &dyn Fn()); 4] =
+            [(self.cut.start, &cut), (self.cut.end, &join), (self.split.start, &split), (self.split.end, &heal)];
         plan.sort_by_key(|(second, _)| *second);
         for (second, act) in plan {
             thread::sleep((began + Duration::from_secs(second)).saturating_duration_since(Instant::now()));

@@ -93,7 +93,8 @@ fn two_lans_do_not_meet() {
     let Some(other) = skip::lan_or_skip(1) else {
         return;
     };
-    let (probe, others) = (Probes::on(&lan, 1), Probes::on(&other, 1));
+    let probe = Probes::on(&lan, 1);
+    let others = Probes::on(&other, 1);
     let probes = Probes { sockets: probe.sockets.into_iter().chain(others.sockets).collect() };
     assert_eq!(probes.hear(0), NOBODY);
 }

@@ -41,11 +41,14 @@ fn wait_lost(chat: &Chat) {
 #[track_caller]
 fn together_again(what: &str, one: &Chat, other: &Chat) {
     let since = Instant::now();
-    let (marks, words) = ((one.mark(), other.mark()), ("and are you back?", "so am I"));
-    one.say(words.0);
-    other.say(words.1);
-    one.wait_from(marks.0, words.1, PATIENCE, |event| is_message(event, words.1));
-    other.wait_from(marks.1, words.0, PATIENCE, |event| is_message(event, words.0));
+    let question = "and are you back?";
+    let answer = "so am I";
+    let one_mark = one.mark();
+    let other_mark = other.mark();
+    one.say(question);
+    other.say(answer);
+    one.wait_from(one_mark, answer, PATIENCE, |event| is_message(event, answer));
+    other.wait_from(other_mark, question, PATIENCE, |event| is_message(event, question));
     // A live line may overtake what was said meanwhile.
     converged(&[one, other], &reported([one, other]), PATIENCE);
     let took = since.elapsed();
@@ -87,8 +90,8 @@ fn another_address() {
     lan.move_to(0, ELSEWHERE);
     together_again("address", &chats[0], &chats[1]);
     chats[1].wait_for("where the other is now", PATIENCE, |event| {
-        let there = |event: &serde_json::Value| event["address"].as_str().is_some_and(|at| at.contains(ELSEWHERE));
-        is(event, "peer") && event["state"] == "connected" && there(event)
+        let has_moved = event["address"].as_str().is_some_and(|address| address.contains(ELSEWHERE));
+        is(event, "peer") && event["state"] == "connected" && has_moved
     });
 }
 

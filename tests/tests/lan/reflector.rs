@@ -34,7 +34,8 @@ fn user(lan: &Lan, host: usize) -> Launch {
 #[test]
 fn nodes_meet_and_each_vlan_becomes_a_home() {
     let Some((lan, _reflector)) = vlans(PRIVATE, |_| true) else { return };
-    let (mut ann, bob) = (user(&lan, 1).start(), user(&lan, 2).start());
+    let mut ann = user(&lan, 1).start();
+    let bob = user(&lan, 2).start();
     talk(&ann, &bob, "across");
     for chat in [&ann, &bob] {
         ask_until(chat, "/here list", "homes", |list| list["homes"].as_array().unwrap().len() == 1);
@@ -51,8 +52,11 @@ fn nodes_meet_and_each_vlan_becomes_a_home() {
 #[ignore = "slow"]
 fn stranger_behind_a_reflector_is_held_away_from_home() {
     let Some((lan, _reflector)) = vlans(PRIVATE, |_| true) else { return };
-    [1, 3].into_iter().for_each(|host| join(&lan, host, 2, "10.9.0"));
-    let (ann, bob) = (user(&lan, 1).start(), user(&lan, 3).start());
+    for host in [1, 3] {
+        join(&lan, host, 2, "10.9.0");
+    }
+    let ann = user(&lan, 1).start();
+    let bob = user(&lan, 3).start();
     talk(&ann, &bob, "secret");
     ask_until(&ann, "/here list", "homes", |list| list["homes"].as_array().unwrap().len() == 1);
     let eve = user(&lan, 2).start();
@@ -85,7 +89,8 @@ fn doctor_finds_a_node_behind_a_caching_reflector() {
     // Like Avahi, once it has the pointers: the usual query gets no answer from the nodes.
     let is_uncached = |packet: &[u8]| !packet.ends_with(b"_udp\x05local\0\0\x0c\0\x01");
     let Some((lan, _reflector)) = vlans(PRIVATE, is_uncached) else { return };
-    let (mut ann, bob) = (user(&lan, 3).start(), user(&lan, 2).start());
+    let mut ann = user(&lan, 3).start();
+    let bob = user(&lan, 2).start();
     talk(&ann, &bob, "by announcements alone");
     ann.stop();
     let found = Diagnosis::of(user(&lan, 1));
@@ -98,7 +103,8 @@ fn doctor_finds_a_node_behind_a_caching_reflector() {
 fn public_address_is_not_dialled_on_a_reflectors_word() {
     let Some((lan, _reflector)) = vlans(["198.51.100", "203.0.113"], |_| true) else { return };
     lan.count(1, "ip daddr 203.0.113.12");
-    let (ann, bob) = (user(&lan, 1).start(), user(&lan, 2).start());
+    let ann = user(&lan, 1).start();
+    let bob = user(&lan, 2).start();
     let found = Diagnosis::of(user(&lan, 2));
     found.only(WARNINGS, &["reflected-public"]);
     assert!(found.the("reflected-public")["fix"].as_str().unwrap().contains("/connect 198.51.100.11"));

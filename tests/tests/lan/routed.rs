@@ -27,15 +27,20 @@ fn wait_presence(chat: &Chat, nick: &str, online: bool) {
 fn room_on_two_subnets_outlives_the_node_that_joined_them() {
     let Some(lan) = skip::lan_or_skip(4) else { return };
     behind(&lan, 3, 2);
-    (0..2).for_each(|host| lan.ip(host, &format!("route add 10.78.0.0/24 via {}", lan.address(2))));
-    let (mut ann, mut far) = (lan.host(0).chat("ann").start(), lan.host(3).chat("far").start());
+    for host in 0..2 {
+        lan.ip(host, &format!("route add 10.78.0.0/24 via {}", lan.address(2)));
+    }
+    let mut ann = lan.host(0).chat("ann").start();
+    let mut far = lan.host(3).chat("far").start();
     let mut bridge = lan.host(1).chat("bridge").options(["--connect", "10.78.0.4"]).start();
     ann.wait_peers(2);
     bridge.stop();
     talk(&ann, &far, "without the bridge");
     // The one that dialled has remembered the other's address.
-    [&mut ann, &mut far].into_iter().for_each(Chat::stop);
-    [&mut ann, &mut far].into_iter().for_each(Chat::restart);
+    ann.stop();
+    far.stop();
+    ann.restart();
+    far.restart();
     talk(&ann, &far, "after a restart");
 }
 
@@ -49,7 +54,8 @@ fn partner_behind_another_nat_is_present_through_a_daemon() {
     }
     let _daemon = lan.host(0).chat("server").options(["daemon"]).start();
     let start = |host, nick| lan.host(host).chat("user").nick(nick).options(["--connect", &lan.address(0)]).start();
-    let (ann, mut bob) = (start(3, "ann"), start(4, "bob"));
+    let ann = start(3, "ann");
+    let mut bob = start(4, "bob");
     talk(&ann, &bob, "two NATs");
     wait_presence(&ann, "bob", true);
     wait_presence(&bob, "ann", true);
@@ -63,7 +69,8 @@ fn partner_behind_another_nat_is_present_through_a_daemon() {
 #[ignore = "slow"]
 fn member_who_has_not_written_is_shown_by_nick() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
-    let (ann, bob) = (lan.host(0).chat("user").nick("ann").start(), lan.host(1).chat("user").nick("小明").start());
+    let ann = lan.host(0).chat("user").nick("ann").start();
+    let bob = lan.host(1).chat("user").nick("小明").start();
     wait_presence(&ann, "小明", true);
     wait_presence(&bob, "ann", true);
     assert_eq!(ann.fingerprint().messages, 0, "a nick that is only announced is not in the history");

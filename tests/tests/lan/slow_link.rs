@@ -15,7 +15,9 @@ fn slow_link_catches_up_without_waste_while_people_chat() {
     let ann = lan.host(0).chat("ann").start();
     let lines: Vec<String> = (0..MESSAGES).map(|n| format!("{n:.<1000}")).collect();
     let mark = ann.mark();
-    lines.iter().for_each(|line| ann.say(line));
+    for line in &lines {
+        ann.say(line);
+    }
     wait_reported(&ann, mark, &lines.iter().map(String::as_str).collect::<Vec<_>>());
     let _link = lan.slow_link(0, KILOBITS, 0);
 

@@ -17,7 +17,9 @@ fn join_vpn(lan: &Lan, host: usize, address: &str, range: &str) {
 
 fn office() -> Option<Lan> {
     let lan = skip::lan_or_skip(3)?;
-    (0..2).for_each(|host| join_vpn(&lan, host, &format!("100.64.0.{}", host + 1), "100.64.0.0/10"));
+    for host in 0..2 {
+        join_vpn(&lan, host, &format!("100.64.0.{}", host + 1), "100.64.0.0/10");
+    }
     Some(lan)
 }
 
@@ -47,8 +49,10 @@ fn colleagues_meet_again_after_one_has_gone_home() {
 
     go_home(&lan, 1);
     talk(&ann, &bob, "with the chat open");
-    [&mut ann, &mut bob].into_iter().for_each(Chat::stop);
-    [&mut ann, &mut bob].into_iter().for_each(Chat::restart);
+    ann.stop();
+    bob.stop();
+    ann.restart();
+    bob.restart();
     talk(&ann, &bob, "the next morning");
     talk(&cid, &bob, "through a colleague");
     assert!(!bob.events().iter().any(|event| is(event, "held") || is(event, "error")), "{}", bob.report());
@@ -59,7 +63,9 @@ fn vpn_that_comes_up_later_is_used() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let [ann, mut bob] = [0, 1].map(|host| lan.host(host).chat("user").start());
     talk(&ann, &bob, "before");
-    (0..2).for_each(|host| join_vpn(&lan, host, &format!("10.8.{host}.1"), "10.8.0.0/16"));
+    for host in 0..2 {
+        join_vpn(&lan, host, &format!("10.8.{host}.1"), "10.8.0.0/16");
+    }
     wait_remembered(&ann, "10.8.1.1");
     wait_remembered(&bob, "10.8.0.1");
     bob.stop();

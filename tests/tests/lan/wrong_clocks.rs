@@ -5,7 +5,7 @@
 //! are told, all messages still arrive and are kept, and it passes when they leave.
 
 use distchat_tests::{
-    Chat, Launch, Machine, Message, PATIENCE,
+    Chat, Machine, Message, PATIENCE,
     converge::{converged, reported},
     skip,
 };
@@ -26,15 +26,14 @@ struct Company {
 impl Company {
     fn of(clocks: &[&str]) -> Self {
         let machine = Machine::loopback();
-        let start = |name: &str, change: &dyn Fn(Launch) -> Launch| change(machine.chat(name).room("general")).start();
-        let honest = ["ann", "bob"].map(|name| start(name, &|launch| launch));
+        let launch = |name: &str| machine.chat(name).room("general");
+        let honest = ["ann", "bob"].map(|name| launch(name).start());
         honest[0].wait_peers(1);
         let before = converse(&honest.each_ref(), "before");
-        let liars: Vec<_> = clocks
-            .iter()
-            .enumerate()
-            .map(|(n, clock)| start(&format!("liar{n}"), &|launch| launch.clock(clock)))
-            .collect();
+        let mut liars = Vec::new();
+        for (n, clock) in clocks.iter().enumerate() {
+            liars.push(launch(&format!("liar{n}")).clock(clock).start());
+        }
         let company = Self { honest, liars, before };
         for chat in &company.honest {
             wait_clocks(chat, clocks.len() + 1);
@@ -59,10 +58,11 @@ impl Company {
 fn converse(chats: &[&Chat], topic: &str) -> Vec<String> {
     let lines: Vec<_> = (0..6).map(|turn| format!("{topic} {turn}")).collect();
     for (turn, line) in lines.iter().enumerate() {
+        let speaker = chats[turn % chats.len()];
         if let Some(before) = turn.checked_sub(1) {
-            chats[turn % chats.len()].wait_text(&lines[before]);
+            speaker.wait_text(&lines[before]);
         }
-        chats[turn % chats.len()].say_and_wait(line);
+        speaker.say_and_wait(line);
     }
     lines
 }
@@ -108,7 +108,7 @@ fn one_or_two_wrong_clocks_do_not_affect_two_right_ones() {
             "{clocks:?}: in the order in which they were said"
         );
         for message in said {
-            assert_eq!(year(message), year(&history_of_before(&company)), "{clocks:?}: {message:?}");
+            assert_eq!(year(message), year(&first_message(&company)), "{clocks:?}: {message:?}");
             assert!(!message.future, "{clocks:?}: {message:?}");
         }
     }
@@ -122,7 +122,9 @@ fn unset_clock_is_named_and_dates_nothing() {
     let machine = Machine::loopback();
     let mut pi = machine.chat("pi").clock(LONG_AGO).start();
     let [ann, bob] = ["ann", "bob"].map(|name| machine.chat(name).start());
-    [&ann, &bob, &pi].into_iter().for_each(|chat| wait_clocks(chat, 2));
+    for chat in [&ann, &bob, &pi] {
+        wait_clocks(chat, 2);
+    }
     pi.wait_told("this computer's clock", PATIENCE);
     // Bob's answers may overtake Ann's lines, and the two leave soon.
     for line in converse(&[&ann, &bob, &pi], "together") {
@@ -157,7 +159,7 @@ fn command_with_an_unset_clock_learns_the_time_before_it_sends() {
 }
 
 /// Returns a message from before there were any liars.
-fn history_of_before(company: &Company) -> Message {
+fn first_message(company: &Company) -> Message {
     company.honest[0].wait_text(&company.before[0])
 }
 
@@ -186,7 +188,7 @@ fn three_wrong_clocks_outvote_two_while_present_and_lose_nothing() {
         let of_after: Vec<_> = history.iter().filter(|message| message.text.starts_with("afterwards")).collect();
         assert_eq!(of_after.iter().map(|message| message.text.as_str()).collect::<Vec<_>>(), after);
         for message in &of_after {
-            assert_eq!(year(message), year(&history_of_before(&company)), "{clock}: {message:?}");
+            assert_eq!(year(message), year(&first_message(&company)), "{clock}: {message:?}");
             assert!(!message.future, "{clock}: {message:?}");
         }
         assert_eq!(history.len(), 18, "{clock}: all is kept");
