@@ -90,7 +90,8 @@ async fn left_room_refuses_calls_and_keeps_its_history() {
 #[tokio::test]
 async fn shutdown_ends_events_and_calls() {
     let (node, room) = offline().await;
-    let (mut events, mut verification) = (node.events(), node.verify().await.unwrap());
+    let mut events = node.events();
+    let mut verification = node.verify().await.unwrap();
     node.shutdown().await;
     node.shutdown().await;
     let mut last = None;
@@ -124,9 +125,11 @@ async fn export_page_has_at_least_one_message() {
     room.broadcast("one").await.unwrap();
     let second = room.broadcast("two").await.unwrap();
     let newest = room.export(None, 1).await.unwrap();
-    assert_eq!((newest.messages.len(), newest.next), (1, Some(second.key)));
+    assert_eq!(newest.messages.len(), 1);
+    assert_eq!(newest.next, Some(second.key));
     let older = room.export(newest.next, MAX_CARRY_PAGE).await.unwrap();
-    assert_eq!((older.messages.len(), older.next), (1, None));
+    assert_eq!(older.messages.len(), 1);
+    assert_eq!(older.next, None);
     node.shutdown().await;
 }
 
@@ -137,30 +140,37 @@ async fn verification_reports_the_store_and_then_each_room() {
     let mut verification = node.verify().await.unwrap();
     assert_eq!(verification.step().await.unwrap(), Some(Verified::Store { problems: vec![] }));
     let Some(Verified::Room(report)) = verification.step().await.unwrap() else { panic!("no report") };
-    assert_eq!((report.messages, report.fine, report.untold, report.is_fine()), (1, 1, 0, true));
+    assert_eq!(report.messages, 1);
+    assert_eq!(report.fine, 1);
+    assert_eq!(report.untold, 0);
+    assert!(report.is_fine());
     assert_eq!(report.fingerprint, room.fingerprint().await.unwrap().fingerprint);
     assert_eq!(verification.step().await.unwrap(), None);
     let problem = Problem { at: None, fault: Fault::Unread(2) };
-    assert_eq!((problem.fault.code(), &*problem.to_string()), ("unread", "2 messages cannot be read"));
+    assert_eq!(problem.fault.code(), "unread");
+    assert_eq!(problem.to_string(), "2 messages cannot be read");
     node.shutdown().await;
 }
 
 #[tokio::test]
 async fn connect_refuses_useless_addresses_and_forgets_others() {
     let node = start("alice").await;
-    let (portless, own): (Multiaddr, _) = ("/ip4/127.0.0.1".parse().unwrap(), node.listeners().remove(0));
+    let portless: Multiaddr = "/ip4/127.0.0.1".parse().unwrap();
     assert_eq!(node.connect(portless.clone()).await, Err(ConnectError::Unsupported(portless)));
+    let own = node.listeners().remove(0);
     assert_eq!(node.connect(own.clone()).await, Err(ConnectError::Own(own)));
     let address: Multiaddr = format!("/ip4/127.0.0.1/tcp/{}", closed_port()).parse().unwrap();
     node.remember(address.clone()).await.unwrap();
     assert_eq!(node.remembered(), [], "it has not worked yet");
-    assert_eq!((node.forget(address.clone()).await, node.forget(address).await), (Ok(true), Ok(false)));
+    assert_eq!(node.forget(address.clone()).await, Ok(true));
+    assert_eq!(node.forget(address).await, Ok(false));
     node.shutdown().await;
 }
 
 #[tokio::test]
 async fn peer_without_a_common_room_has_no_author_and_no_room_names() {
-    let [alice, bob] = [start("alice").await, start("bob").await];
+    let alice = start("alice").await;
+    let bob = start("bob").await;
     let secret = bob.open_room(&"secret".parse().unwrap()).await.unwrap();
     let mut events = alice.events();
     alice.connect(bob.listeners().remove(0)).await.unwrap();
@@ -173,7 +183,9 @@ async fn peer_without_a_common_room_has_no_author_and_no_room_names() {
         }
         tokio::task::yield_now().await;
     };
-    assert_eq!((seen.topic, seen.name, seen.peers), (RoomId::of(secret.name()).topic(), None, vec![bob.peer_id()]));
+    assert_eq!(seen.topic, RoomId::of(secret.name()).topic());
+    assert_eq!(seen.name, None);
+    assert_eq!(seen.peers, vec![bob.peer_id()]);
     alice.shutdown().await;
     bob.shutdown().await;
 }
@@ -211,7 +223,8 @@ async fn node_helps_a_prober() {
         assert_eq!(prober.ask(request).await.unwrap(), answer);
     }
     let mut nonce = [0; 8];
-    assert_eq!((udp.recv(&mut nonce).await.unwrap(), u64::from_be_bytes(nonce)), (8, 0xcafe));
+    assert_eq!(udp.recv(&mut nonce).await.unwrap(), 8);
+    assert_eq!(u64::from_be_bytes(nonce), 0xcafe);
     let transfer = prober.transfer(Duration::from_millis(100)).await.unwrap();
     assert!(transfer.bytes > 0 && !transfer.stalled && !transfer.dropped);
     node.shutdown().await;
@@ -224,8 +237,10 @@ async fn probe_helpers_read_addresses_and_packets() {
     let named = "/dns4/localhost/tcp/7650".parse().unwrap();
     let resolved = Prober::resolve(&named).await.unwrap().remove(0);
     let loopback = "127.0.0.1".parse().unwrap();
-    assert_eq!((Prober::destination(&named), Prober::destination(&resolved)), (None, Some((loopback, None))));
+    assert_eq!(Prober::destination(&named), None);
+    assert_eq!(Prober::destination(&resolved), Some((loopback, None)));
     assert_eq!(probe::route(loopback).unwrap(), loopback);
-    assert_eq!((probe::nonce_of(&probe::packet(7)), probe::nonce_of(b"about a printer")), (Some(7), None));
+    assert_eq!(probe::nonce_of(&probe::packet(7)), Some(7));
+    assert_eq!(probe::nonce_of(b"about a printer"), None);
     assert_eq!(probe::browse(Duration::ZERO).await, []);
 }

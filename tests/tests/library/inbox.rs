@@ -30,7 +30,8 @@ impl User {
     }
 
     async fn hear(&self, other: &Self) {
-        self.room.import(other.room.export(None, 1 << 20).await.unwrap().messages).await.unwrap();
+        let exported = other.room.export(None, 1 << 20).await.unwrap();
+        self.room.import(exported.messages).await.unwrap();
     }
 
     fn read(&self, up_to: Key) {
@@ -40,8 +41,11 @@ impl User {
     /// The sorted texts, the unread ones with a star.
     async fn inbox(&self) -> Vec<String> {
         let items = self.node.inbox().list(50).await.unwrap();
-        let mut texts =
-            Vec::from_iter(items.iter().map(|it| format!("{}{}", if it.unread { "*" } else { "" }, it.line.body)));
+        let mut texts = Vec::new();
+        for item in items.iter() {
+            let star = if item.unread { "*" } else { "" };
+            texts.push(format!("{star}{}", item.line.body));
+        }
         texts.sort();
         texts
     }
@@ -49,9 +53,8 @@ impl User {
 
 async fn notified(updates: &mut Subscription<Update>) -> String {
     loop {
-        if let Update::Notification { line, .. } =
-            tokio::time::timeout(PATIENCE, updates.next()).await.unwrap().unwrap()
-        {
+        let update = tokio::time::timeout(PATIENCE, updates.next()).await.unwrap().unwrap();
+        if let Update::Notification { line, .. } = update {
             return line.body.to_string();
         }
     }
@@ -59,7 +62,8 @@ async fn notified(updates: &mut Subscription<Update>) -> String {
 
 #[tokio::test]
 async fn each_reason_concerns_the_user_and_the_sender_sees_it() {
-    let (user, other) = (User::new("First Last").await, User::new("other").await);
+    let user = User::new("First Last").await;
+    let other = User::new("other").await;
     let root = other.say("root").await;
     other.reply(root, "before").await;
     user.hear(&other).await;
@@ -84,7 +88,8 @@ async fn each_reason_concerns_the_user_and_the_sender_sees_it() {
     user.read(lines[8].key);
     user.hear(&other).await;
     assert_eq!(user.inbox().await, ["*root @last", "@all", "@here", "after", "answer"]);
-    let (room, author) = (user.room.name().clone(), other.node.author());
+    let room = user.room.name().clone();
+    let author = other.node.author();
     user.node.change_state(StateChange::Muted { room, author, muted: true }).unwrap();
     assert_eq!(user.inbox().await, [""; 0]);
 }
@@ -93,8 +98,10 @@ async fn each_reason_concerns_the_user_and_the_sender_sees_it() {
 async fn late_mention_stays_unread_until_it_is_seen() {
     let disk = tempfile::tempdir().unwrap();
     let builder = Node::builder().data_dir(disk.path()).nick("user");
-    let (user, other) = (User::with(builder.clone()).await, User::new("other").await);
+    let user = User::with(builder.clone()).await;
+    let other = User::new("other").await;
     let late = other.say("@user").await;
+    // The two clocks are independent, so it may take several lines until one sorts after the mention.
     while user.say("newer").await <= late {}
     user.read(user.say("read").await);
     user.hear(&other).await;
@@ -103,7 +110,8 @@ async fn late_mention_stays_unread_until_it_is_seen() {
     user.node.shutdown().await;
 
     let user = User::with(builder).await;
-    let (inbox, name) = (user.node.inbox(), user.room.name());
+    let inbox = user.node.inbox();
+    let name = user.room.name();
     assert_eq!(user.inbox().await, ["*@user"]);
     inbox.mark_seen(name, &[late]).await.unwrap();
     assert_eq!(user.inbox().await, ["@user"]);
@@ -124,7 +132,8 @@ async fn late_mention_stays_unread_until_it_is_seen() {
 
 #[tokio::test]
 async fn marked_room_is_unread_from_that_line_on() {
-    let (user, other) = (User::new("user").await, User::new("other").await);
+    let user = User::new("user").await;
+    let other = User::new("other").await;
     let keys = [other.say("one").await, other.say("two").await, other.say("three").await];
     user.hear(&other).await;
     user.read(keys[2]);
@@ -138,7 +147,8 @@ async fn marked_room_is_unread_from_that_line_on() {
 
 #[tokio::test]
 async fn burst_notifies_once_at_each_level() {
-    let (user, other) = (User::new("user").await, User::new("other").await);
+    let user = User::new("user").await;
+    let other = User::new("other").await;
     let mut updates = user.node.subscribe_to_notices();
     for (level, text) in
         [(NotifyLevel::Mentions, "@user 1"), (NotifyLevel::None, "@user 2"), (NotifyLevel::All, "line")]
@@ -178,44 +188,56 @@ async fn thread_is_paged_and_goes_on_in_a_successor() {
     let user = User { room: user.node.replace_private(user.room.name(), &[]).await.unwrap(), node: user.node };
     let mut updates = user.node.subscribe();
     let keys = [first, user.reply(first, "2").await, user.reply(root, "3").await];
-    while !matches!(tokio::time::timeout(PATIENCE, updates.next()).await.unwrap(), Some(Update::Thread { root, .. }) if root.replies == 3)
-    {
+    loop {
+        let update = tokio::time::timeout(PATIENCE, updates.next()).await.unwrap();
+        if matches!(update, Some(Update::Thread { root, .. }) if root.replies == 3) {
+            break;
+        }
     }
     for (before, earlier, shown) in [(None, 1, &keys[1..]), (Some(keys[1]), 0, &keys[..1])] {
         let thread = user.room.thread(keys[1], before, 2).await.unwrap();
-        assert_eq!((thread.key, thread.root.unwrap().replies, thread.earlier), (root, 3, earlier));
-        assert!(thread.replies.iter().map(|it| (it.key, it.thread)).eq(shown.iter().map(|key| (*key, Some(root)))));
+        assert_eq!(thread.key, root);
+        assert_eq!(thread.root.unwrap().replies, 3);
+        assert_eq!(thread.earlier, earlier);
+        let replies: Vec<Key> = thread.replies.iter().map(|reply| reply.key).collect();
+        assert_eq!(replies, shown);
+        assert!(thread.replies.iter().all(|reply| reply.thread == Some(root)));
     }
     let orphan = user.reply(root.next(), "orphan").await;
     let thread = user.room.thread(orphan, None, 9).await.unwrap();
-    assert_eq!((thread.key, thread.root, thread.replies.len()), (root.next(), None, 1));
+    assert_eq!(thread.key, root.next());
+    assert_eq!(thread.root, None);
+    assert_eq!(thread.replies.len(), 1);
 }
 
 #[tokio::test]
 async fn search_goes_on_behind_a_hit_and_marks_words() {
     let user = User::new("user").await;
     let posted = user.room.post_texts(&["tea"; 50], None).await.unwrap();
-    let (mut query, mut found) = (Query::new("tea"), Vec::new());
+    let mut query = Query::new("tea");
+    let mut found = Vec::new();
     while user.node.find(&query, 0).await.unwrap().indexing.is_some() {}
     for _ in 0..8 {
         found.extend(user.node.find(&query, 7).await.unwrap().hits.iter().map(|hit| hit.message.key));
         query.before = found.last().copied();
     }
-    assert!(posted.iter().rev().map(|it| it.key).eq(found));
+    assert!(posted.iter().rev().map(|post| post.key).eq(found));
     let text = "CAFÉ, decaf, Straße 在北京";
     let marked = Query::new("\"cafe\" caf strass 北京").matches(text).into_iter().map(|range| &text[range]);
-    assert_eq!(Vec::from_iter(marked), ["CAFÉ", "Straß", "北京"]);
+    assert_eq!(marked.collect::<Vec<_>>(), ["CAFÉ", "Straß", "北京"]);
 }
 
 #[tokio::test]
 async fn replies_concern_the_user_once_the_start_of_their_thread_has_come() {
-    let (user, other) = (User::new("user").await, User::new("other").await);
+    let user = User::new("user").await;
+    let other = User::new("other").await;
     let mut last = user.say("root").await;
     other.hear(&user).await;
     for text in ["1", "2", "3"] {
         last = other.reply(last, text).await;
     }
-    user.room.import(other.room.export(None, 1 << 20).await.unwrap().messages[..2].to_vec()).await.unwrap();
+    let newest_first = other.room.export(None, 1 << 20).await.unwrap().messages;
+    user.room.import(newest_first[..2].to_vec()).await.unwrap();
     assert_eq!(user.inbox().await, [""; 0]);
     user.hear(&other).await;
     assert_eq!(user.inbox().await, ["*1", "*2", "*3"]);
@@ -224,7 +246,8 @@ async fn replies_concern_the_user_once_the_start_of_their_thread_has_come() {
 #[tokio::test]
 #[ignore = "slow"]
 async fn mention_that_a_script_has_fetched_into_a_long_room_notifies_in_the_next_run() {
-    let (disk, other) = (tempfile::tempdir().unwrap(), User::new("other").await);
+    let disk = tempfile::tempdir().unwrap();
+    let other = User::new("other").await;
     let builder = Node::builder().data_dir(disk.path()).nick("user").offline(true);
     let node = builder.clone().start().await.unwrap();
     let script = User { room: node.open_room(other.room.name()).await.unwrap(), node };

@@ -51,12 +51,17 @@ async fn subscription_follows_reactions_edits_and_quotes() {
 
     post(&room, Post::Reaction { to, emoji: "🍕".into() }).await;
     let reactions = changed(&mut changes).await.reactions;
-    assert_eq!((&*reactions[0].emoji, &reactions[0].authors[..]), ("🍕", &[node.author()][..]));
+    assert_eq!(&*reactions[0].emoji, "🍕");
+    assert_eq!(&reactions[0].authors[..], &[node.author()][..]);
 
     post(&room, Post::Edit { to, text: "dinner?".into() }).await;
-    let (line, answer) = (changed(&mut changes).await, changed(&mut changes).await);
-    assert_eq!((line.body.text(), line.edited, line.reactions.len()), ("dinner?", true, 1));
-    assert_eq!((answer.key, quoted(&answer)), (reply, Some(&line.body)));
+    let line = changed(&mut changes).await;
+    let answer = changed(&mut changes).await;
+    assert_eq!(line.body.text(), "dinner?");
+    assert!(line.edited);
+    assert_eq!(line.reactions.len(), 1);
+    assert_eq!(answer.key, reply);
+    assert_eq!(quoted(&answer), Some(&line.body));
 
     post(&room, Post::Retraction { to }).await;
     let last = [changed(&mut changes).await, changed(&mut changes).await];
@@ -64,7 +69,8 @@ async fn subscription_follows_reactions_edits_and_quotes() {
     assert_eq!(room.lines(Page::Newest(9)).await.unwrap(), last);
 
     node.leave_room(room.name()).await.unwrap();
-    assert_eq!((changes.next().await, room.subscribe().next().await), (None, None));
+    assert_eq!(changes.next().await, None);
+    assert_eq!(room.subscribe().next().await, None);
     node.shutdown().await;
 }
 
@@ -78,7 +84,8 @@ async fn changes_add_up_to_the_lines_in_any_order_of_arrival() {
         let to = keys[n / 2];
         keys.push(post(&room, Post::Reply { to, text: format!("reply {n}") }).await);
         post(&room, Post::Reaction { to, emoji: n.to_string() }).await;
-        post(&room, if n == 3 { Post::Retraction { to } } else { Post::Edit { to, text: format!("edit {n}") } }).await;
+        let revision = if n == 3 { Post::Retraction { to } } else { Post::Edit { to, text: format!("edit {n}") } };
+        post(&room, revision).await;
         post(&room, Post::Nick { nick: format!("name {n}") }).await;
     }
     let mut messages = room.export(None, 1 << 20).await.unwrap().messages;
@@ -86,18 +93,25 @@ async fn changes_add_up_to_the_lines_in_any_order_of_arrival() {
     for _ in 0..10 {
         random.shuffle(&mut messages);
         let (node, room) = open("bob").await;
-        let (mut changes, mut shown) = (room.subscribe(), std::collections::BTreeMap::new());
+        let mut changes = room.subscribe();
+        let mut shown = std::collections::BTreeMap::new();
         for message in &messages {
             room.import(vec![message.clone()]).await.unwrap();
             let lines = room.lines(Page::Newest(99)).await.unwrap();
             while let Some(change) = futures::FutureExt::now_or_never(tokio::task::unconstrained(changes.next())) {
                 match change.unwrap() {
-                    Change::Added(line) | Change::Changed(line) => _ = shown.insert(line.key, (*line).clone()),
-                    Change::Removed(key) => _ = shown.remove(&key),
+                    Change::Added(line) | Change::Changed(line) => {
+                        shown.insert(line.key, (*line).clone());
+                    }
+                    Change::Removed(key) => {
+                        shown.remove(&key);
+                    }
                     _ => shown = lines.iter().map(|line| (line.key, line.clone())).collect(),
                 }
             }
-            shown.values_mut().for_each(|line| line.late = false);
+            for line in shown.values_mut() {
+                line.late = false;
+            }
             assert_eq!(shown.values().cloned().collect::<Vec<_>>(), lines);
         }
         assert_eq!(shown.len(), keys.len());
@@ -108,7 +122,8 @@ async fn changes_add_up_to_the_lines_in_any_order_of_arrival() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn file_is_told_from_a_text_that_looks_like_one() {
-    let ((alice, hers), (bob, his)) = (open("alice").await, open("bob").await);
+    let (alice, hers) = open("alice").await;
+    let (bob, his) = open("bob").await;
     let mut changes = his.subscribe();
     let mut upload = alice.files(&hers).upload("notes.txt", "", 0).await.unwrap();
     upload.write(b"cake".to_vec()).await.unwrap();
@@ -133,14 +148,17 @@ async fn file_is_told_from_a_text_that_looks_like_one() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn records_are_replicated_by_kind_and_are_no_lines() {
-    let ((alice, hers), (bob, his)) = (open("alice").await, open("bob").await);
+    let (alice, hers) = open("alice").await;
+    let (bob, his) = open("bob").await;
     for (kind, byte) in [(0, 1), (u16::MAX, 2), (0, 3)] {
         post(&hers, Post::Record { kind, body: vec![byte, 0xff] }).await;
     }
-    let (mut updates, mut reported) = (bob.subscribe(), Vec::new());
+    let mut updates = bob.subscribe();
+    let mut reported = Vec::new();
     alice.connect(bob.listeners().remove(0)).await.unwrap();
     while reported.len() < 3 {
-        if let Update::Record { record, .. } = tokio::time::timeout(PATIENCE, updates.next()).await.unwrap().unwrap() {
+        let update = tokio::time::timeout(PATIENCE, updates.next()).await.unwrap().unwrap();
+        if let Update::Record { record, .. } = update {
             reported.push(record);
         }
     }
@@ -155,8 +173,10 @@ async fn records_are_replicated_by_kind_and_are_no_lines() {
 
 #[tokio::test]
 async fn repeated_token_posts_once_also_at_once_and_after_a_restart() {
-    let (directory, hello) = (tempfile::tempdir().unwrap(), Post::text("hello"));
-    let [own, of_guest] = [PostToken::random(), PostToken::random()];
+    let directory = tempfile::tempdir().unwrap();
+    let hello = Post::text("hello");
+    let own = PostToken::random();
+    let of_guest = PostToken::random();
     let mut keys = Vec::new();
     for run in 1..=2 {
         let node = start_at("alice", Some(directory.path())).await;
@@ -178,7 +198,8 @@ async fn repeated_token_posts_once_also_at_once_and_after_a_restart() {
 
 #[tokio::test]
 async fn texts_are_posted_all_or_none_and_once() {
-    let (directory, token) = (tempfile::tempdir().unwrap(), PostToken::random());
+    let directory = tempfile::tempdir().unwrap();
+    let token = PostToken::random();
     let texts = ["one", "two", "three"];
     for run in 1..=2 {
         let node = start_at("alice", Some(directory.path())).await;
@@ -192,7 +213,8 @@ async fn texts_are_posted_all_or_none_and_once() {
         assert_eq!(room.post_texts(&[""; 0], None).await, Ok(Vec::new()));
 
         // All three share a commit.
-        let (before, after) = (Post::text("before"), Post::text("after"));
+        let before = Post::text("before");
+        let after = Post::text("after");
         let (_, posted, _) = tokio::join!(room.post(&before), room.post_texts(&texts, Some(token)), room.post(&after));
         let lines = room.lines(Page::Newest(99)).await.unwrap();
         let stored: Vec<&str> = lines.iter().map(|line| line.body.text()).collect();
@@ -225,19 +247,22 @@ async fn notices_leave_out_what_people_write() {
 
 #[tokio::test]
 async fn line_is_late_behind_one_that_nobody_has_watched() {
-    let ((alice, at_alice), (bob, at_bob)) = (open("alice").await, open("bob").await);
+    let (alice, at_alice) = open("alice").await;
+    let (bob, at_bob) = open("bob").await;
     let old = post(&at_bob, Post::text("old")).await;
     while post(&at_alice, Post::text("new")).await < old {}
     at_alice.lines(Page::Newest(1)).await.unwrap();
     let mut changes = at_alice.subscribe();
     alice.connect(bob.listeners().remove(0)).await.unwrap();
     let line = added(&mut changes).await;
-    assert_eq!((line.key, line.late), (old, true));
+    assert_eq!(line.key, old);
+    assert!(line.late);
 }
 
 #[tokio::test]
 async fn last_pin_in_the_order_holds_whoever_posts_it() {
-    let ((alice, at_alice), (bob, at_bob)) = (open("alice").await, open("bob").await);
+    let (alice, at_alice) = open("alice").await;
+    let (bob, at_bob) = open("bob").await;
     let mut lines = Vec::new();
     for (text, ends_pinned) in [("rota", true), ("wifi", false)] {
         let to = post(&at_alice, Post::text(text)).await;
@@ -252,8 +277,10 @@ async fn last_pin_in_the_order_holds_whoever_posts_it() {
         tokio::time::timeout(PATIENCE, updates.next()).await.unwrap();
     }
     for room in [at_alice, at_bob] {
-        let read =
-            async |page| Vec::from_iter(room.lines(page).await.unwrap().iter().map(|line| (line.key, line.pinned)));
+        let read = async |page| {
+            let lines = room.lines(page).await.unwrap();
+            lines.iter().map(|line| (line.key, line.pinned)).collect::<Vec<_>>()
+        };
         assert_eq!(read(Page::Newest(9)).await, lines);
         assert_eq!(read(Page::Pinned).await, lines[..1]);
     }
@@ -262,7 +289,8 @@ async fn last_pin_in_the_order_holds_whoever_posts_it() {
 
 #[tokio::test]
 async fn late_line_is_unread_until_the_position_is_reported_again() {
-    let ((alice, at_alice), (bob, at_bob)) = (open("alice").await, open("bob").await);
+    let (alice, at_alice) = open("alice").await;
+    let (bob, at_bob) = open("bob").await;
     let early = post(&at_bob, Post::text("alice: late")).await;
     let mut up_to = early;
     while up_to <= early {

@@ -47,12 +47,14 @@ async fn acknowledged_message_is_read_with_its_nick() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn equal_fingerprints_mean_that_equal_transcripts_are_read() {
-    let [alice, bob] = [start("alice").await, start("bob").await];
+    let alice = start("alice").await;
+    let bob = start("bob").await;
     let mut events = bob.events();
     alice.connect(bob.listeners().remove(0)).await.unwrap();
     for n in 0..50 {
         let name = format!("room{n}").parse().unwrap();
-        let (at_alice, at_bob) = (alice.open_room(&name).await.unwrap(), bob.open_room(&name).await.unwrap());
+        let at_alice = alice.open_room(&name).await.unwrap();
+        let at_bob = bob.open_room(&name).await.unwrap();
         for text in ["one", "two"] {
             at_alice.broadcast(text).await.unwrap();
         }
@@ -71,13 +73,13 @@ async fn equal_fingerprints_mean_that_equal_transcripts_are_read() {
 }
 
 /// Connects two nodes, and waits until both hold the same messages.
-async fn meet(here: (&Node, &Room), there: (&Node, &Room)) {
-    let mut events = [here.0.events(), there.0.events()];
-    here.0.connect(there.0.listeners().remove(0)).await.unwrap();
+async fn meet((node, room): (&Node, &Room), (peer, peer_room): (&Node, &Room)) {
+    let mut events = [node.events(), peer.events()];
+    node.connect(peer.listeners().remove(0)).await.unwrap();
     for events in &mut events {
         until(events, |event| matches!(event, Event::Synced { .. })).await;
     }
-    assert_eq!(here.1.fingerprint().await.unwrap(), there.1.fingerprint().await.unwrap());
+    assert_eq!(room.fingerprint().await.unwrap(), peer_room.fingerprint().await.unwrap());
 }
 
 /// Waits until anything written from now on is newer than the message, even by authors who have not received it.
@@ -87,8 +89,8 @@ async fn after(message: Message) {
     }
 }
 
-async fn until(events: &mut Events, so: impl Fn(&Event) -> bool) {
-    while !so(&events.next().await.unwrap()) {}
+async fn until(events: &mut Events, is_wanted: impl Fn(&Event) -> bool) {
+    while !is_wanted(&events.next().await.unwrap()) {}
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -100,8 +102,10 @@ async fn late_messages_stay_marked_and_caught_up_ones_are_not() {
     };
     let expect = [("a1", false), ("b1", true), ("a2", false)].map(|(text, late)| (text.to_owned(), late));
     {
-        let [alice, bob] = [start_at("alice", Some(disk.path())).await, start("bob").await];
-        let (at_alice, at_bob) = (alice.open_room(&name).await.unwrap(), bob.open_room(&name).await.unwrap());
+        let alice = start_at("alice", Some(disk.path())).await;
+        let bob = start("bob").await;
+        let at_alice = alice.open_room(&name).await.unwrap();
+        let at_bob = bob.open_room(&name).await.unwrap();
         // They are not connected yet, so each talks to itself.
         after(at_alice.broadcast("a1").await.unwrap()).await;
         after(at_bob.broadcast("b1").await.unwrap()).await;
@@ -126,9 +130,12 @@ async fn late_messages_stay_marked_and_caught_up_ones_are_not() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn receipts_show_which_disks_hold_a_message() {
-    let [alice, bob, carol] = [start("alice").await, start("bob").await, start("carol").await];
+    let alice = start("alice").await;
+    let bob = start("bob").await;
+    let carol = start("carol").await;
     let name = "general".parse().unwrap();
-    let (at_alice, at_bob) = (alice.open_room(&name).await.unwrap(), bob.open_room(&name).await.unwrap());
+    let at_alice = alice.open_room(&name).await.unwrap();
+    let at_bob = bob.open_room(&name).await.unwrap();
     let at_carol = carol.open_room(&name).await.unwrap();
     let first = at_alice.broadcast("first").await.unwrap().key;
     assert_eq!(at_alice.receipt(first).await.unwrap(), Receipt { on: vec![], of: 0, said_before: false });
@@ -187,9 +194,11 @@ async fn post_after_a_nick_change_bears_the_new_nick() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn actions_replies_reactions_and_topics_are_replicated() {
-    let [alice, bob] = [start("alice").await, start("bob").await];
+    let alice = start("alice").await;
+    let bob = start("bob").await;
     let name = "general".parse().unwrap();
-    let (at_alice, at_bob) = (alice.open_room(&name).await.unwrap(), bob.open_room(&name).await.unwrap());
+    let at_alice = alice.open_room(&name).await.unwrap();
+    let at_bob = bob.open_room(&name).await.unwrap();
     let hello = at_alice.broadcast("hello").await.unwrap().key;
     at_alice.act("waves").await.unwrap();
     at_alice.set_topic("whales").await.unwrap();
@@ -209,6 +218,10 @@ async fn actions_replies_reactions_and_topics_are_replicated() {
     at_bob.reply(hello, "hi").await.unwrap();
     at_bob.react(hello, "\u{1f44d}").await.unwrap();
     until(&mut events, |event| matches!(event, Event::Reacted { reaction, .. } if reaction.to == hello)).await;
+    // The reaction may overtake the reply.
+    while at_alice.fingerprint().await.unwrap() != at_bob.fingerprint().await.unwrap() {
+        events.next().await.unwrap();
+    }
     let said: Vec<(String, Form)> =
         at_alice.messages(9).await.unwrap().into_iter().map(|message| (message.text, message.form)).collect();
     let expect = [("hello", Form::Text), ("waves", Form::Action), ("hi", Form::Reply(hello))];

@@ -12,33 +12,41 @@ async fn start(name: &str) -> Node {
 }
 
 async fn pair() -> [(Node, Room); 2] {
-    let ([ann, bob], name) = ([start("ann").await, start("bob").await], "general".parse().unwrap());
-    let rooms = (ann.open_room(&name).await.unwrap(), bob.open_room(&name).await.unwrap());
-    rooms.0.post(&Post::text("hello")).await.unwrap();
-    meet((&ann, &rooms.0), (&bob, &rooms.1)).await;
-    [(ann, rooms.0), (bob, rooms.1)]
+    let ann = start("ann").await;
+    let bob = start("bob").await;
+    let name = "general".parse().unwrap();
+    let at_ann = ann.open_room(&name).await.unwrap();
+    let at_bob = bob.open_room(&name).await.unwrap();
+    at_ann.post(&Post::text("hello")).await.unwrap();
+    meet((&ann, &at_ann), (&bob, &at_bob)).await;
+    [(ann, at_ann), (bob, at_bob)]
 }
 
 /// Returns the next update about presence: its room, and each typist with whether they are hidden.
 async fn next(updates: &mut Subscription<Update>) -> (RoomName, Vec<(AuthorId, bool)>) {
     loop {
-        if let Update::Presence { room, typing } =
-            tokio::time::timeout(PATIENCE, updates.next()).await.unwrap().unwrap()
-        {
+        let update = tokio::time::timeout(PATIENCE, updates.next()).await.unwrap().unwrap();
+        if let Update::Presence { room, typing } = update {
             return (room, typing.iter().map(|typist| (typist.author, typist.hidden)).collect());
         }
     }
 }
 
 async fn until(updates: &mut Subscription<Update>, typing: &[(AuthorId, bool)]) {
-    while next(updates).await.1 != typing {}
+    loop {
+        let (_, typists) = next(updates).await;
+        if typists == typing {
+            return;
+        }
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn typing_ends_by_itself_is_not_stored_and_follows_the_profile() {
     let [(ann, at_ann), (bob, at_bob)] = pair().await;
-    let (mut updates, stored) = (bob.subscribe(), at_bob.fingerprint().await.unwrap());
+    let mut updates = bob.subscribe();
+    let stored = at_bob.fingerprint().await.unwrap();
     at_ann.set_typing(true).unwrap();
     until(&mut updates, &[(ann.author(), false)]).await;
     bob.change_state(StateChange::Muted { room: at_bob.name().clone(), author: ann.author(), muted: true }).unwrap();
@@ -50,7 +58,8 @@ async fn typing_ends_by_itself_is_not_stored_and_follows_the_profile() {
     ann.change_state(StateChange::Typing(false)).unwrap();
     at_ann.set_typing(true).unwrap();
     at_ann.set_guest_typing(GuestId(1), true).unwrap();
-    assert_eq!(next(&mut updates).await.1, [(ann.guest_author(GuestId(1)), false)]);
+    let (_, typists) = next(&mut updates).await;
+    assert_eq!(typists, [(ann.guest_author(GuestId(1)), false)]);
     assert_eq!([at_ann.fingerprint().await.unwrap(), at_bob.fingerprint().await.unwrap()], [stored; 2]);
     ann.shutdown().await;
     bob.shutdown().await;
@@ -59,7 +68,8 @@ async fn typing_ends_by_itself_is_not_stored_and_follows_the_profile() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn guest_is_online_at_a_peer_until_the_host_has_gone() {
     let [(ann, at_ann), (bob, at_bob)] = pair().await;
-    let (mut updates, guest) = (bob.subscribe(), ann.guest_author(GuestId(1)));
+    let mut updates = bob.subscribe();
+    let guest = ann.guest_author(GuestId(1));
     let is_online = async || {
         at_bob.members(9).await.unwrap().iter().find(|member| member.author == guest).map(|member| member.online)
     };
@@ -82,8 +92,10 @@ async fn guest_is_online_at_a_peer_until_the_host_has_gone() {
 #[ignore = "slow"]
 async fn no_sign_passes_in_a_conversation_until_it_is_accepted() {
     let [(ann, at_ann), (bob, at_bob)] = pair().await;
-    let (mut of_ann, mut of_bob) = (ann.subscribe(), bob.subscribe());
-    let to_bob = ann.join(&ann.allow(bob.author()).await.unwrap().room).await.unwrap();
+    let mut of_ann = ann.subscribe();
+    let mut of_bob = bob.subscribe();
+    let contact = ann.allow(bob.author()).await.unwrap();
+    let to_bob = ann.join(&contact.room).await.unwrap();
     let asked = to_bob.post(&Post::text("may I?")).await.unwrap().key;
     to_bob.on_disks(asked, 1).await.unwrap();
     let to_ann = bob.room(&bob.contacts()[0].room).unwrap();

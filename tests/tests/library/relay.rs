@@ -14,7 +14,8 @@ use tokio::time::timeout;
 async fn relay_with(limit: impl FnOnce(&mut Limits)) -> (Relay, TempDir) {
     let directory = TempDir::new().unwrap();
     let mut config = relay::Config::new(directory.path().into());
-    (config.public, config.listen) = (Some("localhost".into()), vec!["127.0.0.1:0".parse().unwrap()]);
+    config.public = Some("localhost".into());
+    config.listen = vec!["127.0.0.1:0".parse().unwrap()];
     limit(&mut config.limits);
     (Relay::start(config).await.unwrap(), directory)
 }
@@ -25,7 +26,8 @@ async fn mailbox() -> (Relay, TempDir) {
 }
 
 async fn start(name: &str) -> Node {
-    let (profile, listen) = (name.into(), vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()]);
+    let profile = name.into();
+    let listen = vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()];
     let config = Config { profile, memory: true, mdns: false, same_machine: false, listen, ..Config::default() };
     Builder::from(config).conversations(true).start().await.unwrap()
 }
@@ -66,6 +68,10 @@ async fn eventually<T>(what: &str, attempt: impl AsyncFn() -> Option<T>) -> T {
     }
 }
 
+async fn wait_until(what: &str, condition: impl AsyncFn() -> bool) {
+    eventually(what, async || condition().await.then_some(())).await;
+}
+
 async fn post(node: &Node, room: &str, text: &str) {
     node.join(&name(room)).await.unwrap().post(&Post::text(text)).await.unwrap();
 }
@@ -75,40 +81,46 @@ async fn has(node: &Node, room: &str, text: &str) -> bool {
     lines.iter().any(|line| line.body.text() == text)
 }
 
-async fn gets(node: &Node, room: &str, text: &str) {
-    eventually(text, async || has(node, room, text).await.then_some(())).await;
+async fn wait_text(node: &Node, room: &str, text: &str) {
+    wait_until(text, async || has(node, room, text).await).await;
 }
 
 async fn talk(from: &Node, to: &Node, text: &str) {
     post(from, "p/team", text).await;
-    gets(to, "p/team", text).await;
+    wait_text(to, "p/team", text).await;
 }
 
 async fn proposal(node: &Node, relay: Option<&Relay>) -> RelayProposal {
     let place = relay.map(|relay| relay.address().place());
-    eventually("a proposal", async || node.relay_proposals().await.unwrap().pop().filter(|it| it.relay == place)).await
+    eventually("a proposal", async || {
+        node.relay_proposals().await.unwrap().pop().filter(|proposal| proposal.relay == place)
+    })
+    .await
 }
 
-async fn is_refused(node: &Node, flag: &str) -> RoomRelay {
-    let names_it = |it: &RoomRelay| it.problem.as_ref().is_some_and(|problem| problem.contains(flag));
-    eventually(flag, async || node.relays().await.into_iter().find(names_it)).await
+async fn wait_refusal(node: &Node, flag: &str) -> RoomRelay {
+    let names_flag = |relay: &RoomRelay| relay.problem.as_ref().is_some_and(|problem| problem.contains(flag));
+    eventually(flag, async || node.relays().await.into_iter().find(names_flag)).await
 }
 
 #[tokio::test]
 async fn each_limit_refuses_with_its_name() {
     let (relay, _directory) = relay_with(|limits| {
-        (limits.connections, limits.circuits, limits.tags, limits.stored_per_tag) = (2, 0, 1, 10_000);
+        limits.connections = 2;
+        limits.circuits = 0;
+        limits.tags = 1;
+        limits.stored_per_tag = 10_000;
     })
     .await;
     let ann = founder(&relay).await;
     post(&ann, "p/team", &"x".repeat(12_000)).await;
-    assert!(!is_refused(&ann, "--max-stored-per-room").await.is_deposited);
+    assert!(!wait_refusal(&ann, "--max-stored-per-room").await.is_deposited);
     let bob = joiner("bob", &ann).await;
-    assert_eq!(is_refused(&bob, "--max-circuits").await.state, RelayState::Connected);
+    assert_eq!(wait_refusal(&bob, "--max-circuits").await.state, RelayState::Connected);
     talk(&bob, &ann, "a full mailbox is still fetched").await;
-    assert_eq!(is_refused(&joiner("eve", &ann).await, "--max-connections").await.state, RelayState::Full);
+    assert_eq!(wait_refusal(&joiner("eve", &ann).await, "--max-connections").await.state, RelayState::Full);
     bob.create_via(&name("second"), None, relay.address()).await.unwrap();
-    assert_eq!(is_refused(&bob, "--max-tags").await.state, RelayState::Full);
+    assert_eq!(wait_refusal(&bob, "--max-tags").await.state, RelayState::Full);
     bob.leave_room(&name("p/second")).await.unwrap();
     talk(&bob, &ann, "within the limit again").await;
 }
@@ -118,7 +130,8 @@ async fn each_limit_refuses_with_its_name() {
 async fn member_is_asked_before_it_dials_another_relay() {
     let ((first, _a), (second, _b), (third, _c)) = tokio::join!(mailbox(), mailbox(), mailbox());
     let ann = founder(&first).await;
-    let (bob, old_invitation) = (joiner("bob", &ann).await, ann.invitation(&team()).await.unwrap());
+    let bob = joiner("bob", &ann).await;
+    let old_invitation = ann.invitation(&team()).await.unwrap();
     talk(&ann, &bob, "first").await;
     for relay in [&second, &third] {
         ann.set_relay(&team(), Some(relay.address())).await.unwrap();
@@ -129,17 +142,20 @@ async fn member_is_asked_before_it_dials_another_relay() {
     bob.answer_relay(&team(), asked.key, false).await.unwrap();
     assert!(bob.relay_proposals().await.unwrap()[0].is_declined);
     post(&bob, "p/team", "while split").await;
-    assert_eq!((status(&bob).await.relay, third.metrics().nodes), (first.address().place(), 1));
+    assert_eq!(status(&bob).await.relay, first.address().place());
+    assert_eq!(third.metrics().nodes, 1);
     bob.answer_relay(&team(), asked.key, true).await.unwrap();
-    bob.answer_relay(&team(), proposal(&bob, Some(&third)).await.key, true).await.unwrap();
-    gets(&ann, "p/team", "while split").await;
+    let to_third = proposal(&bob, Some(&third)).await;
+    bob.answer_relay(&team(), to_third.key, true).await.unwrap();
+    wait_text(&ann, "p/team", "while split").await;
 
     bob.accept(old_invitation.expose()).await.unwrap();
     assert_eq!(status(&bob).await.relay, third.address().place());
     ann.set_relay(&team(), None).await.unwrap();
-    bob.answer_relay(&team(), proposal(&bob, None).await.key, true).await.unwrap();
+    let to_none = proposal(&bob, None).await;
+    bob.answer_relay(&team(), to_none.key, true).await.unwrap();
     let are_unused = || [&first, &second, &third].iter().all(|relay| relay.metrics().nodes == 0);
-    eventually("the end of all links", async || are_unused().then_some(())).await;
+    wait_until("the end of all links", async || are_unused()).await;
 }
 
 #[tokio::test]
@@ -147,7 +163,8 @@ async fn member_is_asked_before_it_dials_another_relay() {
 async fn successor_has_the_relay_and_a_removed_member_gets_no_new_token() {
     let (relay, directory) = mailbox().await;
     let ann = founder(&relay).await;
-    let (bob, eve) = (joiner("bob", &ann).await, joiner("eve", &ann).await);
+    let bob = joiner("bob", &ann).await;
+    let eve = joiner("eve", &ann).await;
     tokio::join!(talk(&bob, &ann, "from bob"), talk(&eve, &ann, "from eve"));
     ann.replace_private(&team(), &[bob.author()]).await.unwrap();
     let invitation = eventually("an invitation", async || bob.invitations().await.unwrap().pop()).await;
@@ -155,7 +172,7 @@ async fn successor_has_the_relay_and_a_removed_member_gets_no_new_token() {
 
     let path = directory.path().to_owned();
     let new = tokio::task::spawn_blocking(move || relay::replace_token(&path)).await.unwrap().unwrap();
-    assert_eq!(is_refused(&eve, "address was replaced").await.state, RelayState::WrongToken);
+    assert_eq!(wait_refusal(&eve, "address was replaced").await.state, RelayState::WrongToken);
     assert_eq!(bob.set_relay(&team(), Some(new.clone())).await, Err(PrivateError::MovedOn(team())));
     bob.accept_invitation(invitation.key).await.unwrap();
     ann.set_relay(&team(), Some(new)).await.unwrap();
@@ -193,7 +210,8 @@ async fn invitation_is_reported_again_if_its_relay_arrives_after_it() {
     for (count, named) in [(1, None), (2, Some(relay.address().place()))] {
         with(&bob, &ann).await.import(newest_first[..count].to_vec()).await.unwrap();
         let invitation = loop {
-            if let Update::Invited(invitation) = timeout(PATIENCE, updates.next()).await.unwrap().unwrap() {
+            let update = timeout(PATIENCE, updates.next()).await.unwrap().unwrap();
+            if let Update::Invited(invitation) = update {
                 break invitation;
             }
         };
@@ -204,14 +222,18 @@ async fn invitation_is_reported_again_if_its_relay_arrives_after_it() {
 #[tokio::test]
 async fn line_is_carried_only_by_the_present_relay() {
     let ((first, _a), (second, _b)) = tokio::join!(mailbox(), mailbox());
-    let (ann, down) = (founder(&first).await, second.address());
+    let ann = founder(&first).await;
+    let down = second.address();
     second.shutdown().await;
     let room = ann.room(&team()).unwrap();
     let key = room.post(&Post::text("hello")).await.unwrap().key;
     let is_carried = async || room.lines(Page::These(vec![key])).await.unwrap()[0].delivery == Some(Delivery::Carried);
-    assert!(status(&ann).await.is_deposited && status(&ann).await.is_fetched && is_carried().await);
+    assert!(status(&ann).await.is_deposited);
+    assert!(status(&ann).await.is_fetched);
+    assert!(is_carried().await);
     ann.set_relay(&team(), Some(down)).await.unwrap();
-    assert!(!status(&ann).await.is_fetched && !is_carried().await);
+    assert!(!status(&ann).await.is_fetched);
+    assert!(!is_carried().await);
 }
 
 #[tokio::test]
@@ -225,7 +247,7 @@ async fn line_that_is_deposited_after_newer_ones_is_late() {
     status(&bob).await;
     talk(&ann, &bob, "newer").await;
     cat.accept(ann.invitation(&team()).await.unwrap().expose()).await.unwrap();
-    gets(&bob, "p/team", "older").await;
+    wait_text(&bob, "p/team", "older").await;
     let lines = bob.room(&team()).unwrap().lines(Page::Newest(9)).await.unwrap();
     assert_eq!(lines.iter().map(|line| line.delay.is_some()).collect::<Vec<_>>(), [true, false]);
 }
@@ -237,17 +259,19 @@ async fn forgotten_room_is_fetched_again_with_a_long_history() {
     for n in 0..40 {
         post(&ann, "p/team", &format!("{n} {}", "x".repeat(15_000))).await;
     }
-    let (bob, room) = (joiner("bob", &ann).await, ann.room(&team()).unwrap());
+    let bob = joiner("bob", &ann).await;
+    let room = ann.room(&team()).unwrap();
     for _ in 0..2 {
         let copy = bob.accept(ann.invitation(&team()).await.unwrap().expose()).await.unwrap();
-        eventually("equal rooms", async || (copy.fingerprint().await == room.fingerprint().await).then_some(())).await;
+        wait_until("equal rooms", async || copy.fingerprint().await == room.fingerprint().await).await;
         bob.forget_room(&team()).await.unwrap();
     }
 }
 
 #[tokio::test]
 async fn mailbox_keeps_a_line_no_longer_than_its_room() {
-    let ((relay, directory), ann) = (mailbox().await, start("ann").await);
+    let (relay, directory) = mailbox().await;
+    let ann = start("ann").await;
     ann.create_via(&team(), "1h".parse().ok(), relay.address()).await.unwrap();
     talk(&ann, &joiner("bob", &ann).await, &"x".repeat(5000)).await;
     let mailbox = rusqlite::Connection::open(directory.path().join("mailbox.db")).unwrap();
@@ -268,11 +292,11 @@ async fn far_peer_enters_a_public_room_only_if_it_is_admitted_or_dialled() {
     eventually("a far peer", async || ann.far_peers().pop()).await;
     ann.admit_author(&name("lobby"), bob.author()).await.unwrap();
     bob.admit_author(&name("lobby"), ann.author()).await.unwrap();
-    gets(&bob, "lobby", "from ann").await;
+    wait_text(&bob, "lobby", "from ann").await;
     assert!(!has(&bob, "general", "from ann").await && !has(&ann, "general", "from bob").await);
 
     bob.connect(ann.listeners().remove(0)).await.unwrap();
-    tokio::join!(gets(&bob, "general", "from ann"), gets(&ann, "general", "from bob"));
+    tokio::join!(wait_text(&bob, "general", "from ann"), wait_text(&ann, "general", "from bob"));
 }
 
 #[tokio::test]
@@ -288,10 +312,12 @@ async fn file_of_a_request_can_be_fetched_right_after_the_answer() {
         members.into_iter().find(|member| member.nick == "bob")
     })
     .await;
-    let mut upload = ann.files(&ann.join(&name("dm/bob")).await.unwrap()).upload("plan", "", 1).await.unwrap();
+    let conversation = ann.join(&name("dm/bob")).await.unwrap();
+    let mut upload = ann.files(&conversation).upload("plan", "", 1).await.unwrap();
     upload.write(vec![7]).await.unwrap();
     let key = upload.share().await.unwrap().key;
-    let files = bob.files(&eventually("a request", async || bob.room(&name("dm/ann"))).await);
+    let request = eventually("a request", async || bob.room(&name("dm/ann"))).await;
+    let files = bob.files(&request);
     eventually("the file", async || files.among(&[key]).await.unwrap().pop()).await;
     assert_eq!(files.fetch(key).await, Err(FileError::NotAccepted));
     post(&bob, "dm/ann", "thanks").await;

@@ -7,14 +7,17 @@ use distchat_tests::{Chat, Nat::Symmetric, binary::workspace, skip};
 use super::wait_routes;
 use crate::{
     common::{ask_until, talk},
-    files::wrapped,
+    files::{eventually, wrapped},
     private::{run, wait_event},
 };
 
 #[test]
 fn wrong_clock_has_no_effect_on_connections() {
     let clocks = ["+1h", "+2h", "+3650d"];
-    let Some(net) = skip::internet_or_skip(&[(Symmetric, 1); 3]).filter(|_| skip::clocks_or_skip()) else { return };
+    let Some(net) = skip::internet_or_skip(&[(Symmetric, 1); 3]) else { return };
+    if !skip::clocks_or_skip() {
+        return;
+    }
     let relay = net.relay(&[]);
     let start =
         |host: usize| net.host(host).chat("ann").clock(clocks[host]).options(["--log", "libp2p_swarm=debug"]).start();
@@ -25,6 +28,10 @@ fn wrong_clock_has_no_effect_on_connections() {
     }
     // Each reservation, and each renewal, is logged as a new address.
     let is_reservation = |line: &&String| line.contains("New listener address") && line.contains("p2p-circuit");
+    // A chat may reach the others through their reservations before it has logged its own.
+    for chat in &chats {
+        eventually("a reservation is logged", || chat.stderr().iter().any(|line| is_reservation(&line)));
+    }
     let reservations = chats.map(|chat| chat.stderr().iter().filter(is_reservation).count());
     assert!(reservations.iter().all(|count| (1..20).contains(count)), "{reservations:?}");
 }
@@ -37,9 +44,11 @@ fn relay_is_reached_behind_two_dead_name_servers() {
     let address = wait_event(&relay, "relay")["address"].as_str().unwrap().to_owned();
     net.lan().names(0, &format!("{} relay.example.org", net.server_address()));
     net.lan().slow_names(1, net.server_address().parse().unwrap());
-    let (ann, mut bob) = (net.host(0).chat("ann").start(), net.host(1).chat("bob").start());
+    let ann = net.host(0).chat("ann").start();
+    let mut bob = net.host(1).chat("bob").start();
     ann.ask(&format!("/private team --via {address}"), "joined");
-    bob.ask(&format!("/accept {}", run(ann.launch(), &["invite", "p/team"])[0]["invitation"]), "joined");
+    let printed = run(ann.launch(), &["invite", "p/team"]);
+    bob.ask(&format!("/accept {}", printed[0]["invitation"]), "joined");
     ask_until(&bob, "/via", "via", |via| via["state"] == "connected");
     talk(&ann, &bob, "at last");
     assert!(bob.events().iter().all(|event| event["code"] != "relay-unreachable"), "{}", bob.report());
@@ -50,14 +59,25 @@ fn relay_is_reached_behind_two_dead_name_servers() {
     ann.wait_text("from a script");
 }
 
+/// Returns the capabilities that a systemd unit lists under a key, in the syntax of `setpriv`.
+fn capabilities(unit: &str, key: &str) -> String {
+    let values = unit.lines().filter_map(|line| line.strip_prefix(key));
+    let mut list = "-all".to_owned();
+    for name in values.flat_map(str::split_whitespace) {
+        list += &name.to_lowercase().replace("cap_", ",+");
+    }
+    list
+}
+
 #[test]
 fn capabilities_of_the_systemd_unit_allow_port_443() {
-    let Some(lan) = skip::loopback_or_skip().filter(|_| skip::program_or_skip("setpriv", "util-linux")) else { return };
+    let Some(lan) = skip::loopback_or_skip() else { return };
+    if !skip::program_or_skip("setpriv", "util-linux") {
+        return;
+    }
     let unit = fs::read_to_string(workspace().join("node/systemd/distchat-relay.service")).unwrap();
-    let [bounding, ambient] = ["CapabilityBoundingSet=", "AmbientCapabilities="].map(|key| {
-        let names = unit.lines().filter_map(|line| line.strip_prefix(key)).flat_map(str::split_whitespace);
-        names.fold("-all".to_owned(), |list, name| list + &name.to_lowercase().replace("cap_", ",+"))
-    });
+    let bounding = capabilities(&unit, "CapabilityBoundingSet=");
+    let ambient = capabilities(&unit, "AmbientCapabilities=");
     // With `noroot`, root has no more capabilities than the service's user.
     let as_service = |ambient: &str| {
         let sets = format!("--bounding-set {bounding} --inh-caps {ambient} --ambient-caps {ambient}");

@@ -62,13 +62,16 @@ fn assert_once(chat: &Chat, room: &str, expected: &[&str]) {
 #[ignore = "slow"]
 fn mail_arrives_once_through_kills_of_writer_reader_and_relay() {
     let Some((_net, mut relay, mut ann, mut bob)) = members() else { return };
-    let (mut writer, mut reader) = (&mut ann, &mut bob);
-    let (mut room, mut direct) = (vec!["hello bob", "hello ann"], Vec::new());
+    let mut writer = &mut ann;
+    let mut reader = &mut bob;
+    let mut room = vec!["hello bob", "hello ann"];
+    let mut direct = Vec::new();
     for (said, whispered) in [
         (["room 1", "room 2", "room 3"], ["direct 1", "direct 2", "direct 3"]),
         (["room 4", "room 5", "room 6"], ["direct 4", "direct 5", "direct 6"]),
     ] {
-        let (from, to) = (writer.author(), reader.author());
+        let from = writer.author();
+        let to = reader.author();
         // The writer dies with mail that it could not hand over, and then while it hands it over.
         relay.process.kill9();
         for turn in 0..2 {
@@ -94,11 +97,12 @@ fn mail_arrives_once_through_kills_of_writer_reader_and_relay() {
             assert_once(reader, name, expected);
         }
         reader.kill9();
-        (writer, reader) = (reader, writer);
+        std::mem::swap(&mut writer, &mut reader);
     }
 
     // When they meet at last, nothing comes again.
-    [&mut ann, &mut bob].into_iter().for_each(Chat::restart);
+    ann.restart();
+    bob.restart();
     wait_routes(&ann, &bob, "relayed");
     converse(&ann, &bob, "at last");
     direct.extend(["at last?", "at last!"]);

@@ -17,7 +17,8 @@ use crate::private::run;
 
 /// Starts a chat on each of the first two hosts, both in `p/team`.
 fn pair(net: &Internet, relay: &Relay) -> (Chat, Chat) {
-    let (ann, bob) = (net.host(0).chat("ann").start(), net.host(1).chat("bob").start());
+    let ann = net.host(0).chat("ann").start();
+    let bob = net.host(1).chat("bob").start();
     relay.team(&[&ann, &bob]);
     (ann, bob)
 }

@@ -21,7 +21,9 @@ fn general_stays_apart(nat: Nat, route: &str) {
     let Some(net) = skip::internet_or_skip(&[(Preserving, 2), (nat, 2)]) else { return };
     let relay = net.relay(&[]);
     let launch = |host, name| net.host(host).chat(name).room("general");
-    let (mut ann, cem, mut bob) = (launch(0, "ann").start(), launch(1, "cem").start(), launch(2, "bob").start());
+    let mut ann = launch(0, "ann").start();
+    let cem = launch(1, "cem").start();
+    let mut bob = launch(2, "bob").start();
     talk(&ann, &cem, "west");
     bob.say_and_wait("east");
     relay.team(&[&ann, &bob]);
@@ -30,7 +32,8 @@ fn general_stays_apart(nat: Nat, route: &str) {
     assert_apart(&ann, &bob, route, "at first");
     for options in restarts {
         // A clean end stores what the node has learned of its peers.
-        [&mut ann, &mut bob].into_iter().for_each(Chat::stop);
+        ann.stop();
+        bob.stop();
         ann.restart_as(|_| launch(0, "ann").room("p/team").options(options));
         bob.restart_as(|_| launch(2, "bob").room("p/team").options(options));
         assert_apart(&ann, &bob, route, &format!("with {options:?}"));

@@ -29,7 +29,8 @@ fn assert_stayed_connected(chat: &Chat, since: Mark) {
 
 fn everything_works(one: Nat, other: Nat) {
     let Some(net) = skip::internet_or_skip(&[(one, 1), (other, 1)]) else { return };
-    let (can_punch, mut relay) = (net.can_punch(0, 1), net.relay(&[]));
+    let can_punch = net.can_punch(0, 1);
+    let mut relay = net.relay(&[]);
     let route = if can_punch { "direct" } else { "relayed" };
     let (ann, bob) = pair(&net, &relay);
     talk(&ann, &bob, "hello");

@@ -40,11 +40,12 @@ fn nothing_readable_is_in_the_relays_files_or_log() {
     // A kill leaves SQLite's journal to be searched, too.
     relay.process.kill9();
 
-    let name = invitation.split_once('@').unwrap().0;
-    let digits = name.split_once('~').unwrap().1;
+    let (name, _relay) = invitation.split_once('@').unwrap();
+    let (_label, digits) = name.split_once('~').unwrap();
     let secret = data_encoding::BASE32_NOPAD.decode(digits.to_uppercase().as_bytes()).unwrap();
     let room = RoomId::of(&private::read_name(name).unwrap());
-    let (topic, authors) = (room.topic(), [&ann, &bob].map(|chat| AuthorId::from_hex(&chat.author()).unwrap()));
+    let topic = room.topic();
+    let authors = [&ann, &bob].map(|chat| AuthorId::from_hex(&chat.author()).unwrap());
     let hidden: [(&str, &[u8]); 7] = [
         ("a text or name", WORD.as_bytes()),
         ("the invitation", digits.as_bytes()),
@@ -80,7 +81,9 @@ fn replaced_token_is_refused_and_the_new_one_serves() {
 
     let mark = ann.mark();
     let new = run(&net.host(net.server()).chat("server"), &["relay", "--new-token"]).remove(0);
-    [&ann, &bob].into_iter().for_each(|chat| wait_warning(chat, "relay-refused"));
+    for chat in [&ann, &bob] {
+        wait_warning(chat, "relay-refused");
+    }
     ann.wait_from(mark, "the circuit's end", PATIENCE, |event| is(event, "peer") && event["state"] == "disconnected");
     let eve = net.host(2).chat("eve").start();
     eve.ask(&format!("/accept {}", old["invitation"].as_str().unwrap()), "joined");

@@ -43,7 +43,8 @@ pub(super) fn copy_privately(from: &Path, to: &Path) {
     } else {
         fs::copy(from, to).unwrap();
     }
-    fs::set_permissions(to, PermissionsExt::from_mode(if from.is_dir() { 0o700 } else { 0o600 })).unwrap();
+    let mode = if from.is_dir() { 0o700 } else { 0o600 };
+    fs::set_permissions(to, PermissionsExt::from_mode(mode)).unwrap();
 }
 
 #[track_caller]
@@ -53,14 +54,21 @@ pub(super) fn output(launch: &Launch, command: &[&str]) -> Value {
     finished.stdout.iter().map(|line| parse(line)).collect()
 }
 
+/// Like [`output`], but without the warning that a relay is down. Whether that is known yet depends on timing.
+#[track_caller]
+pub(super) fn stable_output(launch: &Launch, command: &[&str]) -> Value {
+    let mut printed = output(launch, command);
+    printed.as_array_mut().unwrap().retain(|object| object["event"] != "relay_doubt");
+    printed
+}
+
 /// Runs the commands that a file has after `>`, and compares what they print with the lines that follow.
 #[track_caller]
 pub(super) fn assert_replays(launch: &Launch, commands: &Path) {
     let commands = format!("\n{}", fs::read_to_string(commands).unwrap());
     for mut lines in commands.split("\n> ").skip(1).map(str::lines) {
-        let mut printed = output(launch, &lines.next().unwrap().split(' ').collect::<Vec<_>>());
-        // Whether a relay is known to be down yet depends on timing.
-        printed.as_array_mut().unwrap().retain(|object| object["event"] != "relay_doubt");
+        let command: Vec<&str> = lines.next().unwrap().split(' ').collect();
+        let printed = stable_output(launch, &command);
         assert_covers(&printed, &lines.map(parse).collect(), &[]);
     }
 }
@@ -161,7 +169,11 @@ fn socket_dialogue_replays() {
         }
         eprintln!("waiting for {then}");
         let matches = |now: &Value| now["id"] == then["id"] && covers(now, &then, &varying, true);
-        while unmatched.extract_if(.., |now| matches(now)).next().is_none() {
+        loop {
+            if let Some(position) = unmatched.iter().position(matches) {
+                unmatched.remove(position);
+                break;
+            }
             let now = lines.next().expect("the node goes on");
             eprintln!("received {now}");
             if now["id"].is_number() && now["id"] == then["id"] {

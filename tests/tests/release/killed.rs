@@ -11,7 +11,7 @@ use distchat_tests::{
 
 use super::{
     archive::unpack,
-    files::{copy_privately, output},
+    files::{copy_privately, stable_output},
     preview,
 };
 
@@ -26,10 +26,11 @@ fn assert_survives_kills(released: &Path, commands: &[&[&str]]) {
         disk.fail(Operations::Changes, DiskError::Kill, kill_at, u64::MAX);
         let is_killed = disk.under(ann.clone()).options(commands[0]).run(b"").code.is_none();
         // The old files go last. What a start writes after that is no migration.
-        let has_old = |profile: &Path| ["private.cbor", "devices.cbor"].iter().any(|it| profile.join(it).exists());
-        let is_midway = is_killed && has_old(released) == has_old(&ann.profile_dir());
-        let mut answers = Vec::from_iter(commands.iter().map(|command| output(&ann, command)));
-        answers.iter_mut().for_each(|it| it.as_array_mut().unwrap().retain(|it| it["event"] != "relay_doubt"));
+        let is_midway = is_killed && has_old_files(released) == has_old_files(&ann.profile_dir());
+        let mut answers = Vec::new();
+        for command in commands {
+            answers.push(stable_output(&ann, command));
+        }
         fs::remove_dir_all(ann.profile_dir()).unwrap();
         (is_midway, answers)
     };
@@ -38,9 +39,14 @@ fn assert_survives_kills(released: &Path, commands: &[&[&str]]) {
         let (is_midway, answers) = migrate(step);
         assert_eq!(answers, whole, "killed at change {step}");
         if !is_midway {
-            return assert!(step > 5, "the kill does not work");
+            assert!(step > 5, "the kill does not work");
+            return;
         }
     }
+}
+
+fn has_old_files(profile: &Path) -> bool {
+    ["private.cbor", "devices.cbor"].iter().any(|name| profile.join(name).exists())
 }
 
 const HISTORY: &[&str] = &["history", "general"];

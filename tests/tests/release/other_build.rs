@@ -14,8 +14,10 @@ fn other(launch: Launch) -> Launch {
 
 /// Returns a LAN whose host 1 is for the other build.
 fn lan() -> Option<Lan> {
+    let lan = skip::lan_or_skip(2)?;
     // Wine 8 fails to list the adapters of a host with this route.
-    skip::lan_or_skip(2).inspect(|lan| lan.ip(1, "route del default"))
+    lan.ip(1, "route del default");
+    Some(lan)
 }
 
 fn has_command(launch: &Launch, command: &str) -> bool {
@@ -57,7 +59,8 @@ fn shares_a_room() {
 fn sees_two_devices_as_one_person() {
     let Some(lan) = lan() else { return };
     let launches = ["ann", "laptop"].map(|name| lan.host(0).chat(name).room("general"));
-    let (bob, desk) = (other(lan.host(1).chat("bob")).room("general").start(), launches[0].clone().start());
+    let bob = other(lan.host(1).chat("bob")).room("general").start();
+    let desk = launches[0].clone().start();
     // The room gets its home first. With several devices, one without a home holds strangers back.
     desk.say("before linking");
     bob.wait_text("before linking");
@@ -87,7 +90,8 @@ fn device_agrees_with_one_of_this_build() {
 
     let Some(lan) = lan() else { return };
     for (name, is_first) in [("ann", true), ("bob", false)] {
-        let [this, other] = [lan.host(0).chat(name), other(lan.host(1).chat(name))].map(|it| it.room(name));
+        let this = lan.host(0).chat(name).room(name);
+        let other = other(lan.host(1).chat(name)).room(name);
         if !has_command(&other, "link") {
             return;
         }
@@ -211,13 +215,15 @@ fn carries_an_envelope_and_attaches_beside_a_conversation() {
 #[ignore = "`.ci/full` runs it with another build"]
 fn shares_a_private_room_a_conversation_and_a_file() {
     let machine = Machine::loopback();
-    let [ann, bob] = [machine.chat("ann"), other(machine.chat("bob"))];
+    let ann = machine.chat("ann");
+    let bob = other(machine.chat("bob"));
     if !has_private_rooms(&bob) {
         return;
     }
     let daemons = [&ann, &bob].map(|launch| launch.clone().options(["daemon"]).start());
     succeeds(bob.clone(), &["private", "team"]);
-    succeeds(ann.clone(), &["accept", &succeeds(bob.clone().plain(), &["invite", "p/team"])]);
+    let invitation = succeeds(bob.clone().plain(), &["invite", "p/team"]);
+    succeeds(ann.clone(), &["accept", &invitation]);
     for (from, to, daemon) in [(&ann, &bob, &daemons[1]), (&bob, &ann, &daemons[0])] {
         let name = format!("for-{}", daemon.author());
         succeeds(from.clone(), &["send", &format!("dm/{}", daemon.author()), "--wait", "1", "directly"]);
@@ -384,7 +390,8 @@ fn release_without_teams_gets_nothing_of_one_by_invitation_export_or_link() {
     if !is_just_before_teams(&bob) {
         return;
     }
-    let (ann, export) = (lan.host(0).chat("ann").start(), lan.host(0).directory().join("export").display().to_string());
+    let ann = lan.host(0).chat("ann").start();
+    let export = lan.host(0).directory().join("export").display().to_string();
     found(&[&ann], "");
     ann.say_and_wait("swordfish");
     succeeds(ann.launch().clone(), &["export", GENERAL, "-o", &export]);
@@ -408,14 +415,16 @@ fn release_without_teams_gets_nothing_of_one_by_invitation_export_or_link() {
 #[ignore = "`.ci/full` runs it with a release"]
 fn release_without_teams_attaches_to_a_daemon_with_teams() {
     let machine = Machine::loopback();
-    let (this, released) = (machine.chat("ann"), other(machine.chat("ann")));
+    let this = machine.chat("ann");
+    let released = other(machine.chat("ann"));
     if !is_just_before_teams(&released) {
         return;
     }
     let daemon = this.clone().options(["daemon"]).room("general").start();
     let bob = machine.chat("bob").room("general").start();
     succeeds(this.clone(), &["team", "create", "own"]);
-    let (lines, screen) = (released.clone().room("general").start(), sit(released.clone().room("general"), SIZE));
+    let lines = released.clone().room("general").start();
+    let screen = sit(released.clone().room("general"), SIZE);
     screen.wait_text("1 peer · in sync");
     crate::team::found(&[&bob], "");
     bob.ask(&format!("/team invite acme {}", daemon.author()), "team_invitation_sent");
@@ -425,9 +434,12 @@ fn release_without_teams_attaches_to_a_daemon_with_teams() {
     succeeds(released.clone(), &["send", "general", "lunch is at noon"]);
     screen.wait_text("lunch is at noon");
     enter(&screen, "I will come");
-    [&lines, &bob].into_iter().for_each(|chat| drop(chat.wait_text("I will come")));
+    for chat in [&lines, &bob] {
+        chat.wait_text("I will come");
+    }
     for command in ["rooms", "peers", "contacts", "usage", "verify", "devices", "search lunch", "history general"] {
-        let printed = succeeds(released.clone(), &Vec::from_iter(command.split(' ')));
+        let words: Vec<&str> = command.split(' ').collect();
+        let printed = succeeds(released.clone(), &words);
         assert!(!printed.contains("swordfish") && !printed.contains("acme/"), "{printed}");
     }
     assert!(!lines.events().iter().any(|event| event.to_string().contains("swordfish")));

@@ -62,13 +62,15 @@ fn guests_and_their_code_stay_with_their_room() {
 
     let ann = profile();
     let saved = parse(&fs::read_to_string(ann.profile_dir().join("web.json")).unwrap());
-    let [token, code, cookie] = [&saved["token"], &saved["code"], &saved["guests"][0]["cookie"]].map(Value::as_str);
+    let token = saved["token"].as_str();
+    let code = saved["code"].as_str().unwrap();
+    let cookie = saved["guests"][0]["cookie"].as_str().unwrap();
     for (room, status) in [("staff", 401), ("general", 204)] {
         let mut server = Server::with_guests(ann.clone(), room);
         let guests = parts(&server.guest_url).0;
         assert_eq!(Some(parts(&server.url).1), token);
-        assert_eq!(request(guests, "GET /session", &[&format!("Authorization: Bearer {}", cookie.unwrap())]).0, status);
-        assert_eq!(request(guests, &format!("POST /join?code={}&name=Dee", code.unwrap()), &[]).0, status);
+        assert_eq!(request(guests, "GET /session", &[&format!("Authorization: Bearer {cookie}")]).0, status);
+        assert_eq!(request(guests, &format!("POST /join?code={code}&name=Dee"), &[]).0, status);
         server.process.stop();
     }
 }
@@ -88,7 +90,8 @@ fn host_knows_the_guests_whom_the_preview_has_admitted() {
 #[test]
 #[ignore = "slow"]
 fn backup_and_restore_keep_the_version_of_the_history() {
-    let (ann, restored) = (profile(), Machine::loopback().chat("ann").options(["--linger", "0"]));
+    let ann = profile();
+    let restored = Machine::loopback().chat("ann").options(["--linger", "0"]);
     let file = ann.profile_dir().with_extension("backup");
     output(&ann, &["backup", file.to_str().unwrap()]);
     output(&restored, &["restore", file.to_str().unwrap()]);
@@ -104,7 +107,8 @@ fn backup_recipe_restores_the_whole_profile() {
     let manual = fs::read_to_string(workspace().join("docs/reference/profile.md")).unwrap();
     let section = manual.split("## Backing up").nth(1).unwrap();
     let mut scripts = section.split("```sh\n").skip(1).map(|block| block.split("```").next().unwrap());
-    let (ann, other) = (profile(), Machine::loopback());
+    let ann = profile();
+    let other = Machine::loopback();
     let mut follow = |launch: &Launch| {
         let mut shell = launch.shell("sh");
         shell.args(["-ec", scripts.next().unwrap()]).current_dir(other.directory());

@@ -16,11 +16,20 @@ use crate::{
 };
 
 fn field<'a>(value: &'a mut Value, name: &str) -> &'a mut Value {
-    &mut value.as_map_mut().unwrap().iter_mut().find(|(key, _)| key.as_text() == Some(name)).unwrap().1
+    let fields = value.as_map_mut().unwrap();
+    let (_, found) = fields.iter_mut().find(|(key, _)| key.as_text() == Some(name)).unwrap();
+    found
 }
 
-/// Returns a copy of a released profile, with Bob muted in `general`, and the position that the release left there.
-fn profile(fresh_copy: fn() -> Launch) -> (Launch, AuthorId, Key) {
+/// A copy of a released profile, with Bob muted in `general`.
+struct MutedProfile {
+    launch: Launch,
+    bob: AuthorId,
+    /// The read position that the release left in `general`.
+    read: Key,
+}
+
+fn profile(fresh_copy: fn() -> Launch) -> MutedProfile {
     let history = output(&fresh_copy(), &["history", "general"]);
     let bob = history.as_array().unwrap().iter().find(|line| line["nick"] == "bob").unwrap();
     let bob = AuthorId::from_hex(bob["author"].as_str().unwrap()).unwrap();
@@ -32,7 +41,7 @@ fn profile(fresh_copy: fn() -> Launch) -> (Launch, AuthorId, Key) {
     *field(general, "muted") = Value::serialized(&[bob]).unwrap();
     let read = field(general, "read").deserialized().unwrap();
     ciborium::into_writer(&chat, fs::File::create(path).unwrap()).unwrap();
-    (launch, bob, read)
+    MutedProfile { launch, bob, read }
 }
 
 fn state(launch: &Launch) -> ProfileState {
@@ -47,12 +56,13 @@ fn state(launch: &Launch) -> ProfileState {
 
 #[test]
 fn takeover_keeps_everything_whenever_it_is_killed() {
-    let (mut random, general) = (Random::new(), "general".parse().unwrap());
+    let mut random = Random::new();
+    let general = "general".parse().unwrap();
     for (release, fresh_copy, nick, rooms) in [
         ("release-0.4", files::profile as fn() -> Launch, Some("änn"), &["general"][..]),
         ("release-0.5-preview", preview::profile, None, &["lobby", "p/team"]),
     ] {
-        let (launch, bob, read) = profile(fresh_copy);
+        let MutedProfile { launch, bob, read } = profile(fresh_copy);
         for longest_ms in [10, 20, 40, 80, 160, 320] {
             let mut daemon = Chat::start(launch.clone().options(["daemon"]));
             thread::sleep(Duration::from_micros(random.below(longest_ms * 1000) as u64));
@@ -60,15 +70,17 @@ fn takeover_keeps_everything_whenever_it_is_killed() {
         }
         let state = state(&launch);
         let joined: Vec<&str> = state.joined.iter().map(RoomName::as_str).collect();
-        assert_eq!((state.nick.as_deref(), &joined[..]), (nick, rooms), "{release}");
-        assert_eq!((state.read(&general), state.is_muted(&general, bob)), (Some(read), true), "{release}");
+        assert_eq!(state.nick.as_deref(), nick, "{release}");
+        assert_eq!(&joined[..], rooms, "{release}");
+        assert_eq!(state.read(&general), Some(read), "{release}");
+        assert!(state.is_muted(&general, bob), "{release}");
         wait_typed(&sit(launch, SIZE), "a draft");
     }
 }
 
 #[test]
 fn taken_over_mute_can_be_undone_for_good() {
-    let (launch, ..) = profile(files::profile);
+    let launch = profile(files::profile).launch;
     let mut ann = sit(launch.clone(), SIZE);
     assert!(!ann.wait_text("typed before").contains("lunch at noon?"));
     ann.key(distchat_tests::Key::Ctrl('u'));

@@ -3,7 +3,6 @@
 use std::{fs, path::PathBuf};
 
 use distchat_tests::{Chat, Lan, Launch, binary::workspace, skip};
-use serde_json::json;
 
 use super::{
     archive::{later, unpack},
@@ -20,7 +19,10 @@ fn fixture(name: &str) -> PathBuf {
 
 /// Returns a host with the released files. It has their home network, and the port of their relay, to itself.
 fn host() -> Option<Lan> {
-    let lan = skip::lan_or_skip(1).filter(|_| skip::clocks_or_skip())?;
+    let lan = skip::lan_or_skip(1)?;
+    if !skip::clocks_or_skip() {
+        return None;
+    }
     lan.move_to(0, "192.168.1.5");
     unpack("release-0.5", lan.host(0));
     Some(lan)
@@ -33,14 +35,8 @@ fn profile_opens_whole_and_forgets_in_time() {
     assert_replays(&ann, &fixture("commands.txt"));
     assert_eq!(ann.clone().plain().options(["get", "p/team", "plan.txt", "-o", "-"]).run(b"").stdout, ["the plan"]);
     output(&ann, &["verify"]);
-    assert!(
-        !later(lan.host(0), "ann", 40)
-            .options(["history", "p/ops"])
-            .run(b"")
-            .stdout
-            .concat()
-            .contains("gone in a month")
-    );
+    let expired = later(lan.host(0), "ann", 40).options(["history", "p/ops"]).run(b"");
+    assert!(!expired.stdout.concat().contains("gone in a month"));
 }
 
 #[test]
@@ -74,6 +70,7 @@ fn relay_delivers_its_mail_and_devices_still_agree() {
     assert_eq!([&ann, &laptop].map(|device| room_of(device, "kept by the relay")), ["p/team"; 2]);
     ann.ask("/block bob", "contact");
     ask_until(&laptop, "/contacts", "contacts", |list| {
-        json!([0, 1].map(|at| &list["contacts"][at]["standing"])) == json!(["blocked", "blocked"])
+        let contacts = &list["contacts"];
+        contacts[0]["standing"] == "blocked" && contacts[1]["standing"] == "blocked"
     });
 }

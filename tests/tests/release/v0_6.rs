@@ -23,7 +23,10 @@ use crate::{
 
 /// Returns a host with the released files. It has the ports of their webhook and their page to itself.
 fn host() -> Option<Lan> {
-    let lan = skip::loopback_or_skip().filter(|_| skip::clocks_or_skip())?;
+    let lan = skip::loopback_or_skip()?;
+    if !skip::clocks_or_skip() {
+        return None;
+    }
     unpack("release-0.6", lan.host(0));
     Some(lan)
 }
