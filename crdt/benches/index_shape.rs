@@ -12,9 +12,10 @@ use distchat_crdt::{
 use rand::{RngExt, SeedableRng, rngs::StdRng, seq::SliceRandom};
 
 const KEYS: usize = 1_000_000;
-const SHORT: u64 = 6;
+/// The length of a short hash, in bytes.
+const SHORT_HASH_BYTES: u64 = 6;
 /// The overhead of a region on the wire, in bytes: its prefix, a bitmap and lengths.
-const AROUND: u64 = 16;
+const REGION_OVERHEAD: u64 = 16;
 
 fn main() {
     // Each shape runs in its own process. Otherwise memory that one shape left in the allocator would count for the
@@ -31,15 +32,7 @@ fn main() {
         }
         return;
     };
-    let mut rng = StdRng::seed_from_u64(1);
-    // People talking: a message every second or so, in bursts.
-    let mut time = 1_700_000_000_000_u64;
-    let keys: Vec<Key> = (0..KEYS)
-        .map(|_| {
-            time += if rng.random_bool(0.7) { rng.random_range(1..400) } else { rng.random_range(400..5000) };
-            Key { time: Timestamp(time << 16), id: MessageId(rng.random()) }
-        })
-        .collect();
+    let keys = chat_keys();
     match chosen.as_str() {
         "2/16" => measure::<2, 16>(&keys),
         "4/8" => measure::<4, 8>(&keys),
@@ -50,6 +43,18 @@ fn main() {
         "8/64" => measure::<8, 64>(&keys),
         other => println!("{other} is not among the shapes"),
     }
+}
+
+/// Keys as people make them by talking: a message every second or so, in bursts.
+fn chat_keys() -> Vec<Key> {
+    let mut rng = StdRng::seed_from_u64(1);
+    let mut time = 1_700_000_000_000_u64;
+    let mut keys = Vec::with_capacity(KEYS);
+    for _ in 0..KEYS {
+        time += if rng.random_bool(0.7) { rng.random_range(1..400) } else { rng.random_range(400..5000) };
+        keys.push(Key { time: Timestamp(time << 16), id: MessageId(rng.random()) });
+    }
+    keys
 }
 
 fn measure<const BITS: usize, const LEAF: usize>(keys: &[Key]) {
@@ -104,11 +109,11 @@ fn descent<const BITS: usize, const LEAF: usize>(a: &Index<BITS, LEAF>, b: &Inde
     let mut bytes = 0;
     let mut regions = vec![Prefix::EMPTY];
     while let Some(region) = regions.pop() {
-        bytes += AROUND;
+        bytes += REGION_OVERHEAD;
         match a.part(&region, &last) {
-            Part::Leaf(keys) => bytes += SHORT * keys.len() as u64,
+            Part::Leaf(keys) => bytes += SHORT_HASH_BYTES * keys.len() as u64,
             Part::Inner { prefix, children } => {
-                bytes += SHORT * children.len() as u64;
+                bytes += SHORT_HASH_BYTES * children.len() as u64;
                 for (digit, hash) in children {
                     let child = prefix.child::<BITS>(digit);
                     if b.region(&child, &last).is_none_or(|(_, other)| other != hash) {

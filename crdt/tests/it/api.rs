@@ -105,7 +105,9 @@ fn room_restores_from_pages_of_keys() {
     let verifier = Arc::new(Zip215::new([9; 32]));
     let first = Snapshot { keys: keys[..10].to_vec(), ..Snapshot::default() };
     let mut paged = Room::restore(ROOM, ana().author(), verifier.clone(), first);
-    keys[10..].chunks(10).for_each(|page| paged.restore_keys(page));
+    for page in keys[10..].chunks(10) {
+        paged.restore_keys(page);
+    }
     let index = keys.into_iter().collect();
     let indexed = Room::restore_indexed(ROOM, ana().author(), verifier, index, Snapshot::default());
     assert_eq!((paged.index().len(), paged.fingerprint()), (30, indexed.fingerprint()));
@@ -133,7 +135,9 @@ fn prefix_bounds_its_region() {
 
 #[test]
 fn clocks_forget_peers_and_follow_a_clock_jump() {
-    let (now, bob, cat) = (Now { wall_ms: 10_000, ..Now::default() }, Peer::new(b"bob"), Peer::new(b"cat"));
+    let now = Now { wall_ms: 10_000, ..Now::default() };
+    let bob = Peer::new(b"bob");
+    let cat = Peer::new(b"cat");
     let mut clocks = Clocks::default();
     clocks.heard(now, &bob, 2_000);
     clocks.heard(now, &cat, 9_000);
@@ -199,7 +203,8 @@ fn fetch_reads_page_limit_from_its_last_item() {
 
 #[test]
 fn replica_judges_gossip_frames() {
-    let (mut replica, now) = (replica(Vec::new()), Now::default());
+    let mut replica = replica(Vec::new());
+    let now = Now::default();
     let message = room().sign(&bob(), &replica.clock(now), kind::TEXT, b"hello".to_vec()).unwrap();
     let mut judge = |bytes: &[u8]| {
         let outputs = replica.handle(now, Input::Frame { peer: Peer::new(b"bob"), ticket: 1, bytes: bytes.to_vec() });
@@ -217,7 +222,8 @@ fn replica_judges_gossip_frames() {
 
 #[test]
 fn replica_is_unsettled_while_it_waits_for_disk_or_peer() {
-    let (mut replica, now) = (replica(Vec::new()), Now::default());
+    let mut replica = replica(Vec::new());
+    let now = Now::default();
     assert!(replica.is_settled() && replica.delivered() && !replica.is_behind());
     let outputs = replica.handle(now, Input::Say { ticket: 1, said: vec![text("hello")] });
     let [Output::Commit { number, .. }] = outputs[..] else { panic!("{outputs:?}") };
@@ -230,9 +236,12 @@ fn replica_is_unsettled_while_it_waits_for_disk_or_peer() {
 
 #[test]
 fn replica_tracks_an_entered_peer() {
-    let (mut replica, now, peer) = (replica(Vec::new()), Now::default(), Peer::new(b"bob"));
+    let mut replica = replica(Vec::new());
+    let now = Now::default();
+    let peer = Peer::new(b"bob");
     assert_eq!(replica.sync_state(), SyncState::Alone);
-    let (proof, signature) = (proof(&ROOM, &peer, &Peer::new(b"ana")), sign_peer(&bob(), &peer));
+    let proof = proof(&ROOM, &peer, &Peer::new(b"ana"));
+    let signature = sign_peer(&bob(), &peer);
     let enter = Enter { topic: ROOM.topic(), handle: 2, proof, author: bob().author(), signature };
     replica.handle(now, Input::Asked { peer: peer.clone(), ticket: 1, request: Request::Enter(enter) });
     assert!(replica.peers().eq([(&peer, bob().author())]));
@@ -248,7 +257,9 @@ fn replica_tracks_an_entered_peer() {
 
 #[test]
 fn restarted_replica_remembers_clocks_and_receipts() {
-    let (said, now, peer) = ([key(5), key(6)], Now::default(), Peer::new(b"bob"));
+    let said = [key(5), key(6)];
+    let now = Now::default();
+    let peer = Peer::new(b"bob");
     let mut replica = replica(said.to_vec());
     let mut clocks = Clocks::default();
     clocks.heard(now, &peer, now.wall_ms + 1500);

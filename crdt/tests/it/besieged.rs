@@ -3,31 +3,20 @@
 use std::time::Duration;
 
 use distchat_crdt::{
-    Key, Keypair, Message, Timestamp,
-    sync::{Blob, Difference, Greeting, List, Page, Response, RoomGreeting, Tail},
+    Keypair, Message,
+    sync::{Blob, List, Page, Response},
 };
 
 use crate::{
-    liars::talk,
-    world::{START_MS, World},
+    liars::{greeting_that_claims_more, talk},
+    world::World,
 };
 
 const SECOND: Duration = Duration::from_secs(1);
-const MANY: usize = 40;
-
-/// A greeting that claims twenty more pages of messages.
-fn more(greeting: Greeting) -> Response {
-    let at = |n: u64| Key {
-        time: Timestamp::from_millis(START_MS + 70_000 - 1000 * n),
-        id: distchat_crdt::MessageId([7; 32]),
-    };
-    let tail = Some(Tail { messages: Blob::default(), cuts: List::cut((0..20).map(at).collect()) });
-    let difference = Difference { count: 5, root: distchat_crdt::Fingerprint([7; 32]), later: 0, tail };
-    Response::Hello(Greeting { rooms: List::cut(vec![RoomGreeting::Differs(difference)]), ..greeting })
-}
+const SYBILS: usize = 40;
 
 /// Two hosts that gossip does not reach.
-fn two() -> World {
+fn two_without_gossip() -> World {
     let mut world = World::new(2);
     world.gossip = false;
     world
@@ -36,17 +25,17 @@ fn two() -> World {
 /// Connects many identities of one attacker to the hosts. Each answers a request with a single new message, as late as
 /// it can, and always has another one.
 fn besiege(world: &mut World, hosts: &[usize]) {
-    let mut drops = talk(&Keypair::from_seed([97; 32]), 20_000).into_iter();
-    world.late = SECOND * 14;
-    world.twist = Some(Box::new(move |_, response| match response {
+    let mut trickle = talk(&Keypair::from_seed([97; 32]), 20_000).into_iter();
+    world.liar_delay = SECOND * 14;
+    world.falsify = Some(Box::new(move |_, response| match response {
         Response::Page(_) => {
-            let messages = Blob::cut(drops.next().as_ref().map_or(&[][..], Message::bytes).to_vec());
+            let messages = Blob::cut(trickle.next().as_ref().map_or(&[][..], Message::bytes).to_vec());
             Response::Page(Page { done: 0, messages, cuts: List::default(), lacks: Blob::default() })
         }
-        Response::Hello(greeting) => more(greeting),
+        Response::Hello(greeting) => greeting_that_claims_more(greeting),
         other => other,
     }));
-    for _ in 0..MANY {
+    for _ in 0..SYBILS {
         let liar = world.add_host();
         world.liars.push(liar);
         for host in hosts {
@@ -56,11 +45,11 @@ fn besiege(world: &mut World, hosts: &[usize]) {
 }
 
 /// Lets host 1 write a message, and returns how long it takes to reach host 0.
-fn is_heard(world: &mut World, limit: Duration) -> Duration {
+fn time_until_heard(world: &mut World, limit: Duration) -> Duration {
     world.say(1, "let me in");
-    let said = world.hosts[1].replica.room().own_author();
+    let author = world.hosts[1].replica.room().own_author();
     let count = |world: &World, host: usize| {
-        world.hosts[host].replica.room().authors().get(&said).map_or(0, distchat_crdt::AuthorLog::count)
+        world.hosts[host].replica.room().authors().get(&author).map_or(0, distchat_crdt::AuthorLog::count)
     };
     let mut waited = Duration::ZERO;
     while count(world, 0) < count(world, 1) {
@@ -73,23 +62,23 @@ fn is_heard(world: &mut World, limit: Duration) -> Duration {
 
 #[test]
 fn established_peer_syncs_amid_sybils() {
-    let mut world = two();
+    let mut world = two_without_gossip();
     world.connect(0, 1);
     world.run_for(SECOND);
     besiege(&mut world, &[0, 1]);
     world.run_for(SECOND * 10);
     for _ in 0..5 {
-        is_heard(&mut world, SECOND * 90);
+        time_until_heard(&mut world, SECOND * 90);
     }
 }
 
 #[test]
 fn new_peer_syncs_amid_sybils_eventually() {
-    let mut world = two();
+    let mut world = two_without_gossip();
     besiege(&mut world, &[0, 1]);
     world.run_for(SECOND * 10);
     world.connect(0, 1);
     for _ in 0..2 {
-        is_heard(&mut world, SECOND * 400);
+        time_until_heard(&mut world, SECOND * 400);
     }
 }

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, time::Duration};
 
 use distchat_crdt::{
     clock::Now,
-    sync::{Greeting, Input, List, Output, Response, RoomGreeting},
+    sync::{Greeting, Input, List, Output, Peer, Replica, Response, RoomGreeting},
 };
 
 use crate::world::World;
@@ -49,7 +49,7 @@ fn receipts_of_a_crowd_replace_the_hellos_of_the_author() {
 fn lost_frame_is_made_up_for_within_a_round() {
     let mut world = crowd(30);
     for host in [1, 7, 20, 29] {
-        world.deaf = [host].into();
+        world.without_gossip = [host].into();
         world.say(0, "hello");
         world.run_until_equal(ROUND);
         world.run_for(Duration::from_secs(40));
@@ -58,9 +58,9 @@ fn lost_frame_is_made_up_for_within_a_round() {
 
 #[test]
 fn frame_that_most_of_a_crowd_lose_is_made_up_for_within_three_rounds() {
-    for deaf in [10..20, 1..30] {
+    for without_gossip in [10..20, 1..30] {
         let mut world = crowd(30);
-        world.deaf = deaf.collect();
+        world.without_gossip = without_gossip.collect();
         world.say(0, "hello");
         world.run_until_equal(3 * ROUND);
     }
@@ -69,7 +69,8 @@ fn frame_that_most_of_a_crowd_lose_is_made_up_for_within_three_rounds() {
 #[test]
 fn author_finds_a_peer_whose_neighbours_are_silent() {
     let mut world = crowd(30);
-    (world.liars, world.deaf) = (vec![9, 11], [10].into());
+    world.liars = vec![9, 11];
+    world.without_gossip = [10].into();
     world.say(0, "hello");
     world.run_until_equal(Duration::from_secs(45));
 }
@@ -77,10 +78,11 @@ fn author_finds_a_peer_whose_neighbours_are_silent() {
 #[test]
 fn sync_that_overtakes_gossip_costs_no_further_hellos() {
     let mut world = crowd(30);
-    world.deaf = [15].into();
+    world.without_gossip = [15].into();
     world.say(0, "hello");
     world.run_until_equal(ROUND);
-    let (peer, bytes) = (world.hosts[0].peer.clone(), world.hosts[0].stored[0].bytes().to_vec());
+    let peer = world.hosts[0].peer.clone();
+    let bytes = world.hosts[0].stored[0].bytes().to_vec();
     world.input(15, Input::Frame { peer, ticket: 0, bytes });
     world.run_for(Duration::from_secs(18));
     assert!(world.hosts[15].synced.len() <= 29 + 4, "{} sessions", world.hosts[15].synced.len());
@@ -89,10 +91,12 @@ fn sync_that_overtakes_gossip_costs_no_further_hellos() {
 #[test]
 fn replica_that_awaits_gossip_is_settled_once_it_is_alone() {
     let mut world = crowd(12);
-    world.deaf = [5].into();
+    world.without_gossip = [5].into();
     world.say(0, "hello");
     world.run_until_equal(ROUND);
-    (0..12).filter(|other| *other != 5).for_each(|other| world.cut(5, other));
+    for other in (0..12).filter(|other| *other != 5) {
+        world.cut(5, other);
+    }
     world.run_for(Duration::from_secs(60));
     assert!(world.hosts[5].replica.is_settled());
 }
@@ -103,23 +107,36 @@ fn replicas_with_one_rhythm_greet_the_same_peer_together_and_all_in_time() {
     let mut world = World::new(8);
     for room in 0..2 {
         world.hosts[room].replica.set_rhythm(Some(77_777));
-        (2..8).for_each(|peer| world.connect(room, peer));
+        for peer in 2..8 {
+            world.connect(room, peer);
+        }
         world.run_for(Duration::from_secs(7));
     }
     let start = world.now(0);
-    let [one, other] = [0, 1].map(|room| {
-        let replica = &mut world.hosts[room].replica;
-        Vec::from_iter((0..100).map(|_| {
-            let mono = replica.next_deadline().unwrap();
-            let now = Now { mono, wall_ms: start.wall_ms + (mono - start.mono).as_millis() as u64 };
-            let [Output::Ask { peer, id, .. }] = &replica.handle(now, Input::Tick)[..] else { panic!("not one hello") };
-            let equal =
-                Response::Hello(Greeting { clock: now.wall_ms, rooms: List::cut(vec![RoomGreeting::Equal(0)]) });
-            replica.handle(now, Input::Answered { peer: peer.clone(), id: *id, response: Some(equal) });
-            (mono, peer.clone())
-        }))
-    });
+    let one = next_hellos(&mut world.hosts[0].replica, start);
+    let other = next_hellos(&mut world.hosts[1].replica, start);
     assert_eq!(one, other);
-    assert!(one.windows(2).all(|pair| pair[1].0 - pair[0].0 == Duration::from_secs(30)));
-    assert_eq!(BTreeSet::from_iter(one.iter().map(|(_, peer)| peer)).len(), 6);
+    assert!(one.windows(2).all(|pair| pair[1].at - pair[0].at == Duration::from_secs(30)));
+    let greeted: BTreeSet<&Peer> = one.iter().map(|hello| &hello.to).collect();
+    assert_eq!(greeted.len(), 6);
+}
+
+#[derive(Debug, PartialEq)]
+struct SentHello {
+    at: Duration,
+    to: Peer,
+}
+
+/// Runs a replica for 100 rounds, and answers each hello with "equal".
+fn next_hellos(replica: &mut Replica, start: Now) -> Vec<SentHello> {
+    let mut hellos = Vec::new();
+    for _ in 0..100 {
+        let mono = replica.next_deadline().unwrap();
+        let now = Now { mono, wall_ms: start.wall_ms + (mono - start.mono).as_millis() as u64 };
+        let [Output::Ask { peer, id, .. }] = &replica.handle(now, Input::Tick)[..] else { panic!("not one hello") };
+        let equal = Response::Hello(Greeting { clock: now.wall_ms, rooms: List::cut(vec![RoomGreeting::Equal(0)]) });
+        replica.handle(now, Input::Answered { peer: peer.clone(), id: *id, response: Some(equal) });
+        hellos.push(SentHello { at: mono, to: peer.clone() });
+    }
+    hellos
 }

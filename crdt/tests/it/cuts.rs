@@ -15,7 +15,7 @@ use distchat_crdt::{
 };
 
 use crate::{
-    liars::{something_else, talk, two_and_a_liar},
+    liars::{greeting_that_claims_more, talk, two_and_a_liar},
     world::START_MS,
 };
 
@@ -29,7 +29,8 @@ fn at(time: Timestamp) -> Key {
 /// tiny piece is said to be empty.
 fn divided(wanted: &Wanted, new: &Message) -> Page {
     let Wanted::Range(range) = wanted else { unreachable!("a piece is a range") };
-    let (from, below) = (range.from.unwrap(), range.below.unwrap());
+    let from = range.from.unwrap();
+    let below = range.below.unwrap();
     let tiny = (1..MAX_CUTS as u64).rev().map(|n| at(Timestamp(from.time.0 + n)));
     let cuts: Vec<Key> = std::iter::once(below).chain(tiny).collect();
     if !cuts.is_sorted_by(|a, b| a > b) {
@@ -41,14 +42,17 @@ fn divided(wanted: &Wanted, new: &Message) -> Page {
 #[test]
 fn pieces_do_not_pile_up() {
     let mut world = two_and_a_liar();
-    let mut drops = talk(&Keypair::from_seed([96; 32]), 200).into_iter().peekable();
+    let mut trickle = talk(&Keypair::from_seed([96; 32]), 200).into_iter().peekable();
     let asked = Arc::new(AtomicUsize::new(0));
-    let (pieces, mut hellos) = (asked.clone(), 0);
-    world.twist = Some(Box::new(move |request, response| match (request, response) {
+    let pieces = asked.clone();
+    let mut hellos = 0;
+    world.falsify = Some(Box::new(move |request, response| match (request, response) {
         (Request::Fetch(fetch), _) => {
             // After the last of these messages every piece is said to be empty, which shows how many there are.
-            let Some(new) = drops.peek() else {
-                pieces.fetch_add(usize::from(hellos == 1), Ordering::Relaxed);
+            let Some(new) = trickle.peek() else {
+                if hellos == 1 {
+                    pieces.fetch_add(1, Ordering::Relaxed);
+                }
                 return Response::Page(Page {
                     done: 1,
                     messages: Blob::default(),
@@ -58,19 +62,19 @@ fn pieces_do_not_pile_up() {
             };
             let page = divided(&fetch.items[0], new);
             if !page.messages.is_empty() {
-                drops.next();
+                trickle.next();
             }
             Response::Page(page)
         }
         (_, Response::Hello(greeting)) => {
             hellos += 1;
-            something_else(greeting)
+            greeting_that_claims_more(greeting)
         }
         (_, other) => other,
     }));
     world.connect(0, 2);
     world.run_for(SECOND * 10);
-    assert_eq!(world.lens()[0], 500, "all the new messages are taken");
+    assert_eq!(world.message_counts()[0], 500, "all the new messages are taken");
     let pieces = asked.load(Ordering::Relaxed);
     assert!((1..3 * MAX_CUTS).contains(&pieces), "{pieces} pieces");
 }
@@ -81,18 +85,17 @@ fn want_lists_do_not_pile_up() {
     let messages = talk(&Keypair::from_seed([98; 32]), 500);
     world.give(2, &messages);
     let most = Arc::new(AtomicUsize::new(0));
-    let (ranges, mut drops) = (most.clone(), messages.into_iter());
-    world.twist = Some(Box::new(move |request, response| match (request, response) {
+    let ranges = most.clone();
+    let mut trickle = messages.into_iter();
+    world.falsify = Some(Box::new(move |request, response| match (request, response) {
         (Request::Nodes(_), Response::Nodes(nodes)) => {
             let made_up = Summary::Keys(Prefix::EMPTY, Blob::cut(vec![7; 6]));
             Response::Nodes(Summaries { done: nodes.done, summaries: List::cut(vec![made_up]) })
         }
         (Request::Fetch(fetch), _) => {
-            ranges.fetch_max(
-                fetch.items.iter().filter(|item| matches!(item, Wanted::Range(_))).count(),
-                Ordering::Relaxed,
-            );
-            let messages = Blob::cut(drops.next().unwrap().bytes().to_vec());
+            let count = fetch.items.iter().filter(|item| matches!(item, Wanted::Range(_))).count();
+            ranges.fetch_max(count, Ordering::Relaxed);
+            let messages = Blob::cut(trickle.next().unwrap().bytes().to_vec());
             let cuts = (0..MAX_CUTS as u64).map(|n| at(Timestamp::from_millis(START_MS - 1000 * n))).collect();
             Response::Page(Page { done: 0, messages, cuts: List::cut(cuts), lacks: Blob::default() })
         }

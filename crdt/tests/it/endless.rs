@@ -16,13 +16,14 @@ const SECOND: Duration = Duration::from_secs(1);
 /// Makes an answer claim that everything differs, down to the last leaf.
 fn differs(mut response: Response, next: &mut u64) -> Response {
     let Response::Nodes(nodes) = &mut response else { return response };
-    let lie = |summary: &Summary| {
+    let mut summaries = Vec::new();
+    for summary in nodes.summaries.iter() {
         let (Summary::Keys(region, _) | Summary::Branch(region, _)) = summary;
         *next += 1;
         let hashes = (0..16_u64).flat_map(|n| (*next << 8 | n).to_be_bytes()[2..].to_vec()).collect();
-        Summary::Branch(*region, Branch { prefix: *region, children: u16::MAX, hashes: Blob::cut(hashes) })
-    };
-    let summaries = nodes.summaries.iter().map(lie).collect();
+        let branch = Branch { prefix: *region, children: u16::MAX, hashes: Blob::cut(hashes) };
+        summaries.push(Summary::Branch(*region, branch));
+    }
     Response::Nodes(Summaries { done: nodes.done, summaries: List::cut(summaries) })
 }
 
@@ -36,7 +37,7 @@ fn endless_tree_is_abandoned_after_some_kibibytes() {
     world.gossip = false;
     world.liars = vec![1];
     let mut next = 0;
-    world.twist = Some(Box::new(move |_, response| differs(response, &mut next)));
+    world.falsify = Some(Box::new(move |_, response| differs(response, &mut next)));
     world.connect(0, 1);
     world.run_for(SECOND / 2);
     println!("{} bytes in {} requests", world.bytes, world.requests);
@@ -57,7 +58,7 @@ fn endless_tree_makes_replica_ask_another_peer_at_once() {
     world.gossip = false;
     world.liars = vec![1];
     let mut next = 0;
-    world.twist = Some(Box::new(move |_, response| differs(response, &mut next)));
+    world.falsify = Some(Box::new(move |_, response| differs(response, &mut next)));
     world.connect(0, 1);
     world.run_for(SECOND / 10);
     world.connect(0, 2);
@@ -73,7 +74,7 @@ fn peer_that_takes_the_same_repeatedly_gets_no_more_offers() {
     world.give(0, &talk(&Keypair::from_seed([50; 32]), 100));
     world.gossip = false;
     world.liars = vec![1];
-    world.twist = Some(Box::new(|_, response| match response {
+    world.falsify = Some(Box::new(|_, response| match response {
         Response::Hello(mut greeting) => {
             let empty: Index = Index::default();
             let difference = Difference { count: 0, root: empty.root(), later: 0, tail: None };

@@ -39,7 +39,7 @@ fn post_reaches_every_replica() {
         world.say(n % 4, &format!("line {n}"));
     }
     world.run_until_equal(SECOND);
-    assert_eq!(world.lens(), [20; 4]);
+    assert_eq!(world.message_counts(), [20; 4]);
     world.run_for(SECOND * 10);
     world.assert_no_offences();
     assert!(world.hosts.iter().all(|host| host.stored.len() == 20 && host.replica.room().missing() == 0));
@@ -129,10 +129,14 @@ fn joiner_is_hardly_offered_what_it_fetches_elsewhere() {
         let mut world = World::new(7);
         let messages = history_of(&world.hosts[1].keys.clone(), 20_000, 0, 2000);
         let full: Vec<usize> = (0..7).filter(|host| *host != joiner).collect();
-        full.iter().for_each(|host| world.give(*host, &messages));
+        for host in &full {
+            world.give(*host, &messages);
+        }
         // Slow reads, so that the transfer takes several rounds. Meanwhile three of the six are not asked for anything.
         world.read_time = SECOND * 2 / 5;
-        full.iter().for_each(|host| world.connect(joiner, *host));
+        for host in &full {
+            world.connect(joiner, *host);
+        }
         world.run_until_equal(SECOND * 60);
         let offered: Vec<usize> = world.hosts.iter().map(|host| host.offered).collect();
         // It takes one page to find out that the joiner already gets the messages from others.
@@ -153,7 +157,7 @@ fn transfer_survives_the_death_of_its_sources() {
         }
         while world.hosts[0].stored.len() < 5000 {
             world.run_for(SECOND);
-            assert!(world.now(0).mono < SECOND * 30, "{:?}", world.lens());
+            assert!(world.now(0).mono < SECOND * 30, "{:?}", world.message_counts());
         }
         world.run_for(SECOND * 3);
         let told: u64 = world.hosts[0].synced.iter().map(|(received, _)| received).sum();
@@ -174,14 +178,14 @@ fn peer_is_not_blamed_for_messages_that_others_delivered_first() {
         world.give(0, &newest);
         // This host is slow, and requests nothing itself.
         world.liars = vec![1];
-        world.late = SECOND * 10;
+        world.liar_delay = SECOND * 10;
         world.connect(0, 1);
         world.run_for(SECOND * 5);
         // Another source quickly delivers most of the messages.
         world.give(0, &messages[100..]);
         // The pages of so slow a peer are short.
         world.run_for(SECOND * 600);
-        assert_eq!(world.lens()[0], 5000 + own);
+        assert_eq!(world.message_counts()[0], 5000 + own);
         world.assert_no_offences();
     }
 }
@@ -195,7 +199,7 @@ fn slow_peer_is_not_blamed_for_messages_that_others_delivered_first() {
     }
     // This host is slow, requests nothing itself, and sends a tenth of a piece at a time.
     world.liars = vec![1];
-    world.late = SECOND / 5;
+    world.liar_delay = SECOND / 5;
     world.connect(0, 1);
     let asker = world.hosts[0].peer.clone();
     world.hosts[1].replica.limit_answers(&asker, 100_000);
@@ -205,7 +209,7 @@ fn slow_peer_is_not_blamed_for_messages_that_others_delivered_first() {
         world.give(0, run);
     }
     world.run_for(SECOND * 25);
-    assert_eq!(world.lens()[0], 400);
+    assert_eq!(world.message_counts()[0], 400);
 }
 
 #[test]
@@ -239,7 +243,7 @@ fn differences_anywhere_are_found_and_mended_both_ways() {
     world.connect(0, 1);
     world.run_until_equal(SECOND * 3);
     world.run_for(SECOND * 3);
-    assert_eq!(world.lens(), [6000; 2]);
+    assert_eq!(world.message_counts(), [6000; 2]);
     assert_eq!(world.hosts[0].replica.room().missing(), 0);
     world.assert_no_offences();
 }
@@ -277,12 +281,13 @@ fn one_session_mends_both_ways() {
     assert_eq!(exchanges, [(500, 500)]);
 }
 
-/// Neither of two that just met leaves the work to the other one because of messages that no session covers yet.
+/// Two replicas have just met. Future-dated messages, which no session covers yet, must not make each wait for the other.
 #[test]
 fn one_of_two_begins_though_both_hold_future_dated_messages() {
     let mut world = World::new(2);
     let ahead = history(&Keypair::from_seed([90; 32]), 5, 24 * 3_600_000);
-    for (n, keys) in [0, 1].map(|n| (n, world.hosts[n].keys.clone())) {
+    for n in [0, 1] {
+        let keys = world.hosts[n].keys.clone();
         world.give(n, &history(&keys, 500, 3 + n as u64));
         world.give(n, &ahead);
     }
@@ -299,16 +304,18 @@ fn replicas_become_equal_soon_after_sleep() {
     let both_lack_some = [history(&ana, 500, 3), history(&bob, 500, 4)];
     let one_lacks_all = [history_of(&ana, 1000, 0, 2000), Vec::new()];
     for held in [both_lack_some, one_lacks_all] {
-        for (asleep, after) in [17, 8 * 3600].into_iter().flat_map(|asleep| (0..30).map(move |after| (asleep, after))) {
-            let mut world = World::new(2);
-            world.give(0, &held[0]);
-            world.give(1, &held[1]);
-            world.connect(0, 1);
-            world.run_for(Duration::from_millis(after));
-            world.sleep(SECOND * asleep);
-            let took = world.run_until_equal(SECOND * 90);
-            assert!(took < SECOND * 5, "{took:?} after {asleep} s of sleep that began after {after} ms");
-            world.assert_no_offences();
+        for asleep in [17, 8 * 3600] {
+            for after in 0..30 {
+                let mut world = World::new(2);
+                world.give(0, &held[0]);
+                world.give(1, &held[1]);
+                world.connect(0, 1);
+                world.run_for(Duration::from_millis(after));
+                world.sleep(SECOND * asleep);
+                let took = world.run_until_equal(SECOND * 90);
+                assert!(took < SECOND * 5, "{took:?} after {asleep} s of sleep that began after {after} ms");
+                world.assert_no_offences();
+            }
         }
     }
 }
@@ -325,7 +332,7 @@ fn referenced_messages_are_fetched_at_once() {
     world.say(0, "what refers to it");
     // This is sooner than a round would find it.
     world.run_until_equal(SECOND);
-    assert_eq!(world.lens(), [2; 2]);
+    assert_eq!(world.message_counts(), [2; 2]);
     world.assert_no_offences();
 }
 
@@ -345,7 +352,7 @@ fn a_partition_heals() {
     world.connect_all();
     let took = world.run_until_equal(SECOND * 10);
     println!("healed in {took:?}");
-    assert_eq!(world.lens(), [500; 5]);
+    assert_eq!(world.message_counts(), [500; 5]);
     world.assert_no_offences();
 }
 
@@ -371,7 +378,7 @@ fn one_missing_message_in_the_middle_costs_little() {
     let mut world = World::new(2);
     let messages = history(&world.hosts[0].keys.clone(), 20_000, 0);
     let without: Vec<Message> =
-        messages.iter().enumerate().filter(|(n, _)| *n != 9999).map(|(_, m)| m.clone()).collect();
+        messages.iter().enumerate().filter(|(n, _)| *n != 9999).map(|(_, message)| message.clone()).collect();
     world.give(0, &messages);
     world.give(1, &without);
     world.connect(0, 1);
@@ -393,8 +400,11 @@ fn clocks_a_year_apart_keep_causal_order() {
         world.run_until_equal(SECOND);
         world.run_for(Duration::from_millis(20));
     }
-    let texts: Vec<(Key, String)> =
-        world.hosts[0].stored.iter().map(|m| (m.key(), String::from_utf8_lossy(m.body()).into_owned())).collect();
+    let texts: Vec<(Key, String)> = world.hosts[0]
+        .stored
+        .iter()
+        .map(|message| (message.key(), String::from_utf8_lossy(message.body()).into_owned()))
+        .collect();
     let mut sorted = texts.clone();
     sorted.sort();
     assert_eq!(texts, sorted, "the order of the transcript is the order of the talk");
@@ -419,7 +429,7 @@ fn message_from_a_wrong_clock_does_not_advance_room_time() {
     world.run_until_equal(SECOND * 5);
     let horizon = Timestamp::from_millis(START_MS + 3_600_000);
     let ahead = world.hosts[2].stored.iter().filter(|message| message.time() > horizon).count();
-    assert_eq!((ahead, world.lens()[2]), (1, 9));
+    assert_eq!((ahead, world.message_counts()[2]), (1, 9));
     world.assert_no_offences();
 }
 
@@ -434,7 +444,7 @@ fn one_key_on_two_machines_makes_two_branches_that_converge() {
     }
     world.connect_all();
     world.run_until_equal(SECOND * 5);
-    assert_eq!(world.lens(), [10; 3]);
+    assert_eq!(world.message_counts(), [10; 3]);
     for host in &world.hosts {
         let (_, log) = host.replica.room().authors().iter().next().unwrap();
         assert!(log.is_forked());
@@ -442,7 +452,7 @@ fn one_key_on_two_machines_makes_two_branches_that_converge() {
     world.say(0, "one more");
     world.say(twin, "and one");
     world.run_until_equal(SECOND * 5);
-    assert_eq!(world.lens()[third], 12);
+    assert_eq!(world.message_counts()[third], 12);
     world.assert_no_offences();
 }
 
@@ -462,7 +472,7 @@ fn stale_read_is_not_given_to_the_next_session() {
     }
     world.run_until_equal(SECOND * 20);
     world.run_for(SECOND * 5);
-    assert_eq!(world.lens(), [4000; 2]);
+    assert_eq!(world.message_counts(), [4000; 2]);
     world.assert_no_offences();
 }
 
@@ -480,7 +490,7 @@ fn answer_to_a_crashed_task_is_no_offence() {
     }
     world.run_until_equal(SECOND * 20);
     world.run_for(SECOND * 5);
-    assert_eq!(world.lens(), [2400; 3]);
+    assert_eq!(world.message_counts(), [2400; 3]);
     world.assert_no_offences();
 }
 

@@ -57,7 +57,7 @@ fn import_counts_each_outcome() {
     bytes.push(messages[8].bytes().to_vec());
     let imported = import_bytes(&mut world, bytes);
     assert_eq!(imported, Imported { new: 4, known: 3, unvouched: 1, foreign: 1, malformed: 2 });
-    assert_eq!(world.lens(), [9]);
+    assert_eq!(world.message_counts(), [9]);
     world.assert_no_offences();
 }
 
@@ -96,11 +96,11 @@ fn import_reaches_peers_only_once_on_disk() {
         assert_eq!(import(&mut world, page), new(100));
     }
     world.run_for(10 * SECOND);
-    assert_eq!(world.lens(), [500, 0, 0]);
+    assert_eq!(world.message_counts(), [500, 0, 0]);
     assert_eq!(world.hosts[0].stored.len(), 0);
     assert_eq!(import(&mut world, &messages), Imported { known: 500, ..new(0) });
     world.run_until_equal(30 * SECOND);
-    assert_eq!(world.lens(), [500; 3]);
+    assert_eq!(world.message_counts(), [500; 3]);
     assert_eq!(world.hosts[0].stored.len(), 500);
     world.assert_no_offences();
 }
@@ -110,7 +110,8 @@ fn import_result_names_its_commit() {
     let mut world = World::new(1);
     let messages = talk(&Keypair::from_seed([51; 32]), 3);
     let mut import = |messages: &[Message]| {
-        let (now, replica) = (world.now(0), &mut world.hosts[0].replica);
+        let now = world.now(0);
+        let replica = &mut world.hosts[0].replica;
         let messages = messages.iter().map(|message| message.bytes().to_vec()).collect();
         replica.handle(now, Input::Import { ticket: 5, messages })
     };
@@ -122,7 +123,8 @@ fn import_result_names_its_commit() {
     // These messages are known, but not on disk yet. So the answer names the commit that they still depend on.
     let again = import(&messages);
     assert!(matches!(&again[..], [Output::Imported { commit, .. }] if commit == number), "{again:?}");
-    let (now, replica) = (world.now(0), &mut world.hosts[0].replica);
+    let now = world.now(0);
+    let replica = &mut world.hosts[0].replica;
     replica.handle(now, Input::Committed { through: *number });
     let last = replica.handle(now, Input::Import { ticket: 5, messages: vec![messages[0].bytes().to_vec()] });
     assert!(matches!(&last[..], [Output::Imported { commit: 0, .. }]), "{last:?}");

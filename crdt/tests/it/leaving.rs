@@ -25,7 +25,8 @@ fn left() -> World {
 fn departed_peer_is_neither_asked_nor_counted() {
     let mut world = left();
     world.run_for(SECOND * 5);
-    let (now, host) = (world.now(0), &world.hosts[0].replica);
+    let now = world.now(0);
+    let host = &world.hosts[0].replica;
     assert_eq!((host.peers().count(), host.sync_state()), (0, SyncState::Alone));
     assert_eq!(host.clock_offset_ms(now, &world.hosts[1].peer), None);
     assert!(host.is_settled());
@@ -45,7 +46,7 @@ fn an_answer_from_before_the_return_does_not_count() {
     let mut world = left();
     // Host 1 asks nothing by itself, and its refusals take a while.
     world.liars = vec![1];
-    world.late = SECOND * 5;
+    world.liar_delay = SECOND * 5;
     world.run_for(SECOND * 4);
     world.set_away(1, false);
     world.run_for(SECOND);

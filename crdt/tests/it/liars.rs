@@ -38,8 +38,8 @@ pub fn talk(signer: &dyn Signer, count: u64) -> Vec<Message> {
 /// Signs a draft with a signature that does not verify. Another message can still vouch for it, because what a voucher
 /// names includes the signature.
 pub fn unsigned(draft: &Draft, author: &Keypair) -> Message {
-    struct Bad<'a>(&'a Keypair);
-    impl Signer for Bad<'_> {
+    struct InvalidSigner<'a>(&'a Keypair);
+    impl Signer for InvalidSigner<'_> {
         fn author(&self) -> distchat_crdt::AuthorId {
             self.0.author()
         }
@@ -47,7 +47,7 @@ pub fn unsigned(draft: &Draft, author: &Keypair) -> Message {
             distchat_crdt::Signature([7; 64])
         }
     }
-    draft.sign(&Bad(author)).unwrap()
+    draft.sign(&InvalidSigner(author)).unwrap()
 }
 
 #[test]
@@ -78,7 +78,7 @@ fn future_dated_voucher_does_not_block_convergence() {
     for message in all {
         world.give(0, &[message]);
     }
-    assert_eq!(world.lens(), [51, 0]);
+    assert_eq!(world.message_counts(), [51, 0]);
     world.connect(0, 1);
     world.run_until_equal(SECOND * 30);
     world.assert_no_offences();
@@ -117,7 +117,7 @@ fn fetch_of_references_does_not_count_as_a_session() {
         }
         world.run_for(Duration::from_millis(100));
     }
-    assert_eq!(world.lens()[..2], [612; 2]);
+    assert_eq!(world.message_counts()[..2], [612; 2]);
 }
 
 #[test]
@@ -126,14 +126,14 @@ fn trickling_peer_is_replaced() {
     // One liar leads the transfer, and one helps.
     let other = world.add_host();
     world.liars.push(other);
-    let mut drops = talk(&Keypair::from_seed([97; 32]), 1000).into_iter();
-    world.late = SECOND * 14;
-    world.twist = Some(Box::new(move |_, response| match response {
+    let mut trickle = talk(&Keypair::from_seed([97; 32]), 1000).into_iter();
+    world.liar_delay = SECOND * 14;
+    world.falsify = Some(Box::new(move |_, response| match response {
         Response::Page(_) => {
-            let messages = Blob::cut(drops.next().unwrap().bytes().to_vec());
+            let messages = Blob::cut(trickle.next().unwrap().bytes().to_vec());
             Response::Page(Page { done: 0, messages, cuts: List::default(), lacks: Blob::default() })
         }
-        Response::Hello(greeting) => something_else(greeting),
+        Response::Hello(greeting) => greeting_that_claims_more(greeting),
         other => other,
     }));
     for host in [0, 1] {
@@ -147,11 +147,11 @@ fn trickling_peer_is_replaced() {
         let key = talk(&world.hosts[other].keys, 300 + 10 * other as u64)[0].key();
         world.hosts[host].replica.room().index().contains(&key)
     };
-    assert!(holds(0, 1) && holds(1, 0), "{:?} after a minute", world.lens());
+    assert!(holds(0, 1) && holds(1, 0), "{:?} after a minute", world.message_counts());
 }
 
-/// A greeting that claims more messages, but contains none.
-pub fn something_else(greeting: Greeting) -> Response {
+/// A greeting that claims twenty more pages of messages, but contains none.
+pub fn greeting_that_claims_more(greeting: Greeting) -> Response {
     let at = |n: u64| Key {
         time: Timestamp::from_millis(START_MS + 70_000 - 1000 * n),
         id: distchat_crdt::MessageId([7; 32]),
@@ -164,9 +164,9 @@ pub fn something_else(greeting: Greeting) -> Response {
 #[test]
 fn a_helper_is_not_blamed_for_what_a_liar_made_up() {
     let mut world = two_and_a_liar();
-    world.twist = Some(Box::new(|_, response| match response {
+    world.falsify = Some(Box::new(|_, response| match response {
         Response::Page(_) => Response::Refused(Refusal::Busy),
-        Response::Hello(greeting) => something_else(greeting),
+        Response::Hello(greeting) => greeting_that_claims_more(greeting),
         other => other,
     }));
     world.connect(0, 1);
@@ -181,7 +181,7 @@ fn a_helper_is_not_blamed_for_what_a_liar_made_up() {
         world.run_for(Duration::from_millis(100));
         world.say(1, "gossip loses this");
         world.run_for(SECOND * 5);
-        assert_eq!(world.lens()[..2], [611 + n; 2]);
+        assert_eq!(world.message_counts()[..2], [611 + n; 2]);
     }
 }
 
@@ -190,7 +190,7 @@ fn peer_that_answers_busy_before_the_timeout_is_charged() {
     let mut world = two_and_a_liar();
     let known = Blob::cut(talk(&world.hosts[0].keys, 300).iter().flat_map(Message::bytes).copied().collect());
     let mut pages = 0;
-    world.twist = Some(Box::new(move |_, response| match response {
+    world.falsify = Some(Box::new(move |_, response| match response {
         // The liar sends known messages ten times, and then says that it is busy.
         Response::Page(_) => {
             pages += 1;
@@ -199,7 +199,7 @@ fn peer_that_answers_busy_before_the_timeout_is_charged() {
             }
             Response::Page(Page { done: 0, messages: known.clone(), cuts: List::default(), lacks: Blob::default() })
         }
-        Response::Hello(greeting) => something_else(greeting),
+        Response::Hello(greeting) => greeting_that_claims_more(greeting),
         other => other,
     }));
     world.connect(0, 2);
@@ -213,11 +213,11 @@ fn peer_that_answers_busy_before_the_timeout_is_charged() {
 fn known_messages_in_greetings_are_paid_for() {
     let mut world = two_and_a_liar();
     let known: Vec<u8> = talk(&world.hosts[0].keys, 200).iter().flat_map(Message::bytes).copied().collect();
-    let mut drops = talk(&Keypair::from_seed([94; 32]), 5000).into_iter();
-    world.twist = Some(Box::new(move |_, response| match response {
+    let mut trickle = talk(&Keypair::from_seed([94; 32]), 5000).into_iter();
+    world.falsify = Some(Box::new(move |_, response| match response {
         Response::Hello(greeting) => {
             // One of the messages is new, so there may be more.
-            let messages = Blob::cut([drops.next().unwrap().bytes(), &known].concat());
+            let messages = Blob::cut([trickle.next().unwrap().bytes(), &known].concat());
             let tail = Some(Tail { messages, cuts: List::default() });
             let difference = Difference { count: 5, root: distchat_crdt::Fingerprint([7; 32]), later: 0, tail };
             Response::Hello(Greeting { rooms: List::cut(vec![RoomGreeting::Differs(difference)]), ..greeting })
@@ -225,7 +225,8 @@ fn known_messages_in_greetings_are_paid_for() {
         other => other,
     }));
     world.connect(0, 2);
-    let (peer, keys) = (world.hosts[2].peer.clone(), world.hosts[2].keys.clone());
+    let peer = world.hosts[2].peer.clone();
+    let keys = world.hosts[2].keys.clone();
     for n in 0..500 {
         // Whoever enters with another handle is greeted at once.
         let enter = Enter {
@@ -246,10 +247,10 @@ fn known_messages_in_greetings_are_paid_for() {
 #[test]
 fn peer_that_answers_busy_before_the_timeout_is_replaced() {
     let mut world = two_and_a_liar();
-    world.late = SECOND * 14;
-    world.twist = Some(Box::new(|_, response| match response {
+    world.liar_delay = SECOND * 14;
+    world.falsify = Some(Box::new(|_, response| match response {
         Response::Page(_) => Response::Refused(Refusal::Busy),
-        Response::Hello(greeting) => something_else(greeting),
+        Response::Hello(greeting) => greeting_that_claims_more(greeting),
         other => other,
     }));
     world.connect(0, 2);
@@ -258,7 +259,7 @@ fn peer_that_answers_busy_before_the_timeout_is_replaced() {
     world.connect(0, 1);
     world.run_for(SECOND * 16);
     for n in 0..5 {
-        assert_eq!(world.lens()[..2], [610 + n; 2]);
+        assert_eq!(world.message_counts()[..2], [610 + n; 2]);
         world.say(1, "gossip loses this");
         world.run_for(SECOND * 17);
     }
@@ -271,8 +272,9 @@ fn repeated_answers_to_reference_fetches_are_charged() {
     world.run_for(SECOND);
     let messages = talk(&Keypair::from_seed([95; 32]), 400);
     let said = Arc::new(AtomicUsize::new(0));
-    let (answers, counter) = (messages.clone(), said.clone());
-    world.twist = Some(Box::new(move |_, response| match response {
+    let answers = messages.clone();
+    let counter = said.clone();
+    world.falsify = Some(Box::new(move |_, response| match response {
         Response::Page(_) => {
             let asked = answers[2 * counter.load(Ordering::Relaxed)].bytes();
             let messages = Blob::cut(asked.repeat(1_000_000 / asked.len()));
@@ -296,7 +298,7 @@ fn repeated_region_in_a_tree_is_an_offence() {
     let mut world = two_and_a_liar();
     let messages = talk(&Keypair::from_seed([98; 32]), 500);
     world.give(2, &messages);
-    world.twist = Some(Box::new(|_, response| match response {
+    world.falsify = Some(Box::new(|_, response| match response {
         Response::Nodes(nodes) => {
             let regions = (0..40).map(|depth| (0..depth).fold(Prefix::EMPTY, |region, _| region.child::<4>(0)));
             let summaries = regions.map(|region| Summary::Keys(region, Blob::cut(vec![7; 6]))).collect();
@@ -309,7 +311,7 @@ fn repeated_region_in_a_tree_is_an_offence() {
     assert_eq!(world.hosts[0].offences.first(), Some(&"a region told twice"));
 }
 
-/// Who lists a few keys of a large region could otherwise have everything there hashed, again and again.
+/// Otherwise a peer could make the replica hash a large region again and again, just by listing a few of its keys.
 #[test]
 fn few_listed_keys_do_not_hash_a_large_region() {
     let mut world = World::new(2);
@@ -346,5 +348,5 @@ fn greedy_asker_leaves_others_their_turn() {
         world.run_for(Duration::from_millis(50));
     }
     assert_eq!(world.hosts[1].refused, 0);
-    assert_eq!(world.lens()[..2], [610; 2]);
+    assert_eq!(world.message_counts()[..2], [610; 2]);
 }

@@ -70,7 +70,8 @@ fn difference(sides: [&[Message]; 2]) -> [BTreeSet<[u8; 32]>; 2] {
     });
     let mut asker = Negentropy::borrowed(&a, 0).unwrap();
     let mut answerer = Negentropy::borrowed(&b, 0).unwrap();
-    let (mut have, mut need) = (Vec::new(), Vec::new());
+    let mut have = Vec::new();
+    let mut need = Vec::new();
     let mut question = Some(asker.initiate().unwrap());
     while let Some(bytes) = question {
         let answer = answerer.reconcile(&bytes).unwrap();

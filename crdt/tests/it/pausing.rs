@@ -27,10 +27,10 @@ fn paused() -> World {
 fn paused_replica_serves_and_accepts_nothing() {
     let mut world = paused();
     world.run_for(60 * SECOND);
-    assert_eq!(world.lens(), [200, 500, 200], "what it has is anybody's, what others have is not for it");
+    assert_eq!(world.message_counts(), [200, 500, 200], "what it has is anybody's, what others have is not for it");
     world.say(1, "live");
     world.run_for(10 * SECOND);
-    assert_eq!(world.lens(), [200, 501, 200], "gossip is not passed on by who cannot keep it");
+    assert_eq!(world.message_counts(), [200, 501, 200], "gossip is not passed on by who cannot keep it");
     world.assert_no_offences();
 }
 
@@ -43,7 +43,7 @@ fn resumed_replica_catches_up_at_once() {
     assert!(took < 2 * SECOND, "{took:?}");
     // The third host only learns of the messages through the first host's rounds, so it takes a little longer.
     world.run_until_equal(60 * SECOND);
-    assert_eq!(world.lens(), [500; 3]);
+    assert_eq!(world.message_counts(), [500; 3]);
     world.assert_no_offences();
 }
 
@@ -57,11 +57,11 @@ fn paused_replica_does_not_claim_to_be_in_sync() {
     world.input(0, Input::Pause(true));
     world.say(1, "missed");
     world.run_for(5 * SECOND);
-    assert_eq!(world.lens(), [0, 1]);
+    assert_eq!(world.message_counts(), [0, 1]);
     assert_eq!(state(&world), SyncState::Comparing);
     world.input(0, Input::Pause(false));
     world.run_for(5 * SECOND);
-    assert_eq!(world.lens(), [1, 1]);
+    assert_eq!(world.message_counts(), [1, 1]);
     assert_eq!(state(&world), SyncState::InSync);
 }
 
@@ -70,13 +70,13 @@ fn pause_aborts_the_running_session() {
     let mut world = World::new(2);
     world.give(1, &talk(&Keypair::from_seed([52; 32]), 5000));
     world.connect(0, 1);
-    while world.lens()[0] == 0 {
+    while world.message_counts()[0] == 0 {
         world.run_for(Duration::from_millis(1));
     }
     world.input(0, Input::Pause(true));
-    let [held, _] = world.lens()[..] else { unreachable!() };
+    let [held, _] = world.message_counts()[..] else { unreachable!() };
     world.run_for(30 * SECOND);
-    assert_eq!(world.lens()[0], held);
+    assert_eq!(world.message_counts()[0], held);
     assert_eq!(world.hosts[0].replica.sync_state(), SyncState::Comparing, "it is not catching up");
     world.input(0, Input::Pause(false));
     world.run_until_equal(10 * SECOND);

@@ -102,7 +102,8 @@ fn holders_of_earlier_messages_are_looked_up_by_key() {
     let of = all_keys(&world, 0);
     assert_eq!(of.len(), 3);
     let author = |host: usize| Signer::author(&world.hosts[host].keys);
-    let [second, third] = [author(1), author(2)];
+    let second = author(1);
+    let third = author(2);
     let holders = |world: &World| -> Vec<Vec<AuthorId>> {
         of.iter().map(|key| world.hosts[0].replica.holders(*key).unwrap().collect()).collect()
     };
@@ -172,9 +173,9 @@ fn receipt_lookups_are_bounded() {
 }
 
 /// Accepts every signature.
-struct Credulous;
+struct AcceptAllVerifier;
 
-impl Verifier for Credulous {
+impl Verifier for AcceptAllVerifier {
     fn verify(&self, _: &AuthorId, _: &[u8], _: &Signature) -> bool {
         true
     }
@@ -183,8 +184,9 @@ impl Verifier for Credulous {
 /// Receipts are kept for a limited number of authors. Further ones are not asked again and again.
 #[test]
 fn each_confirming_author_is_asked_once() {
-    let (keys, me) = (Keypair::from_seed([1; 32]), Peer::new(b"me"));
-    let room = Room::new(room_id(), keys.author(), Arc::new(Credulous));
+    let keys = Keypair::from_seed([1; 32]);
+    let me = Peer::new(b"me");
+    let room = Room::new(room_id(), keys.author(), Arc::new(AcceptAllVerifier));
     let config = ReplicaConfig { me: me.clone(), handle: 1, signer: Arc::new(keys), seed: [3; 32], said: Vec::new() };
     let mut now = Now { wall_ms: START_MS, ..Now::default() };
     let mut replica = Replica::new(room, config, now);

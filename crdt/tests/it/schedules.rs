@@ -1,5 +1,5 @@
 //! Exhaustive tests of two replicas that meet. They cover every order in which a network and two disks can act, with a
-//! limited number of deviations from chronological order, and every single misfortune at every moment.
+//! limited number of deviations from chronological order, and every single fault at every moment.
 //!
 //! The replicas are the real ones, run from the start for each schedule (Emmi, Qadeer and Rakamaric, *Delay-bounded
 //! scheduling*, 2011). The simulator draws random samples from far larger worlds. Here nothing is left to chance.
@@ -15,7 +15,7 @@ const MAX_STEPS: usize = 80;
 
 /// An additional event that happens once in a schedule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Misfortune {
+enum Fault {
     /// A request or an answer is lost, and the asker learns of it.
     Lost,
     /// A replica restarts from its disk.
@@ -57,39 +57,41 @@ fn met(held: [u8; 2]) -> World {
     world
 }
 
-/// Runs one schedule. `path` chooses an option at each step; beyond its end, the first option is taken. Returns how
-/// many options there were at each step, and whether the misfortune happened.
-fn run(
-    held: [u8; 2],
-    misfortune: Option<Misfortune>,
-    mut deviations: usize,
-    path: &[usize],
-) -> (World, Vec<usize>, bool) {
+/// The result of running one schedule.
+struct ScheduleRun {
+    world: World,
+    /// How many options there were at each step.
+    options: Vec<usize>,
+    fault_happened: bool,
+}
+
+/// Runs one schedule. `path` chooses an option at each step; beyond its end, the first option is taken.
+fn run(held: [u8; 2], fault: Option<Fault>, mut deviations: usize, path: &[usize]) -> ScheduleRun {
     let mut world = met(held);
     let mut options = Vec::new();
-    let mut left = misfortune;
+    let mut pending_fault = fault;
     loop {
         let pending = world.pending();
         if pending.is_empty() || options.len() >= MAX_STEPS {
-            return (world, options, left != misfortune);
+            return ScheduleRun { world, options, fault_happened: pending_fault != fault };
         }
         let in_order = if deviations > 0 { pending.len() } else { 1 };
         let mut steps: Vec<Step> = pending.iter().take(in_order).map(|number| Step::Happen(*number)).collect();
-        match left {
+        match pending_fault {
             None => {}
-            Some(Misfortune::Lost) => {
+            Some(Fault::Lost) => {
                 steps.extend(
                     pending.iter().filter(|number| world.may_be_lost(**number)).map(|number| Step::Lose(*number)),
                 );
             }
-            Some(Misfortune::Crash) => steps.extend([0, 1].map(Step::Crash)),
-            Some(Misfortune::Wait) => steps.push(Step::Wait),
-            Some(Misfortune::Said) => steps.extend([0, 1].map(Step::Say)),
+            Some(Fault::Crash) => steps.extend([0, 1].map(Step::Crash)),
+            Some(Fault::Wait) => steps.push(Step::Wait),
+            Some(Fault::Said) => steps.extend([0, 1].map(Step::Say)),
         }
         let chosen = path.get(options.len()).copied().unwrap_or(0);
         options.push(steps.len());
         if chosen >= in_order {
-            left = None;
+            pending_fault = None;
         } else if chosen > 0 {
             deviations -= 1;
         }
@@ -98,25 +100,29 @@ fn run(
 }
 
 /// Runs all schedules of two hosts that hold these messages, and returns how many there were.
-fn every_schedule(held: [u8; 2], misfortune: Option<Misfortune>, deviations: usize) -> usize {
-    let (mut path, mut count) = (Vec::new(), 0);
+fn every_schedule(held: [u8; 2], fault: Option<Fault>, deviations: usize) -> usize {
+    let mut path = Vec::new();
+    let mut count = 0;
     loop {
-        let (mut world, options, befell) = run(held, misfortune, deviations, &path);
+        let ScheduleRun { mut world, options, fault_happened } = run(held, fault, deviations, &path);
         path.resize(options.len(), 0);
         count += 1;
-        let told = format!("{held:?}, {misfortune:?}, {path:?}");
-        assert!(options.len() < MAX_STEPS, "it goes on for ever: {told}");
+        let schedule = format!("{held:?}, {fault:?}, {path:?}");
+        assert!(options.len() < MAX_STEPS, "it goes on for ever: {schedule}");
         let mut waited = 0;
         while !world.all_equal() {
-            assert!(waited < 60, "{:?} after a minute: {told}", world.lens());
+            assert!(waited < 60, "{:?} after a minute: {schedule}", world.message_counts());
             world.run_for(Duration::from_secs(1));
             waited += 1;
         }
-        let all =
-            u64::from((held[0] | held[1]).count_ones() + u32::from(befell && misfortune == Some(Misfortune::Said)));
-        assert_eq!(world.lens(), [all; 2], "{told}");
+
+        let mut all = u64::from((held[0] | held[1]).count_ones());
+        if fault_happened && fault == Some(Fault::Said) {
+            all += 1;
+        }
+        assert_eq!(world.message_counts(), [all; 2], "{schedule}");
         for host in &world.hosts {
-            assert!(host.offences.is_empty(), "{:?}: {told}", host.offences);
+            assert!(host.offences.is_empty(), "{:?}: {schedule}", host.offences);
         }
         // Advance to the next path, like an odometer.
         while let Some(chosen) = path.pop() {
@@ -131,11 +137,11 @@ fn every_schedule(held: [u8; 2], misfortune: Option<Misfortune>, deviations: usi
     }
 }
 
-fn check_all_holdings(misfortune: Option<Misfortune>, deviations: usize) {
+fn check_all_holdings(fault: Option<Fault>, deviations: usize) {
     // Nothing, everything, overlapping and disjoint parts, and a set with a hole.
     for held in [[0, 0], [0, 7], [7, 0], [1, 2], [2, 1], [3, 5], [5, 3], [4, 7], [7, 3], [7, 7]] {
-        let count = every_schedule(held, misfortune, deviations);
-        println!("{held:?} {misfortune:?}: {count} schedules");
+        let count = every_schedule(held, fault, deviations);
+        println!("{held:?} {fault:?}: {count} schedules");
         assert!(count > 50, "{count} schedules are not all");
     }
 }
@@ -147,20 +153,20 @@ fn converges_in_every_order() {
 
 #[test]
 fn converges_despite_any_loss() {
-    check_all_holdings(Some(Misfortune::Lost), 1);
+    check_all_holdings(Some(Fault::Lost), 1);
 }
 
 #[test]
 fn converges_despite_any_crash() {
-    check_all_holdings(Some(Misfortune::Crash), 1);
+    check_all_holdings(Some(Fault::Crash), 1);
 }
 
 #[test]
 fn converges_despite_any_delay() {
-    check_all_holdings(Some(Misfortune::Wait), 1);
+    check_all_holdings(Some(Fault::Wait), 1);
 }
 
 #[test]
 fn converges_despite_concurrent_posts() {
-    check_all_holdings(Some(Misfortune::Said), 1);
+    check_all_holdings(Some(Fault::Said), 1);
 }

@@ -83,7 +83,7 @@ fn written(document: &str) -> BTreeMap<String, String> {
 fn every_vector_of_the_document_is_true_and_none_is_missing() {
     let mut written = written(&document());
     let mut wrong = String::new();
-    for Vector { name, lines } in [
+    let computed_vectors = [
         messages::all(),
         malformed::all(),
         index::all(),
@@ -92,10 +92,8 @@ fn every_vector_of_the_document_is_true_and_none_is_missing() {
         private::all(),
         files::all(),
         teams::all(),
-    ]
-    .into_iter()
-    .flatten()
-    {
+    ];
+    for Vector { name, lines } in computed_vectors.into_iter().flatten() {
         let computed = lines.join("\n");
         if written.remove(&name).as_ref() != Some(&computed) {
             wrong += &format!("```vector {name}\n{computed}\n```\n");
@@ -166,5 +164,9 @@ fn the_document_states_the_limits_as_they_are() {
 fn row(line: &str) -> Option<(&str, &str)> {
     let (name, rest) = line.strip_prefix("| `")?.split_once("` | ")?;
     let capitals = name.chars().all(|c| c.is_ascii_uppercase() || c == '_');
-    capitals.then_some((name, rest.split(" | ").next()?))
+    if !capitals {
+        return None;
+    }
+    let value = rest.split(" | ").next()?;
+    Some((name, value))
 }

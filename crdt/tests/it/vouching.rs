@@ -45,11 +45,11 @@ fn meet(world: &mut World, chain: &[Message]) -> Duration {
     for message in chain {
         world.give(0, std::slice::from_ref(message));
     }
-    let before = world.lens()[1];
+    let before = world.message_counts()[1];
     world.gossip = false;
     world.connect(0, 1);
     let took = world.run_until_equal(SECOND * 120);
-    assert!(world.lens()[1] >= before + chain.len() as u64);
+    assert!(world.message_counts()[1] >= before + chain.len() as u64);
     world.assert_no_offences();
     took
 }

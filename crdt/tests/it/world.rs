@@ -34,6 +34,7 @@ pub struct Host {
     away: bool,
     /// How far the host's clock is ahead, in milliseconds.
     pub clock_ms: i64,
+    /// For each finished session, how many messages were received and how many were sent.
     pub synced: Vec<(u64, u64)>,
     pub offences: Vec<&'static str>,
     pub stored: Vec<Message>,
@@ -55,7 +56,7 @@ pub struct Host {
 }
 
 /// Something on its way through the network, or waiting for a disk.
-enum Event {
+enum PendingEvent {
     Input(Input),
     /// This commit and all those before it have been written.
     Written(u64, Vec<Message>),
@@ -75,8 +76,10 @@ pub enum Step {
 pub struct World {
     pub hosts: Vec<Host>,
     now: Duration,
-    queue: BTreeMap<(Duration, u64), (usize, Event)>,
-    next: u64,
+    /// The coming events and their hosts, by due time and number.
+    queue: BTreeMap<(Duration, u64), (usize, PendingEvent)>,
+    /// The last number that was given to an event or a ticket.
+    last_number: u64,
     /// For each answering host and ticket, the asking host and the id of its request.
     tickets: BTreeMap<(usize, u64), (usize, u64)>,
     /// Bytes of requests and answers, and the number of requests.
@@ -84,23 +87,24 @@ pub struct World {
     pub requests: usize,
     /// Whether gossip is delivered.
     pub gossip: bool,
-    /// The hosts to which it is not.
-    pub deaf: BTreeSet<usize>,
+    /// The hosts that get no gossip even then.
+    pub without_gossip: BTreeSet<usize>,
     /// Whether each replica is told that its peers are a crowd.
     pub crowd: bool,
     /// How long a read from disk takes.
     pub read_time: Duration,
-    /// Hosts that request nothing except to enter, what they answer instead of the truth, and how much later their
-    /// answers arrive.
+    /// Hosts that request nothing except to enter.
     pub liars: Vec<usize>,
-    pub twist: Option<Twist>,
-    pub late: Duration,
+    /// What liars answer instead of the truth.
+    pub falsify: Option<Falsifier>,
+    /// How much later the pages and refusals of liars arrive.
+    pub liar_delay: Duration,
     /// The open requests to liars, by ticket.
     to_liars: BTreeMap<u64, Request>,
 }
 
 /// Turns the honest answer to a request into a lie.
-pub type Twist = Box<dyn FnMut(&Request, Response) -> Response>;
+pub type Falsifier = Box<dyn FnMut(&Request, Response) -> Response>;
 
 impl World {
     pub fn new(hosts: usize) -> Self {
@@ -108,17 +112,17 @@ impl World {
             hosts: Vec::new(),
             now: Duration::from_secs(1),
             queue: BTreeMap::new(),
-            next: 0,
+            last_number: 0,
             tickets: BTreeMap::new(),
             bytes: 0,
             requests: 0,
             gossip: true,
-            deaf: BTreeSet::new(),
+            without_gossip: BTreeSet::new(),
             crowd: false,
             read_time: Duration::from_micros(100),
             liars: Vec::new(),
-            twist: None,
-            late: Duration::ZERO,
+            falsify: None,
+            liar_delay: Duration::ZERO,
             to_liars: BTreeMap::new(),
         };
         for _ in 0..hosts {
@@ -176,7 +180,8 @@ impl World {
     /// Restarts a host's replica from its disk, as after a crash of the room's task. Connections stay open, and earlier
     /// requests may still be answered.
     pub fn restart(&mut self, host: usize) {
-        let (now, seed) = (self.now(host), [self.next as u8; 32]);
+        let now = self.now(host);
+        let seed = [self.last_number as u8; 32];
         let Host { keys, peer, disk, connected, .. } = &self.hosts[host];
         let mut room = Room::new(room_id(), distchat_crdt::Signer::author(keys), Arc::new(Zip215::new([9; 32])));
         room.merge(disk.values().map(|bytes| Message::decode(bytes).unwrap()).collect());
@@ -192,27 +197,30 @@ impl World {
         self.hosts[host].replica = replica;
         // What the old replica was waiting for from its disk is lost with it.
         self.queue.retain(|_, (at, event)| {
-            *at != host || !matches!(event, Event::Written(..) | Event::Input(Input::Read { .. }))
+            *at != host || !matches!(event, PendingEvent::Written(..) | PendingEvent::Input(Input::Read { .. }))
         });
-        // The peers with open requests to the old replica learn that no answer will come.
-        let waiting: BTreeSet<u64> = self
-            .queue
-            .values()
-            .filter_map(
-                |(_, event)| if let Event::Input(Input::Asked { ticket, .. }) = event { Some(*ticket) } else { None },
-            )
-            .collect();
+        self.fail_open_requests(host);
+        for peer in peers {
+            self.input(host, Input::PeerUp(peer));
+        }
+    }
+
+    /// Tells the peers whose requests a crashed replica had received that no answer will come.
+    fn fail_open_requests(&mut self, host: usize) {
+        let mut waiting = BTreeSet::new();
+        for (_, event) in self.queue.values() {
+            if let PendingEvent::Input(Input::Asked { ticket, .. }) = event {
+                waiting.insert(*ticket);
+            }
+        }
         let lost: Vec<(usize, u64)> =
             self.tickets.keys().filter(|(at, ticket)| *at == host && !waiting.contains(ticket)).copied().collect();
         let here = self.hosts[host].peer.clone();
         for ticket in lost {
             if let Some((asker, id)) = self.tickets.remove(&ticket) {
                 let answered = Input::Answered { peer: here.clone(), id, response: None };
-                self.schedule(asker, LATENCY, Event::Input(answered));
+                self.schedule(asker, LATENCY, PendingEvent::Input(answered));
             }
-        }
-        for peer in peers {
-            self.input(host, Input::PeerUp(peer));
         }
     }
 
@@ -280,9 +288,9 @@ impl World {
         }
     }
 
-    fn schedule(&mut self, host: usize, after: Duration, event: Event) {
-        self.next += 1;
-        self.queue.insert((self.now + after, self.next), (host, event));
+    fn schedule(&mut self, host: usize, after: Duration, event: PendingEvent) {
+        self.last_number += 1;
+        self.queue.insert((self.now + after, self.last_number), (host, event));
     }
 
     fn host_of(&self, peer: &Peer) -> Option<usize> {
@@ -291,80 +299,21 @@ impl World {
 
     fn output(&mut self, host: usize, output: Output) {
         match output {
-            Output::Ask { peer, id, request } => {
-                if self.liars.contains(&host) && !matches!(request, Request::Enter(_)) {
-                    return;
-                }
-                let request: Request = self.travel(&request);
-                if let Request::Fetch(fetch) = &request {
-                    let host = &mut self.hosts[host];
-                    host.pages_in_flight.insert(id, fetch.page_limit());
-                    host.most_in_flight = host.most_in_flight.max(host.pages_in_flight.values().sum());
-                }
-                if let Request::Offer(offer) = &request {
-                    self.hosts[host].offered += offer.messages.len();
-                }
-                self.requests += 1;
-                let there = self.host_of(&peer).filter(|there| self.hosts[host].connected.contains(there));
-                let Some(there) = there else {
-                    let failed = Event::Input(Input::Answered { peer, id, response: None });
-                    return self.schedule(host, LATENCY, failed);
-                };
-                self.next += 1;
-                let ticket = self.next;
-                self.tickets.insert((there, ticket), (host, id));
-                if self.liars.contains(&there) {
-                    self.to_liars.insert(ticket, request.clone());
-                }
-                let peer = self.hosts[host].peer.clone();
-                self.schedule(there, LATENCY, Event::Input(Input::Asked { peer, ticket, request }));
-            }
-            Output::Answer { ticket, response } => {
-                let response = match (&mut self.twist, self.to_liars.remove(&ticket)) {
-                    (Some(twist), Some(request)) => twist(&request, response),
-                    _ => response,
-                };
-                let response: Response = self.travel(&response);
-                let Some((asker, id)) = self.tickets.remove(&(host, ticket)) else { return };
-                self.hosts[asker].refused += usize::from(response == Response::Refused(Refusal::Busy));
-                if let Response::Page(page) = &response {
-                    self.hosts[host].served += page.messages.len();
-                    let asker = &mut self.hosts[asker];
-                    asker.pages_in_flight.remove(&id);
-                }
-                let peer = self.hosts[host].peer.clone();
-                let is_late =
-                    self.liars.contains(&host) && matches!(response, Response::Page(_) | Response::Refused(_));
-                let late = if is_late { self.late } else { Duration::ZERO };
-                self.schedule(
-                    asker,
-                    LATENCY + late,
-                    Event::Input(Input::Answered { peer, id, response: Some(response) }),
-                );
-            }
+            Output::Ask { peer, id, request } => self.send_request(host, peer, id, &request),
+            Output::Answer { ticket, response } => self.send_response(host, ticket, response),
             Output::Read { id, keys, max_bytes } => {
-                let mut left = max_bytes;
-                assert!(keys.is_sorted_by(|a, b| a > b), "read from the greatest key down");
-                let bodies = keys
-                    .iter()
-                    .enumerate()
-                    .map_while(|(n, key)| {
-                        let body = self.hosts[host].disk.get(key).unwrap();
-                        left = left.checked_sub(body.len()).or((n == 0).then_some(0))?;
-                        Some((*key, body.clone()))
-                    })
-                    .collect();
-                self.schedule(host, self.read_time, Event::Input(Input::Read { id, bodies }));
+                let bodies = self.read_disk(host, &keys, max_bytes);
+                self.schedule(host, self.read_time, PendingEvent::Input(Input::Read { id, bodies }));
             }
             Output::Commit { number, commit } => {
-                self.schedule(host, self.hosts[host].write_time, Event::Written(number, commit.messages));
+                self.schedule(host, self.hosts[host].write_time, PendingEvent::Written(number, commit.messages));
             }
             Output::Publish { frame } => {
                 let from = self.hosts[host].peer.clone();
                 for there in self.hosts[host].connected.clone() {
-                    if self.gossip && !self.deaf.contains(&there) {
+                    if self.gossip && !self.without_gossip.contains(&there) {
                         let input = Input::Frame { peer: from.clone(), ticket: 0, bytes: frame.clone() };
-                        self.schedule(there, LATENCY, Event::Input(input));
+                        self.schedule(there, LATENCY, PendingEvent::Input(input));
                     }
                 }
             }
@@ -390,6 +339,75 @@ impl World {
         }
     }
 
+    fn send_request(&mut self, host: usize, peer: Peer, id: u64, request: &Request) {
+        if self.liars.contains(&host) && !matches!(request, Request::Enter(_)) {
+            return;
+        }
+        let request: Request = self.travel(request);
+        if let Request::Fetch(fetch) = &request {
+            let host = &mut self.hosts[host];
+            host.pages_in_flight.insert(id, fetch.page_limit());
+            host.most_in_flight = host.most_in_flight.max(host.pages_in_flight.values().sum());
+        }
+        if let Request::Offer(offer) = &request {
+            self.hosts[host].offered += offer.messages.len();
+        }
+        self.requests += 1;
+
+        let there = self.host_of(&peer).filter(|there| self.hosts[host].connected.contains(there));
+        let Some(there) = there else {
+            let failed = PendingEvent::Input(Input::Answered { peer, id, response: None });
+            return self.schedule(host, LATENCY, failed);
+        };
+        self.last_number += 1;
+        let ticket = self.last_number;
+        self.tickets.insert((there, ticket), (host, id));
+        if self.liars.contains(&there) {
+            self.to_liars.insert(ticket, request.clone());
+        }
+        let peer = self.hosts[host].peer.clone();
+        self.schedule(there, LATENCY, PendingEvent::Input(Input::Asked { peer, ticket, request }));
+    }
+
+    fn send_response(&mut self, host: usize, ticket: u64, response: Response) {
+        let response = match (&mut self.falsify, self.to_liars.remove(&ticket)) {
+            (Some(falsify), Some(request)) => falsify(&request, response),
+            _ => response,
+        };
+        let response: Response = self.travel(&response);
+        let Some((asker, id)) = self.tickets.remove(&(host, ticket)) else { return };
+        if response == Response::Refused(Refusal::Busy) {
+            self.hosts[asker].refused += 1;
+        }
+        if let Response::Page(page) = &response {
+            self.hosts[host].served += page.messages.len();
+            let asker = &mut self.hosts[asker];
+            asker.pages_in_flight.remove(&id);
+        }
+
+        let peer = self.hosts[host].peer.clone();
+        let is_late = self.liars.contains(&host) && matches!(response, Response::Page(_) | Response::Refused(_));
+        let late = if is_late { self.liar_delay } else { Duration::ZERO };
+        let answered = Input::Answered { peer, id, response: Some(response) };
+        self.schedule(asker, LATENCY + late, PendingEvent::Input(answered));
+    }
+
+    /// Reads as many of these messages as fit into `max_bytes`, but always the first.
+    fn read_disk(&self, host: usize, keys: &[Key], max_bytes: usize) -> Vec<(Key, Vec<u8>)> {
+        assert!(keys.is_sorted_by(|a, b| a > b), "read from the greatest key down");
+        let mut left = max_bytes;
+        let mut bodies = Vec::new();
+        for key in keys {
+            let body = &self.hosts[host].disk[key];
+            if body.len() > left && !bodies.is_empty() {
+                break;
+            }
+            left = left.saturating_sub(body.len());
+            bodies.push((*key, body.clone()));
+        }
+        bodies
+    }
+
     /// Encodes and decodes a frame, and counts its bytes.
     fn travel<T: serde::Serialize + serde::de::DeserializeOwned>(&mut self, value: &T) -> T {
         let mut bytes = Vec::new();
@@ -398,10 +416,10 @@ impl World {
         ciborium::from_reader(&bytes[..]).unwrap()
     }
 
-    fn happen(&mut self, host: usize, event: Event) {
+    fn happen(&mut self, host: usize, event: PendingEvent) {
         match event {
-            Event::Input(input) => self.input(host, input),
-            Event::Written(through, messages) => {
+            PendingEvent::Input(input) => self.input(host, input),
+            PendingEvent::Written(through, messages) => {
                 let written = messages.iter().map(|message| (message.key(), message.bytes().to_vec()));
                 self.hosts[host].disk.extend(written);
                 self.input(host, Input::Committed { through });
@@ -415,23 +433,30 @@ impl World {
         let mut writing = BTreeSet::new();
         let mut pending = Vec::new();
         for ((_, number), (host, event)) in &self.queue {
-            if !matches!(event, Event::Written(..)) || writing.insert(*host) {
-                pending.push(*number);
+            if matches!(event, PendingEvent::Written(..)) {
+                let is_first_write = writing.insert(*host);
+                if !is_first_write {
+                    continue;
+                }
             }
+            pending.push(*number);
         }
         pending
     }
 
-    fn take_event(&mut self, number: u64) -> Option<(usize, Event)> {
-        let at = *self.queue.keys().find(|(_, event)| *event == number)?;
-        self.now = self.now.max(at.0);
-        self.queue.remove(&at)
+    fn take_event(&mut self, number: u64) -> Option<(usize, PendingEvent)> {
+        let (due, _) = *self.queue.keys().find(|(_, event)| *event == number)?;
+        self.now = self.now.max(due);
+        self.queue.remove(&(due, number))
     }
 
     /// Whether the event is a frame on the network, which can be lost.
     pub fn may_be_lost(&self, number: u64) -> bool {
         let event = self.queue.iter().find(|((_, event), _)| *event == number);
-        matches!(event, Some((_, (_, Event::Input(Input::Asked { .. } | Input::Answered { response: Some(_), .. })))))
+        matches!(
+            event,
+            Some((_, (_, PendingEvent::Input(Input::Asked { .. } | Input::Answered { response: Some(_), .. }))))
+        )
     }
 
     /// Performs the step that the test has chosen.
@@ -443,22 +468,25 @@ impl World {
                 }
             }
             Step::Lose(number) => match self.take_event(number) {
-                Some((host, Event::Input(Input::Asked { ticket, peer, .. }))) => {
+                Some((host, PendingEvent::Input(Input::Asked { ticket, peer, .. }))) => {
                     if let Some((asker, id)) = self.tickets.remove(&(host, ticket)) {
                         debug_assert_eq!(self.hosts[asker].peer, peer);
                         let peer = self.hosts[host].peer.clone();
-                        self.schedule(asker, LATENCY, Event::Input(Input::Answered { peer, id, response: None }));
+                        self.schedule(
+                            asker,
+                            LATENCY,
+                            PendingEvent::Input(Input::Answered { peer, id, response: None }),
+                        );
                     }
                 }
-                Some((asker, Event::Input(Input::Answered { peer, id, .. }))) => {
-                    self.schedule(asker, LATENCY, Event::Input(Input::Answered { peer, id, response: None }));
+                Some((asker, PendingEvent::Input(Input::Answered { peer, id, .. }))) => {
+                    self.schedule(asker, LATENCY, PendingEvent::Input(Input::Answered { peer, id, response: None }));
                 }
                 _ => {}
             },
             Step::Crash(host) => self.restart(host),
             Step::Wait => {
-                let due = (0..self.hosts.len()).filter_map(|n| Some((self.hosts[n].replica.next_deadline()?, n))).min();
-                if let Some((at, host)) = due {
+                if let Some((at, host)) = self.next_tick() {
                     self.now = self.now.max(at);
                     self.input(host, Input::Tick);
                 }
@@ -467,12 +495,18 @@ impl World {
         }
     }
 
+    /// The earliest deadline of any replica, and its host.
+    fn next_tick(&self) -> Option<(Duration, usize)> {
+        let deadline_of = |host: usize| self.hosts[host].replica.next_deadline().map(|due| (due, host));
+        (0..self.hosts.len()).filter_map(deadline_of).min()
+    }
+
     /// Lets time pass.
     pub fn run_for(&mut self, time: Duration) {
         let end = self.now + time;
         loop {
             let event = self.queue.keys().next().map(|(at, _)| *at);
-            let tick = (0..self.hosts.len()).filter_map(|n| Some((self.hosts[n].replica.next_deadline()?, n))).min();
+            let tick = self.next_tick();
             match (event, tick) {
                 (event, Some((at, host))) if event.is_none_or(|event| at < event) && at <= end => {
                     self.now = self.now.max(at);
@@ -509,7 +543,7 @@ impl World {
             hosts.iter().map(|host| world.hosts[*host].replica.room().fingerprint()).collect()
         };
         while roots(self).len() > 1 {
-            assert!(self.now - start < limit, "not equal after {limit:?}: {:?}", self.lens());
+            assert!(self.now - start < limit, "not equal after {limit:?}: {:?}", self.message_counts());
             self.run_for(Duration::from_millis(10));
         }
         self.now - start
@@ -520,7 +554,7 @@ impl World {
         roots.len() <= 1
     }
 
-    pub fn lens(&self) -> Vec<u64> {
+    pub fn message_counts(&self) -> Vec<u64> {
         self.hosts.iter().map(|host| host.replica.room().index().len()).collect()
     }
 

@@ -15,13 +15,13 @@ use proptest::prelude::*;
 
 use super::{
     cases,
-    history::{Cheap, CheapVerifier, Given, START, Signatures, delivery, history, nowhere, other_room},
-    model::{by_definition, check_merge, fixpoint, keys, seen},
+    history::{CheapSigner, CheapVerifier, FixedSigner, START, Signatures, delivery, history, nowhere, other_room},
+    model::{by_definition, check_merge, fixpoint, keys, visible_state},
 };
 use crate::world::room_id;
 
 fn room() -> Room {
-    Room::new(room_id(), Cheap(0).author(), Arc::new(CheapVerifier))
+    Room::new(room_id(), CheapSigner(0).author(), Arc::new(CheapVerifier))
 }
 
 pub fn ids(messages: &[Message]) -> BTreeSet<Key> {
@@ -48,7 +48,7 @@ proptest! {
             prop_assert_eq!(merge.foreign, given - here.len());
             prop_assert_eq!(merge.unauthentic, (&ids(&here) - &ids(&expect)).len());
             held = expect;
-            prop_assert_eq!(seen(&room), by_definition(&held));
+            prop_assert_eq!(visible_state(&room), by_definition(&held));
         }
     }
 
@@ -65,12 +65,15 @@ proptest! {
             let mut again = [first].into_iter().chain(&deliveries).cycle();
             loop {
                 let batches = again.next().unwrap().batches(&history.arriving);
-                let accepted: usize = batches.into_iter().map(|batch| room.merge(batch).commit.messages.len()).sum();
+                let mut accepted = 0;
+                for batch in batches {
+                    accepted += room.merge(batch).commit.messages.len();
+                }
                 if accepted == 0 {
                     break;
                 }
             }
-            prop_assert_eq!(seen(&room), expect.clone());
+            prop_assert_eq!(visible_state(&room), expect.clone());
         }
     }
 
@@ -82,7 +85,7 @@ proptest! {
         for batch in newest_first.chunks(batch) {
             room.merge(batch.to_vec());
         }
-        prop_assert_eq!(seen(&room), by_definition(&fixpoint(&[], &newest_first)));
+        prop_assert_eq!(visible_state(&room), by_definition(&fixpoint(&[], &newest_first)));
     }
 
     #[test]
@@ -90,22 +93,22 @@ proptest! {
         forgeries in prop::collection::vec(prop::option::weighted(0.3, 0..512_usize), 0..12),
         one_author: bool,
     ) {
-        let messages: Vec<(Message, bool)> = forgeries
-            .iter()
-            .enumerate()
-            .map(|(n, flipped)| {
-                let keys = Keypair::from_seed([if one_author { 1 } else { n as u8 % 7 }; 32]);
-                let good = alone(n as u64).sign(&keys).unwrap();
-                let forged = flipped.map(|bit| {
-                    let mut signature = good.signature();
-                    signature.0[bit / 8] ^= 1 << (bit % 8);
-                    alone(n as u64).sign(&Given(keys.author(), signature)).unwrap()
-                });
-                (forged.unwrap_or(good), flipped.is_none())
-            })
-            .collect();
-        let good: Vec<Message> = messages.iter().filter(|(_, good)| *good).map(|(m, _)| m.clone()).collect();
-        let all = messages.into_iter().map(|(message, _)| message).collect();
+        let mut all = Vec::new();
+        let mut good = Vec::new();
+        for (n, flipped_bit) in forgeries.into_iter().enumerate() {
+            let seed = if one_author { 1 } else { n as u8 % 7 };
+            let keys = Keypair::from_seed([seed; 32]);
+            let draft = alone(n as u64);
+            let signed = draft.sign(&keys).unwrap();
+            if let Some(bit) = flipped_bit {
+                let mut signature = signed.signature();
+                signature.0[bit / 8] ^= 1 << (bit % 8);
+                all.push(draft.sign(&FixedSigner { author: keys.author(), signature }).unwrap());
+            } else {
+                good.push(signed.clone());
+                all.push(signed);
+            }
+        }
         let mut room = Room::new(room_id(), AuthorId([0; 32]), Arc::new(Zip215::new([9; 32])));
         room.merge(all);
         prop_assert_eq!(keys(&room).into_iter().collect::<BTreeSet<_>>(), ids(&good));
@@ -130,15 +133,15 @@ fn following(prev: Key, seq: u64) -> Draft {
     Draft { seq, time: Timestamp(prev.time.0 + 1), prev: Some(prev), ..alone(0) }
 }
 
-fn badly(draft: &Draft) -> Message {
-    draft.sign(&Given(Cheap(1).author(), Signature([0xbd; 64]))).unwrap()
+fn badly_signed(draft: &Draft) -> Message {
+    draft.sign(&FixedSigner { author: CheapSigner(1).author(), signature: Signature([0xbd; 64]) }).unwrap()
 }
 
 /// Checks whether a message with an invalid signature and sequence number 7 is accepted in the end. It arrives in one
 /// batch with the other messages, after them, and before them but repeated.
 #[track_caller]
 fn check_vouched(others: impl Fn(&Message) -> Vec<Message>, expect: bool) {
-    let named = badly(&following(nowhere(1), 7));
+    let named = badly_signed(&following(nowhere(1), 7));
     let mut backwards = others(&named);
     backwards.reverse();
     for others in [others(&named), backwards] {
@@ -156,7 +159,7 @@ fn check_vouched(others: impl Fn(&Message) -> Vec<Message>, expect: bool) {
 
 #[test]
 fn only_a_later_message_of_the_same_author_vouches() {
-    let good = |draft: Draft| draft.sign(&Cheap(1)).unwrap();
+    let good = |draft: Draft| draft.sign(&CheapSigner(1)).unwrap();
     // Nobody vouches.
     check_vouched(|_| vec![], false);
     // The author's next message vouches.
@@ -165,14 +168,14 @@ fn only_a_later_message_of_the_same_author_vouches() {
     check_vouched(
         |named| {
             let branch = Draft { body: b"another branch".to_vec(), ..following(named.key(), 8) };
-            vec![badly(&following(named.key(), 8)), good(branch)]
+            vec![badly_signed(&following(named.key(), 8)), good(branch)]
         },
         true,
     );
     // The vouching message is itself only vouched for.
     check_vouched(
         |named| {
-            let next = badly(&following(named.key(), 8));
+            let next = badly_signed(&following(named.key(), 8));
             let last = good(following(next.key(), 9));
             vec![next, last]
         },
@@ -181,14 +184,14 @@ fn only_a_later_message_of_the_same_author_vouches() {
     // The vouching message has an invalid signature, and nobody vouches for it.
     check_vouched(
         |named| {
-            let next = badly(&following(named.key(), 8));
-            let last = badly(&following(next.key(), 9));
+            let next = badly_signed(&following(named.key(), 8));
+            let last = badly_signed(&following(next.key(), 9));
             vec![next, last]
         },
         false,
     );
     // The message that refers to it is by another author.
-    check_vouched(|named| vec![following(named.key(), 8).sign(&Cheap(2)).unwrap()], false);
+    check_vouched(|named| vec![following(named.key(), 8).sign(&CheapSigner(2)).unwrap()], false);
     // It has the wrong sequence number.
     for seq in [1, 7, 9, 1000] {
         check_vouched(|named| vec![good(following(named.key(), seq))], false);
@@ -210,8 +213,8 @@ fn only_a_later_message_of_the_same_author_vouches() {
 
 #[test]
 fn refused_message_is_accepted_on_redelivery() {
-    let named = badly(&following(nowhere(1), 7));
-    let voucher = following(named.key(), 8).sign(&Cheap(1)).unwrap();
+    let named = badly_signed(&following(nowhere(1), 7));
+    let voucher = following(named.key(), 8).sign(&CheapSigner(1)).unwrap();
     let mut room = room();
     for _ in 0..3 {
         assert_eq!(room.merge(vec![named.clone()]).unauthentic, 1);
@@ -226,9 +229,9 @@ fn refused_message_is_accepted_on_redelivery() {
 
 /// Counts the signatures that are verified.
 #[derive(Default)]
-struct Counting(AtomicUsize);
+struct CountingVerifier(AtomicUsize);
 
-impl Verifier for Counting {
+impl Verifier for CountingVerifier {
     fn verify(&self, author: &AuthorId, bytes: &[u8], signature: &Signature) -> bool {
         self.0.fetch_add(1, Ordering::Relaxed);
         CheapVerifier.verify(author, bytes, signature)
@@ -239,18 +242,18 @@ impl Verifier for Counting {
 #[test]
 fn a_chain_costs_one_signature_and_comes_in_any_batches() {
     let chain = |length: u64| -> Vec<Message> {
-        let mut messages = vec![badly(&alone(0))];
+        let mut messages = vec![badly_signed(&alone(0))];
         for seq in 1..length {
             let draft = following(messages.last().unwrap().key(), seq);
             let newest = seq + 1 == length;
-            messages.push(if newest { draft.sign(&Cheap(1)).unwrap() } else { badly(&draft) });
+            messages.push(if newest { draft.sign(&CheapSigner(1)).unwrap() } else { badly_signed(&draft) });
         }
         messages
     };
     for length in [2, 3, 100] {
         for batch in [1, 7, 1000] {
-            let counting = Arc::new(Counting::default());
-            let mut room = Room::new(room_id(), Cheap(0).author(), Arc::clone(&counting) as Arc<dyn Verifier>);
+            let counting = Arc::new(CountingVerifier::default());
+            let mut room = Room::new(room_id(), CheapSigner(0).author(), Arc::clone(&counting) as Arc<dyn Verifier>);
             let mut newest_first = chain(length);
             newest_first.reverse();
             for batch in newest_first.chunks(batch) {
@@ -268,11 +271,11 @@ fn large_batch_accepts_valid_signatures_and_checks_each_at_most_twice() {
         let bad_ones: [&dyn Fn(u64) -> bool; 5] =
             [&|_| false, &|_| true, &|n| n == 0, &|n| n + 1 == count, &|n| n % 7 == 3];
         for is_bad in bad_ones {
-            let sign = |n| if is_bad(n) { badly(&alone(n)) } else { alone(n).sign(&Cheap(1)).unwrap() };
+            let sign = |n| if is_bad(n) { badly_signed(&alone(n)) } else { alone(n).sign(&CheapSigner(1)).unwrap() };
             let messages: Vec<Message> = (0..count).map(sign).collect();
             let good: Vec<Message> = (0..count).filter(|n| !is_bad(*n)).map(sign).collect();
-            let counting = Arc::new(Counting::default());
-            let mut room = Room::new(room_id(), Cheap(0).author(), Arc::clone(&counting) as Arc<dyn Verifier>);
+            let counting = Arc::new(CountingVerifier::default());
+            let mut room = Room::new(room_id(), CheapSigner(0).author(), Arc::clone(&counting) as Arc<dyn Verifier>);
             assert_eq!(ids(&room.merge(messages).commit.messages), ids(&good));
             assert!(counting.0.load(Ordering::Relaxed) as u64 <= 2 * count);
         }

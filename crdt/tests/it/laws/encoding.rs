@@ -11,12 +11,12 @@ use proptest::prelude::*;
 
 use super::{
     cases,
-    history::{Cheap, Given, Signatures, history, nowhere},
+    history::{CheapSigner, FixedSigner, Signatures, history, nowhere},
 };
 use crate::world::room_id;
 
 /// Encodes a decoded message again.
-fn again(message: &Message) -> Vec<u8> {
+fn encode_again(message: &Message) -> Vec<u8> {
     let draft = Draft {
         room: message.room(),
         seq: message.seq(),
@@ -26,7 +26,7 @@ fn again(message: &Message) -> Vec<u8> {
         kind: message.kind(),
         body: message.body().to_vec(),
     };
-    draft.sign(&Given(message.author(), message.signature())).unwrap().bytes().to_vec()
+    draft.sign(&FixedSigner { author: message.author(), signature: message.signature() }).unwrap().bytes().to_vec()
 }
 
 /// Checks that the bytes decode to a message with exactly these bytes, or not at all.
@@ -34,7 +34,7 @@ fn again(message: &Message) -> Vec<u8> {
 fn check_bytes(bytes: &[u8]) -> Option<Message> {
     let message = Message::decode(bytes).ok()?;
     assert_eq!(message.bytes(), bytes);
-    assert_eq!(again(&message), bytes, "another encoding of the same message");
+    assert_eq!(encode_again(&message), bytes, "another encoding of the same message");
     Some(message)
 }
 
@@ -63,7 +63,7 @@ pub fn samples() -> [Message; 3] {
     };
     let referring = Draft { time: Timestamp(nowhere(1).time.0 + 1), ..referring };
     let long = Draft { seq: SEQ_LIMIT - 1, time: Timestamp::MAX, kind: u32::MAX, ..referring.clone() };
-    [small, referring, long].map(|draft| draft.sign(&Cheap(1)).unwrap())
+    [small, referring, long].map(|draft| draft.sign(&CheapSigner(1)).unwrap())
 }
 
 #[test]
@@ -143,7 +143,7 @@ fn the_limits_are_reached_and_not_passed() {
         kind: u32::MAX,
         body: vec![0xff; MAX_BODY],
     };
-    let message = longest.sign(&Cheap(1)).unwrap();
+    let message = longest.sign(&CheapSigner(1)).unwrap();
     assert_eq!(message.bytes().len(), MAX_MESSAGE);
     assert_eq!(check_bytes(message.bytes()), Some(message));
 
@@ -160,7 +160,7 @@ fn the_limits_are_reached_and_not_passed() {
         (Draft { seen: (1..=9).map(key).collect(), ..longest.clone() }, DecodeError::Limit("seen")),
         (Draft { body: vec![0; MAX_BODY + 1], ..longest.clone() }, DecodeError::Limit("body")),
     ] {
-        assert_eq!(wrong.sign(&Cheap(1)).err(), Some(error), "{wrong:?}");
+        assert_eq!(wrong.sign(&CheapSigner(1)).err(), Some(error), "{wrong:?}");
     }
 }
 
@@ -392,8 +392,8 @@ proptest! {
 fn the_signature_is_part_of_the_bytes() {
     let [small, _, _] = samples();
     let draft = Draft { room: room_id(), seq: 0, time: Timestamp(1), prev: None, seen: vec![], kind: 0, body: vec![] };
-    let author: AuthorId = Cheap(1).author();
-    let other = draft.sign(&Given(author, Signature([1; 64]))).unwrap();
+    let author: AuthorId = CheapSigner(1).author();
+    let other = draft.sign(&FixedSigner { author, signature: Signature([1; 64]) }).unwrap();
     assert_eq!(other.signed_bytes(), small.signed_bytes());
     assert_ne!(other.id(), small.id());
 }

@@ -17,9 +17,9 @@ const AUTHORS: u8 = 4;
 
 /// An author with very cheap signatures, for laws that do not concern Ed25519.
 #[derive(Clone, Copy, Debug)]
-pub struct Cheap(pub u8);
+pub struct CheapSigner(pub u8);
 
-impl Signer for Cheap {
+impl Signer for CheapSigner {
     fn author(&self) -> AuthorId {
         AuthorId([self.0; 32])
     }
@@ -29,7 +29,7 @@ impl Signer for Cheap {
     }
 }
 
-/// Verifies [`Cheap`] signatures.
+/// Verifies [`CheapSigner`] signatures.
 #[derive(Clone, Copy, Debug)]
 pub struct CheapVerifier;
 
@@ -46,15 +46,18 @@ fn seal(author: &AuthorId, bytes: &[u8]) -> Signature {
 
 /// "Signs" with an existing signature, to encode a message again or to forge one.
 #[derive(Clone, Copy, Debug)]
-pub struct Given(pub AuthorId, pub Signature);
+pub struct FixedSigner {
+    pub author: AuthorId,
+    pub signature: Signature,
+}
 
-impl Signer for Given {
+impl Signer for FixedSigner {
     fn author(&self) -> AuthorId {
-        self.0
+        self.author
     }
 
     fn sign(&self, _: &[u8]) -> Signature {
-        self.1
+        self.signature
     }
 }
 
@@ -77,10 +80,10 @@ pub enum Signatures {
 
 /// A message to be written. Its references are chosen among the messages written before it.
 #[derive(Clone, Debug)]
-struct Step {
+struct PlannedMessage {
     author: u8,
-    prev: Prev,
-    seen: Vec<Seen>,
+    prev: PrevChoice,
+    seen: Vec<SeenChoice>,
     /// How much later than all its references it is dated.
     pause: u64,
     kind: u32,
@@ -90,7 +93,7 @@ struct Step {
 }
 
 #[derive(Clone, Debug)]
-enum Prev {
+enum PrevChoice {
     None,
     /// The author's newest message, as a correct writer would choose.
     Newest,
@@ -103,26 +106,26 @@ enum Prev {
 }
 
 #[derive(Clone, Debug)]
-enum Seen {
+enum SeenChoice {
     Written(Index),
     /// An existing id with another time, so that no such message can exist.
     Misdated(Index),
     Unknown(u8),
 }
 
-fn step(signatures: Signatures) -> impl Strategy<Value = Step> {
+fn step(signatures: Signatures) -> impl Strategy<Value = PlannedMessage> {
     let prev = prop_oneof![
-        1 => Just(Prev::None),
-        8 => Just(Prev::Newest),
-        4 => any::<Index>().prop_map(Prev::Own),
-        2 => any::<Index>().prop_map(Prev::Any),
-        1 => (any::<Index>(), 0..4_u64).prop_map(|(of, seq)| Prev::WrongSeq(of, seq)),
-        1 => (0..4_u8, 0..4_u64).prop_map(|(n, seq)| Prev::Unknown(n, seq)),
+        1 => Just(PrevChoice::None),
+        8 => Just(PrevChoice::Newest),
+        4 => any::<Index>().prop_map(PrevChoice::Own),
+        2 => any::<Index>().prop_map(PrevChoice::Any),
+        1 => (any::<Index>(), 0..4_u64).prop_map(|(of, seq)| PrevChoice::WrongSeq(of, seq)),
+        1 => (0..4_u8, 0..4_u64).prop_map(|(n, seq)| PrevChoice::Unknown(n, seq)),
     ];
     let seen = prop_oneof![
-        6 => any::<Index>().prop_map(Seen::Written),
-        1 => any::<Index>().prop_map(Seen::Misdated),
-        1 => (0..4_u8).prop_map(Seen::Unknown),
+        6 => any::<Index>().prop_map(SeenChoice::Written),
+        1 => any::<Index>().prop_map(SeenChoice::Misdated),
+        1 => (0..4_u8).prop_map(SeenChoice::Unknown),
     ];
     let pause = prop_oneof![20 => 0..3_u64, 2 => 0..1000_u64, 1 => Just(YEAR)];
     let kind = prop_oneof![4 => 0..2_u32, 1 => any::<u32>()];
@@ -130,7 +133,7 @@ fn step(signatures: Signatures) -> impl Strategy<Value = Step> {
     let good = if signatures == Signatures::AllGood { 1.0 } else { 0.5 };
     let seen = prop::collection::vec(seen, 0..4);
     (0..AUTHORS, prev, seen, pause, kind, room, prop::bool::weighted(good), prop::bool::weighted(0.9)).prop_map(
-        |(author, prev, seen, pause, kind, room, good, arrives)| Step {
+        |(author, prev, seen, pause, kind, room, good, arrives)| PlannedMessage {
             author,
             prev,
             seen,
@@ -182,18 +185,18 @@ pub fn history(signatures: Signatures) -> impl Strategy<Value = History> {
     })
 }
 
-fn write(step: &Step, written: &[Message]) -> Message {
-    let author = Cheap(step.author).author();
+fn write(step: &PlannedMessage, written: &[Message]) -> Message {
+    let author = CheapSigner(step.author).author();
     let own: Vec<&Message> = written.iter().filter(|message| message.author() == author).collect();
     let follow = |message: &Message| (message.key(), message.seq() + 1);
     let prev = match &step.prev {
-        Prev::None => None,
-        Prev::Newest => own.last().map(|message| follow(message)),
-        Prev::Own(of) if !own.is_empty() => Some(follow(of.get::<&Message>(&own))),
-        Prev::Any(of) if !written.is_empty() => Some(follow(of.get(written))),
-        Prev::WrongSeq(of, seq) if !own.is_empty() => Some((of.get(&own).key(), seq + 1)),
-        Prev::Unknown(n, seq) => Some((nowhere(*n), seq + 1)),
-        Prev::Own(_) | Prev::Any(_) | Prev::WrongSeq(..) => None,
+        PrevChoice::None => None,
+        PrevChoice::Newest => own.last().map(|message| follow(message)),
+        PrevChoice::Own(of) if !own.is_empty() => Some(follow(of.get::<&Message>(&own))),
+        PrevChoice::Any(of) if !written.is_empty() => Some(follow(of.get(written))),
+        PrevChoice::WrongSeq(of, seq) if !own.is_empty() => Some((of.get(&own).key(), seq + 1)),
+        PrevChoice::Unknown(n, seq) => Some((nowhere(*n), seq + 1)),
+        PrevChoice::Own(_) | PrevChoice::Any(_) | PrevChoice::WrongSeq(..) => None,
     };
     let mut seen: Vec<Key> = step.seen.iter().filter_map(|seen| refer(seen, written)).collect();
     seen.sort_unstable();
@@ -211,16 +214,17 @@ fn write(step: &Step, written: &[Message]) -> Message {
         kind: step.kind,
         body: format!("message {}", written.len()).into_bytes(),
     };
-    let forged = Given(author, Signature([0xbd; 64]));
-    if step.good { draft.sign(&Cheap(step.author)) } else { draft.sign(&forged) }.unwrap()
+    let forged = FixedSigner { author, signature: Signature([0xbd; 64]) };
+    let signed = if step.good { draft.sign(&CheapSigner(step.author)) } else { draft.sign(&forged) };
+    signed.unwrap()
 }
 
-fn refer(seen: &Seen, written: &[Message]) -> Option<Key> {
+fn refer(seen: &SeenChoice, written: &[Message]) -> Option<Key> {
     match seen {
-        Seen::Unknown(n) => Some(nowhere(*n)),
-        Seen::Written(_) | Seen::Misdated(_) if written.is_empty() => None,
-        Seen::Written(of) => Some(of.get(written).key()),
-        Seen::Misdated(of) => {
+        SeenChoice::Unknown(n) => Some(nowhere(*n)),
+        SeenChoice::Written(_) | SeenChoice::Misdated(_) if written.is_empty() => None,
+        SeenChoice::Written(of) => Some(of.get(written).key()),
+        SeenChoice::Misdated(of) => {
             let key = of.get(written).key();
             Some(Key { time: Timestamp(key.time.0 + 1), ..key })
         }

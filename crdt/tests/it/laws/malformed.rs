@@ -157,7 +157,8 @@ fn items(bytes: &[u8]) -> Vec<Item> {
 /// part.
 #[track_caller]
 fn check_refused(message: &Message, place: Range<usize>, with: &[u8], what: &str) {
-    let (before, after) = (&message.bytes()[..place.start], &message.bytes()[place.end..]);
+    let before = &message.bytes()[..place.start];
+    let after = &message.bytes()[place.end..];
     for rest in [after, &[]] {
         let bytes = [before, with, rest].concat();
         assert!(Message::decode(&bytes).is_err(), "{what}: {with:x?} at {}", place.start);

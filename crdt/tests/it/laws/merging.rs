@@ -11,14 +11,14 @@ use proptest::{prelude::*, sample::Index};
 
 use super::{
     cases,
-    history::{Cheap, CheapVerifier, Given, START, Signatures, delivery, history},
-    model::{Store, by_definition, check_merge, keys, seen},
+    history::{CheapSigner, CheapVerifier, FixedSigner, START, Signatures, delivery, history},
+    model::{Store, by_definition, check_merge, keys, visible_state},
 };
 use crate::world::{START_MS, room_id};
 
 /// A room whose own author is the first one.
 fn room() -> Room {
-    Room::new(room_id(), Cheap(0).author(), Arc::new(CheapVerifier))
+    Room::new(room_id(), CheapSigner(0).author(), Arc::new(CheapVerifier))
 }
 
 /// The clock of a node without peers, this many milliseconds after the start.
@@ -35,25 +35,27 @@ fn merge_all(room: &mut Room, batches: Vec<Vec<Message>>) {
 
 /// Lets the room's author write a message.
 fn say(room: &mut Room, clock: &Clock, body: Vec<u8>) -> Message {
-    let (mut commit, result) = room.say(&Cheap(0), clock, vec![(kind::TEXT, body)]);
+    let (mut commit, result) = room.say(&CheapSigner(0), clock, vec![(kind::TEXT, body)]);
     assert_eq!((result, commit.messages.len()), (Ok(()), 1));
     commit.messages.remove(0)
 }
 
 /// The message that the room's author would sign next.
 fn next_of(room: &Room) -> Vec<u8> {
-    room.sign(&Cheap(0), &clock(5), kind::TEXT, b"next".to_vec()).unwrap().bytes().to_vec()
+    room.sign(&CheapSigner(0), &clock(5), kind::TEXT, b"next".to_vec()).unwrap().bytes().to_vec()
 }
 
 /// Selects messages by the bits of a number.
 fn some_of(messages: &[Message], which: u64) -> Vec<Message> {
-    messages.iter().enumerate().filter(|(at, _)| which >> (at % 64) & 1 == 1).map(|(_, m)| m.clone()).collect()
+    let is_selected = |at: usize| (which >> (at % 64)) & 1 == 1;
+    messages.iter().enumerate().filter(|(at, _)| is_selected(*at)).map(|(_, message)| message.clone()).collect()
 }
 
 /// Covers all small sets, in which the shape of the index could depend on the order of insertion.
 #[test]
 fn newest_first_makes_the_same_fingerprint() {
-    let (mut writer, mut said) = (room(), Vec::new());
+    let mut writer = room();
+    let mut said = Vec::new();
     for n in 0..70 {
         said.push(say(&mut writer, &clock(n), b"hello".to_vec()));
         let mut newest_first = room();
@@ -75,7 +77,7 @@ proptest! {
         for delivery in deliveries {
             let mut room = room();
             merge_all(&mut room, delivery.batches(&history.arriving));
-            prop_assert_eq!(seen(&room), expect.clone(), "{:?}", delivery);
+            prop_assert_eq!(visible_state(&room), expect.clone(), "{:?}", delivery);
             let signed = next_of(&room);
             prop_assert_eq!(next.get_or_insert(signed.clone()), &signed, "{:?}", delivery);
         }
@@ -92,7 +94,7 @@ proptest! {
             held.extend(batch.iter().filter(|message| message.room() == room_id()).cloned());
             room.merge(batch);
             // Checked after each merge, because hashes cached in the tree could become stale.
-            prop_assert_eq!(seen(&room), by_definition(&held));
+            prop_assert_eq!(visible_state(&room), by_definition(&held));
         }
     }
 
@@ -102,7 +104,7 @@ proptest! {
         delivery in delivery(),
         restarts: u64,
     ) {
-        let own = Cheap(0).author();
+        let own = CheapSigner(0).author();
         let mut live = room();
         let mut restarted = room();
         let mut store = Store::default();
@@ -112,9 +114,9 @@ proptest! {
             check_merge(&merge, given);
             store.write(&merge.commit);
             let restored = Room::restore(room_id(), own, Arc::new(CheapVerifier), store.snapshot(own));
-            prop_assert_eq!(seen(&restored), seen(&live));
+            prop_assert_eq!(visible_state(&restored), visible_state(&live));
             prop_assert_eq!(next_of(&restored), next_of(&live));
-            prop_assert_eq!(seen(&live), by_definition(&store.messages()));
+            prop_assert_eq!(visible_state(&live), by_definition(&store.messages()));
 
             let same = restarted.merge(batch);
             prop_assert_eq!(format!("{:?}", same), format!("{:?}", merge), "a restored room goes on otherwise");
@@ -122,7 +124,7 @@ proptest! {
                 restarted = restored;
             }
         }
-        prop_assert_eq!(seen(&restarted), seen(&live));
+        prop_assert_eq!(visible_state(&restarted), visible_state(&live));
     }
 
     #[test]
@@ -131,7 +133,8 @@ proptest! {
         which in prop_oneof![any::<[u64; 2]>(), any::<u64>().prop_map(|which| [which; 2]), few_apart()],
         deliveries in [delivery(), delivery()],
     ) {
-        let [mut a, mut b] = [room(), room()];
+        let mut a = room();
+        let mut b = room();
         for ((room, which), delivery) in [&mut a, &mut b].into_iter().zip(which).zip(&deliveries) {
             merge_all(room, delivery.batches(&some_of(&history.here(), which)));
         }
@@ -141,7 +144,7 @@ proptest! {
         // commutative.
         merge_all(&mut a, deliveries[0].batches(&some_of(&history.here(), which[1])));
         merge_all(&mut b, deliveries[1].batches(&some_of(&history.here(), which[0])));
-        prop_assert_eq!(seen(&a), seen(&b));
+        prop_assert_eq!(visible_state(&a), visible_state(&b));
     }
 
     #[test]
@@ -150,17 +153,17 @@ proptest! {
         let mut said: [Vec<Message>; 2] = Default::default();
         for (n, step) in script.iter().enumerate() {
             match step {
-                Step::Say(at) => {
+                BranchStep::Say(at) => {
                     // The author writes on two machines, and the clock of the second one is a little behind.
                     let clock = clock(1000 + n as u64 - 5 * *at as u64);
                     let body = format!("{n}").into_bytes();
                     said[*at].push(say(&mut rooms[*at], &clock, body));
                 }
-                Step::Pass(from, of) if !said[*from].is_empty() => {
+                BranchStep::Pass(from, of) if !said[*from].is_empty() => {
                     let messages = said[*from][of.index(said[*from].len())..].to_vec();
                     rooms[1 - *from].merge(messages);
                 }
-                Step::Pass(..) => {}
+                BranchStep::Pass(..) => {}
             }
         }
         for (room, other) in rooms.iter_mut().zip([&said[1], &said[0]]) {
@@ -169,23 +172,23 @@ proptest! {
         let expect = by_definition(&said.concat());
         prop_assert!(expect.holes.is_empty());
         for room in &rooms {
-            prop_assert_eq!(seen(room), expect.clone());
+            prop_assert_eq!(visible_state(room), expect.clone());
         }
         prop_assert_eq!(next_of(&rooms[0]), next_of(&rooms[1]));
     }
 }
 
 #[derive(Clone, Debug)]
-enum Step {
+enum BranchStep {
     /// The author writes on this machine.
     Say(usize),
     /// This machine sends the other one what it has written, from some message on.
     Pass(usize, Index),
 }
 
-fn step() -> impl Strategy<Value = Step> {
-    let pass = (0..2_usize, any::<Index>()).prop_map(|(from, of)| Step::Pass(from, of));
-    prop_oneof![3 => (0..2_usize).prop_map(Step::Say), 1 => pass]
+fn step() -> impl Strategy<Value = BranchStep> {
+    let pass = (0..2_usize, any::<Index>()).prop_map(|(from, of)| BranchStep::Pass(from, of));
+    prop_oneof![3 => (0..2_usize).prop_map(BranchStep::Say), 1 => pass]
 }
 
 /// Two selections that differ in one bit.
@@ -195,16 +198,18 @@ fn few_apart() -> impl Strategy<Value = [u64; 2]> {
 
 #[test]
 fn two_branches_are_marked_and_one_is_not() {
-    let [mut a, mut b] = [room(), room()];
+    let mut a = room();
+    let mut b = room();
     let say = |room: &mut Room, text: &str| say(room, &clock(7), text.into());
     let first = say(&mut a, "first");
     b.merge(vec![first]);
-    assert!(!b.authors()[&Cheap(0).author()].is_forked());
-    let [here, there] = [say(&mut a, "here"), say(&mut b, "there")];
+    assert!(!b.authors()[&CheapSigner(0).author()].is_forked());
+    let here = say(&mut a, "here");
+    let there = say(&mut b, "there");
     a.merge(vec![there.clone()]);
     b.merge(vec![here.clone()]);
     for room in [&mut a, &mut b] {
-        let log = &room.authors()[&Cheap(0).author()];
+        let log = &room.authors()[&CheapSigner(0).author()];
         assert!(log.is_forked());
         assert_eq!((log.count(), log.ranges().collect::<Vec<_>>()), (3, vec![(0, 1)]));
         assert_eq!(room.heads().len(), 2);
@@ -214,7 +219,7 @@ fn two_branches_are_marked_and_one_is_not() {
     assert_eq!(joined.refs().count(), 2);
     assert_eq!(a.heads().len(), 1);
     b.merge(vec![joined]);
-    assert_eq!(seen(&a), seen(&b));
+    assert_eq!(visible_state(&a), visible_state(&b));
 }
 
 /// The number of remembered `seen` claims is limited. Beyond the limit, heads may differ between replicas, but neither
@@ -230,7 +235,8 @@ fn more_claims_than_are_remembered_change_neither_the_set_nor_what_is_vouched_fo
         kind: kind::TEXT,
         body: b"badly signed".to_vec(),
     };
-    let unsigned = vouched.sign(&Given(Cheap(0).author(), Signature([0; 64]))).unwrap();
+    let unsigned =
+        vouched.sign(&FixedSigner { author: CheapSigner(0).author(), signature: Signature([0; 64]) }).unwrap();
     let mut messages: Vec<Message> = Vec::new();
     for n in 0..700_u64 {
         let mut made_up = [0; 32];
@@ -243,7 +249,7 @@ fn more_claims_than_are_remembered_change_neither_the_set_nor_what_is_vouched_fo
             seen: made_up.collect(),
             ..vouched.clone()
         };
-        messages.push(draft.sign(&Cheap(0)).unwrap());
+        messages.push(draft.sign(&CheapSigner(0)).unwrap());
     }
     let mut backwards = messages.clone();
     backwards.reverse();
@@ -276,7 +282,8 @@ fn a_million_refs_to_nothing_take_about_the_memory_of_their_messages() {
         let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap().trim();
         1024 * line.trim_end_matches(" kB").parse::<u64>().unwrap()
     };
-    let (mut room, before) = (room(), memory());
+    let mut room = room();
+    let before = memory();
     let mut bytes = 0;
     for batch in 0..COUNT / 1000 {
         let messages = (1000 * batch..1000 * (batch + 1)).map(|n| {
@@ -291,7 +298,7 @@ fn a_million_refs_to_nothing_take_about_the_memory_of_their_messages() {
                 kind: kind::TEXT,
                 body: Vec::new(),
             };
-            draft.sign(&Cheap(0)).unwrap()
+            draft.sign(&CheapSigner(0)).unwrap()
         });
         let messages: Vec<Message> = messages.collect();
         bytes += messages.iter().map(|message| message.bytes().len() as u64).sum::<u64>();
@@ -299,7 +306,7 @@ fn a_million_refs_to_nothing_take_about_the_memory_of_their_messages() {
     }
     let taken = memory() - before;
     println!("{} bytes each, of messages of {}", taken / COUNT, bytes / COUNT);
-    assert_eq!((room.missing(), room.missing_by(&Cheap(0).author())), (COUNT, COUNT));
+    assert_eq!((room.missing(), room.missing_by(&CheapSigner(0).author())), (COUNT, COUNT));
     assert!(taken < 3 * bytes / 2, "{taken} bytes for {bytes}");
 }
 
@@ -310,10 +317,13 @@ fn a_long_history_in_one_batch_is_the_same_as_message_by_message() {
     let messages: Vec<Message> =
         (0..2000).map(|n| say(&mut writer, &clock(n / 3), format!("{n}").into_bytes())).collect();
     let expect = by_definition(&messages);
-    assert_eq!(seen(&writer), expect);
-    let [mut at_once, mut one_by_one] = [room(), room()];
+    assert_eq!(visible_state(&writer), expect);
+    let mut at_once = room();
     at_once.merge(messages.clone());
-    messages.iter().rev().for_each(|message| drop(one_by_one.merge(vec![message.clone()])));
-    assert_eq!(seen(&at_once), expect);
-    assert_eq!(seen(&one_by_one), expect);
+    let mut one_by_one = room();
+    for message in messages.iter().rev() {
+        one_by_one.merge(vec![message.clone()]);
+    }
+    assert_eq!(visible_state(&at_once), expect);
+    assert_eq!(visible_state(&one_by_one), expect);
 }

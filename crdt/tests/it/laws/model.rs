@@ -11,7 +11,7 @@ use super::history::CheapVerifier;
 
 /// The visible state of a room, except for what its author would sign next.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Seen {
+pub struct VisibleState {
     /// In ascending order.
     pub keys: Vec<Key>,
     pub fingerprint: Fingerprint,
@@ -27,7 +27,7 @@ pub fn keys(room: &Room) -> Vec<Key> {
     keys
 }
 
-pub fn seen(room: &Room) -> Seen {
+pub fn visible_state(room: &Room) -> VisibleState {
     let keys = keys(room);
     assert_eq!(room.index().len(), keys.len() as u64);
     assert!(room.holes().all(|claim| room.is_missing(&claim.key)));
@@ -38,7 +38,7 @@ pub fn seen(room: &Room) -> Seen {
     for author in room.authors().keys() {
         assert_eq!(room.missing_by(author), claimed.get(author).map_or(0, BTreeSet::len) as u64);
     }
-    Seen {
+    VisibleState {
         keys,
         fingerprint: room.fingerprint(),
         heads: room.heads().clone(),
@@ -49,7 +49,7 @@ pub fn seen(room: &Room) -> Seen {
 }
 
 /// The state of a room that has accepted exactly these messages.
-pub fn by_definition(accepted: &[Message]) -> Seen {
+pub fn by_definition(accepted: &[Message]) -> VisibleState {
     let keys: BTreeSet<Key> = accepted.iter().map(Message::key).collect();
     let messages: BTreeMap<Key, &Message> = accepted.iter().map(|message| (message.key(), message)).collect();
     let referred: BTreeSet<Key> = accepted.iter().flat_map(|message| message.refs().collect::<Vec<_>>()).collect();
@@ -58,7 +58,7 @@ pub fn by_definition(accepted: &[Message]) -> Seen {
     for message in messages.values() {
         numbers.entry(message.author()).or_default().push(message.seq());
     }
-    Seen {
+    VisibleState {
         fingerprint: keys.iter().copied().collect::<Index>().root(),
         heads: keys.difference(&referred).copied().collect(),
         missing: referred.difference(&keys).count() as u64,
@@ -126,7 +126,8 @@ impl Store {
         for message in &commit.messages {
             let vouched = || self.messages.values().any(|voucher| vouches(voucher, message));
             assert!(CheapVerifier.verify_one(message) || vouched(), "written before what vouches for it: {message:?}");
-            assert!(self.messages.insert(message.key(), message.clone()).is_none(), "written twice: {message:?}");
+            let previous = self.messages.insert(message.key(), message.clone());
+            assert!(previous.is_none(), "written twice: {message:?}");
         }
         for key in &commit.heads_removed {
             assert!(self.heads.remove(key), "was no head: {key:?}");

@@ -49,7 +49,8 @@ fn filter() -> impl Strategy<Value = Filter> {
 }
 
 fn wanted() -> impl Strategy<Value = Wanted> {
-    let (from, below) = (prop::option::of(key()), prop::option::of(key()));
+    let from = prop::option::of(key());
+    let below = prop::option::of(key());
     let range = (prefix(), from, below, filter());
     let range = range.prop_map(|(region, from, below, filter)| Range { region, from, below, filter });
     prop_oneof![key().prop_map(Wanted::Key), range.prop_map(Wanted::Range)]
@@ -123,7 +124,7 @@ fn encode<T: Serialize>(frame: &T) -> Vec<u8> {
 /// Decodes bytes that contain one frame and nothing else.
 fn read<T: DeserializeOwned>(mut bytes: &[u8]) -> Option<T> {
     let frame = ciborium::from_reader(&mut bytes).ok()?;
-    bytes.is_empty().then_some(frame)
+    if bytes.is_empty() { Some(frame) } else { None }
 }
 
 fn survives<T: Serialize + DeserializeOwned + PartialEq + std::fmt::Debug>(frame: &T) -> TestCaseResult {
@@ -198,10 +199,13 @@ fn samples() -> (Vec<Request>, Vec<Response>) {
         Wanted::Key(key),
     ];
     let keys = vec![key, key];
-    let (upper, root) = (Timestamp(1 << 50), Fingerprint([8; 32]));
+    let upper = Timestamp(1 << 50);
+    let root = Fingerprint([8; 32]);
     let tail = Tail { messages: Blob::cut(vec![4; 20]), cuts: List::cut(keys.clone()) };
     let difference = Difference { count: 300, root, later: 70_000, tail: Some(tail) };
-    let (proof, author, signature) = (Proof([9; 32]), AuthorId([10; 32]), Signature([11; 64]));
+    let proof = Proof([9; 32]);
+    let author = AuthorId([10; 32]);
+    let signature = Signature([11; 64]);
     let requests = vec![
         Request::Enter(Enter { topic: Topic([12; 32]), handle: 1, proof, author, signature }),
         Request::Hello(Hello { clock: 1, rooms: List::cut(vec![RoomHello { handle: 1, upper, count: 2, root }]) }),

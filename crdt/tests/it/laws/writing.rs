@@ -10,8 +10,8 @@ use proptest::prelude::*;
 
 use super::{
     cases,
-    history::{Cheap, CheapVerifier, nowhere},
-    model::{Store, by_definition, seen},
+    history::{CheapSigner, CheapVerifier, nowhere},
+    model::{Store, by_definition, visible_state},
 };
 use crate::world::{START_MS, room_id};
 
@@ -19,10 +19,10 @@ const MINUTE: i64 = 60 * 1000;
 const YEAR: i64 = 365 * 24 * 60 * MINUTE;
 
 /// The author who writes.
-const ME: Cheap = Cheap(0);
+const ME: CheapSigner = CheapSigner(0);
 
 #[derive(Clone, Debug)]
-enum Step {
+enum WriterStep {
     /// The writer's clock is set to this offset from the true time, in milliseconds.
     SetClock(i64),
     /// True time passes, in milliseconds.
@@ -59,21 +59,21 @@ fn offset() -> impl Strategy<Value = i64> {
     ]
 }
 
-fn step() -> impl Strategy<Value = Step> {
+fn step() -> impl Strategy<Value = WriterStep> {
     let dated = prop_oneof![offset().prop_map(Date::Off), (-2..3_i64).prop_map(Date::AtLimit)];
     let length = prop_oneof![40 => 0..2_usize, 1 => Just(MAX_BODY), 1 => Just(MAX_BODY + 1)];
     prop_oneof![
-        1 => offset().prop_map(Step::SetClock),
-        2 => prop_oneof![Just(1), 0..5000_u64, Just(FUTURE_LIMIT_MS)].prop_map(Step::Pass),
-        2 => (0..5_u8, offset()).prop_map(|(peer, off)| Step::Peer(peer, off)),
-        1 => (0..5_u8).prop_map(Step::PeerGone),
-        6 => prop::collection::vec((prop_oneof![0..3_u32, any::<u32>()], length), 0..5).prop_map(Step::Say),
-        4 => (0..4_u8, dated, 0..5_u64).prop_map(|(author, dated, seq)| Step::Hear { author, dated, seq }),
+        1 => offset().prop_map(WriterStep::SetClock),
+        2 => prop_oneof![Just(1), 0..5000_u64, Just(FUTURE_LIMIT_MS)].prop_map(WriterStep::Pass),
+        2 => (0..5_u8, offset()).prop_map(|(peer, off)| WriterStep::Peer(peer, off)),
+        1 => (0..5_u8).prop_map(WriterStep::PeerGone),
+        6 => prop::collection::vec((prop_oneof![0..3_u32, any::<u32>()], length), 0..5).prop_map(WriterStep::Say),
+        4 => (0..4_u8, dated, 0..5_u64).prop_map(|(author, dated, seq)| WriterStep::Hear { author, dated, seq }),
     ]
 }
 
 /// A room in which the writer writes, and one that only receives the messages.
-struct Desk {
+struct WriterFixture {
     room: Room,
     reader: Room,
     clocks: Clocks,
@@ -84,12 +84,12 @@ struct Desk {
     store: Store,
 }
 
-impl Desk {
+impl WriterFixture {
     fn new() -> Self {
-        let room = |own: Cheap| Room::new(room_id(), own.author(), Arc::new(CheapVerifier));
+        let room = |own: CheapSigner| Room::new(room_id(), own.author(), Arc::new(CheapVerifier));
         Self {
             room: room(ME),
-            reader: room(Cheap(9)),
+            reader: room(CheapSigner(9)),
             clocks: Clocks::default(),
             off_ms: 0,
             passed_ms: 0,
@@ -111,27 +111,29 @@ impl Desk {
         self.clocks.read_in(self.now(), &self.room)
     }
 
-    fn step(&mut self, step: &Step) {
+    fn step(&mut self, step: &WriterStep) {
         let peer = |n: u8| distchat_crdt::sync::Peer::new(&[n]);
         match *step {
-            Step::SetClock(off_ms) => self.off_ms = off_ms,
-            Step::Pass(ms) => self.passed_ms += ms,
-            Step::Peer(n, off) => {
+            WriterStep::SetClock(off_ms) => self.off_ms = off_ms,
+            WriterStep::Pass(ms) => self.passed_ms += ms,
+            WriterStep::Peer(n, off) => {
                 self.clocks.heard(self.now(), &peer(n), self.true_ms().saturating_add_signed(off));
             }
-            Step::PeerGone(n) => self.clocks.forget(&peer(n)),
-            Step::Hear { author, dated, seq } => {
+            WriterStep::PeerGone(n) => self.clocks.forget(&peer(n)),
+            WriterStep::Hear { author, dated, seq } => {
                 let time = match dated {
                     Date::Off(ms) => Timestamp::from_millis(self.true_ms().saturating_add_signed(ms)),
                     Date::AtLimit(ticks) => Timestamp(self.clock().follow.0.saturating_add_signed(ticks)),
                 };
-                self.hear(Cheap(author), time, seq);
+                self.hear(CheapSigner(author), time, seq);
             }
-            Step::Say(ref said) => self.say(said.iter().map(|(kind, length)| (*kind, vec![7; *length])).collect()),
+            WriterStep::Say(ref said) => {
+                self.say(said.iter().map(|(kind, length)| (*kind, vec![7; *length])).collect())
+            }
         }
     }
 
-    fn hear(&mut self, author: Cheap, time: Timestamp, seq: u64) {
+    fn hear(&mut self, author: CheapSigner, time: Timestamp, seq: u64) {
         let draft = Draft {
             room: room_id(),
             seq,
@@ -200,18 +202,18 @@ proptest! {
 
     #[test]
     fn a_correct_writer_keeps_the_rules_under_any_clock(steps in prop::collection::vec(step(), 0..40)) {
-        let mut desk = Desk::new();
+        let mut writer = WriterFixture::new();
         for step in &steps {
-            desk.step(step);
+            writer.step(step);
         }
-        let expect = by_definition(&desk.held);
-        prop_assert_eq!(seen(&desk.room), expect.clone());
-        prop_assert_eq!(seen(&desk.reader), expect.clone());
-        let snapshot = desk.store.snapshot(ME.author());
+        let expect = by_definition(&writer.held);
+        prop_assert_eq!(visible_state(&writer.room), expect.clone());
+        prop_assert_eq!(visible_state(&writer.reader), expect.clone());
+        let snapshot = writer.store.snapshot(ME.author());
         let restored = Room::restore(room_id(), ME.author(), Arc::new(CheapVerifier), snapshot);
-        prop_assert_eq!(seen(&restored), expect);
-        let next = |room: &Room| room.sign(&ME, &desk.clock(), 0, Vec::new()).unwrap();
-        prop_assert_eq!(next(&restored), next(&desk.room));
+        prop_assert_eq!(visible_state(&restored), expect);
+        let next = |room: &Room| room.sign(&ME, &writer.clock(), 0, Vec::new()).unwrap();
+        prop_assert_eq!(next(&restored), next(&writer.room));
     }
 }
 
@@ -219,12 +221,12 @@ proptest! {
 #[test]
 fn messages_dated_at_the_limit_cannot_make_a_writer_branch() {
     for ticks in [-2, -1, 0, 1] {
-        let mut desk = Desk::new();
-        desk.say(vec![(0, b"before".to_vec())]);
-        desk.step(&Step::Hear { author: 1, dated: Date::AtLimit(ticks), seq: 0 });
-        desk.say(vec![(0, b"ok".to_vec()), (0, b"ok".to_vec())]);
-        desk.say(vec![(0, b"ok".to_vec())]);
-        let log = &desk.room.authors()[&ME.author()];
+        let mut writer = WriterFixture::new();
+        writer.say(vec![(0, b"before".to_vec())]);
+        writer.step(&WriterStep::Hear { author: 1, dated: Date::AtLimit(ticks), seq: 0 });
+        writer.say(vec![(0, b"ok".to_vec()), (0, b"ok".to_vec())]);
+        writer.say(vec![(0, b"ok".to_vec())]);
+        let log = &writer.room.authors()[&ME.author()];
         assert!(!log.is_forked());
         assert_eq!((log.count(), log.ranges().collect::<Vec<_>>()), (4, vec![(0, 3)]));
     }
@@ -233,12 +235,12 @@ fn messages_dated_at_the_limit_cannot_make_a_writer_branch() {
 #[test]
 fn of_many_heads_the_newest_are_named() {
     for heads in [1, MAX_SEEN - 1, MAX_SEEN, MAX_SEEN + 1, 3 * MAX_SEEN] {
-        let mut desk = Desk::new();
+        let mut writer = WriterFixture::new();
         for n in 0..heads {
-            desk.step(&Step::Hear { author: 1, dated: Date::Off(n as i64 - 100), seq: 0 });
+            writer.step(&WriterStep::Hear { author: 1, dated: Date::Off(n as i64 - 100), seq: 0 });
         }
-        desk.say(vec![(0, b"joined".to_vec())]);
-        assert_eq!(desk.held.last().unwrap().seen().len(), heads.min(MAX_SEEN));
-        assert_eq!(desk.room.heads().len(), heads - heads.min(MAX_SEEN) + 1);
+        writer.say(vec![(0, b"joined".to_vec())]);
+        assert_eq!(writer.held.last().unwrap().seen().len(), heads.min(MAX_SEEN));
+        assert_eq!(writer.room.heads().len(), heads - heads.min(MAX_SEEN) + 1);
     }
 }

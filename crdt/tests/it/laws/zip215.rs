@@ -6,7 +6,7 @@ use distchat_crdt::{AuthorId, Key, Keypair, Message, Room, Signature, Signer, Ve
 
 use super::{
     authenticity::{alone, ids},
-    history::Given,
+    history::FixedSigner,
     model::keys,
 };
 use crate::world::room_id;
@@ -47,7 +47,7 @@ fn small_order() -> Vec<[u8; 32]> {
 
 fn signed_by(author: [u8; 32], r: [u8; 32], s: [u8; 32], n: u64) -> Message {
     let signature = Signature(std::array::from_fn(|at| if at < 32 { r[at] } else { s[at - 32] }));
-    alone(n).sign(&Given(AuthorId(author), signature)).unwrap()
+    alone(n).sign(&FixedSigner { author: AuthorId(author), signature }).unwrap()
 }
 
 /// The order of the group, L = 2^252 + 27742317777372353535851937790883648493.
@@ -121,7 +121,8 @@ fn invalid() -> Vec<Message> {
     let identity = small_order()[2];
     let keys = Keypair::from_seed([7; 32]);
     let good = alone(0).sign(&keys).unwrap().signature().0;
-    let (r, s) = (good[..32].try_into().unwrap(), good[32..].try_into().unwrap());
+    let r = good[..32].try_into().unwrap();
+    let s = good[32..].try_into().unwrap();
     // No point has 2 as its y.
     let no_point = std::array::from_fn(|at| if at == 0 { 2 } else { 0 });
     let one = std::array::from_fn(|at| if at == 0 { 1 } else { 0 });
@@ -139,12 +140,8 @@ fn invalid() -> Vec<Message> {
 
 fn accepted(batch: Vec<Message>) -> BTreeSet<Key> {
     let mut room = Room::new(room_id(), AuthorId([0; 32]), Arc::new(Zip215::new([9; 32])));
-    keys({
-        room.merge(batch);
-        &room
-    })
-    .into_iter()
-    .collect()
+    room.merge(batch);
+    keys(&room).into_iter().collect()
 }
 
 #[test]
@@ -160,7 +157,8 @@ fn zip_215_is_the_rule_one_by_one() {
 
 #[test]
 fn zip_215_is_the_rule_in_batches() {
-    let (valid, invalid) = (valid(), invalid());
+    let valid = valid();
+    let invalid = invalid();
     assert!(Zip215::new([9; 32]).verify_all(&valid.iter().collect::<Vec<_>>()));
     assert!(!Zip215::new([9; 32]).verify_all(&invalid.iter().collect::<Vec<_>>()));
     assert_eq!(accepted(valid.clone()), ids(&valid));
@@ -184,12 +182,11 @@ fn a_batch_is_accepted_exactly_if_each_of_it_is() {
     // Batches of all sizes. The step width changes each round, so that each message has different neighbours each time.
     let mut at = 0;
     for round in 0..120 {
-        let batch: Vec<&(Message, bool)> = (0..2 + round % 11)
-            .map(|_| {
-                at = (at + 37 + round) % judged.len();
-                &judged[at]
-            })
-            .collect();
+        let mut batch: Vec<&(Message, bool)> = Vec::new();
+        for _ in 0..2 + round % 11 {
+            at = (at + 37 + round) % judged.len();
+            batch.push(&judged[at]);
+        }
         let messages: Vec<&Message> = batch.iter().map(|(message, _)| message).collect();
         assert_eq!(verifier.verify_all(&messages), batch.iter().all(|(_, good)| *good), "{messages:?}");
     }

@@ -33,7 +33,7 @@ fn join(roster: &Roster, number: u8, person: u8) -> Action {
 /// 0 is the owner, 1 and 2 are admins, 3 and 4 members. Each has come by the invitation with their number.
 fn acme() -> Roster {
     let mut roster = Roster::found(&key(0), 0, "acme".into(), "0".into(), [7; 16]).unwrap();
-    let joins = Vec::from_iter((1..=4).flat_map(|person| [invite(&roster, person), join(&roster, person, person)]));
+    let joins: Vec<_> = (1..=4).flat_map(|person| [invite(&roster, person), join(&roster, person, person)]).collect();
     for action in joins.into_iter().chain([Action::Appoint(id(1)), Action::Appoint(id(2))]) {
         act(&mut roster, 0, action);
     }

@@ -17,11 +17,14 @@ fn remove(person: u8) -> Action {
 
 fn after(start: &Roster, actions: &[(u8, Action)]) -> Roster {
     let mut roster = start.clone();
-    actions.iter().for_each(|(by, action)| drop(act(&mut roster, *by, action.clone())));
+    for (by, action) in actions {
+        act(&mut roster, *by, action.clone());
+    }
     roster
 }
 
-/// `roles` has a letter for each of the people 0 to 6.
+/// Applies actions to two copies of a roster, merges them, and checks the roles of the people 0 to 6. In `roles`, `O`
+/// is the owner, `A` an admin, `m` a member, and `-` somebody outside the team.
 #[track_caller]
 fn check(start: &Roster, here: &[(u8, Action)], there: &[(u8, Action)], roles: &str) -> Roster {
     let roster = merged(after(start, here), &after(start, there));
@@ -31,7 +34,8 @@ fn check(start: &Roster, here: &[(u8, Action)], there: &[(u8, Action)], roles: &
         Some(_) => 'm',
         None => '-',
     };
-    assert_eq!(String::from_iter((0..7).map(letter)), roles);
+    let actual: String = (0..7).map(letter).collect();
+    assert_eq!(actual, roles);
     roster
 }
 
@@ -96,7 +100,8 @@ fn mailbox_key_descends_from_all_revocations() {
 
 #[test]
 fn tips_bound_a_former_members_messages() {
-    let (room, other) = (Topic([1; 32]), Topic([2; 32]));
+    let room = Topic([1; 32]);
+    let other = Topic([2; 32]);
     let tips = |seq| vec![Tip { chain: Tip::chain(room, id(3)), time: Timestamp(50), seq }];
     let team = check(&acme(), &[(1, Action::Remove(id(3), tips(5)))], &[(3, Leave(tips(9)))], "OAA-m--");
     let counts = |room, person, time, seq| team.team().vouches_for(room, id(person), Timestamp(time), seq);
@@ -106,7 +111,9 @@ fn tips_bound_a_former_members_messages() {
 
 #[test]
 fn parcel_opens_only_for_its_readers() {
-    let (team, content, readers) = (acme().id(), vec![7; MAX_PARCEL], Vec::from_iter((1..=255).map(id)));
+    let team = acme().id();
+    let content = vec![7; MAX_PARCEL];
+    let readers: Vec<_> = (1..=255).map(id).collect();
     let items = seal_parcel(team, &key(1), &readers, &content, std::array::from_fn(|at| at as u8)).unwrap();
     assert!(items.iter().all(|item| item.len() <= MAX_GOSSIP + SEAL_LEN));
     let open = |person| items.iter().find_map(|item| open_parcel(team, &[person; 32], id(person), item));
@@ -126,7 +133,8 @@ fn invitation_survives_mail_programs_but_no_typo() {
 
 #[test]
 fn full_name_of_a_room_is_no_invitation() {
-    let (team, lifetime) = (acme().id(), "30d".parse().ok());
+    let team = acme().id();
+    let lifetime = "30d".parse().ok();
     let name = team.room(&"dev".parse().unwrap(), lifetime, &[1; 17]).unwrap();
     assert_eq!(
         (name.to_ref(), name.label(), name.lifetime(), name.team_id()),

@@ -19,7 +19,9 @@ fn bundle() -> Vector {
     let room = RoomName::parse("general").unwrap();
     let messages = [second(), nick(), first()];
     let mut writer = Writer::new(Vec::new(), room.clone());
-    messages.iter().for_each(|message| writer.push(message.bytes()).unwrap());
+    for message in &messages {
+        writer.push(message.bytes()).unwrap();
+    }
     let file = writer.finish().unwrap();
 
     let content: Vec<u8> = messages

@@ -21,7 +21,8 @@ use super::{
 
 const NONCE: u64 = 0x0123_4567_89ab_cdef;
 /// The asker's and the answerer's handle for the room.
-const HANDLES: (u32, u32) = (7, 300);
+const ASKER_HANDLE: u32 = 7;
+const ANSWERER_HANDLE: u32 = 300;
 
 pub fn all() -> Vec<Vector> {
     let mut vectors = vec![peers(), shorts()];
@@ -52,7 +53,7 @@ impl Answerer {
     fn new(room: Room, disk: BTreeMap<Key, Vec<u8>>) -> Self {
         let config = ReplicaConfig {
             me: peer(2),
-            handle: HANDLES.1,
+            handle: ANSWERER_HANDLE,
             signer: Arc::new(keypair(2)),
             seed: [0; 32],
             said: Vec::new(),
@@ -118,7 +119,7 @@ fn frame<T: Serialize + DeserializeOwned + PartialEq + std::fmt::Debug>(name: &s
 fn enter() -> Request {
     Request::Enter(Enter {
         topic: general().topic(),
-        handle: HANDLES.0,
+        handle: ASKER_HANDLE,
         proof: proof(&general(), &peer(1), &peer(2)),
         author: keypair(1).author(),
         signature: sign_peer(&keypair(1), &peer(1)),
@@ -126,7 +127,9 @@ fn enter() -> Request {
 }
 
 fn peers() -> Vector {
-    let (room, a, b) = (general(), peer(1), peer(2));
+    let room = general();
+    let a = peer(1);
+    let b = peer(2);
     let there = proof(&room, &a, &b);
     assert_eq!(there, Proof(rules::proof(&room.0, a.as_bytes(), b.as_bytes())));
     let signature = sign_peer(&keypair(1), &a);
@@ -154,7 +157,7 @@ fn entering() -> Vec<Vector> {
 fn hello(held: &[Key]) -> Request {
     let upper = Timestamp::end_of_millis(START_MS + 122_000);
     let root = held.iter().copied().collect::<Index>().root();
-    let room = RoomHello { handle: HANDLES.1, upper, count: held.len() as u64, root };
+    let room = RoomHello { handle: ANSWERER_HANDLE, upper, count: held.len() as u64, root };
     Request::Hello(Hello { clock: START_MS + 2100, rooms: List::cut(vec![room]) })
 }
 
@@ -196,7 +199,7 @@ fn region(index: &Index, region: Prefix) -> Region {
 }
 
 fn ask_nodes(items: Vec<Region>) -> Request {
-    Request::Nodes(Nodes { handle: HANDLES.1, upper: Timestamp::MAX, nonce: NONCE, items: List::cut(items) })
+    Request::Nodes(Nodes { handle: ANSWERER_HANDLE, upper: Timestamp::MAX, nonce: NONCE, items: List::cut(items) })
 }
 
 fn nodes() -> Vec<Vector> {
@@ -243,7 +246,7 @@ fn fetching() -> Vec<Vector> {
     let everything = Filter::Except(Blob::default());
     let fetch = |items: Vec<Wanted>| {
         let upper = Timestamp::end_of_millis(START_MS + 122_000);
-        Request::Fetch(Fetch { handle: HANDLES.1, upper, nonce: NONCE, items: List::cut(items) })
+        Request::Fetch(Fetch { handle: ANSWERER_HANDLE, upper, nonce: NONCE, items: List::cut(items) })
     };
     let mixed = fetch(vec![
         Wanted::Key(three),
@@ -274,10 +277,10 @@ fn fetching() -> Vec<Vector> {
 
 fn giving() -> Vec<Vector> {
     let messages = [first().bytes(), second().bytes()].concat();
-    let offer = Request::Offer(Offer { handle: HANDLES.1, messages: Blob::cut(messages) });
+    let offer = Request::Offer(Offer { handle: ANSWERER_HANDLE, messages: Blob::cut(messages) });
     let unknown = Key { time: Timestamp::from_millis(START_MS + 700), id: MessageId([0xab; 32]) };
     let keys = List::cut(vec![first().key(), unknown, second().key()]);
-    let have = Request::Have(Have { handle: HANDLES.1, keys });
+    let have = Request::Have(Have { handle: ANSWERER_HANDLE, keys });
     let offered = Answerer::new(empty_room(&keypair(2)), BTreeMap::new()).entered().ask(offer.clone());
     let held = Answerer::with_messages().entered().ask(have.clone());
     vec![

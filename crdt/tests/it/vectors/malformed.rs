@@ -21,8 +21,11 @@ const KIND: usize = 7;
 const BODY: usize = 8;
 
 pub fn all() -> Vec<Vector> {
-    let [one, three] = [fields(0), fields(1)];
-    let (m1, m2, now) = (first().key(), nick().key(), second().time());
+    let one = fields(0);
+    let three = fields(1);
+    let m1 = first().key();
+    let m2 = nick().key();
+    let now = second().time();
     assert_eq!(whole(&one), first().bytes());
     assert_eq!(whole(&three), second().bytes());
 

@@ -218,7 +218,8 @@ fn vouching() -> Vector {
 fn zip215() -> Vector {
     // y = p + 1, a second encoding of the neutral element, as author and as R; S = 0.
     let mut neutral = [0xff; 32];
-    (neutral[0], neutral[31]) = (0xee, 0x7f);
+    neutral[0] = 0xee;
+    neutral[31] = 0x7f;
     let mut signature = [0; 64];
     signature[..32].copy_from_slice(&neutral);
     let small = with_signature(&neutral, "anybody can sign this", &signature);

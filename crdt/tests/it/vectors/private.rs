@@ -15,7 +15,8 @@ pub fn all() -> Vec<Vector> {
     let invitation = Invitation { room: new, replaces: Invitation::mark(&old), invited: vec![bob] };
     assert_eq!(Invitation::read(&invitation.body()).as_ref(), Some(&invitation));
     let conversation = Conversation::between(&[1; 32], ann, bob).unwrap();
-    let (code, general) = (LinkCode::new([7; 16]), RoomId::of(&"general".parse().unwrap()));
+    let code = LinkCode::new([7; 16]);
+    let general = RoomId::of(&"general".parse().unwrap());
     let proof = |side| code.proof(side, b"new", b"old").unwrap().0;
     let week: Lifetime = "7d".parse().unwrap();
     let forgetting = private::name_with(&"team".parse().unwrap(), Some(week), &[7; 17]).unwrap();

@@ -30,7 +30,7 @@ fn check(entry: &Entry, team: [u8; 32], parents: &[Vec<u8>], action: &[Vec<u8>])
 }
 
 fn append(roster: &mut Roster, action: &Action, fields: &[Vec<u8>]) -> Entry {
-    let parents = Vec::from_iter(roster.heads().iter().map(|id| bytes(&id.0)));
+    let parents: Vec<_> = roster.heads().iter().map(|id| bytes(&id.0)).collect();
     let entry = roster.append(&author(1), START_MS, action).unwrap();
     check(&entry, roster.id().0, &parents, fields);
     entry
@@ -42,7 +42,8 @@ fn founded() -> Roster {
 
 pub fn all() -> Vec<Vector> {
     let roster = founded();
-    let (team, first) = (roster.id(), roster.entries().next().unwrap());
+    let team = roster.id();
+    let first = roster.entries().next().unwrap();
     check(first, [0; 32], &[], &[uint(0), bytes(b"acme"), bytes(b"ann"), bytes(&[7; 16])]);
     assert_eq!(team.0, sha256(&[b"distchat/1/team\0", &first.author().0, &first.id().0]));
     assert_eq!(team.tag().0, sha256(&[b"distchat/1/team-tag\0", &team.0]));
@@ -75,7 +76,9 @@ pub fn all() -> Vec<Vector> {
 }
 
 fn membership(invitation: &Invitation, room: RoomId) -> Vector {
-    let (mut roster, team, bob) = (founded(), invitation.team.0, author(2).author());
+    let mut roster = founded();
+    let team = invitation.team.0;
+    let bob = author(2).author();
     let key = Keypair::from_seed(sha256(&[b"distchat/1/invitation-key\0", &team, &invitation.secret]));
     let fields = [uint(1), bytes(&key.author().0), bytes(b"")];
     let invite = append(&mut roster, &Action::Invite { key: invitation.key(), to: None }, &fields);
@@ -138,9 +141,11 @@ fn mail(team: TeamId, room: RoomId) -> Vector {
 
 #[test]
 fn other_actions_are_encoded_as_the_table_says() {
-    let (mut roster, bob) = (founded(), author(2).author());
+    let mut roster = founded();
+    let bob = author(2).author();
     let name = roster.id().room(&"dev".parse().unwrap(), None, &[7; 17]).unwrap();
-    let (room, topic) = (RoomId::of(&name), RoomId::of(&name).topic());
+    let room = RoomId::of(&name);
+    let topic = RoomId::of(&name).topic();
     let draft = Draft { room, seq: 0, time: Timestamp(1), prev: None, seen: vec![], kind: kind::RETIRED, body: vec![] };
     let retired = draft.sign(&author(2)).unwrap();
     let earlier = vec![EarlierRoom { name: "old".parse().unwrap(), successor: topic, moved_ms: 5 }];
