@@ -15,7 +15,9 @@ use distchat_node::{Config, Event, Node};
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let [one, two, three] = [start("node1").await?, start("node2").await?, start("node3").await?];
+    let one = start("node1").await?;
+    let two = start("node2").await?;
+    let three = start("node3").await?;
     connect(&one, &two).await?;
     connect(&one, &three).await?;
     connect(&two, &three).await?;

@@ -26,7 +26,7 @@ async fn main() -> Result<()> {
 
     for crash in 1..=5 {
         room.crash().await?;
-        wait(&mut events, |event| is(event, RoomState::Restarted)).await?;
+        wait(&mut events, |event| is_general_in_state(event, RoomState::Restarted)).await?;
         // The handle is the same: there is no need to open the room again.
         room.post(&Post::text(format!("after crash {crash}"))).await?;
         println!("crash {crash}: restarted, {} messages there", room.lines(Page::Newest(50)).await?.len());
@@ -35,14 +35,14 @@ async fn main() -> Result<()> {
     ensure!(texts.len() == 6 && texts[0] == "before the crash", "a message was lost: {texts:?}");
 
     room.crash().await?;
-    wait(&mut events, |event| is(event, RoomState::Failed)).await?;
+    wait(&mut events, |event| is_general_in_state(event, RoomState::Failed)).await?;
     let refused = room.post(&Post::text("anybody?")).await;
     println!("crash 6 within a minute: {}", refused.as_ref().err().map_or_else(String::new, ToString::to_string));
     ensure!(matches!(refused, Err(RoomError::Failed(_))), "a failed room says so");
     ensure!(other.post(&Post::text("still here")).await.is_ok(), "the other room does not notice");
 
     room.restart().await?;
-    wait(&mut events, |event| is(event, RoomState::Restarted)).await?;
+    wait(&mut events, |event| is_general_in_state(event, RoomState::Restarted)).await?;
     room.post(&Post::text("started by hand")).await?;
     let count = room.lines(Page::Newest(50)).await?.len();
     println!("restarted by hand: {count} messages there");
@@ -51,6 +51,6 @@ async fn main() -> Result<()> {
     Ok(())
 }
 
-fn is(event: &Event, expected: RoomState) -> bool {
+fn is_general_in_state(event: &Event, expected: RoomState) -> bool {
     matches!(event, Event::Room { room, state, .. } if room.as_str() == "general" && *state == expected)
 }

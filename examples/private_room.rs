@@ -22,7 +22,9 @@ async fn invited(updates: &mut Subscription<Update>) -> Option<Box<Invitation>> 
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let [alice, bob, eve] = [start("alice").await?, start("bob").await?, start("eve").await?];
+    let alice = start("alice").await?;
+    let bob = start("bob").await?;
+    let eve = start("eve").await?;
     connect(&alice, &bob).await?;
     connect(&alice, &eve).await?;
     let guessed = eve.open_room(&"team".parse()?).await?;

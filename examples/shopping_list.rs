@@ -32,11 +32,13 @@ type List = BTreeMap<String, u32>;
 async fn list(room: &Room) -> Result<List> {
     let mut list = List::new();
     for record in room.records(WANT, Key::MIN, usize::MAX).await? {
-        match ciborium::from_reader::<Want, _>(&record.body[..]) {
-            Ok((item, 0)) => drop(list.remove(&item)),
-            Ok((item, count)) => drop(list.insert(item, count)),
-            // It may come from another version of this program. All nodes skip it, so they still have the same list.
-            Err(_) => {}
+        // A record that does not decode may come from another version of this program. All nodes skip it, so they still
+        // have the same list.
+        let Ok((item, count)) = ciborium::from_reader::<Want, _>(&record.body[..]) else { continue };
+        if count == 0 {
+            list.remove(&item);
+        } else {
+            list.insert(item, count);
         }
     }
     Ok(list)
@@ -56,8 +58,10 @@ async fn open(node: &Node) -> Result<Room> {
 
 #[tokio::main]
 async fn main() -> Result<()> {
-    let (kitchen, phone) = (start("kitchen").await?, start("phone").await?);
-    let (in_kitchen, on_phone) = (open(&kitchen).await?, open(&phone).await?);
+    let kitchen = start("kitchen").await?;
+    let phone = start("phone").await?;
+    let in_kitchen = open(&kitchen).await?;
+    let on_phone = open(&phone).await?;
 
     // The two nodes are not connected yet.
     want(&in_kitchen, "milk", 2).await?;

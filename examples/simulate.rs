@@ -84,7 +84,9 @@ fn links() -> Result<()> {
             let link = Link { bits_per_second: kilobits * 1000, round_trip: Duration::from_millis(round_trip) };
             let messages = if joiners > 1 { messages / 3 } else { messages };
             let run = scenario::catch_up(link, joiners, messages).map_err(Error::msg)?;
-            let (time, share, live) = (run.time, run.share * 100., run.live);
+            let time = run.time;
+            let share = run.share * 100.;
+            let live = run.live;
             println!(
                 "| {kilobits} | {round_trip} ms | {joiners} | {messages} | {time:.1?} | {share:.0} % | {live:.2?} |"
             );

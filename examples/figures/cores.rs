@@ -3,17 +3,17 @@
 use anyhow::Result;
 
 /// Keeps each of two processes to a core of its own. When this is dropped, this process may use all cores again.
-pub(crate) struct Apart {
+pub(crate) struct CorePinning {
     #[cfg(target_os = "linux")]
     cores: linux::Cores,
 }
 
-impl Apart {
+impl CorePinning {
     /// Keeps this process to one core. Returns `None` if there is no other core, or the system does not support this.
     #[cfg(target_os = "linux")]
     pub(crate) fn new() -> Result<Option<Self>> {
         let Some(cores) = linux::Cores::find()? else { return Ok(None) };
-        linux::keep(std::process::id(), &cores.own)?;
+        linux::pin(std::process::id(), &cores.own)?;
         Ok(Some(Self { cores }))
     }
 
@@ -24,18 +24,18 @@ impl Apart {
 
     /// Keeps the other process, with all its threads, to the other core.
     #[cfg_attr(not(target_os = "linux"), allow(unused_variables, clippy::unused_self))]
-    pub(crate) fn other(&self, process: u32) -> Result<()> {
+    pub(crate) fn pin_other(&self, process: u32) -> Result<()> {
         #[cfg(target_os = "linux")]
-        linux::keep(process, &self.cores.other)?;
+        linux::pin(process, &self.cores.other)?;
         Ok(())
     }
 }
 
 #[cfg(target_os = "linux")]
-impl Drop for Apart {
+impl Drop for CorePinning {
     fn drop(&mut self) {
         // Allow all cores again that were allowed before.
-        let _ = linux::keep(std::process::id(), &self.cores.all);
+        let _ = linux::pin(std::process::id(), &self.cores.all);
     }
 }
 
@@ -64,12 +64,14 @@ mod linux {
                 only.set(core);
                 only
             });
-            Ok(each.next().zip(each.next()).map(|(own, other)| Self { all, own, other }))
+            let Some(own) = each.next() else { return Ok(None) };
+            let Some(other) = each.next() else { return Ok(None) };
+            Ok(Some(Self { all, own, other }))
         }
     }
 
     /// Keeps all threads that a process has to these cores. New threads inherit this from the thread that starts them.
-    pub(super) fn keep(process: u32, cores: &CpuSet) -> Result<()> {
+    pub(super) fn pin(process: u32, cores: &CpuSet) -> Result<()> {
         for thread in fs::read_dir(format!("/proc/{process}/task"))? {
             let thread = thread?.file_name().to_str().and_then(|id| id.parse().ok()).and_then(Pid::from_raw);
             match sched_setaffinity(Some(thread.context("a thread has a number")?), cores) {

@@ -19,19 +19,31 @@ const PATIENCE: Duration = Duration::from_secs(300);
 pub(crate) fn run(hosts: usize) -> Result<()> {
     skip::namespaces_available().map_err(Error::msg)?;
     let lan = Lan::new(hosts + 1);
-    (0..hosts).for_each(|host| lan.count(host, "udp dport { 5353, 7651 }"));
+    for host in 0..hosts {
+        lan.count(host, "udp dport { 5353, 7651 }");
+    }
     let launch = |host| lan.host(host).chat("user");
     // This may build the program, which must not be timed.
     binary::distchat();
-    let greeted = |chat: &Chat| drop(chat.wait_for("the first message", PATIENCE, |event| is_message(event, "first")));
+    let wait_for_first = |chat: &Chat| {
+        chat.wait_for("the first message", PATIENCE, |event| is_message(event, "first"));
+    };
 
     let start = Instant::now();
     let chats: Vec<Chat> = (0..hosts).map(|host| Chat::start(launch(host))).collect();
     chats.first().context("no hosts")?.say("first");
-    chats.iter().for_each(greeted);
+    for chat in &chats {
+        wait_for_first(chat);
+    }
     println!("  {hosts} hosts: the first message is everywhere after {:.1?}", start.elapsed());
+
     let mut connects = 0;
-    while std::mem::replace(&mut connects, peer_events(&chats, "connected")) < connects {
+    loop {
+        let earlier_connects = connects;
+        connects = peer_events(&chats, "connected");
+        if connects <= earlier_connects {
+            break;
+        }
         ensure!(start.elapsed() < 2 * PATIENCE, "they never settle");
         sleep(SETTLE);
     }
@@ -52,15 +64,16 @@ pub(crate) fn run(hosts: usize) -> Result<()> {
     );
     talk(&chats)?;
     let start = Instant::now();
-    greeted(&Chat::start(launch(hosts)));
+    wait_for_first(&Chat::start(launch(hosts)));
     println!("  a newcomer shows that message {:.2?} after its start", start.elapsed());
     Ok(())
 }
 
-/// Measures what a message costs: the traffic of a minute with messages, less that of the idle minute after it. Each has one
-/// ping of each connection.
+/// Measures what a message costs: the traffic of a minute with messages, less that of the idle minute after it. Both
+/// minutes include one ping on each connection.
 fn talk(chats: &[Chat]) -> Result<()> {
-    let (began, before) = (Instant::now(), unicast_bytes(chats)?);
+    let began = Instant::now();
+    let before = unicast_bytes(chats)?;
     let mut times = Vec::new();
     for (n, author) in (1..=MESSAGES).zip(chats.iter().cycle().step_by(7)) {
         let text = format!("message {n}, which is about as long as a line of a chat usually is");
@@ -95,7 +108,9 @@ fn unicast_bytes(chats: &[Chat]) -> Result<u64> {
         // A line of names is followed by a line of values.
         let cells = || tables.lines().zip(tables.lines().skip(1)).flat_map(|(a, b)| a.split(' ').zip(b.split(' ')));
         let count = |name: &str| -> Result<u64> {
-            Ok(cells().find(|cell| cell.0 == name).with_context(|| format!("Linux counts no {name}"))?.1.parse()?)
+            let (_, value) =
+                cells().find(|(heading, _)| *heading == name).with_context(|| format!("Linux counts no {name}"))?;
+            Ok(value.parse()?)
         };
         bytes +=
             count("InOctets")? + ETHERNET_HEADER * count("InSegs")? - count("InMcastOctets")? - count("InBcastOctets")?;

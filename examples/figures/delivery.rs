@@ -23,7 +23,9 @@ pub(crate) fn run() -> Result<()> {
     let mut times = Vec::new();
     for number in 0..MESSAGES {
         sleep(PAUSE);
-        let (text, mark, start) = (format!("message number {number}"), bob.mark(), Instant::now());
+        let text = format!("message number {number}");
+        let mark = bob.mark();
+        let start = Instant::now();
         ann.say(&text);
         bob.wait_from(mark, &text, PATIENCE, |event| is_message(event, &text));
         times.push(start.elapsed());

@@ -20,9 +20,9 @@ use distchat_tests::{Key, Launch, Machine, Screen, Terminal};
 use futures::{StreamExt, stream::FuturesOrdered};
 
 use crate::{
-    cores::Apart,
+    cores::CorePinning,
     machine,
-    typist::{Typed, Typist},
+    typist::{EchoTimes, Typist},
 };
 
 const SIZE: (u16, u16) = (120, 40);
@@ -58,7 +58,7 @@ pub(crate) async fn run(history: &Path, empty: &Path) -> Result<()> {
     // The node may still be building its search index, which must not be measured.
     machine::at_rest(std::process::id()).await?;
 
-    all_catching_up(&room, &address, Apart::new()?).await?;
+    all_catching_up(&room, &address, CorePinning::new()?).await?;
     let typist = all_catching_up(&room, &address, None).await?;
     let typist = idle(typist).await?;
     let typist = arriving(typist, &room, false).await?;
@@ -80,19 +80,22 @@ fn in_sync(screen: &Screen, room: &Room) -> bool {
 
 /// Lets the program catch up again and again, each time without any history, until enough keys have been pressed.
 /// Returns the last typist.
-async fn all_catching_up(room: &Room, address: &str, apart: Option<Apart>) -> Result<Typist> {
-    let (mut all, mut times) = (Typed::default(), Vec::new());
-    let apart = apart.map(Arc::new);
+async fn all_catching_up(room: &Room, address: &str, pinning: Option<CorePinning>) -> Result<Typist> {
+    let mut all = EchoTimes::default();
+    let mut times = Vec::new();
+    let pinning = pinning.map(Arc::new);
     loop {
         let launch = Machine::loopback().chat("ann").room("general");
-        let (typist, keys, took) = catching_up(launch, room.clone(), address.to_owned(), apart.clone()).await?;
+        let (typist, keys, took) = catching_up(launch, room.clone(), address.to_owned(), pinning.clone()).await?;
         all.extend(keys);
         times.push(took);
         if all.keys.len() >= KEYS || times.len() >= CATCHING_UP {
-            let (shortest, longest) = (times.iter().min().copied(), times.iter().max().copied());
-            let (shortest, longest) = shortest.zip(longest).context("it has never caught up")?;
-            let (times, messages) = (times.len(), room.info().messages);
-            let cores = if apart.is_some() { "on a core of its own" } else { "on the cores that the other node is on" };
+            let shortest = times.iter().min().copied().context("it has never caught up")?;
+            let longest = times.iter().max().copied().context("it has never caught up")?;
+            let times = times.len();
+            let messages = room.info().messages;
+            let cores =
+                if pinning.is_some() { "on a core of its own" } else { "on the cores that the other node is on" };
             let what = format!(
                 "catching up with {messages} messages {cores}, {times} times in {shortest:.2?} to {longest:.2?}"
             );
@@ -109,20 +112,21 @@ async fn catching_up(
     launch: Launch,
     room: Room,
     address: String,
-    apart: Option<Arc<Apart>>,
-) -> Result<(Typist, Typed, Duration)> {
+    pinning: Option<Arc<CorePinning>>,
+) -> Result<(Typist, EchoTimes, Duration)> {
     blocking(move || {
         let ann = Terminal::start(launch, SIZE);
         ann.wait_text("general");
-        if let Some(apart) = apart {
-            apart.other(ann.pid())?;
+        if let Some(pinning) = pinning {
+            pinning.pin_other(ann.pid())?;
         }
         ann.type_text(&format!("/connect {address}"));
         ann.wait_text(&address);
         let mut typist = Typist::new(ann)?;
-        typist.ann().key(Key::Enter);
-        typist.ann().wait("an empty line", |screen| screen.before_cursor() == " ");
-        let (start, mut took) = (Instant::now(), None);
+        typist.terminal().key(Key::Enter);
+        typist.terminal().wait("an empty line", |screen| screen.before_cursor() == " ");
+        let start = Instant::now();
+        let mut took = None;
         let keys = typist.type_while(|ann, _| {
             took = in_sync(&ann.screen(), &room).then(|| start.elapsed());
             took.is_none() && start.elapsed() < PATIENCE
@@ -134,7 +138,7 @@ async fn catching_up(
 
 /// Waits until the program has nothing left to do, and types.
 async fn idle(mut typist: Typist) -> Result<Typist> {
-    machine::at_rest(typist.ann().pid()).await?;
+    machine::at_rest(typist.terminal().pid()).await?;
     blocking(move || {
         let keys = measured(&mut typist)?;
         print("idle", &keys);
@@ -148,9 +152,9 @@ async fn arriving(mut typist: Typist, room: &Room, scrolled: bool) -> Result<Typ
     if scrolled {
         typist = blocking(move || {
             for _ in 0..PAGES {
-                typist.ann().key(Key::PageUp);
+                typist.terminal().key(Key::PageUp);
             }
-            typist.ann().wait_text("▼ newest");
+            typist.terminal().wait_text("▼ newest");
             typist
         })
         .await?;
@@ -172,14 +176,15 @@ async fn arriving(mut typist: Typist, room: &Room, scrolled: bool) -> Result<Typ
     while !room.delivered().await? {
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
-    let (room, last) = (room.clone(), line(said - 1));
+    let room = room.clone();
+    let last = line(said - 1);
     let last = last.split_inclusive(',').next().unwrap_or_default().to_owned();
     blocking(move || {
         let all = |screen: &Screen| in_sync(screen, &room) && (scrolled || screen.contains(&last));
-        typist.ann().wait("all that was said", all);
+        typist.terminal().wait("all that was said", all);
         let took = start.elapsed();
         if scrolled {
-            typist.ann().wait("the way to the newest", |screen| screen.contains("▼") && screen.contains(" new "));
+            typist.terminal().wait("the way to the newest", |screen| screen.contains("▼") && screen.contains(" new "));
         }
         let what = if scrolled { "scrolled up while they arrive" } else { "messages arrive" };
         let rate = said as f64 / took.as_secs_f64();
@@ -191,7 +196,7 @@ async fn arriving(mut typist: Typist, room: &Room, scrolled: bool) -> Result<Typ
     .await?
 }
 
-fn measured(typist: &mut Typist) -> Result<Typed> {
+fn measured(typist: &mut Typist) -> Result<EchoTimes> {
     let start = Instant::now();
     typist.type_while(|_, keys| keys < KEYS && start.elapsed() < LONGEST)
 }
@@ -200,7 +205,8 @@ fn measured(typist: &mut Typist) -> Result<Typed> {
 /// keep up.
 async fn talk(room: Room, stop: Arc<AtomicBool>) -> Result<usize> {
     let mut steps = tokio::time::interval(Duration::from_secs(1) / STEPS as u32);
-    let (mut pending, mut said) = (FuturesOrdered::new(), 0);
+    let mut pending = FuturesOrdered::new();
+    let mut said = 0;
     while !stop.load(Ordering::Relaxed) {
         tokio::select! {
             _ = steps.tick(), if pending.len() < RATE => for _ in 0..RATE / STEPS {
@@ -218,8 +224,8 @@ async fn talk(room: Room, stop: Arc<AtomicBool>) -> Result<usize> {
     Ok(said)
 }
 
-fn print(what: &str, typed: &Typed) {
-    let Typed { mut keys, mut cat } = typed.clone();
+fn print(what: &str, typed: &EchoTimes) {
+    let EchoTimes { mut keys, mut cat } = typed.clone();
     println!("  {what}:");
     for (what, times) in [("keys", &mut keys), ("bytes through `cat` in their pauses", &mut cat)] {
         let [p50, p90, p99, most] = [50, 90, 99, 100].map(|percent| machine::percentile(times, percent));

@@ -15,9 +15,11 @@ pub(crate) async fn run(history: &Path, empty: &Path) -> Result<()> {
     machine::at_rest(daemon.pid()).await?;
     let idle = gauge::rss(daemon.pid());
     let mut command = host.chat("new").data_dir(empty).options(["tail", "general", "--sync", "-n", "1"]).command();
-    let (start, before) = (Instant::now(), machine::cpu_of_children());
+    let start = Instant::now();
+    let before = machine::cpu_of_children();
     let status = block_in_place(|| command.stdout(Stdio::null()).stderr(Stdio::inherit()).status())?;
-    let (took, cpu) = (start.elapsed(), machine::cpu_of_children() - before);
+    let took = start.elapsed();
+    let cpu = machine::cpu_of_children() - before;
     ensure!(status.success(), "tail --sync: {status}");
     drop(daemon);
     let least = block_in_place(|| least::of_joining(&empty.join("new/history.sqlite3")))?;

@@ -13,7 +13,7 @@ use std::{
 use anyhow::{Context, Error, Result, ensure};
 use distchat_tests::{Chat, Lan, gauge, is, skip};
 
-use crate::slow_link::{Link, raw_tcp};
+use crate::slow_link::{LinkOptions, raw_tcp};
 
 const PATIENCE: Duration = Duration::from_secs(1800);
 /// The pause between the messages that are timed.
@@ -22,18 +22,26 @@ const PAUSE: Duration = Duration::from_millis(50);
 const BUFFER: usize = 1 << 20;
 
 /// One host fetches a file from another. A link of 0 kbit/s has no limit.
-pub(crate) fn pair(empty: &Path, bytes: u64, Link { kilobits, round_trip_ms, .. }: Link) -> Result<()> {
+pub(crate) fn pair(empty: &Path, bytes: u64, LinkOptions { kilobits, round_trip_ms, .. }: LinkOptions) -> Result<()> {
     skip::namespaces_available().map_err(Error::msg)?;
     let lan = Lan::new(2);
-    let _link = (kilobits > 0).then(|| lan.slow_link(0, kilobits, round_trip_ms));
-    let (chats, source) = (start(&lan, empty, 2), empty.join("source"));
+    let _link = if kilobits > 0 { Some(lan.slow_link(0, kilobits, round_trip_ms)) } else { None };
+    let chats = start(&lan, empty, 2);
+    let source = empty.join("source");
     let [sender, fetcher] = &chats[..] else { return Ok(()) };
-    let mut quiet: Vec<Duration> = (0..20).map(|number| latency(sender, fetcher, &format!("quiet {number}"))).collect();
+    let mut quiet = Vec::new();
+    for number in 0..20 {
+        quiet.push(latency(sender, fetcher, &format!("quiet {number}")));
+    }
     let idle = [sender, fetcher].map(|chat| gauge::rss(chat.pid()));
-    chats.iter().for_each(|chat| gauge::forget_peak(chat.pid()));
+    for chat in &chats {
+        gauge::forget_peak(chat.pid());
+    }
     let shared = share(&chats, &source, bytes)?;
 
-    let (mut busy, start, cpu) = (Vec::new(), Instant::now(), cpu_of(&chats));
+    let mut busy = Vec::new();
+    let start = Instant::now();
+    let cpu = cpu_of(&chats);
     fetcher.send("/get");
     let (held, saved) = thread::scope(|scope| {
         let done = scope.spawn(|| (wait(fetcher, "held", "source", start), wait(fetcher, "saved", "source", start)));
@@ -66,23 +74,35 @@ pub(crate) fn pair(empty: &Path, bytes: u64, Link { kilobits, round_trip_ms, .. 
             "  {kilobits} kbit/s, {round_trip_ms} ms: raw TCP {raw:.2?}: {:.0} %",
             100. * raw.div_duration_f64(held)
         );
-        let (quiet, p50, p99) = (percentile(&mut quiet, 50), percentile(&mut busy, 50), percentile(&mut busy, 99));
+        let quiet = percentile(&mut quiet, 50);
+        let p50 = percentile(&mut busy, 50);
+        let p99 = percentile(&mut busy, 99);
         println!("  a message takes {quiet:.1?} before; meanwhile {p50:.1?}, p99 {p99:.1?} of {}", busy.len());
     }
     Ok(())
 }
 
 /// One host fetches a file alone, and then all fetch another at once. Each host has a link of its own.
-pub(crate) fn class(empty: &Path, bytes: u64, Link { kilobits, joiners, .. }: Link) -> Result<()> {
+pub(crate) fn class(empty: &Path, bytes: u64, LinkOptions { kilobits, joiners, .. }: LinkOptions) -> Result<()> {
     skip::namespaces_available().map_err(Error::msg)?;
     let lan = Lan::new(1 + joiners);
-    (0..=joiners).for_each(|host| lan.limit(host, kilobits));
-    let (chats, mut times) = (start(&lan, empty, 1 + joiners), Vec::new());
+    for host in 0..=joiners {
+        lan.limit(host, kilobits);
+    }
+    let chats = start(&lan, empty, 1 + joiners);
+    let mut times = Vec::new();
     for (name, count) in [("one", 1), ("all", joiners)] {
         share(&chats, &empty.join(name), bytes + count as u64)?;
-        let (fetchers, start) = (chats.iter().skip(1).take(count), Instant::now());
-        fetchers.clone().for_each(|chat| chat.send("/get"));
-        times.extend(fetchers.map(|chat| wait(chat, "held", name, start)).max());
+        let fetchers = chats.iter().skip(1).take(count);
+        let start = Instant::now();
+        for chat in fetchers.clone() {
+            chat.send("/get");
+        }
+        let mut slowest = None;
+        for chat in fetchers {
+            slowest = Some(wait(chat, "held", name, start));
+        }
+        times.extend(slowest);
     }
     if let [one, all] = times[..] {
         println!("  one host {one:.1?}; {joiners} at once {all:.1?}: a ratio of {:.2}", all.div_duration_f64(one));
@@ -93,14 +113,17 @@ pub(crate) fn class(empty: &Path, bytes: u64, Link { kilobits, joiners, .. }: Li
 /// Gets a file through a daemon, and then with a node of the command's own. A plain copy is made before and after each.
 pub(crate) fn get(empty: &Path, bytes: u64) -> Result<()> {
     skip::namespaces_available().map_err(Error::msg)?;
-    let (lan, source, saved) = (Lan::new(2), empty.join("source"), empty.join("saved"));
+    let lan = Lan::new(2);
+    let source = empty.join("source");
+    let saved = empty.join("saved");
     let launch = |host: usize, name: &str| lan.host(host).chat("user").data_dir(empty.join(name));
     let sender = launch(0, "sender").room("general").start();
     share(std::slice::from_ref(&sender), &source, bytes)?;
 
     let mut before = plain_copy(&lan, &source, &saved)?;
     for name in ["attached", "on its own"] {
-        let daemon = (name == "attached").then(|| launch(1, name).room("general").options(["daemon"]).start());
+        let daemon =
+            if name == "attached" { Some(launch(1, name).room("general").options(["daemon"]).start()) } else { None };
         if daemon.is_some() {
             let chat = launch(1, name).room("general").start();
             let start = Instant::now();
@@ -111,7 +134,8 @@ pub(crate) fn get(empty: &Path, bytes: u64) -> Result<()> {
         }
         let mut get = launch(1, name).plain().options(["get", "general", "source", "-o"]).options([&saved]).command();
         let start = Instant::now();
-        let (status, took) = (get.stdout(Stdio::null()).stderr(Stdio::null()).status()?, start.elapsed());
+        let status = get.stdout(Stdio::null()).stderr(Stdio::null()).status()?;
+        let took = start.elapsed();
         ensure!(status.success() && saved.metadata()?.len() == bytes, "get: {status}");
         drop(daemon);
         fs::remove_file(&saved)?;
@@ -130,19 +154,25 @@ fn start(lan: &Lan, empty: &Path, hosts: usize) -> Vec<Chat> {
         launch.options(["--download-dir".as_ref(), empty.join(format!("{host}/saved")).as_os_str()]).start()
     };
     let chats: Vec<Chat> = (0..hosts).map(start).collect();
-    chats.iter().for_each(|chat| chat.wait_peers(hosts - 1));
+    for chat in &chats {
+        chat.wait_peers(hosts - 1);
+    }
     chats
 }
 
 /// Lets the first chat share a new file, and waits until all know of it. Returns how long sharing took.
 pub(crate) fn share(chats: &[Chat], path: &Path, bytes: u64) -> Result<Duration> {
-    let (mut file, sender) = (File::create(path)?, chats.first().context("no hosts")?);
+    let mut file = File::create(path)?;
+    let sender = chats.first().context("no hosts")?;
     io::copy(&mut io::repeat(7).take(bytes), &mut io::BufWriter::with_capacity(1 << 20, &mut file))?;
     file.sync_all()?;
-    let (name, start) = (path.file_name().unwrap_or_default().to_string_lossy(), Instant::now());
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let start = Instant::now();
     sender.send(&format!("/share {}", path.display()));
     let took = wait(sender, "shared", &name, start);
-    chats.iter().for_each(|chat| _ = wait(chat, "file", &name, start));
+    for chat in chats {
+        wait(chat, "file", &name, start);
+    }
     Ok(took)
 }
 
@@ -170,10 +200,13 @@ fn cpu_of(chats: &[Chat]) -> Duration {
 
 /// Copies a file from the first host to the second. Returns when `scp` had ended, and when the copy was on disk.
 fn scp(lan: &Lan, empty: &Path, source: &Path) -> Result<(Duration, Duration)> {
-    let (key, address) = (empty.join("key"), lan.address(0));
+    let key = empty.join("key");
+    let address = lan.address(0);
     ensure!(Command::new("ssh-keygen").args(["-q", "-t", "ed25519", "-N", "", "-f"]).arg(&key).status()?.success());
     fs::create_dir_all("/run/sshd")?;
-    let (key, mut server, mut client) = (key.display(), Command::new("/usr/sbin/sshd"), Command::new("scp"));
+    let key = key.display();
+    let mut server = Command::new("/usr/sbin/sshd");
+    let mut client = Command::new("scp");
     server.args(["-D", "-f", "/dev/null", "-oStrictModes=no", "-oPidFile=none", "-oSubsystem=sftp internal-sftp"]);
     server.args([
         format!("-oListenAddress={address}"),
@@ -190,13 +223,30 @@ fn scp(lan: &Lan, empty: &Path, source: &Path) -> Result<(Duration, Duration)> {
     ]);
     client.args([format!("-i{key}"), format!("{address}:{}", source.display())]).arg(empty.join("copy"));
     let mut server = lan.on(0, || server.stderr(Stdio::null()).spawn()).context("Debian's openssh-server is needed")?;
-    let is_up = (0..200).any(|_| lan.on(1, || TcpStream::connect((&*address, 22))).map_err(|_| sleep(PAUSE)).is_ok());
+    let is_up = wait_for_sshd(lan, &address);
+
     let start = Instant::now();
-    let (status, copied) = (lan.on(1, || client.status()), start.elapsed());
-    server.kill().and_then(|()| server.wait())?;
+    let status = lan.on(1, || client.status());
+    let copied = start.elapsed();
+    server.kill()?;
+    server.wait()?;
     ensure!(is_up && status?.success(), "scp has failed");
     File::open(empty.join("copy"))?.sync_all()?;
     Ok((copied, start.elapsed()))
+}
+
+/// Returns whether the second host can connect to the SSH server in time.
+fn wait_for_sshd(lan: &Lan, address: &str) -> bool {
+    const SSH_PORT: u16 = 22;
+    const ATTEMPTS: usize = 200;
+    for _ in 0..ATTEMPTS {
+        let connection = lan.on(1, || TcpStream::connect((address, SSH_PORT)));
+        if connection.is_ok() {
+            return true;
+        }
+        sleep(PAUSE);
+    }
+    false
 }
 
 /// Returns how long it takes until the second host has the file on disk.

@@ -7,7 +7,7 @@ use std::{
 
 use anyhow::{Result, ensure};
 
-use crate::talk::{close, cluster, member, talk};
+use crate::talk::{Member, close, cluster, member, talk};
 
 /// How many nodes talked, and hold the history.
 pub(crate) const HOLDERS: usize = 3;
@@ -28,13 +28,13 @@ pub(crate) async fn of(kept: &Path, messages: usize) -> Result<PathBuf> {
     let nodes = cluster(&part, HOLDERS).await?;
     talk(&nodes, messages.div_ceil(HOLDERS) * HOLDERS).await?;
     close(nodes).await;
-    let mut prints = Vec::new();
+    let mut fingerprints = Vec::new();
     for n in 0..HOLDERS {
-        let (node, room, _) = member(&part, &format!("node{n}")).await?;
-        prints.push(room.fingerprint().await?);
+        let Member { node, room, .. } = member(&part, &format!("node{n}")).await?;
+        fingerprints.push(room.fingerprint().await?);
         node.shutdown().await;
     }
-    ensure!(prints.windows(2).all(|pair| pair.first() == pair.last()), "the holders differ");
+    ensure!(fingerprints.windows(2).all(|pair| pair.first() == pair.last()), "the holders differ");
     std::fs::rename(&part, &dir)?;
     println!("  ({messages} messages said by {HOLDERS} nodes in {:.1?})", start.elapsed());
     Ok(dir)

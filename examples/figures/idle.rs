@@ -17,7 +17,8 @@ pub(crate) fn run() -> Result<()> {
     let [daemon, web, lines, screen] = lans.each_ref().map(|lan| lan.host(0).chat("user").room("general"));
     let daemon = daemon.options(["daemon"]).start();
     let web = Chat::start(web.options(["web", "--no-open", "--port", "0"]));
-    let (lines, screen) = (lines.plain().start(), Terminal::start(screen, (120, 40)));
+    let lines = lines.plain().start();
+    let screen = Terminal::start(screen, (120, 40));
     let pids = [("daemon", daemon.pid()), ("web", web.pid()), ("line mode", lines.pid()), ("chat", screen.pid())];
     sleep(SETTLE);
     let before = pids.map(|(_, pid)| WakeUps::of(pid));

@@ -24,23 +24,28 @@ pub(crate) async fn run(history: &Path, empty: &Path, peers: usize, death: bool)
         old.push(member(history, &format!("node{n}")).await?);
     }
     machine::at_rest(std::process::id()).await?;
-    let expect = old.first().context("no peers")?.1.fingerprint().await?;
-    let (new, joined, mut events) = member(empty, "new").await?;
+    let expect = old.first().context("no peers")?.room.fingerprint().await?;
+    let Member { node: new, room: joined, mut events } = member(empty, "new").await?;
 
-    let (cpu, start) = (machine::cpu(), Instant::now());
-    for (node, ..) in &old {
+    let cpu = machine::cpu();
+    let start = Instant::now();
+    for Member { node, .. } in &old {
         new.connect(node.listeners().into_iter().next().context("it does not listen")?).await?;
     }
-    let (mut connected, mut screen, mut seen) = (None, None, 0);
+    let mut connected = None;
+    let mut screen = None;
+    let mut seen = 0;
     let full = SCREEN.min(expect.messages as usize / 2);
     while screen.is_none() {
         let event =
             tokio::time::timeout(Duration::from_secs(20), events.next()).await.context("the joiner is stuck")?;
         match event.context("the joiner has shut down")? {
-            Event::Peer { connected: true, .. } => connected = connected.or(Some(start.elapsed())),
+            Event::Peer { connected: true, .. } if connected.is_none() => connected = Some(start.elapsed()),
             Event::Message { .. } => {
                 seen += 1;
-                screen = (seen == full).then(|| start.elapsed());
+                if seen == full {
+                    screen = Some(start.elapsed());
+                }
             }
             _ => {}
         }
@@ -51,14 +56,15 @@ pub(crate) async fn run(history: &Path, empty: &Path, peers: usize, death: bool)
     while joined.info().messages < expect.messages {
         ensure!(Instant::now() < until, "the joiner has {} messages after two minutes", joined.info().messages);
         if death && old.len() == peers && joined.info().messages > expect.messages / 2 {
-            let (dying, ..) = old.remove(0);
+            let dying = old.remove(0).node;
             dying.shutdown().await;
         }
         tokio::time::sleep(Duration::from_millis(2)).await;
     }
-    let print = joined.fingerprint().await?;
-    let (took, cpu) = (start.elapsed(), machine::cpu().saturating_sub(cpu));
-    ensure!(print == expect, "the joiner has something else");
+    let fingerprint = joined.fingerprint().await?;
+    let took = start.elapsed();
+    let cpu = machine::cpu().saturating_sub(cpu);
+    ensure!(fingerprint == expect, "the joiner has something else");
     println!(
         "  {} messages from {peers}: {took:.2?}, {:.2?} of CPU on both sides; connected after {:.1?}, a screen after {:.1?}",
         expect.messages,
@@ -67,7 +73,7 @@ pub(crate) async fn run(history: &Path, empty: &Path, peers: usize, death: bool)
         screen.unwrap_or_default(),
     );
     new.shutdown().await;
-    for (node, ..) in old {
+    for Member { node, .. } in old {
         node.shutdown().await;
     }
 

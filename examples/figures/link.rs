@@ -14,7 +14,8 @@ use crate::machine;
 
 pub(crate) async fn run(history: &Path, empty: &Path) -> Result<()> {
     // Linking changes the profile, and other rows use it, too.
-    let (host, old) = (Machine::loopback(), empty.join("old"));
+    let host = Machine::loopback();
+    let old = empty.join("old");
     let profile = |name: &str| host.chat(name).data_dir(&old).without_rooms();
     let backup = empty.join("backup");
     block_in_place(|| {
@@ -45,7 +46,8 @@ pub(crate) async fn run(history: &Path, empty: &Path) -> Result<()> {
 }
 
 fn timed(launch: Launch) -> Result<Duration> {
-    let (mut command, start) = (launch.command(), Instant::now());
+    let mut command = launch.command();
+    let start = Instant::now();
     let output = command.stdout(Stdio::null()).stderr(Stdio::piped()).output()?;
     ensure!(output.status.success(), "{}: {}", output.status, String::from_utf8_lossy(&output.stderr));
     Ok(start.elapsed())

@@ -21,12 +21,14 @@ pub(crate) fn cpu() -> Duration {
 
 /// The CPU time of another process.
 pub(crate) fn cpu_of(process: u32) -> Duration {
-    times(process, 11)
+    const UTIME_FIELD: usize = 11;
+    times(process, UTIME_FIELD)
 }
 
 /// The CPU time of this process's children that have ended.
 pub(crate) fn cpu_of_children() -> Duration {
-    times(std::process::id(), 13)
+    const CUTIME_FIELD: usize = 13;
+    times(std::process::id(), CUTIME_FIELD)
 }
 
 /// Adds the user time and the system time, which follow so many fields after the process's name.
@@ -62,7 +64,9 @@ pub(crate) fn resident() -> u64 {
 /// The time that `percent` percent of these times do not exceed.
 pub(crate) fn percentile(times: &mut [Duration], percent: usize) -> Duration {
     times.sort_unstable();
-    times.get((times.len() * percent / 100).min(times.len().saturating_sub(1))).copied().unwrap_or_default()
+    let last = times.len().saturating_sub(1);
+    let rank = (times.len() * percent / 100).min(last);
+    times.get(rank).copied().unwrap_or_default()
 }
 
 /// Measures how long it takes to overwrite a page of a file and sync it to disk.

@@ -136,14 +136,14 @@ struct Options {
     /// How often a row is measured.
     times: usize,
     keep: Option<PathBuf>,
-    link: slow_link::Link,
+    link: slow_link::LinkOptions,
     hosts: Option<usize>,
     megabytes: u64,
 }
 
 impl Options {
     fn parse(mut args: impl Iterator<Item = String>) -> Result<Self> {
-        let link = slow_link::Link { kilobits: 10_000, round_trip_ms: 0, joiners: 1 };
+        let link = slow_link::LinkOptions { kilobits: 10_000, round_trip_ms: 0, joiners: 1 };
         let mut options = Self {
             rows: Vec::new(),
             messages: 100_000,
@@ -170,7 +170,8 @@ impl Options {
                 "--megabytes" => options.megabytes = value()?.parse().context("--megabytes takes a number")?,
                 "--keep" => options.keep = Some(value()?.into()),
                 "headlines" => {
-                    (options.messages, options.megabytes) = (1_000_000, 500);
+                    options.messages = 1_000_000;
+                    options.megabytes = 500;
                     options.rows.extend(HEADLINES.map(str::to_owned));
                 }
                 "relay" => options.rows.extend(relay::ROWS.map(str::to_owned)),
@@ -221,7 +222,8 @@ async fn main() -> Result<()> {
                 #[cfg(target_os = "linux")]
                 "forgetting" => private::forgetting::run(&empty).await?,
                 "page" => {
-                    let (short, long) = (history::of(kept, 1000).await?, history::of(kept, options.messages).await?);
+                    let short = history::of(kept, 1000).await?;
+                    let long = history::of(kept, options.messages).await?;
                     block_in_place(|| web::page(&short, &long, &empty))?;
                 }
                 "guests" => block_in_place(|| web::guests(&empty))?,

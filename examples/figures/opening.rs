@@ -21,7 +21,8 @@ const IDLE: Duration = Duration::from_secs(5);
 
 /// Starts the process that opens the history, and then reads the file without a node for comparison.
 pub(crate) async fn run(history: &Path) -> Result<()> {
-    let (this, dir) = (std::env::current_exe()?, history.to_owned());
+    let this = std::env::current_exe()?;
+    let dir = history.to_owned();
     let child = tokio::task::spawn_blocking(move || std::process::Command::new(this).arg(CHILD).arg(dir).status());
     ensure!(child.await??.success(), "the process that opens it has failed");
 
@@ -48,7 +49,8 @@ fn beside(path: &Path) -> Result<String> {
 /// Opens the history, and prints what that took.
 pub(crate) async fn child(history: &Path) -> Result<()> {
     let base = machine::resident();
-    let (cpu, start) = (machine::cpu(), Instant::now());
+    let cpu = machine::cpu();
+    let start = Instant::now();
     let node = Node::start(Config { data_dir: Some(history.to_owned()), ..local("node0")? }).await?;
     let started = start.elapsed();
     let start = Instant::now();

@@ -26,9 +26,11 @@ pub(crate) async fn run(scratch: &Path, count: usize) -> Result<()> {
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
     let mut filtered = Query::new("the");
-    (filtered.author, filtered.rooms) = (Some("ana".into()), vec![room.name().clone()]);
+    filtered.author = Some("ana".into());
+    filtered.rooms = vec![room.name().clone()];
     for query in QUERIES.map(Query::new).into_iter().chain([filtered]) {
-        let (mut times, mut hits) = (Vec::new(), 0);
+        let mut times = Vec::new();
+        let mut hits = 0;
         for _ in 0..5 {
             let start = Instant::now();
             hits = node.find(&query, 50).await?.hits.len();
@@ -40,9 +42,7 @@ pub(crate) async fn run(scratch: &Path, count: usize) -> Result<()> {
     }
     let index = node.directory().context("no directory")?.join("search.sqlite3");
     node.shutdown().await;
-    println!(
-        "  the index has {} bytes for each line",
-        tokio::task::spawn_blocking(|| std::fs::metadata(index)).await??.len() / count as u64
-    );
+    let metadata = tokio::task::spawn_blocking(|| std::fs::metadata(index)).await??;
+    println!("  the index has {} bytes for each line", metadata.len() / count as u64);
     Ok(())
 }

@@ -16,11 +16,13 @@ use distchat_tests::{Lan, binary, is, skip};
 use serde_json::Value;
 
 /// How often the joiners are asked how much they hold.
-const GLANCE: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// When the first live message is posted.
 const FIRST: Duration = Duration::from_secs(4);
-/// The pause between live messages: at least, and for each joiner, since each copy takes a share of the link.
-const PAUSE: (Duration, Duration) = (Duration::from_secs(2), Duration::from_millis(500));
+/// The shortest pause between live messages.
+const MIN_PAUSE: Duration = Duration::from_secs(2);
+/// The pause grows with the number of joiners, since each copy of a message takes a share of the link.
+const PAUSE_PER_JOINER: Duration = Duration::from_millis(500);
 /// What every live message says.
 const LIVE: &str = "a live message";
 /// The events that answer the commands used here.
@@ -29,7 +31,7 @@ const PATIENCE: Duration = Duration::from_secs(900);
 
 /// The link of the node that holds the history. All joiners share it.
 #[derive(Clone, Copy)]
-pub(crate) struct Link {
+pub(crate) struct LinkOptions {
     pub(crate) kilobits: u64,
     pub(crate) round_trip_ms: u64,
     pub(crate) joiners: usize,
@@ -49,7 +51,8 @@ impl Host {
         let launch = lan.host(host).chat(&format!("node{host}")).data_dir(data).room("general").options(["--no-mdns"]);
         let mut child = launch.command().stderr(Stdio::null()).spawn()?;
         let output = BufReader::with_capacity(1 << 16, child.stdout.take().context("no output")?);
-        let ((answer, answers), (show, shown)) = (mpsc::sync_channel(1), mpsc::sync_channel(1));
+        let (answer, answers) = mpsc::sync_channel(1);
+        let (show, shown) = mpsc::sync_channel(1);
         thread::spawn(move || {
             // Parsing every line of a long history would take the CPU from the nodes.
             let wanted = |line: &String| line.contains(LIVE) || ANSWERS.iter().any(|kind| line.contains(kind));
@@ -67,7 +70,9 @@ impl Host {
     }
 
     fn send(&self, line: &str) -> Result<()> {
-        Ok(self.child.stdin.as_ref().context("no input")?.write_all(format!("{line}\n").as_bytes())?)
+        let mut input = self.child.stdin.as_ref().context("no input")?;
+        input.write_all(format!("{line}\n").as_bytes())?;
+        Ok(())
     }
 
     /// Types a command, and returns the number at this JSON pointer in its answer.
@@ -90,7 +95,7 @@ impl Drop for Host {
 }
 
 /// Lets joiners with empty histories in `empty` fetch a copy of `history`.
-pub(crate) fn run(history: &Path, empty: &Path, link: Link) -> Result<()> {
+pub(crate) fn run(history: &Path, empty: &Path, link: LinkOptions) -> Result<()> {
     skip::namespaces_available().map_err(Error::msg)?;
     // This may build the program, which must not be timed.
     binary::distchat();
@@ -131,28 +136,47 @@ fn catch_up(lan: &Lan, hosts: &[Host]) -> Result<(Duration, Vec<Duration>)> {
     let (holder, joiners) = hosts.split_first().context("no hosts")?;
     let messages = holder.ask("/fingerprint", "/messages")?;
     // An answer shows that the program has started.
-    joiners.iter().try_for_each(|joiner| joiner.messages().map(drop))?;
+    for joiner in joiners {
+        joiner.messages()?;
+    }
+
     let start = Instant::now();
     for joiner in joiners {
         joiner.send(&format!("/connect /ip4/{}/tcp/7650", lan.address(0)))?;
     }
-    let (mut live, mut due) = (Vec::new(), start + FIRST);
+    let mut live = Vec::new();
+    let mut due = start + FIRST;
     // When the message that is under way was posted, and when joiners showed it.
-    let (mut posted, mut shown) = (None::<Instant>, Vec::new());
+    let mut posted = None::<Instant>;
+    let mut shown = Vec::new();
     let mut behind: Vec<&Host> = joiners.iter().collect();
     while posted.is_some() || !behind.is_empty() {
         ensure!(start.elapsed() < PATIENCE, "the joiners are stuck");
-        thread::sleep(GLANCE);
-        // The count includes the live messages. The first joiner that is behind is enough to go on.
-        while let Some(joiner) = behind.last()
-            && joiner.messages()? >= messages + live.len() as u64 + u64::from(posted.is_some())
-        {
+        thread::sleep(POLL_INTERVAL);
+
+        // A joiner's count includes the live messages. Once one joiner is behind, the others need not be asked.
+        let under_way = if posted.is_some() { 1 } else { 0 };
+        let expected = messages + live.len() as u64 + under_way;
+        while let Some(joiner) = behind.last() {
+            if joiner.messages()? < expected {
+                break;
+            }
             behind.pop();
         }
-        shown.extend(joiners.iter().filter_map(|joiner| joiner.shown.try_recv().ok()));
-        if let Some((at, last)) = posted.zip(shown.iter().max()).filter(|_| shown.len() == joiners.len()) {
+
+        for joiner in joiners {
+            if let Ok(at) = joiner.shown.try_recv() {
+                shown.push(at);
+            }
+        }
+        let is_shown_everywhere = shown.len() == joiners.len();
+        if is_shown_everywhere
+            && let Some(at) = posted
+            && let Some(last) = shown.iter().max()
+        {
             live.push(*last - at);
-            (posted, due) = (None, Instant::now() + PAUSE.0.max(PAUSE.1 * joiners.len() as u32));
+            posted = None;
+            due = Instant::now() + MIN_PAUSE.max(PAUSE_PER_JOINER * joiners.len() as u32);
             shown.clear();
         } else if posted.is_none() && !behind.is_empty() && Instant::now() >= due {
             posted = Some(Instant::now());
@@ -165,7 +189,8 @@ fn catch_up(lan: &Lan, hosts: &[Host]) -> Result<(Duration, Vec<Duration>)> {
 /// Returns how long it takes to send `bytes` to each joiner at once, from dialling.
 pub(crate) fn raw_tcp(lan: &Lan, joiners: usize, bytes: u64) -> Result<Duration> {
     let listener = lan.on(0, || TcpListener::bind((lan.address(0), 0)))?;
-    let (address, start) = (listener.local_addr()?, Instant::now());
+    let address = listener.local_addr()?;
+    let start = Instant::now();
     let send = || {
         let mut stream = listener.accept()?.0;
         io::copy(&mut io::repeat(0).take(bytes), &mut stream)?;
@@ -173,8 +198,12 @@ pub(crate) fn raw_tcp(lan: &Lan, joiners: usize, bytes: u64) -> Result<Duration>
     };
     let receive = |host| io::copy(&mut lan.on(host, || TcpStream::connect(address))?, &mut io::sink()).map(drop);
     thread::scope(|scope| {
-        let ends = (1..=joiners).flat_map(|host| [scope.spawn(send), scope.spawn(move || receive(host))]);
-        for end in ends.collect::<Vec<_>>() {
+        let mut ends = Vec::new();
+        for host in 1..=joiners {
+            ends.push(scope.spawn(send));
+            ends.push(scope.spawn(move || receive(host)));
+        }
+        for end in ends {
             end.join().map_err(|_| anyhow!("a copy has panicked"))??;
         }
         Ok(start.elapsed())

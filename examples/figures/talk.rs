@@ -24,7 +24,11 @@ const BROADCASTS: usize = 40_000;
 const PIPELINE: usize = 512;
 
 /// A node, its room, and its events.
-pub(crate) type Member = (Node, Room, Events);
+pub(crate) struct Member {
+    pub(crate) node: Node,
+    pub(crate) room: Room,
+    pub(crate) events: Events,
+}
 
 /// Starts a node whose history is in `disk`, and opens the room that all nodes are in.
 pub(crate) async fn member(disk: &Path, name: &str) -> Result<Member> {
@@ -32,7 +36,7 @@ pub(crate) async fn member(disk: &Path, name: &str) -> Result<Member> {
     let node = Node::start(config).await?;
     let room = node.open_room(&"general".parse()?).await?;
     let events = node.events();
-    Ok((node, room, events))
+    Ok(Member { node, room, events })
 }
 
 /// Starts `count` nodes, and waits until all have met in the room.
@@ -40,12 +44,12 @@ pub(crate) async fn cluster(disk: &Path, count: usize) -> Result<Vec<Member>> {
     let mut nodes: Vec<Member> = Vec::new();
     for n in 0..count {
         let new = member(disk, &format!("node{n}")).await?;
-        for (other, ..) in &nodes {
-            connect(&new.0, other).await?;
+        for other in &nodes {
+            connect(&new.node, &other.node).await?;
         }
         nodes.push(new);
     }
-    for (node, room, events) in &mut nodes {
+    for Member { node, room, events } in &mut nodes {
         while room.info().peers + 1 < count {
             let event = tokio::time::timeout(Duration::from_secs(20), events.next()).await;
             event.with_context(|| format!("{} does not meet the others", node.profile()))?;
@@ -59,9 +63,12 @@ pub(crate) async fn latency(disk: &Path) -> Result<()> {
     const WARM: usize = 50;
     const COUNT: usize = 500;
     let nodes = cluster(disk, NODES).await?;
-    let mut readers: Vec<Events> = nodes.iter().skip(1).map(|(node, ..)| node.events()).collect();
-    let (_, room, _) = nodes.first().context("no nodes")?;
-    let (mut own, mut all, mut last, mut after) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    let mut readers: Vec<Events> = nodes.iter().skip(1).map(|member| member.node.events()).collect();
+    let room = &nodes.first().context("no nodes")?.room;
+    let mut own = Vec::new();
+    let mut all = Vec::new();
+    let mut last = Vec::new();
+    let mut after = Vec::new();
     for n in 0..WARM + COUNT {
         let text = format!("latency {n}");
         let start = Instant::now();
@@ -76,7 +83,8 @@ pub(crate) async fn latency(disk: &Path) -> Result<()> {
             last.push(arrivals.iter().map(|at| *at - start).max().unwrap_or_default());
         }
     }
-    let (fsync, raw) = (machine::fsync(disk, COUNT)?, machine::tcp_round_trip(COUNT).await?);
+    let fsync = machine::fsync(disk, COUNT)?;
+    let raw = machine::tcp_round_trip(COUNT).await?;
     for (what, mut times) in [
         ("a file's fsync, the least that being on disk costs", fsync),
         ("a TCP round trip of 300 bytes", raw),
@@ -104,7 +112,8 @@ pub(crate) async fn arrival(events: &mut Events, text: &str) -> Option<Instant> 
 pub(crate) async fn broadcasts(disk: &Path) -> Result<()> {
     let nodes = cluster(disk, NODES).await?;
     talk(&nodes, BROADCASTS / 4).await?;
-    let (cpu, start) = (machine::cpu(), Instant::now());
+    let cpu = machine::cpu();
+    let start = Instant::now();
     talk(&nodes, BROADCASTS).await?;
     let took = start.elapsed();
     let cpu = machine::cpu().saturating_sub(cpu);
@@ -122,13 +131,13 @@ pub(crate) async fn broadcasts(disk: &Path) -> Result<()> {
 /// Lets all nodes together write `count` lines, and waits until every node has everything on disk.
 pub(crate) async fn talk(nodes: &[Member], count: usize) -> Result<()> {
     let each = count / nodes.len();
-    let before = nodes.first().context("no nodes")?.1.fingerprint().await?.messages;
-    for said in futures::future::join_all(nodes.iter().map(|(_, room, _)| say(room, each))).await {
+    let before = nodes.first().context("no nodes")?.room.fingerprint().await?.messages;
+    for said in futures::future::join_all(nodes.iter().map(|member| say(&member.room, each))).await {
         said?;
     }
     let expect = before + (each * nodes.len()) as u64;
     let until = Instant::now() + Duration::from_secs(300);
-    for (node, room, _) in nodes {
+    for Member { node, room, .. } in nodes {
         // An author's name is a message, too, so there may be more.
         while room.info().messages < expect {
             ensure!(Instant::now() < until, "{} has {} of {expect} messages", node.profile(), room.info().messages);
@@ -156,5 +165,5 @@ pub(crate) async fn say(room: &Room, count: usize) -> Result<()> {
 
 /// Shuts all nodes down.
 pub(crate) async fn close(nodes: Vec<Member>) {
-    futures::future::join_all(nodes.iter().map(|(node, ..)| node.shutdown())).await;
+    futures::future::join_all(nodes.iter().map(|member| member.node.shutdown())).await;
 }

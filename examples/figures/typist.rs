@@ -19,7 +19,7 @@ const PAUSES: std::ops::Range<u64> = 3..20;
 
 /// What was measured.
 #[derive(Clone, Default)]
-pub(crate) struct Typed {
+pub(crate) struct EchoTimes {
     /// From the key to the last byte of the frame that shows it: see [`Terminal::echo_time`].
     pub(crate) keys: Vec<Duration>,
     /// The round trip of a byte through `cat`: what two otherwise idle processes cost on this machine while it is that
@@ -27,7 +27,7 @@ pub(crate) struct Typed {
     pub(crate) cat: Vec<Duration>,
 }
 
-impl Typed {
+impl EchoTimes {
     /// Adds other measurements.
     pub(crate) fn extend(&mut self, other: Self) {
         self.keys.extend(other.keys);
@@ -37,7 +37,7 @@ impl Typed {
 
 /// A simulated user at a terminal.
 pub(crate) struct Typist {
-    ann: Terminal,
+    terminal: Terminal,
     cat: Cat,
     /// How many characters are in the line.
     column: usize,
@@ -47,31 +47,33 @@ pub(crate) struct Typist {
 
 impl Typist {
     /// Creates a typist for a program that shows what is typed. The line must be empty when the typing begins.
-    pub(crate) fn new(ann: Terminal) -> Result<Self> {
-        Ok(Self { ann, cat: Cat::start()?, column: 0, typed: 0 })
+    pub(crate) fn new(terminal: Terminal) -> Result<Self> {
+        Ok(Self { terminal, cat: Cat::start()?, column: 0, typed: 0 })
     }
 
-    pub(crate) fn ann(&self) -> &Terminal {
-        &self.ann
+    pub(crate) fn terminal(&self) -> &Terminal {
+        &self.terminal
     }
 
     /// Empties the line.
     pub(crate) fn clear(&mut self) {
-        self.ann.key(Key::Ctrl('u'));
-        self.ann.wait("an empty line", |screen| screen.before_cursor() == " ");
+        self.terminal.key(Key::Ctrl('u'));
+        self.terminal.wait("an empty line", |screen| screen.before_cursor() == " ");
         self.column = 0;
     }
 
     /// Presses one key after another, as long as `wanted` returns true for the terminal and the number of keys so far.
-    pub(crate) fn type_while(&mut self, mut wanted: impl FnMut(&Terminal, usize) -> bool) -> Result<Typed> {
-        let (mut typed, mut random) = (Typed::default(), rand::rng());
+    pub(crate) fn type_while(&mut self, mut wanted: impl FnMut(&Terminal, usize) -> bool) -> Result<EchoTimes> {
+        let mut typed = EchoTimes::default();
+        let mut random = rand::rng();
         let mut pause = move || thread::sleep(Duration::from_millis(random.random_range(PAUSES)));
-        while wanted(&self.ann, typed.keys.len()) {
+        while wanted(&self.terminal, typed.keys.len()) {
             if self.column == LINE {
                 self.clear();
             }
             pause();
-            typed.keys.push(self.ann.echo_time(char::from(b'a' + (self.typed % 26) as u8)));
+            let letter = char::from(b'a' + (self.typed % 26) as u8);
+            typed.keys.push(self.terminal.echo_time(letter));
             self.typed += 1;
             self.column += 1;
             pause();
@@ -91,7 +93,8 @@ struct Cat {
 impl Cat {
     fn start() -> Result<Self> {
         let mut child = Command::new("cat").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
-        let (to, from) = (child.stdin.take().context("a pipe")?, child.stdout.take().context("a pipe")?);
+        let to = child.stdin.take().context("a pipe")?;
+        let from = child.stdout.take().context("a pipe")?;
         Ok(Self { child, to, from })
     }
 

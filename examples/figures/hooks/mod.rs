@@ -12,18 +12,20 @@ use serde_json::json;
 
 use crate::{files::percentile, inbox::Socket};
 
-/// Each hook stays within its burst.
+/// The posts are spread over this many hooks, so that none reaches its rate limit.
 const HOOKS: usize = 10;
 const ROUNDS: usize = 100;
 
 pub(crate) fn run() -> Result<()> {
     let daemon = Machine::loopback().chat("ann").room("general").options(["daemon"]).start();
-    let (mut socket, mut times) = (Socket::of(&daemon)?, [const { Vec::new() }; 3]);
+    let mut socket = Socket::of(&daemon)?;
+    let mut times = [const { Vec::new() }; 3];
     let payload = json!({"text": "build 1234 of main has passed in 5 minutes"});
     for hook in 0..HOOKS {
         let hook = socket.ask("hook-add", json!({"name": format!("ci{hook}")}))?;
         let url = hook["hook"]["url"].as_str().and_then(|url| url.strip_prefix("http://")?.split_once('/'));
-        let ((address, path), length) = (url.context("no URL")?, payload.to_string().len());
+        let (address, path) = url.context("no URL")?;
+        let length = payload.to_string().len();
         let request = format!("POST /{path} HTTP/1.1\r\nHost: {address}\r\nContent-Length: {length}\r\n\r\n{payload}");
         let kept = TcpStream::connect(address)?;
         for _ in 0..ROUNDS {
@@ -48,7 +50,8 @@ pub(crate) fn run() -> Result<()> {
 
 fn post(mut stream: &TcpStream, request: &str) -> Result<()> {
     stream.write_all(request.as_bytes())?;
-    let (mut response, mut length) = ([0; 512], 0);
+    let mut response = [0; 512];
+    let mut length = 0;
     while !response[..length].ends_with(b"\r\n\r\nok") {
         let read = stream.read(&mut response[length..])?;
         ensure!(read > 0, "the hook has answered {}", String::from_utf8_lossy(&response[..length]));

@@ -21,11 +21,13 @@ impl Socket {
     }
 
     pub(crate) fn ask(&mut self, verb: &str, mut request: Value) -> Result<Value> {
-        (request["id"], request["do"], request["room"]) = (1.into(), verb.into(), "general".into());
+        request["id"] = 1.into();
+        request["do"] = verb.into();
+        request["room"] = "general".into();
         self.0.get_mut().write_all(format!("{request}\n").as_bytes())?;
         loop {
-            let mut line: Value =
-                serde_json::from_str(&(&mut self.0).lines().next().context("the daemon has ended")??)?;
+            let text = (&mut self.0).lines().next().context("the daemon has ended")??;
+            let mut line: Value = serde_json::from_str(&text)?;
             ensure!(line["problem"].is_null(), "{line}");
             if line["id"] == 1 {
                 return Ok(line["answer"].take());
@@ -38,13 +40,12 @@ pub(crate) fn run(count: usize) -> Result<()> {
     let host = Machine::loopback();
     let [writer, mut reader] =
         ["writer", "reader"].map(|name| host.chat(name).room("general").options(["daemon"]).start());
-    let (mut socket, mut lines) = (Socket::of(&writer)?, transcript::texts().iter().cycle());
+    let mut socket = Socket::of(&writer)?;
+    let mut lines = transcript::texts().iter().cycle();
     let root = socket.ask("say", json!({"text": "root"}))?["message"]["key"].take();
     for _ in 0..count / STRETCH {
-        socket.ask(
-            "post-texts",
-            json!({"texts": Vec::from_iter(lines.by_ref().take(STRETCH - 2).chain([&"@reader look"]))}),
-        )?;
+        let texts: Vec<_> = lines.by_ref().take(STRETCH - 2).chain([&"@reader look"]).collect();
+        socket.ask("post-texts", json!({"texts": texts}))?;
         socket.ask("reply", json!({"to": root, "text": "a reply"}))?;
     }
     while socket.ask("fingerprint", json!({}))? != Socket::of(&reader)?.ask("fingerprint", json!({}))? {
@@ -57,7 +58,8 @@ pub(crate) fn run(count: usize) -> Result<()> {
     reader.restart();
     let mut socket = Socket::of(&reader)?;
     for (verb, list) in [("inbox", "/items"), ("thread", "/thread/replies")] {
-        let (mut times, mut found) = (Vec::new(), 0);
+        let mut times = Vec::new();
+        let mut found = 0;
         for _ in 0..9 {
             let start = Instant::now();
             let answer = socket.ask(verb, json!({"at_most": 100, "key": root}))?;

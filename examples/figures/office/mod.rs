@@ -38,7 +38,7 @@ pub(crate) fn run(row: &str, hosts: usize) -> Result<()> {
 }
 
 fn median<T: Ord + Default>(values: impl IntoIterator<Item = T>) -> T {
-    let mut values = Vec::from_iter(values);
+    let mut values: Vec<T> = values.into_iter().collect();
     values.sort_unstable();
     let middle = values.len() / 2;
     values.into_iter().nth(middle).unwrap_or_default()

@@ -25,9 +25,16 @@ const LINES: u64 = 6;
 /// So long that lines share no commit.
 const PAUSE: Duration = Duration::from_millis(1200);
 
+/// What a process has used since its start.
+struct ProcessUsage {
+    wake_ups: WakeUps,
+    cpu: Duration,
+}
+
 pub(super) fn idle(groups: &[(&str, Group)], formed: Instant) -> Result<()> {
     println!("  idle in {ROOMS} rooms for {IDLE:?}, median of the hosts");
-    let sample = || of_all(groups, |chat| Ok((WakeUps::of(chat.pid())?, gauge::cpu(chat.pid()))));
+    let sample =
+        || of_all(groups, |chat| Ok(ProcessUsage { wake_ups: WakeUps::of(chat.pid())?, cpu: gauge::cpu(chat.pid()) }));
     sleep(SETTLE.saturating_sub(formed.elapsed()));
     let before = sample()?;
     sleep(IDLE);
@@ -36,8 +43,8 @@ pub(super) fn idle(groups: &[(&str, Group)], formed: Instant) -> Result<()> {
         println!(
             "    {kind}, {} hosts: {:.1} wake-ups a second; {} ms of CPU in all",
             after.len(),
-            median(hosts().map(|(before, after)| after.0.since(&before.0))) as f64 / IDLE.as_secs_f64(),
-            median(hosts().map(|(before, after)| after.1.saturating_sub(before.1))).as_millis(),
+            median(hosts().map(|(before, after)| after.wake_ups.since(&before.wake_ups))) as f64 / IDLE.as_secs_f64(),
+            median(hosts().map(|(before, after)| after.cpu.saturating_sub(before.cpu))).as_millis(),
         );
     }
     Ok(())
@@ -52,7 +59,9 @@ pub(super) fn disk(groups: &[(&str, Group)]) -> Result<()> {
             let text = format!("short line {line} of round {round}");
             for (_, group) in groups {
                 group.chats[0].say(&text);
-                group.chats.iter().for_each(|chat| drop(chat.wait_text(&text)));
+                for chat in &group.chats {
+                    chat.wait_text(&text);
+                }
             }
             sleep(PAUSE);
         }
@@ -60,8 +69,9 @@ pub(super) fn disk(groups: &[(&str, Group)]) -> Result<()> {
     }
     for (at, (kind, group)) in groups.iter().enumerate() {
         for (role, hosts) in [("sender", 0..1), ("receiver", 1..group.chats.len())] {
-            let rounds = |host: usize| samples.windows(2).map(move |it| (it[1][at][host] - it[0][at][host]) / LINES);
-            let bytes = Vec::from_iter(hosts.flat_map(rounds));
+            let rounds =
+                |host: usize| samples.windows(2).map(move |pair| (pair[1][at][host] - pair[0][at][host]) / LINES);
+            let bytes: Vec<_> = hosts.flat_map(rounds).collect();
             let mean = bytes.iter().sum::<u64>() as f64 / bytes.len() as f64;
             println!("    {kind}, {role}: {:.1} KB (mean {:.1} KB)", median(bytes) as f64 / 1e3, mean / 1e3);
         }

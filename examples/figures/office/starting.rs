@@ -28,8 +28,9 @@ impl Profile {
     fn new(is_team: bool, rooms: usize, options: &str) -> Self {
         let launch = Machine::loopback().chat("user");
         let mut chat = launch.clone().start();
-        let (kind, create, prefix) =
-            if is_team { ("team", "/team room acme/", "acme") } else { ("private", "/private ", "p") };
+        let kind = if is_team { "team" } else { "private" };
+        let create = if is_team { "/team room acme/" } else { "/private " };
+        let prefix = if is_team { "acme" } else { "p" };
         if is_team {
             chat.ask("/team create acme", "joined");
         }
@@ -43,6 +44,13 @@ impl Profile {
     }
 }
 
+/// What one start of a daemon has cost when the daemon is ready.
+struct StartCost {
+    time: Duration,
+    threads: usize,
+    descriptors: usize,
+}
+
 pub(super) fn start() -> Result<()> {
     println!(
         "  a daemon's start, median of {TIMES}; threads and descriptors when ready, and {SETTLE:?} after the last"
@@ -50,24 +58,33 @@ pub(super) fn start() -> Result<()> {
     let mut resting = Vec::new();
     for (is_team, options) in [(false, ""), (false, " --keep 30d"), (true, ""), (true, " --keep 30d")] {
         let profile = Profile::new(is_team, ROOMS, options);
-        let (mut runs, mut last) = (Vec::new(), None::<Chat>);
+        let mut runs = Vec::new();
+        let mut last = None::<Chat>;
         for _ in 0..TIMES {
-            last.iter_mut().for_each(Chat::stop);
+            if let Some(previous) = &mut last {
+                previous.stop();
+            }
             let begun = Instant::now();
             let daemon = profile.launch.clone().options(["daemon"]).start();
-            runs.push((begun.elapsed(), threads(&daemon)?, gauge::fds(daemon.pid())));
+            runs.push(StartCost {
+                time: begun.elapsed(),
+                threads: threads(&daemon)?,
+                descriptors: gauge::fds(daemon.pid()),
+            });
             last = Some(daemon);
         }
-        resting.extend(last.map(|daemon| (profile.title, runs, daemon)));
+        if let Some(daemon) = last {
+            resting.push((profile.title, runs, daemon));
+        }
     }
     sleep(SETTLE);
     for (title, runs, daemon) in resting {
         println!(
             "    {title}: ready in {} ms; {} and {} threads; {} and {} descriptors; {} ms of CPU in all",
-            median(runs.iter().map(|run| run.0)).as_millis(),
-            median(runs.iter().map(|run| run.1)),
+            median(runs.iter().map(|run| run.time)).as_millis(),
+            median(runs.iter().map(|run| run.threads)),
             threads(&daemon)?,
-            median(runs.iter().map(|run| run.2)),
+            median(runs.iter().map(|run| run.descriptors)),
             gauge::fds(daemon.pid()),
             gauge::cpu(daemon.pid()).as_millis(),
         );

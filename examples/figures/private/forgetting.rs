@@ -16,8 +16,9 @@ use crate::{machine::percentile, talk::arrival};
 
 /// The rooms take turns this often, so that both meet the same noise.
 const PINGS: usize = 2000;
-/// A quarter of 7 days, and how many of these two years have. The first one fills the two minutes' cache of gossip ids.
+/// A quarter of the room's lifetime of 7 days.
 const PERIOD_SECONDS: u64 = 42 * 60 * 60;
+/// The periods of two years. During the first year, the cache of gossip ids, which holds two minutes, is still filling.
 const PERIODS: u64 = 418;
 /// How many lines each of two members posts in a period.
 const LINES: usize = 100;
@@ -27,21 +28,28 @@ const LARGE_FILE: usize = 200_000_000;
 
 pub(crate) async fn run(disk: &Path) -> Result<()> {
     latency(disk).await?;
-    block_in_place(|| year(disk).and_then(|()| erasing(disk)))
+    block_in_place(|| {
+        year(disk)?;
+        erasing(disk)
+    })
 }
 
 async fn latency(disk: &Path) -> Result<()> {
     let start = async |name| anyhow::Ok(Builder::from(local(name)?).data_dir(disk).start().await?);
-    let (ann, bob, label) = (start("ann").await?, start("bob").await?, "team".parse()?);
+    let ann = start("ann").await?;
+    let bob = start("bob").await?;
+    let label = "team".parse()?;
     connect(&ann, &bob).await?;
     let rooms = [ann.create_private(&label).await?, ann.create_forgetting(&label, "7d".parse()?).await?];
     for room in &rooms {
         bob.accept(room.full_name().as_str()).await?;
         room.on_disks(room.broadcast("hello").await?.key, 1).await?;
     }
-    let (mut events, mut times) = (bob.events(), [const { Vec::new() }; 2]);
+    let mut events = bob.events();
+    let mut times = [const { Vec::new() }; 2];
     for ping in 0..2 * PINGS {
-        let (text, begun) = (format!("ping {ping}"), Instant::now());
+        let text = format!("ping {ping}");
+        let begun = Instant::now();
         rooms[ping % 2].broadcast(&text).await?;
         times[ping % 2].push(arrival(&mut events, &text).await.context("bob has shut down")? - begun);
     }
@@ -71,29 +79,35 @@ fn year(disk: &Path) -> Result<()> {
     for period in 1..=PERIODS {
         clock.set(&format!("+{}", period * PERIOD_SECONDS));
         // This makes both nodes look at their clocks now.
-        chats.iter().for_each(|chat| chat.say("a new period"));
+        for chat in &chats {
+            chat.say("a new period");
+        }
         for (from, to) in [(&chats[0], &chats[1]), (&chats[1], &chats[0])] {
-            let (mark, name) = (to.mark(), from.pid());
+            let mark = to.mark();
+            let name = from.pid();
             let text = |line| format!("line {line} of {period} by {name}, about as long as what people write");
-            (0..LINES).try_for_each(|line| post(from, &text(line)))?;
-            to.wait_from(mark, "the last line", PATIENCE, |it| is_message(it, &text(LINES - 1)));
+            for line in 0..LINES {
+                post(from, &text(line))?;
+            }
+            to.wait_from(mark, "the last line", PATIENCE, |event| is_message(event, &text(LINES - 1)));
         }
         if [17, 104, 209, 313, PERIODS].contains(&period) {
-            let (disk, memory) =
-                (size(&chats[0].launch().profile_dir()) as f64 / 1e6, gauge::rss(chats[0].pid()) as f64 / 1e6);
+            let disk = size(&chats[0].launch().profile_dir()) as f64 / 1e6;
+            let memory = gauge::rss(chats[0].pid()) as f64 / 1e6;
             println!("  day {}: {disk:.1} MB on disk, {memory:.1} MB in memory", period * 7 / 4);
         }
     }
     Ok(())
 }
 
-/// After a jump of the clock, posts are refused until the peer's is heard.
+/// Posts a line, and tries again while that is refused. After a jump of its clock, a node first has to hear its peer's clock.
 fn post(chat: &Chat, text: &str) -> Result<()> {
     let until = Instant::now() + PATIENCE;
     loop {
         let mark = chat.mark();
         chat.say(text);
-        let answer = chat.wait_from(mark, text, PATIENCE, |it| is_message(it, text) || it["code"] == "room-paused");
+        let answer =
+            chat.wait_from(mark, text, PATIENCE, |event| is_message(event, text) || event["code"] == "room-paused");
         if is(&answer, "message") {
             return Ok(());
         }
@@ -113,9 +127,12 @@ fn erasing(disk: &Path) -> Result<()> {
     ensure!(command(&["share", "p/team", "--as", "large"], &vec![7; LARGE_FILE]) == Some(0));
     ann.send("/join general");
     let longest = |phase: &str| {
-        let (begun, mut longest) = (Instant::now(), Duration::ZERO);
+        let begun = Instant::now();
+        let mut longest = Duration::ZERO;
         for ping in (0..).take_while(|_| begun.elapsed() < Duration::from_secs(6)) {
-            let (text, mark, posted) = (format!("{phase} {ping}"), ann.mark(), Instant::now());
+            let text = format!("{phase} {ping}");
+            let mark = ann.mark();
+            let posted = Instant::now();
             ann.say(&text);
             ann.wait_from(mark, &text, PATIENCE, |event| is_message(event, &text));
             longest = longest.max(posted.elapsed());
@@ -125,7 +142,8 @@ fn erasing(disk: &Path) -> Result<()> {
     // The disk must have taken all that first.
     ensure!(std::process::Command::new("sync").status()?.success());
     longest("settling");
-    let (before, profile) = (longest("before"), ann.launch().profile_dir());
+    let before = longest("before");
+    let profile = ann.launch().profile_dir();
     let full = size(&profile);
     clock.set(&format!("+{}", 5 * PERIOD_SECONDS));
     let meanwhile = longest("meanwhile");

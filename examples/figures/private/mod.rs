@@ -43,25 +43,26 @@ pub(crate) async fn run(disk: &Path, envelopes: usize) -> Result<()> {
 }
 
 async fn rooms(disk: &Path) -> Result<()> {
-    let (ann, bob) = (start(disk, "ann", true).await?, start(disk, "bob", true).await?);
+    let ann = start(disk, "ann", true).await?;
+    let bob = start(disk, "bob", true).await?;
     connect(&ann, &bob).await?;
     let public: RoomName = "team".parse()?;
     let private = ann.create_private(&public).await?;
-    let direct =
-        [(&ann, &bob), (&bob, &ann)].map(async |(own, other)| own.join(&own.allow(other.author()).await?.room).await);
-    let [here, there] = direct;
+    let open_conversation = async |own: &Node, other: &Node| own.join(&own.allow(other.author()).await?.room).await;
     let pairs = [
         (ann.open_room(&public).await?, bob.open_room(&public).await?),
         (private.clone(), bob.accept(private.full_name().as_str()).await?),
-        (here.await?, there.await?),
+        (open_conversation(&ann, &bob).await?, open_conversation(&bob, &ann).await?),
     ];
-    let (mut latencies, mut bursts) = ([const { Vec::new() }; 3], [const { Vec::new() }; 3]);
+    let mut latencies = [const { Vec::new() }; 3];
+    let mut bursts = [const { Vec::new() }; 3];
     for round in 0..ROUNDS {
         for at in (0..3).map(|turn| (round + turn) % 3) {
             let (here, there) = &pairs[at];
             let mut events = bob.events();
             for ping in 0..PINGS {
-                let (text, begun) = (format!("ping {round} {ping}"), Instant::now());
+                let text = format!("ping {round} {ping}");
+                let begun = Instant::now();
                 here.broadcast(&text).await?;
                 latencies[at].push(arrival(&mut events, &text).await.context("bob has shut down")? - begun);
             }
@@ -72,7 +73,8 @@ async fn rooms(disk: &Path) -> Result<()> {
     let bursts = bursts.map(|mut times| percentile(&mut times, 50));
     for (at, what) in ["public room", "private room", "conversation"].into_iter().enumerate() {
         let ratio = |times: [Duration; 3]| times[at].div_duration_f64(times[0]);
-        let (latency, burst) = (latencies[at], bursts[at]);
+        let latency = latencies[at];
+        let burst = bursts[at];
         println!(
             "  {what}: a message {latency:.2?} ({:.2}); {LINES} lines {burst:.0?} ({:.2})",
             ratio(latencies),

@@ -32,15 +32,23 @@ pub(crate) fn run(hosts: usize, lines: usize) -> Result<()> {
     // This may build the program.
     distchat_tests::binary::distchat();
     let start = Instant::now();
-    let (private, mut team) = (Group::private(hosts)?, Group::team(hosts)?);
+    let private = Group::private(hosts)?;
+    let mut team = Group::team(hosts)?;
     println!("  {hosts} hosts, {ROOMS} rooms (set up in {:.0?})", start.elapsed());
     compare([&private, &team]);
     drop(private);
 
-    let times = (0..CHANGES).map(|_| team.remove_last()).collect::<Result<Vec<_>>>()?;
+    let mut times = Vec::new();
+    for _ in 0..CHANGES {
+        times.push(team.remove_last()?);
+    }
     println!("  a removal, until all report it: {times:.0?}");
+
     team.fill(lines)?;
-    let times = (hosts - CHANGES..hosts).map(|host| team.welcome(host)).collect::<Result<Vec<_>>>()?;
+    let mut times = Vec::new();
+    for host in hosts - CHANGES..hosts {
+        times.push(team.welcome(host)?);
+    }
     println!("  from /accept to the first screen, with {lines} lines on {} hosts: {times:.2?}", team.chats.len());
     Ok(())
 }
@@ -66,7 +74,7 @@ fn compare(groups: [&Group; 2]) {
             times.push(group.time(number % group.chats.len(), &text, |event| is_message(event, &text)));
         }
     }
-    print("a message, until all show it", "ms", times.map(|mut it| percentile(&mut it, 50).as_secs_f64() * 1e3));
+    print("a message, until all show it", "ms", times.map(|mut times| percentile(&mut times, 50).as_secs_f64() * 1e3));
 }
 
 fn labels() -> impl Iterator<Item = String> {
@@ -88,7 +96,9 @@ impl Group {
         for label in labels() {
             group.chats[0].ask(&format!("/private {label}"), "joined");
             let accept = group.invite(&["invite", &format!("p/{label}")])?;
-            group.chats[1..].iter().for_each(|chat| chat.send(&accept));
+            for chat in &group.chats[1..] {
+                chat.send(&accept);
+            }
         }
         Ok(group.greeted("p"))
     }
@@ -111,7 +121,9 @@ impl Group {
             author.send(&format!("/join {prefix}/{label}\nhello {label}"));
         }
         for chat in &self.chats {
-            labels().for_each(|label| drop(chat.wait_text(&format!("hello {label}"))));
+            for label in labels() {
+                chat.wait_text(&format!("hello {label}"));
+            }
             chat.ask(&format!("/join {prefix}/general\n/fingerprint"), "fingerprint");
         }
         self
@@ -134,10 +146,13 @@ impl Group {
 
     /// Measures the time from a line on one host until all others have reported an event.
     fn time(&self, host: usize, line: &str, wanted: impl Fn(&Value) -> bool) -> Duration {
-        let mut others = Vec::from_iter(self.chats.iter().map(|chat| (chat, chat.mark())));
+        let mut others: Vec<_> = self.chats.iter().map(|chat| (chat, chat.mark())).collect();
         let start = Instant::now();
-        others.remove(host).0.send(line);
-        others.into_iter().for_each(|(chat, mark)| drop(chat.wait_from(mark, line, PATIENCE, &wanted)));
+        let (sender, _) = others.remove(host);
+        sender.send(line);
+        for (chat, mark) in others {
+            chat.wait_from(mark, line, PATIENCE, &wanted);
+        }
         start.elapsed()
     }
 
@@ -152,15 +167,18 @@ impl Group {
 
     /// Gives all hosts a long history. They become daemons, which do not print it.
     fn fill(&mut self, lines: usize) -> Result<()> {
-        self.chats.iter_mut().for_each(Chat::kill9);
+        for chat in &mut self.chats {
+            chat.kill9();
+        }
         let texts = transcript::texts();
-        let input = String::from_iter(texts.iter().cycle().take(lines).map(|text| format!("{text}\n"))) + NEWEST + "\n";
+        let history: String = texts.iter().cycle().take(lines).map(|text| format!("{text}\n")).collect();
+        let input = history + NEWEST + "\n";
         let send = ["send", "acme/general", "--lines", "--linger", "0"];
         let sent = launch(&self.lan, 0).plain().options(send).run(input.as_bytes());
         ensure!(sent.code == Some(0), "{:?}", sent.stderr);
 
         for host in 0..self.chats.len() {
-            self.chats[host].restart_as(|it| it.options(["daemon"]));
+            self.chats[host].restart_as(|launch| launch.options(["daemon"]));
             let is_full = |room: &Value| room["messages"].as_u64() > Some(lines as u64);
             let start = Instant::now();
             while !self.command(host, &["rooms"])?["rooms"].as_array().context("no rooms")?.iter().any(is_full) {

@@ -32,9 +32,12 @@ fn internet(sites: &[(Nat, usize)]) -> Internet {
 /// Measures the time from `/accept` until the newest lines are shown. No punch can shorten the path.
 pub(super) fn accept() -> Result<()> {
     let net = internet(&[(Symmetric, 1), (Symmetric, 1)]);
-    let (relay, mut ann) = (net.relay(&[]), net.host(0).chat("ann").start());
+    let relay = net.relay(&[]);
+    let mut ann = net.host(0).chat("ann").start();
     let invitation = relay.team(&[&ann]);
-    (0..LINES).for_each(|number| ann.say(&format!("line {number}")));
+    for number in 0..LINES {
+        ann.say(&format!("line {number}"));
+    }
     ann.wait_text(&format!("line {}", LINES - 1));
     for (name, source) in [("bob", "a member is online"), ("cem", "from the mailbox alone")] {
         let start = Instant::now();
@@ -42,12 +45,15 @@ pub(super) fn accept() -> Result<()> {
         raw::copy(&far, &near, LINES * MESSAGE)?;
         let raw = start.elapsed();
 
-        let (newcomer, start) = (net.host(1).chat(name).start(), Instant::now());
+        let newcomer = net.host(1).chat(name).start();
+        let start = Instant::now();
         newcomer.send(&format!("/accept {invitation}"));
-        (LINES - SCREEN..LINES).for_each(|number| drop(newcomer.wait_text(&format!("line {number}"))));
+        for number in LINES - SCREEN..LINES {
+            newcomer.wait_text(&format!("line {number}"));
+        }
         let took = start.elapsed();
         println!("  {source}: the newest {SCREEN} of {LINES} lines after {took:.0?}; raw TCP fetches all in {raw:.0?}");
-        // It ends when the mailbox has everything.
+        // `send` ends only when the mailbox has everything.
         ann.kill9();
         ann.launch().clone().options(["send", "p/team", "bye"]).run(b"");
     }
@@ -58,16 +64,19 @@ pub(super) fn accept() -> Result<()> {
 pub(super) fn message() -> Result<()> {
     let net = internet(&[(Symmetric, 1), (Symmetric, 1)]);
     let relay = net.relay(&[]);
-    let ([ann, bob], (from, to)) = (pair(&net, &relay, "relayed"), raw::circuit(&net)?);
+    let [ann, bob] = pair(&net, &relay, "relayed");
+    let (from, to) = raw::circuit(&net)?;
     latency(&ann, &bob, "hello");
-    let (mut ours, mut plain) = (Vec::new(), Vec::new());
+    let mut ours = Vec::new();
+    let mut plain = Vec::new();
     for number in 0..200 {
         ours.push(latency(&ann, &bob, &format!("message number {number}")));
         sleep(PAUSE);
         plain.push(raw::copy(&from, &to, MESSAGE)?);
     }
     for percent in [50, 99] {
-        let (ours, plain) = (percentile(&mut ours, percent), percentile(&mut plain, percent));
+        let ours = percentile(&mut ours, percent);
+        let plain = percentile(&mut plain, percent);
         println!("  p{percent} {ours:.1?}; raw TCP {plain:.1?}: {:.1?} more", ours.saturating_sub(plain));
     }
     Ok(())

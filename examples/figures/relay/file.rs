@@ -20,7 +20,8 @@ pub(super) fn run(empty: &Path) -> Result<()> {
         let raw = raw::copy(&from, &to, BYTES)?;
 
         share(&chats, &empty.join(route), BYTES)?;
-        let ([_, fetcher], start) = (&chats, Instant::now());
+        let [_, fetcher] = &chats;
+        let start = Instant::now();
         fetcher.send("/get");
         let held = wait(fetcher, "held", route, start);
         let is_quic = fetcher.ask("/peers", "peers").to_string().contains("/quic");

@@ -67,7 +67,9 @@ pub(super) fn team() -> Result<()> {
 
 /// Starts a member of each of these teams at every site.
 fn start(net: &Internet, relay: &Relay, teams: &[usize]) -> Result<(Vec<Runtime>, Vec<Node>)> {
-    let (mut runtimes, mut nodes, mut invitations) = (Vec::new(), Vec::new(), Vec::new());
+    let mut runtimes = Vec::new();
+    let mut nodes = Vec::new();
+    let mut invitations = Vec::new();
     for host in 0..SITES {
         // A runtime's threads stay in the namespace in which it was made.
         net.lan().on(host, || {
@@ -101,8 +103,11 @@ async fn member(relay: &str, nth: usize, team: usize, invitations: &mut Vec<Stri
 
 /// Watches the relay for a while, and describes what it has used.
 fn cost(net: &Internet, relay: &Relay, time: Duration) -> String {
-    let (pid, received) = (relay.process.pid(), || net.lan().received(net.server()));
-    let (cpu, bytes, start) = (gauge::cpu(pid), received(), Instant::now());
+    let pid = relay.process.pid();
+    let received = || net.lan().received(net.server());
+    let cpu = gauge::cpu(pid);
+    let bytes = received();
+    let start = Instant::now();
     sleep(time);
     format!(
         "{:.0} MB (at most {:.0} MB), {:.3} of a core, {:.1} kB/s received",

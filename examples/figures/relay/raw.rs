@@ -14,7 +14,8 @@ use distchat_tests::Internet;
 pub(super) fn connect(net: &Internet, host: usize) -> Result<(TcpStream, TcpStream)> {
     let listener = net.lan().on(net.server(), || TcpListener::bind((net.server_address(), 0)))?;
     let address = listener.local_addr()?;
-    let (near, far) = (net.lan().on(host, || TcpStream::connect(address))?, listener.accept()?.0);
+    let near = net.lan().on(host, || TcpStream::connect(address))?;
+    let far = listener.accept()?.0;
     near.set_nodelay(true)?;
     far.set_nodelay(true)?;
     Ok((near, far))
@@ -22,7 +23,8 @@ pub(super) fn connect(net: &Internet, host: usize) -> Result<(TcpStream, TcpStre
 
 /// Returns the ends of a stream from the first host to the second, which the server passes on until it is closed.
 pub(super) fn circuit(net: &Internet) -> Result<(TcpStream, TcpStream)> {
-    let ((from, mut inward), (to, mut outward)) = (connect(net, 0)?, connect(net, 1)?);
+    let (from, mut inward) = connect(net, 0)?;
+    let (to, mut outward) = connect(net, 1)?;
     thread::spawn(move || io::copy(&mut inward, &mut outward));
     Ok((from, to))
 }

@@ -8,7 +8,7 @@ use std::{
 use anyhow::{Result, ensure};
 use distchat_node::{Cursor, Node, Room};
 
-use crate::talk::say;
+use crate::{machine::percentile, talk::say};
 
 /// How many lines have arrived since the cursor.
 const MISSED: usize = 100;
@@ -44,8 +44,10 @@ pub(crate) async fn run(scratch: &Path, count: usize) -> Result<()> {
     let mut readers = Vec::new();
     for count in [count, 10 * count] {
         let dir = scratch.join(count.to_string());
-        let (cursor, start) = (fill(&dir, count).await?, Instant::now());
-        let ((node, room), opening) = (open(&dir).await?, start.elapsed());
+        let cursor = fill(&dir, count).await?;
+        let start = Instant::now();
+        let (node, room) = open(&dir).await?;
+        let opening = start.elapsed();
         let first = resume(&node, &room, &cursor).await?;
         println!("  {count} lines: the node and its room open in {opening:.1?}, and the first read takes {first:.2?}");
         readers.push((node, room, cursor));
@@ -57,7 +59,7 @@ pub(crate) async fn run(scratch: &Path, count: usize) -> Result<()> {
             times.push(resume(node, room, cursor).await?);
         }
     }
-    let [short, long] = times.map(|mut times| *times.select_nth_unstable(ROUNDS / 2).1);
+    let [short, long] = times.map(|mut times| percentile(&mut times, 50));
     let ratio = long.div_duration_f64(short);
     println!("  reading {MISSED} missed lines: medians of {short:.2?} and {long:.2?}, a ratio of {ratio:.2}");
     for (node, ..) in readers {

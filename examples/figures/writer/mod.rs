@@ -40,29 +40,34 @@ pub(crate) fn run(scratch: &Path, lines: usize) -> Result<()> {
         let launch = |host| lan.host(host).chat("user").room("general");
         let (done, finished) = mpsc::sync_channel(HOSTS);
         let mut programs = Vec::new();
-        for host in usize::from(through_daemon)..HOSTS {
+        let first_in_line_mode = if through_daemon { 1 } else { 0 };
+        for host in first_in_line_mode..HOSTS {
             programs.push(Program::start(&launch(host), lines, done.clone())?);
         }
-        let daemon = through_daemon.then(|| launch(0).options(["daemon"]).start());
+        let daemon = if through_daemon { Some(launch(0).options(["daemon"]).start()) } else { None };
         let pids: Vec<u32> =
-            programs.iter().map(|program| program.0.id()).chain(daemon.iter().map(|daemon| daemon.pid())).collect();
+            programs.iter().map(|program| program.child.id()).chain(daemon.iter().map(|daemon| daemon.pid())).collect();
         wait_for_peers(launch(0))?;
 
         let cpu = || pids.iter().map(|pid| gauge::cpu(*pid)).sum::<Duration>();
-        let (before, start) = (cpu(), Instant::now());
+        let before = cpu();
+        let start = Instant::now();
         if through_daemon {
             let mut send = lan.host(0).chat("user").plain().options(["send", "general", "--lines"]).command();
             let status = send.stdin(File::open(&file)?).stdout(Stdio::null()).stderr(Stdio::inherit()).status()?;
             ensure!(status.success(), "send: {status}");
         } else {
-            let writer = programs.first_mut().and_then(|writer| writer.0.stdin.as_mut());
+            let writer = programs.first_mut().and_then(|writer| writer.child.stdin.as_mut());
             writer.context("no writer")?.write_all(text.as_bytes())?;
         }
         for _ in &programs {
             finished.recv_timeout(PATIENCE).context("a host has not shown all lines")?;
         }
-        let (took, cpu) = (start.elapsed(), cpu() - before);
-        let ratio = baseline.replace(took).map(|above| format!(", {:.2} of the above", above.div_duration_f64(took)));
+        let took = start.elapsed();
+        let cpu = cpu() - before;
+
+        let ratio = baseline.map(|above| format!(", {:.2} of the above", above.div_duration_f64(took)));
+        baseline = Some(took);
         println!(
             "  {}: {:.0} lines/s on all disks{}; {:.1} us of the nodes' CPU for each; at most {} MB in a node",
             if through_daemon { "send --lines" } else { "line mode" },
@@ -94,30 +99,36 @@ fn wait_for_peers(launch: Launch) -> Result<()> {
 }
 
 /// A chat in line mode. It shows a message only once that is on its disk.
-struct Program(Child);
+struct Program {
+    child: Child,
+}
 
 impl Program {
     fn start(launch: &Launch, lines: usize, done: mpsc::SyncSender<()>) -> Result<Self> {
         let mut child = launch.clone().plain().command().stderr(Stdio::null()).spawn()?;
         let mut output = BufReader::with_capacity(1 << 16, child.stdout.take().context("no output")?);
         thread::spawn(move || {
-            let (mut line, mut left) = (String::new(), lines);
-            while left > 0 && output.read_line(&mut line).is_ok_and(|read| read > 0) {
-                left -= usize::from(line.trim_end().ends_with(WORDS));
+            let mut line = String::new();
+            let mut left = lines;
+            while left > 0 {
+                let Ok(1..) = output.read_line(&mut line) else { return };
+                if line.trim_end().ends_with(WORDS) {
+                    left -= 1;
+                }
                 line.clear();
             }
-            if left == 0 && done.send(()).is_ok() {
-                // The program ends if its output is closed.
-                output.lines().map_while(Result::ok).for_each(drop);
+            if done.send(()).is_ok() {
+                // Keep reading, because the program ends if its output is closed.
+                for _line in output.lines().map_while(Result::ok) {}
             }
         });
-        Ok(Self(child))
+        Ok(Self { child })
     }
 }
 
 impl Drop for Program {
     fn drop(&mut self) {
         // It may have ended by itself.
-        let _ = self.0.kill().and_then(|()| self.0.wait());
+        let _ = self.child.kill().and_then(|()| self.child.wait());
     }
 }
