@@ -8,9 +8,10 @@ use std::time::Duration;
 use distchat_tests::PATIENCE;
 
 const IS_EXACT: bool = cfg!(feature = "full");
+const MEMORY_MARGIN: u64 = 30 << 20;
 
 pub(crate) const fn memory(bytes: u64) -> u64 {
-    if IS_EXACT { bytes } else { 2 * bytes + (30 << 20) }
+    if IS_EXACT { bytes } else { 2 * bytes + MEMORY_MARGIN }
 }
 
 pub(crate) const fn time(time: Duration) -> Duration {

@@ -20,10 +20,11 @@ pub(crate) fn heavy() -> MutexGuard<'static, ()> {
 /// Starts two chats on one machine, in these rooms, and waits until they are connected.
 pub(crate) fn pair(machine: &Machine, rooms: &[&str]) -> (Chat, Chat) {
     let start = |name| rooms.iter().fold(machine.chat(name), |launch, room| launch.room(room)).start();
-    let pair = (start("ann"), start("bob"));
-    pair.0.wait_peers(1);
-    pair.1.wait_peers(1);
-    pair
+    let ann = start("ann");
+    let bob = start("bob");
+    ann.wait_peers(1);
+    bob.wait_peers(1);
+    (ann, bob)
 }
 
 /// Types the lines one by one, spread evenly over the time `over`. How fast people type is part of what is tested.
@@ -69,7 +70,9 @@ pub(crate) fn ask_until(chat: &Chat, command: &str, kind: &str, wanted: impl Fn(
 /// Checks that what each of two chats says reaches the other.
 pub(crate) fn talk(one: &Chat, other: &Chat, about: &str) {
     for (from, to, text) in [(one, other, format!("{about}?")), (other, one, format!("{about}!"))] {
-        // The author's nick may arrive after the message.
-        assert_eq!(from.say_and_wait(&text).id, to.wait_text(&text).id);
+        let sent = from.say_and_wait(&text);
+        let received = to.wait_text(&text);
+        // Only the ids are compared, because the author's nick may arrive after the message.
+        assert_eq!(sent.id, received.id);
     }
 }

@@ -8,9 +8,13 @@ pub(crate) struct Random(u64);
 impl Random {
     /// Takes the seed from `DISTCHAT_SEED`, or else from the clock. The output of a failed test contains the seed.
     pub(crate) fn new() -> Self {
-        let given = std::env::var("DISTCHAT_SEED").ok().map(|seed| seed.parse().expect("DISTCHAT_SEED is a number"));
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_nanos() as u64;
-        let seed = given.unwrap_or_else(|| now ^ u64::from(std::process::id()) << 32);
+        let seed = match std::env::var("DISTCHAT_SEED") {
+            Ok(seed) => seed.parse().expect("DISTCHAT_SEED is a number"),
+            Err(_) => {
+                let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_nanos() as u64;
+                now ^ (u64::from(std::process::id()) << 32)
+            }
+        };
         eprintln!("DISTCHAT_SEED={seed}");
         Self(seed)
     }

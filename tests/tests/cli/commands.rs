@@ -17,7 +17,10 @@ use distchat_tests::{
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Value, json};
 
-use crate::tui::{SIZE, enter, sit, stop};
+use crate::{
+    common::ask_until,
+    tui::{SIZE, enter, sit, stop},
+};
 
 /// Exit codes; see `distchat --help`.
 const USAGE: i32 = 2;
@@ -25,14 +28,14 @@ const UNCONFIRMED: i32 = 7;
 const NOTHING: i32 = 8;
 const DAMAGED: i32 = 9;
 
-fn ran(launch: Launch, command: &[&str]) -> Finished {
+fn run(launch: Launch, command: &[&str]) -> Finished {
     launch.options(command).run(b"")
 }
 
 /// Returns what a successful command prints for people, without colours.
 #[track_caller]
 fn lines(launch: Launch, command: &[&str]) -> Vec<String> {
-    let finished = ran(launch.plain(), command);
+    let finished = run(launch.plain(), command);
     assert_eq!(finished.code, Some(0), "{command:?}: {finished:?}");
     finished.stdout
 }
@@ -40,7 +43,7 @@ fn lines(launch: Launch, command: &[&str]) -> Vec<String> {
 /// Returns what a successful command prints for programs.
 #[track_caller]
 fn events(launch: Launch, command: &[&str]) -> Vec<Value> {
-    let finished = ran(launch, command);
+    let finished = run(launch, command);
     assert_eq!(finished.code, Some(0), "{command:?}: {finished:?}");
     finished.stdout.iter().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
@@ -90,7 +93,7 @@ fn search_prints_hits_and_exits_nonzero_without_any() {
     assert!(found.len() == 1 && found[0].starts_with("general [") && found[0].ends_with("a whale in the kitchen"));
     let found = events(alone(&machine), &["search", "animal"]);
     assert_eq!(found[0]["messages"][0]["room"], "rust");
-    let nothing = ran(alone(&machine), &["search", "elephant"]);
+    let nothing = run(alone(&machine), &["search", "elephant"]);
     assert_eq!(nothing.code, Some(NOTHING), "{nothing:?}");
 }
 
@@ -162,7 +165,7 @@ fn peers_are_listed_with_name_and_rooms_without_a_running_node() {
     let mut ann = machine.chat("ann").room("general").start();
     ann.wait_text("hello");
     ann.stop();
-    let meets = |launch: &dyn Fn() -> Launch| {
+    let wait_for_bob = |launch: &dyn Fn() -> Launch| {
         let until = Instant::now() + PATIENCE;
         loop {
             let peers = lines(launch(), &["peers"]).join("\n");
@@ -173,21 +176,21 @@ fn peers_are_listed_with_name_and_rooms_without_a_running_node() {
             assert!(Instant::now() < until, "{peers}");
         }
     };
-    meets(&|| machine.chat("ann").room("general"));
+    wait_for_bob(&|| machine.chat("ann").room("general"));
     // The command enters no room that the user is not in.
-    let strangers = || {
+    let assert_peers_are_anonymous = || {
         let peers = events(machine.chat("ann"), &["peers"]);
         assert!(peers[0]["peers"].as_array().unwrap().iter().all(|peer| peer["author"].is_null()), "{peers:?}");
     };
-    strangers();
+    assert_peers_are_anonymous();
     let mut chat = sit(machine.chat("ann").room("general"), SIZE);
     stop(&mut chat);
-    meets(&|| machine.chat("ann"));
+    wait_for_bob(&|| machine.chat("ann"));
     let mut chat = sit(machine.chat("ann"), SIZE);
     enter(&chat, "/leave");
     chat.wait_text("no room is open");
     stop(&mut chat);
-    strangers();
+    assert_peers_are_anonymous();
     let rooms = lines(alone(&machine), &["rooms"]);
     assert!(rooms.len() == 1 && rooms[0].starts_with("general: "), "it has opened others for good: {rooms:?}");
 }
@@ -204,17 +207,16 @@ fn a_room_is_left_when_nobody_follows_it_any_more() {
 }
 
 /// Writes a room with messages of two authors to a file, and returns the file's path.
-fn stick(machine: &Machine, name: &str) -> PathBuf {
+fn export_room(machine: &Machine, name: &str) -> PathBuf {
     for nick in ["ann", "bob"] {
         let input: String = (0..200).map(|number| format!("{nick} {number}\n")).collect();
         let options = ["--linger", "0", "send", "general", "--lines"];
         let finished = machine.chat(nick).plain().options(options).run(input.as_bytes());
         assert_eq!(finished.code, Some(0), "{finished:?}");
     }
-    let stick = machine.directory().join(name);
-    let path = stick.to_str().unwrap();
-    lines(alone(machine), &["export", "general", "-o", path]);
-    stick
+    let file = machine.directory().join(name);
+    lines(alone(machine), &["export", "general", "-o", file.to_str().unwrap()]);
+    file
 }
 
 #[track_caller]
@@ -226,8 +228,8 @@ fn imported(launch: Launch, files: &[&Path]) -> (Option<i32>, Vec<Value>) {
 #[test]
 fn export_and_import_carry_a_room() {
     let machine = Machine::loopback();
-    let file = stick(&machine, "general.room");
-    let mark = |launch: Launch| {
+    let file = export_room(&machine, "general.room");
+    let fingerprint = |launch: Launch| {
         let judged = events(launch, &["verify"]);
         judged.iter().find(|event| event["room"] == "general").unwrap()["fingerprint"].clone()
     };
@@ -238,23 +240,23 @@ fn export_and_import_carry_a_room() {
     assert_eq!((code, &told[0]["rooms"][0]["new"]), (Some(0), &json!(200 + 1)), "{told:?}");
     let (code, told) = imported(machine.chat("carol"), &[&file, &file]);
     assert_eq!((code, &told[1]["rooms"][0]["known"]), (Some(0), &json!(200 + 1)), "{told:?}");
-    assert_eq!(mark(alone(&machine)), mark(machine.chat("carol")));
+    assert_eq!(fingerprint(alone(&machine)), fingerprint(machine.chat("carol")));
     carol.send("/join general");
     carol.wait_for("the room", PATIENCE, |event| is_room(event, "general", "open"));
     let texts: Vec<String> = carol.history().into_iter().map(|message| message.text).collect();
     assert!(texts.contains(&"ann 0".to_owned()) && texts.contains(&"ann 199".to_owned()));
 
     // A room that does not exist, and a file that is not a bundle.
-    let finished = ran(alone(&machine).plain(), &["export", "nowhere", "-o", "/dev/null"]);
+    let finished = run(alone(&machine).plain(), &["export", "nowhere", "-o", "/dev/null"]);
     assert_eq!(finished.code, Some(NOTHING), "{finished:?}");
-    let finished = ran(alone(&machine).plain(), &["import", "Cargo.toml"]);
+    let finished = run(alone(&machine).plain(), &["import", "Cargo.toml"]);
     assert_eq!(finished.code, Some(USAGE), "{finished:?}");
 }
 
 #[test]
 fn imported_messages_are_searchable_at_once() {
     let machine = Machine::loopback();
-    let file = stick(&machine, "general.room");
+    let file = export_room(&machine, "general.room");
     // No node has run for long enough to index it.
     let carol = || machine.chat("carol").options(["--linger", "0"]);
     assert_eq!(imported(carol(), &[&file]).0, Some(0));
@@ -265,7 +267,7 @@ fn imported_messages_are_searchable_at_once() {
 #[test]
 fn tampered_export_imports_only_valid_messages() {
     let machine = Machine::loopback();
-    let file = stick(&machine, "general.room");
+    let file = export_room(&machine, "general.room");
     let whole = fs::read(&file).unwrap();
     // Change the text of a message.
     let at = whole.windows(7).position(|bytes| bytes == b"ann 100").unwrap();
@@ -281,8 +283,8 @@ fn tampered_export_imports_only_valid_messages() {
         let count = |kind: &str| room[kind].as_u64().unwrap();
         let all = ["new", "known", "unvouched", "foreign", "malformed"].map(count).into_iter().sum::<u64>();
         assert_eq!(told[0]["messages"], all, "{name}: {told:?}");
-        let said = texts(&lines(machine.chat(name).options(["--linger", "0"]), &["history", "general", "-n", "500"]))
-            .join(" ");
+        let history = lines(machine.chat(name).options(["--linger", "0"]), &["history", "general", "-n", "500"]);
+        let said = texts(&history).join(" ");
         assert!(said.contains("ann 199") && !said.contains("666"), "{name}: {said}");
         // The whole file adds what was missing.
         let (code, told) = imported(machine.chat(name), &[&file]);
@@ -295,7 +297,7 @@ fn tampered_export_imports_only_valid_messages() {
 #[test]
 fn verify_detects_a_tampered_history() {
     let machine = Machine::loopback();
-    stick(&machine, "general.room");
+    export_room(&machine, "general.room");
     let judged = events(alone(&machine), &["verify"]);
     let room = judged.iter().find(|event| event["room"] == "general").unwrap();
     assert!(room["messages"] == room["fine"] && room["problems"] == json!([]), "{room}");
@@ -305,11 +307,11 @@ fn verify_detects_a_tampered_history() {
     let mut changed = bytes;
     changed[at..at + 7].copy_from_slice(b"ann 666");
     fs::write(&history, changed).unwrap();
-    let finished = ran(alone(&machine), &["verify"]);
+    let finished = run(alone(&machine), &["verify"]);
     assert_eq!(finished.code, Some(DAMAGED), "{finished:?}");
     let told = finished.stdout.join("\n");
     assert!(told.contains("\"changed\""), "{told}");
-    let finished = ran(alone(&machine).plain(), &["verify"]);
+    let finished = run(alone(&machine).plain(), &["verify"]);
     assert!(finished.stderr.iter().any(|line| line.contains("its bytes were changed")), "{finished:?}");
 }
 
@@ -332,7 +334,7 @@ fn exit_code_reflects_the_outcome() {
         (&["man", "woman"], USAGE, "woman"),
         (&["dance"], USAGE, "dance"),
     ] {
-        let finished = ran(alone(&machine).plain(), command);
+        let finished = run(alone(&machine).plain(), command);
         assert_eq!(finished.code, Some(code), "{command:?}: {finished:?}");
         assert!(finished.stderr.iter().any(|line| line.contains(word)), "{command:?}: {finished:?}");
     }
@@ -367,7 +369,9 @@ fn kill_senders(times: usize) {
             wanted.insert(text);
         }
         // A peer that was killed and then started alone has only what is on its own disk.
-        keepers.iter_mut().for_each(Chat::kill9);
+        for keeper in &mut keepers {
+            keeper.kill9();
+        }
         for keeper in &mut keepers {
             keeper.restart();
             let history = keeper.ask(&format!("/history {times}"), "history");
@@ -376,7 +380,9 @@ fn kill_senders(times: usize) {
             assert_eq!(held, wanted);
             keeper.kill9();
         }
-        keepers.iter_mut().for_each(Chat::restart);
+        for keeper in &mut keepers {
+            keeper.restart();
+        }
     }
 }
 
@@ -429,8 +435,9 @@ fn commands_work_between_the_hosts_of_a_lan() {
 /// Returns the code block of `docs/reference/commands.md` that begins with this line.
 fn manual_block(first: &str) -> String {
     let manual = fs::read_to_string(workspace().join("docs/reference/commands.md")).unwrap();
-    let blocks = manual.split("\n```").map(|block| block.split_once('\n').map_or("", |(_, text)| text));
-    blocks.into_iter().find(|block| block.starts_with(first)).unwrap_or_else(|| panic!("no {first:?}")).to_owned()
+    let blocks = manual.split("\n```").filter_map(|block| block.split_once('\n'));
+    let text = blocks.map(|(_language, text)| text).find(|text| text.starts_with(first));
+    text.unwrap_or_else(|| panic!("no {first:?}")).to_owned()
 }
 
 #[test]
@@ -442,33 +449,37 @@ fn the_bot_of_the_manual_answers() {
     let bot = machine.chat("bot");
     let path = machine.directory().join("bot");
     fs::write(&path, &script).unwrap();
-    let mut running = Running(bot.shell("sh").arg(&path).process_group(0).spawn().unwrap());
+    let mut running = ProcessGroup(bot.shell("sh").arg(&path).process_group(0).spawn().unwrap());
     bob.wait_peers(1);
+    let is_answer = |event: &Value| is(event, "message") && event["own"] == false;
     let until = Instant::now() + PATIENCE;
     let answer = loop {
         // The bot does not answer messages that are older than its start, so ask again and again.
         bob.say_and_wait("!date");
-        let mark = bob.mark();
-        let answer = |event: &&std::sync::Arc<Value>| is(event, "message") && event["own"] == false;
-        bob.pause(mark, Duration::from_secs(1));
-        if let Some(answer) = bob.events().iter().find(answer) {
-            break answer.clone();
+        bob.pause(bob.mark(), Duration::from_secs(1));
+        if let Some(answer) = bob.events().into_iter().find(|event| is_answer(event)) {
+            break answer;
         }
         assert!(Instant::now() < until, "no answer");
     };
     assert!(answer["text"].as_str().unwrap().contains("20"), "{answer}");
-    assert_eq!(answer["nick"], "bot");
+    // The bot's name is a message of its own, which may arrive after the answer.
+    ask_until(&bob, "/history 100000", "history", |history| {
+        let messages = history["messages"].as_array().unwrap();
+        messages.iter().any(|message| message["id"] == answer["id"] && message["nick"] == "bot")
+    });
+
     // Now the bot is listening, so it answers a single question.
     let mark = bob.mark();
     bob.say("!date");
-    bob.wait_from(mark, "another answer", PATIENCE, |event| is(event, "message") && event["own"] == false);
+    bob.wait_from(mark, "another answer", PATIENCE, is_answer);
     assert!(running.0.try_wait().unwrap().is_none(), "it goes on");
 }
 
 /// A process and everything that it has started. Dropping it kills them all.
-struct Running(std::process::Child);
+struct ProcessGroup(std::process::Child);
 
-impl Drop for Running {
+impl Drop for ProcessGroup {
     fn drop(&mut self) {
         kill_process_group(Pid::from_child(&self.0), Signal::KILL).unwrap();
         self.0.wait().unwrap();
@@ -490,13 +501,13 @@ fn progress_shows_only_on_a_terminal() {
         let bar = " of ";
         assert!(String::from_utf8_lossy(&terminal.raw()).contains(bar), "{command:?} shows no bar");
         assert!(!terminal.screen().contains(bar), "{command:?} leaves its bar behind: {}", terminal.screen());
-        let piped = ran(alone(&machine), command);
+        let piped = run(alone(&machine), command);
         assert!(!piped.stderr.iter().any(|line| line.contains(bar)), "{piped:?}");
     }
 }
 
 /// Starts an interactive shell with the completions that the program generates for it.
-fn completing(name: &str, prepare: &[&str]) -> Terminal {
+fn shell_with_completions(name: &str, prepare: &[&str]) -> Terminal {
     let machine = Machine::loopback();
     let launch = machine.chat("ann");
     let mut command = launch.shell(name);
@@ -529,7 +540,7 @@ fn completes(shell: &Terminal, begun: &str, whole: &str) {
 
 #[test]
 fn bash_completes_commands_and_options() {
-    let shell = completing("bash", &["source <(distchat completions bash)"]);
+    let shell = shell_with_completions("bash", &["source <(distchat completions bash)"]);
     completes(&shell, "distchat sen", "distchat send");
     completes(&shell, "distchat send general --wa", "distchat send general --wait");
 }
@@ -539,7 +550,8 @@ fn zsh_completes_commands_and_options() {
     if !program_or_skip("zsh", "zsh") {
         return;
     }
-    let shell = completing("zsh", &["autoload -U compinit; compinit -u -D", "source <(distchat completions zsh)"]);
+    let shell =
+        shell_with_completions("zsh", &["autoload -U compinit; compinit -u -D", "source <(distchat completions zsh)"]);
     completes(&shell, "distchat sen", "distchat send");
     completes(&shell, "distchat send --wa", "distchat send --wait=");
 }

@@ -11,7 +11,7 @@ const USAGE: i32 = 2;
 #[test]
 fn stronger_settings_layer_chooses_the_rooms() {
     let machine = Machine::loopback();
-    write_usual(&machine, "room = [\"filed\", \"second\"]\nnick = \"Zoë\"\n");
+    write_config_file(&machine, "room = [\"filed\", \"second\"]\nnick = \"Zoë\"\n");
     let chat = machine.chat("ann").start();
     assert_eq!(rooms(&chat), ["filed", "second"]);
     assert_eq!(chat.say_and_wait("hello").nick, "Zoë");
@@ -26,7 +26,7 @@ fn stronger_settings_layer_chooses_the_rooms() {
 #[test]
 fn config_output_round_trips_as_a_config_file() {
     let machine = Machine::loopback();
-    write_usual(&machine, "# mine\nroom = \"general\"\nlinger = 0.5\nstay = true\nnick = '''\"\\'''\n");
+    write_config_file(&machine, "# mine\nroom = \"general\"\nlinger = 0.5\nstay = true\nnick = '''\"\\'''\n");
     let asked = |launch: Launch| launch.env("DISTCHAT_NAME", "exported").bare();
     let printed = asked(machine.chat("ann").plain()).options(["config", "--memory"]).refused();
     assert_eq!((printed.code, printed.stderr.len()), (Some(0), 0), "{printed:?}");
@@ -38,7 +38,7 @@ fn config_output_round_trips_as_a_config_file() {
         "nick = \"\\\"\\\\\"  # file, line 5",
         "# data-dir is not set",
     ] {
-        assert!(printed.stdout.iter().any(|each| each == line), "{line}: {printed:#?}");
+        assert!(printed.stdout.iter().any(|printed_line| printed_line == line), "{line}: {printed:#?}");
     }
     let path = machine.directory().join("printed.toml");
     fs::write(&path, printed.stdout.join("\n")).unwrap();
@@ -56,7 +56,7 @@ fn config_file_error_is_one_line() {
         ("room = [\"a\"", 1, ["column 12", "unclosed", "`]`"]),
         ("\"\\u001b[31m\" = 1\n", 1, ["there is no option", "␛[31m", "--help"]),
     ] {
-        write_usual(&machine, text);
+        write_config_file(&machine, text);
         for launch in [machine.chat("ann"), machine.chat("ann").options(["config"])] {
             let finished = launch.refused();
             assert_eq!((finished.code, finished.stderr.len()), (Some(USAGE), 1), "{text:?}: {finished:?}");
@@ -79,7 +79,7 @@ fn a_file_that_is_named_has_to_be_there() {
     assert!(finished.stderr[0].contains("/nowhere/at.all"), "{finished:?}");
 }
 
-fn write_usual(machine: &Machine, text: &str) {
+fn write_config_file(machine: &Machine, text: &str) {
     let file = machine.config_file();
     fs::create_dir_all(file.parent().unwrap()).unwrap();
     fs::write(file, text).unwrap();

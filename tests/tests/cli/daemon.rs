@@ -42,6 +42,12 @@ fn send(machine: &Machine, text: &str) {
     assert_eq!(finished.code, Some(0), "{finished:?}");
 }
 
+/// Returns the field `text` of a line of JSON.
+fn text_of(line: &str) -> Value {
+    let event: Value = serde_json::from_str(line).unwrap();
+    event["text"].clone()
+}
+
 /// Returns the process that runs the profile's node, or `None` if it is the asking process itself.
 fn host(machine: &Machine) -> Option<u64> {
     let finished = machine.chat("ann").options(["id"]).run(b"");
@@ -56,7 +62,8 @@ fn several_chats_and_commands_use_one_node() {
     let bob = machine.chat("bob").room("general").start();
     let mut daemon = daemon(machine.chat("ann"));
     assert!(host(&machine).is_some());
-    let (mut left, mut right) = (sit(&machine), sit(&machine));
+    let mut left = sit(&machine);
+    let mut right = sit(&machine);
     enter(&left, "from the left");
     right.wait_text("from the left");
     enter(&right, "from the right");
@@ -81,13 +88,16 @@ fn several_chats_and_commands_use_one_node() {
     left.key(Key::Ctrl('c'));
     assert_eq!(left.wait_exit(), Some(0));
     enter(&right, "still here");
-    bob.wait_text("still here");
+    // An earlier message may arrive by sync, after a later one has come by gossip.
+    let said = ["from the left", "from the right", "from a command", "still here"];
+    for text in said {
+        bob.wait_text(text);
+    }
     right.key(Key::Ctrl('c'));
     assert_eq!(right.wait_exit(), Some(0));
     daemon.stop();
     // Everything that was said is there exactly once.
     let mine = bob.history().into_iter().filter(|message| message.author != bob.author()).map(|message| message.text);
-    let said = ["from the left", "from the right", "from a command", "still here"];
     assert_eq!(mine.collect::<Vec<_>>(), said);
 }
 
@@ -234,8 +244,7 @@ fn a_chat_goes_on_when_the_service_is_killed_and_started_again() {
     ann.wait("the topic", |screen| screen.row(0).contains("the last"));
     drop(ann);
     let history = machine.chat("ann").options(["history", "general"]).run(b"");
-    let texts: Vec<Value> =
-        history.stdout.iter().map(|line| serde_json::from_str::<Value>(line).unwrap()["text"].clone()).collect();
+    let texts: Vec<Value> = history.stdout.iter().map(|line| text_of(line)).collect();
     let expect: Vec<Value> =
         (0..3).flat_map(|round| [json!(format!("before {round}")), json!(format!("between {round}"))]).collect();
     assert_eq!(texts, expect);
@@ -315,12 +324,13 @@ fn tail_prints_once_across_a_late_reconnect() {
         let awake = Chat::start(machine.chat("ann").options(["tail", "general", "-f"]));
         // More messages are arriving when the program wakes up.
         for number in 0..600 {
-            said.push(said.len().to_string());
-            bob.say(&said[said.len() - 1]);
+            let text = said.len().to_string();
+            bob.say(&text);
             if number == 100 {
-                awake.wait_text(&said[said.len() - 1]);
+                awake.wait_text(&text);
                 gauge::resume(tail.pid());
             }
+            said.push(text);
         }
         for text in &said {
             tail.wait_text(text);
@@ -338,7 +348,8 @@ fn a_chat_runs_the_node_itself_when_the_one_that_did_ends() {
     let bob = machine.chat("bob").room("general").start();
     // Without a service the first chat runs the node.
     let mut first = sit(&machine);
-    let (second, third) = (sit(&machine), sit(&machine));
+    let second = sit(&machine);
+    let third = sit(&machine);
     let before = host(&machine).unwrap();
     enter(&second, "through the first");
     bob.wait_text("through the first");
@@ -365,8 +376,9 @@ fn lines_typed_before_a_quick_exit_are_posted() {
     ann.key(Key::Ctrl('c'));
     assert_eq!(ann.wait_exit(), Some(0));
     let history = machine.chat("ann").options(["history", "general"]).run(b"");
-    let texts = history.stdout.iter().map(|line| serde_json::from_str::<Value>(line).unwrap()["text"].clone());
-    assert_eq!(texts.collect::<Vec<_>>(), (0..20).map(|number| json!(number.to_string())).collect::<Vec<_>>());
+    let texts: Vec<Value> = history.stdout.iter().map(|line| text_of(line)).collect();
+    let typed: Vec<Value> = (0..20).map(|number| json!(number.to_string())).collect();
+    assert_eq!(texts, typed);
     drop(daemon);
 }
 
@@ -387,7 +399,8 @@ fn lines_typed_before_the_room_opens_are_kept() {
     enter(&ann, "hello?");
     ann.key(Key::Ctrl('c'));
     ann.wait_text("closing");
-    let (mut said, mut next) = (Vec::new(), Some(asked));
+    let mut said = Vec::new();
+    let mut next = Some(asked);
     while let Some(asked) = next {
         if asked["do"] == "say" {
             said.push(asked["text"].clone());
@@ -400,7 +413,8 @@ fn lines_typed_before_the_room_opens_are_kept() {
     assert_eq!(said, ["hello?"]);
     assert_eq!(ann.wait_exit(), Some(0));
     // It could not be sent, so the next chat has it in its input.
-    drop((node, listener));
+    drop(node);
+    drop(listener);
     wait_typed(&sit_as(launch), "hello?");
 }
 
@@ -437,13 +451,16 @@ fn lines_of_all_lengths_are_posted_and_reported_in_order() {
     let machine = Machine::loopback();
     let _service = daemon(machine.chat("ann"));
     // In a request, a control character takes six bytes.
-    let text = |number: usize| format!("{number:04}{}", "\u{1}".repeat(if number % 700 == 699 { 600 } else { 508 }));
+    let text = |number: usize| {
+        let length = if number % 700 == 699 { 600 } else { 508 };
+        format!("{number:04}{}", "\u{1}".repeat(length))
+    };
     let texts: Vec<String> = (0..1500).map(text).collect();
     let sent = machine.chat("ann").options(["send", "general", "--lines"]).run(texts.join("\n").as_bytes());
     assert_eq!(sent.code, Some(0), "{:?}", sent.stderr);
     let history = machine.chat("ann").options(["history", "general", "-n", "2000"]).run(b"");
     for output in [sent.stdout, history.stdout] {
-        let shown = output.iter().map(|line| serde_json::from_str::<Value>(line).unwrap()["text"].clone());
+        let shown = output.iter().map(|line| text_of(line));
         assert!(shown.eq(texts.iter().map(String::as_str)));
     }
 }
@@ -452,27 +469,26 @@ fn lines_of_all_lengths_are_posted_and_reported_in_order() {
 fn concurrent_scripts_post_everything_in_order() {
     let machine = Machine::loopback();
     let daemon = daemon(machine.chat("ann"));
-    let scripts: Vec<_> = (0..4)
-        .map(|script| {
-            let launch = machine.chat("ann").options(["send", "general", "--lines"]);
-            thread::spawn(move || {
-                let input: String = (0..100).map(|line| format!("{script} {line}\n")).collect();
-                launch.run(input.as_bytes()).code
-            })
-        })
-        .collect();
-    assert!(scripts.into_iter().all(|script| script.join().unwrap() == Some(0)));
+    let mut scripts = Vec::new();
+    for script in 0..4 {
+        let launch = machine.chat("ann").options(["send", "general", "--lines"]);
+        scripts.push(thread::spawn(move || {
+            let input: String = (0..100).map(|line| format!("{script} {line}\n")).collect();
+            launch.run(input.as_bytes()).code
+        }));
+    }
+    for script in scripts {
+        assert_eq!(script.join().unwrap(), Some(0));
+    }
+
     let history = machine.chat("ann").options(["history", "general", "-n", "1000"]).run(b"");
-    let texts: Vec<String> = history
-        .stdout
-        .iter()
-        .map(|line| serde_json::from_str::<Value>(line).unwrap()["text"].as_str().unwrap().to_owned())
-        .collect();
+    let texts: Vec<String> = history.stdout.iter().map(|line| text_of(line).as_str().unwrap().to_owned()).collect();
     assert_eq!(texts.len(), 400);
     for script in 0..4 {
         let prefix = format!("{script} ");
-        let own: Vec<&String> = texts.iter().filter(|text| text.starts_with(&prefix)).collect();
-        assert_eq!(own, (0..100).map(|line| format!("{script} {line}")).collect::<Vec<_>>().iter().collect::<Vec<_>>());
+        let stored: Vec<String> = texts.iter().filter(|text| text.starts_with(&prefix)).cloned().collect();
+        let sent: Vec<String> = (0..100).map(|line| format!("{script} {line}")).collect();
+        assert_eq!(stored, sent);
     }
     drop(daemon);
 }
@@ -497,7 +513,8 @@ impl Raw {
 
     /// Accepts a client, as a node without rooms.
     fn serve(listener: &UnixListener) -> Self {
-        let mut raw = Self(BufReader::new(listener.accept().unwrap().0));
+        let (stream, _) = listener.accept().unwrap();
+        let mut raw = Self(BufReader::new(stream));
         let state = json!({"peer_id": "", "rooms": [], "peers": [], "listen": []});
         let hello = json!({
             "distchat": 1, "version": "", "face": "daemon", "pid": 4711, "author": "0".repeat(64), "profile": "ann",
@@ -514,7 +531,10 @@ impl Raw {
     fn line(&mut self) -> Option<Value> {
         let mut line = String::new();
         self.0.read_line(&mut line).unwrap();
-        (!line.is_empty()).then(|| serde_json::from_str(&line).unwrap())
+        if line.is_empty() {
+            return None;
+        }
+        Some(serde_json::from_str(&line).unwrap())
     }
 
     pub(crate) fn say(&mut self, line: &str) {
@@ -529,7 +549,8 @@ impl Raw {
     /// Reads lines up to the first one that `wanted` accepts, and returns it.
     #[track_caller]
     pub(crate) fn until(&mut self, wanted: impl Fn(&Value) -> bool) -> Value {
-        let (start, mut last) = (Instant::now(), Value::Null);
+        let start = Instant::now();
+        let mut last = Value::Null;
         while start.elapsed() < PATIENCE {
             last = self.line().expect("more to read");
             if wanted(&last) {
@@ -550,7 +571,9 @@ fn the_socket_is_for_this_user_and_speaks_json() {
     assert_eq!(fs::metadata(launch.profile_dir()).unwrap().permissions().mode() & 0o777, 0o700);
 
     let (mut raw, hello) = Raw::attach(&launch);
-    assert_eq!((&hello["distchat"], &hello["face"], &hello["profile"]), (&json!(1), &json!("daemon"), &json!("ann")));
+    assert_eq!(hello["distchat"], 1);
+    assert_eq!(hello["face"], "daemon");
+    assert_eq!(hello["profile"], "ann");
     assert_eq!(hello["author"], daemon.author().as_str());
     let said = raw.ask(json!({"id": 7, "do": "say", "room": "general", "text": "by hand"}));
     assert_eq!(said["answer"]["message"]["text"], "by hand", "{said}");

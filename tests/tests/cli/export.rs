@@ -36,11 +36,16 @@ pub(crate) fn talk(count: u64, unsigned: impl Fn(u64) -> bool) -> Vec<Message> {
     let mut last: BTreeMap<u64, Message> = BTreeMap::new();
     let mut all = Vec::new();
     for n in 0..count {
-        let (author, seq) = (n % 5, n / 5);
+        let author = n % 5;
+        let seq = n / 5;
         let keys = Keypair::from_seed([50 + author as u8; 32]);
         let mut draft = draft(seq, start + n, last.get(&author).map(Message::key), format!("line {n}"));
-        draft.seen.extend(last.get(&((author + 4) % 5)).filter(|_| n % 3 == 0).map(Message::key));
-        let message = if unsigned(n) && n + 5 < count {
+        if n % 3 == 0 {
+            let previous_author = (author + 4) % 5;
+            draft.seen.extend(last.get(&previous_author).map(Message::key));
+        }
+        let author_writes_again = n + 5 < count;
+        let message = if unsigned(n) && author_writes_again {
             draft.sign(&Impostor(keys.author())).unwrap()
         } else {
             draft.sign(&keys).unwrap()
@@ -53,7 +58,9 @@ pub(crate) fn talk(count: u64, unsigned: impl Fn(u64) -> bool) -> Vec<Message> {
 
 pub(crate) fn bundle_of(messages: &[Message]) -> Vec<u8> {
     let mut writer = Writer::new(Vec::new(), general());
-    messages.iter().rev().for_each(|message| writer.push(message.bytes()).unwrap());
+    for message in messages.iter().rev() {
+        writer.push(message.bytes()).unwrap();
+    }
     writer.finish().unwrap()
 }
 
@@ -75,7 +82,9 @@ async fn export(room: &Room, page_bytes: usize) -> Vec<u8> {
     let mut before = None;
     loop {
         let page = room.export(before, page_bytes).await.unwrap();
-        page.messages.iter().for_each(|message| writer.push(message).unwrap());
+        for message in &page.messages {
+            writer.push(message).unwrap();
+        }
         before = page.next;
         if before.is_none() {
             return writer.finish().unwrap();
@@ -115,6 +124,7 @@ pub(crate) async fn import(room: &Room, file: &[u8]) -> (Imported, Tally) {
     (imported, *reader.tally())
 }
 
+/// Returns the result of an import in which all messages were new.
 fn new(new: u64) -> Imported {
     Imported { new, ..Imported::default() }
 }
@@ -127,7 +137,8 @@ fn frames(file: &[u8]) -> Vec<usize> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn export_imports_whole_and_idempotently() {
-    let ((alice, at_alice), (bob, at_bob)) = (start("alice", None).await, start("bob", None).await);
+    let (alice, at_alice) = start("alice", None).await;
+    let (bob, at_bob) = start("bob", None).await;
     let messages = talk(3000, |n| n % 7 == 0);
     assert_eq!(import(&at_alice, &bundle_of(&messages)).await.0, new(3000));
     at_alice.broadcast("and one of her own").await.unwrap();
@@ -142,7 +153,9 @@ async fn export_imports_whole_and_idempotently() {
     assert!(tally.is_whole());
     let mut told = 0;
     while told < 3001 {
-        told += usize::from(matches!(events.next().await.unwrap(), Event::Message { .. }));
+        if let Event::Message { .. } = events.next().await.unwrap() {
+            told += 1;
+        }
     }
     assert_eq!(at_bob.fingerprint().await.unwrap(), at_alice.fingerprint().await.unwrap());
     let texts = |messages: Vec<distchat_node::Message>| -> Vec<_> {
@@ -155,7 +168,9 @@ async fn export_imports_whole_and_idempotently() {
     assert_eq!(import(&at_bob, &file).await.0, Imported { known: 3002, ..new(0) });
     // What Bob says now follows the imported messages, and Alice gets it from a file, too.
     at_bob.broadcast("thank you").await.unwrap();
-    assert_eq!(import(&at_alice, &export(&at_bob, 100_000).await).await.0, Imported { known: 3002, ..new(2) });
+    let bobs_file = export(&at_bob, 100_000).await;
+    let (imported, _) = import(&at_alice, &bobs_file).await;
+    assert_eq!(imported, Imported { known: 3002, ..new(2) });
     assert_eq!(at_bob.fingerprint().await.unwrap(), at_alice.fingerprint().await.unwrap());
     assert_eq!(at_alice.messages(1).await.unwrap()[0].text, "thank you");
     alice.shutdown().await;
@@ -198,9 +213,17 @@ async fn truncated_export_yields_its_whole_messages() {
     let file = bundle_of(&messages);
     let begins = frames(&file);
     assert!(begins.len() > 3);
-    let inside = begins.windows(2).map(|ends| ends[0] + 1 + random.below(ends[1] - ends[0] - 1));
-    let cuts: Vec<usize> =
-        inside.chain(begins.iter().flat_map(|at| [*at, at + 1, at + 16])).chain([file.len() - 1, file.len()]).collect();
+    // Cut somewhere inside each frame, near the beginning of each, and at the end of the file.
+    let mut cuts = Vec::new();
+    for bounds in begins.windows(2) {
+        let frame_length = bounds[1] - bounds[0];
+        cuts.push(bounds[0] + 1 + random.below(frame_length - 1));
+    }
+    for begin in begins {
+        cuts.extend([begin, begin + 1, begin + 16]);
+    }
+    cuts.extend([file.len() - 1, file.len()]);
+
     for cut in cuts {
         let (node, room) = start("alice", None).await;
         let (imported, tally) = import(&room, &file[..cut]).await;
@@ -277,8 +300,10 @@ async fn peers_receive_and_confirm_imported_messages() {
         let listen = vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()];
         Config { profile: name.into(), memory: true, mdns: false, same_machine: false, listen, ..Config::default() }
     };
-    let [alice, bob] = [Node::start(online("alice")).await.unwrap(), Node::start(online("bob")).await.unwrap()];
-    let (at_alice, at_bob) = (alice.open_room(&general()).await.unwrap(), bob.open_room(&general()).await.unwrap());
+    let alice = Node::start(online("alice")).await.unwrap();
+    let bob = Node::start(online("bob")).await.unwrap();
+    let at_alice = alice.open_room(&general()).await.unwrap();
+    let at_bob = bob.open_room(&general()).await.unwrap();
     let mut events = bob.events();
     alice.connect(bob.listeners().remove(0)).await.unwrap();
     while !matches!(events.next().await.unwrap(), Event::Synced { .. }) {}
@@ -301,7 +326,8 @@ async fn peers_receive_and_confirm_imported_messages() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn imported_messages_are_late_as_synced_ones_would_be() {
-    let ((alice, at_alice), (bob, at_bob)) = (start("alice", None).await, start("bob", None).await);
+    let (alice, at_alice) = start("alice", None).await;
+    let (bob, at_bob) = start("bob", None).await;
     // Neither has received the other's messages, so only their clocks decide the order.
     for (room, text) in [(&at_alice, "a1"), (&at_bob, "b1"), (&at_alice, "a2")] {
         let said = room.broadcast(text).await.unwrap();

@@ -5,6 +5,7 @@ use std::{fs, process::Stdio};
 use distchat_tests::{Chat, Finished, Launch, Machine, PATIENCE, is};
 
 const USAGE: Option<i32> = Some(2);
+const NOTHING: Option<i32> = Some(8);
 
 fn alone(machine: &Machine) -> Launch {
     machine.chat("ann").plain().options(["--linger", "0"])
@@ -173,9 +174,10 @@ fn search_takes_phrases_and_filters() {
         texts(&machine, &["search", "apple", "--room", "b", "--from", "Ann", "--since", "1w"]),
         ["red apple pie"]
     );
-    let author = run(&machine, &["id"], b"").stdout.remove(0);
-    assert_eq!(texts(&machine, &["search", "--from", &author.split_whitespace().nth(1).unwrap()[..6]]).len(), 4);
-    assert_eq!(run(&machine, &["search", "--until", "yesterday"], b"").code, Some(8));
+    let author_line = run(&machine, &["id"], b"").stdout.remove(0);
+    let author = author_line.split_whitespace().nth(1).unwrap();
+    assert_eq!(texts(&machine, &["search", "--from", &author[..6]]).len(), 4);
+    assert_eq!(run(&machine, &["search", "--until", "yesterday"], b"").code, NOTHING);
 }
 
 #[test]
@@ -197,7 +199,7 @@ fn forget_asks_deletes_one_room_and_frees_its_space() {
     chat.stop();
     assert_eq!(texts(&machine, &["search", "whale"]), ["a whale", "no whale"]);
     assert_eq!(run(&machine, &["verify"], b"").code, Some(0));
-    assert_eq!(run(&machine, &["forget", "gone", "--yes"], b"").code, Some(8));
+    assert_eq!(run(&machine, &["forget", "gone", "--yes"], b"").code, NOTHING);
 }
 
 #[test]
@@ -213,7 +215,8 @@ fn leave_with_a_name_leaves_that_room_and_keeps_the_current_one() {
     ann.send("/leave rust");
     ann.wait_for("rust to be left", PATIENCE, |event| distchat_tests::is_room(event, "rust", "left"));
     let rooms = ann.ask("/rooms", "rooms");
-    assert_eq!((rooms["rooms"].as_array().unwrap().len(), &rooms["rooms"][0]["room"]), (1, &"general".into()));
+    assert_eq!(rooms["rooms"].as_array().unwrap().len(), 1);
+    assert_eq!(rooms["rooms"][0]["room"], "general");
     ann.say_and_wait("still here");
 }
 
@@ -223,8 +226,10 @@ fn line_mode_notes_a_new_name_and_a_new_topic() {
     let ann = Chat::start(machine.chat("ann").plain().room("general"));
     let bob = machine.chat("bob").room("general").start();
     bob.wait_peers(1);
-    bob.say("hello");
-    ann.wait_for("bob's name", PATIENCE, |line| line.as_str().is_some_and(|line| line.ends_with("hello")));
+    let hello = bob.say_and_wait("hello");
+    // Ann notes a new name only if she knows the old one, which may arrive after the text. Her receipt covers both.
+    bob.wait_for("ann's receipt", PATIENCE, |event| is(event, "receipt") && event["through"] == hello.id.as_str());
+    ann.wait_for("bob's text", PATIENCE, |line| line.as_str().is_some_and(|line| line.ends_with("hello")));
     bob.send("/nick robert");
     ann.wait_told("is now robert", PATIENCE);
     bob.send("/topic lunch");

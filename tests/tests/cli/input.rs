@@ -10,13 +10,14 @@ use serde_json::Value;
 use crate::common::{pair, texts};
 
 /// The longest message, in bytes.
-const MOST: usize = 16_384;
+const MAX_MESSAGE_BYTES: usize = 16_384;
 
 #[test]
 fn a_line_that_is_too_long_is_refused_and_nothing_is_sent() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);
-    let (longest, too_long) = ("x".repeat(MOST), "y".repeat(MOST + 1));
+    let longest = "x".repeat(MAX_MESSAGE_BYTES);
+    let too_long = "y".repeat(MAX_MESSAGE_BYTES + 1);
     ann.say_and_wait(&longest);
     let mark = ann.mark();
     ann.say(&too_long);

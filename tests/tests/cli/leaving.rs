@@ -105,7 +105,8 @@ fn history_is_restored_and_continued() {
     ann.restart();
     assert_eq!(ann.history(), std::slice::from_ref(&before));
     let after = ann.say_and_wait("second evening");
-    assert_eq!((after.author.clone(), ann.history()), (before.author.clone(), vec![before, after]));
+    assert_eq!(after.author, before.author);
+    assert_eq!(ann.history(), [before, after]);
 }
 
 #[test]

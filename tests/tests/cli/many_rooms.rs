@@ -10,7 +10,7 @@ use std::{
 use distchat_tests::{Chat, Machine, PATIENCE, gauge, is, is_room};
 use rand::{SeedableRng, rngs::StdRng, seq::SliceRandom};
 
-use crate::common::heavy;
+use crate::common::{ask_until, heavy};
 
 /// More rooms than older versions name to a peer.
 const MANY: usize = 1200;
@@ -29,11 +29,11 @@ fn start(machine: &Machine, profile: &str, rooms: usize) -> (Chat, Duration) {
     let began = Instant::now();
     let options = (0..rooms).flat_map(|n| ["--room".to_owned(), name(n)]);
     let chat = machine.chat(profile).options(options).start();
-    all_open(&chat, rooms);
+    wait_all_open(&chat, rooms);
     (chat, began.elapsed())
 }
 
-fn all_open(chat: &Chat, rooms: usize) {
+fn wait_all_open(chat: &Chat, rooms: usize) {
     let last = name(rooms - 1);
     chat.wait_for("all rooms to be open", 20 * PATIENCE, |event| is_room(event, &last, "open"));
 }
@@ -42,7 +42,8 @@ fn all_open(chat: &Chat, rooms: usize) {
 /// that took.
 fn say_in(from: &Chat, to: &Chat, rooms: &[usize], round: usize) -> Duration {
     let text = |n: usize| format!("round {round} in {}", name(n));
-    let (mark, began) = (to.mark(), Instant::now());
+    let mark = to.mark();
+    let began = Instant::now();
     for n in rooms {
         from.send(&format!("/join {}", name(*n)));
         from.say(&text(*n));
@@ -59,7 +60,7 @@ fn say_in(from: &Chat, to: &Chat, rooms: &[usize], round: usize) -> Duration {
 }
 
 /// Waits until a chat has reported `rooms` rooms as in sync.
-fn all_synced(chat: &Chat, rooms: usize) {
+fn wait_all_synced(chat: &Chat, rooms: usize) {
     let mut synced = BTreeSet::new();
     chat.wait_for("all rooms to be in sync", 10 * PATIENCE, |event| {
         if is(event, "synced") {
@@ -77,7 +78,7 @@ fn busy(pid: u32, time: Duration) -> f64 {
 }
 
 /// Returns how many messages the rooms of a chat hold, as it lists them without opening them.
-fn shown(chat: &Chat) -> BTreeMap<String, u64> {
+fn message_counts(chat: &Chat) -> BTreeMap<String, u64> {
     let answer = chat.ask("/rooms", "rooms");
     let rooms = answer["rooms"].as_array().unwrap().iter();
     rooms.map(|room| (room["room"].as_str().unwrap().to_owned(), room["messages"].as_u64().unwrap())).collect()
@@ -91,28 +92,40 @@ fn messages_arrive_in_sleeping_rooms() {
     eprintln!("seed {seed}");
     let mut rng = StdRng::seed_from_u64(seed);
     let machine = Machine::loopback();
-    let one = gauge::rss(machine.chat("cat").room(&name(0)).start().pid());
-    let ((ann, _), (mut bob, _)) = (start(&machine, "ann", MANY), start(&machine, "bob", MANY));
+    let memory_with_one_room = gauge::rss(machine.chat("cat").room(&name(0)).start().pid());
+    let (ann, _) = start(&machine, "ann", MANY);
+    let (mut bob, _) = start(&machine, "bob", MANY);
     ann.wait_peers(1);
     let mut all: Vec<usize> = (0..MANY).collect();
     all.shuffle(&mut rng);
     let rooms = &all[..100];
     say_in(&ann, &bob, rooms, 0);
     say_in(&bob, &ann, rooms, 1);
-    all_synced(&ann, MANY);
-    all_synced(&bob, MANY);
+    wait_all_synced(&ann, MANY);
+    wait_all_synced(&bob, MANY);
     for chat in [&ann, &bob] {
-        let grown = gauge::rss(chat.pid()).saturating_sub(one);
+        let grown = gauge::rss(chat.pid()).saturating_sub(memory_with_one_room);
         let limit = crate::budget::memory(MANY as u64 * BYTES_A_ROOM + AWAKE);
         eprintln!("{MANY} rooms take {} KiB", grown / 1024);
         assert!(grown < limit, "{MANY} rooms take {} KiB", grown / 1024);
     }
-    let (at_ann, at_bob) = (shown(&ann), shown(&bob));
+    // A name may arrive after its author's text, and after the room was first reported as in sync.
+    for chat in [&ann, &bob] {
+        ask_until(chat, "/rooms", "rooms", |answer| {
+            let listed = answer["rooms"].as_array().unwrap();
+            let messages: u64 = listed.iter().map(|room| room["messages"].as_u64().unwrap()).sum();
+            messages >= 4 * rooms.len() as u64
+        });
+    }
+    let at_ann = message_counts(&ann);
+    let at_bob = message_counts(&bob);
     assert_eq!(at_ann.len(), MANY);
     assert_eq!(at_ann, at_bob);
     // Two changes of name and two texts.
     let expect = |n: usize| if rooms.contains(&n) { 4 } else { 0 };
-    (0..MANY).for_each(|n| assert_eq!(at_ann[&name(n)], expect(n), "{}", name(n)));
+    for n in 0..MANY {
+        assert_eq!(at_ann[&name(n)], expect(n), "{}", name(n));
+    }
 
     // A chat that comes back gets what was said in its absence.
     let others = &all[100..120];
@@ -146,13 +159,13 @@ fn node_handles_ten_thousand_rooms() {
     ann.stop();
     let began = Instant::now();
     ann.restart();
-    all_open(&ann, ROOMS);
+    wait_all_open(&ann, ROOMS);
     eprintln!("started again: open after {:.1?}, {} MiB", began.elapsed(), mib(&ann));
     eprintln!("alone and idle: {:.1} % of a core", 100.0 * busy(ann.pid(), Duration::from_secs(10)));
     let (bob, _) = start(&machine, "bob", ROOMS);
     ann.wait_peers(1);
     let began = Instant::now();
-    all_synced(&ann, ROOMS);
+    wait_all_synced(&ann, ROOMS);
     eprintln!("all in sync {:.1?} after they met, {} MiB and {} MiB", began.elapsed(), mib(&ann), mib(&bob));
     let idle = [&ann, &bob].map(|chat| 100.0 * busy(chat.pid(), Duration::from_secs(20)));
     eprintln!("idle together: {idle:.1?} % of a core, {} MiB and {} MiB", mib(&ann), mib(&bob));
@@ -166,7 +179,7 @@ fn node_handles_ten_thousand_rooms() {
             mib(&bob)
         );
     }
-    assert_eq!(shown(&ann), shown(&bob));
+    assert_eq!(message_counts(&ann), message_counts(&bob));
     thread::sleep(Duration::from_secs(75));
     eprintln!("a minute later: {} MiB and {} MiB", mib(&ann), mib(&bob));
     for chat in [&ann, &bob] {

@@ -16,7 +16,8 @@ fn default_room_is_the_lobby() {
 #[test]
 fn spellings_of_a_room_are_one_room() {
     let machine = Machine::loopback();
-    let (ann, bob) = (machine.chat("ann").room("General").start(), machine.chat("bob").room(" general ").start());
+    let ann = machine.chat("ann").room("General").start();
+    let bob = machine.chat("bob").room(" general ").start();
     ann.say("one room");
     bob.wait_for("it", PATIENCE, |event| is_message(event, "one room") && event["room"] == "general");
 }
@@ -84,8 +85,11 @@ fn crashes_of_a_room_lose_nothing_and_do_not_touch_another() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general", "other"]);
     bob.send("/join other");
-    let (marks, flow) = ((ann.mark(), bob.mark()), Duration::from_secs(4));
-    let (general, other) = (transcript::lines(0, 300), transcript::lines(1, 300));
+    let ann_mark = ann.mark();
+    let bob_mark = bob.mark();
+    let flow = Duration::from_secs(4);
+    let general = transcript::lines(0, 300);
+    let other = transcript::lines(1, 300);
     thread::scope(|scope| {
         scope.spawn(|| post(&ann, &general, flow));
         scope.spawn(|| post(&bob, &other, flow));
@@ -100,9 +104,9 @@ fn crashes_of_a_room_lose_nothing_and_do_not_touch_another() {
             });
         }
     });
-    wait_reported(&ann, marks.0, &general);
-    wait_reported(&bob, marks.1, &other);
-    for (chat, mark) in [(&ann, marks.0), (&bob, marks.1)] {
+    wait_reported(&ann, ann_mark, &general);
+    wait_reported(&bob, bob_mark, &other);
+    for (chat, mark) in [(&ann, ann_mark), (&bob, bob_mark)] {
         let noticed = chat
             .events_from(mark)
             .into_iter()
@@ -118,7 +122,8 @@ fn crashes_of_a_room_lose_nothing_and_do_not_touch_another() {
             chat.send(&format!("/join {room}"));
         }
         let history = converged(&[&ann, &bob], &stored, PATIENCE);
-        let (mut said, mut typed) = (texts(&history), lines.clone());
+        let mut said = texts(&history);
+        let mut typed = lines.clone();
         said.sort_unstable();
         typed.sort_unstable();
         assert_eq!(said, typed, "in {room}");
