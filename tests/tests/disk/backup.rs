@@ -51,18 +51,22 @@ fn profile(machine: &Machine, name: &str) -> Launch {
     machine.chat(name).options(["--linger", "0"])
 }
 
-/// A profile with a message, an empty folder with the name of a backup in it, and the same profile's place on a new machine.
-struct Scene {
+struct BackupFixture {
+    /// A profile with one message.
     ann: Launch,
+    /// A folder for backups, which is empty at first.
     folder: PathBuf,
+    /// The path of the backup, in `folder`.
     file: String,
+    /// The same profile on a new machine, where it does not exist yet.
     new: Launch,
 }
 
-impl Scene {
+impl BackupFixture {
     fn new() -> Self {
         let machine = Machine::loopback();
-        let (ann, folder) = (profile(&machine, "ann"), machine.directory().join("backups"));
+        let ann = profile(&machine, "ann");
+        let folder = machine.directory().join("backups");
         fs::create_dir(&folder).unwrap();
         said(&ann, &["send", "lobby", "hello"]);
         let file = folder.join("ann.backup").to_str().unwrap().to_owned();
@@ -70,9 +74,9 @@ impl Scene {
     }
 
     fn saved() -> Self {
-        let scene = Self::new();
-        said(&scene.ann, &["backup", &scene.file]);
-        scene
+        let fixture = Self::new();
+        said(&fixture.ann, &["backup", &fixture.file]);
+        fixture
     }
 
     #[track_caller]
@@ -83,7 +87,7 @@ impl Scene {
 
 #[test]
 fn backup_beside_a_running_node_restores_everything() {
-    let Scene { ann, folder, file, new } = Scene::new();
+    let BackupFixture { ann, folder, file, new } = BackupFixture::new();
     let chat = ann.clone().start();
     chat.say_and_wait("only in the log");
     said(&ann, &["private", "team"]);
@@ -94,7 +98,8 @@ fn backup_beside_a_running_node_restores_everything() {
 
     let saved = run(&ann.clone().umask(0).plain(), &["backup", &file]);
     assert!(saved.stdout[0].contains("1 shared file") && saved.stderr[0].contains("secret key"), "{saved:?}");
-    assert_eq!((mode(&file), names(&folder)), (0o600, vec!["ann.backup".to_owned()]));
+    assert_eq!(mode(&file), 0o600);
+    assert_eq!(names(&folder), ["ann.backup"]);
     chat.say_and_wait("after the backup");
 
     let objects = said(&new.clone().umask(0), &["restore", &file]);
@@ -118,10 +123,14 @@ fn backup_beside_a_running_node_restores_everything() {
 #[test]
 #[ignore = "slow"]
 fn backups_of_a_busy_node_are_consistent() {
-    let Scene { ann, file, .. } = Scene::new();
+    let BackupFixture { ann, file, .. } = BackupFixture::new();
     let chat = ann.clone().start();
     thread::scope(|scope| {
-        scope.spawn(|| (0..900).for_each(|number| drop(chat.say_and_wait(&number.to_string()))));
+        scope.spawn(|| {
+            for number in 0..900 {
+                chat.say_and_wait(&number.to_string());
+            }
+        });
         for round in ["0", "300", "600"] {
             chat.wait_text(round);
             said(&ann, &["backup", &file, "--force"]);
@@ -135,7 +144,7 @@ fn backups_of_a_busy_node_are_consistent() {
 #[test]
 #[ignore = "slow"]
 fn backup_refuses_slips_and_overwrites_nothing() {
-    let Scene { ann, folder, file, new } = Scene::new();
+    let BackupFixture { ann, folder, file, new } = BackupFixture::new();
     assert_fails(&new, &["backup", &file], 8, "there is no profile `ann`");
     assert!(!new.profile_dir().exists());
     assert_fails(&ann, &["backup", &file, "--memory"], 2, "--memory");
@@ -156,12 +165,13 @@ fn backup_refuses_slips_and_overwrites_nothing() {
     assert_fails(&ann, &["backup", &file], 2, "--force");
     fs::write(ann.profile_dir().join("history.sqlite3"), [0x5a; 20_000]).unwrap();
     assert_fails(&ann, &["backup", &file, "--force"], 9, "distchat verify");
-    assert_eq!((fs::read_to_string(&file).unwrap(), names(&folder).len()), ("precious".to_owned(), 1));
+    assert_eq!(fs::read_to_string(&file).unwrap(), "precious");
+    assert_eq!(names(&folder).len(), 1);
 }
 
 #[test]
 fn restore_never_overwrites_a_profile() {
-    let Scene { ann, file, new, .. } = Scene::saved();
+    let BackupFixture { ann, file, new, .. } = BackupFixture::saved();
     said(&ann, &["send", "lobby", "newer"]);
     assert_fails(&ann, &["restore", &file], 2, "--name");
     assert_eq!(texts(&ann, "lobby"), ["hello", "newer"]);
@@ -175,8 +185,8 @@ fn restore_never_overwrites_a_profile() {
 #[test]
 #[ignore = "slow"]
 fn restore_refuses_a_file_that_is_cut_off_or_altered() {
-    let scene = Scene::saved();
-    let whole = fs::read(&scene.file).unwrap();
+    let fixture = BackupFixture::saved();
+    let whole = fs::read(&fixture.file).unwrap();
     let end = whole.len();
     let cut = [100, 1024, end / 2, end - 2048, end - 512, end - 1].map(|length| whole[..length].to_vec());
     let altered = [120, 512, 1000, 1030, end / 2, end - 2049, end - 1536, end - 1].map(|at| {
@@ -184,17 +194,18 @@ fn restore_refuses_a_file_that_is_cut_off_or_altered() {
         bytes[at] ^= 1;
         bytes
     });
-    for bytes in cut.into_iter().chain(altered).chain([[&whole[..], &[0; 512]].concat()]) {
-        fs::write(&scene.file, bytes).unwrap();
-        assert_fails(&scene.new, &["restore", &scene.file], 9, "cut off or altered");
-        scene.assert_nothing_restored();
+    let extended = [&whole[..], &[0; 512]].concat();
+    for bytes in cut.into_iter().chain(altered).chain([extended]) {
+        fs::write(&fixture.file, bytes).unwrap();
+        assert_fails(&fixture.new, &["restore", &fixture.file], 9, "cut off or altered");
+        fixture.assert_nothing_restored();
     }
 }
 
 #[test]
 fn restore_names_other_kinds_of_file() {
-    let scene = Scene::saved();
-    let Scene { ann, folder, file, new } = &scene;
+    let fixture = BackupFixture::saved();
+    let BackupFixture { ann, folder, file, new } = &fixture;
     let mut later = fs::read(file).unwrap();
     assert!(later[512..].starts_with(br#"{"format":1"#));
     later[522] = b'2';
@@ -207,44 +218,44 @@ fn restore_names_other_kinds_of_file() {
         assert_fails(new, &["restore", other.to_str().unwrap()], 2, "is not a file that");
     }
     assert_fails(new, &["restore", &format!("{file}.typo")], 2, "cannot be read");
-    scene.assert_nothing_restored();
+    fixture.assert_nothing_restored();
 }
 
 #[test]
 fn restore_unpacks_nowhere_else() {
-    let scene = Scene::saved();
+    let fixture = BackupFixture::saved();
     let tar = |script: &str| {
-        assert!(Command::new("sh").args(["-ec", script]).current_dir(&scene.folder).status().unwrap().success());
+        assert!(Command::new("sh").args(["-ec", script]).current_dir(&fixture.folder).status().unwrap().success());
     };
     tar("tar -xf ann.backup; ln -s .. profile/link");
     for entries in ["profile/../profile/key", "profile/link", "sha256"] {
         tar(&format!("tar -cPf ann.backup distchat-backup.json {entries} profile/history.sqlite3"));
-        assert_fails(&scene.new, &["restore", &scene.file], 9, "cut off or altered");
-        scene.assert_nothing_restored();
+        assert_fails(&fixture.new, &["restore", &fixture.file], 9, "cut off or altered");
+        fixture.assert_nothing_restored();
     }
 }
 
 #[test]
 fn restore_verifies_the_history() {
-    let scene = Scene::new();
+    let fixture = BackupFixture::new();
     let change = |script| {
-        let conn = rusqlite::Connection::open(scene.ann.profile_dir().join("history.sqlite3")).unwrap();
+        let conn = rusqlite::Connection::open(fixture.ann.profile_dir().join("history.sqlite3")).unwrap();
         conn.execute_batch(script).unwrap();
-        said(&scene.ann, &["backup", &scene.file, "--force"]);
+        said(&fixture.ann, &["backup", &fixture.file, "--force"]);
     };
     change("PRAGMA user_version = 1000");
-    assert_fails(&scene.new, &["restore", &scene.file], 5, "newer version");
-    scene.assert_nothing_restored();
+    assert_fails(&fixture.new, &["restore", &fixture.file], 5, "newer version");
+    fixture.assert_nothing_restored();
     change("PRAGMA user_version = 9; UPDATE message SET bytes = CAST(replace(bytes, 'hello', 'jello') AS BLOB)");
     // The key is worth having all the same.
-    assert_fails(&scene.new, &["restore", &scene.file], 9, "was damaged when the backup was made");
-    assert!(scene.new.profile_dir().join("key").exists());
+    assert_fails(&fixture.new, &["restore", &fixture.file], 9, "was damaged when the backup was made");
+    assert!(fixture.new.profile_dir().join("key").exists());
 }
 
 #[test]
 fn full_disk_leaves_nothing_behind() {
     let Some(disk) = small_disk_or_skip(1 << 20) else { return };
-    let Scene { ann, file, new, .. } = Scene::new();
+    let BackupFixture { ann, file, new, .. } = BackupFixture::new();
     fs::write(ann.profile_dir().join("large"), vec![1; 2 << 20]).unwrap();
     let on_disk = disk.path().join("ann.backup");
     assert_fails(&ann, &["backup", on_disk.to_str().unwrap()], 1, "space");
@@ -254,8 +265,9 @@ fn full_disk_leaves_nothing_behind() {
 }
 
 /// Starts a command, and waits until it has created this file.
-fn begun(launch: &Launch, command: &[&str], file: &Path) -> Chat {
-    let (chat, deadline) = (Chat::start(launch.clone().options(command)), Instant::now() + PATIENCE);
+fn start_until_created(launch: &Launch, command: &[&str], file: &Path) -> Chat {
+    let chat = Chat::start(launch.clone().options(command));
+    let deadline = Instant::now() + PATIENCE;
     while !file.exists() {
         assert!(Instant::now() < deadline, "{}", chat.report());
         thread::sleep(Duration::from_millis(1));
@@ -266,36 +278,39 @@ fn begun(launch: &Launch, command: &[&str], file: &Path) -> Chat {
 #[test]
 #[ignore = "slow"]
 fn interrupted_commands_leave_nothing_behind() {
-    let scene = Scene::saved();
-    let Scene { ann, folder, file, new } = &scene;
-    // Files with holes take long, and no space.
+    let fixture = BackupFixture::saved();
+    let BackupFixture { ann, folder, file, new } = &fixture;
+    // A sparse file takes long to back up, but needs no space on the disk.
     let huge = ann.profile_dir().join("huge");
     File::create(&huge).unwrap().set_len(1 << 36).unwrap();
-    let (before, part) = (fs::read(file).unwrap(), folder.join(".ann.backup.distchat-part/backup"));
-    let mut backup = begun(ann, &["backup", file, "--force"], &part);
+    let before = fs::read(file).unwrap();
+    let part = folder.join(".ann.backup.distchat-part/backup");
+    let mut backup = start_until_created(ann, &["backup", file, "--force"], &part);
     assert_fails(ann, &["backup", file, "--force"], 1, "another command");
     backup.sigterm();
     assert_eq!(backup.wait_exit(PATIENCE).code(), Some(1));
     assert!(fs::read(file).unwrap() == before && names(folder) == ["ann.backup"]);
 
-    begun(ann, &["backup", file, "--force"], &part).kill9();
+    start_until_created(ann, &["backup", file, "--force"], &part).kill9();
     File::create(&huge).unwrap().set_len(100 << 20).unwrap();
     said(ann, &["backup", file, "--force"]);
     assert_eq!(names(folder), ["ann.backup"]);
 
     let part = new.profile_dir().with_file_name(".ann.distchat-part/profile");
-    let mut restore = begun(new, &["restore", file], &part);
+    let mut restore = start_until_created(new, &["restore", file], &part);
     restore.sigterm();
     assert_eq!(restore.wait_exit(PATIENCE).code(), Some(1));
-    scene.assert_nothing_restored();
+    fixture.assert_nothing_restored();
 }
 
 #[test]
 #[ignore = "slow"]
 fn restored_profile_that_catches_up_continues_its_chain() {
     let machine = Machine::loopback();
-    let (ann, file) = (profile(&machine, "ann"), machine.directory().join("ann.backup"));
-    let (bob, mut chat) = (machine.chat("bob").start(), ann.clone().start());
+    let ann = profile(&machine, "ann");
+    let file = machine.directory().join("ann.backup");
+    let bob = machine.chat("bob").start();
+    let mut chat = ann.clone().start();
     chat.say_and_wait("before");
     said(&ann, &["backup", file.to_str().unwrap()]);
     chat.say_and_wait("after");

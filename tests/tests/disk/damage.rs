@@ -9,7 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use distchat_tests::{Chat, Finished, Launch, Machine, PATIENCE, is, is_room};
+use distchat_tests::{Chat, Finished, Machine, PATIENCE, is, is_room};
 use serde_json::Value;
 
 use crate::{common::pair, random::Random};
@@ -58,13 +58,14 @@ impl Pair {
 
     /// Gives Ann this history, starts her, and waits until she has everything again. Checks before that, without a
     /// peer, that she is told of any loss.
-    fn heals(&mut self, history: &[u8], log: Option<&[u8]>, what: &str) {
+    fn assert_recovers(&mut self, history: &[u8], log: Option<&[u8]>, what: &str) {
         self.ann.kill9();
         replace(&self.ann, history, log);
-        self.tells_what_is_lost(what);
+        self.assert_loss_is_reported(what);
         replace(&self.ann, history, log);
         self.ann.restart();
-        let (mut again, deadline) = (false, Instant::now() + PATIENCE);
+        let mut has_restarted = false;
+        let deadline = Instant::now() + PATIENCE;
         loop {
             let mark = self.ann.mark();
             self.ann.send("/history 1000");
@@ -74,9 +75,9 @@ impl Pair {
                 if self.ann.ask("/fingerprint", "fingerprint")["fingerprint"] == self.fingerprint {
                     break;
                 }
-            } else if !again && self.ann.events().iter().any(|event| is_room(event, "general", "failed")) {
+            } else if !has_restarted && self.ann.events().iter().any(|event| is_room(event, "general", "failed")) {
                 // Damage that is noticed only while the program runs is repaired at the next start.
-                again = true;
+                has_restarted = true;
                 self.ann.restart();
             }
             if Instant::now() > deadline {
@@ -84,12 +85,12 @@ impl Pair {
             }
             self.ann.pause(mark, Duration::from_millis(20));
         }
-        has_not_panicked(&self.ann, what);
+        assert_no_panic(&self.ann, what);
         assert_eq!(self.bob.ask("/fingerprint", "fingerprint")["fingerprint"], self.fingerprint, "{what}");
     }
 
     /// Starts Ann without any peer. She must have everything that she had, or be told that her history was damaged.
-    fn tells_what_is_lost(&self, what: &str) {
+    fn assert_loss_is_reported(&self, what: &str) {
         let nobody = directory(&self.ann).with_file_name("nobody");
         let alone = self.ann.launch().clone().env("DISTCHAT_RUN_DIR", nobody.to_str().unwrap()).start();
         let damaged = |event: &Value| {
@@ -102,8 +103,10 @@ impl Pair {
             // She may be told a moment later.
             alone.wait_for(&format!("that it was damaged, for not all is there: {what}"), PATIENCE, damaged);
         }
-        has_not_panicked(&alone, what);
+        assert_no_panic(&alone, what);
     }
+
+    /// Returns Ann's history with a random bit of this byte flipped.
     fn flipped(&mut self, at: usize) -> Vec<u8> {
         let mut bytes = self.whole.clone();
         bytes[at] ^= 1 << self.random.below(8);
@@ -129,7 +132,7 @@ fn flipped_bit_is_detected_and_history_recovers() {
     }
     for at in places {
         let bytes = pair.flipped(at);
-        pair.heals(&bytes, None, &format!("a bit of byte {at}"));
+        pair.assert_recovers(&bytes, None, &format!("a bit of byte {at}"));
     }
 }
 
@@ -137,7 +140,9 @@ fn flipped_bit_is_detected_and_history_recovers() {
 #[test]
 #[ignore = "slow"]
 fn flipped_bit_in_the_log_is_detected_and_history_recovers() {
-    const FRAME: usize = 24 + PAGE;
+    const LOG_HEADER: usize = 32;
+    const FRAME_HEADER: usize = 24;
+    const FRAME: usize = FRAME_HEADER + PAGE;
     let mut pair = Pair::new();
     pair.ann.restart();
     for n in 0..10 {
@@ -146,23 +151,30 @@ fn flipped_bit_in_the_log_is_detected_and_history_recovers() {
     pair.fingerprint = agreed(&pair.ann, &pair.bob);
     pair.texts = texts(&pair.ann.ask("/history 1000", "history"));
     pair.ann.kill9();
-    let (whole, log) = (fs::read(history(&pair.ann)).unwrap(), fs::read(in_log(&pair.ann)).unwrap());
-    let commits = |frame: &usize| log[32 + frame * FRAME + 4..][..4] != [0; 4];
+    let whole = fs::read(history(&pair.ann)).unwrap();
+    let log = fs::read(log_file(&pair.ann)).unwrap();
+
+    let start_of = |frame: usize| LOG_HEADER + frame * FRAME;
+    // The second word of a frame's header is zero unless the frame commits a transaction.
+    let commits = |frame: &usize| log[start_of(*frame) + 4..][..4] != [0; 4];
+    let written_frames = (log.len() - LOG_HEADER) / FRAME;
     // The kill may have interrupted a transaction, whose pages count for nothing.
-    let frames = (0..(log.len() - 32) / FRAME).rfind(commits).unwrap() + 1;
+    let frames = (0..written_frames).rfind(commits).unwrap() + 1;
     assert!(frames >= 10, "{frames}");
-    let last_begins = 32 + ((0..frames - 1).rev().find(commits).unwrap() + 1) * FRAME;
+    let previous_commit = (0..frames - 1).rfind(commits).unwrap();
+    let last_begins = start_of(previous_commit + 1);
+
     // In the log's header, and in the header and the page of three frames: the first, one in the middle, and the last.
-    let mut places = vec![pair.random.below(32)];
+    let mut places = vec![pair.random.below(LOG_HEADER)];
     let last = frames - 1;
     for frame in [0, pair.random.below(last), last] {
-        places.push(32 + frame * FRAME + pair.random.below(24));
-        places.push(32 + frame * FRAME + 24 + pair.random.below(PAGE));
+        places.push(start_of(frame) + pair.random.below(FRAME_HEADER));
+        places.push(start_of(frame) + FRAME_HEADER + pair.random.below(PAGE));
     }
     for at in places {
         let mut changed = log.clone();
         changed[at] ^= 1 << pair.random.below(8);
-        pair.heals(&whole, Some(&changed), &format!("a bit of byte {at} of the log"));
+        pair.assert_recovers(&whole, Some(&changed), &format!("a bit of byte {at} of the log"));
         // If the last transaction is damaged, nobody knows whether it was ever complete. Then a warning is enough.
         let doubt =
             |event: &Value| event["message"].as_str().is_some_and(|message| message.contains("not written completely"));
@@ -190,7 +202,7 @@ fn damage_at_every_byte_is_survived() {
                 let first = nth * step + pair.random.below(step);
                 for at in (first..pair.whole.len()).step_by(PAIRS * step) {
                     let bytes = pair.flipped(at);
-                    pair.heals(&bytes, None, &format!("a bit of byte {at}"));
+                    pair.assert_recovers(&bytes, None, &format!("a bit of byte {at}"));
                 }
             });
         }
@@ -206,7 +218,7 @@ fn a_history_that_was_cut_off_comes_back() {
         [0, 1 + pair.random.below(99), PAGE, PAGE + pair.random.below(PAGE), pair.random.below(length), length - 1];
     for length in lengths {
         let bytes = pair.whole[..length].to_vec();
-        pair.heals(&bytes, None, &format!("cut off after {length} bytes"));
+        pair.assert_recovers(&bytes, None, &format!("cut off after {length} bytes"));
     }
 }
 
@@ -216,7 +228,8 @@ const NEWS: &str = "here I am";
 fn the_history_of_another_profile_is_taken_over_and_kept() {
     let mut pair = Pair::new();
     pair.bob.stop();
-    let (of_ann, of_bob) = (pair.whole.clone(), fs::read(history(&pair.bob)).unwrap());
+    let of_ann = pair.whole.clone();
+    let of_bob = fs::read(history(&pair.bob)).unwrap();
     for (chat, own, foreign) in [(&mut pair.ann, &of_ann, &of_bob), (&mut pair.bob, &of_bob, &of_ann)] {
         assert_ne!(own, foreign);
         replace(chat, foreign, None);
@@ -285,7 +298,7 @@ fn quarantined_message_is_reported_until_restored() {
 
 /// A panic counts even if something has caught it.
 #[track_caller]
-fn has_not_panicked(chat: &Chat, what: &str) {
+fn assert_no_panic(chat: &Chat, what: &str) {
     assert!(!chat.stderr().iter().any(|line| line.contains("panic")), "{what}: {}", chat.report());
 }
 
@@ -313,15 +326,14 @@ fn texts(history: &Value) -> BTreeSet<String> {
 }
 
 fn directory(chat: &Chat) -> PathBuf {
-    let launch: &Launch = chat.launch();
-    launch.profile_dir()
+    chat.launch().profile_dir()
 }
 
 fn history(chat: &Chat) -> PathBuf {
     directory(chat).join("history.sqlite3")
 }
 
-fn in_log(chat: &Chat) -> PathBuf {
+fn log_file(chat: &Chat) -> PathBuf {
     directory(chat).join("history.sqlite3-wal")
 }
 
@@ -330,10 +342,12 @@ fn replace(chat: &Chat, bytes: &[u8], log: Option<&[u8]>) {
     for file in ["history.sqlite3-wal", "history.sqlite3-shm", "history.damaged"] {
         let _ = fs::remove_file(directory(chat).join(file));
     }
-    moved_aside(chat).iter().for_each(|path| fs::remove_file(path).unwrap());
+    for path in &moved_aside(chat) {
+        fs::remove_file(path).unwrap();
+    }
     fs::write(history(chat), bytes).unwrap();
     if let Some(log) = log {
-        fs::write(in_log(chat), log).unwrap();
+        fs::write(log_file(chat), log).unwrap();
     }
 }
 

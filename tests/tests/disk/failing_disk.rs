@@ -14,7 +14,8 @@ use std::{
 };
 
 use distchat_tests::{
-    Chat, Finished, Launch, Machine, PATIENCE, SmallDisk,
+    Chat, Finished, Machine, PATIENCE,
+    converge::converged,
     faults::{
         DiskError, FaultyDisk, Operations,
         power::{Cache, Cut},
@@ -32,7 +33,8 @@ const SMALL: u64 = 48 << 20;
 fn say_until_refused(chat: &Chat, what: &str) -> String {
     let refused = |event: &serde_json::Value| is(event, "error") && event["code"] == "room-paused";
     for number in 0..1000 {
-        let (mark, text) = (chat.mark(), format!("{what} {number} {}", "x".repeat(4000)));
+        let mark = chat.mark();
+        let text = format!("{what} {number} {}", "x".repeat(4000));
         chat.say(&text);
         let told = chat.wait_from(mark, "it said or refused", PATIENCE, |event| {
             refused(event) || (is(event, "message") && event["text"] == text.as_str())
@@ -58,6 +60,11 @@ fn check_nothing_lost(chat: &Chat) {
     assert_eq!(own, acknowledged, "{}", chat.report());
 }
 
+fn failed_operations(disk: &FaultyDisk) -> u64 {
+    let (_, failed) = disk.counted();
+    failed
+}
+
 fn errors(chat: &Chat, code: &str) -> usize {
     chat.events().iter().filter(|event| is(event, "error") && event["code"] == code).count()
 }
@@ -66,8 +73,7 @@ fn errors(chat: &Chat, code: &str) -> usize {
 fn full_disk_is_reported_serves_reads_and_resumes() {
     let Some(disk) = skip::small_disk_or_skip(SMALL) else { return };
     let machine = Machine::loopback();
-    let on_disk = |launch: Launch, disk: &SmallDisk| launch.data_dir(disk.path());
-    let mut ann = on_disk(machine.chat("ann"), &disk).room("general").start();
+    let mut ann = machine.chat("ann").data_dir(disk.path()).room("general").start();
     ann.say_and_wait("before");
     let mark = ann.mark();
     disk.fill();
@@ -96,8 +102,9 @@ fn full_disk_is_reported_serves_reads_and_resumes() {
     ann.wait_text("ann's disk is full");
     let said = ann.say_and_wait("it is not any more");
     bob.wait_for("what ann says after that", PATIENCE, |event| event["id"] == said.id.as_str());
-    let both = [ann.fingerprint(), bob.fingerprint()];
-    assert_eq!(both[0], both[1]);
+    // Older messages, such as a name, may still be on their way.
+    converged(&[&ann, &bob], &BTreeSet::new(), PATIENCE);
+    assert_eq!(ann.fingerprint(), bob.fingerprint());
     assert_eq!(errors(&ann, "disk"), 1, "{}", ann.report());
     ann.restart();
     check_nothing_lost(&ann);
@@ -201,7 +208,7 @@ fn a_disk_that_fails_is_waited_for() {
 }
 
 /// Starts a chat on this disk, which has said four megabytes in three hundred messages.
-fn talkative(machine: &Machine, disk: &FaultyDisk) -> Chat {
+fn start_with_long_history(machine: &Machine, disk: &FaultyDisk) -> Chat {
     let ann = disk.under(machine.chat("ann").room("general")).start();
     for n in 0..300 {
         ann.say(&format!("{n} {}", "x".repeat(15_000)));
@@ -216,13 +223,13 @@ fn talkative(machine: &Machine, disk: &FaultyDisk) -> Chat {
 fn one_read_that_fails_while_the_history_is_looked_through_stops_nothing() {
     let machine = Machine::loopback();
     let Some(disk) = skip::faulty_disk_or_skip(&machine) else { return };
-    let mut ann = talkative(&machine, &disk);
+    let mut ann = start_with_long_history(&machine, &disk);
     ann.restart();
     wait_state(&ann, distchat_tests::Mark::START, "open");
     let mark = ann.mark();
     disk.fail(Operations::Reads, DiskError::Io, 1, 2);
     let deadline = Instant::now() + PATIENCE;
-    while disk.counted().1 == 0 {
+    while failed_operations(&disk) == 0 {
         assert!(Instant::now() < deadline, "nothing is read: {}", ann.report());
         ann.pause(ann.mark(), Duration::from_millis(20));
     }
@@ -241,7 +248,7 @@ fn one_read_that_fails_while_the_history_is_looked_through_stops_nothing() {
 fn only_unreadable_sectors_are_lost() {
     let machine = Machine::loopback();
     let Some(disk) = skip::faulty_disk_or_skip(&machine) else { return };
-    let mut ann = talkative(&machine, &disk);
+    let mut ann = start_with_long_history(&machine, &disk);
     ann.stop();
     // All messages are read only if the history is damaged.
     let history = ann.launch().profile_dir().join("history.sqlite3");
@@ -253,7 +260,7 @@ fn only_unreadable_sectors_are_lost() {
     ann.restart();
     let told = ann.wait_told("were recovered", PATIENCE);
     assert!(told.contains("was damaged (its header") && told.contains("could not be recovered"), "{told}");
-    assert_eq!(disk.counted().1, 3);
+    assert_eq!(failed_operations(&disk), 3);
     // Three pages cannot be read, and at most four messages begin on each.
     let held = ann.history().len();
     assert!((288..300).contains(&held), "{held} of 300 are left: {told}");
@@ -261,7 +268,7 @@ fn only_unreadable_sectors_are_lost() {
 
 /// Says something until it is accepted. It may be refused only because the room is paused, and the room must go on by
 /// itself.
-fn say_stubbornly(chat: &Chat, text: &str) {
+fn say_until_accepted(chat: &Chat, text: &str) {
     loop {
         let mark = chat.mark();
         chat.say(text);
@@ -280,7 +287,7 @@ fn say_stubbornly(chat: &Chat, text: &str) {
 
 /// When a single operation fails.
 #[derive(Clone, Copy, Debug)]
-enum Where {
+enum FaultPhase {
     /// During the very first run, from creating the profile to the end.
     FirstStart,
     /// During a later run, from its start to its end.
@@ -296,7 +303,7 @@ fn fail_while_it_runs(machine: &Machine, disk: &FaultyDisk, error: DiskError, nt
     ann.say_and_wait("a start");
     disk.fail(Operations::All, error, nth, nth + 1);
     for number in 0..3 {
-        say_stubbornly(&ann, &format!("{error:?} at {nth}, {number}"));
+        say_until_accepted(&ann, &format!("{error:?} at {nth}, {number}"));
     }
     let (_, failed) = disk.counted();
     // Otherwise the fault might hit the request for the history, which would be answered with an error.
@@ -319,7 +326,10 @@ fn fail_from_its_start(machine: &Machine, disk: &FaultyDisk, error: DiskError, n
     let run = |input: &str| run(machine, disk, input);
     let said =
         |run: &Finished, text: &str| run.stdout.iter().any(|line| line.contains("\"message\"") && line.contains(text));
-    assert!(first || said(&run("before\n"), "before"));
+    if !first {
+        let earlier = run("before\n");
+        assert!(said(&earlier, "before"));
+    }
     disk.fail(Operations::All, error, nth, nth + 1);
     let faulty = run("with a fault\n");
     let acknowledged = said(&faulty, "with a fault");
@@ -345,7 +355,38 @@ fn fail_from_its_start(machine: &Machine, disk: &FaultyDisk, error: DiskError, n
 /// Returns the author that a chat reports, if this line is its `ready` event.
 fn author_of(line: &str) -> Option<String> {
     let event: serde_json::Value = serde_json::from_str(line).ok()?;
-    is(&event, "ready").then(|| event["author"].as_str().map(str::to_owned)).flatten()
+    if !is(&event, "ready") {
+        return None;
+    }
+    event["author"].as_str().map(str::to_owned)
+}
+
+/// Returns how many operations on the disk each phase takes.
+fn count_operations(machine: &Machine, disk: &FaultyDisk) -> [(FaultPhase, u64); 3] {
+    let count = |work: &dyn Fn()| {
+        disk.count(Operations::All);
+        work();
+        let (operations, _) = disk.counted();
+        operations
+    };
+    let run = || {
+        run(machine, disk, "with a fault\n");
+    };
+    let first_start = count(&run);
+    let start = count(&run);
+    let ann = disk.under(machine.chat("ann").room("general")).start();
+    ann.say_and_wait("a start");
+    let running = count(&|| {
+        for number in 0..3 {
+            ann.say_and_wait(&format!("counted {number}"));
+        }
+    });
+    drop(ann);
+    assert!(
+        start > 10 && first_start > start && running > 10,
+        "{first_start} {start} {running} are too few operations"
+    );
+    [(FaultPhase::FirstStart, first_start), (FaultPhase::Start, start), (FaultPhase::Running, running)]
 }
 
 /// Makes one operation fail in each of many runs: every `step`-th one from number `first` on, of as many as a run
@@ -353,40 +394,27 @@ fn author_of(line: &str) -> Option<String> {
 fn fail_at_each(first: u64, step: usize) {
     let machine = Machine::loopback();
     let Some(disk) = skip::faulty_disk_or_skip(&machine) else { return };
-    let count = |work: &dyn Fn()| {
-        disk.count(Operations::All);
-        work();
-        disk.counted().0
-    };
-    let run = || drop(run(&machine, &disk, "with a fault\n"));
-    let (first_start, start) = (count(&run), count(&run));
-    let ann = disk.under(machine.chat("ann").room("general")).start();
-    ann.say_and_wait("a start");
-    let running = count(&|| (0..3).for_each(|number| drop(ann.say_and_wait(&format!("counted {number}")))));
-    drop(ann);
-    assert!(
-        start > 10 && first_start > start && running > 10,
-        "{first_start} {start} {running} are too few operations"
-    );
-    let places = [(Where::FirstStart, first_start), (Where::Start, start), (Where::Running, running)];
+    let phases = count_operations(&machine, &disk);
     let mut cases = Vec::new();
     for error in [DiskError::Io, DiskError::Full] {
-        for (place, count) in places {
-            cases.extend((first..=count).step_by(step).map(|nth| (error, nth, place)));
+        for (phase, count) in phases {
+            cases.extend((first..=count).step_by(step).map(|nth| (error, nth, phase)));
         }
     }
-    let (count, cases, failed) = (cases.len(), Mutex::new(cases), AtomicUsize::new(0));
+    let count = cases.len();
+    let cases = Mutex::new(cases);
+    let failed = AtomicUsize::new(0);
     thread::scope(|scope| {
         for _ in 0..8 {
             scope.spawn(|| {
                 loop {
-                    let Some((error, nth, place)) = cases.lock().unwrap().pop() else { return };
+                    let Some((error, nth, phase)) = cases.lock().unwrap().pop() else { return };
                     let machine = Machine::loopback();
                     let Some(disk) = skip::faulty_disk_or_skip(&machine) else { return };
-                    let has_failed = match place {
-                        Where::FirstStart => fail_from_its_start(&machine, &disk, error, nth, true),
-                        Where::Start => fail_from_its_start(&machine, &disk, error, nth, false),
-                        Where::Running => fail_while_it_runs(&machine, &disk, error, nth),
+                    let has_failed = match phase {
+                        FaultPhase::FirstStart => fail_from_its_start(&machine, &disk, error, nth, true),
+                        FaultPhase::Start => fail_from_its_start(&machine, &disk, error, nth, false),
+                        FaultPhase::Running => fail_while_it_runs(&machine, &disk, error, nth),
                     };
                     if has_failed {
                         failed.fetch_add(1, Ordering::Relaxed);
@@ -395,7 +423,7 @@ fn fail_at_each(first: u64, step: usize) {
             });
         }
     });
-    eprintln!("{failed:?} of {count} faults were met; {places:?}");
+    eprintln!("{failed:?} of {count} faults were met; {phases:?}");
     // A run does not always take the same number of operations, so it may be over before the fault.
     assert!(5 * failed.into_inner() >= 4 * count, "few of {count} faults were met");
 }
@@ -423,7 +451,9 @@ fn salvage_is_reported_after_any_interruption() {
     let profile = machine.chat("ann").profile_dir();
     let mut history = fs::read(profile.join("history.sqlite3")).unwrap();
     history[..100].fill(0x5a);
-    let (key, mut nth, mut broken_off) = (fs::read(profile.join("key")).unwrap(), 1, 0);
+    let key = fs::read(profile.join("key")).unwrap();
+    let mut nth = 1;
+    let mut broken_off = 0;
     loop {
         fs::remove_dir_all(&profile).unwrap();
         fs::create_dir(&profile).unwrap();
@@ -466,9 +496,11 @@ fn a_changed_byte_of_the_last_transaction_loses_nothing_wherever_a_start_is_brok
     let names = ["key", "history.sqlite3", "history.sqlite3-wal"];
     let mut files = names.map(|name| fs::read(profile.join(name)).unwrap());
     // The last page of a transaction has no messages.
-    let at = files[2].len() - 4000;
-    files[2][at] ^= 1;
-    let (mut nth, mut broken_off) = (1, 0);
+    let [_, _, log] = &mut files;
+    let at = log.len() - 4000;
+    log[at] ^= 1;
+    let mut nth = 1;
+    let mut broken_off = 0;
     loop {
         fs::remove_dir_all(&profile).unwrap();
         fs::create_dir(&profile).unwrap();

@@ -16,8 +16,8 @@ const LINES: usize = 20;
 const LATEST: Duration = Duration::from_millis(400);
 
 /// Kills one of two chats `times` times. About every other time it comes back alone, so that no peer can give back what
-/// it should have had on disk. Checks everything after every `look_every` kills.
-fn killed(times: usize, look_every: usize) {
+/// it should have had on disk. Checks everything after every `check_every` kills.
+fn kill_repeatedly(times: usize, check_every: usize) {
     let machine = Machine::loopback();
     let mut random = Random::new();
     let mut chats = ["ann", "bob"].map(|name| machine.chat(name).start());
@@ -36,14 +36,14 @@ fn killed(times: usize, look_every: usize) {
         } else {
             chats[1 - victim].kill9();
             chats[victim].restart();
-            has_what_it_reported(&chats[victim]);
+            assert_keeps_reported(&chats[victim]);
             chats[1 - victim].begin_again();
         }
-        if kill % look_every == 0 {
-            look(&chats);
+        if kill % check_every == 0 {
+            assert_intact(&chats);
         }
     }
-    look(&chats);
+    assert_intact(&chats);
     let acknowledged = reported(&chats).len();
     eprintln!("{acknowledged} messages were acknowledged");
     assert!(acknowledged > times * LINES / 2, "hardly anything was: {acknowledged}");
@@ -54,9 +54,9 @@ fn killed(times: usize, look_every: usize) {
     }
 }
 
-/// Checks that the chat still has the last messages that it reported as stored, though no peer is there. They are those
-/// of five kills: it hardly ever runs on for longer.
-fn has_what_it_reported(chat: &Chat) {
+/// Checks that the chat still has the last messages that it reported as stored, though no peer is there. The messages
+/// of five rounds are enough, because a chat hardly ever goes longer without being killed.
+fn assert_keeps_reported(chat: &Chat) {
     let newest = chat.ask(&format!("/history {}", 20 * LINES), "history");
     let held: BTreeSet<_> =
         newest["messages"].as_array().unwrap().iter().map(|message| message["id"].as_str()).collect();
@@ -65,7 +65,7 @@ fn has_what_it_reported(chat: &Chat) {
 }
 
 /// Checks that both have everything that either has ever reported as stored, and that neither had to repair anything.
-fn look(chats: &[Chat; 2]) {
+fn assert_intact(chats: &[Chat; 2]) {
     for chat in chats {
         chat.ready("author");
     }
@@ -83,12 +83,12 @@ fn look(chats: &[Chat; 2]) {
 #[test]
 #[ignore = "slow"]
 fn at_thirty_random_moments_nothing_acknowledged_is_lost() {
-    killed(30, 10);
+    kill_repeatedly(30, 10);
 }
 
 #[cfg(feature = "full")]
 #[test]
 #[ignore = "takes ten minutes"]
 fn at_a_thousand_random_moments_nothing_acknowledged_is_lost() {
-    killed(1_000, 100);
+    kill_repeatedly(1_000, 100);
 }

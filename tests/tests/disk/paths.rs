@@ -129,7 +129,8 @@ fn invalid_room_name_is_refused_everywhere() {
 
 /// Returns a bundle with one message of this room.
 fn bundle(name: &str) -> Vec<u8> {
-    let (room, name) = (RoomId::of(&RoomName::parse(name).unwrap()), RoomName::parse(name).unwrap());
+    let name = RoomName::parse(name).unwrap();
+    let room = RoomId::of(&name);
     let time = Timestamp::from_millis(1_700_000_000_000);
     let draft = Draft { room, seq: 0, time, prev: None, seen: Vec::new(), kind: kind::TEXT, body: b"hello".to_vec() };
     let mut writer = Writer::new(Vec::new(), name);
@@ -144,16 +145,17 @@ fn renamed(bundle: &[u8], name: &[u8]) -> Vec<u8> {
     let mut left = bundle;
     while !left.is_empty() {
         let (head, rest) = left.split_at(16);
-        let before = usize::from(u16::from_be_bytes([head[10], head[11]]));
-        let content = u32::from_be_bytes([head[12], head[13], head[14], head[15]]) as usize;
+        let old_name_length = usize::from(u16::from_be_bytes([head[10], head[11]]));
+        let content_length = u32::from_be_bytes([head[12], head[13], head[14], head[15]]) as usize;
         let mut frame = head.to_vec();
         frame[10..12].copy_from_slice(&u16::try_from(name.len()).unwrap().to_be_bytes());
         frame.extend_from_slice(name);
-        frame.extend_from_slice(&rest[before..before + content]);
+        let content_end = old_name_length + content_length;
+        frame.extend_from_slice(&rest[old_name_length..content_end]);
         let checksum = Sha256::new().chain_update(b"distchat/1/bundle\0").chain_update(&frame).finalize();
         file.extend_from_slice(&frame);
         file.extend_from_slice(&checksum);
-        left = &rest[before + content + checksum.len()..];
+        left = &rest[content_end + checksum.len()..];
     }
     file
 }

@@ -22,7 +22,7 @@ use distchat_tests::{
 
 const ROOMS: [&str; 2] = ["general", "rust"];
 /// Where the profiles are. Neither of these directories exists before.
-const NEW: &str = "new/data";
+const DATA_DIR: &str = "new/data";
 
 /// The ids of the messages that users have been shown, by room.
 type Shown = BTreeMap<String, BTreeSet<String>>;
@@ -45,13 +45,13 @@ struct Script {
 
 /// Reads what the program said, line by line, and collects the messages.
 #[derive(Default)]
-struct Listener {
+struct OutputParser {
     rest: Vec<u8>,
     shown: Shown,
 }
 
-impl Listener {
-    fn hear(&mut self, bytes: &[u8]) {
+impl OutputParser {
+    fn feed(&mut self, bytes: &[u8]) {
         self.rest.extend_from_slice(bytes);
         while let Some(end) = self.rest.iter().position(|byte| *byte == b'\n') {
             let line: Vec<u8> = self.rest.drain(..=end).collect();
@@ -64,13 +64,24 @@ impl Listener {
     }
 }
 
+/// Returns the messages that the program has printed during these steps.
+fn shown_during(steps: &[Step]) -> Shown {
+    let mut parser = OutputParser::default();
+    for step in steps {
+        if let Step::Printed(bytes) = step {
+            parser.feed(bytes);
+        }
+    }
+    parser.shown
+}
+
 /// Runs the script: two rooms, messages of two authors, a change of name, a clean end, and ends by SIGKILL.
 fn perform(machine: &Machine, messages: usize, length: usize) -> Option<Script> {
     let disk = skip::faulty_disk_or_skip(machine)?;
     let launch = |name: &str| ROOMS.iter().fold(machine.chat(name), |launch, room| launch.room(room));
     // Bob's history is not on the recorded disk.
     let bob = launch("bob").data_dir(machine.directory().join("others")).start();
-    let mut ann = disk.under(launch("ann").data_dir(machine.data_dir().join(NEW))).start();
+    let mut ann = disk.under(launch("ann").data_dir(machine.data_dir().join(DATA_DIR))).start();
     ann.wait_peers(1);
     for run in 0..3 {
         for room in ROOMS {
@@ -101,28 +112,27 @@ fn perform(machine: &Machine, messages: usize, length: usize) -> Option<Script> 
     }
     let author = ann.author();
     ann.kill9();
-    let mut listener = Listener::default();
     let steps = disk.trace();
-    for step in &steps {
-        if let Step::Printed(bytes) = step {
-            listener.hear(bytes);
-        }
-    }
-    Some(Script { steps, author, all: listener.shown, damaged: None })
+    let all = shown_during(&steps);
+    Some(Script { steps, author, all, damaged: None })
 }
 
 /// Calls `judge` for the states that a power cut could leave and that `wanted` accepts. They are taken at every moment
-/// just before something is synced, `lots` of them with random sectors. The state at the end is always judged.
-fn each_case(script: &Script, lots: u64, wanted: &mut dyn FnMut() -> bool, judge: &mut dyn FnMut(Case)) {
-    let (mut cache, mut listener) = (Cache::default(), Listener::default());
+/// just before something is synced, `random_cuts` of them with random sectors. The state at the end is always judged.
+fn each_case(script: &Script, random_cuts: u64, wanted: &mut dyn FnMut() -> bool, judge: &mut dyn FnMut(Case)) {
+    let mut cache = Cache::default();
+    let mut parser = OutputParser::default();
     let mut shown = Arc::new(Shown::new());
     for (number, step) in script.steps.iter().enumerate() {
         if let Step::Printed(bytes) = step {
-            listener.hear(bytes);
-            shown = Arc::new(listener.shown.clone());
+            parser.feed(bytes);
+            shown = Arc::new(parser.shown.clone());
         }
         if matches!(step, Step::Sync { .. }) && !cache.is_clean() {
-            let drawn = (0..lots).map(|lot| Cut::Random(number as u64 * 1000 + lot, [2, 4, 10][lot as usize % 3]));
+            let drawn = (0..random_cuts).map(|draw| {
+                let seed = number as u64 * 1000 + draw;
+                Cut::Random(seed, [2, 4, 10][draw as usize % 3])
+            });
             for cut in cache.cuts().into_iter().chain(drawn) {
                 if wanted() {
                     let name = format!("before step {number}, {cut:?}");
@@ -137,19 +147,20 @@ fn each_case(script: &Script, lots: u64, wanted: &mut dyn FnMut() -> bool, judge
 }
 
 /// Returns how many states there are besides the one at the end.
-fn states(script: &Script, lots: u64) -> u64 {
+fn states(script: &Script, random_cuts: u64) -> u64 {
     let mut all = 0;
     let mut count = || {
         all += 1;
         false
     };
-    each_case(script, lots, &mut count, &mut |_| {});
+    each_case(script, random_cuts, &mut count, &mut |_| {});
     all
 }
 
 /// Returns all messages of a room.
 async fn messages(room: &distchat_node::Room) -> Vec<Vec<u8>> {
-    let (mut all, mut before) = (Vec::new(), None);
+    let mut all = Vec::new();
+    let mut before = None;
     loop {
         let page = room.export(before, MAX_CARRY_PAGE).await.unwrap();
         all.extend(page.messages);
@@ -165,7 +176,7 @@ async fn judge(case: &Case, script: &Script) {
     let place = tempfile::tempdir().unwrap();
     restore(&case.image, place.path());
     // The content of the shared memory file must not matter after a power cut.
-    let data_dir = place.path().join(NEW);
+    let data_dir = place.path().join(DATA_DIR);
     let profile = data_dir.join("ann");
     if profile.is_dir() {
         std::fs::write(profile.join("history.sqlite3-shm"), [0x5a; 32 << 10]).unwrap();
@@ -185,8 +196,9 @@ async fn judge(case: &Case, script: &Script) {
         let is_kept = files.any(|file| std::fs::read(file).is_ok_and(|bytes| bytes == *damaged));
         assert!(is_kept, "{}: the damaged file is gone: {:?}", case.name, node.warnings());
     }
-    let somebody = !case.shown.is_empty();
-    assert!(!somebody || node.author().to_string() == script.author, "{}: the key is lost", case.name);
+    if !case.shown.is_empty() {
+        assert_eq!(node.author().to_string(), script.author, "{}: the key is lost", case.name);
+    }
     for name in ROOMS {
         let room = node.open_room(&name.parse().unwrap()).await;
         let room = room.unwrap_or_else(|error| panic!("{}: {name} does not open: {error}", case.name));
@@ -197,7 +209,8 @@ async fn judge(case: &Case, script: &Script) {
 }
 
 async fn check_room(case: &Case, script: &Script, own: &AuthorId, room: &distchat_node::Room) {
-    let (case_name, name) = (&case.name, room.name().as_str());
+    let case_name = &case.name;
+    let name = room.name().as_str();
     let held = Message::decode_each(&messages(room).await).into_iter().map(|message| message.expect("it is a message"));
     let held: Vec<Message> = held.collect();
     let shown = case.shown.get(name).into_iter().flatten();
@@ -221,15 +234,16 @@ async fn check_room(case: &Case, script: &Script, own: &AuthorId, room: &distcha
 }
 
 /// Judges all states that are wanted. Returns how many there were.
-fn judge_all(script: &Script, lots: u64, mut wanted: impl FnMut() -> bool) -> u64 {
+fn judge_all(script: &Script, random_cuts: u64, mut wanted: impl FnMut() -> bool) -> u64 {
     let (sender, cases) = std::sync::mpsc::sync_channel::<Case>(4);
     // The receiver is dropped with the last thread that judges. So the sender does not wait for threads that have
     // failed.
     let cases = Arc::new(Mutex::new(cases));
     let mut count = 0;
     thread::scope(|scope| {
-        // A node waits before it believes that its history is damaged.
-        for _ in 0..if script.damaged.is_some() { 12 } else { 2 } {
+        // A node waits before it believes that its history is damaged, so more of those can run at once.
+        let threads = if script.damaged.is_some() { 12 } else { 2 };
+        for _ in 0..threads {
             let cases = cases.clone();
             scope.spawn(move || {
                 let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
@@ -241,7 +255,7 @@ fn judge_all(script: &Script, lots: u64, mut wanted: impl FnMut() -> bool) -> u6
             });
         }
         drop(cases);
-        each_case(script, lots, &mut wanted, &mut |case| {
+        each_case(script, random_cuts, &mut wanted, &mut |case| {
             count += 1;
             if count % 100 == 0 {
                 eprintln!("{count}: {}", case.name);
@@ -272,13 +286,13 @@ fn shown_messages_survive_a_power_cut() {
     assert!(judged > 60, "{judged} of {all}");
 }
 
-/// Nor is the user told of any damage.
+/// The next start does not report any damage either.
 #[test]
 #[ignore = "slow"]
 fn power_cut_during_first_start_does_not_block_the_next() {
     let machine = Machine::loopback();
     let Some(disk) = skip::faulty_disk_or_skip(&machine) else { return };
-    let mut ann = disk.under(machine.chat("ann").data_dir(machine.data_dir().join(NEW))).start();
+    let mut ann = disk.under(machine.chat("ann").data_dir(machine.data_dir().join(DATA_DIR))).start();
     let author = ann.author();
     ann.kill9();
     let mut steps = disk.trace();
@@ -316,7 +330,7 @@ fn cut_power_while_moving_aside(sample: Option<u64>) {
     let machine = Machine::loopback();
     let Some(disk) = skip::faulty_disk_or_skip(&machine) else { return };
     let launch = ROOMS.iter().fold(machine.chat("ann"), |launch, room| launch.room(room));
-    let mut ann = disk.under(launch.data_dir(machine.data_dir().join(NEW))).start();
+    let mut ann = disk.under(launch.data_dir(machine.data_dir().join(DATA_DIR))).start();
     for room in ROOMS {
         ann.send(&format!("/join {room}"));
         ann.say_and_wait(&format!("nobody heard this in {room}"));
@@ -346,20 +360,14 @@ fn cut_power_while_moving_aside(sample: Option<u64>) {
     let damage = [
         Step::Open {
             file: u64::MAX,
-            path: format!("{NEW}/ann/history.sqlite3").into(),
+            path: format!("{DATA_DIR}/ann/history.sqlite3").into(),
             created: false,
             emptied: false,
         },
         Step::Write { file: u64::MAX, at: 0, bytes: damaged[..100].to_vec() },
         Step::Sync { file: u64::MAX },
     ];
-    let mut listener = Listener::default();
-    for step in &before {
-        if let Step::Printed(bytes) = step {
-            listener.hear(bytes);
-        }
-    }
-    let all = listener.shown;
+    let all = shown_during(&before);
     assert_eq!(all.values().map(BTreeSet::len).sum::<usize>(), ROOMS.len());
     let script = |after: &[Step]| Script {
         steps: [&before, &damage[..], after].concat(),
@@ -368,8 +376,11 @@ fn cut_power_while_moving_aside(sample: Option<u64>) {
         damaged: Some(damaged.clone()),
     };
     // How many states come before the damage, and before the new history is begun.
-    let [sound, making, all] = [&[][..], &after[..made], &after].map(|after| states(&script(after), 3));
-    let (mut random, mut number) = (seeded(), 0);
+    let sound = states(&script(&[]), 3);
+    let making = states(&script(&after[..made]), 3);
+    let all = states(&script(&after), 3);
+    let mut random = seeded();
+    let mut number = 0;
     let wanted = || {
         number += 1;
         if number > making {

@@ -2,6 +2,7 @@
 //! reported.
 
 use std::{
+    collections::BTreeMap,
     fs,
     io::{BufRead, BufReader, ErrorKind},
     os::unix::{
@@ -29,7 +30,7 @@ fn set_mode(path: &Path, mode: u32) {
 }
 
 /// Returns a profile that was used and properly closed.
-fn used(machine: &Machine) -> Launch {
+fn used_profile(machine: &Machine) -> Launch {
     let mut ann = machine.chat("ann").start();
     ann.say_and_wait("something to keep");
     ann.stop();
@@ -46,7 +47,7 @@ fn assert_refused(finished: &Finished, place: &Path, why: &str) {
     assert!(!finished.stdout.iter().any(|line| line.contains("\"ready\"")), "{finished:?}");
 }
 
-fn is_in_use(launch: &Launch) {
+fn assert_usable(launch: &Launch) {
     let mut ann = launch.clone().start();
     assert_eq!(texts(&ann.history()), ["something to keep"]);
     ann.stop();
@@ -55,12 +56,11 @@ fn is_in_use(launch: &Launch) {
 #[test]
 fn of_eight_processes_that_start_at_once_one_has_the_profile() {
     let machine = Machine::loopback();
-    let starting: Vec<_> = (0..8)
-        .map(|_| {
-            let launch = machine.chat("ann").options(["daemon"]);
-            thread::spawn(move || Chat::start(launch))
-        })
-        .collect();
+    let mut starting = Vec::new();
+    for _ in 0..8 {
+        let launch = machine.chat("ann").options(["daemon"]);
+        starting.push(thread::spawn(move || Chat::start(launch)));
+    }
     let mut all: Vec<Chat> = starting.into_iter().map(|starting| starting.join().unwrap()).collect();
     // The processes that are refused end. The one that has the profile stays.
     while all.len() > 1 {
@@ -82,7 +82,7 @@ fn of_eight_processes_that_start_at_once_one_has_the_profile() {
 #[ignore = "slow"]
 fn readable_profile_is_closed_with_a_warning() {
     let machine = Machine::loopback();
-    let launch = used(&machine);
+    let launch = used_profile(&machine);
     let directory = launch.profile_dir();
     let open = [(directory.clone(), 0o777), (directory.join("key"), 0o644), (directory.join("history.sqlite3"), 0o666)];
     for (path, mode) in &open {
@@ -101,27 +101,28 @@ fn readable_profile_is_closed_with_a_warning() {
 #[test]
 fn world_writable_directory_is_refused() {
     let machine = Machine::loopback();
-    let launch = used(&machine);
+    let launch = used_profile(&machine);
     let above = machine.data_dir();
     set_mode(&above, 0o777);
     assert_refused(&launch.clone().refused(), &above, "chmod o-w");
     assert_eq!(mode(&above), 0o777, "whether it is meant to be so, its user knows");
     set_mode(&above, 0o1777);
-    is_in_use(&launch);
+    assert_usable(&launch);
 }
 
 #[test]
 fn the_directories_may_be_links_of_the_user() {
     let machine = Machine::loopback();
-    let launch = used(&machine);
+    let launch = used_profile(&machine);
     let elsewhere = machine.directory().join("elsewhere");
     fs::rename(machine.data_dir(), &elsewhere).unwrap();
     symlink(&elsewhere, machine.data_dir()).unwrap();
-    is_in_use(&launch);
-    let (here, moved) = (elsewhere.join("ann"), machine.directory().join("moved"));
+    assert_usable(&launch);
+    let here = elsewhere.join("ann");
+    let moved = machine.directory().join("moved");
     fs::rename(&here, &moved).unwrap();
     symlink("../moved", &here).unwrap();
-    is_in_use(&launch);
+    assert_usable(&launch);
     // A link that others could redirect is not the user's own.
     set_mode(&elsewhere, 0o777);
     assert_refused(&launch.clone().refused(), &elsewhere, "everybody can write");
@@ -131,13 +132,15 @@ fn the_directories_may_be_links_of_the_user() {
 #[ignore = "slow"]
 fn links_in_a_profile_are_refused_and_what_they_lead_to_is_left() {
     let machine = Machine::loopback();
-    let launch = used(&machine);
+    let launch = used_profile(&machine);
     for name in ["key", "lock", "history.sqlite3", "search.sqlite3", "chat.cbor", "distchat.log"] {
-        let (path, target) = (launch.profile_dir().join(name), machine.directory().join("target"));
-        let kept = path.exists().then(|| fs::read(&path).unwrap());
-        match &kept {
-            Some(_) => fs::rename(&path, &target).unwrap(),
-            None => fs::write(&target, "precious").unwrap(),
+        let path = launch.profile_dir().join(name);
+        let target = machine.directory().join("target");
+        let existed = path.exists();
+        if existed {
+            fs::rename(&path, &target).unwrap();
+        } else {
+            fs::write(&target, "precious").unwrap();
         }
         set_mode(&target, 0o644);
         let before = fs::read(&target).unwrap();
@@ -145,17 +148,18 @@ fn links_in_a_profile_are_refused_and_what_they_lead_to_is_left() {
         assert_refused(&launch.clone().refused(), &path, "symbolic link");
         assert_eq!((fs::read(&target).unwrap(), mode(&target)), (before, 0o644), "{name}");
         fs::remove_file(&path).unwrap();
-        if kept.is_some() {
+        if existed {
             fs::rename(&target, &path).unwrap();
         }
     }
     // The socket is created again at every start. If a link is in its place, the link's target stays as it is.
-    let (socket, target) = (launch.profile_dir().join("socket"), machine.directory().join("target"));
+    let socket = launch.profile_dir().join("socket");
+    let target = machine.directory().join("target");
     fs::write(&target, "precious").unwrap();
     symlink(&target, &socket).unwrap();
     assert_refused(&launch.clone().refused(), &socket, "symbolic link");
     fs::remove_file(&socket).unwrap();
-    is_in_use(&launch);
+    assert_usable(&launch);
     assert_eq!(fs::read_to_string(&target).unwrap(), "precious");
 }
 
@@ -166,14 +170,14 @@ fn files_of_another_user_are_refused() {
         return;
     }
     let machine = Machine::loopback();
-    let launch = used(&machine);
+    let launch = used_profile(&machine);
     let give = |path: &Path, user: u32| std::os::unix::fs::lchown(path, Some(user), None).unwrap();
     for path in [launch.profile_dir().join("key"), launch.profile_dir(), machine.data_dir()] {
         give(&path, 12_345);
         assert_refused(&launch.clone().refused(), &path, "another user");
         give(&path, 0);
     }
-    is_in_use(&launch);
+    assert_usable(&launch);
 }
 
 /// Anybody may connect here, as on a system that ignores the mode of a socket.
@@ -222,7 +226,7 @@ fn group_writable_parent_only_warns() {
         return;
     }
     let machine = Machine::loopback();
-    let launch = used(&machine);
+    let launch = used_profile(&machine);
     let above = machine.data_dir();
     std::os::unix::fs::chown(&above, None, Some(12_345)).unwrap();
     set_mode(&above, 0o770);
@@ -236,7 +240,7 @@ fn group_writable_parent_only_warns() {
 #[test]
 fn a_pipe_in_the_place_of_a_key_keeps_nobody_waiting() {
     let machine = Machine::loopback();
-    let launch = used(&machine);
+    let launch = used_profile(&machine);
     let key = launch.profile_dir().join("key");
     fs::remove_file(&key).unwrap();
     assert!(std::process::Command::new("mkfifo").args(["-m", "400"]).arg(&key).status().unwrap().success());
@@ -259,14 +263,17 @@ fn files_are_private_under_any_umask() {
     enter(&ann, "/search written");
     ann.wait("an answer", |screen| screen.contains("found"));
     ann.key(Key::Escape);
-    let open: Vec<PathBuf> =
-        files(&data).into_iter().chain(files(&run)).filter(|path| mode(path) & 0o077 != 0).collect();
-    assert!(open.is_empty(), "{open:?}");
-    let names: Vec<_> = files(&data.join("ann")).iter().filter_map(|path| Some(path.file_name()?.to_owned())).collect();
-    for name in ["key", "lock", "socket", "history.sqlite3", "history.sqlite3-wal", "search.sqlite3", "distchat.log"] {
-        assert!(names.iter().any(|found| found == name), "{name} is among {names:?}, so that this tests something");
+
+    let data_files = modes_below(&data);
+    let run_files = modes_below(&run);
+    for (path, mode) in data_files.iter().chain(&run_files) {
+        assert_eq!(mode & 0o077, 0, "{path:?} is open to others");
     }
-    assert!(files(&run).iter().any(|path| path.extension().is_some_and(|extension| extension == "addr")));
+    for name in ["key", "lock", "socket", "history.sqlite3", "history.sqlite3-wal", "search.sqlite3", "distchat.log"] {
+        let path = data.join("ann").join(name);
+        assert!(data_files.contains_key(&path), "{name} is among {data_files:?}, so that this tests something");
+    }
+    assert!(run_files.keys().any(|path| path.extension().is_some_and(|extension| extension == "addr")));
     assert!(fs::symlink_metadata(data.join("ann/socket")).unwrap().file_type().is_socket());
     crate::tui::stop(&mut ann);
     assert_eq!(mode(&data.join("ann/chat.cbor")) & 0o077, 0);
@@ -281,15 +288,21 @@ fn files_are_private_under_any_umask() {
     }
 }
 
-/// Returns the directory and everything in it.
-fn files(directory: &Path) -> Vec<PathBuf> {
-    let mut found = vec![directory.to_owned()];
-    let mut at = 0;
-    while let Some(path) = found.get(at).cloned() {
-        if fs::symlink_metadata(&path).unwrap().is_dir() {
-            found.extend(fs::read_dir(&path).unwrap().map(|entry| entry.unwrap().path()));
+/// Returns the modes of the directory and of everything in it.
+fn modes_below(directory: &Path) -> BTreeMap<PathBuf, u32> {
+    let mut modes = BTreeMap::new();
+    let mut unvisited = vec![directory.to_owned()];
+    while let Some(path) = unvisited.pop() {
+        let metadata = match fs::symlink_metadata(&path) {
+            Ok(metadata) => metadata,
+            // The running program has renamed or deleted a temporary file since its folder was listed.
+            Err(error) if error.kind() == ErrorKind::NotFound => continue,
+            Err(error) => panic!("{path:?}: {error}"),
+        };
+        if metadata.is_dir() {
+            unvisited.extend(fs::read_dir(&path).unwrap().map(|entry| entry.unwrap().path()));
         }
-        at += 1;
+        modes.insert(path, metadata.mode());
     }
-    found
+    modes
 }

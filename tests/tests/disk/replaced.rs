@@ -104,7 +104,8 @@ fn idle_node_warns_and_verify_reports_it() {
 fn line_mode_and_the_full_screen_chat_show_the_warning() {
     let ann = launch();
     let _node = with_history(&ann);
-    let (lines, screen) = (ann.clone().plain().start(), sit(ann.clone().room("lobby"), SIZE));
+    let lines = ann.clone().plain().start();
+    let screen = sit(ann.clone().room("lobby"), SIZE);
     lines.wait_told("goes to lobby", PATIENCE);
     wait_room(&screen, "lobby");
     shell(&ann, REPLACE);
@@ -126,7 +127,11 @@ fn posts_that_race_with_the_replacement_are_kept_if_acknowledged() {
     let ann = launch();
     let mut chat = with_history(&ann);
     std::thread::scope(|scope| {
-        scope.spawn(|| (0..500).for_each(|number| chat.say(&number.to_string())));
+        scope.spawn(|| {
+            for number in 0..500 {
+                chat.say(&number.to_string());
+            }
+        });
         chat.wait_text("0");
         shell(&ann, "rm ann/history.sqlite3*");
     });
@@ -154,7 +159,9 @@ fn messages_of_the_replacing_file_are_kept_too() {
 fn history_that_is_overwritten_in_place_takes_no_more_posts() {
     let ann = launch();
     let mut chat = with_history(&ann);
-    (0..30).for_each(|_| drop(chat.say_and_wait(&"long".repeat(400))));
+    for _ in 0..30 {
+        chat.say_and_wait(&"long".repeat(400));
+    }
     chat.stop();
     chat.restart();
     chat.say_and_wait("last in the log");
@@ -182,7 +189,9 @@ fn history_that_shrinks_by_forgetting_is_not_taken_for_overwritten() {
         }
         said(&ann, &["forget", "large", "--yes"]);
         chat.say_and_wait("after forgetting");
-        reader.execute_batch(if is_read { "END; PRAGMA wal_checkpoint" } else { "" }).unwrap();
+        if is_read {
+            reader.execute_batch("END; PRAGMA wal_checkpoint").unwrap();
+        }
         chat.say_and_wait("after the checkpoint");
         chat.stop();
     }

@@ -3,7 +3,7 @@
 use distchat_tests::{
     Machine, PATIENCE,
     converge::{converged, reported},
-    is, is_room,
+    is, is_message, is_room,
 };
 
 use crate::common::texts;
@@ -18,7 +18,12 @@ fn at_its_limit_a_room_takes_nothing_in_and_others_do_not_notice() {
     let line = |number: usize| format!("line {number} {}", "x".repeat(8000));
     bob.say_and_wait("there is place");
     for number in 0..30 {
-        ann.say_and_wait(&line(number));
+        let text = line(number);
+        ann.say_and_wait(&text);
+        // The limit is checked between batches. If Bob fell behind, a single batch could bring him all the lines.
+        bob.wait_for("the line or the pause", PATIENCE, |event| {
+            is_message(event, &text) || is_room(event, "general", "paused")
+        });
     }
     let paused = bob.wait_for("bob's room to be paused", PATIENCE, |event| is_room(event, "general", "paused"));
     let held = paused["messages"].as_u64().unwrap();

@@ -21,7 +21,9 @@ async fn verify(disk: &Path) -> (Vec<Fault>, Vec<RoomReport>) {
         Config { profile: "alice".into(), data_dir: Some(disk.to_owned()), offline: true, ..Config::default() };
     let node = Node::start(config).await.unwrap();
     let mut verification = node.verify().await.unwrap();
-    let (mut faults, mut reports, mut last) = (Vec::new(), Vec::new(), 0);
+    let mut faults = Vec::new();
+    let mut reports = Vec::new();
+    let mut last = 0;
     while let Some(verified) = verification.step().await.unwrap() {
         match verified {
             Verified::Store { problems } => faults.extend(problems.into_iter().map(|problem| problem.fault)),
@@ -45,7 +47,7 @@ fn database(disk: &Path) -> rusqlite::Connection {
 }
 
 /// Returns the content of all tables.
-fn everything(disk: &Path) -> Vec<Vec<rusqlite::types::Value>> {
+fn all_rows(disk: &Path) -> Vec<Vec<rusqlite::types::Value>> {
     let conn = database(disk);
     let mut all = Vec::new();
     for table in ["room", "message", "head", "claim", "author", "key_page"] {
@@ -78,79 +80,87 @@ async fn a_healthy_history_is_found_healthy_and_left_as_it_is() {
     // Some messages refer to others that are not there, which is no fault.
     let messages: Vec<Message> = talk(9000, |n| n % 6 == 0).split_off(25);
     history(disk.path(), &messages).await;
-    let before = everything(disk.path());
+    let before = all_rows(disk.path());
     let (faults, reports) = verify(disk.path()).await;
     assert_eq!(faults, []);
-    for (report, expect) in reports.iter().zip([("general", 8977), ("other", 2)]) {
+    for (report, (room, count)) in reports.iter().zip([("general", 8977), ("other", 2)]) {
         assert!(report.is_fine(), "{report:?}");
-        assert_eq!((report.room.as_str(), report.messages, report.fine), (expect.0, expect.1, expect.1));
+        assert_eq!(report.room.as_str(), room);
+        assert_eq!(report.messages, count);
+        assert_eq!(report.fine, count);
     }
     assert_eq!(reports.len(), 2);
-    assert!(before == everything(disk.path()), "nothing was changed");
+    assert!(before == all_rows(disk.path()), "nothing was changed");
     let (node, room) = start("alice", Some(disk.path())).await;
     assert_eq!(room.fingerprint().await.unwrap().fingerprint, reports[0].fingerprint);
     node.shutdown().await;
+}
+
+/// A change to the database, and what a verification must say about it.
+struct Tampering<'a> {
+    what: &'static str,
+    edit: Box<dyn Fn(&rusqlite::Connection) + 'a>,
+    /// The codes of the faults that must be found. A `|` separates alternatives.
+    expect: &'static [&'static str],
+    /// How many of the 502 messages are still fine.
+    fine: u64,
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn verify_names_each_fault() {
     let mut random = Random::new();
     let messages = talk(500, |n| n == 100 || n == 105);
-    // The edit, the faults that must be found, and how many of 502 messages are still fine.
-    type Edit<'a> = (&'static str, Box<dyn Fn(&rusqlite::Connection) + 'a>, &'static [&'static str], u64);
     let key_of = |n: usize| -> Key { messages[n].key() };
     let at = |key: Key| (key.time.0.cast_signed(), key.id.0);
     let flip_at = random.below(messages[200].bytes().len());
-    let edits: [Edit<'_>; 9] = [
-        (
-            "a flipped byte",
-            Box::new(|conn| {
+    let edits = [
+        Tampering {
+            what: "a flipped byte",
+            edit: Box::new(|conn| {
                 let mut bytes = messages[200].bytes().to_vec();
                 bytes[flip_at] ^= 4;
-                let changed = conn.execute(
-                    "UPDATE message SET bytes = ? WHERE (time, id) = (?, ?)",
-                    (bytes, at(key_of(200)).0, at(key_of(200)).1),
-                );
+                let (time, id) = at(key_of(200));
+                let changed = conn.execute("UPDATE message SET bytes = ? WHERE (time, id) = (?, ?)", (bytes, time, id));
                 assert_eq!(changed, Ok(1));
             }),
-            &["fingerprint", "changed|malformed|other-room"],
-            501,
-        ),
-        (
-            "a voucher is gone bad, and with it what it vouches for, and what that vouches for",
-            Box::new(|conn| {
+            expect: &["fingerprint", "changed|malformed|other-room"],
+            fine: 501,
+        },
+        Tampering {
+            what: "a voucher is gone bad, and with it what it vouches for, and what that vouches for",
+            edit: Box::new(|conn| {
                 let mut bytes = messages[110].bytes().to_vec();
                 let last = bytes.len() - 1;
                 bytes[last] ^= 1;
                 let (time, id) = at(key_of(110));
                 conn.execute("UPDATE message SET bytes = ? WHERE (time, id) = (?, ?)", (bytes, time, id)).unwrap();
             }),
-            &["fingerprint", "changed", "unauthentic"],
-            499,
-        ),
-        (
-            "a missing row",
-            Box::new(|conn| {
+            expect: &["fingerprint", "changed", "unauthentic"],
+            fine: 499,
+        },
+        Tampering {
+            what: "a missing row",
+            edit: Box::new(|conn| {
                 let (time, id) = at(key_of(300));
                 assert_eq!(conn.execute("DELETE FROM message WHERE (time, id) = (?, ?)", (time, id)), Ok(1));
             }),
-            &["missing"],
-            501,
-        ),
-        (
-            "a missing row, taken out behind the triggers' back",
-            Box::new(|conn| {
+            expect: &["missing"],
+            fine: 501,
+        },
+        Tampering {
+            what: "a missing row, taken out behind the triggers' back",
+            edit: Box::new(|conn| {
                 let (time, id) = at(key_of(300));
                 conn.execute_batch("CREATE TABLE spare AS SELECT * FROM key_page").unwrap();
                 conn.execute("DELETE FROM message WHERE (time, id) = (?, ?)", (time, id)).unwrap();
                 conn.execute_batch("INSERT OR IGNORE INTO key_page SELECT * FROM spare; DROP TABLE spare").unwrap();
             }),
-            &["fingerprint", "missing"],
-            501,
-        ),
-        (
-            "another fingerprint",
-            Box::new(|conn| {
+            expect: &["fingerprint", "missing"],
+            fine: 501,
+        },
+        Tampering {
+            what: "another fingerprint",
+            edit: Box::new(|conn| {
                 let (begin, mut keys): (Vec<u8>, Vec<u8>) = conn
                     .query_row("SELECT id, keys FROM key_page WHERE room = 1 ORDER BY time LIMIT 1", [], |row| {
                         Ok((row.get(0)?, row.get(1)?))
@@ -159,30 +169,30 @@ async fn verify_names_each_fault() {
                 keys[39] ^= 1;
                 conn.execute("UPDATE key_page SET keys = ? WHERE room = 1 AND id = ?", (keys, begin)).unwrap();
             }),
-            &["fingerprint", "listed", "unlisted"],
-            502,
-        ),
-        (
-            "a column",
-            Box::new(|conn| {
+            expect: &["fingerprint", "listed", "unlisted"],
+            fine: 502,
+        },
+        Tampering {
+            what: "a column",
+            edit: Box::new(|conn| {
                 let (time, id) = at(key_of(7));
                 conn.execute("UPDATE message SET seq = seq + 1 WHERE (time, id) = (?, ?)", (time, id)).unwrap();
             }),
-            &["column"],
-            501,
-        ),
-        (
-            "heads, and what is kept of an author",
-            Box::new(|conn| {
+            expect: &["column"],
+            fine: 501,
+        },
+        Tampering {
+            what: "heads, and what is kept of an author",
+            edit: Box::new(|conn| {
                 conn.execute_batch("DELETE FROM head WHERE room = 1; UPDATE author SET ranges = x'ff' WHERE room = 1")
                     .unwrap();
             }),
-            &["author", "head"],
-            502,
-        ),
-        (
-            "things that do not belong there",
-            Box::new(|conn| {
+            expect: &["author", "head"],
+            fine: 502,
+        },
+        Tampering {
+            what: "things that do not belong there",
+            edit: Box::new(|conn| {
                 conn.execute_batch(
                     "INSERT INTO message VALUES (1, 'x', 'y', 'z', 0, 0, 0, 0, 'bytes', 0);
                     INSERT INTO message VALUES (1, -5, x'00', 0, 0, 0, 0, 0, 7, 0);
@@ -191,27 +201,29 @@ async fn verify_names_each_fault() {
                 )
                 .unwrap();
             }),
-            &["frontier", "malformed", "row"],
-            502,
-        ),
-        (
-            "a room without a name, and one without a row",
-            Box::new(|conn| {
+            expect: &["frontier", "malformed", "row"],
+            fine: 502,
+        },
+        Tampering {
+            what: "a room without a name, and one without a row",
+            edit: Box::new(|conn| {
                 conn.execute_batch("UPDATE room SET name = 'Two Words' WHERE name = 'other'").unwrap();
-                conn.execute_batch("INSERT INTO message SELECT 77, time, id, kind, seq, body_at, own, arrived, bytes, late FROM message LIMIT 1").unwrap();
+                let copy_to_unknown_room = "INSERT INTO message \
+                    SELECT 77, time, id, kind, seq, body_at, own, arrived, bytes, late FROM message LIMIT 1";
+                conn.execute_batch(copy_to_unknown_room).unwrap();
             }),
-            &[],
-            502,
-        ),
+            expect: &[],
+            fine: 502,
+        },
     ];
-    for (what, edit, expect, fine) in edits {
+    for Tampering { what, edit, expect, fine } in edits {
         let disk = tempfile::tempdir().unwrap();
         history(disk.path(), &messages).await;
         {
             let conn = database(disk.path());
             edit(&conn);
         }
-        let before = everything(disk.path());
+        let before = all_rows(disk.path());
         let (faults, reports) = verify(disk.path()).await;
         let report = &reports[0];
         let found = codes(report);
@@ -220,7 +232,8 @@ async fn verify_names_each_fault() {
         assert!(expected, "{what}: {found:?} {report:#?}");
         assert_eq!(report.fine, fine, "{what}: {report:#?}");
         let gone = expect.contains(&"missing").then(|| key_of(300));
-        let named = report.problems.iter().find(|problem| problem.fault == Fault::Missing).and_then(|it| it.at);
+        let missing = report.problems.iter().find(|problem| problem.fault == Fault::Missing);
+        let named = missing.and_then(|problem| problem.at);
         assert_eq!(named, gone, "{what}");
         if what.starts_with("a room without") {
             assert_eq!(faults, [Fault::RoomName(2), Fault::NoRoom(77)]);
@@ -228,7 +241,7 @@ async fn verify_names_each_fault() {
             assert_eq!(faults, [], "{what}");
             assert!(reports[1].is_fine(), "the other room does not notice");
         }
-        assert!(before == everything(disk.path()), "{what}: nothing was changed");
+        assert!(before == all_rows(disk.path()), "{what}: nothing was changed");
     }
 }
 
@@ -265,7 +278,7 @@ async fn a_database_with_holes_in_it_is_judged_as_far_as_it_can_be_read() {
     let disk = tempfile::tempdir().unwrap();
     history(disk.path(), &talk(2000, |_| false)).await;
     let path = disk.path().join("alice/history.sqlite3");
-    let before = everything(disk.path());
+    let before = all_rows(disk.path());
     let whole = std::fs::read(&path).unwrap();
     for _ in 0..8 {
         let mut damaged = whole.clone();
@@ -283,9 +296,9 @@ async fn a_database_with_holes_in_it_is_judged_as_far_as_it_can_be_read() {
         };
         let node = Node::start(config).await.unwrap();
         // Damage that is noticed at the start is dealt with there.
-        let moved = || std::fs::read_dir(disk.path().join("alice")).unwrap().map(|entry| entry.unwrap().path());
+        let files = std::fs::read_dir(disk.path().join("alice")).unwrap().map(|entry| entry.unwrap().path());
         let moved: Vec<_> =
-            moved().filter(|path| path.file_name().unwrap().to_string_lossy().starts_with("history-damaged")).collect();
+            files.filter(|path| path.file_name().unwrap().to_string_lossy().starts_with("history-damaged")).collect();
         if let Ok(mut verification) = node.verify().await {
             let mut wrong = 0;
             loop {
@@ -304,9 +317,11 @@ async fn a_database_with_holes_in_it_is_judged_as_far_as_it_can_be_read() {
             node.shutdown().await;
             // The changed bytes may have contained no data, because pages have space to grow into.
             let noticed = wrong > 0 || !moved.is_empty();
-            assert!(noticed || everything(disk.path()) == before, "512 bytes at {at} are not what they were");
+            assert!(noticed || all_rows(disk.path()) == before, "512 bytes at {at} are not what they were");
         }
         node.shutdown().await;
-        moved.iter().for_each(|path| std::fs::remove_file(path).unwrap());
+        for path in &moved {
+            std::fs::remove_file(path).unwrap();
+        }
     }
 }
