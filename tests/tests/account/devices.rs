@@ -21,7 +21,9 @@ fn device_that_was_off_writes_to_the_new_room_or_not_at_all() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let [mut ann, mut bob, eve] = members(lan.host(0), ["ann", "bob", "eve"]);
     let [desk, spare] = ["desk", "spare"].map(|name| lan.host(1).chat(name));
-    [&desk, &spare].into_iter().for_each(|device| link(ann.launch(), device));
+    for device in [&desk, &spare] {
+        link(ann.launch(), device);
+    }
     remove_eve(&ann, &bob);
     wait_event(&eve, "moved_on");
     // A post waits only 2.5 seconds for news of a move, so none of that time is spent on discovery.
@@ -30,7 +32,8 @@ fn device_that_was_off_writes_to_the_new_room_or_not_at_all() {
     assert_eq!(room_of(&bob, "about eve"), "p/team");
 
     // Only the removed member is there to tell of the move.
-    [&mut ann, &mut bob].into_iter().for_each(Chat::stop);
+    ann.stop();
+    bob.stop();
     let refused = attempt(&spare, &["--connect", &address(&eve), "send", "p/team", "about eve"]);
     assert_ne!(refused.code, Some(0), "{refused:?}");
     assert!(!has(&texts(eve.launch(), "p/team"), "about eve"));
@@ -48,7 +51,9 @@ fn new_device_has_everything_when_the_old_one_is_wiped() {
     ann.say_and_wait("in the kitchen");
     let film = vec![7; 6_000_000];
     share(ann.launch(), "p/team", "film.bin", &film);
-    ["p/team", "dm/bob", "kitchen"].into_iter().for_each(|room| ann.send(&format!("/leave {room}")));
+    for room in ["p/team", "dm/bob", "kitchen"] {
+        ann.send(&format!("/leave {room}"));
+    }
     ask_until(&ann, "/rooms", "rooms", |list| !list["rooms"].to_string().contains("kitchen"));
     ann.stop();
     drop(bob);
@@ -72,24 +77,23 @@ fn new_device_has_everything_when_the_old_one_is_wiped() {
 fn alias_and_rebind_hold_on_all_devices() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let start = |host, name, nick| lan.host(host).chat(name).nick(nick).room("general").start();
-    let (ann, bob) = (start(0, "ann", "ann"), start(2, "bob", "bob"));
+    let ann = start(0, "ann", "ann");
+    let bob = start(2, "bob", "bob");
     greet(&[&ann, &bob]);
     run(ann.launch(), &["send", "dm/bob", "first"]);
     bob.send("/msg ann second");
     ann.wait_text("second");
     link(ann.launch(), &lan.host(1).chat("laptop"));
-    let (laptop, namesake) = (start(1, "laptop", "ann"), start(2, "namesake", "bob"));
+    let laptop = start(1, "laptop", "ann");
+    let namesake = start(2, "namesake", "bob");
     greet(&[&ann, &namesake]);
     run(laptop.launch(), &["send", "dm/bob", "for the first bob"]);
     bob.wait_text("for the first bob");
 
     ann.ask(&format!("/rebind bob {}", namesake.author()), "rebound");
     ask_until(&laptop, "/contacts", "contacts", |list| {
-        list["contacts"]
-            .as_array()
-            .unwrap()
-            .iter()
-            .any(|it| it["room"] == "dm/bob" && it["author"] == namesake.author())
+        let contacts = list["contacts"].as_array().unwrap();
+        contacts.iter().any(|contact| contact["room"] == "dm/bob" && contact["author"] == namesake.author())
     });
     run(laptop.launch(), &["send", "dm/bob", "for the new bob"]);
     namesake.wait_text("for the new bob");
@@ -101,7 +105,8 @@ fn used_profile_is_set_aside_only_if_the_link_succeeds() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let [ann, mut laptop] = [0, 1].map(|host| lan.host(host).chat("ann").room("general").start());
     talk(&ann, &laptop, "before");
-    let (used, launch) = (laptop.author(), laptop.launch().clone());
+    let used = laptop.author();
+    let launch = laptop.launch().clone();
     laptop.stop();
     let (_, expired) = offer(&lan.host(0).chat("other"), &[]);
     assert_has(&attempt(&launch, &["link", &expired]).stderr.concat(), "--set-aside");
@@ -110,14 +115,16 @@ fn used_profile_is_set_aside_only_if_the_link_succeeds() {
 
     let (_offering, code) = offer(ann.launch(), &["--yes"]);
     assert_has(&told(&launch, &["link", &code, "--set-aside"], "", 0), "--name ann-before-link");
-    assert_eq!([author(&launch), author(&lan.host(1).chat("ann-before-link"))], [ann.author(), used]);
+    assert_eq!(author(&launch), ann.author());
+    assert_eq!(author(&lan.host(1).chat("ann-before-link")), used);
 }
 
 #[test]
 #[ignore = "slow"]
 fn restored_backup_yields_to_newer_decisions() {
     let Some(net) = skip::internet_or_skip(&[(distchat_tests::Nat::Preserving, 2)]) else { return };
-    let (relay, ann) = (net.relay(&[]), net.host(0).chat("ann").start());
+    let relay = net.relay(&[]);
+    let ann = net.host(0).chat("ann").start();
     let [bob, eve] = ["bob", "eve"].map(|name| author(&net.host(0).chat(name)));
     relay.team(&[&ann]);
     let backup = net.host(0).directory().join("backup").display().to_string();
@@ -132,8 +139,9 @@ fn restored_backup_yields_to_newer_decisions() {
         chat.ask(&format!("/devices accept {}", wait_clone(chat)), "device_accepted");
     }
     copy.wait_for("the warning", PATIENCE, |event| event["code"] == "block-overruled");
-    let has_relay =
-        |launch: &Launch| run(launch, &["via", "p/team"]).iter().any(|it| is(it, "via") && it["relay"].is_string());
+    let has_relay = |launch: &Launch| {
+        run(launch, &["via", "p/team"]).iter().any(|event| is(event, "via") && event["relay"].is_string())
+    };
     for chat in [&copy, &ann] {
         wait_standing(chat, &eve, "blocked");
         wait_standing(chat, &bob, "accepted");

@@ -23,5 +23,5 @@ fn shown(launch: &Launch) -> Vec<String> {
 }
 
 fn has(texts: &[String], text: &str) -> bool {
-    texts.iter().any(|it| it == text)
+    texts.iter().any(|candidate| candidate == text)
 }

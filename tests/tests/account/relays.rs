@@ -16,16 +16,17 @@ use crate::{
 #[test]
 #[ignore = "slow"]
 fn member_is_told_and_invited_after_35_days() {
-    let Some(net) = skip::internet_or_skip(&[(Preserving, 2), (Preserving, 1)]).filter(|_| skip::clocks_or_skip())
-    else {
+    let Some(net) = skip::internet_or_skip(&[(Preserving, 2), (Preserving, 1)]) else { return };
+    if !skip::clocks_or_skip() {
         return;
-    };
+    }
     let mut relay = net.relay(&[]);
     let [mut ann, eve, mut bob] =
         [(0, "ann"), (1, "eve"), (2, "bob")].map(|(at, name)| net.host(at).chat(name).start());
     relay.team(&[&ann, &bob, &eve]);
     greet(&[&ann, &bob, &eve]);
-    [&mut ann, &mut bob].into_iter().for_each(Chat::stop);
+    ann.stop();
+    bob.stop();
     run(ann.launch(), &["remove", "p/team", "eve", "--yes"]);
     drop(eve);
 
@@ -87,7 +88,8 @@ fn remove_member_at_home(replaces_token: bool) {
 #[test]
 #[ignore = "slow"]
 fn direct_message_arrives_whichever_common_room_was_left() {
-    let (relay, mut ann) = (Relay::start(), remote("ann").start());
+    let relay = Relay::start();
+    let mut ann = remote("ann").start();
     let mut others = ["bob", "dan"].map(|name| remote(name).start());
     for room in ["p/team", "p/ops"] {
         ann.ask(&format!("/private {room} --via {}", relay.address), "joined");
@@ -113,7 +115,9 @@ fn direct_message_arrives_whichever_common_room_was_left() {
 #[test]
 #[ignore = "slow"]
 fn members_are_asked_when_the_relay_moves_with_its_key() {
-    let (old, ann, bob) = (Relay::start(), remote("ann"), remote("bob"));
+    let old = Relay::start();
+    let ann = remote("ann");
+    let bob = remote("bob");
     told(&bob, &["accept"], &old.team(&ann), 0);
     let host = Machine::loopback();
     let key = files(old.machine.directory()).into_iter().find(|file| file.ends_with("relay.cbor")).unwrap();
@@ -121,11 +125,8 @@ fn members_are_asked_when_the_relay_moves_with_its_key() {
     fs::create_dir_all(copy.parent().unwrap()).unwrap();
     fs::copy(key, copy).unwrap();
     let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
-    let new = Chat::start(host.chat("relay").listen(&format!("/ip4/127.0.0.1/tcp/{}", free.port())).options([
-        "relay",
-        "--public",
-        &free.to_string(),
-    ]));
+    let launch = host.chat("relay").listen(&format!("/ip4/127.0.0.1/tcp/{}", free.port()));
+    let new = Chat::start(launch.options(["relay", "--public", &free.to_string()]));
     let address = wait_event(&new, "relay")["address"].as_str().unwrap().to_owned();
     assert_ne!(address, old.address);
     let place = the(&run(&ann, &["via", "p/team", &address]), "via")["relay"].clone();

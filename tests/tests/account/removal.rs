@@ -28,13 +28,15 @@ fn killed_removal_finishes_at_the_next_start() {
     let machine = Machine::loopback();
     let Some(disk) = skip::faulty_disk_or_skip(&machine) else { return };
     let [mut ann, bob, eve] = members(&machine, ["ann", "bob", "eve"]);
-    let (old, remove) = (invitation(ann.launch()), ["remove", "p/team", "eve", "--yes"]);
+    let old = invitation(ann.launch());
+    let remove = ["remove", "p/team", "eve", "--yes"];
     ann.stop();
     // The first kill that leaves the alias changed comes before any post.
-    let (before, killed) = (machine.chat("before"), machine.chat("killed"));
+    let before = machine.chat("before");
+    let killed = machine.chat("killed");
     copy_profile(ann.launch(), &before);
     let replace = |from, to: &distchat_tests::Launch| {
-        drop(fs::remove_dir_all(to.profile_dir()));
+        fs::remove_dir_all(to.profile_dir()).ok();
         copy_profile(from, to);
     };
     for step in 1.. {
@@ -83,14 +85,20 @@ fn what_a_follower_wrote_offline_shows_alike_and_what_the_removed_adds_does_not(
 #[test]
 #[ignore = "slow"]
 fn earlier_room_syncs_on_day_40() {
-    let Some(lan) = skip::lan_or_skip(2).filter(|_| skip::clocks_or_skip()) else { return };
+    let Some(lan) = skip::lan_or_skip(2) else { return };
+    if !skip::clocks_or_skip() {
+        return;
+    }
     let [mut ann, mut bob, eve] = members(lan.host(0), ["ann", "bob", "eve"]);
     talk(&ann, &bob, "early");
     remove_eve(&ann, &bob);
     drop(eve);
-    [&mut ann, &mut bob].into_iter().for_each(Chat::stop);
+    ann.stop();
+    bob.stop();
     fs::remove_file(bob.launch().profile_dir().join("history.sqlite3")).unwrap();
-    [&mut ann, &mut bob].into_iter().for_each(|chat| chat.restart_as(|launch| launch.clock("+40d")));
+    for chat in [&mut ann, &mut bob] {
+        chat.restart_as(|launch| launch.clock("+40d"));
+    }
     eventually("the lost history returns", || has(&shown(bob.launch()), "early?"));
 
     let laptop = lan.host(1).chat("laptop").clock("+40d");
@@ -121,7 +129,8 @@ fn each_warning_names_its_own_room_and_all_can_be_accepted() {
     }
     let warning = told(bob.launch(), &["send", "p/ops", "hello"], "", 0);
     let command = warning.split('`').find(|part| part.starts_with("distchat accept")).unwrap();
-    run(bob.launch(), &Vec::from_iter(command.split(' ').skip(1)));
+    let arguments: Vec<&str> = command.split(' ').skip(1).collect();
+    run(bob.launch(), &arguments);
     assert_eq!(rooms.map(|room| secret(&ann, room) == secret(&bob, room)), [false, true, false]);
 
     assert_has(&told(ann.launch(), &["contacts"], "", 0), "not in the new p/team yet: bob");
@@ -168,7 +177,9 @@ fn commands_say_what_they_leave_out_and_what_else_they_affect() {
 }
 
 fn wait_invitations(chat: &Chat, count: usize) {
-    crate::common::ask_until(chat, "/contacts", "contacts", |it| it["invitations"].as_array().unwrap().len() == count);
+    crate::common::ask_until(chat, "/contacts", "contacts", |list| {
+        list["invitations"].as_array().unwrap().len() == count
+    });
 }
 
 #[test]
@@ -177,7 +188,9 @@ fn accepting_all_does_not_follow_the_removed() {
     let machine = Machine::loopback();
     let [ann, bob, eve] = members(&machine, ["ann", "bob", "eve"]);
     remove_eve(&ann, &bob);
-    ["one", "two"].into_iter().for_each(|label| drop(run(eve.launch(), &["move", "p/team", label, "--yes"])));
+    for label in ["one", "two"] {
+        run(eve.launch(), &["move", "p/team", label, "--yes"]);
+    }
     wait_invitations(&bob, 2);
     told(bob.launch(), &["accept", "--all"], "", 8);
     assert_eq!(invitation(bob.launch()), invitation(ann.launch()));

@@ -19,10 +19,12 @@ fn retirement_follows_a_removal_first() {
     ann.ask("/remove eve yes", "moved");
     wait_event(&bob, "invited");
     bob.stop();
-    assert_eq!(nicks(&the(&run(bob.launch(), &["retire", "--yes"]), "moved")["members"]), ["ann"]);
+    let printed = run(bob.launch(), &["retire", "--yes"]);
+    assert_eq!(nicks(&the(&printed, "moved")["members"]), ["ann"]);
     assert_eq!(wait_event(&ann, "invited")["replaces"], "p/team");
     assert_eq!(attempt(ann.launch(), &["accept", "--all"]).code, Some(8), "the new key is not confirmed");
-    assert_eq!(nicks(&wait_event(&ann, "moved_on")["left_out"]).iter().filter(|it| **it != "bob").count(), 0);
+    let moved_on = wait_event(&ann, "moved_on");
+    assert!(nicks(&moved_on["left_out"]).iter().all(|nick| *nick == "bob"), "{moved_on}");
 }
 
 #[test]
@@ -55,9 +57,9 @@ fn retirement_goes_on_from_the_lost_devices_room_or_fails_with_a_remedy() {
     super::remove_eve(&lost, &bob);
     let old = lost.author();
     drop(lost);
-    // The secret of that room comes only until Bob has heard of the retirement.
+    // The desk can get the new room's secret only until Bob hears of the retirement, so both outcomes are possible.
     let retired = attempt(&desk, &["retire", "--yes"]);
-    let printed = Vec::from_iter(retired.stdout.iter().map(|line| serde_json::from_str(line).unwrap()));
+    let printed: Vec<_> = retired.stdout.iter().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert_eq!(nicks(&the(&printed, "moved")["members"]), ["bob"]);
     if retired.code != Some(0) {
         crate::via::assert_has(&retired.stderr.concat(), "ask a member there to `remove`");

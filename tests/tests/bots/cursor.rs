@@ -37,9 +37,15 @@ impl Reader {
     /// Returns the texts of the messages, and `gap` for each gap.
     #[track_caller]
     fn read(&self, options: &[&str]) -> Vec<String> {
-        let text =
-            |it: &Value| it["text"].as_str().or(it["code"].as_str().filter(|code| *code == "gap")).map(str::to_owned);
-        run(&self.launch, options).iter().filter_map(text).collect()
+        let mut texts = Vec::new();
+        for event in run(&self.launch, options) {
+            if let Some(text) = event["text"].as_str() {
+                texts.push(text.to_owned());
+            } else if event["code"] == "gap" {
+                texts.push("gap".to_owned());
+            }
+        }
+        texts
     }
 
     fn follow(&self) -> Chat {
@@ -64,7 +70,8 @@ fn send(launch: &Launch, room: &str, lines: &str) {
 fn file_moves_only_past_what_was_read_and_other_files_are_kept() {
     let machine = Machine::loopback();
     let chat = machine.chat("ann").room("general").room("other").start();
-    let (ann, reader) = (chat.launch(), Reader::new(chat.launch(), "general", "cursor"));
+    let ann = chat.launch();
+    let reader = Reader::new(chat.launch(), "general", "cursor");
     send(ann, "general", "old\nnewest");
     send(ann, "other", "elsewhere");
     fs::write(&reader.file, "").unwrap();
@@ -72,7 +79,7 @@ fn file_moves_only_past_what_was_read_and_other_files_are_kept() {
     assert_eq!(reader.read(&["--since", "1d"]), NOTHING);
 
     let saved = fs::read_to_string(&reader.file).unwrap();
-    let many = Vec::from_iter((0..300).map(|n| n.to_string()));
+    let many: Vec<_> = (0..300).map(|n| n.to_string()).collect();
     send(ann, "general", &many.join("\n"));
     for consumer in ["| true", "> /dev/full", "-f | { read a; read b; }", "| head -n 1"] {
         let script = format!(r#"distchat tail general --cursor "$0" {consumer}"#);
@@ -81,7 +88,8 @@ fn file_moves_only_past_what_was_read_and_other_files_are_kept() {
     assert_eq!(reader.read(&[]), many[3..]);
 
     let edited = format!("\u{feff}{}\r\n", saved.trim());
-    for bytes in [edited.encode_utf16().flat_map(u16::to_le_bytes).collect(), edited.into_bytes()] {
+    let utf16: Vec<u8> = edited.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    for bytes in [utf16, edited.into_bytes()] {
         fs::write(&reader.file, bytes).unwrap();
         assert_eq!(reader.read(&[]), many);
     }
@@ -103,7 +111,9 @@ fn file_moves_only_past_what_was_read_and_other_files_are_kept() {
 fn waiting_request_holds_up_no_other() {
     let ann = Machine::loopback().chat("ann").room("general").start();
     let (mut raw, _) = Raw::attach(ann.launch());
-    let request = |cursor: &Value, wait_ms: u64| json!({"id": 1, "do": "arrivals", "room": "general", "cursor": cursor, "wait_ms": wait_ms, "at_most": 1});
+    let request = |cursor: &Value, wait_ms: u64| -> Value {
+        json!({"id": 1, "do": "arrivals", "room": "general", "cursor": cursor, "wait_ms": wait_ms, "at_most": 1})
+    };
     ann.say_and_wait("before");
     let end = raw.ask(request(&Value::Null, u64::MAX))["answer"]["arrivals"]["cursor"].take();
     assert_eq!(
@@ -116,8 +126,8 @@ fn waiting_request_holds_up_no_other() {
     stream.set_read_timeout(Some(PATIENCE)).unwrap();
     let post = json!({"id": 2, "do": "post-texts", "room": "general", "texts": ["one", "two"]});
     writeln!(stream, "{}\n{post}", request(&end, u64::MAX)).unwrap();
-    let mut answers = BufReader::new(stream).lines().map(|it| serde_json::from_str::<Value>(&it.unwrap()).unwrap());
-    let page = answers.find(|it| it["id"] == 1).unwrap()["answer"]["arrivals"].take();
+    let mut answers = BufReader::new(stream).lines().map(|line| serde_json::from_str::<Value>(&line.unwrap()).unwrap());
+    let page = answers.find(|answer| answer["id"] == 1).unwrap()["answer"]["arrivals"].take();
     assert!(page["lines"][0]["line"]["body"]["text"] == "one" && page["has_more"] == true, "{page}");
     let next = raw.ask(request(&page["lines"][0]["cursor"], 0));
     assert_eq!(next["answer"]["arrivals"]["lines"][0]["line"]["body"]["text"], "two");
@@ -127,7 +137,8 @@ fn waiting_request_holds_up_no_other() {
 #[ignore = "slow"]
 fn late_lines_come_once_through_changes_of_the_node() {
     let machine = Machine::loopback();
-    let (bot, bob) = (machine.chat("bot"), machine.chat("bob"));
+    let bot = machine.chat("bot");
+    let bob = machine.chat("bob");
     let reader = Reader::new(&bot, "general", "cursor");
     send(&bot, "general", "first");
     send(&bob, "general", "late");
@@ -137,17 +148,17 @@ fn late_lines_come_once_through_changes_of_the_node() {
     assert_eq!(reader.read(&["--sync", "--linger", "60"]), ["late"]);
 
     let mut tail = reader.follow();
-    let pass = |text| assert_eq!(bob.say_and_wait(text).id, tail.wait_text(text).id);
-    pass("own node");
+    let assert_arrives = |text| assert_eq!(bob.say_and_wait(text).id, tail.wait_text(text).id);
+    assert_arrives("own node");
     assert_fails(&reader.launch.clone().refused(), 3, "another `tail`");
     let mut daemon = bot.options(["daemon"]).start();
-    pass("handed over");
+    assert_arrives("handed over");
     daemon.restart();
-    pass("killed");
+    assert_arrives("killed");
     daemon.stop();
-    pass("taken over");
+    assert_arrives("taken over");
     tail.stop();
-    assert_eq!(tail.events().iter().filter(|it| is(it, "message")).count(), 4);
+    assert_eq!(tail.events().iter().filter(|event| is(event, "message")).count(), 4);
     assert_eq!(reader.read(&[]), NOTHING);
 }
 
@@ -155,7 +166,8 @@ fn late_lines_come_once_through_changes_of_the_node() {
 #[ignore = "slow"]
 fn cursor_and_token_follow_a_removal() {
     let [ann, mut bob, eve] = members(&Machine::loopback(), ["ann", "bob", "eve"]);
-    let (reader, token) = (Reader::new(ann.launch(), "p/team", "cursor"), ann.say_and_wait("command").id);
+    let reader = Reader::new(ann.launch(), "p/team", "cursor");
+    let token = ann.say_and_wait("command").id;
     assert_eq!(reader.read(&["-n", "0"]), NOTHING);
     let answer = || run(ann.launch(), &["send", "p/team", "--token", &token, "answer"])[0]["id"].take();
     let first = answer();
@@ -192,7 +204,9 @@ fn requests_and_joining_history_are_left_out() {
     bot.ask(&format!("/accept {invitation}"), "joined");
     bot.say_and_wait("joined");
     let readers = ["new", "all"].map(|name| Reader::new(bot.launch(), "p/team", name));
-    readers.iter().for_each(|reader| assert_eq!(reader.read(&[]), ["joined"]));
+    for reader in &readers {
+        assert_eq!(reader.read(&[]), ["joined"]);
+    }
     let ann = earlier.right_clock().start();
     bot.wait_text("old");
     send(ann.launch(), "p/team", "new");
@@ -214,7 +228,8 @@ fn requests_and_joining_history_are_left_out() {
 #[test]
 fn restore_is_one_gap() {
     let machine = Machine::loopback();
-    let (bot, backup) = (machine.chat("bot"), machine.directory().join("backup"));
+    let bot = machine.chat("bot");
+    let backup = machine.directory().join("backup");
     let reader = Reader::new(&bot, "general", "cursor");
     send(&bot, "general", "saved");
     run(&bot, &["backup", backup.to_str().unwrap()]);

@@ -28,8 +28,8 @@ fn answers_each_command_once(language: &str, interpreter: &str, file: &str, room
     let machine = Machine::loopback();
     let [script, cursor] = [file, "cursor"].map(|name| machine.directory().join(name));
     let guide = fs::read_to_string(workspace().join("docs/reference/bots.md")).unwrap();
-    fs::write(&script, guide.split("```").find_map(|block| block.strip_prefix(&format!("{language}\n"))).unwrap())
-        .unwrap();
+    let code = guide.split("```").find_map(|block| block.strip_prefix(&format!("{language}\n"))).unwrap();
+    fs::write(&script, code).unwrap();
 
     let chats = ["ann", "bob", "eve", "bot"].map(|name| machine.chat(name).room(name).start());
     if room == GENERAL {
@@ -47,11 +47,13 @@ fn answers_each_command_once(language: &str, interpreter: &str, file: &str, room
     let roll = || ann.say_and_wait("!roll").id;
     let roll_offline = |chat: &mut Chat| {
         chat.stop();
-        let said = run(&offline(chat), &["send", room, "!roll"]).into_iter().find(|it| is(it, "said"));
+        let said = run(&offline(chat), &["send", room, "!roll"]).into_iter().find(|event| is(event, "said"));
         said.unwrap()["id"].as_str().unwrap().to_owned()
     };
-    let answered =
-        || Vec::from_iter(whole(ann.launch(), room).iter().filter_map(|it| it["reply_to"].as_str().map(str::to_owned)));
+    let answered = || -> Vec<String> {
+        let lines = whole(ann.launch(), room);
+        lines.iter().filter_map(|line| line["reply_to"].as_str()).map(str::to_owned).collect()
+    };
     let wait_answer = |what: &str, id: String| {
         eventually(&format!("{room}: an answer {what}"), || answered().contains(&id));
         id
@@ -81,15 +83,16 @@ fn answers_each_command_once(language: &str, interpreter: &str, file: &str, room
         _ => ann.ask("/remove eve yes", "moved"),
     };
     commands.push(wait_answer("after the removal", roll()));
-    // Eve brings her command, which counts no more.
-    [&mut eve, &mut bob].into_iter().for_each(Chat::restart);
+    // Eve delivers the command that she wrote offline. She has been removed, so the bot must not answer it.
+    eve.restart();
+    bob.restart();
     if room != GENERAL {
         wait_event(&bob, "invited");
         bob.ask("/accept p/team", "joined");
     }
     commands.push(wait_answer("to one who missed the removal", late));
 
-    // The worst kill: everything is answered, and nothing saved.
+    // The worst case of a kill: the bot has answered every command, but has never saved its cursor.
     drop(bot);
     fs::write(&cursor, first_cursor).unwrap();
     let _bot = start();
@@ -105,7 +108,9 @@ fn answers_each_command_once(language: &str, interpreter: &str, file: &str, room
 #[ignore = "slow"]
 fn python_bot_answers_each_command_once() {
     if skip::program_or_skip("python3", "python3") {
-        ["p/team", GENERAL].iter().for_each(|room| answers_each_command_once("python", "python3", "bot.py", room));
+        for room in ["p/team", GENERAL] {
+            answers_each_command_once("python", "python3", "bot.py", room);
+        }
     }
 }
 
@@ -113,6 +118,8 @@ fn python_bot_answers_each_command_once() {
 #[ignore = "slow"]
 fn javascript_bot_answers_each_command_once() {
     if skip::program_or_skip("node", "nodejs") {
-        [GENERAL, "p/team"].iter().for_each(|room| answers_each_command_once("js", "node", "bot.mjs", room));
+        for room in [GENERAL, "p/team"] {
+            answers_each_command_once("js", "node", "bot.mjs", room);
+        }
     }
 }

@@ -1,12 +1,24 @@
 //! A daemon gets the node from the program that runs it meanwhile.
 
-use std::sync::mpsc::{self, RecvTimeoutError};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::{thread, time::Duration};
 
 use distchat_tests::{Chat, Machine, PATIENCE, is};
 
 use crate::cli::daemon::Raw;
 use crate::private::{team, texts};
+
+/// Lets the chats say numbers in turn, until the sender of `stop` is dropped. Returns what they said.
+fn talk_until_stopped(chats: [&Chat; 2], stop: &Receiver<()>) -> Vec<String> {
+    let mut said = Vec::new();
+    while stop.recv_timeout(Duration::from_millis(10)) == Err(RecvTimeoutError::Timeout) {
+        let turn = said.len();
+        let text = turn.to_string();
+        chats[turn % 2].say(&text);
+        said.push(text);
+    }
+    said
+}
 
 #[test]
 #[ignore = "slow"]
@@ -21,34 +33,36 @@ fn daemon_gets_the_node_back_and_no_line_is_lost_or_doubled() {
     tail.wait_text("before");
     let script = ann.clone().room("p/team").start();
     script.history();
-    let is_back = |mark| drop(script.wait_from(mark, "a node", PATIENCE, |event| event["state"] == "back"));
+    let wait_reconnected = |mark| {
+        script.wait_from(mark, "a node", PATIENCE, |event| event["state"] == "back");
+    };
 
     let (_daemon, mut said) = thread::scope(|scope| {
-        let ((talking, quiet), chats) = (mpsc::sync_channel::<()>(0), [&bob, &script]);
-        let talk = scope.spawn(move || {
-            let turns =
-                (0..).take_while(|_| quiet.recv_timeout(Duration::from_millis(10)) == Err(RecvTimeoutError::Timeout));
-            Vec::from_iter(turns.inspect(|n: &usize| chats[n % 2].say(&n.to_string())).map(|n| n.to_string()))
-        });
+        let (talking, stop) = mpsc::sync_channel::<()>(0);
+        let chats = [&bob, &script];
+        let talk = scope.spawn(move || talk_until_stopped(chats, &stop));
         let mut daemon = ann.clone().options(["daemon"]).start();
         script.history();
         let mark = script.mark();
         daemon.stop();
-        is_back(mark);
+        wait_reconnected(mark);
         let mark = script.mark();
         daemon.restart();
-        is_back(mark);
+        wait_reconnected(mark);
         assert_eq!(ann.clone().options(["daemon"]).refused().code, Some(3));
-        assert_eq!(Raw::attach(&ann).1["pid"], daemon.pid());
+        let (_, hello) = Raw::attach(&ann);
+        assert_eq!(hello["pid"], daemon.pid());
         drop(talking);
         (daemon, talk.join().unwrap())
     });
     said.sort();
     for chat in [&tail, &script] {
-        said.iter().for_each(|text| drop(chat.wait_text(text)));
+        for text in &said {
+            chat.wait_text(text);
+        }
         let events = chat.events();
         let messages = events.iter().filter(|event| is(event, "message") && event["text"] != "before");
-        let mut printed = Vec::from_iter(messages.map(|event| event["text"].as_str().unwrap()));
+        let mut printed: Vec<_> = messages.map(|event| event["text"].as_str().unwrap()).collect();
         printed.sort_unstable();
         assert_eq!(printed, said);
     }

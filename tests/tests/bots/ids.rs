@@ -7,7 +7,8 @@ use crate::cli::daemon::Raw;
 use crate::private::{greet, run};
 
 fn ask(raw: &mut Raw, room: &str, mut request: Value) -> Value {
-    (request["id"], request["room"]) = (1.into(), room.into());
+    request["id"] = 1.into();
+    request["room"] = room.into();
     raw.ask(request)
 }
 
@@ -19,30 +20,35 @@ fn id_stands_for_a_key_and_a_wrong_time_is_refused() {
     raw.ask(json!({"id": 1, "do": "create-forgetting", "label": "ops", "lifetime": "7d"}));
     let said = ask(&mut raw, "p/ops", json!({"do": "post-texts", "texts": vec!["a"; 20]}));
     let keys = said["answer"]["messages"].as_array().unwrap().iter().map(|message| &message["key"]);
-    let rounded = |key: &Value| json!([key[0].as_f64().unwrap().to_string().parse::<u64>().unwrap(), key[1]]);
+    // A client that reads numbers as floats, as JavaScript does, rounds the time of a key.
+    let rounded = |key: &Value| {
+        let time = key[0].as_f64().unwrap();
+        let rounded_time: u64 = time.to_string().parse().unwrap();
+        json!([rounded_time, key[1]])
+    };
     let key = keys.rev().find(|key| rounded(key) != **key).unwrap();
     // The message is in a period of an earlier room from here on.
     assert_eq!(ask(&mut raw, "p/ops", json!({"do": "replace-private", "members": []}))["answer"]["room"], "p/ops");
 
     let unknown = json!("7".repeat(64));
-    for (it, code) in
+    for (target, code) in
         [(&rounded(key), Some("wrong-time")), (&unknown, Some("no-such-message")), (&key[1], None), (key, None)]
     {
         for request in [
-            json!({"do": "react", "to": it, "emoji": "x"}),
-            json!({"do": "post", "post": {"do": "pin", "to": it, "pinned": true}}),
-            json!({"do": "reactions", "to": [it, key]}),
-            json!({"do": "receipts", "of": [it]}),
-            json!({"do": "thread", "key": it, "at_most": 1}),
-            json!({"do": "lines", "page": {"these": [it]}}),
-            json!({"do": "lines", "page": {"after": [it, 1]}}),
-            json!({"do": "messages", "which": {"before": it}, "count": 1}),
-            json!({"do": "change-state", "change": {"read": {"room": "p/ops", "up_to": it}}}),
+            json!({"do": "react", "to": target, "emoji": "x"}),
+            json!({"do": "post", "post": {"do": "pin", "to": target, "pinned": true}}),
+            json!({"do": "reactions", "to": [target, key]}),
+            json!({"do": "receipts", "of": [target]}),
+            json!({"do": "thread", "key": target, "at_most": 1}),
+            json!({"do": "lines", "page": {"these": [target]}}),
+            json!({"do": "lines", "page": {"after": [target, 1]}}),
+            json!({"do": "messages", "which": {"before": target}, "count": 1}),
+            json!({"do": "change-state", "change": {"read": {"room": "p/ops", "up_to": target}}}),
         ] {
             let answer = ask(&mut raw, "p/ops", request.clone());
             assert_eq!(answer["problem"]["code"].as_str(), code, "{request}: {answer}");
         }
-        assert_eq!(raw.ask(json!({"id": 1, "do": "notified", "key": it}))["problem"]["code"].as_str(), code);
+        assert_eq!(raw.ask(json!({"id": 1, "do": "notified", "key": target}))["problem"]["code"].as_str(), code);
     }
     assert_eq!(ask(&mut raw, "p/ops", json!({"do": "delete", "to": [0, key[1]]}))["problem"]["code"], "wrong-time");
     let page = ask(&mut raw, "p/ops", json!({"do": "lines", "page": {"after": [[0, unknown], 3]}}));
@@ -56,7 +62,9 @@ fn id_stands_for_a_key_and_a_wrong_time_is_refused() {
         };
         raw.say(&json!({"id": n, "do": "post", "room": "p/ops", "post": post}).to_string());
     }
-    (10..30).for_each(|_| drop(raw.until(|line| line["id"].is_number())));
+    for _ in 10..30 {
+        raw.until(|line| line["id"].is_number());
+    }
     let page = ask(&mut raw, "p/ops", json!({"do": "lines", "page": {"newest": 20}}));
     let lines = &page["answer"]["lines"];
     assert!((0..20).all(|n| lines[n]["body"]["text"] == (n + 10).to_string().as_str()), "{lines}");
@@ -83,7 +91,7 @@ fn messages_of_a_request_are_marked_until_it_is_accepted() {
             let line = raw.until(|line| line.pointer(at).is_some_and(|message| message.to_string().contains(text)));
             assert_eq!([&line["request"], &line.pointer(at).unwrap()["request"]], [&mark; 2], "{line}");
         }
-        let raw = &mut watchers[0].0;
+        let (raw, _) = &mut watchers[0];
         let room = raw.ask(json!({"id": 1, "do": "contacts"}))["answer"]["contacts"][0]["room"].take();
         let room = room.as_str().unwrap();
         assert_eq!(

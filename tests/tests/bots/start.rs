@@ -10,17 +10,22 @@ use crate::cli::daemon::Raw;
 fn lines_that_arrive_during_the_start_are_printed_once() {
     let machine = Machine::loopback();
     let (mut ann, bob) = crate::common::pair(&machine, &["general"]);
-    let [mut at_ann, mut at_bob] = [&ann, &bob].map(|chat| Raw::attach(chat.launch()).0);
-    let rooms = Vec::from_iter((0..8).map(|n| format!("p/r{n}")));
+    let (mut at_ann, _) = Raw::attach(ann.launch());
+    let (mut at_bob, _) = Raw::attach(bob.launch());
+    let rooms: Vec<_> = (0..8).map(|n| format!("p/r{n}")).collect();
     for room in &rooms {
         at_bob.ask(json!({"id": 1, "do": "create-forgetting", "label": room[2..], "lifetime": "7d"}));
         let invitation = at_bob.ask(json!({"id": 1, "do": "invitation", "room": room}))["answer"]["invitation"].take();
         assert_eq!(at_ann.ask(json!({"id": 1, "do": "accept", "invitation": invitation}))["answer"]["room"], **room);
     }
     ann.stop();
-    rooms.iter().for_each(|room| drop(at_bob.ask(json!({"id": 1, "do": "say", "room": room, "text": room}))));
+    for room in &rooms {
+        at_bob.ask(json!({"id": 1, "do": "say", "room": room, "text": room}));
+    }
     ann.restart();
-    rooms.iter().for_each(|room| drop(ann.wait_text(room)));
+    for room in &rooms {
+        ann.wait_text(room);
+    }
     ann.stop();
     assert_eq!(ann.events().iter().filter(|event| is(event, "message")).count(), rooms.len());
 

@@ -20,11 +20,13 @@ assert (answer.status_code, answer.body) == (200, "ok")
 assert apprise.Apprise(url.replace("http:", "mmost:").replace("/hooks", "")).notify(title="Disk", body="free < 5% & falling")
 "#;
 
-struct Running(Child);
+struct KillOnDrop(Child);
 
-impl Drop for Running {
+impl Drop for KillOnDrop {
     fn drop(&mut self) {
-        let _ = self.0.kill().and_then(|()| self.0.wait());
+        if self.0.kill().is_ok() {
+            self.0.wait().ok();
+        }
     }
 }
 
@@ -42,10 +44,9 @@ fn alertmanager_slack_sdk_and_apprise_post_into_a_team() {
     let local = add(ann.launch(), "acme/general", "ops");
     let remote = local.replace("127.0.0.1", &lan.address(0));
     assert!(lan.on(1, || TcpStream::connect(address(&remote)).is_err()));
-    assert_eq!(
-        run(ann.launch(), &["hook", "listen", &address(&local).replace("127.0.0.1", "0.0.0.0")])[0]["url"],
-        remote
-    );
+    let all_interfaces = address(&local).replace("127.0.0.1", "0.0.0.0");
+    let listening = run(ann.launch(), &["hook", "listen", &all_interfaces]);
+    assert_eq!(listening[0]["url"], remote);
     let tail = Chat::start(ann.launch().clone().options(["tail", "acme/general", "-f"]));
 
     let config = json!({
@@ -65,7 +66,7 @@ fn alertmanager_slack_sdk_and_apprise_post_into_a_team() {
             "--web.external-url=http://alerts.test",
             "--log.level=error",
         ]);
-        let running = Running(command.current_dir(lan.host(1).directory()).stdin(Stdio::null()).spawn().unwrap());
+        let running = KillOnDrop(command.current_dir(lan.host(1).directory()).stdin(Stdio::null()).spawn().unwrap());
         wait_listening(ALERTS);
         assert!(post(ALERTS, r#"[{"labels": {"alertname": "DiskFull"}}]"#).starts_with("200"));
         running

@@ -14,8 +14,11 @@ use crate::{
 };
 
 fn ask(launch: &Launch, verb: &str, mut request: Value) -> Value {
-    (request["id"], request["do"], request["teams"]) = (1.into(), verb.into(), true.into());
-    let answer = Raw::attach(launch).0.ask(request);
+    request["id"] = 1.into();
+    request["do"] = verb.into();
+    request["teams"] = true.into();
+    let (mut raw, _) = Raw::attach(launch);
+    let answer = raw.ask(request);
     assert!(answer["problem"].is_null(), "{answer}");
     answer["answer"].clone()
 }
@@ -40,13 +43,17 @@ fn daemon_notifies_the_desktop_and_a_command_once() {
     let path = format!("{}:{}", machine.directory().display(), std::env::var("PATH").unwrap());
     let launch = machine.chat("ann").env("PATH", &path).env("DISTCHAT_NOTIFY_COMMAND", &format!("cat >> {events:?}"));
     let mut daemon = launch.clone().options(["daemon"]).start();
-    let [mut ann, bob] = [launch.clone(), machine.chat("bob").nick("$(bob)")].map(|it| it.room("general").start());
+    let mut ann = launch.clone().room("general").start();
+    let bob = machine.chat("bob").nick("$(bob)").room("general").start();
     greet(&[&ann, &bob]);
     let event = |nth: usize| serde_json::from_str::<Value>(&wait_lines(&events, nth)[nth - 1]).unwrap();
 
     bob.say("@ann swordfish");
-    assert_eq!([&event(1)["reason"], &event(1)["room"], &event(1)["nick"]], ["mention", "general", "$(bob)"]);
-    assert!(!event(1).to_string().contains("swordfish"));
+    let mention = event(1);
+    assert_eq!(mention["reason"], "mention");
+    assert_eq!(mention["room"], "general");
+    assert_eq!(mention["nick"], "$(bob)");
+    assert!(!mention.to_string().contains("swordfish"));
     run(bob.launch(), &["private", "plans"]);
     run(bob.launch(), &["invite", "p/plans", "ann"]);
     assert_eq!(event(2)["reason"], "invitation");
@@ -56,11 +63,11 @@ fn daemon_notifies_the_desktop_and_a_command_once() {
     ann.stop();
     daemon.stop();
     bob.say_and_wait("@all while you were away");
-    daemon.restart_as(|it| it.options(["--notify-text"]));
+    daemon.restart_as(|launch| launch.options(["--notify-text"]));
     assert_eq!(event(3)["text"], "@all while you were away");
 
     daemon.stop();
-    daemon.restart_as(|it| it.options(["--notify-command", "no-such-program"]));
+    daemon.restart_as(|launch| launch.options(["--notify-command", "no-such-program"]));
     bob.say("@ann again");
     daemon.wait_told("a program that was not found", PATIENCE);
 }
@@ -77,11 +84,13 @@ fn devices_share_the_level_and_what_is_unread() {
     let change = |chat: &Chat, change: Value| ask(chat.launch(), "change-state", json!({"change": change}));
     let wait_item = |chat: &Chat, unread: bool, notifies: bool| {
         eventually(&format!("unread: {unread}, notifies: {notifies}"), || {
-            items(chat).iter().any(|it| it["unread"] == unread && (it["line"]["notifies"] == true) == notifies)
+            items(chat).iter().any(|item| item["unread"] == unread && (item["line"]["notifies"] == true) == notifies)
         });
     };
     bob.say("@ann look");
-    [&desk, &laptop].into_iter().for_each(|chat| wait_item(chat, true, true));
+    for chat in [&desk, &laptop] {
+        wait_item(chat, true, true);
+    }
     let key = items(&desk)[0]["line"]["key"].clone();
 
     let (mut released, _) = Raw::attach(desk.launch());
@@ -112,7 +121,10 @@ fn inbox_has_disappearing_messages_and_those_from_before_a_removal() {
     ann.restart();
     eventually("both are unread", || items(&ann).iter().filter(|item| item["unread"] == true).count() == 2);
     ann.ask("/team remove acme eve --yes", "team_removed");
-    assert_eq!(items(&ann).iter().filter(|it| it["unread"] == true && it["line"]["notifies"].is_null()).count(), 2);
+    assert_eq!(
+        items(&ann).iter().filter(|item| item["unread"] == true && item["line"]["notifies"].is_null()).count(),
+        2
+    );
     let refused = ann.launch().clone().options(["team", "room", "acme/Big Launch"]).run(b"");
     assert!(refused.stderr.concat().contains("acme/big-launch"), "{refused:?}");
 }

@@ -60,17 +60,27 @@ fn foreign<'a>(part: &'a Value, interface: &'a Value, found: &mut BTreeSet<Strin
         }
     }
     match part {
-        Value::Array(parts) => parts.iter().for_each(|part| foreign(part, interface, found)),
-        Value::Object(parts) => parts.values().for_each(|part| foreign(part, interface, found)),
+        Value::Array(parts) => {
+            for part in parts {
+                foreign(part, interface, found);
+            }
+        }
+        Value::Object(parts) => {
+            for part in parts.values() {
+                foreign(part, interface, found);
+            }
+        }
         _ => {}
     }
 }
 
 /// Returns the lines that are shown of the first example after `start`.
 fn shown(text: &str, start: &str, prefix: &str) -> Vec<String> {
-    let lines = text.split_once(start).unwrap().1.lines();
-    let lines =
-        lines.map(|line| line.strip_prefix(prefix).unwrap_or(line)).map(|line| line.strip_prefix(' ').unwrap_or(line));
+    let (_, after_start) = text.split_once(start).unwrap();
+    let lines = after_start.lines().map(|line| {
+        let line = line.strip_prefix(prefix).unwrap_or(line);
+        line.strip_prefix(' ').unwrap_or(line)
+    });
     let example = lines.skip_while(|line| !line.starts_with("```")).skip(1).take_while(|line| !line.starts_with("```"));
     example.filter(|line| !line.trim_start().starts_with("# ")).map(str::to_owned).collect()
 }
@@ -94,8 +104,8 @@ fn interface_exposes_no_foreign_type_by_accident() {
         let interface = interface(library);
         let mut checked = 0;
         for (kind, item) in items(&interface) {
-            let public = item["visibility"] == "public";
-            if kind == "struct_field" || kind == "function" && public {
+            let is_public_function = kind == "function" && item["visibility"] == "public";
+            if kind == "struct_field" || is_public_function {
                 checked += 1;
                 let mut found = BTreeSet::new();
                 foreign(&item["inner"], &interface, &mut found);

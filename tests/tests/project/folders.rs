@@ -37,7 +37,9 @@ fn expand<'a>(mut text: &'a str, mut path: Module, found: &mut Vec<Module>) -> &
         let (name, rest) = text.split_at(text.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap());
         match name {
             "crate" => path.clear(),
-            "super" => drop(path.pop()),
+            "super" => {
+                path.pop();
+            }
             "self" => {}
             name => path.push(name.to_owned()),
         }
@@ -65,8 +67,12 @@ fn imports(tree: &Path) -> Vec<(Module, Module)> {
             code.filter(|line| !line.trim_start().starts_with("//")).flat_map(|line| [line, "\n"]).collect();
         let starts = code.match_indices("crate::").chain(code.match_indices("super::"));
         let mut found = Vec::new();
-        for (at, _) in starts.filter(|(at, _)| !code[..*at].ends_with(':') && !code[..*at].ends_with("(in ")) {
-            expand(&code[at..], module.clone(), &mut found);
+        for (at, _) in starts {
+            let is_inside_path = code[..at].ends_with(':');
+            let is_visibility = code[..at].ends_with("(in ");
+            if !is_inside_path && !is_visibility {
+                expand(&code[at..], module.clone(), &mut found);
+            }
         }
         imports.extend(found.into_iter().map(|path| (module.clone(), path)));
     }
@@ -78,7 +84,10 @@ fn imports(tree: &Path) -> Vec<(Module, Module)> {
 fn imports_point_down_the_layers() {
     let layer = |path: &Module| LAYERS.iter().position(|group| group.contains(&&*path[0]));
     for (from, to) in imports(&workspace().join("node/src")) {
-        let is_below = layer(&from).zip(layer(&to)).is_some_and(|(from, to)| from < to);
+        let is_below = match (layer(&from), layer(&to)) {
+            (Some(importer), Some(imported)) => importer < imported,
+            _ => false,
+        };
         assert!(from[0] == to[0] || is_below, "{} imports {}", from.join("::"), to.join("::"));
     }
 }
@@ -96,8 +105,9 @@ fn sibling_folders_form_no_circle() {
             }
         }
         // Folders that import none of the remaining ones are removed, until only circles are left.
-        while let Some(leaf) = edges.iter().find(|(_, to)| to.iter().all(|to| !edges.contains_key(to))) {
-            edges.remove(&leaf.0.clone());
+        while let Some((leaf, _)) = edges.iter().find(|(_, to)| to.iter().all(|to| !edges.contains_key(to))) {
+            let leaf = leaf.clone();
+            edges.remove(&leaf);
         }
         assert!(edges.is_empty(), "a circle among {edges:#?}");
     }

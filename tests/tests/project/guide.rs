@@ -18,16 +18,19 @@ fn block(page: &str, index: usize) -> String {
 
 /// Returns all commands with which a page begins, so that a new one cannot stay untested.
 fn commands<const N: usize>(page: &str) -> [String; N] {
-    Vec::from_iter(block(page, 0).lines().map(str::to_owned)).try_into().expect(page)
+    let lines: Vec<String> = block(page, 0).lines().map(str::to_owned).collect();
+    lines.try_into().expect(page)
 }
 
 /// Waits for a word with this beginning, which a person would copy.
 fn copy(terminal: &Terminal, start: &str, at_least: usize) -> String {
     let find = |screen: &Screen| {
-        let finished = screen.rows()[..usize::from(screen.cursor().1)].join(" ");
+        let (_, cursor_row) = screen.cursor();
+        let finished = screen.rows()[..usize::from(cursor_row)].join(" ");
         finished.split(' ').find(|word| word.starts_with(start) && word.len() >= at_least).map(str::to_owned)
     };
-    find(&terminal.wait(start, |screen| find(screen).is_some())).unwrap()
+    let screen = terminal.wait(start, |screen| find(screen).is_some());
+    find(&screen).unwrap()
 }
 
 fn answer(terminal: Terminal, question: &str, text: &str) -> Terminal {
@@ -99,7 +102,10 @@ impl Drop for Computer {
 #[test]
 #[ignore = "slow"]
 fn first_commands_of_each_page_work() {
-    let Some(lan) = skip::program_or_skip("curl", "curl").then(|| skip::lan_or_skip(4)).flatten() else { return };
+    if !skip::program_or_skip("curl", "curl") {
+        return;
+    }
+    let Some(lan) = skip::lan_or_skip(4) else { return };
     let [ana, bo, laptop, server] = [(0, "ana"), (1, "bo"), (2, "ana"), (3, "admin")].map(|(host, user)| {
         lan.names(host, &format!("{} relay.example.org", lan.address(3)));
         Computer::new(lan.host(host), user)
@@ -116,7 +122,9 @@ fn first_commands_of_each_page_work() {
     let [create, room, invite, accept, send] = commands("teams.md");
     ana.run(&create);
     ana.run(&room);
-    succeeds(answer(bo.start(&accept), "invitation", &copy(&ana.run(&invite), "acme~", 40)));
+    let accepting = bo.start(&accept);
+    let invitation = copy(&ana.run(&invite), "acme~", 40);
+    succeeds(answer(accepting, "invitation", &invitation));
     bo.run(&send);
     ana.gets("acme/dev", "<bo> hello");
 

@@ -41,18 +41,15 @@ fn dependencies_point_one_way() {
         ("distchat-bench", &["distchat-crdt"]),
         ("distchat-fuzz", &["distchat-client", "distchat-crdt", "distchat-node", "distchat-tui"]),
     ]);
-    assert_eq!(
-        packages.iter().map(name).find(|name| !allowed.contains_key(name.as_str())),
-        None,
-        "a member without a place"
-    );
+    let unlisted = packages.iter().map(name).find(|name| !allowed.contains_key(name.as_str()));
+    assert_eq!(unlisted, None, "a member without a place");
     for package in packages {
         let package_name = name(package);
         for dependency in package["dependencies"].as_array().unwrap() {
             let dependency = name(dependency);
-            let ours = allowed.contains_key(dependency.as_str());
-            let may = allowed[package_name.as_str()].contains(&dependency.as_str());
-            assert!(!ours || may, "{package_name} must not depend on {dependency}");
+            let is_ours = allowed.contains_key(dependency.as_str());
+            let is_allowed = allowed[package_name.as_str()].contains(&dependency.as_str());
+            assert!(!is_ours || is_allowed, "{package_name} must not depend on {dependency}");
         }
     }
 }
@@ -80,7 +77,8 @@ fn library_alone_has_no_terminal_dependencies() {
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         String::from_utf8(output.stdout).unwrap()
     };
-    let (whole, embedded) = (tree("distchat"), tree("distchat-node"));
+    let whole = tree("distchat");
+    let embedded = tree("distchat-node");
     for package in [
         "axum v",
         "qrcode v",

@@ -34,7 +34,8 @@ fn has_anchor(document: &str, anchor: &str) -> bool {
 
 #[test]
 fn relative_links_and_anchors_resolve() {
-    let (mut checked, mut broken) = (0, Vec::new());
+    let mut checked = 0;
+    let mut broken = Vec::new();
     for (path, text) in texts(workspace()).iter().filter(|(path, _)| path.extension().is_some_and(|end| end == "md")) {
         let prose = prose(text);
         let links = prose.split("](").skip(1).filter_map(|rest| rest.split(')').next());

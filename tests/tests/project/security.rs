@@ -10,7 +10,8 @@ fn source(test: &str) -> (PathBuf, &str) {
         Some((path, name)) if path.contains('/') => (workspace().join(path), name),
         Some((module, name)) => {
             let path = workspace().join("tests/tests").join(module.replace("::", "/"));
-            (if path.is_dir() { path.join("mod.rs") } else { path.with_extension("rs") }, name)
+            let file = if path.is_dir() { path.join("mod.rs") } else { path.with_extension("rs") };
+            (file, name)
         }
         None => panic!("{test} names no test"),
     }
@@ -23,10 +24,10 @@ fn every_claim_names_a_test_that_exists() {
     let rows = table.lines().skip(2).take_while(|line| line.starts_with('|'));
     let mut claims = BTreeSet::new();
     for row in rows {
-        let [_, claim, tests, _] = row.split(" | ").flat_map(|part| part.split('|')).collect::<Vec<_>>()[..] else {
-            panic!("not a claim and its tests: {row}")
-        };
-        assert!(claims.insert(claim.trim().to_owned()), "claimed twice: {claim}");
+        let cells: Vec<&str> = row.split(" | ").flat_map(|part| part.split('|')).collect();
+        let [_, claim, tests, _] = cells[..] else { panic!("not a claim and its tests: {row}") };
+        let is_new = claims.insert(claim.trim().to_owned());
+        assert!(is_new, "claimed twice: {claim}");
         let named: Vec<&str> = tests.split('`').skip(1).step_by(2).collect();
         assert!(!named.is_empty(), "nothing holds this: {row}");
         for test in named {

@@ -13,7 +13,8 @@ use crate::web::{Server, parts, request};
 
 /// Writes a script into the machine's folder `bin`.
 fn script(machine: &Machine, name: &str, body: &str) -> PathBuf {
-    let (source, copy) = (machine.directory().join(name), machine.directory().join("bin").join(name));
+    let source = machine.directory().join(name);
+    let copy = machine.directory().join("bin").join(name);
     fs::write(&source, format!("#!/bin/sh\n{body}\n")).unwrap();
     // Another test's child may have the file open for writing, and then it could not be run. A copy is closed.
     assert!(Command::new("install").arg("-D").args([&source, &copy]).status().unwrap().success());
@@ -28,6 +29,7 @@ fn desktop(machine: &Machine) -> Launch {
     machine.chat("ann").env("PATH", machine.directory().join("bin").to_str().unwrap())
 }
 
+/// Returns the arguments of each call of one of the desktop's programs.
 fn got(machine: &Machine, name: &str) -> Vec<String> {
     let text = fs::read_to_string(machine.directory().join(format!("bin/{name}.got"))).unwrap_or_default();
     text.lines().map(str::to_owned).collect()
@@ -50,7 +52,9 @@ fn fails(launch: &Launch, line: &str, code: i32, why: &str) {
 #[track_caller]
 fn assert_signs_in_once(url: &str) {
     let (address, ticket) = parts(url);
-    assert_eq!([(); 2].map(|()| request(address, &format!("POST /login?token={ticket}"), &[]).0), [204, 401]);
+    let sign_in = || request(address, &format!("POST /login?token={ticket}"), &[]).0;
+    assert_eq!(sign_in(), 204);
+    assert_eq!(sign_in(), 401);
 }
 
 #[test]
@@ -58,18 +62,25 @@ fn double_click_starts_one_program_which_stays_until_it_is_stopped() {
     let machine = Machine::loopback();
     let ann = desktop(&machine);
     let click = || run(&ann, "open --port 0");
-    let [first, second] = thread::scope(|scope| [scope.spawn(click), scope.spawn(click)].map(|it| it.join().unwrap()));
+    let [first, second] = thread::scope(|scope| {
+        let clicks = [scope.spawn(click), scope.spawn(click)];
+        clicks.map(|thread| thread.join().unwrap())
+    });
     assert!(first["process"].is_u64() && first == second, "{first} {second}");
     let urls: [String; 2] = got(&machine, "xdg-open").try_into().unwrap();
-    urls.iter().for_each(|url| assert_signs_in_once(url));
-    assert_eq!(request(parts(&urls[0]).0, "POST /ticket", &[]).0, 401);
+    for url in &urls {
+        assert_signs_in_once(url);
+    }
+    let (address, _) = parts(&urls[0]);
+    assert_eq!(request(address, "POST /ticket", &[]).0, 401);
     assert_eq!(run(&ann, "id")["process"], first["process"]);
 
     for line in ["retire --yes", "web --no-open"] {
         fails(&ann, line, 3, "`distchat service stop --name ann --data-dir ");
     }
     let stopped = run(&ann, "service stop");
-    assert!(stopped["process"].is_null() && stopped["url"].is_null() && run(&ann, "id")["process"].is_null());
+    assert!(stopped["process"].is_null() && stopped["url"].is_null());
+    assert!(run(&ann, "id")["process"].is_null());
     assert_eq!(got(&machine, "notify-send"), [""; 0]);
 }
 
@@ -119,7 +130,8 @@ fn moved_profile_is_reported_and_not_recreated() {
 #[test]
 fn failures_reach_the_desktop_and_install_nothing() {
     let machine = Machine::loopback();
-    let (ann, taken) = (desktop(&machine), TcpListener::bind("127.0.0.1:0").unwrap());
+    let ann = desktop(&machine);
+    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     fails(&ann, "service install", 1, "no systemd session");
     fails(&ann, "service install --memory", 2, "--memory");
     assert!(run(&ann, "service status")["entry"].is_null());

@@ -27,11 +27,13 @@ fn remove_names_what_stays_online() {
     let ann = desktop(&machine);
     run(&machine.chat("old"), "id");
     run(&ann, "service start --port 0");
-    let (chat, _bot) = (ann.clone().start(), machine.chat("bot").start());
+    let chat = ann.clone().start();
+    let _bot = machine.chat("bot").start();
     let removed = ann.clone().plain().options(["service", "uninstall"]).run(b"").stdout.concat();
     assert!(removed.contains("bot is still online") && removed.contains("old is not running"), "{removed}");
     crate::files::eventually("the chat goes on", || run(&ann, "service status")["holder"]["process"] == chat.pid());
-    let (kill, file) = (format!("`kill {}`", chat.pid()), machine.directory().join("backup").display().to_string());
+    let kill = format!("`kill {}`", chat.pid());
+    let file = machine.directory().join("backup").display().to_string();
     run(&ann, &format!("backup {file}"));
     for (line, code) in [("service stop", 3), ("service remove", 3), (&format!("restore {file} --set-aside"), 2)] {
         fails(&ann, line, code, &kill);
@@ -42,10 +44,12 @@ fn remove_names_what_stays_online() {
 #[ignore = "slow"]
 fn new_identity_gives_way_to_a_backup_or_link_after_one_question() {
     let machine = Machine::loopback();
-    let (ann, owner) = (desktop(&machine), machine.chat("owner"));
+    let ann = desktop(&machine);
+    let owner = machine.chat("owner");
     let author = |launch: &Launch| run(launch, "id")["author"].clone();
     let file = machine.directory().join("backup").display().to_string();
-    let (backup, restore) = (format!("backup {file} --force"), format!("restore {file}"));
+    let backup = format!("backup {file} --force");
+    let restore = format!("restore {file}");
     run(&owner, "send lobby hello --linger 0");
     run(&owner, &backup);
     assert!(!owner.clone().options(backup.split(' ')).run(b"").stderr.concat().contains("identity"));
@@ -53,14 +57,16 @@ fn new_identity_gives_way_to_a_backup_or_link_after_one_question() {
     assert!(answer(&ann, "open --port 0", "", "nothing was created").contains("--nick ann"));
     assert!(!ann.profile_dir().exists());
     fails(&ann, "open --port 0", 0, "separate identity");
-    let (empty, saved) = (author(&ann), fs::read(&file).unwrap());
+    let empty = author(&ann);
+    let saved = fs::read(&file).unwrap();
 
     fs::write(format!("{file}.cut"), &saved[..saved.len() / 2]).unwrap();
     fails(&ann, &format!("{restore}.cut --set-aside"), 9, "cut off");
     fails(&ann, &restore, 2, "--set-aside to stop DistributedChat");
     let screen = answer(&ann, &restore, "y", "open the chat with `distchat open --name ann ");
     assert!(!["fingerprint", "author", "--sync"].iter().any(|word| screen.contains(word)), "{screen}");
-    assert_eq!([author(&ann), author(&machine.chat("ann-before-restore"))], [author(&owner), empty]);
+    assert_eq!(author(&ann), author(&owner));
+    assert_eq!(author(&machine.chat("ann-before-restore")), empty);
 
     let other = machine.chat("other");
     run(&ann, "open --port 0");
@@ -74,7 +80,8 @@ fn new_identity_gives_way_to_a_backup_or_link_after_one_question() {
 #[test]
 fn profile_with_the_longest_name_opens_after_it_is_set_aside() {
     let machine = Machine::loopback();
-    let (long, file) = (machine.chat(&"a".repeat(64)), machine.directory().join("backup").display().to_string());
+    let long = machine.chat(&"a".repeat(64));
+    let file = machine.directory().join("backup").display().to_string();
     run(&machine.chat("owner"), "send lobby hello --linger 0");
     run(&machine.chat("owner"), &format!("backup {file}"));
     let before = run(&long, "id")["author"].clone();

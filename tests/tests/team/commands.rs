@@ -44,7 +44,8 @@ fn rooms_bring_their_history_forget_and_are_archived_for_all() {
     assert_eq!(texts(ann.launch(), "acme/dev"), ["of old", SECRET, "again"]);
 
     bob.stop();
-    drop((ann, eve));
+    drop(ann);
+    drop(eve);
     assert!(texts(&bob.launch().clone().clock("+2d"), "acme/tmp").is_empty());
     assert!(!is_on_disk(bob.launch(), "mayfly"));
 }
@@ -69,7 +70,9 @@ fn owner_leaves_only_after_handing_over() {
     assert_kept(&eve, &ann);
     assert_has(&told(bob.launch(), &["team", "remove", "acme", "eve", "--yes"], "", 0), "p/team");
     let log = told(bob.launch(), &[], "/team log acme\n", 0);
-    ["ann made bob the owner", "ann left", "bob removed eve"].iter().for_each(|line| assert_has(&log, line));
+    for line in ["ann made bob the owner", "ann left", "bob removed eve"] {
+        assert_has(&log, line);
+    }
 }
 
 #[test]
@@ -91,16 +94,19 @@ fn retired_keys_are_out_and_the_new_key_owns_the_team() {
         chat.stop();
         let thief = super::intruder::Intruder::of(chat);
         assert_has(&told(chat.launch(), &["retire", "--yes"], "", 0), advice);
-        eventually("the old key is out", || members(bob.launch(), |it| it["author"] == old).is_empty());
+        eventually("the old key is out", || members(bob.launch(), |member| member["author"] == old).is_empty());
         thief.assert_held_back(&bob);
     }
     let owner = author(ann.launch());
-    assert_eq!(members(bob.launch(), |it| it["role"] == "owner" && it["author"] == owner), ["ann"]);
+    assert_eq!(members(bob.launch(), |member| member["role"] == "owner" && member["author"] == owner), ["ann"]);
 
-    [&mut ann, &mut dan].into_iter().for_each(Chat::restart);
+    ann.restart();
+    dan.restart();
     accept(&dan, &invite(&ann));
     post(&dan, "with a new key");
-    [&ann, &bob].into_iter().for_each(|chat| drop(chat.wait_text("with a new key")));
+    for chat in [&ann, &bob] {
+        chat.wait_text("with a new key");
+    }
 }
 
 #[test]

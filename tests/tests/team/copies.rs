@@ -18,7 +18,9 @@ fn second_devices_follow_a_removal_that_they_have_missed() {
     });
     post(&laptop, "from the laptop");
     assert_eq!(wait_line(&phone, GENERAL, "from the laptop")["author"], bob.author());
-    [&mut laptop, &mut phone, &mut eve].into_iter().for_each(Chat::stop);
+    laptop.stop();
+    phone.stop();
+    eve.stop();
     remove(&ann, "eve");
     post(&ann, SECRET);
     bob.wait_text(SECRET);
@@ -38,10 +40,14 @@ fn restored_backups_do_not_undo_a_removal() {
     let machine = Machine::loopback();
     let [mut ann, mut bob, mut eve] = team_on(&machine, ["ann", "bob", "eve"]);
     let backup = |chat: &Chat| chat.launch().profile_dir().with_extension("backup").display().to_string();
-    [&bob, &eve].into_iter().for_each(|chat| drop(run(chat.launch(), &["backup", &backup(chat)])));
+    for chat in [&bob, &eve] {
+        run(chat.launch(), &["backup", &backup(chat)]);
+    }
     remove(&ann, "eve");
     post(&ann, SECRET);
-    [&mut ann, &mut bob, &mut eve].into_iter().for_each(Chat::stop);
+    ann.stop();
+    bob.stop();
+    eve.stop();
     let intruder = Intruder::of(&eve);
     for chat in [&mut bob, &mut eve] {
         fs::remove_dir_all(chat.launch().profile_dir()).unwrap();
@@ -67,9 +73,14 @@ fn assert_history_outweighs_account(is_lost: bool) {
     bob.wait_text(SECRET);
     bob.kill9();
     ann.stop();
-    if is_lost { fs::remove_file(account) } else { fs::write(account, older) }.unwrap();
+    if is_lost {
+        fs::remove_file(account).unwrap();
+    } else {
+        fs::write(account, older).unwrap();
+    }
 
-    [&mut bob, &mut eve].into_iter().for_each(Chat::restart);
+    bob.restart();
+    eve.restart();
     intruder.assert_held_back(&bob);
     assert_kept(&bob, &eve);
     ann.restart();
@@ -94,13 +105,16 @@ fn lost_account_leaks_nothing() {
 fn import_is_passed_on_neither_by_a_lagging_member_nor_by_an_outsider() {
     let machine = Machine::loopback();
     let [mut ann, mut bob, mut eve] = team_on(&machine, ["ann", "bob", "eve"]);
-    [&mut bob, &mut eve].into_iter().for_each(Chat::stop);
-    let (intruder, export) = (Intruder::of(&eve), machine.directory().join("export").display().to_string());
+    bob.stop();
+    eve.stop();
+    let intruder = Intruder::of(&eve);
+    let export = machine.directory().join("export").display().to_string();
     remove(&ann, "eve");
     post(&ann, SECRET);
     run(ann.launch(), &["export", GENERAL, "-o", &export]);
     ann.stop();
-    [&mut bob, &mut eve].into_iter().for_each(Chat::restart);
+    bob.restart();
+    eve.restart();
     post(&bob, "he has not heard");
     eve.wait_text("he has not heard");
 

@@ -12,7 +12,7 @@ use super::*;
 use crate::hostile::{run as block_on, tcp};
 
 /// Longer than a node waits for a second opinion before it lets a member in.
-const KNOCKING: Duration = Duration::from_secs(3);
+const ENTRY_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub(super) struct Intruder {
     keys: Keypair,
@@ -38,12 +38,14 @@ impl Intruder {
 
     async fn enter(&self, node: SocketAddr, within: Duration) -> Option<Member> {
         let (connection, _) = self.connect(node).await;
-        timeout(within, Member::entering(connection, RoomId::of(&self.room), self.keys.clone())).await.ok()?.ok()
+        let entering = Member::entering(connection, RoomId::of(&self.room), self.keys.clone());
+        let entered = timeout(within, entering).await.ok()?;
+        entered.ok()
     }
 
     #[track_caller]
     pub(super) fn assert_held_back(&self, by: &Chat) {
-        assert!(block_on(self.enter(tcp(by), KNOCKING)).is_none(), "{}", by.report());
+        assert!(block_on(self.enter(tcp(by), ENTRY_TIMEOUT)).is_none(), "{}", by.report());
     }
 }
 
@@ -52,18 +54,22 @@ impl Intruder {
 fn removed_key_gets_neither_roster_nor_sync_nor_gossip() {
     let [ann, bob, mut eve] = team_on(&Machine::loopback(), ["ann", "bob", "eve"]);
     eve.stop();
-    let (intruder, runtime) = (Intruder::of(&eve), Runtime::new().unwrap());
-    let [inner, lobby] =
-        [intruder.room.clone(), "lobby".parse().unwrap()].map(|it| RoomId::of(&it).topic().to_string());
+    let intruder = Intruder::of(&eve);
+    let runtime = Runtime::new().unwrap();
+    let topic_of = |room: &RoomName| RoomId::of(room).topic().to_string();
+    let team_topic = topic_of(&intruder.room);
+    let lobby = topic_of(&"lobby".parse().unwrap());
     let listen = async || {
         let (connection, entries) = intruder.connect(tcp(&bob)).await;
         let mut stream = connection.speaking("/meshsub/1.1.0").await.unwrap();
-        let rpc = Rpc::default().subscribe(&inner).graft(&inner).subscribe(&lobby).graft(&lobby);
+        let rpc = Rpc::default().subscribe(&team_topic).graft(&team_topic).subscribe(&lobby).graft(&lobby);
         stream.write_all(&rpc.bytes()).await.unwrap();
         stream.flush().await.unwrap();
         (connection, entries, stream)
     };
-    let hears = |connection: &Connection, topic: &str| connection.understood().published.iter().any(|it| it.0 == topic);
+    let hears = |connection: &Connection, topic: &str| {
+        connection.understood().published.iter().any(|(heard, ..)| heard == topic)
+    };
 
     // The same client gets everything while Eve is a member.
     let mut inside = runtime.block_on(intruder.enter(tcp(&bob), PATIENCE)).unwrap();
@@ -71,7 +77,7 @@ fn removed_key_gets_neither_roster_nor_sync_nor_gossip() {
     assert!(entries > 0);
     eventually("a member hears gossip", || {
         post(&bob, "for all");
-        hears(&before, &inner)
+        hears(&before, &team_topic)
     });
 
     remove(&ann, "eve");
@@ -83,5 +89,6 @@ fn removed_key_gets_neither_roster_nor_sync_nor_gossip() {
         run(bob.launch(), &["send", "lobby", "for all"]);
         hears(&after, &lobby)
     });
-    assert_eq!((entries, hears(&after, &inner)), (0, false));
+    assert_eq!(entries, 0);
+    assert!(!hears(&after, &team_topic));
 }

@@ -19,6 +19,8 @@ fn newcomer_gets_rooms_pins_and_files_without_an_admin() {
     run(ann.launch(), &["pin", "acme/dev"]);
     share(ann.launch(), "acme/dev", "plan.txt", b"the plan");
     wait_event(&bob, "file");
+    // Bob's room has only just opened, so the earlier messages may arrive after the file.
+    eventually("Bob has the pin", || wait_line(&bob, "acme/dev", "the rota")["pinned"] == true);
     get(bob.launch(), "acme/dev", "plan.txt");
     ann.stop();
 
@@ -52,9 +54,12 @@ fn used_cancelled_and_expired_invitations_are_refused() {
         return;
     }
     let machine = Machine::loopback();
-    let ([mut ann], eve) = (team_on(&machine, ["ann"]), machine.chat("eve"));
+    let [mut ann] = team_on(&machine, ["ann"]);
+    let eve = machine.chat("eve");
     post(&ann, SECRET);
-    let [used, cancelled, expired] = [(); 3].map(|()| invite(&ann));
+    let used = invite(&ann);
+    let cancelled = invite(&ann);
+    let expired = invite(&ann);
     run(&machine.chat("bob"), &["accept", &used]);
     run(ann.launch(), &["team", "cancel", "acme", &cancelled]);
     assert_eq!(ann.ask("/team invitations acme", "team_invitations")["invitations"].as_array().unwrap().len(), 1);
@@ -62,7 +67,7 @@ fn used_cancelled_and_expired_invitations_are_refused() {
     assert_refused(&eve, &["accept", &cancelled], "was cancelled");
     assert_refused(&eve, &["accept", &expired[..expired.len() - 3]], "typo");
     // Only the member's clock counts.
-    ann.restart_as(|it| it.clock("+8d"));
+    ann.restart_as(|launch| launch.clock("+8d"));
     assert_refused(&eve, &["accept", &expired], "has expired");
     assert!(!is_on_disk(&eve, SECRET));
 

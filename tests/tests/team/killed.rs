@@ -9,7 +9,16 @@ use super::*;
 
 /// Calls `round` with each step, until it returns that the kill came too late.
 fn for_each_step(mut round: impl FnMut(u64) -> bool) {
-    let kills = (1..).take_while(|step| round(*step)).inspect(|step| eprintln!("survived change {step}")).count();
+    let mut kills = 0;
+    loop {
+        let step = kills + 1;
+        let was_killed = round(step);
+        if !was_killed {
+            break;
+        }
+        eprintln!("survived change {step}");
+        kills += 1;
+    }
     assert!(kills > 2, "the kill does not work");
 }
 
@@ -35,7 +44,8 @@ fn killed_newcomer_joins_by_the_same_invitation() {
     let [ann] = team_on(&machine, ["ann"]);
     post(&ann, "welcome");
     for_each_step(|step| {
-        let (invitation, mut new) = (invite(&ann), disk.under(machine.chat(&format!("new{step}"))).start());
+        let invitation = invite(&ann);
+        let mut new = disk.under(machine.chat(&format!("new{step}"))).start();
         new.fingerprint();
         disk.fail(Operations::Changes, DiskError::Kill, step, u64::MAX);
         new.send(&format!("/accept {invitation}"));
@@ -54,7 +64,8 @@ fn killed_member_lets_the_newcomer_in_afterwards() {
     let [mut ann] = team([disk.under(machine.chat("ann"))]);
     post(&ann, "welcome");
     for_each_step(|step| {
-        let (invitation, new) = (invite(&ann), machine.chat(&format!("new{step}")).start());
+        let invitation = invite(&ann);
+        let new = machine.chat(&format!("new{step}")).start();
         disk.fail(Operations::Changes, DiskError::Kill, step, u64::MAX);
         new.send(&format!("/accept {invitation}"));
         let is_killed = revive(&mut ann, &disk, |_| is_welcome(&new));

@@ -22,13 +22,15 @@ use crate::{
 };
 
 pub(crate) const GENERAL: &str = "acme/general";
-/// Only those write it who know of the removal.
+/// A text that must never reach the removed member. Only members who know of the removal write it.
 const SECRET: &str = "swordfish";
 
 /// Creates `acme` on the first chat, and lets the others join.
 pub(crate) fn found(chats: &[&Chat], options: &str) {
     assert_eq!(chats[0].ask(&format!("/team create acme {options}"), "joined")["room"], GENERAL);
-    chats[1..].iter().for_each(|chat| accept(chat, &invite(chats[0])));
+    for chat in &chats[1..] {
+        accept(chat, &invite(chats[0]));
+    }
     greet(chats);
 }
 
@@ -64,8 +66,8 @@ fn post(chat: &Chat, text: &str) {
 #[track_caller]
 fn members(launch: &Launch, wanted: impl Fn(&Value) -> bool) -> Vec<String> {
     let list = the(&run(launch, &["team", "members", "acme"]), "team_members");
-    let members = list["members"].as_array().unwrap().iter().filter(|it| wanted(it));
-    let mut names = Vec::from_iter(members.map(|it| it["nick"].as_str().unwrap_or_default().to_owned()));
+    let members = list["members"].as_array().unwrap().iter().filter(|member| wanted(member));
+    let mut names: Vec<_> = members.map(|member| member["nick"].as_str().unwrap_or_default().to_owned()).collect();
     names.sort();
     names
 }
@@ -87,7 +89,8 @@ fn wait_line(chat: &Chat, room: &str, text: &str) -> Value {
     let mut found = None;
     eventually(&format!("{room} has {text:?}"), || {
         let lines = attempt(chat.launch(), &["history", room, "--earlier", "-n", "10000"]).stdout;
-        found = lines.iter().map(|it| serde_json::from_str::<Value>(it).unwrap()).find(|it| it["text"] == text);
+        let mut messages = lines.iter().map(|line| serde_json::from_str::<Value>(line).unwrap());
+        found = messages.find(|message| message["text"] == text);
         found.is_some()
     });
     found.unwrap()

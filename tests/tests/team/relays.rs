@@ -18,7 +18,9 @@ fn removal_holds_over_circuits() {
     // This room keeps them connected afterwards.
     relay.team(&[&bob, &eve]);
     talk(&bob, &eve, "in private");
-    [&ann, &bob].into_iter().for_each(|chat| chat.wait_route(&eve, "relayed"));
+    for chat in [&ann, &bob] {
+        chat.wait_route(&eve, "relayed");
+    }
 
     remove(&ann, "eve");
     post(&ann, SECRET);
@@ -32,7 +34,9 @@ fn mailbox_alone_carries_a_removal_and_tells_the_removed() {
     let relay = Relay::start();
     let mut chats = ["ann", "bob", "eve"].map(|name| remote(name).start());
     found(&chats.each_ref(), &format!("--via {}", relay.address));
-    chats.iter_mut().for_each(Chat::stop);
+    for chat in &mut chats {
+        chat.stop();
+    }
     let [mut ann, bob, mut eve] = chats;
     let fetches = |chat: &Chat, text: &str| {
         run(chat.launch(), &["history", GENERAL, "--sync"]).iter().any(|line| line["text"] == text)
@@ -57,7 +61,8 @@ fn mailbox_alone_carries_a_removal_and_tells_the_removed() {
 #[test]
 #[ignore = "slow"]
 fn members_follow_the_relay_that_an_admin_sets() {
-    let (relay, [mut ann, bob]) = (Relay::start(), team_on(&Machine::loopback(), ["ann", "bob"]));
+    let relay = Relay::start();
+    let [mut ann, bob] = team_on(&Machine::loopback(), ["ann", "bob"]);
     told(ann.launch(), &["team", "via", "acme", "-"], &relay.address, 0);
     let place = ann.ask("/team via acme", "team_relay")["relay"].as_str().unwrap().to_owned();
     wait_team(&bob, "relay", place);

@@ -41,7 +41,7 @@ fn frozen_member_who_is_the_only_link_passes_nothing_on() {
     post(&ann, SECRET);
     assert_has(&crate::private::wait_event(&ann, "team_removed").to_string(), &eve.author());
     post(&ann, SECRET);
-    let unaware = || members(ann.launch(), |it| it["unaware"] == true);
+    let unaware = || members(ann.launch(), |member| member["unaware"] == true);
     assert_eq!(unaware(), ["bob"]);
 
     gauge::resume(bob.pid());
@@ -85,18 +85,23 @@ fn member_back_after_a_year_learns_from_a_newcomer_and_passes_nothing_on() {
     }
     let machine = Machine::loopback();
     let [mut ann, mut bob, mut eve] = team_on(&machine, ["ann", "bob", "eve"]);
-    [&mut bob, &mut eve].into_iter().for_each(Chat::stop);
-    let (intruder, mut dan) = (Intruder::of(&eve), machine.chat("dan").start());
+    bob.stop();
+    eve.stop();
+    let intruder = Intruder::of(&eve);
+    let mut dan = machine.chat("dan").start();
     remove(&ann, "eve");
     post(&ann, SECRET);
     accept(&dan, &invite(&ann));
     dan.wait_text(SECRET);
-    [&mut ann, &mut dan].into_iter().for_each(Chat::stop);
+    ann.stop();
+    dan.stop();
 
-    [&mut bob, &mut eve].into_iter().for_each(|chat| chat.restart_as(|it| it.clock("+365d")));
+    for chat in [&mut bob, &mut eve] {
+        chat.restart_as(|launch| launch.clock("+365d"));
+    }
     post(&bob, "he has not heard");
     eve.wait_text("he has not heard");
-    dan.restart_as(|it| it.clock("+365d"));
+    dan.restart_as(|launch| launch.clock("+365d"));
     wait_members(&bob, &["ann", "bob", "dan"]);
     assert_kept(&bob, &eve);
     intruder.assert_held_back(&bob);
@@ -109,15 +114,20 @@ fn bot_and_daemon_follow_untouched_and_ignore_what_a_lagging_member_brings() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let people = [(0, "ann"), (0, "bot"), (0, "box"), (1, "bob"), (1, "eve")];
     let [ann, mut bot, mut daemon, mut bob, mut eve] = team(people.map(|(at, name)| lan.host(at).chat(name)));
-    [&mut bot, &mut daemon].into_iter().for_each(Chat::stop);
+    bot.stop();
+    daemon.stop();
     let tail = Chat::start(bot.launch().clone().options(["tail", "-f", GENERAL]));
     let _running = daemon.launch().clone().options(["daemon"]).start();
     eve.say("deploy one");
-    [&ann, &bob, &tail].into_iter().for_each(|chat| drop(chat.wait_text("deploy one")));
+    for chat in [&ann, &bob, &tail] {
+        chat.wait_text("deploy one");
+    }
 
     lan.split(&[0], &[1]);
     remove(&ann, "eve");
-    [&bot, &daemon].into_iter().for_each(|chat| wait_members(chat, &["ann", "bob", "bot", "box"]));
+    for chat in [&bot, &daemon] {
+        wait_members(chat, &["ann", "bob", "bot", "box"]);
+    }
     post(&bot, SECRET);
     run(eve.launch(), &["edit", GENERAL, "deploy two"]);
     run(eve.launch(), &["pin", GENERAL]);
@@ -125,7 +135,8 @@ fn bot_and_daemon_follow_untouched_and_ignore_what_a_lagging_member_brings() {
     bob.wait_text("deploy three");
     assert_eq!(wait_line(&bob, GENERAL, "deploy two")["pinned"], true);
 
-    [&mut bob, &mut eve].into_iter().for_each(Chat::stop);
+    bob.stop();
+    eve.stop();
     lan.heal();
     bob.restart();
     for chat in [&ann, &bot, &daemon, &bob] {
@@ -136,7 +147,7 @@ fn bot_and_daemon_follow_untouched_and_ignore_what_a_lagging_member_brings() {
     }
     post(&bob, "the end");
     tail.wait_text("the end");
-    assert!(!tail.events().iter().any(|it| it["text"] == "deploy two" || is_message(it, "deploy three")));
+    assert!(!tail.events().iter().any(|event| event["text"] == "deploy two" || is_message(event, "deploy three")));
     eve.restart();
     assert_kept(&bot, &eve);
     assert_kept(&daemon, &eve);
@@ -148,14 +159,19 @@ fn removals_of_two_admins_apart_both_hold() {
     let mut chats = team_on(&Machine::loopback(), ["ann", "bob", "eve", "fay"]);
     chats[0].ask("/team admin acme bob", "team_changed");
     wait_team(&chats[1], "role", "admin");
-    chats.iter_mut().for_each(Chat::stop);
+    for chat in &mut chats {
+        chat.stop();
+    }
     let [mut ann, mut bob, eve, fay] = chats;
     for (admin, who) in [(&ann, "eve"), (&bob, "fay")] {
         the(&run(admin.launch(), &["team", "remove", "acme", who, "--yes", "--linger", "0"]), "team_undelivered");
     }
 
-    [&mut ann, &mut bob].into_iter().for_each(Chat::restart);
-    [&ann, &bob].into_iter().for_each(|admin| wait_members(admin, &["ann", "bob"]));
+    ann.restart();
+    bob.restart();
+    for admin in [&ann, &bob] {
+        wait_members(admin, &["ann", "bob"]);
+    }
     post(&ann, SECRET);
     for (admin, mut removed) in [(&ann, fay), (&bob, eve)] {
         removed.restart();
@@ -170,7 +186,7 @@ fn newcomer_after_ten_removals_has_the_same_fingerprints() {
     let machine = Machine::loopback();
     let [ann, bob] = team_on(&machine, ["ann", "bob"]);
     bob.ask("/team room acme/dev", "joined");
-    let names = Vec::from_iter((0..10).map(|number| format!("temp{number}")));
+    let names: Vec<_> = (0..10).map(|number| format!("temp{number}")).collect();
     for name in &names {
         let temp = machine.chat(name).start();
         accept(&temp, &invite(&ann));
@@ -184,10 +200,14 @@ fn newcomer_after_ten_removals_has_the_same_fingerprints() {
     accept(&dan, &invite(&ann));
     for room in [GENERAL, "acme/dev"] {
         wait_open(&dan, room);
-        [&ann, &bob, &dan].into_iter().for_each(|chat| chat.send(&format!("/join {room}")));
-        names.iter().for_each(|name| assert!(wait_line(&dan, room, name)["after_removal"].is_null()));
+        for chat in [&ann, &bob, &dan] {
+            chat.send(&format!("/join {room}"));
+        }
+        for name in &names {
+            assert!(wait_line(&dan, room, name)["after_removal"].is_null());
+        }
         eventually("the fingerprints are equal", || {
-            [&ann, &bob].iter().all(|it| it.fingerprint() == dan.fingerprint())
+            [&ann, &bob].iter().all(|chat| chat.fingerprint() == dan.fingerprint())
         });
     }
 }

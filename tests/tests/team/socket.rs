@@ -7,7 +7,9 @@ use crate::cli::daemon::Raw;
 
 /// Whether a line names the room anywhere but in the state's field `teams`, which earlier releases skip.
 fn names_room(mut line: Value) -> bool {
-    line["state"].as_object_mut().and_then(|state| state.remove("teams"));
+    if let Some(state) = line["state"].as_object_mut() {
+        state.remove("teams");
+    }
     line.to_string().contains(GENERAL)
 }
 
@@ -19,7 +21,9 @@ fn client_sees_team_rooms_only_if_it_asks() {
         assert_eq!(hello["level"], 2);
         assert!(!names_room(hello));
         let mut ask = |mut request: Value| {
-            request.as_object_mut().unwrap().extend(asks.then(|| ("teams".to_owned(), true.into())));
+            if asks {
+                request["teams"] = true.into();
+            }
             let answer = raw.ask(request);
             assert!(answer["problem"].is_null(), "{answer}");
             names_room(answer)
