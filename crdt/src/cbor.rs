@@ -26,12 +26,12 @@ pub enum CborError {
 }
 
 /// Reads items from the front of a byte string.
-pub(crate) struct Reader<'a> {
+pub(crate) struct CborReader<'a> {
     bytes: &'a [u8],
     at: usize,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> CborReader<'a> {
     pub(crate) fn new(bytes: &'a [u8]) -> Self {
         Self { bytes, at: 0 }
     }
@@ -102,9 +102,9 @@ impl<'a> Reader<'a> {
 
 /// Appends items to a byte string, each in its only valid encoding.
 #[derive(Default)]
-pub(crate) struct Writer(pub(crate) Vec<u8>);
+pub(crate) struct CborWriter(pub(crate) Vec<u8>);
 
-impl Writer {
+impl CborWriter {
     pub(crate) fn uint(&mut self, value: u64) {
         self.head(UINT, value);
     }
@@ -144,7 +144,7 @@ mod tests {
     /// Examples from RFC 8949: values from appendix A, and encodings that section 4.2.1 calls not deterministic.
     #[test]
     fn one_value_has_one_encoding() {
-        let uint = |bytes: &[u8]| Reader::new(bytes).uint();
+        let uint = |bytes: &[u8]| CborReader::new(bytes).uint();
         for (value, bytes) in [
             (0, &[0x00][..]),
             (23, &[0x17]),
@@ -154,7 +154,7 @@ mod tests {
             (u64::MAX, &[0x1b, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff]),
         ] {
             assert_eq!(uint(bytes), Ok(value));
-            let mut writer = Writer::default();
+            let mut writer = CborWriter::default();
             writer.uint(value);
             assert_eq!(writer.0, bytes);
         }
@@ -168,8 +168,8 @@ mod tests {
         ] {
             assert_eq!(uint(long), Err(CborError::NotCanonical), "{long:x?}");
         }
-        assert_eq!(Reader::new(&[0x5f, 0x41, 0x00, 0xff]).bytes_len(), Err(CborError::NotCanonical));
-        assert_eq!(Reader::new(&[0x9f, 0xff]).array(), Err(CborError::NotCanonical));
+        assert_eq!(CborReader::new(&[0x5f, 0x41, 0x00, 0xff]).bytes_len(), Err(CborError::NotCanonical));
+        assert_eq!(CborReader::new(&[0x9f, 0xff]).array(), Err(CborError::NotCanonical));
         assert_eq!(uint(&[0x20]), Err(CborError::UnexpectedType), "negative");
         assert_eq!(uint(&[0xc1, 0x00]), Err(CborError::UnexpectedType), "a tag");
         assert_eq!(uint(&[0xf9, 0, 0]), Err(CborError::UnexpectedType), "a float");
@@ -180,10 +180,10 @@ mod tests {
     proptest! {
         #[test]
         fn cbor_round_trips(value: u64, bytes: Vec<u8>) {
-            let mut writer = Writer::default();
+            let mut writer = CborWriter::default();
             writer.uint(value);
             writer.bytes(&bytes);
-            let mut reader = Reader::new(&writer.0);
+            let mut reader = CborReader::new(&writer.0);
             prop_assert_eq!(reader.uint(), Ok(value));
             let len = reader.bytes_len().unwrap() as usize;
             prop_assert_eq!(reader.take(len), Ok(&bytes[..]));

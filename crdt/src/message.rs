@@ -9,7 +9,7 @@ use thiserror::Error;
 
 use crate::{
     AuthorId, CborError, Key, MessageId, RoomId, Signature, Timestamp,
-    cbor::{Reader, Writer},
+    cbor::{CborReader, CborWriter},
     id::sha256,
     lanes::sha256_all,
     sign::Signer,
@@ -117,7 +117,7 @@ struct Parsed<'a> {
 impl<'a> Parsed<'a> {
     /// Reads the message at the front of the input. Returns it and the remaining bytes.
     fn first(input: &'a [u8]) -> Result<(Self, &'a [u8]), DecodeError> {
-        let mut reader = Reader::new(input);
+        let mut reader = CborReader::new(input);
         let fields = reader.array()?;
         if fields != FIELDS {
             return Err(DecodeError::Fields(fields));
@@ -339,19 +339,19 @@ fn signed_bytes(unsigned: &[u8]) -> Vec<u8> {
     [SIGN_TAG, unsigned].concat()
 }
 
-fn read_time(reader: &mut Reader<'_>) -> Result<Timestamp, DecodeError> {
+fn read_time(reader: &mut CborReader<'_>) -> Result<Timestamp, DecodeError> {
     let time = Timestamp(reader.uint()?);
     if time.0 == 0 || time > Timestamp::MAX { Err(DecodeError::Limit("time")) } else { Ok(time) }
 }
 
-fn read_ref(reader: &mut Reader<'_>) -> Result<Key, DecodeError> {
+fn read_ref(reader: &mut CborReader<'_>) -> Result<Key, DecodeError> {
     if reader.array()? != 2 {
         return Err(CborError::UnexpectedType.into());
     }
     Ok(Key { time: read_time(reader)?, id: MessageId(reader.fixed()?) })
 }
 
-fn read_seen(reader: &mut Reader<'_>, prev: Option<Key>) -> Result<SeenKeys, DecodeError> {
+fn read_seen(reader: &mut CborReader<'_>, prev: Option<Key>) -> Result<SeenKeys, DecodeError> {
     let count = reader.array()?;
     if count > MAX_SEEN as u64 {
         return Err(DecodeError::Limit("seen"));
@@ -396,7 +396,8 @@ impl Draft {
     /// # Errors
     /// If the draft breaks a rule of the format. So nobody can sign a message that others would refuse.
     pub fn sign(&self, signer: &dyn Signer) -> Result<Message, DecodeError> {
-        let mut writer = Writer(Vec::with_capacity(MIN_MESSAGE + self.body.len() + (self.seen.len() + 1) * REF + 16));
+        let mut writer =
+            CborWriter(Vec::with_capacity(MIN_MESSAGE + self.body.len() + (self.seen.len() + 1) * REF + 16));
         writer.array(FIELDS as usize);
         writer.uint(VERSION);
         writer.bytes(&self.room.0);
@@ -419,7 +420,7 @@ impl Draft {
     }
 }
 
-fn write_ref(writer: &mut Writer, key: &Key) {
+fn write_ref(writer: &mut CborWriter, key: &Key) {
     writer.array(2);
     writer.uint(key.time.0);
     writer.bytes(&key.id.0);

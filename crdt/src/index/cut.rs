@@ -6,19 +6,19 @@ use super::{
     Part, Prefix,
     digits::digit,
     hashing::{hash_inner, hash_leaf},
-    node::Node,
+    node::TreeNode,
 };
 use crate::Key;
 
 /// A subtree, or the part of a leaf that lies in a region.
 pub(super) enum Slice<'a, const BITS: usize, const LEAF: usize> {
-    Node(&'a Node<BITS, LEAF>),
+    Node(&'a TreeNode<BITS, LEAF>),
     Keys(&'a [Key]),
 }
 
 /// The root node of a cut tree. It is built anew only if the cut removed keys from it.
 pub(super) enum Cut<'a, const BITS: usize, const LEAF: usize> {
-    Whole(&'a Node<BITS, LEAF>),
+    Whole(&'a TreeNode<BITS, LEAF>),
     Keys(Vec<Key>),
     Inner { prefix: Prefix, count: u64, children: Vec<(u8, [u8; 32])> },
 }
@@ -27,11 +27,11 @@ impl<'a, const BITS: usize, const LEAF: usize> Slice<'a, BITS, LEAF> {
     pub(super) fn cut(self, upper: &Key) -> Cut<'a, BITS, LEAF> {
         let (node, inner) = match self {
             Self::Keys(keys) => return Cut::Keys(up_to(keys, upper)),
-            Self::Node(Node::Leaf { keys, .. }) if keys.last().is_some_and(|last| last > upper) => {
+            Self::Node(TreeNode::Leaf { keys, .. }) if keys.last().is_some_and(|last| last > upper) => {
                 return Cut::Keys(up_to(keys, upper));
             }
-            Self::Node(node @ Node::Leaf { .. }) => return Cut::Whole(node),
-            Self::Node(node @ Node::Inner(inner)) => match inner.prefix.cmp_region(&upper.to_bytes()) {
+            Self::Node(node @ TreeNode::Leaf { .. }) => return Cut::Whole(node),
+            Self::Node(node @ TreeNode::Inner(inner)) => match inner.prefix.cmp_region(&upper.to_bytes()) {
                 Ordering::Less => return Cut::Keys(Vec::new()),
                 Ordering::Greater => return Cut::Whole(node),
                 Ordering::Equal => (node, inner),
@@ -41,7 +41,7 @@ impl<'a, const BITS: usize, const LEAF: usize> Slice<'a, BITS, LEAF> {
         let whole = inner.digits.rank(at);
         let partial = inner.child(at).map(|child| child.cut(upper));
         let partial_count = partial.as_ref().map_or(0, |cut| cut.summary_count());
-        let count = inner.children[..whole].iter().map(Node::len).sum::<u64>() + partial_count;
+        let count = inner.children[..whole].iter().map(TreeNode::len).sum::<u64>() + partial_count;
 
         // Nothing was cut off. This is the usual case when a replica is asked what it holds up to the present.
         if count == inner.count {
@@ -63,7 +63,7 @@ impl<'a, const BITS: usize, const LEAF: usize> Slice<'a, BITS, LEAF> {
             ([], Some(cut)) => cut,
             ([only], _) if partial_count == 0 => Cut::Whole(only),
             (before, partial) => {
-                let mut children: Vec<_> = inner.digits.iter().zip(before.iter().map(Node::hash)).collect();
+                let mut children: Vec<_> = inner.digits.iter().zip(before.iter().map(TreeNode::hash)).collect();
                 if let Some(cut) = partial
                     && partial_count > 0
                 {
@@ -110,8 +110,8 @@ impl<const BITS: usize, const LEAF: usize> Cut<'_, BITS, LEAF> {
 
     pub(super) fn part(self) -> Part {
         match self {
-            Self::Whole(Node::Leaf { keys, .. }) => Part::Leaf(keys.clone()),
-            Self::Whole(Node::Inner(inner)) => Part::Inner { prefix: inner.prefix, children: inner.child_hashes() },
+            Self::Whole(TreeNode::Leaf { keys, .. }) => Part::Leaf(keys.clone()),
+            Self::Whole(TreeNode::Inner(inner)) => Part::Inner { prefix: inner.prefix, children: inner.child_hashes() },
             Self::Keys(keys) => Part::Leaf(keys),
             Self::Inner { prefix, children, .. } => Part::Inner { prefix, children },
         }

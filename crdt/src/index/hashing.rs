@@ -1,6 +1,6 @@
 //! Computes the hashes of nodes, many at once.
 
-use super::node::Node;
+use super::node::TreeNode;
 use crate::{KEY_LEN, Key, id::sha256, lanes::sha256_all};
 
 const LEAF_TAG: &[u8] = b"distchat/1/leaf\0";
@@ -42,7 +42,7 @@ fn write_inner<const BITS: usize>(children: impl Iterator<Item = (u8, [u8; 32])>
 ///
 /// It works from the leaves up, and hashes all nodes of one height together. For a tree that was just built this is
 /// several times as fast as node by node.
-pub(super) fn hash_all<const BITS: usize, const LEAF: usize>(node: &Node<BITS, LEAF>) -> [u8; 32] {
+pub(super) fn hash_all<const BITS: usize, const LEAF: usize>(node: &TreeNode<BITS, LEAF>) -> [u8; 32] {
     let mut heights = Vec::new();
     gather(node, &mut heights);
     let mut bytes = Vec::new();
@@ -52,10 +52,10 @@ pub(super) fn hash_all<const BITS: usize, const LEAF: usize>(node: &Node<BITS, L
         ends.clear();
         for node in nodes {
             match node {
-                Node::Leaf { keys, .. } => write_leaf(keys, &mut bytes),
-                Node::Inner(inner) => {
+                TreeNode::Leaf { keys, .. } => write_leaf(keys, &mut bytes),
+                TreeNode::Inner(inner) => {
                     // The children are lower nodes, so their hashes are known by now.
-                    let hashes = inner.children.iter().map(Node::hash);
+                    let hashes = inner.children.iter().map(TreeNode::hash);
                     write_inner::<BITS>(inner.digits.iter().zip(hashes), &mut bytes);
                 }
             }
@@ -72,15 +72,15 @@ pub(super) fn hash_all<const BITS: usize, const LEAF: usize>(node: &Node<BITS, L
 
 /// Collects the nodes that have no hash, by their height above the deepest such node below them. Returns this node's height.
 fn gather<'a, const BITS: usize, const LEAF: usize>(
-    node: &'a Node<BITS, LEAF>,
-    heights: &mut Vec<Vec<&'a Node<BITS, LEAF>>>,
+    node: &'a TreeNode<BITS, LEAF>,
+    heights: &mut Vec<Vec<&'a TreeNode<BITS, LEAF>>>,
 ) -> usize {
     if node.hash_cell().get().is_some() {
         return 0;
     }
     let height = match node {
-        Node::Leaf { .. } => 0,
-        Node::Inner(inner) => 1 + inner.children.iter().map(|child| gather(child, heights)).max().unwrap_or(0),
+        TreeNode::Leaf { .. } => 0,
+        TreeNode::Inner(inner) => 1 + inner.children.iter().map(|child| gather(child, heights)).max().unwrap_or(0),
     };
     if heights.len() <= height {
         heights.resize_with(height + 1, Vec::new);

@@ -49,7 +49,7 @@ mod prefix;
 
 use crate::{Fingerprint, Key};
 use hashing::hash_leaf;
-use node::Node;
+use node::TreeNode;
 pub use prefix::Prefix;
 
 /// The root node of a subtree that is limited to the keys at or below an upper key.
@@ -78,12 +78,12 @@ pub const LEAF_KEYS: usize = 16;
 /// Rust does not infer these defaults. Where nothing else determines the type, name it: `let index: Index = ..`.
 #[derive(Clone, Debug)]
 pub struct Index<const BITS: usize = 4, const LEAF: usize = LEAF_KEYS> {
-    root: Node<BITS, LEAF>,
+    root: TreeNode<BITS, LEAF>,
 }
 
 impl<const BITS: usize, const LEAF: usize> Default for Index<BITS, LEAF> {
     fn default() -> Self {
-        Self { root: Node::default() }
+        Self { root: TreeNode::default() }
     }
 }
 

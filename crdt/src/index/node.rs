@@ -15,7 +15,7 @@ use crate::{KEY_LEN, Key, plant::Bug};
 const GROWTH: usize = 2;
 
 #[derive(Clone, Debug)]
-pub(super) enum Node<const BITS: usize, const LEAF: usize> {
+pub(super) enum TreeNode<const BITS: usize, const LEAF: usize> {
     Leaf { keys: Vec<Key>, hash: OnceLock<[u8; 32]> },
     Inner(Box<InnerNode<BITS, LEAF>>),
 }
@@ -28,16 +28,16 @@ pub(super) struct InnerNode<const BITS: usize, const LEAF: usize> {
     /// Which digits have a child.
     pub(super) digits: Digits,
     /// The children, ascending by digit.
-    pub(super) children: Vec<Node<BITS, LEAF>>,
+    pub(super) children: Vec<TreeNode<BITS, LEAF>>,
 }
 
-impl<const BITS: usize, const LEAF: usize> Default for Node<BITS, LEAF> {
+impl<const BITS: usize, const LEAF: usize> Default for TreeNode<BITS, LEAF> {
     fn default() -> Self {
         Self::leaf(Vec::new())
     }
 }
 
-impl<const BITS: usize, const LEAF: usize> Node<BITS, LEAF> {
+impl<const BITS: usize, const LEAF: usize> TreeNode<BITS, LEAF> {
     fn leaf(keys: Vec<Key>) -> Self {
         Self::Leaf { keys, hash: OnceLock::new() }
     }
@@ -297,18 +297,18 @@ impl<const BITS: usize, const LEAF: usize> InnerNode<BITS, LEAF> {
         self.prefix.digits::<BITS>()
     }
 
-    pub(super) fn child(&self, digit: u8) -> Option<&Node<BITS, LEAF>> {
+    pub(super) fn child(&self, digit: u8) -> Option<&TreeNode<BITS, LEAF>> {
         if self.digits.contains(digit) { self.children.get(self.digits.rank(digit)) } else { None }
     }
 
     /// Returns the child for this digit. If there is none, adds an empty leaf.
-    fn child_mut(&mut self, digit: u8) -> &mut Node<BITS, LEAF> {
+    fn child_mut(&mut self, digit: u8) -> &mut TreeNode<BITS, LEAF> {
         let at = self.digits.rank(digit);
         if !self.digits.contains(digit) {
             if self.children.len() == self.children.capacity() {
                 self.children.reserve_exact(GROWTH);
             }
-            self.children.insert(at, Node::default());
+            self.children.insert(at, TreeNode::default());
             self.digits.insert(digit);
         }
         &mut self.children[at]
@@ -316,7 +316,7 @@ impl<const BITS: usize, const LEAF: usize> InnerNode<BITS, LEAF> {
 
     /// Returns the digit and hash of each child, ascending.
     pub(super) fn child_hashes(&self) -> Vec<(u8, [u8; 32])> {
-        self.digits.iter().zip(self.children.iter().map(Node::hash)).collect()
+        self.digits.iter().zip(self.children.iter().map(TreeNode::hash)).collect()
     }
 }
 

@@ -133,9 +133,9 @@ impl Serialize for Prefix {
 
 impl<'de> Deserialize<'de> for Prefix {
     fn deserialize<D: Deserializer<'de>>(d: D) -> Result<Self, D::Error> {
-        struct Visitor;
+        struct PrefixVisitor;
 
-        impl de::Visitor<'_> for Visitor {
+        impl de::Visitor<'_> for PrefixVisitor {
             type Value = Prefix;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -156,6 +156,6 @@ impl<'de> Deserialize<'de> for Prefix {
                 if prefix.bytes == bytes { Ok(prefix) } else { Err(E::custom("the unused half byte is not zero")) }
             }
         }
-        d.deserialize_bytes(Visitor)
+        d.deserialize_bytes(PrefixVisitor)
     }
 }

@@ -6,15 +6,15 @@
 //! it would have vouched for is checked next. A message is checked once in a group, and once by itself if the group
 //! fails.
 
-use super::{batch::Batch, holes::Holes};
+use super::{batch::SortedBatch, holes::Holes};
 use crate::{Message, Verifier, plant::Bug};
 
 /// The accepted messages of one merge.
 pub(super) enum Authentic {
-    /// At most one message, which needs no [`Batch`]. This is the usual case, because gossip brings messages one by one.
+    /// At most one message, which needs no [`SortedBatch`]. This is the usual case, because gossip brings messages one by one.
     Single(Vec<Message>),
     /// The messages at the positions `accepted` of a batch, in order of acceptance.
-    InBatch { batch: Batch, accepted: Vec<usize> },
+    InBatch { batch: SortedBatch, accepted: Vec<usize> },
 }
 
 /// How much of a merge was not authentic.
@@ -35,7 +35,7 @@ pub(super) fn separate(candidates: Vec<Message>, holes: &Holes, verifier: &dyn V
         return (Authentic::Single(Vec::new()), rejected);
     }
 
-    let batch = Batch::new(candidates);
+    let batch = SortedBatch::new(candidates);
     let accepted = judge(&batch, holes, verifier);
     let candidates = batch.messages();
     let all_bytes: usize = candidates.iter().map(|message| message.bytes().len()).sum();
@@ -45,7 +45,7 @@ pub(super) fn separate(candidates: Vec<Message>, holes: &Holes, verifier: &dyn V
 }
 
 /// Returns the positions of the accepted candidates, in order of acceptance.
-fn judge(batch: &Batch, holes: &Holes, verifier: &dyn Verifier) -> Vec<usize> {
+fn judge(batch: &SortedBatch, holes: &Holes, verifier: &dyn Verifier) -> Vec<usize> {
     let candidates = batch.messages();
     let vouched: Vec<Option<usize>> = (0..candidates.len()).map(|at| batch.vouched_by(at)).collect();
     // For each candidate, how many others vouch for it and may still be accepted.
@@ -54,8 +54,10 @@ fn judge(batch: &Batch, holes: &Holes, verifier: &dyn Verifier) -> Vec<usize> {
         possible_vouchers[*at] += 1;
     }
 
-    let mut judged =
-        Judged { accepted: Vec::with_capacity(candidates.len()), is_accepted: vec![false; candidates.len()] };
+    let mut judged = AcceptedCandidates {
+        accepted: Vec::with_capacity(candidates.len()),
+        is_accepted: vec![false; candidates.len()],
+    };
     for (at, message) in candidates.iter().enumerate().rev() {
         if holes.vouch_for(message) {
             judged.accept(at, &vouched);
@@ -81,12 +83,12 @@ fn judge(batch: &Batch, holes: &Holes, verifier: &dyn Verifier) -> Vec<usize> {
     judged.accepted
 }
 
-struct Judged {
+struct AcceptedCandidates {
     accepted: Vec<usize>,
     is_accepted: Vec<bool>,
 }
 
-impl Judged {
+impl AcceptedCandidates {
     /// Accepts a candidate, and the whole chain of earlier candidates that it vouches for.
     fn accept(&mut self, at: usize, vouched: &[Option<usize>]) {
         let mut next = Some(at);

@@ -3,7 +3,7 @@
 use crate::{Key, Message, plant::Bug};
 
 /// Messages in ascending order, without duplicates.
-pub(super) struct Batch {
+pub(super) struct SortedBatch {
     messages: Vec<Message>,
     /// The keys of the messages, in one array, so that a search does not have to visit every message.
     keys: Vec<Key>,
@@ -11,7 +11,7 @@ pub(super) struct Batch {
     prevs: Vec<Option<usize>>,
 }
 
-impl Batch {
+impl SortedBatch {
     /// Creates a batch of messages, which must ascend strictly.
     pub(super) fn new(messages: Vec<Message>) -> Self {
         let keys: Vec<Key> = messages.iter().map(Message::key).collect();

@@ -1,6 +1,6 @@
 //! Inserts accepted messages into a room, and updates the state that is derived from them.
 
-use super::{Batch, Room, authenticity::Authentic};
+use super::{Room, SortedBatch, authenticity::Authentic};
 use crate::{AuthorId, Claim, Commit, Key, Message};
 
 impl Room {
@@ -20,7 +20,7 @@ impl Room {
     }
 
     /// Like [`Room::insert_one`] for each accepted message of a batch, but faster.
-    fn insert_batch(&mut self, batch: &Batch, accepted: &[usize]) -> Commit {
+    fn insert_batch(&mut self, batch: &SortedBatch, accepted: &[usize]) -> Commit {
         let mut ascending = accepted.to_vec();
         ascending.sort_unstable();
         let all_accepted = ascending.len() == batch.messages().len();

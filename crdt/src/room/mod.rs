@@ -36,7 +36,7 @@ use crate::{
     AuthorId, AuthorLog, Claim, Commit, DecodeError, Draft, Fingerprint, Key, MAX_SEEN, Message, RoomId, Snapshot,
     Timestamp, Verifier, clock::Clock, index::Index, plant::Bug, sign::Signer,
 };
-use batch::Batch;
+use batch::SortedBatch;
 use holes::Holes;
 pub use holes::{MAX_SEEN_CLAIMS, MAX_SEEN_CLAIMS_PER_AUTHOR};
 pub use own::MAX_OWN_TIPS;

@@ -7,7 +7,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use super::{Claim, EntryId, MailboxKey, TeamId, is_label};
 use crate::{
     AuthorId, Message, RoomName, Signature, Signer, Timestamp, Topic, Verifier, Zip215,
-    cbor::{Reader, Writer},
+    cbor::{CborReader, CborWriter},
     id::sha256,
     kind,
     private::CONVERSATION,
@@ -126,7 +126,7 @@ impl Action {
         matches!(self, Cancel(_) | Remove(..) | Leave(_) | Retire(..) | Dismiss(_) | HandOver(_))
     }
 
-    fn write(&self, to: &mut Writer) {
+    fn write(&self, to: &mut CborWriter) {
         // An action is an array: its code, its byte strings, and `further` items, which `write_further` adds.
         let mut begin = |kind, strings: &[&[u8]], further: usize| {
             to.array(1 + strings.len() + further);
@@ -159,7 +159,7 @@ impl Action {
         self.write_further(to);
     }
 
-    fn write_further(&self, to: &mut Writer) {
+    fn write_further(&self, to: &mut CborWriter) {
         match self {
             Self::Remove(_, tips) | Self::Leave(tips) | Self::Retire(_, tips) => {
                 to.array(tips.len());
@@ -186,7 +186,7 @@ impl Action {
 }
 
 /// Reads leniently. What it has read is encoded again, and must give the same bytes.
-struct Fields<'a>(Reader<'a>);
+struct Fields<'a>(CborReader<'a>);
 
 impl<'a> Fields<'a> {
     fn number(&mut self) -> Option<u64> {
@@ -297,8 +297,8 @@ struct Decoded {
     bytes: Vec<u8>,
 }
 
-fn unsigned(author: AuthorId, time_ms: u64, parents: &[EntryId], action: &Action) -> Writer {
-    let mut writer = Writer::default();
+fn unsigned(author: AuthorId, time_ms: u64, parents: &[EntryId], action: &Action) -> CborWriter {
+    let mut writer = CborWriter::default();
     writer.array(6);
     writer.uint(VERSION);
     writer.bytes(&author.0);
@@ -340,7 +340,7 @@ impl Entry {
         if bytes.len() > MAX_ENTRY {
             return None;
         }
-        let mut fields = Fields(Reader::new(bytes));
+        let mut fields = Fields(CborReader::new(bytes));
         // The number of fields and the version are checked below, by encoding the entry again.
         fields.0.array().ok()?;
         fields.number()?;

@@ -8,7 +8,7 @@ use super::{
     Account, Keys, Step,
     names::{Alias, SecretName, is_key},
     observed::{Observed, People},
-    rooms::{Entry, Membership, NOTES, Partner, Rooms},
+    rooms::{Membership, NOTES, Partner, RoomEntry, Rooms},
 };
 use crate::model::{
     guest::GuestId,
@@ -81,9 +81,9 @@ fn add_notes(step: &mut Step<'_>) -> Result<(), PrivateError> {
     if rooms.with(*me).is_none() {
         let name = step.context.keys.and_then(Keys::notes).ok_or(PrivateError::Off)?;
         let partner = Partner { trust: Trust::Verified, ..Partner::new(*me, Standing::Accepted) };
-        rooms.add(NOTES, Entry::new(name, Membership::Joined, Some(partner)));
+        rooms.add(NOTES, RoomEntry::new(name, Membership::Joined, Some(partner)));
     }
-    step.room = rooms.with(*me).map(Entry::topic);
+    step.room = rooms.with(*me).map(RoomEntry::topic);
     Ok(())
 }
 
@@ -126,9 +126,9 @@ fn add<'a>(
             return Err(PrivateError::TooManyRequests);
         }
         let wanted = wanted_alias(account, author, people);
-        account.rooms.add(&wanted, Entry::new(name, Membership::Left, Some(Partner::new(author, standing))));
+        account.rooms.add(&wanted, RoomEntry::new(name, Membership::Left, Some(Partner::new(author, standing))));
     }
-    step.room = account.rooms.with(author).map(Entry::topic);
+    step.room = account.rooms.with(author).map(RoomEntry::topic);
     account.rooms.partner_mut(author).ok_or(PrivateError::Key(author))
 }
 
@@ -287,7 +287,7 @@ fn rebind(step: &mut Step<'_>, nick: &str, author: AuthorId, seen: &Observed) ->
         partner.former = former.into_iter().collect();
     }
     displace(rooms, &name);
-    rooms.insert(Entry { alias: name, ..entry });
+    rooms.insert(RoomEntry { alias: name, ..entry });
     Ok(())
 }
 

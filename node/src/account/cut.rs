@@ -10,7 +10,7 @@ use std::{
 use distchat_crdt::{AuthorId, KEY_LEN, Key, Timestamp};
 
 use super::names::Mark;
-use crate::model::kinds::Tip;
+use crate::model::kinds::AuthorTip;
 
 const TIP_LEN: usize = 32 + KEY_LEN + 8;
 const TIPS_PER_MESSAGE: usize = 128;
@@ -24,14 +24,14 @@ pub(super) const MOVED_ON: &str = "I have moved on to a new room, and no longer 
 pub(super) const MOVED_ON_WITHOUT: &str = "I have moved on to a new room without ";
 
 /// Returns the bodies of the cut of one room or period. There is at least one.
-pub(crate) fn bodies(part: &Mark, tips: &[Tip]) -> Vec<Vec<u8>> {
+pub(crate) fn bodies(part: &Mark, tips: &[AuthorTip]) -> Vec<Vec<u8>> {
     if tips.is_empty() {
         return vec![part.to_vec()];
     }
     tips.chunks(TIPS_PER_MESSAGE).map(|chunk| encode(part, chunk)).collect()
 }
 
-fn encode(part: &Mark, tips: &[Tip]) -> Vec<u8> {
+fn encode(part: &Mark, tips: &[AuthorTip]) -> Vec<u8> {
     let mut body = part.to_vec();
     for tip in tips {
         body.extend_from_slice(&tip.author.0);
@@ -41,7 +41,7 @@ fn encode(part: &Mark, tips: &[Tip]) -> Vec<u8> {
     body
 }
 
-fn read(body: &[u8], part: &Mark) -> Option<Vec<Tip>> {
+fn read(body: &[u8], part: &Mark) -> Option<Vec<AuthorTip>> {
     let (tips, rest) = body.strip_prefix(part)?.as_chunks::<TIP_LEN>();
     if !rest.is_empty() {
         return None;
@@ -49,11 +49,11 @@ fn read(body: &[u8], part: &Mark) -> Option<Vec<Tip>> {
     tips.iter().map(read_tip).collect()
 }
 
-fn read_tip(bytes: &[u8; TIP_LEN]) -> Option<Tip> {
+fn read_tip(bytes: &[u8; TIP_LEN]) -> Option<AuthorTip> {
     let (author, rest) = bytes.split_first_chunk()?;
     let key = Key::from_bytes(rest.first_chunk()?);
     let seq = u64::from_be_bytes(*rest.last_chunk()?);
-    Some(Tip { author: AuthorId(*author), key, seq })
+    Some(AuthorTip { author: AuthorId(*author), key, seq })
 }
 
 fn is_farewell(body: &[u8]) -> bool {
@@ -64,7 +64,7 @@ fn is_farewell(body: &[u8]) -> bool {
 #[derive(Debug)]
 pub(crate) struct Cut {
     pub(crate) time: Timestamp,
-    pub(crate) tips: BTreeMap<AuthorId, Vec<Tip>>,
+    pub(crate) tips: BTreeMap<AuthorId, Vec<AuthorTip>>,
     /// All that precedes the tips of an author who has forked. For any other, the sequence number tells.
     pub(crate) ancestors: BTreeMap<AuthorId, Arc<BTreeSet<Key>>>,
     /// When each author has followed. This stays empty for a public room, which goes on for its own sake.
@@ -125,7 +125,7 @@ mod tests {
         let [ann, bob, eve] = [1, 2, 3].map(|byte| AuthorId([byte; 32]));
         let at = |ms| Key::last_of(Timestamp::from_millis(ms));
         let room = [7; 32];
-        let body = |ms| bodies(&room, &[bob, eve].map(|author| Tip { author, key: at(ms), seq: 4 })).concat();
+        let body = |ms| bodies(&room, &[bob, eve].map(|author| AuthorTip { author, key: at(ms), seq: 4 })).concat();
         let first = body(10);
         let other = body(99);
         assert_eq!(first[..64], [room, bob.0].concat());

@@ -6,7 +6,7 @@ use super::{
     Account,
     names::{Alias, SecretName},
     plan, relays,
-    rooms::Entry,
+    rooms::RoomEntry,
 };
 use crate::model::private::{Contact, Standing};
 
@@ -77,9 +77,9 @@ pub(super) fn between(before: &Account, after: &Account, opens: bool, now_ms: u6
 }
 
 /// The rooms that have changed, and all earlier rooms, which depend on their successors.
-fn affected_rooms<'a>(before: &Account, after: &'a Account) -> Vec<&'a Entry> {
-    let has_changed = |room: &Entry| before.rooms.get(room.topic()) != Some(room);
-    let mut rooms: Vec<&Entry> =
+fn affected_rooms<'a>(before: &Account, after: &'a Account) -> Vec<&'a RoomEntry> {
+    let has_changed = |room: &RoomEntry| before.rooms.get(room.topic()) != Some(room);
+    let mut rooms: Vec<&RoomEntry> =
         after.rooms.iter().filter(|room| has_changed(room) || room.departure().is_some()).collect();
     // A newcomer to a team sees its first room first.
     let order: Vec<_> = after.teams.iter().flat_map(|record| &record.team().rooms).map(|room| room.topic).collect();
@@ -87,7 +87,7 @@ fn affected_rooms<'a>(before: &Account, after: &'a Account) -> Vec<&'a Entry> {
     rooms
 }
 
-fn renaming(old: &Entry, new: &Entry, after: &Account) -> Option<Renamed> {
+fn renaming(old: &RoomEntry, new: &RoomEntry, after: &Account) -> Option<Renamed> {
     let has_new_alias = old.alias != new.alias;
     let has_moved = old.departure().is_some() != new.departure().is_some();
     if !has_new_alias && !has_moved {
@@ -97,7 +97,7 @@ fn renaming(old: &Entry, new: &Entry, after: &Account) -> Option<Renamed> {
     Some(Renamed { from: old.alias.clone(), to: new.alias.clone(), is_taken_over })
 }
 
-fn left_relay(old: &Entry, new: &Entry) -> Option<Effect> {
+fn left_relay(old: &RoomEntry, new: &RoomEntry) -> Option<Effect> {
     let old_relay = old.via.relay.as_ref()?;
     let new_host = new.via.relay.as_ref().map(relays::host);
     if new_host == Some(relays::host(old_relay)) {

@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::model::{
     devices::{
-        decision::{Field, Part, Value},
-        ledger::{Agreed, Follower, Ledger, Values, Wanted},
+        decision::{Field, ProfilePart, Value},
+        ledger::{Agreed, FieldChanges, Follower, Ledger, Values},
     },
     home::NetworkId,
 };
@@ -168,7 +168,7 @@ impl PublicRooms {
 }
 
 impl Follower for PublicRooms {
-    const PART: Part = Part::Homes;
+    const PART: ProfilePart = ProfilePart::Homes;
 
     fn values(&self) -> Values {
         let mut values = Vec::new();
@@ -186,7 +186,7 @@ impl Follower for PublicRooms {
         &mut self.agreed
     }
 
-    fn follow(&mut self, wanted: &Wanted<'_>, _: &Ledger) {
+    fn follow(&mut self, wanted: &FieldChanges<'_>, _: &Ledger) {
         for (field, value) in wanted {
             let Field::Home(topic, gateway, subnet) = field else { continue };
             let entry = self.rooms.entry(*topic).or_default();

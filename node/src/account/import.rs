@@ -9,7 +9,7 @@ use super::{
     Account,
     devices::Devices,
     names::{Alias, Mark, SecretName},
-    rooms::{Entry, Membership, Partner, Via},
+    rooms::{Membership, Partner, RoomEntry, Via},
 };
 use crate::model::devices::ledger::Agreed;
 
@@ -68,8 +68,8 @@ pub(crate) fn account(me: AuthorId, private: PrivateFile, devices: Devices, home
             full_name, partner, dismissed, declined, invited_before, continues, followed_ms, via, ..
         } = room;
         let membership = if room.joined { Membership::Joined } else { Membership::Left };
-        let new = Entry::new(full_name, membership, partner);
-        let mut entry = Entry { alias, dismissed, declined, invited_before, continues, followed_ms, via, ..new };
+        let new = RoomEntry::new(full_name, membership, partner);
+        let mut entry = RoomEntry { alias, dismissed, declined, invited_before, continues, followed_ms, via, ..new };
         if let Some(at_ms) = room.replaced_ms {
             entry.depart(at_ms, room.successor);
         }

@@ -14,7 +14,7 @@ use super::{
     names::{Mark, SecretName},
     observed::{Observed, People},
     planted::Bug,
-    rooms::Entry,
+    rooms::RoomEntry,
     teams,
 };
 use crate::model::{
@@ -77,7 +77,7 @@ pub(crate) enum IntentKind {
 }
 
 /// A message that an intent posts.
-pub(crate) struct Outgoing {
+pub(crate) struct IntentMessage {
     pub(crate) room: SecretName,
     pub(crate) kind: u32,
     pub(crate) body: Vec<u8>,
@@ -106,15 +106,15 @@ impl Intent {
 
     /// Returns the messages of an announcement, an invitation or a proposal. They follow from the account as it is now, so nobody
     /// gets a secret who was blocked or removed since the intent was made.
-    pub(crate) fn posts(&self, account: &Account, seen: &Observed) -> Vec<Outgoing> {
+    pub(crate) fn posts(&self, account: &Account, seen: &Observed) -> Vec<IntentMessage> {
         let entry = account.rooms.get(self.room().topic);
         let mut posts = Vec::new();
         let mut post = |room: &SecretName, kind: u32, body| {
             // A token counts in one room, where an intent posts each kind once.
             let token = PostToken((u128::from_be_bytes(self.token.0) ^ u128::from(kind)).to_be_bytes());
-            posts.push(Outgoing { room: room.clone(), kind, body, token });
+            posts.push(IntentMessage { room: room.clone(), kind, body, token });
         };
-        let via = |entry: &Entry| Via::new(entry.name.expose(), entry.via.relay.clone()).body();
+        let via = |entry: &RoomEntry| Via::new(entry.name.expose(), entry.via.relay.clone()).body();
         match (&self.task, entry) {
             (IntentKind::Announce { room, successor, left_out }, _) => {
                 post(room, kind::MOVED, Moved { successor: *successor, left_out: left_out.clone() }.body());
@@ -163,7 +163,7 @@ impl Intent {
 }
 
 /// Whether somebody who was removed may read a room.
-pub(super) fn has_removed(account: &Account, seen: &Observed, room: &Entry) -> bool {
+pub(super) fn has_removed(account: &Account, seen: &Observed, room: &RoomEntry) -> bool {
     if !room.is_current() {
         return true;
     }
@@ -174,7 +174,7 @@ pub(super) fn has_removed(account: &Account, seen: &Observed, room: &Entry) -> b
 /// Takes back the unsent invitations to a room that has just got a successor. Who comes along is invited to that.
 pub(super) fn withdraw_invitations(before: &Account, after: &mut Account) {
     let is_current =
-        |account: &Account, room: &SecretName| account.rooms.get(room.topic).is_some_and(Entry::is_current);
+        |account: &Account, room: &SecretName| account.rooms.get(room.topic).is_some_and(RoomEntry::is_current);
     let is_outdated = |room: &SecretName| is_current(before, room) && !is_current(after, room);
     let is_kept = |intent: &&Intent| !matches!(&intent.task, IntentKind::Invite { room, .. } if is_outdated(room));
     after.intents = after.intents.iter().filter(is_kept).cloned().collect();
@@ -219,7 +219,7 @@ pub(super) fn finish(account: &mut Account, tokens: &[PostToken]) {
 
 /// The entry of a blocked or verified contact stays, because the decision outlasts the messages.
 fn forget(account: &mut Account, room: Topic) {
-    let contact = account.rooms.get(room).and_then(Entry::contact);
+    let contact = account.rooms.get(room).and_then(RoomEntry::contact);
     if contact.is_some_and(|contact| contact.standing == Standing::Blocked || contact.trust != Trust::Unverified) {
         account.rooms.set_joined(room, false);
         return;

@@ -6,7 +6,7 @@ use super::{
     Account, Step,
     names::{Mark, SecretName},
     observed::{Invite, Observed, ObservedMessage},
-    rooms::{Entry, Membership, Rooms},
+    rooms::{Membership, RoomEntry, Rooms},
     teams,
 };
 use crate::model::private::{Invitation, PrivateError, Standing};
@@ -47,7 +47,7 @@ impl Relation {
         if rival.is_current() { Some(Self::Rival(rival.topic())) } else { None }
     }
 
-    fn by_name(current: &Entry, room: &SecretName) -> Option<Self> {
+    fn by_name(current: &RoomEntry, room: &SecretName) -> Option<Self> {
         let old = current.name.expose();
         let new = room.expose();
         match private::moves_between(old, new) {
@@ -78,7 +78,7 @@ pub(super) fn abandoned_ms(rooms: &Rooms, room: &SecretName) -> Option<u64> {
 pub(crate) struct Pending<'a> {
     pub(crate) key: Key,
     pub(crate) from: AuthorId,
-    conversation: &'a Entry,
+    conversation: &'a RoomEntry,
     pub(crate) content: &'a Invite,
     /// The room that it replaces, or the one before those that the user has skipped.
     pub(super) replaces: Option<Mark>,
@@ -192,7 +192,7 @@ pub(super) fn decline(step: &mut Step<'_>, key: Key, seen: &Observed) -> Result<
 }
 
 /// Notes which invitations to a room have come so far. Their times cannot tell, because clocks differ.
-pub(super) fn note_before_leaving(entry: &mut Entry, seen: &Observed) {
+pub(super) fn note_before_leaving(entry: &mut RoomEntry, seen: &Observed) {
     let before = seen
         .invitations
         .iter()

@@ -10,8 +10,8 @@ use thiserror::Error;
 use super::{effects::Renamed, rooms::Rooms};
 use crate::model::{
     devices::{
-        decision::{Field, Part, RoomKey, Value},
-        ledger::{Agreed, Follower, Ledger, Values, Wanted},
+        decision::{Field, ProfilePart, RoomKey, Value},
+        ledger::{Agreed, FieldChanges, Follower, Ledger, Values},
     },
     error::{NickError, RoomError},
     inbox::NotifyLevel,
@@ -176,7 +176,7 @@ impl Following<'_> {
 }
 
 impl Follower for Following<'_> {
-    const PART: Part = Part::State;
+    const PART: ProfilePart = ProfilePart::State;
 
     fn values(&self) -> Values {
         let topics: BTreeMap<&RoomName, Topic> =
@@ -213,7 +213,7 @@ impl Follower for Following<'_> {
         &mut self.stored.agreed
     }
 
-    fn follow(&mut self, wanted: &Wanted<'_>, ledger: &Ledger) {
+    fn follow(&mut self, wanted: &FieldChanges<'_>, ledger: &Ledger) {
         for (field, value) in wanted {
             let is_mark_outdated = is_read_on(field, ledger);
             let value = if is_mark_outdated && !field.is_position() { None } else { *value };

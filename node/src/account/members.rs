@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_crdt::{AuthorId, Topic};
 
-use super::{Account, invitations, moves, names::Mark, observed::Observed, planted::Bug, rooms::Entry};
+use super::{Account, invitations, moves, names::Mark, observed::Observed, planted::Bug, rooms::RoomEntry};
 use crate::model::{
     guest::GuestId,
     private::{Exclusion, Move, Standing},
@@ -34,7 +34,7 @@ pub(super) fn all(account: &Account, seen: &Observed, room: Topic) -> BTreeSet<A
 }
 
 /// The authors of an earlier room whom the mover has neither invited nor left out, because they had not heard of them yet.
-pub(super) fn overlooked(account: &Account, seen: &Observed, earlier: &Entry) -> Option<BTreeSet<AuthorId>> {
+pub(super) fn overlooked(account: &Account, seen: &Observed, earlier: &RoomEntry) -> Option<BTreeSet<AuthorId>> {
     let successor = earlier.successor()?;
     let invitation = seen.invitations.iter().find(|invitation| invitation.content.room == *successor)?;
     let mut moves = seen.moves_in(earlier.topic());
@@ -49,7 +49,7 @@ pub(super) fn overlooked(account: &Account, seen: &Observed, earlier: &Entry) ->
 }
 
 /// Whether a move that has led to this room, or on from it, has left an author out, and they were not let in again.
-pub(super) fn is_removed(account: &Account, seen: &Observed, room: &Entry, author: AuthorId) -> bool {
+pub(super) fn is_removed(account: &Account, seen: &Observed, room: &RoomEntry, author: AuthorId) -> bool {
     let Some(current) = account.rooms.current_after(room) else { return true };
     let earlier = account.rooms.earlier(current);
     let mut moves = earlier.iter().flat_map(|room| seen.moves_in(room.full_name.topic));

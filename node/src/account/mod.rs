@@ -1,12 +1,12 @@
 //! The account: which rooms the user is in, whom they know, which devices they have, and what is left to do about it.
 //!
-//! This is a pure core, without a runtime, a store, a clock or a random source. [`Account::handle`] takes an [`Input`], and returns
+//! This is a pure core, without a runtime, a store, a clock or a random source. [`Account::handle`] takes an [`AccountInput`], and returns
 //! a refusal or the next account. What must follow from a change is an [intent](intents) inside that account. So one write commits
 //! both, and a kill leaves nothing half done. What others have posted comes in as [`Observed`].
 //!
 //! Three queries decide, and the drivers in `node/` obey: [`members::candidates`] says who is invited to a successor, the
-//! [`plan`] says which rooms, periods and relay tags are open, and [`plan::Plan::admits`] says whether a peer may enter.
-//! For the rooms of a team, [`teams::Record::policy`] says that.
+//! [`plan`] says which rooms, periods and relay tags are open, and [`plan::AccessPlan::admits`] says whether a peer may enter.
+//! For the rooms of a team, [`teams::TeamRecord::policy`] says that.
 
 pub(crate) mod contacts;
 pub(crate) mod cut;
@@ -48,7 +48,7 @@ use self::{
     names::{Label, SecretName},
     observed::Observed,
     relays::RelayInput,
-    rooms::{Entry, Rooms},
+    rooms::{RoomEntry, Rooms},
     sharing::Baseline,
     teams::{Founding, TeamInput, Teams},
 };
@@ -93,7 +93,7 @@ pub(crate) struct Context<'a> {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) enum Input {
+pub(crate) enum AccountInput {
     Create(Label, Option<distchat_crdt::private::Lifetime>, Option<RelayAddress>),
     /// Gives a private room an alias, unless it has one.
     Adopt(SecretName, Arc<Observed>),
@@ -149,7 +149,7 @@ pub(crate) enum Input {
 }
 
 #[derive(Debug)]
-pub(crate) struct Change {
+pub(crate) struct AccountChange {
     pub(crate) account: Account,
     /// The room that the input has added or entered.
     pub(crate) room: Option<Topic>,
@@ -188,22 +188,22 @@ impl Account {
         }
     }
 
-    pub(crate) fn handle(&self, input: Input, context: Context<'_>) -> Result<Change, PrivateError> {
+    pub(crate) fn handle(&self, input: AccountInput, context: Context<'_>) -> Result<AccountChange, PrivateError> {
         let opens = matches!(
             input,
-            Input::Join(_)
-                | Input::Agree(..)
-                | Input::CaughtUp(_)
-                | Input::Review(_)
-                | Input::Found(_)
-                | Input::Team(..)
+            AccountInput::Join(_)
+                | AccountInput::Agree(..)
+                | AccountInput::CaughtUp(_)
+                | AccountInput::Review(_)
+                | AccountInput::Found(_)
+                | AccountInput::Team(..)
         );
         let mut step = Step { account: self.clone(), context, room: None, warnings: Vec::new() };
         step.take(input)?;
         intents::withdraw_invitations(self, &mut step.account);
         let mut effects = effects::between(self, &step.account, opens, step.context.now_ms);
         effects.append(&mut step.warnings);
-        Ok(Change { account: step.account, room: step.room, effects })
+        Ok(AccountChange { account: step.account, room: step.room, effects })
     }
 
     /// Whether this is a copy that must get the original's decisions before it posts its own.
@@ -213,11 +213,11 @@ impl Account {
 }
 
 impl Step<'_> {
-    fn take(&mut self, input: Input) -> Result<(), PrivateError> {
+    fn take(&mut self, input: AccountInput) -> Result<(), PrivateError> {
         match input {
-            Input::Create(label, lifetime, relay) => successors::create(self, &label, lifetime, relay)?,
-            Input::Adopt(room, seen) => successors::adopt(self, &room, &seen),
-            Input::Accept { room, from, relay, seen } => {
+            AccountInput::Create(label, lifetime, relay) => successors::create(self, &label, lifetime, relay)?,
+            AccountInput::Adopt(room, seen) => successors::adopt(self, &room, &seen),
+            AccountInput::Accept { room, from, relay, seen } => {
                 if let Some(from) = from {
                     contacts::allow(self, from, &seen.people)?;
                 }
@@ -226,46 +226,48 @@ impl Step<'_> {
                     relays::accept(self, &room, offer, &seen);
                 }
             }
-            Input::Decline(key, seen) => invitations::decline(self, key, &seen)?,
-            Input::Invite { room, to, seen } => successors::invite(self, room, to, &seen)?,
-            Input::Move { room, label, members, seen } => successors::move_on(self, &room, &label, &members, &seen)?,
-            Input::Dismiss(room, seen) => moves::dismiss(self, room, &seen),
-            Input::Join(room) => self.account.rooms.set_joined(room, true),
-            Input::Leave(room, seen) => {
+            AccountInput::Decline(key, seen) => invitations::decline(self, key, &seen)?,
+            AccountInput::Invite { room, to, seen } => successors::invite(self, room, to, &seen)?,
+            AccountInput::Move { room, label, members, seen } => {
+                successors::move_on(self, &room, &label, &members, &seen)?
+            }
+            AccountInput::Dismiss(room, seen) => moves::dismiss(self, room, &seen),
+            AccountInput::Join(room) => self.account.rooms.set_joined(room, true),
+            AccountInput::Leave(room, seen) => {
                 self.account.rooms.set_joined(room, false);
                 self.edit(room, |entry| invitations::note_before_leaving(entry, &seen));
             }
-            Input::Erase(room, author) => {
+            AccountInput::Erase(room, author) => {
                 if author.is_some() {
                     self.account.thinned.insert(RoomId::of(&room).topic());
                 }
                 self.intend(IntentKind::Erase { room: room.into(), author });
             }
-            Input::Contact(input) => contacts::handle(self, input)?,
-            Input::Relay(room, input) => relays::handle(self, room, input)?,
-            Input::Device(input) => devices::handle(self, input),
-            Input::Found(founding) => teams::commands::found(self, founding)?,
-            Input::JoinTeam(invitation, nick) => teams::invitations::accept(self, &invitation, nick)?,
-            Input::Team(team, input) => teams::handle(self, team, input)?,
-            Input::Review(seen) => {
+            AccountInput::Contact(input) => contacts::handle(self, input)?,
+            AccountInput::Relay(room, input) => relays::handle(self, room, input)?,
+            AccountInput::Device(input) => devices::handle(self, input),
+            AccountInput::Found(founding) => teams::commands::found(self, founding)?,
+            AccountInput::JoinTeam(invitation, nick) => teams::invitations::accept(self, &invitation, nick)?,
+            AccountInput::Team(team, input) => teams::handle(self, team, input)?,
+            AccountInput::Review(seen) => {
                 teams::rooms::follow(self);
                 successors::follow_own_moves(self, &seen);
                 invitations::note_left_rooms(&mut self.account.rooms, &seen);
                 sharing::expire_baseline(self);
             }
-            Input::Told(room, authors) => self.edit(room, |entry| entry.note_told(authors)),
-            Input::Deposited(room) => self.edit(room, Entry::note_deposited),
-            Input::Finished(tokens) => intents::finish(&mut self.account, &tokens),
-            Input::Abandoned(token) => self.account.intents.retain(|intent| intent.token != token),
-            Input::Copied => sharing::note_copy(self),
-            Input::CaughtUp(ledger) => sharing::yield_to(self, &ledger),
-            Input::Agree(posted, ledger) => sharing::agree(self, &posted, &ledger),
-            Input::Inherit(old) => sharing::inherit(self, &old),
+            AccountInput::Told(room, authors) => self.edit(room, |entry| entry.note_told(authors)),
+            AccountInput::Deposited(room) => self.edit(room, RoomEntry::note_deposited),
+            AccountInput::Finished(tokens) => intents::finish(&mut self.account, &tokens),
+            AccountInput::Abandoned(token) => self.account.intents.retain(|intent| intent.token != token),
+            AccountInput::Copied => sharing::note_copy(self),
+            AccountInput::CaughtUp(ledger) => sharing::yield_to(self, &ledger),
+            AccountInput::Agree(posted, ledger) => sharing::agree(self, &posted, &ledger),
+            AccountInput::Inherit(old) => sharing::inherit(self, &old),
         }
         Ok(())
     }
 
-    fn edit(&mut self, room: Topic, edit: impl FnOnce(&mut Entry)) {
+    fn edit(&mut self, room: Topic, edit: impl FnOnce(&mut RoomEntry)) {
         if let Some(entry) = self.account.rooms.get_mut(room) {
             edit(entry);
         }

@@ -11,7 +11,7 @@ use super::{
     names::Mark,
     observed::{Observed, ObservedMessage},
     relays,
-    rooms::Entry,
+    rooms::RoomEntry,
 };
 use crate::model::private::Move;
 
@@ -45,7 +45,7 @@ pub(crate) fn open(account: &Account, seen: &Observed) -> Vec<(Mark, Move)> {
 }
 
 /// Returns the open moves of one room, the oldest first.
-pub(super) fn of(account: &Account, seen: &Observed, pending: &[Pending<'_>], room: &Entry) -> Vec<(Mark, Move)> {
+pub(super) fn of(account: &Account, seen: &Observed, pending: &[Pending<'_>], room: &RoomEntry) -> Vec<(Mark, Move)> {
     let before: Vec<_> =
         account.rooms.predecessors(&room.name).flat_map(|predecessor| seen.moves_in(predecessor.topic())).collect();
     let is_for_room =
@@ -68,7 +68,7 @@ pub(super) fn of(account: &Account, seen: &Observed, pending: &[Pending<'_>], ro
 fn open_claims(
     account: &Account,
     seen: &Observed,
-    room: &Entry,
+    room: &RoomEntry,
     before: &[&ObservedMessage<Moved>],
     pending: &[&Pending<'_>],
 ) -> Vec<MoveClaim> {
@@ -95,7 +95,7 @@ fn open_claims(
 fn describe(
     claim: &MoveClaim,
     seen: &Observed,
-    room: &Entry,
+    room: &RoomEntry,
     invitation: Option<&Pending<'_>>,
     followed: Option<&ObservedMessage<Moved>>,
 ) -> Move {
@@ -130,7 +130,7 @@ fn describe(
 fn posted_claims(
     account: &Account,
     seen: &Observed,
-    room: &Entry,
+    room: &RoomEntry,
     before: &[&ObservedMessage<Moved>],
 ) -> Vec<MoveClaim> {
     let mut claims = Vec::new();
@@ -144,7 +144,13 @@ fn posted_claims(
 }
 
 /// Whether a posted move still concerns the user in this room.
-fn is_open(account: &Account, seen: &Observed, room: &Entry, moved: &ObservedMessage<Moved>, is_rival: bool) -> bool {
+fn is_open(
+    account: &Account,
+    seen: &Observed,
+    room: &RoomEntry,
+    moved: &ObservedMessage<Moved>,
+    is_rival: bool,
+) -> bool {
     let successor = account.rooms.marked(&moved.content.successor);
     if moved.author != account.me {
         // Whoever has switched to a rival may have come back.
@@ -163,18 +169,19 @@ fn is_open(account: &Account, seen: &Observed, room: &Entry, moved: &ObservedMes
 }
 
 /// Whether `successor` has led to a joined room other than `room`.
-fn leads_elsewhere(account: &Account, successor: &Entry, room: &Entry) -> bool {
+fn leads_elsewhere(account: &Account, successor: &RoomEntry, room: &RoomEntry) -> bool {
     account.rooms.current_after(successor).is_some_and(|current| current.is_joined() && current.name != room.name)
 }
 
 /// Returns the moves, however far back, by which one member of this room has removed another, and which do not lead here.
-fn bypassed_removals<'a>(account: &Account, seen: &'a Observed, room: &Entry) -> Vec<&'a ObservedMessage<Moved>> {
+fn bypassed_removals<'a>(account: &Account, seen: &'a Observed, room: &RoomEntry) -> Vec<&'a ObservedMessage<Moved>> {
     let rooms = &account.rooms;
-    let earlier: Vec<&Entry> =
+    let earlier: Vec<&RoomEntry> =
         rooms.earlier(room).iter().filter_map(|earlier| rooms.get(earlier.full_name.topic)).collect();
     let is_unsettled = |moved: &&ObservedMessage<Moved>| {
         let mark = &moved.content.successor;
-        let is_settled = |entry: &Entry| entry.dismissed.contains(mark) || seen.has_joined_since(moved, entry.topic());
+        let is_settled =
+            |entry: &RoomEntry| entry.dismissed.contains(mark) || seen.has_joined_since(moved, entry.topic());
         let is_bypassed = rooms.marked(mark).is_none_or(|successor| leads_elsewhere(account, successor, room));
         is_bypassed && !earlier.iter().copied().chain([room]).any(is_settled)
     };

@@ -8,7 +8,7 @@ use super::{
     Account, DAY_MS, invitations, members, moves,
     observed::{Observed, People},
     planted::Bug,
-    rooms::{Departure, Entry},
+    rooms::{Departure, RoomEntry},
 };
 use crate::model::private::{Standing, Succession};
 
@@ -26,23 +26,23 @@ pub(crate) fn is_recent(departure: &Departure, now_ms: u64) -> bool {
 }
 
 /// Whether the node opens a room by itself. An earlier room is open for as long as the current one is.
-pub(crate) fn is_open(account: &Account, room: &Entry, now_ms: u64) -> bool {
+pub(crate) fn is_open(account: &Account, room: &RoomEntry, now_ms: u64) -> bool {
     if !room.is_joined() || room.standing() == Some(Standing::Blocked) {
         return false;
     }
     let Some(departure) = room.departure() else { return true };
-    is_recent(departure, now_ms) || account.rooms.current_after(room).is_some_and(Entry::is_joined)
+    is_recent(departure, now_ms) || account.rooms.current_after(room).is_some_and(RoomEntry::is_joined)
 }
 
 /// Whether a room that forgets has open periods. One lifetime after a move, all that was written before it has expired.
-pub(crate) fn has_periods(room: &Entry, now_ms: u64) -> bool {
+pub(crate) fn has_periods(room: &RoomEntry, now_ms: u64) -> bool {
     let Some(lifetime) = room.name.expose().lifetime() else { return false };
     room.departure().is_none_or(|departure| now_ms <= departure.at_ms + lifetime.millis())
 }
 
 /// What follows from an account and the messages that it has seen.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Plan {
+pub(crate) struct AccessPlan {
     pub(crate) earlier: BTreeMap<Topic, EarlierPlan>,
     /// Who shares a team or a current private room with the user, and is not known to be removed from it.
     colleagues: BTreeSet<AuthorId>,
@@ -67,8 +67,8 @@ pub(crate) struct EarlierPlan {
 }
 
 impl EarlierPlan {
-    fn of(account: &Account, seen: &Observed, room: &Entry, departure: &Departure, now_ms: u64) -> Self {
-        let current = account.rooms.current_after(room).map(Entry::topic);
+    fn of(account: &Account, seen: &Observed, room: &RoomEntry, departure: &Departure, now_ms: u64) -> Self {
+        let current = account.rooms.current_after(room).map(RoomEntry::topic);
         let is_waiting = room.is_joined() && !room.dismissed.contains(&room.name.mark);
 
         let mut admitted = BTreeSet::new();
@@ -106,7 +106,7 @@ impl EarlierPlan {
 fn yet_to_follow(
     account: &Account,
     seen: &Observed,
-    room: &Entry,
+    room: &RoomEntry,
     current: Topic,
     invitees: &BTreeSet<AuthorId>,
 ) -> BTreeSet<AuthorId> {
@@ -151,7 +151,7 @@ pub(crate) struct Carriers {
     pub(crate) others: Vec<RoomName>,
 }
 
-impl Plan {
+impl AccessPlan {
     pub(crate) fn of(account: &Account, seen: &Observed, now_ms: u64) -> Self {
         let mut plan = Self::default();
         plan.colleagues.insert(account.me);
@@ -168,7 +168,13 @@ impl Plan {
         plan
     }
 
-    fn add_current(&mut self, account: &Account, seen: &Observed, pending: &[invitations::Pending<'_>], room: &Entry) {
+    fn add_current(
+        &mut self,
+        account: &Account,
+        seen: &Observed,
+        pending: &[invitations::Pending<'_>],
+        room: &RoomEntry,
+    ) {
         let moves = moves::of(account, seen, pending, room);
         for (mark, moved) in moves.iter().filter(|(_, moved)| moved.by.author == account.me) {
             let members = members::all(account, seen, room.topic());
@@ -185,7 +191,7 @@ impl Plan {
     }
 
     /// The relay under which a room's tag is used now.
-    pub(crate) fn relay<'a>(&self, account: &Account, room: &'a Entry) -> Option<&'a RelayAddress> {
+    pub(crate) fn relay<'a>(&self, account: &Account, room: &'a RoomEntry) -> Option<&'a RelayAddress> {
         // A room that has just become an earlier one keeps its tag until the next plan.
         let is_used = room.is_current() || self.earlier.get(&room.topic()).is_none_or(EarlierPlan::uses_relay);
         if is_used && !account.thinned.contains(&room.topic()) { room.via.relay.as_ref() } else { None }
@@ -215,7 +221,8 @@ impl Plan {
         }
         ahead.retain(|room| !common.contains(room));
 
-        let mut rooms: Vec<&Entry> = common.iter().chain(&ahead).filter_map(|room| account.rooms.get(*room)).collect();
+        let mut rooms: Vec<&RoomEntry> =
+            common.iter().chain(&ahead).filter_map(|room| account.rooms.get(*room)).collect();
         // An envelope stays in the anchor of a room that forgets, which is worth it only for an invitee.
         rooms.retain(|room| match room.departure() {
             Some(_) => self.earlier.get(&room.topic()).is_some_and(|earlier| earlier.awaited.contains(&to)),

@@ -12,7 +12,7 @@ use super::{
     intents::{self, IntentKind},
     names::SecretName,
     observed::Observed,
-    rooms::Entry,
+    rooms::RoomEntry,
 };
 use crate::model::private::{
     PrivateError,
@@ -62,14 +62,14 @@ pub(super) fn handle(step: &mut Step<'_>, room: Topic, input: RelayInput) -> Res
 }
 
 /// Returns the relay of a room's newest proposal, if that has this key.
-pub(crate) fn proposed(room: &Entry, key: Key, seen: &Observed) -> Result<Option<RelayAddress>, PrivateError> {
+pub(crate) fn proposed(room: &RoomEntry, key: Key, seen: &Observed) -> Result<Option<RelayAddress>, PrivateError> {
     match seen.proposal(&room.name) {
         Some(newest) if newest.key == key => Ok(newest.content.relay.clone()),
         _ => Err(PrivateError::NoProposal(room.alias.name())),
     }
 }
 
-fn is_news(room: &Entry, relay: &Option<RelayAddress>, seen: &Observed) -> bool {
+fn is_news(room: &RoomEntry, relay: &Option<RelayAddress>, seen: &Observed) -> bool {
     match seen.proposal(&room.name) {
         Some(newest) => newest.content.relay != *relay,
         None => relay.is_some() || room.via.relay.is_some(),
@@ -77,11 +77,11 @@ fn is_news(room: &Entry, relay: &Option<RelayAddress>, seen: &Observed) -> bool 
 }
 
 /// Whether proposing a relay would give its address to somebody who was removed.
-pub(crate) fn would_leak(account: &Account, room: &Entry, relay: &Option<RelayAddress>, seen: &Observed) -> bool {
+pub(crate) fn would_leak(account: &Account, room: &RoomEntry, relay: &Option<RelayAddress>, seen: &Observed) -> bool {
     relay.is_some() && is_news(room, relay, seen) && intents::has_removed(account, seen, room)
 }
 
-fn propose(step: &mut Step<'_>, room: &Entry, relay: Option<RelayAddress>, seen: &Observed) {
+fn propose(step: &mut Step<'_>, room: &RoomEntry, relay: Option<RelayAddress>, seen: &Observed) {
     // A room that takes no posts can still give up its relay.
     if room.is_current() && is_news(room, &relay, seen) && !would_leak(&step.account, room, &relay, seen) {
         let former = room.via.relay.clone().map(|former| (former, step.context.now_ms));
@@ -92,7 +92,7 @@ fn propose(step: &mut Step<'_>, room: &Entry, relay: Option<RelayAddress>, seen:
 }
 
 /// Sets a room's relay. Its earlier rooms with the same relay follow, or they would keep the node at the old one.
-fn choose(step: &mut Step<'_>, room: &Entry, relay: Option<RelayAddress>, answered: Option<Key>) {
+fn choose(step: &mut Step<'_>, room: &RoomEntry, relay: Option<RelayAddress>, answered: Option<Key>) {
     for earlier in step.account.rooms.earlier(room) {
         if let Some(entry) = step.account.rooms.get_mut(earlier.full_name.topic)
             && entry.via.relay == room.via.relay
@@ -101,7 +101,7 @@ fn choose(step: &mut Step<'_>, room: &Entry, relay: Option<RelayAddress>, answer
         }
     }
     let now_ms = step.context.now_ms;
-    step.edit(room.topic(), |Entry { via, .. }| {
+    step.edit(room.topic(), |RoomEntry { via, .. }| {
         via.former
             .retain(|(former, at_ms)| Some(host(former)) != relay.as_ref().map(host) && now_ms < at_ms + FORMER_MS);
         via.former.truncate(MAX_RELAYS);
@@ -116,7 +116,7 @@ pub(crate) fn host(relay: &RelayAddress) -> ([u8; 32], String) {
 }
 
 /// A node has one link to a relay's key. So if a room follows its relay to another host, the user's other rooms there do, too.
-fn follow_host(step: &mut Step<'_>, before: &Entry, seen: &Observed) {
+fn follow_host(step: &mut Step<'_>, before: &RoomEntry, seen: &Observed) {
     let Some(old) = &before.via.relay else { return };
     let Some(after) = step.account.rooms.get(before.topic()) else { return };
     let Some(new) = after.via.relay.clone() else { return };
@@ -125,8 +125,8 @@ fn follow_host(step: &mut Step<'_>, before: &Entry, seen: &Observed) {
         return;
     }
 
-    let is_at_old_host = |room: &&Entry| room.is_joined() && room.via.relay.as_ref().map(host) == Some(host(old));
-    let followers: Vec<Entry> = step.account.rooms.current().filter(is_at_old_host).cloned().collect();
+    let is_at_old_host = |room: &&RoomEntry| room.is_joined() && room.via.relay.as_ref().map(host) == Some(host(old));
+    let followers: Vec<RoomEntry> = step.account.rooms.current().filter(is_at_old_host).cloned().collect();
     for room in followers {
         let mut message = format!("{} uses the same relay, and follows it to {}", room.alias, new.place());
         let has_same_token = room.via.relay.as_ref().is_some_and(|relay| relay.token() == new.token());
@@ -169,7 +169,7 @@ pub(crate) fn proposals(account: &Account, seen: &Observed) -> Vec<RelayProposal
     account.rooms.current().filter_map(|entry| proposal_in(entry, seen)).collect()
 }
 
-fn proposal_in(entry: &Entry, seen: &Observed) -> Option<RelayProposal> {
+fn proposal_in(entry: &RoomEntry, seen: &Observed) -> Option<RelayProposal> {
     let newest = seen.proposal(&entry.name)?;
     let relay = newest.content.relay.as_ref();
     let current = entry.via.relay.as_ref();
@@ -189,8 +189,8 @@ fn proposal_in(entry: &Entry, seen: &Observed) -> Option<RelayProposal> {
 }
 
 /// The relays that rooms have left, and that are to get the proposal. It has been posted by then.
-pub(crate) fn former(account: &Account, now_ms: u64) -> Vec<(&Entry, &RelayAddress)> {
-    let is_posted = |entry: &&Entry| account.intents.iter().all(|intent| *intent.room() != entry.name);
+pub(crate) fn former(account: &Account, now_ms: u64) -> Vec<(&RoomEntry, &RelayAddress)> {
+    let is_posted = |entry: &&RoomEntry| account.intents.iter().all(|intent| *intent.room() != entry.name);
     let mut all = Vec::new();
     for entry in account.rooms.current().filter(is_posted) {
         for (relay, left_ms) in &entry.via.former {

@@ -27,7 +27,8 @@ const CATCHING_UP_MS: u64 = DAY_MS;
 
 /// A private room or a conversation.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Entry {
+#[serde(rename = "Entry", expecting = "struct Entry")]
+pub(crate) struct RoomEntry {
     pub(crate) name: SecretName,
     pub(crate) alias: Alias,
     pub(crate) membership: Membership,
@@ -110,7 +111,7 @@ pub(crate) struct Via {
     pub(super) former: Vec<(RelayAddress, u64)>,
 }
 
-impl Entry {
+impl RoomEntry {
     pub(super) fn new(name: SecretName, membership: Membership, partner: Option<Partner>) -> Self {
         let alias = Alias::redacting(name.expose());
         Self {
@@ -216,41 +217,41 @@ pub(crate) struct Earlier {
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Rooms {
-    entries: BTreeMap<Topic, Entry>,
+    entries: BTreeMap<Topic, RoomEntry>,
     /// The public rooms that the user has left. They need no entry, since they have no secret.
     left: BTreeSet<Topic>,
 }
 
 impl Rooms {
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &Entry> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &RoomEntry> {
         self.entries.values()
     }
 
-    pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = &mut Entry> {
+    pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = &mut RoomEntry> {
         self.entries.values_mut()
     }
 
     /// The entries in the order of their aliases.
-    pub(crate) fn sorted(&self) -> Vec<&Entry> {
-        let mut all: Vec<&Entry> = self.iter().collect();
+    pub(crate) fn sorted(&self) -> Vec<&RoomEntry> {
+        let mut all: Vec<&RoomEntry> = self.iter().collect();
         all.sort_by_key(|entry| &entry.alias);
         all
     }
 
-    pub(crate) fn current(&self) -> impl Iterator<Item = &Entry> {
+    pub(crate) fn current(&self) -> impl Iterator<Item = &RoomEntry> {
         self.sorted().into_iter().filter(|entry| entry.is_current())
     }
 
-    pub(crate) fn get(&self, room: Topic) -> Option<&Entry> {
+    pub(crate) fn get(&self, room: Topic) -> Option<&RoomEntry> {
         self.entries.get(&room)
     }
 
-    pub(super) fn get_mut(&mut self, room: Topic) -> Option<&mut Entry> {
+    pub(super) fn get_mut(&mut self, room: Topic) -> Option<&mut RoomEntry> {
         self.entries.get_mut(&room)
     }
 
     /// Finds a room by its alias or its full name.
-    pub(crate) fn find(&self, name: &RoomName) -> Option<&Entry> {
+    pub(crate) fn find(&self, name: &RoomName) -> Option<&RoomEntry> {
         if name.is_alias() {
             self.iter().find(|entry| *entry.alias == *name)
         } else {
@@ -259,7 +260,7 @@ impl Rooms {
     }
 
     /// Finds a private room by its alias.
-    pub(crate) fn private(&self, alias: &RoomName) -> Result<&Entry, PrivateError> {
+    pub(crate) fn private(&self, alias: &RoomName) -> Result<&RoomEntry, PrivateError> {
         if alias.team().is_some() {
             return Err(TeamError::TeamRoom(alias.clone()).into());
         }
@@ -269,12 +270,12 @@ impl Rooms {
         self.find(alias).ok_or_else(|| PrivateError::UnknownRoom(alias.clone()))
     }
 
-    pub(super) fn marked(&self, mark: &Mark) -> Option<&Entry> {
+    pub(super) fn marked(&self, mark: &Mark) -> Option<&RoomEntry> {
         self.iter().find(|entry| entry.partner.is_none() && entry.name.mark == *mark)
     }
 
     /// Returns the conversation with an author.
-    pub(crate) fn with(&self, author: AuthorId) -> Option<&Entry> {
+    pub(crate) fn with(&self, author: AuthorId) -> Option<&RoomEntry> {
         self.iter().find(|entry| entry.partner.as_ref().is_some_and(|partner| partner.author == author))
     }
 
@@ -287,9 +288,9 @@ impl Rooms {
     }
 
     /// Returns the conversation with this alias, or with whoever is called so.
-    pub(super) fn called(&self, alias: &RoomName) -> Option<&Entry> {
+    pub(super) fn called(&self, alias: &RoomName) -> Option<&RoomEntry> {
         let is_called =
-            |entry: &&Entry| entry.partner.as_ref().is_some_and(|partner| partner.called.as_deref() == Some(alias));
+            |entry: &&RoomEntry| entry.partner.as_ref().is_some_and(|partner| partner.called.as_deref() == Some(alias));
         self.find(alias).or_else(|| self.iter().find(is_called))
     }
 
@@ -373,47 +374,47 @@ impl Rooms {
     }
 
     /// Adds an entry under the alias `wanted`, with a number behind it if that is taken.
-    pub(super) fn add(&mut self, wanted: &str, entry: Entry) {
+    pub(super) fn add(&mut self, wanted: &str, entry: RoomEntry) {
         let prefix = if entry.partner.is_some() { "dm" } else { "p" };
         let short = format!("{prefix}/{}", entry.topic().short());
         let alias = self.free_alias(wanted).or_else(|| self.free_alias(&short)).unwrap_or(entry.alias);
-        self.insert(Entry { alias, ..entry });
+        self.insert(RoomEntry { alias, ..entry });
     }
 
     /// Adds an entry whose alias is known to be free.
-    pub(super) fn insert(&mut self, entry: Entry) {
+    pub(super) fn insert(&mut self, entry: RoomEntry) {
         self.entries.insert(entry.topic(), entry);
     }
 
-    pub(super) fn remove(&mut self, room: Topic) -> Option<Entry> {
+    pub(super) fn remove(&mut self, room: Topic) -> Option<RoomEntry> {
         self.left.remove(&room);
         self.entries.remove(&room)
     }
 
     /// Gives a successor the alias of a room, which becomes `ALIAS-old`.
-    pub(super) fn succeed(&mut self, room: Topic, successor: Entry, at_ms: u64) {
+    pub(super) fn succeed(&mut self, room: Topic, successor: RoomEntry, at_ms: u64) {
         let Some(mut old) = self.remove(room) else { return };
         old.depart(at_ms, Some(successor.name.clone()));
-        self.insert(Entry { alias: old.alias.clone(), ..successor });
+        self.insert(RoomEntry { alias: old.alias.clone(), ..successor });
         self.add(&format!("{}-old", old.alias), old);
     }
 
-    pub(super) fn predecessors<'a>(&'a self, of: &'a SecretName) -> impl Iterator<Item = &'a Entry> {
+    pub(super) fn predecessors<'a>(&'a self, of: &'a SecretName) -> impl Iterator<Item = &'a RoomEntry> {
         self.iter().filter(|entry| entry.departure().is_some()).filter(move |entry| {
             entry.successor() == Some(of) || private::moves_between(entry.name.expose(), of.expose()) == Some(1)
         })
     }
 
     /// Returns the room that an earlier one has led to. Its name tells, if the user has forgotten a room in between.
-    pub(super) fn current_after<'a>(&'a self, earlier: &'a Entry) -> Option<&'a Entry> {
+    pub(super) fn current_after<'a>(&'a self, earlier: &'a RoomEntry) -> Option<&'a RoomEntry> {
         let chain = std::iter::successors(Some(earlier), |entry| self.get(entry.successor()?.topic));
         let last = chain.take(self.entries.len()).last()?;
-        let is_later = |entry: &&Entry| private::moves_between(last.name.expose(), entry.name.expose()) >= Some(0);
+        let is_later = |entry: &&RoomEntry| private::moves_between(last.name.expose(), entry.name.expose()) >= Some(0);
         if last.departure().is_none() { Some(last) } else { self.current().find(is_later) }
     }
 
     /// Returns the rooms that have led to this one, each after its successor.
-    pub(crate) fn earlier(&self, room: &Entry) -> Vec<Earlier> {
+    pub(crate) fn earlier(&self, room: &RoomEntry) -> Vec<Earlier> {
         if room.partner.is_some() {
             return Vec::new();
         }
@@ -432,7 +433,7 @@ impl Rooms {
     }
 
     /// The private rooms that a room succeeds, and then the public one that it continues.
-    fn directly_before<'a>(&'a self, later: &'a Entry) -> impl Iterator<Item = Earlier> {
+    fn directly_before<'a>(&'a self, later: &'a RoomEntry) -> impl Iterator<Item = Earlier> {
         let private = self.predecessors(&later.name).filter_map(move |entry| {
             let moved_ms = entry.departure()?.at_ms;
             Some(Earlier {
@@ -454,28 +455,29 @@ impl Rooms {
     }
 
     /// Returns a room's last successor, or else the room itself.
-    pub(crate) fn last_of(&self, room: Topic) -> Option<&Entry> {
+    pub(crate) fn last_of(&self, room: Topic) -> Option<&RoomEntry> {
         let own = self.get(room);
         if own.is_some_and(|entry| entry.departure().is_none()) {
             return own;
         }
-        let follows_room = |entry: &&Entry| self.earlier(entry).iter().any(|earlier| earlier.full_name.topic == room);
+        let follows_room =
+            |entry: &&RoomEntry| self.earlier(entry).iter().any(|earlier| earlier.full_name.topic == room);
         let successor = self.iter().filter(|entry| entry.departure().is_none()).find(follows_room);
         successor.or(own)
     }
 
     /// Returns the full names of the rooms that show the lines of this one.
     pub(crate) fn later(&self, room: Topic) -> Vec<RoomName> {
-        let shows = |later: &&Entry| self.earlier(later).iter().any(|earlier| earlier.full_name.topic == room);
+        let shows = |later: &&RoomEntry| self.earlier(later).iter().any(|earlier| earlier.full_name.topic == room);
         self.iter().filter(shows).map(|entry| entry.name.expose().clone()).collect()
     }
 
     /// Returns the successor that has got this label by a move, and has taken over another alias.
-    pub(crate) fn relabelled(&self, label: &str) -> Option<&Entry> {
+    pub(crate) fn relabelled(&self, label: &str) -> Option<&RoomEntry> {
         let had_other = |earlier: &Earlier| earlier.name.is_private() && earlier.full_name.expose().label() != label;
         let is_relabelled =
-            |entry: &&Entry| entry.name.expose().label() == label && self.earlier(entry).iter().any(had_other);
-        let found: Vec<&Entry> = self.current().filter(is_relabelled).collect();
+            |entry: &&RoomEntry| entry.name.expose().label() == label && self.earlier(entry).iter().any(had_other);
+        let found: Vec<&RoomEntry> = self.current().filter(is_relabelled).collect();
         if let [only] = found[..] { Some(only) } else { None }
     }
 }

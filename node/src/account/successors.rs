@@ -16,7 +16,7 @@ use super::{
     members,
     names::{Alias, Label, Mark, SecretName},
     observed::Observed,
-    rooms::{Entry, Membership, Rooms},
+    rooms::{Membership, RoomEntry, Rooms},
     teams,
 };
 use crate::model::{error::RoomError, private::PrivateError};
@@ -55,7 +55,7 @@ pub(super) fn enter(step: &mut Step<'_>, room: &SecretName, seen: &Observed) {
     }
     adopt(step, room, seen);
     step.account.rooms.set_joined(room.topic, true);
-    if is_new && step.account.rooms.get(room.topic).is_some_and(Entry::is_current) {
+    if is_new && step.account.rooms.get(room.topic).is_some_and(RoomEntry::is_current) {
         step.intend(IntentKind::Introduce(room.clone()));
     }
 }
@@ -91,7 +91,7 @@ pub(super) fn adopt(step: &mut Step<'_>, room: &SecretName, seen: &Observed) {
     match Relation::of(rooms, room, replaces) {
         None => add_unrelated(step, room, replaces.and_then(|mark| seen.people.public_marked(&mark))),
         Some(Relation::Predecessor(later)) => {
-            let mut entry = Entry::new(room.clone(), Membership::Joined, None);
+            let mut entry = RoomEntry::new(room.clone(), Membership::Joined, None);
             entry.depart(now_ms, None);
             rooms.add(&format!("{}-old", rooms.get(later).unwrap_or(&entry).alias), entry);
         }
@@ -134,19 +134,19 @@ fn replaced_by(account: &Account, room: &SecretName, seen: &Observed) -> Option<
 
 fn add_unrelated(step: &mut Step<'_>, room: &SecretName, public: Option<&RoomName>) {
     let continues = public.map(|public| (public.clone(), step.context.now_ms));
-    let entry = Entry { continues, ..Entry::new(room.clone(), Membership::Joined, None) };
+    let entry = RoomEntry { continues, ..RoomEntry::new(room.clone(), Membership::Joined, None) };
     step.account.rooms.add(&room.expose().to_string(), entry);
     step.room = Some(room.topic);
 }
 
 fn succeed(rooms: &mut Rooms, old: Topic, room: &SecretName, at_ms: u64) {
-    let mut entry = Entry::new(room.clone(), Membership::Joined, None);
+    let mut entry = RoomEntry::new(room.clone(), Membership::Joined, None);
     entry.via.relay = rooms.get(old).and_then(|old| old.via.relay.clone());
     rooms.succeed(old, entry, at_ms);
 }
 
 fn announce(step: &mut Step<'_>, room: SecretName, successor: &SecretName, left_out: Vec<AuthorId>) {
-    step.edit(room.topic, Entry::begin_notice);
+    step.edit(room.topic, RoomEntry::begin_notice);
     step.intend(IntentKind::Announce { room, successor: successor.mark, left_out });
 }
 

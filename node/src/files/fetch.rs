@@ -13,7 +13,7 @@ use libp2p::PeerId;
 use tokio::sync::Semaphore;
 
 use super::{
-    Service,
+    FileService,
     copy::{CopyId, CopyRole, FileCopy},
     lock,
     plan::{FetchPlan, PeerAnswer},
@@ -89,7 +89,7 @@ impl FetchLimits {
     }
 }
 
-pub(super) async fn attempt(service: &Arc<Service>, job: &FetchJob) -> Result<AttemptEnd, FileError> {
+pub(super) async fn attempt(service: &Arc<FileService>, job: &FetchJob) -> Result<AttemptEnd, FileError> {
     let id = job.id;
     let rank_ms = job.rank_ms;
     let known = service.catalog.get(&id);
@@ -163,7 +163,7 @@ pub(super) async fn attempt(service: &Arc<Service>, job: &FetchJob) -> Result<At
     service.blocking(move |_| finish(&copy, role, rank_ms)).await
 }
 
-fn allocate(service: &Service, id: CopyId, rank_ms: u64) -> Result<Arc<FileCopy>, FileError> {
+fn allocate(service: &FileService, id: CopyId, rank_ms: u64) -> Result<Arc<FileCopy>, FileError> {
     let copy = service.catalog.get_or_add(id, rank_ms)?;
     service.catalog.allocate(&copy)?;
     Ok(copy)
@@ -188,7 +188,7 @@ struct Exchange {
 }
 
 async fn exchange(
-    service: &Arc<Service>,
+    service: &Arc<FileService>,
     id: CopyId,
     copy: Option<Arc<FileCopy>>,
     peer: PeerId,
@@ -203,7 +203,7 @@ async fn exchange(
 
 /// Requests a range and stores it in the copy. Without a copy, asks what the peer holds.
 async fn ask(
-    service: &Arc<Service>,
+    service: &Arc<FileService>,
     CopyId { topic, content }: CopyId,
     copy: Option<Arc<FileCopy>>,
     peer: PeerId,

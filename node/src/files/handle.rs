@@ -10,7 +10,7 @@ use futures::future::join_all;
 use libp2p::PeerId;
 
 use super::{
-    FileInPart, Service, Upload, blob,
+    FileInPart, FileService, Upload, blob,
     copy::{CopyId, CopyRole},
     lock, ranges,
     reader::{CopyOnDisk, blocks_at},
@@ -66,7 +66,7 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// ```
 #[derive(Clone)]
 pub struct Files {
-    service: Arc<Service>,
+    service: Arc<FileService>,
     room: Room,
 }
 
@@ -77,7 +77,7 @@ impl std::fmt::Debug for Files {
 }
 
 impl Files {
-    pub(crate) fn new(service: Arc<Service>, room: Room) -> Self {
+    pub(crate) fn new(service: Arc<FileService>, room: Room) -> Self {
         Self { service, room }
     }
 
@@ -247,7 +247,7 @@ impl Files {
     }
 }
 
-impl Service {
+impl FileService {
     pub(crate) fn state(&self, room: &Slot, file: &SharedFile) -> FileState {
         let id = &self.copy_id(room, file.content());
         let fetching = lock(&self.wants).state(id);

@@ -45,7 +45,7 @@ pub use self::{
 use crate::{
     model::{error::RoomError, event::Event, file::FileError},
     net::FileRequest,
-    room::{FileChange, Shared, Slot, Span},
+    room::{FileChange, RoomContext, Slot, Span},
     store::{Selection, StoredFile},
     util::{restart, time::now_ms},
 };
@@ -54,23 +54,23 @@ use crate::{
 pub const AUTO_FETCH: u64 = 5 << 20;
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Settings {
+pub(crate) struct FileSettings {
     /// How many bytes fetched copies may take.
     pub(crate) quota: u64,
     /// The size up to which files are fetched unasked. The greatest value also includes a room's old files.
     pub(crate) fetch_up_to: u64,
 }
 
-impl Default for Settings {
+impl Default for FileSettings {
     fn default() -> Self {
         Self { quota: 10 << 30, fetch_up_to: 0 }
     }
 }
 
 /// What a node knows about files.
-pub(crate) struct Service {
-    shared: Arc<Shared>,
-    settings: Settings,
+pub(crate) struct FileService {
+    shared: Arc<RoomContext>,
+    settings: FileSettings,
     catalog: Catalog,
     rooms: Mutex<BTreeMap<Topic, Weak<Slot>>>,
     wants: Mutex<Wants>,
@@ -93,10 +93,10 @@ struct FileInPart {
     earlier: Option<RoomName>,
 }
 
-impl Service {
+impl FileService {
     pub(crate) fn start(
-        shared: Arc<Shared>,
-        settings: Settings,
+        shared: Arc<RoomContext>,
+        settings: FileSettings,
         catalog: Catalog,
         requests: mpsc::Receiver<FileRequest>,
     ) -> Arc<Self> {
@@ -122,7 +122,7 @@ impl Service {
     fn supervise<F: Future<Output = ()> + Send + 'static>(self: &Arc<Self>, task: fn(Arc<Self>) -> F) {
         let service = self.clone();
         self.tasks.spawn(self.stop.clone().run_until_cancelled_owned(async move {
-            let has_finished = restart::keep("a task for files", || task(service.clone())).await;
+            let has_finished = restart::supervise("a task for files", || task(service.clone())).await;
             if !has_finished {
                 service.warn("files-stopped", "file transfers keep crashing: restart distchat; nothing is lost".into());
             }

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use distchat_crdt::Topic;
 
 use super::{
-    Service,
+    FileService,
     copy::{CopyId, CopyRole},
     lock,
     wants::FetchJob,
@@ -24,7 +24,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// After how long a room is looked at again if that has failed.
 const RETRY: Duration = Duration::from_secs(30);
 
-pub(super) async fn run(service: Arc<Service>) {
+pub(super) async fn run(service: Arc<FileService>) {
     let changed = &service.shared.changed_files;
     let mut failed = BTreeSet::<Topic>::new();
     loop {
@@ -51,7 +51,7 @@ pub(super) async fn run(service: Arc<Service>) {
     }
 }
 
-fn report_failure(service: &Service, error: FileError) {
+fn report_failure(service: &FileService, error: FileError) {
     match error {
         // The room itself reports a history that cannot be read.
         FileError::Room(error) => tracing::debug!(%error, "files wait"),
@@ -59,7 +59,7 @@ fn report_failure(service: &Service, error: FileError) {
     }
 }
 
-async fn reconcile(service: &Arc<Service>, topic: Topic, change: FileChange) -> Result<(), FileError> {
+async fn reconcile(service: &Arc<FileService>, topic: Topic, change: FileChange) -> Result<(), FileError> {
     let Some(slot) = service.slot(&topic).filter(|slot| !slot.access.is_anchor()) else { return Ok(()) };
     if change == FileChange::Any {
         let mut ids: BTreeSet<CopyId> = service.catalog.in_room(topic, None).iter().map(|copy| copy.id).collect();
@@ -77,7 +77,7 @@ async fn reconcile(service: &Arc<Service>, topic: Topic, change: FileChange) -> 
 }
 
 /// Removes a copy whose file was deleted, resumes one that the user has asked for, and repairs a damaged one.
-async fn review(service: &Arc<Service>, slot: &Arc<Slot>, id: CopyId) -> Result<(), FileError> {
+async fn review(service: &Arc<FileService>, slot: &Arc<Slot>, id: CopyId) -> Result<(), FileError> {
     let _posting = service.posting.lock().await;
     let copy = service.catalog.get(&id);
     let role = copy.as_ref().map(|copy| copy.state().role);
@@ -109,7 +109,7 @@ async fn review(service: &Arc<Service>, slot: &Arc<Slot>, id: CopyId) -> Result<
     }
 }
 
-async fn fetch_unasked(service: &Arc<Service>, slot: &Arc<Slot>) -> Result<(), FileError> {
+async fn fetch_unasked(service: &Arc<FileService>, slot: &Arc<Slot>) -> Result<(), FileError> {
     let mut before = None;
     loop {
         let page = service.stored(slot, Selection::Before(before, NEWEST)).await?;

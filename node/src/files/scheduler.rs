@@ -8,7 +8,7 @@ use std::{
 use futures::{StreamExt, stream::FuturesUnordered};
 
 use super::{
-    Service,
+    FileService,
     copy::CopyRole,
     fetch::{self, AttemptEnd},
     lock,
@@ -19,7 +19,7 @@ use crate::model::file::{FileError, FileState};
 /// How often new peers and pauses are looked at, while files are wanted.
 const TICK: Duration = Duration::from_millis(200);
 
-pub(super) async fn run(service: Arc<Service>) {
+pub(super) async fn run(service: Arc<FileService>) {
     lock(&service.wants).reset();
     let mut running = FuturesUnordered::new();
     loop {
@@ -37,7 +37,7 @@ pub(super) async fn run(service: Arc<Service>) {
     }
 }
 
-async fn attempt(service: &Arc<Service>, job: FetchJob) {
+async fn attempt(service: &Arc<FileService>, job: FetchJob) {
     let end = Box::pin(fetch::attempt(service, &job)).await;
     if let Ok(AttemptEnd::NoHolder { done, .. }) = end {
         service.report(&job, FileState::Waiting { done });
@@ -57,7 +57,7 @@ async fn attempt(service: &Arc<Service>, job: FetchJob) {
     service.end(&job.id, result);
 }
 
-impl Service {
+impl FileService {
     pub(super) fn want(&self, job: FetchJob, is_requested: bool) -> Result<(), FileError> {
         lock(&self.wants).add(Instant::now(), job, is_requested)?;
         self.wanted.notify_one();

@@ -6,7 +6,7 @@ use distchat_crdt::file::wire::{MAX_HELD, Request, Response};
 use futures::{StreamExt, stream::FuturesUnordered};
 use tokio::sync::Semaphore;
 
-use super::{Service, blob::Blob, copy::CopyId, ranges};
+use super::{FileService, blob::Blob, copy::CopyId, ranges};
 use crate::net::{FileReply, FileRequest};
 
 /// How many bytes of content may be on their way to all peers together.
@@ -14,7 +14,7 @@ const MEMORY: usize = 24 << 20;
 /// How many ranges are read from the disk at a time.
 const READS: usize = 4;
 
-pub(super) async fn run(service: Arc<Service>) {
+pub(super) async fn run(service: Arc<FileService>) {
     let memory = Arc::new(Semaphore::new(MEMORY));
     let reads = Semaphore::new(READS);
     let mut requests = service.requests.lock().await;
@@ -36,7 +36,7 @@ pub(super) async fn run(service: Arc<Service>) {
     }
 }
 
-async fn answer(service: &Arc<Service>, request: Request, memory: &Arc<Semaphore>, reads: &Semaphore) -> FileReply {
+async fn answer(service: &Arc<FileService>, request: Request, memory: &Arc<Semaphore>, reads: &Semaphore) -> FileReply {
     let Request { topic, content, range } = request;
     let id = match service.slot(&topic) {
         // A successor also serves the copies of its earlier rooms. Only their members know the hashes to ask for.

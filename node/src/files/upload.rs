@@ -8,7 +8,7 @@ use distchat_crdt::{
 };
 
 use super::{
-    Service,
+    FileService,
     blob::{Blob, empty_root},
     copy::{CopyId, CopyRole, Location},
     medium::Medium,
@@ -28,7 +28,7 @@ const SYNC_EVERY: u64 = 64 << 20;
 
 /// The content of a file that is about to be shared. Dropping it discards that.
 pub struct Upload {
-    service: Arc<Service>,
+    service: Arc<FileService>,
     room: Room,
     manifest: Manifest,
     location: Location,
@@ -44,7 +44,7 @@ impl std::fmt::Debug for Upload {
 
 impl Upload {
     pub(super) async fn begin(
-        service: Arc<Service>,
+        service: Arc<FileService>,
         room: Room,
         name: &str,
         caption: &str,
@@ -73,7 +73,7 @@ impl Upload {
             return Err(FileError::TooLarge(max));
         }
         let medium = self.medium.clone();
-        let work = move |_: &Service| {
+        let work = move |_: &FileService| {
             medium.check_space(bytes)?;
             then(medium).map_err(FileError::from)
         };
@@ -104,7 +104,7 @@ impl Upload {
     pub async fn share(self) -> Result<SharedFile, FileError> {
         let medium = self.medium.clone();
         let size = self.manifest.content.size;
-        let hash = move |service: &Service| {
+        let hash = move |service: &FileService| {
             let blob = Blob::hash(medium, size, &service.stop)?;
             blob.medium.sync()?;
             Ok(blob)
@@ -136,7 +136,7 @@ impl Upload {
         service.end(&id, Ok(()));
         let role = if guest.is_some() { CopyRole::Fetched } else { CopyRole::Own };
         let location = location.clone();
-        let add = move |service: &Service| service.catalog.add_upload(id, location, role);
+        let add = move |service: &FileService| service.catalog.add_upload(id, location, role);
         let is_new = match id.content.size {
             // An empty file needs no copy.
             0 => false,

@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     /// The times are in seconds.
-    struct Transfer {
+    struct SimTransfer {
         sent: f64,
         arrived: f64,
         length: u64,
@@ -90,7 +90,7 @@ mod tests {
     fn simulate(kilobits: f64, round_trip: f64) -> (f64, f64) {
         let rate = kilobits * 1000. / 8.;
         let mut window = Window::default();
-        let mut open = VecDeque::<Transfer>::new();
+        let mut open = VecDeque::<SimTransfer>::new();
         let mut now = 0_f64;
         let mut link_free = 0_f64;
         let mut got = 0_u64;
@@ -99,9 +99,9 @@ mod tests {
                 window.next_length(open.len(), open.iter().map(|transfer| transfer.length).sum(), 0)
             {
                 link_free = link_free.max(now + round_trip) + length as f64 / rate;
-                open.push_back(Transfer { sent: now, arrived: link_free, length });
+                open.push_back(SimTransfer { sent: now, arrived: link_free, length });
             }
-            let Transfer { sent, arrived, length } = open.pop_front().unwrap();
+            let SimTransfer { sent, arrived, length } = open.pop_front().unwrap();
             window.answered(length, Duration::from_secs_f64(arrived - sent));
             now = arrived;
             got += length;

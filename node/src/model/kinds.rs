@@ -21,42 +21,42 @@ pub(crate) const PIN: u32 = 12;
 pub(crate) const PINNED: &str = "1";
 const UNPINNED: &str = "0";
 
-/// The body names an earlier room, and [`Tip`]s in it.
+/// The body names an earlier room, and [`AuthorTip`]s in it.
 pub(crate) const CUT: u32 = 16;
 /// Only in the export of a team's room. The body has the ids of the last revocations that its author knew.
 pub(crate) const REVOCATIONS: u32 = 17;
 
 /// A message that no other one of its author refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Tip {
+pub(crate) struct AuthorTip {
     pub(crate) author: AuthorId,
     pub(crate) key: Key,
     pub(crate) seq: u64,
 }
 
-pub(crate) const KINDS: &[(u32, Role)] = &[
-    (kind::TEXT, Role::Line(|_, _, body| text(body).map(Body::Text))),
-    (kind::NICK, Role::Name),
-    (kind::ACTION, Role::Line(|_, _, body| text(body).map(Body::Action))),
-    (kind::REPLY, Role::Reply),
-    (kind::REACTION, Role::Annotation(fold_reactions)),
-    (kind::TOPIC, Role::Topic),
-    (kind::EDIT, Role::Edit),
-    (kind::RETRACTION, Role::Retraction),
-    (kind::ENVELOPE, Role::Mail),
-    (kind::INVITATION, Role::Mail),
-    (kind::FILE, Role::Line(file)),
-    (kind::MOVED, Role::Mail),
-    (PIN, Role::Annotation(fold_pins)),
-    (kind::DECISION, Role::Decision),
-    (kind::RETIRED, Role::Retirement),
-    (kind::VIA, Role::Mail),
-    (CUT, Role::Mail),
+pub(crate) const KINDS: &[(u32, KindRole)] = &[
+    (kind::TEXT, KindRole::Line(|_, _, body| text(body).map(Body::Text))),
+    (kind::NICK, KindRole::Name),
+    (kind::ACTION, KindRole::Line(|_, _, body| text(body).map(Body::Action))),
+    (kind::REPLY, KindRole::Reply),
+    (kind::REACTION, KindRole::Annotation(fold_reactions)),
+    (kind::TOPIC, KindRole::Topic),
+    (kind::EDIT, KindRole::Edit),
+    (kind::RETRACTION, KindRole::Retraction),
+    (kind::ENVELOPE, KindRole::Mail),
+    (kind::INVITATION, KindRole::Mail),
+    (kind::FILE, KindRole::Line(file)),
+    (kind::MOVED, KindRole::Mail),
+    (PIN, KindRole::Annotation(fold_pins)),
+    (kind::DECISION, KindRole::Decision),
+    (kind::RETIRED, KindRole::Retirement),
+    (kind::VIA, KindRole::Mail),
+    (CUT, KindRole::Mail),
 ];
 
 /// What the messages of a kind are for.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Role {
+pub(crate) enum KindRole {
     /// A line. The function reads the body, unless that is malformed.
     Line(fn(Key, AuthorId, &[u8]) -> Option<Body>),
     /// A line with a text, which quotes its target.
@@ -82,7 +82,7 @@ pub(crate) enum Role {
     Unknown,
 }
 
-impl Role {
+impl KindRole {
     pub(crate) fn of(kind: u32) -> Self {
         if let Some((_, role)) = KINDS.iter().find(|(known, _)| *known == kind) {
             return *role;
@@ -125,7 +125,7 @@ pub(crate) fn record(kind: u16) -> u32 {
 
 pub(crate) fn target(message: &Message) -> Option<Key> {
     let key = message.body().first_chunk::<KEY_LEN>()?;
-    if Role::of(message.kind()).has_target() { Some(Key::from_bytes(key)) } else { None }
+    if KindRole::of(message.kind()).has_target() { Some(Key::from_bytes(key)) } else { None }
 }
 
 /// Checks a post, and returns the kind and body of its message.
@@ -153,9 +153,9 @@ pub(crate) fn filled(text: &str) -> Result<Vec<u8>, RoomError> {
 
 /// Reads the body of a line, and what it quotes.
 pub(crate) fn decode(kind: u32, key: Key, author: AuthorId, body: &[u8]) -> (Body, Option<Quote>) {
-    let decoded = match Role::of(kind) {
-        Role::Line(read) => read(key, author, body).map(|body| (body, None)),
-        Role::Reply => reply(body),
+    let decoded = match KindRole::of(kind) {
+        KindRole::Line(read) => read(key, author, body).map(|body| (body, None)),
+        KindRole::Reply => reply(body),
         _ => None,
     };
     decoded.unwrap_or((Body::Unknown { bytes: body.len() }, None))

@@ -14,9 +14,9 @@ macro_rules! counters {
 
         /// The live counters. They are updated independently, so a snapshot is not atomic.
         #[derive(Debug, Default)]
-        pub(super) struct Counting { $(pub(super) $name: Count),+ }
+        pub(super) struct LiveCounters { $(pub(super) $name: Count),+ }
 
-        impl Counting {
+        impl LiveCounters {
             pub(super) fn snapshot(&self) -> Counters {
                 Counters { $($name: self.$name.0.load(Ordering::Relaxed)),+ }
             }
@@ -112,7 +112,7 @@ mod tests {
 
     #[test]
     fn snapshot_shows_the_counters() {
-        let counting = Counting::default();
+        let counting = LiveCounters::default();
         counting.busy.add();
         counting.busy.add();
         assert_eq!(counting.snapshot(), Counters { busy: 2, ..Counters::default() });

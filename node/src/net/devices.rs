@@ -31,13 +31,14 @@ pub(crate) enum Response {
     Hello(Identity),
     Link {
         proof: Proof,
-        outcome: Outcome,
+        outcome: LinkOutcome,
     },
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Outcome {
+#[serde(rename = "Outcome", expecting = "enum Outcome")]
+pub(crate) enum LinkOutcome {
     Waiting,
     Refused,
     Expired,
@@ -62,7 +63,7 @@ pub(crate) struct Grant {
 
 /// A request of a peer. Dropping `reply` answers [`Response::Unknown`].
 #[derive(Debug)]
-pub(crate) struct Asked {
+pub(crate) struct DeviceRequest {
     pub(crate) peer: PeerId,
     pub(crate) request: Request,
     pub(crate) reply: oneshot::Sender<Response>,

@@ -25,10 +25,10 @@ pub(crate) struct Entered {
     changed: Arc<AtomicBool>,
 }
 
-type Members = BTreeMap<PeerId, Membership>;
+type Members = BTreeMap<PeerId, EnteredRooms>;
 
 #[derive(Debug)]
-struct Membership {
+struct EnteredRooms {
     rooms: BTreeSet<u32>,
     author: AuthorId,
 }
@@ -36,7 +36,7 @@ struct Membership {
 impl Entered {
     pub(super) fn note(&self, peer: PeerId, room: u32, author: AuthorId) {
         let mut members = self.change();
-        let member = members.entry(peer).or_insert_with(|| Membership { rooms: BTreeSet::new(), author });
+        let member = members.entry(peer).or_insert_with(|| EnteredRooms { rooms: BTreeSet::new(), author });
         member.rooms.insert(room);
         member.author = author;
     }
@@ -66,7 +66,7 @@ impl Entered {
     pub(super) fn take_out(&self, peer: &PeerId, room: u32) {
         self.strangers().remove(&(*peer, room));
         let mut members = self.change();
-        if let Some(Membership { rooms, .. }) = members.get_mut(peer) {
+        if let Some(EnteredRooms { rooms, .. }) = members.get_mut(peer) {
             rooms.remove(&room);
             if rooms.is_empty() {
                 members.remove(peer);
@@ -98,7 +98,7 @@ impl Entered {
     /// Forgets a room that has been left.
     pub(super) fn left(&self, room: u32) {
         self.strangers().retain(|(_, entered)| *entered != room);
-        self.change().retain(|_, Membership { rooms, .. }| {
+        self.change().retain(|_, EnteredRooms { rooms, .. }| {
             rooms.remove(&room);
             !rooms.is_empty()
         });

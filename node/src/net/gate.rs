@@ -69,7 +69,7 @@ pub(crate) struct Route {
 
 /// A connected peer, and the guarded rooms that it is in without being admitted.
 #[derive(Clone, Debug)]
-pub(crate) struct Candidate {
+pub(crate) struct UnadmittedPeer {
     pub(crate) peer: PeerId,
     pub(crate) route: Route,
     /// Known from the peer's first enter, for whichever room.
@@ -81,7 +81,7 @@ pub(crate) struct Candidate {
 
 /// A way in which the messages of others have reached a guarded room.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Arrival {
+pub(crate) enum ArrivalRoute {
     /// `is_away`: the peer has said that this network is no home of the room.
     Peer {
         topic: Topic,
@@ -107,14 +107,14 @@ struct GateState {
     rooms: BTreeMap<Topic, Guard>,
     peers: BTreeMap<PeerId, PeerAccess>,
     /// At most one for each admission, and one import for each room.
-    arrivals: Vec<Arrival>,
+    arrivals: Vec<ArrivalRoute>,
     /// The authors whose member record an entered peer has relayed.
     vouched: BTreeSet<(Topic, AuthorId)>,
 }
 
 #[derive(Debug)]
 struct PeerAccess {
-    candidate: Candidate,
+    candidate: UnadmittedPeer,
     /// Whether the signature of an enter was checked. A peer gets one try.
     is_checked: bool,
     /// The rooms that the peer is in, open here or not. Gossip limits their number.
@@ -130,7 +130,7 @@ struct PeerAccess {
 impl PeerAccess {
     fn new(peer: PeerId, route: Route) -> Self {
         Self {
-            candidate: Candidate { peer, route, author: None, given: None, waits_for: BTreeSet::new() },
+            candidate: UnadmittedPeer { peer, route, author: None, given: None, waits_for: BTreeSet::new() },
             is_checked: false,
             topics: BTreeSet::new(),
             heard: BTreeSet::new(),
@@ -184,7 +184,7 @@ impl Gate {
     }
 
     /// The peers that wait for a public room, or have answered at an address that the user gave.
-    pub(crate) fn candidates(&self) -> Vec<Candidate> {
+    pub(crate) fn candidates(&self) -> Vec<UnadmittedPeer> {
         let state = self.state();
         let mut candidates = Vec::with_capacity(state.peers.len());
         for connected in state.peers.values() {
@@ -204,7 +204,7 @@ impl Gate {
 
         let mut visits = Vec::new();
         for PeerAccess { candidate, heard, admitted, .. } in state.peers.values() {
-            let Candidate { peer, route, author, waits_for, .. } = candidate;
+            let UnadmittedPeer { peer, route, author, waits_for, .. } = candidate;
             let mut topics = earlier_topics.clone();
             // Without home networks, a near peer waits only if it was far before.
             if route.is_far || !state.has_homes {
@@ -225,7 +225,7 @@ impl Gate {
         visits
     }
 
-    pub(crate) fn take_arrivals(&self) -> Vec<Arrival> {
+    pub(crate) fn take_arrivals(&self) -> Vec<ArrivalRoute> {
         std::mem::take(&mut self.state().arrivals)
     }
 
@@ -243,7 +243,7 @@ impl Gate {
             *has_entered = true;
             let route = candidate.route.clone();
             let is_away = away.contains(&topic);
-            state.arrivals.push(Arrival::Peer { topic, author, route, is_away });
+            state.arrivals.push(ArrivalRoute::Peer { topic, author, route, is_away });
             self.notify();
         }
     }
@@ -251,7 +251,7 @@ impl Gate {
     /// Notes that a room has got new messages by an import.
     pub(crate) fn imported(&self, topic: Topic) {
         let mut state = self.state();
-        let import = Arrival::Import(topic);
+        let import = ArrivalRoute::Import(topic);
         if state.is_public(&topic) && !state.arrivals.contains(&import) {
             state.arrivals.push(import);
             self.notify();

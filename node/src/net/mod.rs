@@ -62,24 +62,24 @@ pub(crate) use discovery::rundir::neighbours;
 pub use error::ConnectError;
 pub(crate) use error::{Closed, NetError, RequestError};
 pub(crate) use files::{FileReply, FileRequest, REQUESTS_PER_PEER};
-pub(crate) use gate::{Arrival, Candidate, Gate, Guard, Route, Visit};
+pub(crate) use gate::{ArrivalRoute, Gate, Guard, Route, UnadmittedPeer, Visit};
 pub(crate) use gossip::{GossipTicket, MAX_TOPICS};
 pub(crate) use limits::budget::Offence;
 pub(crate) use offline::offline;
-pub(crate) use pins::{Pin, Pins, RECEPTION};
+pub(crate) use pins::{PinnedAuthor, Pins, RECEPTION};
 pub(crate) use swarm::{behaviour::IDLE, listeners::listen_on, start::start};
 #[cfg(test)]
 pub(crate) use sync::codec::encode as encode_frame;
-pub(crate) use sync::inbox::{Doorbell, Inbox, InputSender, Inputs, inputs};
+pub(crate) use sync::inbox::{Inbox, InputSender, Inputs, RoomWaker, inputs};
 pub(crate) use transport::{for_relay as relay_transport, pings, teardown::Teardown, throttle::Bandwidth};
 
-use counters::Counting;
+use counters::LiveCounters;
 use discovery::dial::Reason;
 use discovery::members::Members;
 use entered::Entered;
 use gossip::publish_queue::Publisher;
-use presence::{Heard, wire::Signs};
-use sync::routing::Outgoing;
+use presence::{ReceivedSigns, wire::Signs};
+use sync::routing::OutgoingRequest;
 
 /// Configuration of the network task.
 #[derive(Clone, Debug, Default)]
@@ -97,11 +97,11 @@ pub(crate) struct NetConfig {
     /// Where peers' requests for files go.
     pub(crate) files: Option<mpsc::Sender<FileRequest>>,
     /// Where peers' signs of presence go.
-    pub(crate) presence: Option<mpsc::Sender<Heard>>,
+    pub(crate) presence: Option<mpsc::Sender<ReceivedSigns>>,
     /// Where the requests of the user's other devices go.
-    pub(crate) devices: Option<mpsc::Sender<devices::Asked>>,
+    pub(crate) devices: Option<mpsc::Sender<devices::DeviceRequest>>,
     /// Where greetings about teams go.
-    pub(crate) teams: Option<mpsc::Sender<teams::Asked>>,
+    pub(crate) teams: Option<mpsc::Sender<teams::GreetingRequest>>,
     /// Whether a reception is going to join.
     pub(crate) has_reception: bool,
     /// Without a gate, no room is guarded.
@@ -135,7 +135,7 @@ pub(crate) enum NetInput {
         peer: PeerId,
         request: Request,
         /// Roughly how many bytes the response may have.
-        room_for: usize,
+        max_bytes: usize,
         reply: oneshot::Sender<Response>,
     },
     /// The response to a request of this room.
@@ -175,7 +175,7 @@ pub(crate) enum NetEvent {
 
 /// A command to the network task.
 #[derive(Debug)]
-enum Command {
+enum NetCommand {
     Connect {
         address: Multiaddr,
         reason: Reason,
@@ -204,9 +204,9 @@ enum Command {
     Leave {
         handle: u32,
     },
-    Request(Outgoing),
+    Request(OutgoingRequest),
     /// A request that may wait for those of other rooms.
-    Gather(Outgoing),
+    Gather(OutgoingRequest),
     File {
         peer: PeerId,
         request: file::wire::Request,
@@ -220,7 +220,7 @@ enum Command {
     Greet {
         peer: PeerId,
         frame: Box<teams::Frame>,
-        reply: teams::Reply,
+        reply: teams::GreetingReply,
     },
     LetIn {
         peer: PeerId,
@@ -253,7 +253,7 @@ enum Command {
 /// A room's verdict on a gossip frame. Verdicts have a queue of their own, so that a flood of frames does not crowd out
 /// requests.
 #[derive(Debug)]
-enum Judged {
+enum JudgedFrame {
     /// The room has read the frame, and `new` of its bytes were new.
     Read { ticket: GossipTicket, verdict: Verdict, new: usize },
     /// The room has dropped the frame without reading it.
@@ -264,12 +264,12 @@ enum Judged {
 #[derive(Clone, Debug)]
 pub(crate) struct Network {
     me: PeerId,
-    commands: mpsc::Sender<Command>,
-    judged: mpsc::Sender<Judged>,
+    commands: mpsc::Sender<NetCommand>,
+    judged: mpsc::Sender<JudgedFrame>,
     publisher: Publisher,
     listeners: watch::Receiver<Vec<Multiaddr>>,
     peers: watch::Receiver<Vec<(PeerId, Multiaddr)>>,
-    counting: Arc<Counting>,
+    counting: Arc<LiveCounters>,
     entered: Entered,
     members: Members,
     gate: Option<Gate>,
@@ -306,11 +306,11 @@ impl Network {
     }
 
     async fn want(&self, address: Multiaddr, reason: Reason) -> Result<(), ConnectError> {
-        self.ask(|done| Command::Connect { address, reason, done }).await.ok_or(ConnectError::Closed)?
+        self.ask(|done| NetCommand::Connect { address, reason, done }).await.ok_or(ConnectError::Closed)?
     }
 
     /// Sends a command, and waits for its result. Returns `None` if the task has ended, or has dropped the command.
-    async fn ask<T>(&self, command: impl FnOnce(oneshot::Sender<T>) -> Command) -> Option<T> {
+    async fn ask<T>(&self, command: impl FnOnce(oneshot::Sender<T>) -> NetCommand) -> Option<T> {
         let (done, result) = oneshot::channel();
         self.commands.send(command(done)).await.ok()?;
         result.await.ok()
@@ -318,7 +318,7 @@ impl Network {
 
     /// Stops dialling an address, and removes it from the address book. Returns whether it was known.
     pub(crate) async fn forget(&self, address: Multiaddr) -> Result<bool, ConnectError> {
-        self.ask(|done| Command::Forget { address, done }).await.ok_or(ConnectError::Closed)
+        self.ask(|done| NetCommand::Forget { address, done }).await.ok_or(ConnectError::Closed)
     }
 
     /// Sets what this node's member record says in the room with this (own) handle.
@@ -370,20 +370,20 @@ impl Network {
         relay: PeerId,
         request: relay::wire::Request,
     ) -> Option<relay::wire::Response> {
-        self.ask(|reply| Command::Relay { relay, request, reply }).await
+        self.ask(|reply| NetCommand::Relay { relay, request, reply }).await
     }
 
     /// Admits a peer that waits at the gate for a room, for as long as it stays connected and the room open. If this node
     /// `is_away` from the room's homes, the peer is told so first.
     pub(crate) async fn admit(&self, peer: PeerId, topic: Topic, is_away: bool) {
         // If the network task has ended, so has the connection.
-        let _ = self.commands.send(Command::Admit { peer, topic, is_away }).await;
+        let _ = self.commands.send(NetCommand::Admit { peer, topic, is_away }).await;
     }
 
     /// Ends all admissions of a peer, by closing its connections. When it comes back, it waits at the gate again.
     pub(crate) async fn revoke(&self, peer: PeerId) {
         // If the network task has ended, so has the connection.
-        let _ = self.commands.send(Command::Revoke { peer }).await;
+        let _ = self.commands.send(NetCommand::Revoke { peer }).await;
     }
 
     /// Like [`Network::join`], but without gossip, whose subscriptions every peer sees.
@@ -394,7 +394,7 @@ impl Network {
     async fn join_with(&self, topic: Topic, key: Option<GossipKey>, guard: Guard, inbox: Inbox) -> Result<u32, Closed> {
         loop {
             let (joined, handle) = oneshot::channel();
-            let join = Command::Join { topic, key: key.clone(), guard, inbox: inbox.clone(), joined };
+            let join = NetCommand::Join { topic, key: key.clone(), guard, inbox: inbox.clone(), joined };
             self.commands.send(join).await.map_err(|_| Closed)?;
             if let Ok(handle) = handle.await {
                 return Ok(handle);
@@ -406,21 +406,21 @@ impl Network {
     /// Leaves a room's topic. A room whose inbox was dropped is removed without this call, though not at once.
     pub(crate) async fn leave(&self, handle: u32) {
         // If the network task has ended, there is nothing to leave.
-        let _ = self.commands.send(Command::Leave { handle }).await;
+        let _ = self.commands.send(NetCommand::Leave { handle }).await;
     }
 
     /// Sends a request for the room with this (own) handle. The response arrives as [`NetInput::Response`] with the same id.
     /// If the queue is full or the task has ended, no response arrives, and the request is counted as dropped.
     pub(crate) fn request(&self, handle: u32, peer: PeerId, id: u64, request: Request) {
-        self.queue_request(Command::Request(Outgoing { handle, peer, id, request }));
+        self.queue_request(NetCommand::Request(OutgoingRequest { handle, peer, id, request }));
     }
 
     /// Like [`Network::request`], but waits a moment for the hellos of other rooms, so that they are merged.
     pub(crate) fn request_with_others(&self, handle: u32, peer: PeerId, id: u64, request: Request) {
-        self.queue_request(Command::Gather(Outgoing { handle, peer, id, request }));
+        self.queue_request(NetCommand::Gather(OutgoingRequest { handle, peer, id, request }));
     }
 
-    fn queue_request(&self, command: Command) {
+    fn queue_request(&self, command: NetCommand) {
         if self.commands.try_send(command).is_err() {
             self.counting.requests_dropped.add();
         }
@@ -432,29 +432,29 @@ impl Network {
         peer: PeerId,
         request: file::wire::Request,
     ) -> Option<file::wire::Response> {
-        self.ask(|reply| Command::File { peer, request, reply }).await
+        self.ask(|reply| NetCommand::File { peer, request, reply }).await
     }
 
     /// Like [`Network::request_file`], in the protocol for devices.
     pub(crate) async fn ask_device(&self, peer: PeerId, request: devices::Request) -> Option<devices::Response> {
-        self.ask(|reply| Command::Device { peer, request, reply }).await
+        self.ask(|reply| NetCommand::Device { peer, request, reply }).await
     }
 
     /// Returns `None` if the greeting fails.
     pub(crate) async fn greet(&self, peer: PeerId, frame: Box<teams::Frame>) -> Option<Option<Box<teams::Frame>>> {
-        self.ask(|reply| Command::Greet { peer, frame, reply }).await
+        self.ask(|reply| NetCommand::Greet { peer, frame, reply }).await
     }
 
     /// Opens a team's rooms to a peer that has [come inside](teams::clearance).
     pub(crate) async fn let_in(&self, peer: PeerId, team: TeamId) {
         // If the network task has ended, so has the connection.
-        let _ = self.commands.send(Command::LetIn { peer, team }).await;
+        let _ = self.commands.send(NetCommand::LetIn { peer, team }).await;
     }
 
     /// Waits until this team has no [stale](teams::clearance) peer. `None` stands for all teams. Cancel safe.
     pub(crate) async fn settle(&self, team: Option<TeamId>) {
         if let Some(gate) = self.gate().filter(|gate| !gate.teams.is_settled(team)) {
-            let settled = gate.teams.settle(team, |peer| self.commands.try_send(Command::Expel { peer }).is_ok());
+            let settled = gate.teams.settle(team, |peer| self.commands.try_send(NetCommand::Expel { peer }).is_ok());
             futures::future::select(Box::pin(settled), Box::pin(self.commands.closed())).await;
         }
     }
@@ -465,7 +465,7 @@ impl Network {
 
     /// Sends signs of presence to those of these peers that have entered the room with this (own) handle, and know such signs.
     pub(crate) fn send_signs(&self, handle: u32, peers: Vec<PeerId>, signs: Signs) {
-        if self.commands.try_send(Command::Signs { handle, peers, signs }).is_err() {
+        if self.commands.try_send(NetCommand::Signs { handle, peers, signs }).is_err() {
             self.signs_dropped();
         }
     }
@@ -486,17 +486,17 @@ impl Network {
     /// Reports the verdict on a gossip frame, and how many of its bytes were new. Without a verdict the frame is not
     /// forwarded.
     pub(crate) fn verdict(&self, ticket: GossipTicket, verdict: Verdict, new: usize) {
-        self.report(Judged::Read { ticket, verdict, new });
+        self.report(JudgedFrame::Read { ticket, verdict, new });
     }
 
     /// Reports that the room cannot take in a gossip frame now. The frame is counted and not forwarded. Its sender is not
     /// charged for a useless frame, because it cannot know the state of this node's rooms.
     pub(crate) fn drop_unread(&self, ticket: GossipTicket) {
         self.counting.gossip_dropped.add();
-        self.report(Judged::Unread(ticket));
+        self.report(JudgedFrame::Unread(ticket));
     }
 
-    fn report(&self, judged: Judged) {
+    fn report(&self, judged: JudgedFrame) {
         if self.judged.try_send(judged).is_err() {
             self.counting.verdicts_dropped.add();
         }
@@ -526,7 +526,7 @@ impl Network {
 
     /// Charges a peer for bytes that no correct program sends. After several charges it is disconnected and refused.
     pub(crate) fn charge(&self, peer: PeerId, offence: Offence) {
-        if self.commands.try_send(Command::Charge { peer, offence }).is_err() {
+        if self.commands.try_send(NetCommand::Charge { peer, offence }).is_err() {
             self.counting.charges_dropped.add();
         }
     }
@@ -536,7 +536,7 @@ impl Network {
     /// # Errors
     /// If the network task has ended.
     pub(crate) async fn subscribers(&self) -> Result<Vec<(Topic, Vec<PeerId>)>, Closed> {
-        self.ask(|done| Command::Subscribers { done }).await.ok_or(Closed)
+        self.ask(|done| NetCommand::Subscribers { done }).await.ok_or(Closed)
     }
 
     /// What was dropped, refused or wrong so far. Each minute with changes is also logged.

@@ -11,7 +11,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    AddressBook, Command, ConnectError, Network, address::dialable_or_named, counters::Counting,
+    AddressBook, ConnectError, NetCommand, Network, address::dialable_or_named, counters::LiveCounters,
     discovery::members::Members, entered::Entered, gossip::publish_queue,
 };
 
@@ -28,7 +28,7 @@ pub(crate) fn offline(book: AddressBook, shutdown: CancellationToken) -> (Networ
     // These never change.
     let (_, listeners) = watch::channel(Vec::new());
     let (_, peers) = watch::channel(Vec::new());
-    let counting = Arc::new(Counting::default());
+    let counting = Arc::new(LiveCounters::default());
     let counted = counting.clone();
     let members = Members::new(me);
     let rooms = members.clone();
@@ -62,41 +62,41 @@ pub(crate) fn offline(book: AddressBook, shutdown: CancellationToken) -> (Networ
     (network, task)
 }
 
-fn on_command(command: Command, last_handle: &mut u32, book: &AddressBook, members: &Members) {
+fn on_command(command: NetCommand, last_handle: &mut u32, book: &AddressBook, members: &Members) {
     // Here and below, this fails if the caller no longer waits for the result.
     match command {
-        Command::Connect { done, .. } => {
+        NetCommand::Connect { done, .. } => {
             let _ = done.send(Err(ConnectError::Offline));
         }
-        Command::Forget { address, done } => {
+        NetCommand::Forget { address, done } => {
             let was_known = match dialable_or_named(&address) {
                 Some(bare) => book.forget(&bare.address),
                 None => false,
             };
             let _ = done.send(was_known);
         }
-        Command::Leave { handle } => members.roster().close(handle),
-        Command::Join { joined, .. } => {
+        NetCommand::Leave { handle } => members.roster().close(handle),
+        NetCommand::Join { joined, .. } => {
             *last_handle = last_handle.wrapping_add(1).max(1);
             let _ = joined.send(*last_handle);
         }
-        Command::Subscribers { done } => {
+        NetCommand::Subscribers { done } => {
             let _ = done.send(Vec::new());
         }
         // These concern peers, and there are none.
-        Command::Request(_)
-        | Command::Gather(_)
-        | Command::File { .. }
-        | Command::Device { .. }
-        | Command::Greet { .. }
-        | Command::LetIn { .. }
-        | Command::Expel { .. }
-        | Command::Relay { .. }
-        | Command::Signs { .. }
-        | Command::Charge { .. }
-        | Command::Admit { .. }
-        | Command::Revoke { .. } => {}
+        NetCommand::Request(_)
+        | NetCommand::Gather(_)
+        | NetCommand::File { .. }
+        | NetCommand::Device { .. }
+        | NetCommand::Greet { .. }
+        | NetCommand::LetIn { .. }
+        | NetCommand::Expel { .. }
+        | NetCommand::Relay { .. }
+        | NetCommand::Signs { .. }
+        | NetCommand::Charge { .. }
+        | NetCommand::Admit { .. }
+        | NetCommand::Revoke { .. } => {}
         #[cfg(test)]
-        Command::Crash => panic!("the network was asked to crash"),
+        NetCommand::Crash => panic!("the network was asked to crash"),
     }
 }

@@ -14,23 +14,28 @@ use distchat_crdt::{
 };
 use libp2p::PeerId;
 
-use super::Doorbell;
+use super::RoomWaker;
 
 /// The topic under which the reception joins. No room has it.
 pub(crate) const RECEPTION: Topic = Topic([0; 32]);
 
-/// A peer's author, and the topic of the conversation with them, if one is possible.
-pub(crate) type Pin = (AuthorId, Option<Topic>);
+/// The author that a peer has proven to be.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PinnedAuthor {
+    pub(crate) author: AuthorId,
+    /// The topic of the conversation with them, if one is possible.
+    pub(crate) conversation: Option<Topic>,
+}
 
 #[derive(Debug, Default)]
-pub(crate) struct Pins(Mutex<BTreeMap<PeerId, Pin>>);
+pub(crate) struct Pins(Mutex<BTreeMap<PeerId, PinnedAuthor>>);
 
 impl Pins {
-    pub(crate) fn get(&self, peer: &PeerId) -> Option<Pin> {
+    pub(crate) fn get(&self, peer: &PeerId) -> Option<PinnedAuthor> {
         self.lock().get(peer).copied()
     }
 
-    pub(crate) fn pin(&self, peer: PeerId, pin: Pin) {
+    pub(crate) fn pin(&self, peer: PeerId, pin: PinnedAuthor) {
         self.lock().insert(peer, pin);
     }
 
@@ -43,20 +48,20 @@ impl Pins {
     }
 
     pub(crate) fn authors(&self) -> Vec<AuthorId> {
-        self.lock().values().map(|(author, _)| *author).collect()
+        self.lock().values().map(|pin| pin.author).collect()
     }
 
     pub(crate) fn peers_of(&self, author: AuthorId) -> Vec<PeerId> {
-        self.lock().iter().filter(|(_, (pinned, _))| *pinned == author).map(|(peer, _)| *peer).collect()
+        self.lock().iter().filter(|(_, pin)| pin.author == author).map(|(peer, _)| *peer).collect()
     }
 
     // The map is consistent at any time, so a poisoned lock can be used.
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<PeerId, Pin>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<PeerId, PinnedAuthor>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Doorbell for Pins {
+impl RoomWaker for Pins {
     fn is_awake(&self) -> bool {
         true
     }
@@ -67,7 +72,7 @@ impl Doorbell for Pins {
 
     /// A peer may ask for thousands of rooms that are not here. Only the first of these requests needs the reception.
     fn answer(&self, asker: &PeerId, request: &Request) -> Option<Response> {
-        let (_, topic) = self.get(asker)?;
+        let topic = self.get(asker)?.conversation;
         let is_conversation = matches!(request, Request::Enter(enter) if Some(enter.topic) == topic);
         if is_conversation { None } else { Some(Response::Refused(Refusal::Unknown)) }
     }

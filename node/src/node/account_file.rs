@@ -16,8 +16,8 @@ use tokio::sync::{Mutex, watch};
 
 use crate::{
     account::{
-        Account, Change, Context, Input, Keys, devices::short_name, effects::Effect, import, rooms::Entry,
-        teams::TeamInput,
+        Account, AccountChange, AccountInput, Context, Keys, devices::short_name, effects::Effect, import,
+        rooms::RoomEntry, teams::TeamInput,
     },
     model::{error::RoomError, private::PrivateError},
     net::teams::clearance::Clearances,
@@ -159,11 +159,13 @@ impl AccountFile {
     }
 
     /// Takes an input, all or nothing. Once the file is being written, this completes even if the caller is gone.
-    pub(super) async fn apply(&self, input: Input) -> Result<(Option<Entry>, Vec<Effect>), AccountError> {
+    pub(super) async fn apply(&self, input: AccountInput) -> Result<(Option<RoomEntry>, Vec<Effect>), AccountError> {
         let storage = self.storage.clone().lock_owned().await;
-        let is_from_team_member =
-            matches!(input, Input::Team(_, TeamInput::Greeted(..) | TeamInput::Answered(..) | TeamInput::Mail(_)));
-        let Change { account, room, effects } = handle(&self.read(), input, self.keys(), Some(&*self.key))?;
+        let is_from_team_member = matches!(
+            input,
+            AccountInput::Team(_, TeamInput::Greeted(..) | TeamInput::Answered(..) | TeamInput::Mail(_))
+        );
+        let AccountChange { account, room, effects } = handle(&self.read(), input, self.keys(), Some(&*self.key))?;
         let entry = room.and_then(|room| account.rooms.get(room).cloned());
         if account == *self.read() {
             return Ok((entry, effects));
@@ -191,7 +193,7 @@ impl AccountFile {
     }
 
     /// Like [`Self::apply`], for an input that is never refused, and has no effect on open rooms.
-    pub(super) async fn note(&self, input: Input) -> Result<(), RoomError> {
+    pub(super) async fn note(&self, input: AccountInput) -> Result<(), RoomError> {
         Box::pin(self.apply(input)).await?;
         Ok(())
     }
@@ -204,10 +206,10 @@ impl AccountFile {
 
 fn handle(
     account: &Account,
-    input: Input,
+    input: AccountInput,
     keys: Option<&dyn Keys>,
     signer: Option<&dyn Signer>,
-) -> Result<Change, PrivateError> {
+) -> Result<AccountChange, PrivateError> {
     account.handle(input, Context { now_ms: now_ms(), entropy: &mut rand::random, keys, signer })
 }
 
@@ -251,7 +253,7 @@ fn open(directory: &Path, me: AuthorId, warnings: &mut Vec<String>) -> Result<Ac
         None => import_old_files(directory, me, rooms_lost, warnings)?,
     };
     let is_copied = has_other_origin || directory.join(RESTORED).exists();
-    if is_copied && let Ok(change) = handle(&account, Input::Copied, None, None) {
+    if is_copied && let Ok(change) = handle(&account, AccountInput::Copied, None, None) {
         account = change.account;
     }
 

@@ -17,7 +17,7 @@ pub struct Builder {
     pub(super) defer_rooms: bool,
     pub(super) no_envelopes: bool,
     pub(super) home_guard: HomeGuard,
-    pub(super) files: crate::files::Settings,
+    pub(super) files: crate::files::FileSettings,
 }
 
 impl From<Config> for Builder {

@@ -6,11 +6,11 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use crate::util::{backoff::Backoff, poller::Poller};
-use crate::{model::event::Event, room::Shared, store::StoreError};
+use crate::{model::event::Event, room::RoomContext, store::StoreError};
 
 /// Notices when the history's files are replaced, even if nothing is being written. The store then saves the history,
 /// and the user gets a warning. Never returns.
-pub(crate) async fn watch_place(shared: &Shared, poller: &Poller) {
+pub(crate) async fn watch_place(shared: &RoomContext, poller: &Poller) {
     let mut reported = None;
     while shared.store.has_place() {
         let is_displaced = shared.store.displacement_check();
@@ -30,7 +30,7 @@ pub(crate) async fn watch_place(shared: &Shared, poller: &Poller) {
 
 /// Tests a failing disk until it takes writes again, and warns the user. The rooms themselves report when they resume.
 /// Runs until it is stopped.
-pub(crate) async fn watch(shared: Arc<Shared>, stop: CancellationToken) {
+pub(crate) async fn watch(shared: Arc<RoomContext>, stop: CancellationToken) {
     let mut disk = shared.store.disk();
     let mut backoff = Backoff::default();
     loop {
@@ -59,7 +59,7 @@ pub(crate) async fn watch(shared: Arc<Shared>, stop: CancellationToken) {
     }
 }
 
-fn warn_of_failure(shared: &Shared, unreported: Option<StoreError>) {
+fn warn_of_failure(shared: &RoomContext, unreported: Option<StoreError>) {
     // `watch_place` warns of a replaced history.
     let Some(error) = unreported.filter(|error| !error.is_displaced()) else { return };
     let message = format!("{error}. Until then no new messages are accepted; stored ones can be read");

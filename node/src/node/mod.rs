@@ -62,7 +62,7 @@ use self::{
     teams::TeamDriver,
 };
 use crate::{
-    account::Input,
+    account::AccountInput,
     files::{self, Files},
     model::{
         error::RoomError,
@@ -72,7 +72,7 @@ use crate::{
         update::{EventHub, Subscription, Update},
     },
     net::{AddressBook, ConnectError, Counters},
-    room::{Overlay, Room, Shared, Slot},
+    room::{Overlay, Room, RoomContext, Slot},
 };
 pub use arrivals::Arrivals;
 pub use builder::Builder;
@@ -98,14 +98,14 @@ struct NodeParts {
     /// Keeps the profile locked until the node has shut down.
     locked: Mutex<Option<Profile>>,
 
-    shared: Arc<Shared>,
+    shared: Arc<RoomContext>,
     book: AddressBook,
     account: Arc<AccountFile>,
     rooms: OpenRooms,
     stored: Arc<StoredRooms>,
     observer: Arc<Observer>,
     state: Arc<UserState>,
-    files: Arc<files::Service>,
+    files: Arc<files::FileService>,
     turns: Turns,
     periods: Arc<Periods>,
     opener: Arc<Opener>,
@@ -409,7 +409,7 @@ impl Node {
 }
 
 impl Overlay for NodeParts {
-    fn note(&self, input: Input) -> futures::future::BoxFuture<'_, Result<(), RoomError>> {
+    fn note(&self, input: AccountInput) -> futures::future::BoxFuture<'_, Result<(), RoomError>> {
         Box::pin(self.account.note(input))
     }
 

@@ -8,11 +8,11 @@ use super::{account_file::AccountFile, registry::OpenRooms};
 use crate::{
     account::{
         observed::{Observed, People},
-        rooms::Entry,
+        rooms::RoomEntry,
     },
     model::error::RoomError,
     net::Network,
-    room::{Retirements, Shared},
+    room::{Retirements, RoomContext},
     store::Store,
 };
 
@@ -25,7 +25,7 @@ pub(super) struct Observer {
 }
 
 impl Observer {
-    pub(super) fn new(shared: &Shared, account: Arc<AccountFile>, rooms: OpenRooms) -> Self {
+    pub(super) fn new(shared: &RoomContext, account: Arc<AccountFile>, rooms: OpenRooms) -> Self {
         Self {
             account,
             rooms,
@@ -40,10 +40,10 @@ impl Observer {
         let mut people = People::default();
         self.add_online(&mut people, only);
         let rows = self.store.authors(only).await?;
-        for rows_of_room in rows.chunk_by(|(room, ..), (next_room, ..)| room == next_room) {
-            if let Some((room, ..)) = rows_of_room.first() {
-                let authors = rows_of_room.iter().map(|(_, author, nick)| (*author, &nick[..]));
-                people.add(&room.clone().into(), authors);
+        for rows_of_room in rows.chunk_by(|row, next| row.room == next.room) {
+            if let Some(first) = rows_of_room.first() {
+                let authors = rows_of_room.iter().map(|row| (row.author, &row.nick[..]));
+                people.add(&first.room.clone().into(), authors);
             }
         }
         self.add_silent_members(&mut people, only);
@@ -136,16 +136,16 @@ impl Observer {
 
     async fn with_people(&self, mut seen: Observed) -> Result<Arc<Observed>, RoomError> {
         seen.people = self.people(None).await?;
-        for (room, author, times) in self.store.named(None).await? {
-            let topic = RoomId::of(&room).topic();
-            seen.named.insert((topic, author), *times.end());
+        for named in self.store.named(None).await? {
+            let topic = RoomId::of(&named.room).topic();
+            seen.named.insert((topic, named.author), *named.times.end());
         }
         Ok(seen.into())
     }
 }
 
 /// Whether the plan admits peers by their authors because of this room.
-fn is_guarded(room: &Entry) -> bool {
+fn is_guarded(room: &RoomEntry) -> bool {
     let is_earlier = room.departure().is_some();
     let uses_relay = room.is_current() && room.via.relay.is_some();
     is_earlier || uses_relay

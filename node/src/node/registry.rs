@@ -11,7 +11,7 @@ use tokio::sync::mpsc;
 
 use crate::{
     model::{error::RoomError, event::RoomInfo},
-    room::{OwnPosts, Room, Shared, Slot},
+    room::{OwnPosts, Room, RoomContext, Slot},
 };
 
 /// How many rooms a node may have open. The first gossip frame to each peer must hold the topics of all of them.
@@ -90,12 +90,12 @@ impl Registry {
 pub(super) struct OpenRooms {
     registry: Arc<Mutex<Registry>>,
     /// Each handle to a room gets these two.
-    shared: Arc<Shared>,
+    shared: Arc<RoomContext>,
     restarts: mpsc::Sender<Arc<Slot>>,
 }
 
 impl OpenRooms {
-    pub(super) fn new(shared: Arc<Shared>, restarts: mpsc::Sender<Arc<Slot>>) -> Self {
+    pub(super) fn new(shared: Arc<RoomContext>, restarts: mpsc::Sender<Arc<Slot>>) -> Self {
         Self { registry: Arc::default(), shared, restarts }
     }
 

@@ -61,13 +61,15 @@ impl Node {
     pub async fn line_counts(&self, room: Option<&RoomName>) -> Result<Vec<LineCount>, RoomError> {
         let known = &self.inner.account.read().rooms;
         let counts = self.inner.shared.store.line_counts(room.map(|room| known.full_name(room))).await?;
-        let count = |(room, author, lines)| LineCount { room: known.shown(&room), author, lines };
-        let mut counts: Vec<LineCount> = counts.into_iter().map(count).collect();
+        let mut counts: Vec<LineCount> = counts
+            .into_iter()
+            .map(|row| LineCount { room: known.shown(&row.room), author: row.author, lines: row.lines })
+            .collect();
         for period in self.inner.stored.periods(|alias| room.is_none_or(|room| room == alias)).await {
-            for (_, author, lines) in period.store.line_counts(None).await? {
-                match counts.iter_mut().find(|count| count.room == period.room && count.author == author) {
-                    Some(count) => count.lines += lines,
-                    None => counts.push(LineCount { room: period.room.clone(), author, lines }),
+            for row in period.store.line_counts(None).await? {
+                match counts.iter_mut().find(|count| count.room == period.room && count.author == row.author) {
+                    Some(count) => count.lines += row.lines,
+                    None => counts.push(LineCount { room: period.room.clone(), author: row.author, lines: row.lines }),
                 }
             }
         }

@@ -11,8 +11,8 @@ use crate::{
         error::SearchError,
         search::{Found, Hit, Indexing, Query},
     },
-    room::{self, Lineage, Part, Shared},
-    store::{Question, StoredHit},
+    room::{self, Lineage, RoomContext, RoomPart},
+    store::{ParsedQuery, StoredHit},
     util::time::now_ms,
 };
 
@@ -80,11 +80,11 @@ impl Node {
 struct Search<'a> {
     query: &'a Query,
     limit: usize,
-    shared: &'a Shared,
+    shared: &'a RoomContext,
     known: &'a Rooms,
     /// The aliases of the rooms that the query names. If there are none, all rooms are searched.
     named: Vec<RoomName>,
-    earlier: Vec<Part>,
+    earlier: Vec<RoomPart>,
     hits: Vec<StoredHit>,
     indexing: Option<Indexing>,
 }
@@ -163,13 +163,13 @@ impl Search<'_> {
     }
 
     /// Returns the query with other rooms and another end, in the form that a store takes.
-    fn question(&self, rooms: &[RoomName], until_ms: Option<u64>) -> Result<Question, SearchError> {
+    fn question(&self, rooms: &[RoomName], until_ms: Option<u64>) -> Result<ParsedQuery, SearchError> {
         let rooms = rooms.iter().map(|room| self.known.full_name(room)).collect();
-        Question::new(&Query { rooms, until_ms, ..self.query.clone() })
+        ParsedQuery::new(&Query { rooms, until_ms, ..self.query.clone() })
     }
 
     /// Like [`Self::question`], but keeps the query's own end if that is earlier.
-    fn question_until(&self, rooms: &[RoomName], end_ms: u64) -> Result<Question, SearchError> {
+    fn question_until(&self, rooms: &[RoomName], end_ms: u64) -> Result<ParsedQuery, SearchError> {
         let until_ms = self.query.until_ms.unwrap_or(u64::MAX).min(end_ms);
         self.question(rooms, Some(until_ms))
     }
@@ -198,8 +198,8 @@ impl Search<'_> {
 }
 
 /// Returns the parts of the rooms that came before the named ones, unless those rooms are named themselves.
-async fn earlier_parts(shared: &Shared, known: &Rooms, named: &[RoomName]) -> Result<Vec<Part>, SearchError> {
-    let mut all: Vec<Part> = Vec::new();
+async fn earlier_parts(shared: &RoomContext, known: &Rooms, named: &[RoomName]) -> Result<Vec<RoomPart>, SearchError> {
+    let mut all: Vec<RoomPart> = Vec::new();
     for room in named {
         let Some(entry) = known.find(room) else { continue };
         let lineage = Lineage::new(entry.name.secret(), known.earlier(entry));
@@ -210,10 +210,10 @@ async fn earlier_parts(shared: &Shared, known: &Rooms, named: &[RoomName]) -> Re
     Ok(all)
 }
 
-fn earlier_name(part: &Part) -> Option<&RoomName> {
+fn earlier_name(part: &RoomPart) -> Option<&RoomName> {
     part.earlier.as_ref().map(|earlier| &earlier.name)
 }
 
-fn is_within_cut(part: &Part, hit: &StoredHit) -> bool {
+fn is_within_cut(part: &RoomPart, hit: &StoredHit) -> bool {
     part.counts(hit.message.author, hit.message.key, hit.message.seq)
 }

@@ -33,7 +33,7 @@ impl Services {
         let part = part.clone();
         let events = self.events.clone();
         self.spawn(async move {
-            let has_finished = restart::keep(name, || task(part.clone())).await;
+            let has_finished = restart::supervise(name, || task(part.clone())).await;
             if !has_finished {
                 let message = format!("the {name} keeps crashing: restart distchat; nothing is lost");
                 events.warn("conversations-stopped", message);

@@ -40,7 +40,7 @@ use super::{
     wiring::Wiring,
 };
 use crate::{
-    account::{homes::PublicRooms, plan, rooms::Entry},
+    account::{homes::PublicRooms, plan, rooms::RoomEntry},
     files::{self, Catalog},
     model::{
         event::Event,
@@ -50,8 +50,8 @@ use crate::{
         state::StoredState,
         update::{EventHub, Subscription, Update},
     },
-    net::{self, AddressBook, DEFAULT_PORT, Gate, NetConfig, NetEvent, presence::Heard},
-    room::{ChangedRooms, Retirements, Shared, Wakes, presence},
+    net::{self, AddressBook, DEFAULT_PORT, Gate, NetConfig, NetEvent, presence::ReceivedSigns},
+    room::{ChangedRooms, Retirements, RoomContext, Wakes, presence},
     store::{self, PeriodStores, Store},
     util::{poller::Poller, saved::Saved, time::now_ms},
 };
@@ -171,7 +171,7 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
 
     // Gather what all rooms share.
     let default_nick = account.read().devices.default_nick(nick_of_profile(&config.profile));
-    let shared = Arc::new(Shared {
+    let shared = Arc::new(RoomContext {
         store,
         periods: Arc::new(periods),
         network,
@@ -221,7 +221,7 @@ async fn assemble(builder: Builder) -> Result<Node, StartError> {
         observer: Arc::new(Observer::new(&shared, account.clone(), rooms.clone())),
         state: Arc::new(UserState::new(shared.state.clone(), shared.events.clone(), stop.clone())),
         public_rooms: homes,
-        files: files::Service::start(shared.clone(), files, catalog, file_request_receiver),
+        files: files::FileService::start(shared.clone(), files, catalog, file_request_receiver),
         turns: Turns::default(),
         services: Services::new(shared.events.clone()),
         team_news: Arc::default(),
@@ -311,7 +311,7 @@ fn nick_of_profile(profile: &str) -> Option<String> {
 }
 
 /// Whether a room has a successor, and is a team's or was replaced long ago.
-fn is_past(room: &Entry) -> bool {
+fn is_past(room: &RoomEntry) -> bool {
     let Some(departure) = room.departure() else { return false };
     room.alias.team().is_some() || !plan::is_recent(departure, now_ms())
 }
@@ -353,7 +353,7 @@ fn open(
 }
 
 /// Saves the profile's state until `stop`. If that fails, users get a warning.
-async fn save(shared: Arc<Shared>, addresses: AddressBook, homes: Saved<PublicRooms>, stop: CancellationToken) {
+async fn save(shared: Arc<RoomContext>, addresses: AddressBook, homes: Saved<PublicRooms>, stop: CancellationToken) {
     let events = &shared.events;
     let warn = |code: &'static str, content: &'static str| {
         move |why| {
@@ -362,14 +362,19 @@ async fn save(shared: Arc<Shared>, addresses: AddressBook, homes: Saved<PublicRo
         }
     };
     tokio::join!(
-        addresses.0.save(&stop, warn("addresses-unsaved", "addresses")),
+        addresses.saved.save(&stop, warn("addresses-unsaved", "addresses")),
         homes.save(&stop, warn("homes-unsaved", "trusted networks")),
         shared.state.save(&stop, warn("state-unsaved", "name, joined rooms, reading positions and mutes")),
     );
 }
 
 /// Tells peers and users who is typing, and which guests are online, until `stop`.
-async fn tell_presence(shared: Arc<Shared>, heard: mpsc::Receiver<Heard>, rooms: OpenRooms, stop: CancellationToken) {
+async fn tell_presence(
+    shared: Arc<RoomContext>,
+    heard: mpsc::Receiver<ReceivedSigns>,
+    rooms: OpenRooms,
+    stop: CancellationToken,
+) {
     let slot_of = |handle| rooms.registry().iter().find(|slot| slot.handle() == handle).cloned();
     stop.run_until_cancelled(presence::run(&shared, heard, slot_of)).await;
 }
@@ -379,7 +384,7 @@ async fn tell_presence(shared: Arc<Shared>, heard: mpsc::Receiver<Heard>, rooms:
 async fn watch_network(
     mut task: JoinHandle<()>,
     mut events: mpsc::Receiver<NetEvent>,
-    shared: Arc<Shared>,
+    shared: Arc<RoomContext>,
     rooms: OpenRooms,
     stop: CancellationToken,
 ) {
@@ -420,7 +425,7 @@ fn warn_network_stopped(events: &EventHub, ended: Result<(), JoinError>) {
 }
 
 /// Watches the disk. Whenever it works again, lets the sleeping rooms go on; those that are awake see it themselves.
-async fn watch_disk(shared: Arc<Shared>, rooms: OpenRooms, poller: Poller, stop: CancellationToken) {
+async fn watch_disk(shared: Arc<RoomContext>, rooms: OpenRooms, poller: Poller, stop: CancellationToken) {
     let mut disk = shared.store.disk();
     let resume = async {
         while disk.changed().await.is_ok() {

@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     model::event::{Event, RoomState},
-    room::{self, RoomFailure, Shared, Slot},
+    room::{self, RoomContext, RoomFailure, Slot},
     store::StoreError,
     util::restart::Decision,
 };
@@ -28,11 +28,11 @@ use crate::{
 /// Decides when the task of a room is started, and what happens when it ends.
 pub(crate) struct Supervisor {
     children: Children,
-    shared: Arc<Shared>,
+    shared: Arc<RoomContext>,
 }
 
 impl Supervisor {
-    pub(crate) fn new(shared: Arc<Shared>) -> Self {
+    pub(crate) fn new(shared: Arc<RoomContext>) -> Self {
         Self { children: Children::new(shared.clone()), shared }
     }
 
@@ -49,7 +49,7 @@ impl Supervisor {
                 Some(slot) = starts.recv() => self.children.start(slot, StartDelay::None),
                 Some((slot, reason)) = self.children.next_exit() => self.ended(slot, reason).await,
                 Some(slot) = restarts.recv() => self.restart_on_request(slot).await,
-                () = self.shared.wakes.heard() => self.start_woken_rooms(),
+                () = self.shared.wakes.wait_for_request() => self.start_woken_rooms(),
                 () = stop.cancelled() => break,
             }
         }
@@ -78,7 +78,7 @@ impl Supervisor {
     /// Counts a crash towards the room's limit, and returns what to do about it.
     fn record_crash(&self, slot: &Slot, crash: &Crash) -> Decision {
         // Earlier crashes no longer count once the room has set aside the message that caused them.
-        let cause_was_found = slot.take_pardon();
+        let cause_was_found = slot.take_crash_cause_found();
         if cause_was_found {
             slot.forgive_crashes();
         }
@@ -95,7 +95,7 @@ impl Supervisor {
         let has_crashed_before = !pause.is_zero();
         if crash.cause == CrashCause::Panic && has_crashed_before {
             // A stored message may cause the panics, so the next task examines all messages.
-            slot.suspect();
+            slot.request_message_check();
         }
         let failure = &crash.description;
         tracing::warn!(room = %slot.name, failure, ?pause, "the room crashed and is being restarted");
@@ -209,11 +209,11 @@ enum StartDelay {
 struct Children {
     tasks: JoinSet<Result<(), RoomFailure>>,
     slots: HashMap<Id, Arc<Slot>>,
-    shared: Arc<Shared>,
+    shared: Arc<RoomContext>,
 }
 
 impl Children {
-    fn new(shared: Arc<Shared>) -> Self {
+    fn new(shared: Arc<RoomContext>) -> Self {
         Self { tasks: JoinSet::new(), slots: HashMap::new(), shared }
     }
 
@@ -243,7 +243,7 @@ impl Children {
         if failure.is_of_disk() || self.is_disk_failing() {
             return ExitReason::DiskFailure(failure);
         }
-        let cause = if failure.is_beyond_help() { CrashCause::DamagedHistory } else { CrashCause::Other };
+        let cause = if failure.is_permanent() { CrashCause::DamagedHistory } else { CrashCause::Other };
         ExitReason::Crash(Crash { cause, description: failure.to_string() })
     }
 
@@ -260,11 +260,11 @@ impl Children {
     }
 }
 
-async fn run_room(slot: Arc<Slot>, shared: Arc<Shared>, delay: StartDelay) -> Result<(), RoomFailure> {
+async fn run_room(slot: Arc<Slot>, shared: Arc<RoomContext>, delay: StartDelay) -> Result<(), RoomFailure> {
     match delay {
         StartDelay::None => {}
         StartDelay::Pause(pause) => tokio::time::sleep(pause).await,
-        StartDelay::RefuseCommands { error, pause } => room::stand_in(&slot, &shared, &error, pause).await,
+        StartDelay::RefuseCommands { error, pause } => room::refuse_commands_for(&slot, &shared, &error, pause).await,
     }
     room::run(slot, shared).await
 }

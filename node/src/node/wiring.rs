@@ -9,19 +9,19 @@ use super::{
     account_file::AccountFile, observer::Observer, opening::Turns, registry::OpenRooms, rooms::stored::StoredRooms,
     services::Services, state::UserState,
 };
-use crate::{account::homes::PublicRooms, files, room::Shared, util::saved::Saved};
+use crate::{account::homes::PublicRooms, files, room::RoomContext, util::saved::Saved};
 
 /// Exists only while a node starts. Each part's constructor clones the handles that the part uses, so its fields show what it
 /// can touch. A part holds only parts that were built before it, so no reference cycle can form.
 pub(super) struct Wiring {
-    pub(super) shared: Arc<Shared>,
+    pub(super) shared: Arc<RoomContext>,
     pub(super) account: Arc<AccountFile>,
     pub(super) rooms: OpenRooms,
     pub(super) stored: Arc<StoredRooms>,
     pub(super) observer: Arc<Observer>,
     pub(super) state: Arc<UserState>,
     pub(super) public_rooms: Saved<PublicRooms>,
-    pub(super) files: Arc<files::Service>,
+    pub(super) files: Arc<files::FileService>,
     pub(super) turns: Turns,
     pub(super) services: Services,
     /// Wakes the task that reports on teams: a member has come or gone, or a key may have been retired.

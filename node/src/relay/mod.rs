@@ -158,7 +158,7 @@ impl Relay {
                 };
                 Box::pin(server::run(server, shared.clone(), stop.clone()))
             };
-            restart::keep("the relay", run).await;
+            restart::supervise("the relay", run).await;
             shared.mailbox.settle().await;
             // The directory must be free by the time that the end is reported.
             drop(shared);

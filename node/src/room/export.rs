@@ -9,9 +9,9 @@ use distchat_crdt::{
 };
 use thiserror::Error;
 
-use super::{Command, Room};
+use super::{Room, RoomCommand};
 use crate::{
-    account::{Input, teams::TeamInput},
+    account::{AccountInput, teams::TeamInput},
     model::{error::RoomError, kinds::REVOCATIONS},
 };
 
@@ -155,7 +155,7 @@ impl Room {
             }
             let (ids, _) = note.body().as_chunks();
             let ids = ids.iter().copied().map(EntryId).collect();
-            node.note(Input::Team(team, TeamInput::Importing(self.slot.id.topic(), ids))).await?;
+            node.note(AccountInput::Team(team, TeamInput::Importing(self.slot.id.topic(), ids))).await?;
         }
         Ok(())
     }
@@ -217,6 +217,6 @@ impl Room {
         }
         let messages = Arc::new(messages);
         let _turn = self.slot.importing.lock().await;
-        self.call(|reply| Command::Import { messages: messages.clone(), is_new_mail, reply }).await
+        self.call(|reply| RoomCommand::Import { messages: messages.clone(), is_new_mail, reply }).await
     }
 }

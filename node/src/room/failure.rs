@@ -25,7 +25,7 @@ impl RoomFailure {
     }
 
     /// Whether the next task would fail in the same way.
-    pub(crate) fn is_beyond_help(&self) -> bool {
+    pub(crate) fn is_permanent(&self) -> bool {
         let (Self::Store(error) | Self::Loading(error)) = self;
         matches!(error, StoreError::Damaged { .. })
     }

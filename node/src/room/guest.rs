@@ -11,7 +11,7 @@ use std::{
 use distchat_crdt::{AuthorId, Key, Keypair, Message, Signer};
 use ring::digest::{SHA256, digest};
 
-use super::{Command, Room, Shared, slot::Poster};
+use super::{Room, RoomCommand, RoomContext, slot::Poster};
 use crate::model::{
     error::RoomError,
     guest::GuestId,
@@ -23,10 +23,10 @@ use crate::model::{
 const REMEMBERED: usize = 1024;
 
 /// The key and sequence number of an author's last message, if there is one.
-pub(crate) type Tip = Option<(Key, u64)>;
+pub(crate) type LastMessage = Option<(Key, u64)>;
 
 /// Each guest's tip, or `None` if it is not known. Its lock is held while the guest writes.
-type Turn = Arc<tokio::sync::Mutex<Option<Tip>>>;
+type Turn = Arc<tokio::sync::Mutex<Option<LastMessage>>>;
 
 #[derive(Debug, Default)]
 pub(crate) struct GuestTips(Mutex<BTreeMap<AuthorId, Turn>>);
@@ -41,7 +41,7 @@ impl GuestTips {
     }
 }
 
-impl Shared {
+impl RoomContext {
     /// Derives a guest's key from a signature. Ed25519 signatures are deterministic, and this one never leaves the node.
     pub(crate) fn guest_key(&self, GuestId(number): GuestId) -> Keypair {
         let secret = self.signer.sign(&[b"distchat/1/guest\0".as_slice(), &number.to_be_bytes()].concat());
@@ -86,7 +86,7 @@ impl Room {
         };
         let post = |reply| {
             let poster = Poster { count: 1, token, reply };
-            Command::PostAs { signer: signer.clone(), prev, kind, body: body.clone(), poster }
+            RoomCommand::PostAs { signer: signer.clone(), prev, kind, body: body.clone(), poster }
         };
         let message = self.only(self.call(post).await?)?;
         // A repeated token returns an earlier message.

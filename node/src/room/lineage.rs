@@ -9,7 +9,7 @@ use distchat_crdt::{
 };
 
 use super::{
-    Shared,
+    RoomContext,
     lines::cuts::{Ancestries, Cuts},
 };
 use crate::{
@@ -33,7 +33,7 @@ pub(crate) struct Lineage {
 
 /// One room of the CRDT that is stored here, and has lines of a lineage.
 #[derive(Clone)]
-pub(crate) struct Part {
+pub(crate) struct RoomPart {
     pub(crate) store: Store,
     pub(crate) number: RoomNo,
     pub(crate) topic: Topic,
@@ -43,7 +43,7 @@ pub(crate) struct Part {
     pub(crate) cut: Option<Arc<Cut>>,
 }
 
-impl Part {
+impl RoomPart {
     pub(crate) fn expired_through(&self, now_ms: u64) -> Key {
         self.period.map_or(Key::MIN, |period| period.expired_through(now_ms))
     }
@@ -116,10 +116,10 @@ impl Lineage {
     }
 
     /// Returns its parts. They are looked up each time, because a room may be forgotten, and another one get its number.
-    pub(crate) async fn parts(&self, shared: &Shared, now_ms: u64) -> Result<Vec<Part>, StoreError> {
+    pub(crate) async fn parts(&self, shared: &RoomContext, now_ms: u64) -> Result<Vec<RoomPart>, StoreError> {
         let mut parts = Vec::new();
         for (name, earlier) in self.rooms() {
-            let part = |store, number, topic, period| Part {
+            let part = |store, number, topic, period| RoomPart {
                 store,
                 number,
                 topic,
@@ -141,7 +141,7 @@ impl Lineage {
         }
 
         let cuts = Box::pin(Cuts::read(&shared.store, &self.earlier)).await?;
-        for Part { store, number, period, earlier, cut, .. } in &mut parts {
+        for RoomPart { store, number, period, earlier, cut, .. } in &mut parts {
             if let Some(earlier) = earlier {
                 *cut = Box::pin(cuts.of(earlier, *period, (store, *number), &self.ancestries)).await?.map(Arc::new);
             }
@@ -152,18 +152,25 @@ impl Lineage {
 
 impl super::Slot {
     /// Returns the parts of the whole room, of which this may be a period.
-    pub(crate) async fn parts(&self, shared: &Shared) -> Result<Vec<Part>, StoreError> {
+    pub(crate) async fn parts(&self, shared: &RoomContext) -> Result<Vec<RoomPart>, StoreError> {
         if !self.access.lineage.is_plain() {
             return Box::pin(self.access.lineage.parts(shared, crate::util::time::now_ms())).await;
         }
         let topic = self.access.lineage.topic;
-        Ok(vec![Part { store: self.store.clone(), number: self.number, topic, period: None, earlier: None, cut: None }])
+        Ok(vec![RoomPart {
+            store: self.store.clone(),
+            number: self.number,
+            topic,
+            period: None,
+            earlier: None,
+            cut: None,
+        }])
     }
 }
 
 impl super::Room {
     /// See [`super::Slot::parts`].
-    pub(crate) async fn parts(&self) -> Result<Vec<Part>, StoreError> {
+    pub(crate) async fn parts(&self) -> Result<Vec<RoomPart>, StoreError> {
         self.slot.parts(&self.shared).await
     }
 

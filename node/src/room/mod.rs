@@ -41,19 +41,19 @@ pub(crate) use changed::{ChangedRooms, FileChange};
 pub(crate) use devices::{OwnPeer, OwnPeers, Readiness};
 pub use export::{ExportPage, MAX_CARRY_PAGE};
 pub(crate) use failure::RoomFailure;
-pub(crate) use lineage::{Lineage, Part};
+pub(crate) use lineage::{Lineage, RoomPart};
 #[cfg(test)]
 pub(crate) use lines::view::{CRASHES, CRASHES_OTHERS};
 pub(crate) use lines::{Detail, Overlay};
 pub(crate) use lines::{span::Span, team::filter, view::shown};
-pub(crate) use opening::glance;
+pub(crate) use opening::read_summary;
 pub(crate) use own_posts::OwnPosts;
-pub(crate) use pausing::stand_in;
+pub(crate) use pausing::refuse_commands_for;
 pub use posting::MAX_BATCH;
 pub(crate) use retirements::Retirements;
-pub(crate) use shared::Shared;
+pub(crate) use shared::RoomContext;
 pub(crate) use sleep::Wakes;
-pub(crate) use slot::{Command, Slot};
+pub(crate) use slot::{RoomCommand, Slot};
 pub(crate) use task::run;
 
 /// How often [`Room::on_disks`] asks for receipts again. Each time, the room asks its peers for longer than this.
@@ -68,7 +68,7 @@ const TRIES: usize = 3;
 #[derive(Clone)]
 pub struct Room {
     slot: Arc<Slot>,
-    shared: Arc<Shared>,
+    shared: Arc<RoomContext>,
     restart: mpsc::Sender<Arc<Slot>>,
 }
 
@@ -79,7 +79,7 @@ impl std::fmt::Debug for Room {
 }
 
 impl Room {
-    pub(crate) fn new(slot: Arc<Slot>, shared: Arc<Shared>, restart: mpsc::Sender<Arc<Slot>>) -> Self {
+    pub(crate) fn new(slot: Arc<Slot>, shared: Arc<RoomContext>, restart: mpsc::Sender<Arc<Slot>>) -> Self {
         Self { slot, shared, restart }
     }
 
@@ -100,7 +100,7 @@ impl Room {
 
     /// Makes a conversation contact the other author's peers. `asked` says that one of these peers has requested that.
     pub(crate) async fn greet(&self, asked: bool) -> Result<(), RoomError> {
-        self.call(|reply| Command::Greet { asked, reply }).await
+        self.call(|reply| RoomCommand::Greet { asked, reply }).await
     }
 
     /// Returns the authors who have written here or are here now, at most `at_most`: first this node's author, then
@@ -109,14 +109,14 @@ impl Room {
     /// # Errors
     /// As for [`Room::fingerprint`].
     pub async fn members(&self, at_most: usize) -> Result<Vec<Member>, RoomError> {
-        let ask = |room: Self| async move { room.call(|reply| Command::Members { at_most, reply }).await };
+        let ask = |room: Self| async move { room.call(|reply| RoomCommand::Members { at_most, reply }).await };
         let own = ask(self.clone()).await?;
         let mut all = if self.slot.access.is_anchor() {
             periods::members(own, self.ask_periods(ask).await?, at_most)
         } else {
             own
         };
-        lines::team::Membership::of(&self.slot, &self.shared).complete(&mut all, at_most);
+        lines::team::RosterView::of(&self.slot, &self.shared).complete(&mut all, at_most);
         Ok(all)
     }
 
@@ -125,7 +125,7 @@ impl Room {
     /// # Errors
     /// If the room has failed or was left.
     pub async fn fingerprint(&self) -> Result<FingerprintInfo, RoomError> {
-        let ask = |room: Self| async move { room.call(|reply| Command::Fingerprint { reply }).await };
+        let ask = |room: Self| async move { room.call(|reply| RoomCommand::Fingerprint { reply }).await };
         let own = ask(self.clone()).await?;
         if !self.slot.access.is_anchor() {
             return Ok(own);
@@ -147,7 +147,7 @@ impl Room {
             if room.usable().is_ok() && room.slot.sleep_state().sleeps_delivered() {
                 return Ok(true);
             }
-            room.call(|reply| Command::Delivered { reply }).await
+            room.call(|reply| RoomCommand::Delivered { reply }).await
         };
         let own = ask(self.clone()).await?;
         let of_periods = self.ask_periods(ask).await?;
@@ -173,7 +173,7 @@ impl Room {
     /// # Errors
     /// If the room has failed or was left.
     pub async fn receipts(&self, of: &[Key]) -> Result<Vec<Option<Receipt>>, RoomError> {
-        let ask = |room: Self| async move { room.call(|reply| Command::Receipts { of: of.to_vec(), reply }).await };
+        let ask = |room: Self| async move { room.call(|reply| RoomCommand::Receipts { of: of.to_vec(), reply }).await };
         let mut receipts = ask(self.clone()).await?;
         for period in self.ask_periods(ask).await? {
             for (receipt, found) in receipts.iter_mut().zip(period) {
@@ -238,7 +238,7 @@ impl Room {
     /// If the room has failed already or was left.
     pub async fn crash(&self) -> Result<(), RoomError> {
         self.usable()?;
-        self.slot.give(Command::Crash).await
+        self.slot.give(RoomCommand::Crash).await
     }
 
     /// Restarts a failed room, and returns once that is done. Does nothing if the room runs.
@@ -298,7 +298,7 @@ impl Room {
 
     /// Waits until the room's task has handled all commands given before.
     pub(crate) async fn catch_up(&self) -> Result<(), RoomError> {
-        self.call(|reply| Command::CatchUp { reply }).await
+        self.call(|reply| RoomCommand::CatchUp { reply }).await
     }
 
     /// The store, for reads that need no task, and so do not wake a sleeping room.
@@ -318,7 +318,7 @@ impl Room {
     /// before the command had any effect, so the command is given again.
     async fn call<T>(
         &self,
-        command: impl Fn(oneshot::Sender<Result<T, RoomError>>) -> Command,
+        command: impl Fn(oneshot::Sender<Result<T, RoomError>>) -> RoomCommand,
     ) -> Result<T, RoomError> {
         for _ in 0..TRIES {
             self.usable()?;

@@ -6,28 +6,28 @@ use distchat_crdt::{AuthorId, Key, Room, RoomName, clock::Clocks};
 
 use super::{
     failure::RoomFailure,
-    lines::reader::Reader,
+    lines::reader::LineReader,
     lines::view::View,
     quarantine,
     retirements::Vouched,
-    shared::Shared,
+    shared::RoomContext,
     sleep::{Asleep, Resumed},
-    slot::{Command, Mailbox, Slot},
-    task::Task,
+    slot::{RoomCommand, RoomMailbox, Slot},
+    task::RoomTask,
 };
 use crate::{
     model::event::Event,
-    store::{Loaded, Mended, StoreError},
+    store::{LoadedRoom, Mended, StoreError},
 };
 
 /// How many commands are put aside until the room is loaded. Further ones stay in the mailbox.
 const ASIDE: usize = 256;
 
 /// Reads the summary of a room that is to sleep until something happens in it.
-pub(crate) async fn glance(slot: &Slot, shared: &Shared) -> Result<Asleep, StoreError> {
+pub(crate) async fn read_summary(slot: &Slot, shared: &RoomContext) -> Result<Asleep, StoreError> {
     let own = shared.signer.author();
     let view = read_view(slot, own).await?;
-    let Loaded { index, snapshot, mended, .. } = slot.store.load(slot.number, own).await?;
+    let LoadedRoom { index, snapshot, mended, .. } = slot.store.load(slot.number, own).await?;
     warn_of_repair(&slot.name, mended.as_ref(), shared);
     let room = Room::restore_indexed(slot.id, own, shared.verifier.clone(), index, snapshot);
     slot.status.send_modify(|status| {
@@ -43,13 +43,13 @@ pub(crate) async fn glance(slot: &Slot, shared: &Shared) -> Result<Asleep, Store
 /// their order, for the new task to handle.
 pub(super) async fn open(
     slot: Arc<Slot>,
-    shared: Arc<Shared>,
-    mailbox: &mut Mailbox,
-) -> Result<(Task, VecDeque<Command>), RoomFailure> {
+    shared: Arc<RoomContext>,
+    mailbox: &mut RoomMailbox,
+) -> Result<(RoomTask, VecDeque<RoomCommand>), RoomFailure> {
     // After this, all commits that were on their way are done. So it is known which of them are on disk. A caller that
     // was told that its message is on disk will read it here, with its author's name.
     slot.store.reload(slot.number).await?;
-    if slot.take_suspicion() {
+    if slot.take_message_check_request() {
         quarantine::withhold_crashing(&slot, &shared).await?;
     }
 
@@ -69,9 +69,9 @@ pub(super) async fn open(
         tokio::select! {
             loaded = &mut load => break loaded?,
             Some(command) = mailbox.commands.recv(), if aside.len() < ASIDE => match *command {
-                Command::Lines { page, detail, reply } => {
+                RoomCommand::Lines { page, detail, reply } => {
                     let horizon = Clocks::default().read(shared.now()).horizon;
-                    let lines = Box::pin(Reader::new(&slot, &shared, horizon).page(&view, page, detail)).await;
+                    let lines = Box::pin(LineReader::new(&slot, &shared, horizon).page(&view, page, detail)).await;
                     // The caller may have stopped waiting.
                     reply.send(lines.map_err(Into::into)).ok();
                 }
@@ -80,7 +80,7 @@ pub(super) async fn open(
         }
     };
     warn_of_repair(&slot.name, loaded.mended.as_ref(), &shared);
-    Ok((Task::new(slot.clone(), shared.clone(), loaded, view), aside))
+    Ok((RoomTask::new(slot.clone(), shared.clone(), loaded, view), aside))
 }
 
 async fn read_view(slot: &Slot, own: AuthorId) -> Result<View, StoreError> {
@@ -90,7 +90,7 @@ async fn read_view(slot: &Slot, own: AuthorId) -> Result<View, StoreError> {
 }
 
 /// Warns users if damaged data was repaired while the room was loaded.
-fn warn_of_repair(room: &RoomName, mended: Option<&Mended>, shared: &Shared) {
+fn warn_of_repair(room: &RoomName, mended: Option<&Mended>, shared: &RoomContext) {
     if let Some(mended) = mended {
         shared.events.emit(Event::Warning { code: "history-mended".into(), message: mended_warning(room, mended) });
     }

@@ -10,8 +10,8 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::{
-    Shared,
-    slot::{Command, Reply, Slot},
+    RoomContext,
+    slot::{Reply, RoomCommand, Slot},
 };
 use crate::{
     model::{error::RoomError, event::RoomState, update::EventHub},
@@ -62,7 +62,7 @@ impl Slot {
     }
 }
 
-impl Command {
+impl RoomCommand {
     /// Whether the command adds messages to the room.
     pub(super) fn adds(&self) -> bool {
         matches!(self, Self::Post { .. } | Self::PostAs { .. } | Self::Import { .. })
@@ -92,7 +92,7 @@ fn refuse<T>(reply: Reply<T>, why: RoomError) {
 
 /// Stands in for the task of a room that could not be loaded, for the length of `pause`. Answers all commands with the
 /// error.
-pub(crate) async fn stand_in(slot: &Slot, shared: &Shared, error: &StoreError, pause: Duration) {
+pub(crate) async fn refuse_commands_for(slot: &Slot, shared: &RoomContext, error: &StoreError, pause: Duration) {
     let mut mailbox = slot.mailbox.lock().await;
     let mailbox = &mut *mailbox;
     let end = sleep(pause);

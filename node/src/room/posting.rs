@@ -6,10 +6,10 @@ use distchat_crdt::{Message, kind};
 use futures::FutureExt;
 use tokio::task::unconstrained;
 
-use super::{Command, Room, slot::Poster};
+use super::{Room, RoomCommand, slot::Poster};
 use crate::model::{
     error::{PostError, RoomError},
-    kinds::{self, Role},
+    kinds::{self, KindRole},
     line::Line,
     post::{Post, PostToken, Posted},
 };
@@ -96,7 +96,7 @@ impl Room {
     }
 
     fn posted(&self, message: &Message) -> Posted {
-        let line = Role::of(message.kind()).is_line().then(|| (&self.own_line(message)).into());
+        let line = KindRole::of(message.kind()).is_line().then(|| (&self.own_line(message)).into());
         Posted { key: message.key(), line }
     }
 
@@ -249,10 +249,14 @@ impl Room {
         let is_note = ![kind::DECISION, kind::NICK].contains(&kind);
         self.slot.access.has_notes.fetch_or(is_note, Ordering::Relaxed);
         let is_users = is_users && ![kind::NICK, kind::RETRACTION].contains(&kind);
-        let post =
-            |reply| Command::Post { kind, bodies: bodies.clone(), is_users, poster: Poster { count, token, reply } };
+        let post = |reply| RoomCommand::Post {
+            kind,
+            bodies: bodies.clone(),
+            is_users,
+            poster: Poster { count, token, reply },
+        };
         let messages = self.call(post).await?;
-        if matches!(Role::of(kind), Role::Name) {
+        if matches!(KindRole::of(kind), KindRole::Name) {
             // After this, the room's status has the new name, which the next line is returned with. If this fails, the
             // name was changed all the same.
             let _ = self.catch_up().await;

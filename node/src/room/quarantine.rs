@@ -11,14 +11,14 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use distchat_crdt::{AuthorId, Key, Message, RoomName, Timestamp, sync::MAX_PAGE};
 
 use super::lines::feed;
-use super::{lines::view::View, shared::Shared, slot::Slot};
+use super::{lines::view::View, shared::RoomContext, slot::Slot};
 use crate::{
     model::event::Event,
     store::{StoreError, StoredMessage},
 };
 
 /// Examines each message alone, withholds those that panic, and warns users about each.
-pub(super) async fn withhold_crashing(slot: &Slot, shared: &Shared) -> Result<(), StoreError> {
+pub(super) async fn withhold_crashing(slot: &Slot, shared: &RoomContext) -> Result<(), StoreError> {
     let own = shared.signer.author();
     let mut before = None;
     loop {
@@ -29,7 +29,7 @@ pub(super) async fn withhold_crashing(slot: &Slot, shared: &Shared) -> Result<()
         });
         for key in looked.await.unwrap_or_default() {
             slot.store.withhold(slot.number, key).await?;
-            slot.pardon();
+            slot.note_crash_cause_found();
             let message = format!(
                 "message {} of room `{}` crashes the program whenever it is displayed: it is no longer shown, but \
                  kept and passed on",

@@ -7,7 +7,7 @@ use std::{
 
 use distchat_crdt::{AuthorId, Key, Message, Timestamp, Verifier, device::Retired, kind};
 
-use super::{Shared, Slot};
+use super::{RoomContext, Slot};
 use crate::{
     model::{devices::Retirement, event::Event},
     store::{RoomNo, Store, StoreError},
@@ -79,7 +79,7 @@ impl Retirements {
 pub(super) struct Vouched(BTreeMap<AuthorId, BTreeMap<Key, Arc<BTreeSet<Key>>>>);
 
 impl Vouched {
-    pub(super) async fn load(slot: &Slot, shared: &Shared) -> Result<Self, StoreError> {
+    pub(super) async fn load(slot: &Slot, shared: &RoomContext) -> Result<Self, StoreError> {
         let claims = slot.store.retirements(Some(slot.number)).await?;
         let mut vouched = Self::default();
         vouched.take(slot, shared, &claims.iter().collect::<Vec<_>>()).await?;
@@ -87,7 +87,7 @@ impl Vouched {
     }
 
     /// Like [`Self::load`], for a room that has no task.
-    pub(super) async fn read(store: &Store, room: RoomNo, shared: &Shared) -> Result<Self, StoreError> {
+    pub(super) async fn read(store: &Store, room: RoomNo, shared: &RoomContext) -> Result<Self, StoreError> {
         let mut vouched = Self::default();
         for message in store.retirements(Some(room)).await? {
             if let Some(Retired { tips, .. }) = read(&message, &*shared.verifier) {
@@ -112,7 +112,7 @@ impl Vouched {
     pub(super) async fn take(
         &mut self,
         slot: &Slot,
-        shared: &Shared,
+        shared: &RoomContext,
         messages: &[&Message],
     ) -> Result<bool, StoreError> {
         let mut has_claim = false;
@@ -149,7 +149,7 @@ impl Vouched {
 }
 
 /// Warns of a retired key. Outside a conversation, another person's first claim needs no warning: a line comes with it.
-fn warn(slot: &Slot, shared: &Shared, Retirement { author, offered, .. }: &Retirement) {
+fn warn(slot: &Slot, shared: &RoomContext, Retirement { author, offered, .. }: &Retirement) {
     let keys = offered.iter().map(AuthorId::short).collect::<Vec<_>>().join(" and ");
     let key = author.short();
     let message = match offered.len() {

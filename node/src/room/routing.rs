@@ -21,7 +21,7 @@ use super::{Room, Slot, periods::Series};
 use crate::{
     model::{
         error::{PostError, RoomError},
-        kinds::Role,
+        kinds::KindRole,
         post::PostToken,
     },
     util::time::now_ms,
@@ -65,7 +65,7 @@ impl Room {
         {
             return Ok(posted);
         }
-        let role = Role::of(kind);
+        let role = KindRole::of(kind);
         let target = bodies.first().and_then(|body| body.first_chunk()).map(Key::from_bytes);
         let belongs_with_target = role.has_target() && !role.is_line();
         let part = match target {
@@ -144,7 +144,7 @@ impl Room {
     }
 
     /// Returns the part for an edit, a retraction, a reaction or a pin.
-    async fn part_for(&self, target: Key, role: Role) -> Result<Self, RoomError> {
+    async fn part_for(&self, target: Key, role: KindRole) -> Result<Self, RoomError> {
         let span = self.span().await?;
         let part = span.part_of(target).await?;
         match part.map(|part| (&part.earlier, part.period)) {

@@ -17,7 +17,7 @@ use super::{
     presence::Presence, sleep::Wakes, slot::Slot,
 };
 use crate::{
-    account::{Account, plan::Plan},
+    account::{Account, plan::AccessPlan},
     model::{error::RoomError, event::Event, state::StoredState, update::EventHub},
     net::{Network, Pins},
     store::{PeriodStores, Store},
@@ -28,7 +28,7 @@ use crate::{
 };
 
 /// What all rooms of a node share.
-pub(crate) struct Shared {
+pub(crate) struct RoomContext {
     pub(crate) store: Store,
     pub(crate) periods: Arc<PeriodStores>,
     pub(crate) network: Network,
@@ -53,7 +53,7 @@ pub(crate) struct Shared {
     pub(crate) retirements: Arc<Retirements>,
     pub(crate) account: watch::Receiver<Arc<Account>>,
     /// What should be open now, and to whom.
-    pub(crate) plan: watch::Sender<Arc<Plan>>,
+    pub(crate) plan: watch::Sender<Arc<AccessPlan>>,
     /// Wakes the task that makes the plan: a private room has a new member, or there is an invitation, a move or a via.
     pub(crate) observed: Arc<Notify>,
     /// Wakes the courier: there may be a direct message to send, or an envelope to open.
@@ -68,7 +68,7 @@ pub(crate) struct Shared {
     pub(crate) overlay: OnceLock<Weak<dyn Overlay>>,
 }
 
-impl Shared {
+impl RoomContext {
     pub(crate) fn account(&self) -> Arc<Account> {
         self.account.borrow().clone()
     }
@@ -80,7 +80,7 @@ impl Shared {
         }
     }
 
-    pub(crate) fn plan(&self) -> Arc<Plan> {
+    pub(crate) fn plan(&self) -> Arc<AccessPlan> {
         self.plan.borrow().clone()
     }
 

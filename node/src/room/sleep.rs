@@ -29,10 +29,10 @@ use libp2p::PeerId;
 use tokio::sync::Notify;
 
 use super::{
-    slot::{Mailbox, Slot},
+    slot::{RoomMailbox, Slot},
     task::peer_of,
 };
-use crate::{net::Doorbell, store::Frontier, util::time::now_ms};
+use crate::{net::RoomWaker, store::Frontier, util::time::now_ms};
 
 /// How many rooms may be awake before any sleeps. With fewer, sleeping does not pay.
 const KEPT_AWAKE: usize = 64;
@@ -113,7 +113,7 @@ impl SleepState {
     }
 
     /// Puts the room to sleep. Returns `false` if something is in its mailbox.
-    pub(super) fn fall_asleep(&self, mailbox: &Mailbox, asleep: Asleep) -> bool {
+    pub(super) fn fall_asleep(&self, mailbox: &RoomMailbox, asleep: Asleep) -> bool {
         let mut phase = self.phase();
         let empty = mailbox.is_empty();
         if empty {
@@ -154,7 +154,7 @@ impl SleepState {
     }
 }
 
-impl Doorbell for SleepState {
+impl RoomWaker for SleepState {
     fn is_awake(&self) -> bool {
         matches!(*self.phase(), SleepPhase::Awake(_))
     }
@@ -202,7 +202,7 @@ impl Doorbell for SleepState {
 /// The rooms that wait for a task. Each is listed at most once, because it counts as awake from then on.
 pub(crate) struct Wakes {
     rung: Mutex<VecDeque<Arc<Slot>>>,
-    heard: Notify,
+    requested: Notify,
     awake: AtomicUsize,
     kept_awake: AtomicUsize,
     rhythm: u64,
@@ -215,7 +215,7 @@ impl Default for Wakes {
     fn default() -> Self {
         Self {
             rung: Mutex::default(),
-            heard: Notify::new(),
+            requested: Notify::new(),
             awake: AtomicUsize::new(0),
             kept_awake: AtomicUsize::new(KEPT_AWAKE),
             rhythm: rand::random(),
@@ -236,12 +236,12 @@ impl Wakes {
         #[cfg(test)]
         self.count.fetch_add(1, Ordering::Relaxed);
         self.rung.lock().unwrap_or_else(PoisonError::into_inner).push_back(slot);
-        self.heard.notify_one();
+        self.requested.notify_one();
     }
 
     /// Waits until a room must be woken.
-    pub(crate) async fn heard(&self) {
-        self.heard.notified().await;
+    pub(crate) async fn wait_for_request(&self) {
+        self.requested.notified().await;
     }
 
     /// Takes the list of rooms that must be woken.

@@ -22,7 +22,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     Access, Detail,
-    guest::{GuestTips, Tip},
+    guest::{GuestTips, LastMessage},
     own_posts::OwnPosts,
     periods::Series,
     sleep::{Asleep, SleepState, Wakes},
@@ -34,7 +34,7 @@ use crate::{
         line::{Line, Page},
         post::PostToken,
     },
-    net::{self, Doorbell, Guard, Inbox, InputSender, Inputs, Network},
+    net::{self, Guard, Inbox, InputSender, Inputs, Network, RoomWaker},
     store::{Frontier, RoomNo, Store},
     util::{
         backoff::Backoff,
@@ -64,7 +64,7 @@ pub(crate) struct Slot {
     pub(crate) number: RoomNo,
     /// Only a room with several parts has this.
     pub(super) series: Option<Box<Series>>,
-    commands: mpsc::Sender<Box<Command>>,
+    commands: mpsc::Sender<Box<RoomCommand>>,
     /// Held while a command is given: see [`Slot::give`].
     turn: tokio::sync::Mutex<()>,
     /// Held during an import, so that one page at a time is in memory.
@@ -73,7 +73,7 @@ pub(crate) struct Slot {
     sleep_state: Arc<SleepState>,
     /// The receiving ends. The task holds the lock while it runs. If it crashes, the next task takes what is left in
     /// the mailbox.
-    pub(crate) mailbox: tokio::sync::Mutex<Mailbox>,
+    pub(crate) mailbox: tokio::sync::Mutex<RoomMailbox>,
     pub(crate) status: watch::Sender<Status>,
     /// Separate from the status, which changes all the time. Callers that wait for an answer watch the state, and must
     /// not be woken by every message.
@@ -93,15 +93,15 @@ pub(crate) struct Slot {
     /// Whether users have been told that the room is open.
     opened: AtomicBool,
     /// The task has crashed repeatedly. So the next one examines each message before it opens the room.
-    suspect: AtomicBool,
+    needs_message_check: AtomicBool,
     /// The message that caused the crashes was found, so they do not count any more.
-    pardoned: AtomicBool,
+    crash_cause_found: AtomicBool,
     handover: Mutex<Handover>,
 }
 
-pub(crate) struct Mailbox {
+pub(crate) struct RoomMailbox {
     /// Boxed, because even an empty channel of tokio has space for 32 values.
-    pub(crate) commands: mpsc::Receiver<Box<Command>>,
+    pub(crate) commands: mpsc::Receiver<Box<RoomCommand>>,
     pub(crate) inputs: Inputs,
 }
 
@@ -161,9 +161,9 @@ pub(crate) struct Poster {
 }
 
 /// A request from the room's users to its task.
-pub(crate) enum Command {
+pub(crate) enum RoomCommand {
     Post { kind: u32, bodies: Vec<Vec<u8>>, is_users: bool, poster: Poster },
-    PostAs { signer: Arc<Keypair>, prev: Tip, kind: u32, body: Vec<u8>, poster: Poster },
+    PostAs { signer: Arc<Keypair>, prev: LastMessage, kind: u32, body: Vec<u8>, poster: Poster },
     Lines { page: Page, detail: Detail, reply: Reply<Vec<Line>> },
     Changed(Key),
     Members { at_most: usize, reply: Reply<Vec<event::Member>> },
@@ -176,7 +176,7 @@ pub(crate) enum Command {
     Crash,
 }
 
-impl Mailbox {
+impl RoomMailbox {
     pub(super) fn is_empty(&self) -> bool {
         self.commands.is_empty() && self.inputs.is_empty()
     }
@@ -221,7 +221,7 @@ impl Slot {
             turn: tokio::sync::Mutex::new(()),
             importing: tokio::sync::Mutex::new(()),
             inputs,
-            mailbox: tokio::sync::Mutex::new(Mailbox { commands: command_receiver, inputs: input_receiver }),
+            mailbox: tokio::sync::Mutex::new(RoomMailbox { commands: command_receiver, inputs: input_receiver }),
             status: watch::Sender::new(status),
             state: watch::Sender::new(RoomState::Open),
             receipts: watch::Sender::new(0),
@@ -231,8 +231,8 @@ impl Slot {
             intensity: Mutex::default(),
             backoff: Mutex::default(),
             handle: AtomicU32::new(0),
-            suspect: AtomicBool::new(false),
-            pardoned: AtomicBool::new(false),
+            needs_message_check: AtomicBool::new(false),
+            crash_cause_found: AtomicBool::new(false),
             handover: Mutex::new(Handover { unannounced: VecDeque::new(), newest_shown: None, own_posts }),
         })
     }
@@ -241,7 +241,7 @@ impl Slot {
     ///
     /// # Errors
     /// If the mailbox is closed, so that no task will take the command.
-    pub(crate) async fn give(&self, command: Command) -> Result<(), RoomError> {
+    pub(crate) async fn give(&self, command: RoomCommand) -> Result<(), RoomError> {
         // The channel alone would give a free place to a caller that comes just then, before those that wait for one
         // and are about to be woken. And tokio's cooperative budget could turn away a first poll, so it is disabled
         // here.
@@ -257,7 +257,7 @@ impl Slot {
     /// Asks the task to report a line as changed, when the cause is not a new message.
     pub(crate) fn line_changed(&self, key: Key) {
         // If the mailbox is full, front ends still see the change, because they poll lines that are not settled.
-        if self.commands.try_send(Box::new(Command::Changed(key))).is_ok() {
+        if self.commands.try_send(Box::new(RoomCommand::Changed(key))).is_ok() {
             self.sleep_state.ring();
         }
     }
@@ -420,22 +420,22 @@ impl Slot {
         !self.handover().own_posts.is_empty()
     }
 
-    /// Notes that a message may cause the crashes.
-    pub(crate) fn suspect(&self) {
-        self.suspect.store(true, Ordering::Relaxed);
+    /// Makes the next task examine each message, because one of them may cause the crashes.
+    pub(crate) fn request_message_check(&self) {
+        self.needs_message_check.store(true, Ordering::Relaxed);
     }
 
-    pub(super) fn take_suspicion(&self) -> bool {
-        self.suspect.swap(false, Ordering::Relaxed)
+    pub(super) fn take_message_check_request(&self) -> bool {
+        self.needs_message_check.swap(false, Ordering::Relaxed)
     }
 
-    pub(super) fn pardon(&self) {
-        self.pardoned.store(true, Ordering::Relaxed);
+    pub(super) fn note_crash_cause_found(&self) {
+        self.crash_cause_found.store(true, Ordering::Relaxed);
     }
 
     /// Whether the cause of the crashes was found since the last call.
-    pub(crate) fn take_pardon(&self) -> bool {
-        self.pardoned.swap(false, Ordering::Relaxed)
+    pub(crate) fn take_crash_cause_found(&self) -> bool {
+        self.crash_cause_found.swap(false, Ordering::Relaxed)
     }
 
     /// Notes that the history is loaded. Returns whether this is the first time.

@@ -12,7 +12,7 @@ use super::{
     CommitJob, Frontier, RoomNo, arrivals, authors,
     error::StoreError,
     keys, mail,
-    repair::checksums::{self, Change, Checksums},
+    repair::checksums::{self, Checksums, RowChange},
     rows::at,
     size, tokens,
 };
@@ -219,7 +219,7 @@ fn write_heads(conn: &Connection, merged: &MergedCommits<'_>, changes: &mut Chec
     let mut delete = conn.prepare_cached("DELETE FROM head WHERE room = ? AND time = ? AND id = ?")?;
     for ((room, key), is_head) in &merged.heads {
         let statement = if *is_head { &mut insert } else { &mut delete };
-        let change = if *is_head { Change::Added } else { Change::Removed };
+        let change = if *is_head { RowChange::Added } else { RowChange::Removed };
         if statement.execute(at(*room, key))? > 0 {
             changes.entry(*room).or_default().head(change, key);
         }
@@ -240,7 +240,7 @@ fn write_claims(
         while let Some(row) = rows.next()? {
             let vouched_seq = u64::try_from(row.get::<_, i64>(1)?).ok();
             let claim = Claim { key: *key, author: AuthorId(row.get(0)?), vouched_seq };
-            changes.entry(*room).or_default().claim(Change::Removed, &claim);
+            changes.entry(*room).or_default().claim(RowChange::Removed, &claim);
         }
     }
     let mut insert = conn.prepare_cached("INSERT OR IGNORE INTO claim VALUES (?, ?, ?, ?, ?)")?;
@@ -248,7 +248,7 @@ fn write_claims(
         for claim in claims {
             let seq = claim.vouched_seq.map_or(-1, u64::cast_signed);
             if insert.execute(params![room.0, key.time.0.cast_signed(), key.id.0, claim.author.0, seq])? > 0 {
-                changes.entry(*room).or_default().claim(Change::Added, claim);
+                changes.entry(*room).or_default().claim(RowChange::Added, claim);
             }
         }
     }

@@ -16,7 +16,7 @@ use super::{
     RoomNo,
     error::StoreError,
     ranges,
-    repair::checksums::{Change, Checksums},
+    repair::checksums::{Checksums, RowChange},
 };
 
 /// How many ranges an author's row holds at most.
@@ -47,11 +47,11 @@ pub(super) fn write(
     });
     let mut in_pages = false;
     if let Some((forked, count, list)) = before.optional()? {
-        sums.author(Change::Removed, author, forked, count.cast_unsigned(), &list);
+        sums.author(RowChange::Removed, author, forked, count.cast_unsigned(), &list);
         in_pages = list.is_empty();
     }
     let list = if few { ranges::encode(log.ranges()) } else { Vec::new() };
-    sums.author(Change::Added, author, log.is_forked(), log.count(), &list);
+    sums.author(RowChange::Added, author, log.is_forked(), log.count(), &list);
     let mut upsert = conn.prepare_cached(
         "INSERT INTO author (room, author, forked, count, ranges) VALUES (?, ?, ?, ?, ?)
         ON CONFLICT DO UPDATE SET forked = excluded.forked, count = excluded.count, ranges = excluded.ranges",
@@ -60,7 +60,7 @@ pub(super) fn write(
     if few && !in_pages {
         Ok(())
     } else if few {
-        count_pages(conn, room, author, Change::Removed, sums)
+        count_pages(conn, room, author, RowChange::Removed, sums)
     } else if in_pages {
         add(conn, room, author, new, sums)
     } else {
@@ -76,7 +76,7 @@ fn count_pages(
     conn: &Connection,
     room: RoomNo,
     author: &AuthorId,
-    change: Change,
+    change: RowChange,
     sums: &mut Checksums,
 ) -> Result<(), StoreError> {
     let mut pages = conn.prepare_cached("SELECT first, ranges FROM author_page WHERE room = ? AND author = ?")?;
@@ -105,7 +105,7 @@ fn add(
             Ok((row.get::<_, i64>(0)?, row.get::<_, Vec<u8>>(1)?))
         });
         let (begin, held) = page.optional()?.ok_or_else(|| StoreError::row("an author's ranges are missing"))?;
-        sums.page(Change::Removed, author, begin, &held);
+        sums.page(RowChange::Removed, author, begin, &held);
         let end: Option<i64> = behind.query_row(params![room.0, author.0, begin], |row| row.get(0)).optional()?;
         let here = match end {
             Some(end) => new.partition_point(|number| *number < end.cast_unsigned()),
@@ -145,7 +145,7 @@ fn write_pages<'a>(
             _ => begin,
         };
         let page = ranges::encode(page.iter().copied());
-        sums.page(Change::Added, author, begin, &page);
+        sums.page(RowChange::Added, author, begin, &page);
         replace.execute(params![room.0, author.0, begin, page])?;
     }
     Ok(())
@@ -178,11 +178,11 @@ pub(super) fn load(
         let forked = row.get(1).ok();
         let count = row.get::<_, i64>(2).ok();
         if let (Some(list), Some(forked), Some(count)) = (list, forked, count) {
-            sums.author(Change::Added, &author, forked, count.cast_unsigned(), list);
+            sums.author(RowChange::Added, &author, forked, count.cast_unsigned(), list);
         }
         let ranges = match list {
             Some([]) => {
-                count_pages(conn, room, &author, Change::Added, sums)?;
+                count_pages(conn, room, &author, RowChange::Added, sums)?;
                 read_pages(conn, room, &author)?
             }
             list => list.and_then(ranges::decode),

@@ -53,15 +53,15 @@ use self::repair::{anchor::Anchor, scrub::Step, suspects::SuspectRooms};
 use self::rows::RoomReader;
 use crate::model::{error::SearchError, post::PostToken};
 pub(crate) use error::{Closed, StoreError};
-pub(crate) use mail::{Place, Stage};
+pub(crate) use mail::{MessageLocation, Stage};
 pub(crate) use periods::{PERIODS, PeriodId, PeriodStores};
-pub(crate) use query::MAX_NAMES;
+pub(crate) use query::{MAX_NAMES, StoredNick};
 pub(crate) use repair::audit::Audit;
 pub(crate) use repair::check::check;
 pub(crate) use repair::copy::copy;
 pub(crate) use repair::mend::Mended;
 pub(crate) use repair::salvage::open;
-pub(crate) use search::{Found, Question, StoredHit};
+pub(crate) use search::{ParsedQuery, StoredHit, StoredHits};
 
 /// How many jobs may wait for the writer, and for the readers. Further callers wait for a free place.
 const QUEUE: usize = 256;
@@ -112,7 +112,7 @@ pub(crate) struct Frontier {
 
 /// The state that a room starts from.
 #[derive(Debug)]
-pub(crate) struct Loaded {
+pub(crate) struct LoadedRoom {
     /// The keys of all messages.
     pub(crate) index: Index,
     /// Everything else. Its list of keys is empty.
@@ -143,7 +143,9 @@ pub(crate) struct StoredMessage {
 
 /// A handle on the open store. The threads end when [`Store::close`] is called or the last handle is dropped.
 #[derive(Clone)]
-pub(crate) struct Store(Arc<SharedStore>);
+pub(crate) struct Store {
+    shared: Arc<SharedStore>,
+}
 
 struct SharedStore {
     writer: mpsc::Sender<writer::WriterTask>,
@@ -188,7 +190,7 @@ impl Store {
             start_search(path, &writer, pace, suspects.clone(), filters.clone(), retry.clone())?;
         let disk = Arc::new(disk::Disk::new(None));
         let anchor = Arc::new(Anchor::new(&conn, path, disk.clone()));
-        let work = writer::Writer::new(conn, path, disk.clone(), anchor.clone(), retry.clone(), search.clone());
+        let work = writer::StoreWriter::new(conn, path, disk.clone(), anchor.clone(), retry.clone(), search.clone());
         threads.push(thread::Builder::new().name("store-writer".into()).spawn(|| work.run(queue)).map_err(failed)?);
 
         let mut readers = None;
@@ -207,7 +209,7 @@ impl Store {
             Ok(thread) => threads.push(thread),
             Err(error) => tracing::error!(%error, "the search indexer cannot start"),
         }
-        Ok(Self(Arc::new(SharedStore {
+        let shared = Arc::new(SharedStore {
             writer,
             readers,
             period: None,
@@ -223,18 +225,19 @@ impl Store {
             threads: threads.into(),
             has_reports: AtomicBool::new(true),
             path: path.map(Path::to_owned),
-        })))
+        });
+        Ok(Self { shared })
     }
 
     /// Marks the reports on how the history was found as delivered, so that no later start repeats them. Does not
     /// block.
     pub(crate) fn clear_reports(&self) {
-        let Some(path) = self.0.path.clone() else { return };
-        if self.0.has_reports.swap(false, Ordering::Relaxed) {
+        let Some(path) = self.shared.path.clone() else { return };
+        if self.shared.has_reports.swap(false, Ordering::Relaxed) {
             let forget = Box::new(move |_: &Connection| repair::salvage::clear_reports(&path));
             // If the writer's queue is full, the next delivery removes them, or the next start repeats them.
-            let forgotten = self.0.writer.try_send(writer::WriterTask::Run(forget));
-            self.0.has_reports.store(forgotten.is_err(), Ordering::Relaxed);
+            let forgotten = self.shared.writer.try_send(writer::WriterTask::Run(forget));
+            self.shared.has_reports.store(forgotten.is_err(), Ordering::Relaxed);
         }
     }
 
@@ -247,7 +250,7 @@ impl Store {
     /// Waits until every commit submitted before is done, and its `done` has been called.
     pub(crate) async fn settle(&self) -> Result<(), StoreError> {
         let (sender, done) = oneshot::channel();
-        self.0.writer.send(writer::WriterTask::Settle(sender)).await.map_err(|_| Closed)?;
+        self.shared.writer.send(writer::WriterTask::Settle(sender)).await.map_err(|_| Closed)?;
         Ok(done.await.map_err(|_| Closed)?)
     }
 
@@ -255,15 +258,15 @@ impl Store {
     /// room again, so that its next commits build on what is on disk.
     pub(crate) async fn reload(&self, room: RoomNo) -> Result<(), StoreError> {
         let (sender, done) = oneshot::channel();
-        self.0.writer.send(writer::WriterTask::Reload(room, sender)).await.map_err(|_| Closed)?;
+        self.shared.writer.send(writer::WriterTask::Reload(room, sender)).await.map_err(|_| Closed)?;
         Ok(done.await.map_err(|_| Closed)?)
     }
 
     /// Loads the state that the room starts from. Commits that were submitted and are not done may or may not be in it.
-    pub(crate) async fn load(&self, room: RoomNo, own: AuthorId) -> Result<Loaded, StoreError> {
+    pub(crate) async fn load(&self, room: RoomNo, own: AuthorId) -> Result<LoadedRoom, StoreError> {
         // One load at a time: a long history takes a while, and meanwhile the other reader serves everybody else.
-        let _loading = self.0.loading.lock().await;
-        let mut loaded = if self.0.suspects.contains(room) { None } else { self.try_load(room, own).await? };
+        let _loading = self.shared.loading.lock().await;
+        let mut loaded = if self.shared.suspects.contains(room) { None } else { self.try_load(room, own).await? };
         if loaded.as_ref().is_some_and(|loaded| query::misses_own(&loaded.snapshot, own)) {
             self.on_writer(move |conn| query::mark_own(conn, room, own)).await?;
             // If own messages are still missing, they are lost, and the room must be judged.
@@ -276,7 +279,7 @@ impl Store {
     }
 
     /// Validates all of the room's messages again, rewrites the data derived from them, and loads the result.
-    async fn repair_and_load(&self, room: RoomNo, own: AuthorId) -> Result<Loaded, StoreError> {
+    async fn repair_and_load(&self, room: RoomNo, own: AuthorId) -> Result<LoadedRoom, StoreError> {
         let judged = self.on_reader(move |conn| repair::mend::judge(conn, room, own)).await?;
         let lacking = self.on_reader(move |conn| repair::indexes::lacking(conn, room, None)).await?;
         for index in lacking {
@@ -286,7 +289,7 @@ impl Store {
         let mended = self.on_writer(move |conn| repair::mend::rewrite(conn, room, own, &judged)).await?;
         // Only now: if the disk fails before the rewrite is done, the room has yet to be judged. Damage that was
         // noticed in the meantime has been judged as well.
-        self.0.suspects.remove(room);
+        self.shared.suspects.remove(room);
         let loaded = self.try_load(room, own).await?;
         let mut loaded = loaded.ok_or_else(|| StoreError::damaged("what was just written is missing"))?;
         loaded.mended = (mended != Mended::default()).then_some(mended);
@@ -294,7 +297,7 @@ impl Store {
     }
 
     /// Returns `None` if the room must be judged again.
-    async fn try_load(&self, room: RoomNo, own: AuthorId) -> Result<Option<Loaded>, StoreError> {
+    async fn try_load(&self, room: RoomNo, own: AuthorId) -> Result<Option<LoadedRoom>, StoreError> {
         self.on_reader(move |conn| match query::load(conn, room, own) {
             Err(StoreError::Row { .. }) => Ok(None),
             other => other,
@@ -313,13 +316,13 @@ impl Store {
         };
         tokio::select! {
             error = scrub => error,
-            () = self.0.suspects.wait_for(room) => StoreError::row("a message on disk has changed"),
+            () = self.shared.suspects.wait_for(room) => StoreError::row("a message on disk has changed"),
         }
     }
 
     /// Checks all of the room's messages in the background, slowly enough not to disturb anything else.
     async fn scrub(&self, room: RoomNo, own: AuthorId) -> Result<(), StoreError> {
-        if self.0.path.is_none() {
+        if self.shared.path.is_none() {
             return Ok(());
         }
         let mut from = Key::MIN;
@@ -341,7 +344,7 @@ impl Store {
 
     /// Continues a scrub at a key, and moves the key along with the progress.
     async fn scrub_from(&self, from: &mut Key, room: RoomNo, own: AuthorId) -> Result<(), StoreError> {
-        let mut scrubbed = self.0.scrubbed.lock().await;
+        let mut scrubbed = self.shared.scrubbed.lock().await;
         while !scrubbed.contains(&room) {
             let begun = Instant::now();
             let at = *from;
@@ -358,7 +361,7 @@ impl Store {
                 Step::Wrong(key) => {
                     // The whole room will be judged, so there is no need to go on.
                     scrubbed.insert(room);
-                    self.0.suspects.add(room, key.as_ref());
+                    self.shared.suspects.add(room, key.as_ref());
                 }
             }
             tokio::time::sleep(begun.elapsed() * repair::scrub::REST).await;
@@ -386,14 +389,14 @@ impl Store {
 
     /// Watches whether the disk takes writes: the reason why not, or `None`.
     pub(crate) fn disk(&self) -> watch::Receiver<Option<StoreError>> {
-        self.0.disk.subscribe()
+        self.shared.disk.subscribe()
     }
 
     /// Tests whether the disk takes writes, and clears the failure if it does.
     pub(crate) async fn try_disk(&self) -> Result<(), StoreError> {
-        let disk = self.0.disk.clone();
-        let anchor = self.0.anchor.clone();
-        let path = self.0.path.clone();
+        let disk = self.shared.disk.clone();
+        let anchor = self.shared.anchor.clone();
+        let path = self.shared.path.clone();
         self.on_writer(move |conn| {
             anchor.check(conn)?;
             disk::try_writing(conn, path.as_deref())?;
@@ -405,7 +408,7 @@ impl Store {
 
     /// Gives a period its folder, which it otherwise gets with its first commit.
     pub(crate) async fn create(&self) -> Result<(), StoreError> {
-        if self.0.period.is_some() { self.on_writer_once(|_| Ok(())).await } else { Ok(()) }
+        if self.shared.period.is_some() { self.on_writer_once(|_| Ok(())).await } else { Ok(()) }
     }
 
     /// Queues a commit; waits while the queue is full. Once queued, a commit is carried out whatever happens. If the
@@ -413,15 +416,15 @@ impl Store {
     pub(crate) async fn submit(&self, job: CommitJob) -> Result<(), Closed> {
         let weight = weight(&job.commit);
         let places = u32::try_from(weight.div_ceil(1024).clamp(1, QUEUE_KIB)).unwrap_or(1);
-        let place = Arc::clone(&self.0.places).acquire_many_owned(places).await.map_err(|_| Closed)?;
+        let place = Arc::clone(&self.shared.places).acquire_many_owned(places).await.map_err(|_| Closed)?;
         let queued = writer::Queued { job, weight, _place: place };
-        self.0.writer.send(writer::WriterTask::Commit(queued)).await.map_err(|_| Closed)
+        self.shared.writer.send(writer::WriterTask::Commit(queued)).await.map_err(|_| Closed)
     }
 
     /// Finds the newest lines with these words in all rooms, newest first.
-    pub(crate) async fn find(&self, question: Question, limit: usize) -> Result<Found, SearchError> {
-        let found = self.0.search.find(question, limit).await;
-        if self.0.writer.is_closed() { Err(SearchError::Closed) } else { found }
+    pub(crate) async fn find(&self, question: ParsedQuery, limit: usize) -> Result<StoredHits, SearchError> {
+        let found = self.shared.search.find(question, limit).await;
+        if self.shared.writer.is_closed() { Err(SearchError::Closed) } else { found }
     }
 
     /// Returns for each key whether its message is held durably.
@@ -439,7 +442,7 @@ impl Store {
     /// The indexer.
     #[cfg(test)]
     fn indexer(&self) -> &search::Search {
-        &self.0.search
+        &self.shared.search
     }
 
     /// Runs a script after everything that is queued. It simulates what happens to disks.
@@ -451,13 +454,13 @@ impl Store {
     /// Prevents rooms from being loaded until the guard is dropped.
     #[cfg(test)]
     pub(crate) async fn hold_loading(&self) -> tokio::sync::MutexGuard<'_, ()> {
-        self.0.loading.lock().await
+        self.shared.loading.lock().await
     }
 
     /// How many tasks are queued for the writer.
     #[cfg(test)]
     pub(crate) fn queued(&self) -> usize {
-        self.0.writer.max_capacity() - self.0.writer.capacity()
+        self.shared.writer.max_capacity() - self.shared.writer.capacity()
     }
 
     /// Blocks the writer, once it has done everything queued, until the other end of the channel sends or is dropped.
@@ -479,17 +482,17 @@ impl Store {
     /// Closes the store: commits everything queued, moves the log into the database file, and ends the threads. Later
     /// calls get [`Closed`]. A second call to `close` waits for the first.
     pub(crate) async fn close(&self) {
-        let mut threads = self.0.threads.lock().await;
+        let mut threads = self.shared.threads.lock().await;
         // The writer ends last, because it moves the log into the file.
         let writing = 1.min(threads.len());
         let others = threads.split_off(writing);
-        if let Some(readers) = &self.0.readers {
+        if let Some(readers) = &self.shared.readers {
             // Here and below: sending fails only if the thread has ended already.
             let _ = readers.send(reader::ReaderTask::Close).await;
         }
-        self.0.search.close().await;
+        self.shared.search.close().await;
         join(others).await;
-        let _ = self.0.writer.send(writer::WriterTask::Close).await;
+        let _ = self.shared.writer.send(writer::WriterTask::Close).await;
         join(std::mem::take(&mut *threads)).await;
     }
 
@@ -518,7 +521,7 @@ impl Store {
 
     /// Has work done a second time if the history looks damaged.
     fn with_retry<T>(&self, work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static) -> Work<T> {
-        let retry = self.0.retry.clone();
+        let retry = self.shared.retry.clone();
         Box::new(move |conn| retry.again(|| work(conn)))
     }
 
@@ -528,7 +531,7 @@ impl Store {
         work: Work<T>,
     ) -> Result<T, StoreError> {
         let (job, answer) = self.job(work);
-        self.0.writer.send(task(job)).await.map_err(|_| Closed)?;
+        self.shared.writer.send(task(job)).await.map_err(|_| Closed)?;
         match answer.await {
             Ok(Ok(result)) => Ok(result),
             Ok(Err(error)) => Err(self.cause_of(error)),
@@ -537,7 +540,7 @@ impl Store {
     }
 
     fn cause_of(&self, error: StoreError) -> StoreError {
-        match &*self.0.disk.borrow() {
+        match &*self.shared.disk.borrow() {
             // SQLite only says that the history is read-only.
             Some(cause) if cause.is_displaced() && error.is_of_disk() => cause.clone(),
             _ => error,
@@ -546,7 +549,7 @@ impl Store {
 
     /// The writer drops a job if it has ended, or cannot open the history of a period.
     fn why_unanswered(&self) -> StoreError {
-        let failure_to_open = self.0.period.as_ref().and_then(|period| period.lock().failure.clone());
+        let failure_to_open = self.shared.period.as_ref().and_then(|period| period.lock().failure.clone());
         failure_to_open.unwrap_or(StoreError::Closed)
     }
 
@@ -558,7 +561,7 @@ impl Store {
     }
 
     async fn give_to_reader<T: Send + 'static>(&self, work: Work<T>) -> Result<T, StoreError> {
-        let Some(readers) = &self.0.readers else {
+        let Some(readers) = &self.shared.readers else {
             return self.in_order(writer::WriterTask::Run, work).await;
         };
         let (job, answer) = self.job(work);
@@ -572,14 +575,14 @@ impl Store {
         room: RoomNo,
         work: impl Fn(&RoomReader<'_>) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
-        let suspects = self.0.suspects.clone();
-        let filter = self.0.filters.of(room);
+        let suspects = self.shared.suspects.clone();
+        let filter = self.shared.filters.of(room);
         self.on_reader(move |conn| work(&RoomReader { conn, room, suspects: &suspects, filter: filter.clone() })).await
     }
 
     fn job<T: Send + 'static>(&self, work: Work<T>) -> (Job, oneshot::Receiver<Result<T, StoreError>>) {
         let (sender, answer) = oneshot::channel();
-        let path = self.0.path.clone();
+        let path = self.shared.path.clone();
         let job = Box::new(move |conn: &Connection| {
             if !sender.is_closed() {
                 let result = guard::guarded(conn, work).map_err(|error| error.at(path.as_deref()));

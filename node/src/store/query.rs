@@ -8,10 +8,10 @@ use distchat_crdt::{
 use rusqlite::{Connection, OptionalExtension, Row, params};
 
 use super::{
-    Loaded, RoomNo, Store, StoredMessage, about, authors,
+    LoadedRoom, RoomNo, Store, StoredMessage, about, authors,
     error::StoreError,
     keys,
-    repair::checksums::{self, Change, Checksums},
+    repair::checksums::{self, Checksums, RowChange},
     rows::{RoomReader, at, collect, read_key, read_tip},
 };
 use crate::model::{
@@ -71,6 +71,15 @@ pub(super) const AT: &str = "time = ? AND id = ?";
 pub(super) const TOPICS: &str =
     "SELECT time, id, bytes FROM message INDEXED BY message_topic WHERE room = ? AND kind = 5 AND time <= ?
     ORDER BY time DESC, id DESC LIMIT 100";
+
+/// A name that an author has taken.
+#[derive(Debug)]
+pub(crate) struct StoredNick {
+    pub(crate) author: AuthorId,
+    /// The key of the message that sets the name.
+    pub(crate) key: Key,
+    pub(crate) body: Vec<u8>,
+}
 
 impl Store {
     /// Returns the messages of the room that must not be shown, because showing them crashes the program.
@@ -166,8 +175,8 @@ impl Store {
         self.read_room(room, move |reader| topic(reader, horizon)).await
     }
 
-    /// Returns the newest names of each author, at most [`MAX_NAMES`], as (author, key, body).
-    pub(crate) async fn nicks(&self, room: RoomNo) -> Result<Vec<(AuthorId, Key, Vec<u8>)>, StoreError> {
+    /// Returns the newest names of each author, at most [`MAX_NAMES`].
+    pub(crate) async fn nicks(&self, room: RoomNo) -> Result<Vec<StoredNick>, StoreError> {
         self.read_room(room, nicks).await
     }
 }
@@ -213,17 +222,17 @@ pub(super) fn room(conn: &Connection, name: &RoomName) -> Result<RoomNo, StoreEr
 
 /// Loads the state that the room starts from. Returns `None` if the room must be judged first, because it never was, or
 /// because its checksums do not match.
-pub(super) fn load(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Option<Loaded>, StoreError> {
+pub(super) fn load(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Option<LoadedRoom>, StoreError> {
     // One transaction, so that all tables are read in the same state.
     let tx = conn.unchecked_transaction()?;
     let Some(kept) = checksums::read(&tx, room)? else { return Ok(None) };
     let Some((index, mut sums)) = keys::load(&tx, room)? else { return Ok(None) };
     let mut snapshot = Snapshot { heads: heads(&tx, room)?, claims: claims(&tx, room)?, ..Snapshot::default() };
     for key in &snapshot.heads {
-        sums.head(Change::Added, key);
+        sums.head(RowChange::Added, key);
     }
     for claim in &snapshot.claims {
-        sums.claim(Change::Added, claim);
+        sums.claim(RowChange::Added, claim);
     }
 
     for (author, log) in authors::load(&tx, room, &mut sums)? {
@@ -246,7 +255,7 @@ pub(super) fn load(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Opt
     }
     let frontier: Option<[u8; KEY_LEN]> =
         tx.prepare_cached("SELECT frontier FROM room WHERE no = ?")?.query_row([room.0], |row| row.get(0))?;
-    Ok(Some(Loaded { index, snapshot, frontier: frontier.map(|key| Key::from_bytes(&key)), mended: None }))
+    Ok(Some(LoadedRoom { index, snapshot, frontier: frontier.map(|key| Key::from_bytes(&key)), mended: None }))
 }
 
 /// Returns the bytes of one message.
@@ -444,7 +453,7 @@ fn topic(reader: &RoomReader<'_>, horizon: Timestamp) -> Result<Option<RoomTopic
 }
 
 /// Returns the newest names of each author, by author and then in the transcript's order, see [`nicks_of`].
-fn nicks(reader: &RoomReader<'_>) -> Result<Vec<(AuthorId, Key, Vec<u8>)>, StoreError> {
+fn nicks(reader: &RoomReader<'_>) -> Result<Vec<StoredNick>, StoreError> {
     let mut named = reader.conn.prepare_cached(NAMED)?;
     let mut nicks = Vec::new();
     let mut last = Vec::new();
@@ -457,7 +466,7 @@ fn nicks(reader: &RoomReader<'_>) -> Result<Vec<(AuthorId, Key, Vec<u8>)>, Store
         }
         if let Ok(author) = <[u8; 32]>::try_from(&next[..]).map(AuthorId) {
             let of_author = nicks_of(reader, &author)?.into_iter().rev();
-            nicks.extend(of_author.map(|(key, nick)| (author, key, nick)));
+            nicks.extend(of_author.map(|(key, body)| StoredNick { author, key, body }));
         }
         last = next;
     }

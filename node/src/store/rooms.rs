@@ -53,6 +53,31 @@ const AUTHORS: &str = "SELECT name, a.author, (
         WHERE m.room = no AND kind = 1 AND substr(m.bytes, 39, 32) = a.author ORDER BY time DESC, m.id DESC LIMIT 1
     ) FROM room CROSS JOIN author AS a ON a.room = no";
 
+/// How much of a room one author has written.
+#[derive(Debug)]
+pub(crate) struct AuthorShare {
+    pub(crate) author: AuthorId,
+    pub(crate) messages: u64,
+    pub(crate) bytes: u64,
+}
+
+/// An author who has written in a room.
+#[derive(Debug)]
+pub(crate) struct RoomAuthor {
+    pub(crate) room: RoomName,
+    pub(crate) author: AuthorId,
+    /// Their newest name in the room. Empty if they have none.
+    pub(crate) nick: Vec<u8>,
+}
+
+/// How many lines an author has written in a room.
+#[derive(Debug)]
+pub(crate) struct AuthorLines {
+    pub(crate) room: RoomName,
+    pub(crate) author: AuthorId,
+    pub(crate) lines: u64,
+}
+
 impl Store {
     /// Returns all rooms by name, with the number of their messages. Rooms with an invalid name are left out; `verify`
     /// reports them.
@@ -82,21 +107,18 @@ impl Store {
     }
 
     /// Returns how many messages and bytes each author has in a room. Call [`Self::size`] first: that counts what is unknown.
-    pub(crate) async fn shares(&self, room: RoomNo) -> Result<Vec<(AuthorId, u64, u64)>, StoreError> {
+    pub(crate) async fn shares(&self, room: RoomNo) -> Result<Vec<AuthorShare>, StoreError> {
         self.on_reader(move |conn| {
             collect(conn, "SELECT author, count, ifnull(bytes, 0) FROM author WHERE room = ?", [room.0], |row| {
                 let number = |column| row.get::<_, i64>(column).map(i64::cast_unsigned);
-                Ok((AuthorId(row.get(0)?), number(1)?, number(2)?))
+                Ok(AuthorShare { author: AuthorId(row.get(0)?), messages: number(1)?, bytes: number(2)? })
             })
         })
         .await
     }
 
     /// Returns who has written in which room, and under which name last: all authors, or only one.
-    pub(crate) async fn authors(
-        &self,
-        only: Option<AuthorId>,
-    ) -> Result<Vec<(RoomName, AuthorId, Vec<u8>)>, StoreError> {
+    pub(crate) async fn authors(&self, only: Option<AuthorId>) -> Result<Vec<RoomAuthor>, StoreError> {
         self.on_reader(move |conn| {
             let filter = if only.is_some() { "a.author = ?" } else { "? IS NULL" };
             let mut statement = conn.prepare_cached(&format!("{AUTHORS} WHERE {filter}"))?;
@@ -104,7 +126,8 @@ impl Store {
             let mut authors = Vec::new();
             while let Some(row) = rows.next()? {
                 if let (Some(name), Ok(author)) = (name_in(row, 0), row.get(1)) {
-                    authors.push((name, AuthorId(author), row.get_ref(2)?.as_blob().unwrap_or_default().to_vec()));
+                    let nick = row.get_ref(2)?.as_blob().unwrap_or_default().to_vec();
+                    authors.push(RoomAuthor { room: name, author: AuthorId(author), nick });
                 }
             }
             Ok(authors)
@@ -172,17 +195,16 @@ impl Store {
     }
 
     /// Returns how many lines each author has written in a room, or in each room.
-    pub(crate) async fn line_counts(
-        &self,
-        room: Option<RoomName>,
-    ) -> Result<Vec<(RoomName, AuthorId, u64)>, StoreError> {
+    pub(crate) async fn line_counts(&self, room: Option<RoomName>) -> Result<Vec<AuthorLines>, StoreError> {
         self.on_reader(move |conn| {
             let mut statement = conn.prepare_cached(&LINES.replace("{is_line}", &IS_LINE))?;
             let mut rows = statement.query([room.as_ref().map(RoomName::as_str)])?;
             let mut counts = Vec::new();
             while let Some(row) = rows.next()? {
                 if let Some(name) = name_in(row, 0) {
-                    counts.push((name, AuthorId(row.get(1)?), row.get::<_, i64>(2)?.try_into().unwrap_or(0)));
+                    let author = AuthorId(row.get(1)?);
+                    let lines = row.get::<_, i64>(2)?.try_into().unwrap_or(0);
+                    counts.push(AuthorLines { room: name, author, lines });
                 }
             }
             Ok(counts)
@@ -195,7 +217,7 @@ impl Store {
         let Some(room) = self.on_writer(move |conn| delete(conn, &name)).await? else { return Ok(false) };
         // The next new room may get this number.
         self.reload(room).await?;
-        self.0.suspects.remove(room);
+        self.shared.suspects.remove(room);
         self.free_space().await;
         Ok(true)
     }
@@ -216,8 +238,8 @@ impl Store {
 
     /// Rewrites the history's file, and discards the search index.
     async fn free_space(&self) {
-        self.0.search.reset().await;
-        let anchor = self.0.anchor.clone();
+        self.shared.search.reset().await;
+        let anchor = self.shared.anchor.clone();
         if let Err(error) = self.on_writer_once(move |conn| anchor.shrinking(conn, shrink)).await {
             tracing::warn!(%error, "the messages are deleted, but the history's file keeps its size; new ones reuse the space");
         }

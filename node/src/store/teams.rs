@@ -44,7 +44,7 @@ impl std::fmt::Debug for Filters {
 impl Store {
     /// Says which edits, retractions, reactions, pins and topics count in a room. Without a filter, all do.
     pub(crate) fn set_filter(&self, room: RoomNo, filter: Option<Filter>) {
-        self.0.filters.set(room, filter);
+        self.shared.filters.set(room, filter);
     }
 
     /// Returns the latest time and the greatest sequence number of an author's messages up to a time.

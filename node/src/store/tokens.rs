@@ -44,7 +44,7 @@ impl Store {
         token: PostToken,
         count: usize,
     ) -> Result<Vec<Message>, StoreError> {
-        let suspects = self.0.suspects.clone();
+        let suspects = self.shared.suspects.clone();
         self.after_commits(move |conn| {
             let reader = RoomReader { conn, room, suspects: &suspects, filter: None };
             let last = "SELECT time, id FROM post_token WHERE room = ? AND token = ?";

@@ -59,7 +59,7 @@ impl Queued {
 }
 
 /// The writing connection, on its thread.
-pub(super) struct Writer {
+pub(super) struct StoreWriter {
     conn: Connection,
     path: Option<PathBuf>,
     /// Rooms with a failed commit, and the error that their later commits get. Those build on the failed one: if they
@@ -73,7 +73,7 @@ pub(super) struct Writer {
     search: Search,
 }
 
-impl Writer {
+impl StoreWriter {
     pub(super) fn new(
         conn: Connection,
         path: Option<&Path>,

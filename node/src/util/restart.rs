@@ -61,7 +61,7 @@ impl Intensity {
 }
 
 /// Runs a task, and restarts it like a room whenever it panics. Returns false if that has happened too often.
-pub(crate) async fn keep<F: Future<Output = ()>>(name: &str, task: impl Fn() -> F) -> bool {
+pub(crate) async fn supervise<F: Future<Output = ()>>(name: &str, task: impl Fn() -> F) -> bool {
     let mut intensity = Intensity::default();
     while AssertUnwindSafe(task()).catch_unwind().await.is_err() {
         let Decision::Restart(pause) = intensity.crashed(Instant::now()) else { return false };

@@ -9,7 +9,7 @@ use super::requests::{InFlight, Requests};
 use super::{
     Foreign, Gain, Origin,
     schedule::{CATCHING_UP, SOON},
-    transfer::Transfer,
+    transfer::ActiveTransfer,
 };
 use crate::{
     AuthorId, Fingerprint, Key, Message, Timestamp,
@@ -28,6 +28,15 @@ const FAR_BEHIND: u64 = 256;
 /// How many times over a peer can credibly take all messages of the room. It may need them again if its disk was
 /// damaged.
 const TAKEN_TWICE: u64 = 2;
+
+/// Whose turn it is to start a transfer when this replica and a peer hold different sets.
+#[derive(Clone, Copy)]
+enum TransferTurn {
+    Own,
+    PeerGoesFirst,
+    PeerIsCatchingUp,
+    AnotherPeerLeads,
+}
 
 /// What is known about a connected peer.
 #[derive(Debug, Default)]
@@ -119,7 +128,7 @@ pub(super) struct EnteredPeer {
 pub(super) struct Asking {
     pub(super) in_flight: Requests,
     /// The only transfer in progress. Two at once would deliver the same messages twice.
-    pub(super) transfer: Option<Transfer>,
+    pub(super) transfer: Option<ActiveTransfer>,
     /// Whether some peer may hold something else.
     pub(super) dirty: bool,
     pub(super) next_round: Duration,
@@ -233,10 +242,11 @@ impl Replica {
         state.given <= TAKEN_TWICE * self.room.index().len()
     }
 
+    /// Handles a peer's answer to a hello.
     fn greeted(&mut self, peer: &Peer, greeting: Greeting) -> Result<(), Abort> {
         self.clocks.heard(self.now, peer, greeting.clock);
         let [greeting] = &*greeting.rooms else { return Err(Abort::Offence("a greeting for other rooms")) };
-        match greeting {
+        let (peer_count, tail) = match greeting {
             RoomGreeting::Refused(Refusal::Unknown) => {
                 self.not_entered(peer);
                 return Ok(());
@@ -245,60 +255,90 @@ impl Replica {
                 self.put_off(peer);
                 return Ok(());
             }
-            RoomGreeting::Equal(_) | RoomGreeting::Differs(_) => {}
-        }
-        let held = self.room.index().len();
-        let free = self.asking.transfer.as_ref().is_none_or(|transfer| transfer.leader == *peer);
-        let now = self.now.mono;
+            RoomGreeting::Equal(_) => (self.room.index().len(), None),
+            RoomGreeting::Differs(difference) => (difference.count, difference.tail.as_ref()),
+        };
         let Some(state) = self.peers.get_mut(peer) else { return Ok(()) };
         state.refused = 0;
-        state.count = if let RoomGreeting::Differs(difference) = greeting { difference.count } else { held };
-        // If both sides discover the difference at once, they would do the same work twice. So the peer that has
-        // already begun continues; otherwise the one that holds less goes first. But a side that is merely behind does
-        // not wait, because only it has work to do.
-        let asking = state.asking_at.is_some_and(|at| now < at + SOON);
-        let behind = matches!(greeting, RoomGreeting::Differs(difference) if difference.tail.is_some());
-        let Some(session) = state.session.as_mut() else { return Ok(()) };
-        // The peer's count ends at the session's upper end, too.
-        let covered = self.room.index().rank(&last_key(session.upper).next());
-        let peer_holds_less = (state.count, peer) < (covered, &self.me);
-        let peer_goes_first =
-            if asking { session.is_new() || *peer < self.me } else { session.meeting && !behind && peer_holds_less };
-        let behind_by = covered.saturating_sub(state.count);
-        let gained = behind_by < state.behind_by;
-        state.behind_by = behind_by;
-        let catching_up = session.is_new() && behind_by > FAR_BEHIND && (gained || now < state.fetching_until);
-        let met = session.greeted(&self.room, greeting)?;
-        if let RoomGreeting::Differs(difference) = greeting
-            && let Some(tail) = &difference.tail
-        {
+        state.count = peer_count;
+
+        // This comes first, because the greeting changes the session, and its tail changes the room.
+        let Some(turn) = self.decide_turn(peer, tail.is_some()) else { return Ok(()) };
+
+        let Some(session) = self.peers.get_mut(peer).and_then(|state| state.session.as_mut()) else { return Ok(()) };
+        let next_step = session.greeted(&self.room, greeting)?;
+        if let Some(tail) = tail {
             let answered = Want::all(session.beyond_told());
             self.take_page(peer, &tail.messages, &[answered])?;
         }
-        match met {
+
+        match next_step {
             AfterGreeting::Equal => self.synced(peer),
             AfterGreeting::Again => self.send_hello(peer, Timestamp::MAX),
             AfterGreeting::Leave => {
                 self.end_session(peer);
                 self.meet_later(peer, SOON);
             }
+            AfterGreeting::Differs => self.start_or_defer_transfer(peer, turn),
+        }
+        Ok(())
+    }
+
+    /// Decides who starts a transfer if the sets differ, and records how far the peer is behind. Returns `None` if there
+    /// is no session with the peer.
+    fn decide_turn(&mut self, peer: &Peer, is_merely_behind: bool) -> Option<TransferTurn> {
+        let state = self.peers.get_mut(peer)?;
+        let session = state.session.as_ref()?;
+
+        // The peer's count ends at the session's upper end, too.
+        let own_count = self.room.index().rank(&last_key(session.upper).next());
+        let behind_by = own_count.saturating_sub(state.count);
+        let has_gained = behind_by < state.behind_by;
+        state.behind_by = behind_by;
+
+        let now = self.now.mono;
+        let is_fetching = has_gained || now < state.fetching_until;
+        let is_catching_up = session.is_new() && behind_by > FAR_BEHIND && is_fetching;
+        if is_catching_up {
+            return Some(TransferTurn::PeerIsCatchingUp);
+        }
+
+        let has_other_leader = self.asking.transfer.as_ref().is_some_and(|transfer| transfer.leader != *peer);
+        if has_other_leader {
+            return Some(TransferTurn::AnotherPeerLeads);
+        }
+
+        // If both sides discover the difference at once, they would do the same work twice. So the peer that has
+        // already begun continues; otherwise the one that holds less goes first. But a side that is merely behind does
+        // not wait, because only it has work to do.
+        let peer_has_begun = state.asking_at.is_some_and(|at| now < at + SOON);
+        let peer_goes_first = if peer_has_begun {
+            session.is_new() || *peer < self.me
+        } else {
+            let peer_holds_less = (state.count, peer) < (own_count, &self.me);
+            session.meeting && !is_merely_behind && peer_holds_less
+        };
+        if peer_goes_first { Some(TransferTurn::PeerGoesFirst) } else { Some(TransferTurn::Own) }
+    }
+
+    fn start_or_defer_transfer(&mut self, peer: &Peer, turn: TransferTurn) {
+        match turn {
+            TransferTurn::Own => self.start_transfer(peer),
+            TransferTurn::PeerGoesFirst => {
+                self.end_session(peer);
+                self.meet_later(peer, SOON);
+            }
             // Offers would bring the peer what it is already getting, and it alone knows how fast its link is.
-            AfterGreeting::Differs if catching_up => {
+            TransferTurn::PeerIsCatchingUp => {
                 self.end_session(peer);
                 if let Some(state) = self.peers.get_mut(peer) {
-                    state.fetching_until = state.fetching_until.max(now + CATCHING_UP);
+                    state.fetching_until = state.fetching_until.max(self.now.mono + CATCHING_UP);
                 }
                 self.meet_later(peer, SOON);
             }
-            AfterGreeting::Differs if free && !peer_goes_first => self.start_transfer(peer),
-            AfterGreeting::Differs if free => {
-                self.end_session(peer);
-                self.meet_later(peer, SOON);
-            }
-            // Another peer leads a transfer. The rounds come back to this one when that is over.
-            AfterGreeting::Differs => self.end_session(peer),
+            // The rounds come back to this peer when the other transfer is over.
+            TransferTurn::AnotherPeerLeads => self.end_session(peer),
         }
-        Ok(())
     }
 
     fn paged(&mut self, peer: &Peer, wants: Vec<Want>, page: &Page) -> Result<(), Abort> {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{asking::PeerState, requests::InFlight, schedule::SOON, transfer::Transfer};
+use super::{asking::PeerState, requests::InFlight, schedule::SOON, transfer::ActiveTransfer};
 use crate::sync::{
     Peer, Replica,
     session::{self, Abort, Session, SessionRequest},
@@ -111,7 +111,7 @@ impl Replica {
     /// Says hello again once all known differences are settled, or backs off from the peer if nothing has come of them.
     pub(super) fn finish_round(&mut self, peer: &Peer) {
         let horizon = self.clock(self.now).horizon;
-        let helped = self.asking.transfer.as_mut().is_some_and(Transfer::was_helped);
+        let helped = self.asking.transfer.as_mut().is_some_and(ActiveTransfer::was_helped);
         let Some(state) = self.peers.get_mut(peer) else { return };
         let Some(session) = &mut state.session else { return };
         let exchanged = helped || session.exchanged();
@@ -126,7 +126,7 @@ impl Replica {
 
     /// Backs off from a peer whose tree has used up its limit without leading to anything new.
     fn led_nowhere(&mut self, peer: &Peer) {
-        let helped = self.asking.transfer.as_mut().is_some_and(Transfer::was_helped);
+        let helped = self.asking.transfer.as_mut().is_some_and(ActiveTransfer::was_helped);
         let session = self.peers.get(peer).and_then(|state| state.session.as_ref());
         let exchanged = helped || session.is_some_and(Session::exchanged);
         self.back_off(peer, exchanged);

@@ -73,7 +73,7 @@ impl Piece {
 
 /// The transfer in progress.
 #[derive(Debug)]
-pub(super) struct Transfer {
+pub(super) struct ActiveTransfer {
     pub(super) leader: Peer,
     helpers: BTreeSet<Peer>,
     since: Duration,
@@ -87,7 +87,7 @@ pub(super) struct Transfer {
     helped_before: u64,
 }
 
-impl Transfer {
+impl ActiveTransfer {
     fn new(leader: Peer, upper: Timestamp, since: Duration) -> Self {
         Self { leader, helpers: BTreeSet::new(), since, upper, pieces: BTreeMap::new(), helped: 0, helped_before: 0 }
     }
@@ -133,7 +133,7 @@ impl Replica {
             // The transfer continues after another hello.
             Some(transfer) if transfer.leader == *leader => transfer.upper = upper,
             transfer => {
-                *transfer = Some(Transfer::new(leader.clone(), upper, self.now.mono));
+                *transfer = Some(ActiveTransfer::new(leader.clone(), upper, self.now.mono));
                 if let Some(state) = self.peers.get_mut(leader) {
                     state.turn_at = self.now.mono;
                 }
@@ -250,33 +250,44 @@ impl Replica {
             let Some(state) = self.peers.get_mut(peer) else { return };
             let page = state.window.page();
             let Some(session) = &mut state.session else { return };
-            let newest_piece = self
-                .asking
-                .transfer
-                .as_ref()
-                .and_then(|transfer| transfer.pieces.last_key_value())
-                .map(|(from, _)| *from);
-            let first_search = session.careful && session.is_newest_a_region(newest_piece);
-            let urgent_search = if first_search { session.next_nodes(&self.room, page) } else { None };
-            if let Some((asked, request)) = urgent_search {
+            let transfer = self.asking.transfer.as_ref();
+            let newest_piece = transfer.and_then(|transfer| transfer.pieces.keys().next_back()).copied();
+
+            let must_search_first = session.careful && session.is_newest_a_region(newest_piece);
+            if must_search_first && let Some((asked, request)) = session.next_nodes(&self.room, page) {
                 session.in_flight += 1;
                 self.ask(peer, InFlight::Session(asked), request);
-            } else if newest_piece > session.newest_want() {
+                continue;
+            }
+
+            let is_piece_next = newest_piece > session.newest_want();
+            if is_piece_next {
                 self.ask_piece(peer);
-            } else if let Some((asked, request)) = session.next_fetch(&self.room, page) {
+                continue;
+            }
+            if let Some((asked, request)) = session.next_fetch(&self.room, page) {
                 session.in_flight += 1;
                 self.ask(peer, InFlight::Session(asked), request);
-            } else if session.offers.may_go() {
+                continue;
+            }
+
+            if session.offers.may_go() {
                 let keys = session.offers.next(&self.room, page);
                 if !keys.is_empty() {
                     session.in_flight += 1;
                     let nonce = session.nonce();
                     self.read_offer(peer, nonce, keys, page);
                 }
-            } else if let Some((asked, request)) = session.next_nodes(&self.room, page) {
+                continue;
+            }
+
+            if let Some((asked, request)) = session.next_nodes(&self.room, page) {
                 session.in_flight += 1;
                 self.ask(peer, InFlight::Session(asked), request);
-            } else if session.newest_want().is_none() {
+                continue;
+            }
+
+            if session.newest_want().is_none() {
                 // Nothing is left to request. Otherwise `next_nodes` has turned its regions into ranges, which the next
                 // iteration fetches.
                 return;
@@ -456,7 +467,7 @@ impl Replica {
 
     /// Ends the sessions of a transfer that makes no progress, so that other peers get their turn.
     pub(super) fn leave_stuck(&mut self) {
-        let peers = self.asking.transfer.as_ref().map(Transfer::peers).unwrap_or_default();
+        let peers = self.asking.transfer.as_ref().map(ActiveTransfer::peers).unwrap_or_default();
         // While this node's store is behind, the lack of progress is not the peers' fault.
         if self.commits.bytes() >= self.most_uncommitted() {
             for peer in peers {

@@ -11,24 +11,24 @@ use crate::{
     account::{
         Step, contacts,
         names::Alias,
-        rooms::{Entry, Rooms},
+        rooms::{RoomEntry, Rooms},
     },
     model::{
         devices::{
             decision::{Field, Value},
-            ledger::{Ledger, Wanted},
+            ledger::{FieldChanges, Ledger},
         },
         private::Standing,
     },
 };
 
 /// Whether the node has chosen a conversation's alias, and the user has not used it.
-pub(super) fn is_automatic(entry: &Entry) -> bool {
+pub(super) fn is_automatic(entry: &RoomEntry) -> bool {
     entry.standing() == Some(Standing::Request)
 }
 
 /// Returns the aliases that devices have for a room, the best first.
-pub(super) fn decided(entry: &Entry, ledger: &Ledger) -> Vec<Alias> {
+pub(super) fn decided(entry: &RoomEntry, ledger: &Ledger) -> Vec<Alias> {
     let alias = |value: &Value| if let Value::Text(text) = value { Alias::parse(text) } else { None };
     let mut all: Vec<Alias> = ledger.concurrent(&Field::Alias(entry.topic())).filter_map(alias).collect();
     all.retain(|alias| alias.is_conversation() == entry.partner.is_some());
@@ -41,7 +41,7 @@ pub(super) fn decided(entry: &Entry, ledger: &Ledger) -> Vec<Alias> {
 }
 
 /// Returns the alias that a conversation should have, if that is another one.
-fn target(entry: &Entry, wanted: &Wanted<'_>, ledger: &Ledger) -> Option<Alias> {
+fn target(entry: &RoomEntry, wanted: &FieldChanges<'_>, ledger: &Ledger) -> Option<Alias> {
     let author = entry.partner.as_ref()?.author;
     let mut all = decided(entry, ledger);
     let is_wanted = |field: Field| wanted.iter().any(|(wanted, _)| **wanted == field);
@@ -55,7 +55,7 @@ fn target(entry: &Entry, wanted: &Wanted<'_>, ledger: &Ledger) -> Option<Alias> 
     all.into_iter().next().filter(|alias| *alias != entry.alias)
 }
 
-pub(super) fn follow(step: &mut Step<'_>, wanted: &Wanted<'_>, ledger: &Ledger) {
+pub(super) fn follow(step: &mut Step<'_>, wanted: &FieldChanges<'_>, ledger: &Ledger) {
     let rooms = &mut step.account.rooms;
     // The further aliases are freed first, because a conversation may be renamed to one of them.
     for (field, _) in wanted {
@@ -93,7 +93,7 @@ fn set_called(rooms: &mut Rooms, author: AuthorId, called: Option<Alias>) {
 }
 
 /// Warns of each alias that means one room here and another room on another device.
-fn warn_of_differences(step: &mut Step<'_>, wanted: &Wanted<'_>, ledger: &Ledger) {
+fn warn_of_differences(step: &mut Step<'_>, wanted: &FieldChanges<'_>, ledger: &Ledger) {
     for (field, value) in wanted {
         let rooms = &step.account.rooms;
         if let (Field::Alias(room), Some(Value::Text(there))) = (field, value)
@@ -108,14 +108,14 @@ fn warn_of_differences(step: &mut Step<'_>, wanted: &Wanted<'_>, ledger: &Ledger
 }
 
 /// Whether the user has done nothing about a request, on any device.
-fn is_unused(entry: &Entry, ledger: &Ledger) -> bool {
+fn is_unused(entry: &RoomEntry, ledger: &Ledger) -> bool {
     let is_open = |author| ledger.get(&Field::Contact(author)) != Some(&Value::Number(ACCEPTED));
     is_automatic(entry)
         && entry.partner.as_ref().is_some_and(|partner| partner.called.is_none() && is_open(partner.author))
 }
 
 /// Returns the conversation that the user means by an alias.
-fn holder<'a>(rooms: &'a Rooms, alias: &Alias, ledger: &Ledger) -> Option<&'a Entry> {
+fn holder<'a>(rooms: &'a Rooms, alias: &Alias, ledger: &Ledger) -> Option<&'a RoomEntry> {
     rooms.called(alias).filter(|entry| !is_unused(entry, ledger))
 }
 
@@ -128,7 +128,7 @@ fn rename(rooms: &mut Rooms, mut targets: BTreeMap<Topic, Alias>, ledger: &Ledge
     let mut renamed = Vec::new();
     for (room, alias) in targets {
         if let Some(entry) = rooms.remove(room) {
-            renamed.push(Entry { alias, ..entry });
+            renamed.push(RoomEntry { alias, ..entry });
         }
     }
     for entry in renamed {

@@ -11,18 +11,18 @@ use crate::{
         contacts::FORMER,
         names::SecretName,
         planted::Bug,
-        rooms::{Entry, Membership, Partner, Rooms},
+        rooms::{Membership, Partner, RoomEntry, Rooms},
     },
     model::{
         devices::{
             decision::{Field, Value},
-            ledger::{Ledger, Wanted},
+            ledger::{FieldChanges, Ledger},
         },
         private::{Standing, Trust},
     },
 };
 
-pub(super) fn all(step: &mut Step<'_>, wanted: &Wanted<'_>, ledger: &Ledger) {
+pub(super) fn all(step: &mut Step<'_>, wanted: &FieldChanges<'_>, ledger: &Ledger) {
     // Successors of the rooms here come first, so that they take over the aliases.
     follow_moves(step, wanted, ledger);
     for (field, value) in wanted {
@@ -41,7 +41,7 @@ fn is_private(name: &RoomName) -> bool {
     name.is_secret() && name.label() != CONVERSATION && name.team_id().is_none()
 }
 
-fn follow_moves(step: &mut Step<'_>, wanted: &Wanted<'_>, ledger: &Ledger) {
+fn follow_moves(step: &mut Step<'_>, wanted: &FieldChanges<'_>, ledger: &Ledger) {
     if Bug::IgnoresMove.is_planted() {
         return;
     }
@@ -55,11 +55,11 @@ fn follow_moves(step: &mut Step<'_>, wanted: &Wanted<'_>, ledger: &Ledger) {
 }
 
 /// Finds a current room from which another device has moved on, and its successor.
-fn next_move(rooms: &Rooms, wanted: &Wanted<'_>) -> Option<(Topic, SecretName)> {
+fn next_move(rooms: &Rooms, wanted: &FieldChanges<'_>) -> Option<(Topic, SecretName)> {
     for (field, value) in wanted {
         if let Field::Replaced(old) = field
             && let Some(Value::Name(successor)) = value
-            && rooms.get(*old).is_some_and(Entry::is_current)
+            && rooms.get(*old).is_some_and(RoomEntry::is_current)
             && is_private(successor.expose())
         {
             return Some((*old, SecretName::from(successor.expose().clone())));
@@ -72,10 +72,13 @@ fn next_move(rooms: &Rooms, wanted: &Wanted<'_>) -> Option<(Topic, SecretName)> 
 fn replace(rooms: &mut Rooms, old: Topic, successor: SecretName, ledger: &Ledger, now_ms: u64) -> Option<()> {
     let at_ms = if let Some(Value::Number(at_ms)) = ledger.get(&Field::MovedAt(old)) { *at_ms } else { now_ms };
     // The user has come back to a rival that they had abandoned.
-    let is_back = |rival: &Entry| rival.successor().is_some() && ledger.get(&Field::Replaced(rival.topic())).is_none();
+    let is_back =
+        |rival: &RoomEntry| rival.successor().is_some() && ledger.get(&Field::Replaced(rival.topic())).is_none();
     match rooms.get(successor.topic).cloned() {
-        None => rooms.succeed(old, Entry::new(successor, Membership::Left, None), at_ms),
-        Some(known) if is_back(&known) => rooms.succeed(old, Entry { membership: Membership::Joined, ..known }, at_ms),
+        None => rooms.succeed(old, RoomEntry::new(successor, Membership::Left, None), at_ms),
+        Some(known) if is_back(&known) => {
+            rooms.succeed(old, RoomEntry { membership: Membership::Joined, ..known }, at_ms)
+        }
         Some(_) => rooms.get_mut(old)?.depart(at_ms, Some(successor)),
     }
     rooms.get_mut(old)?.followed_ms = Some(now_ms);
@@ -87,13 +90,13 @@ fn add(step: &mut Step<'_>, field: &Field, value: Option<&Value>, ledger: &Ledge
     let rooms = &mut step.account.rooms;
     let (entry, default_alias) = match (field, value?) {
         (Field::Room(_), Value::Name(name)) if is_private(name.expose()) => {
-            let entry = Entry::new(name.expose().clone().into(), Membership::Left, None);
+            let entry = RoomEntry::new(name.expose().clone().into(), Membership::Left, None);
             (entry, name.expose().to_string())
         }
         (Field::Contact(author), _) => {
             let partner = Partner::new(*author, Standing::Request);
             let name = step.context.keys?.conversation_with(*author)?;
-            let entry = Entry::new(name, Membership::Left, Some(partner));
+            let entry = RoomEntry::new(name, Membership::Left, Some(partner));
             (entry, format!("dm/{}", author.short()))
         }
         _ => return None,

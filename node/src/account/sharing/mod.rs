@@ -11,12 +11,12 @@ use serde::{Deserialize, Serialize};
 use super::{
     Account, DAY_MS, Keys, Step,
     planted::Bug,
-    rooms::{Entry, Membership, Partner},
+    rooms::{Membership, Partner, RoomEntry},
 };
 use crate::model::{
     devices::{
-        decision::{Decision, Field, Part, Value},
-        ledger::{Agreed, Follower, Ledger, Values, Wanted},
+        decision::{Decision, Field, ProfilePart, Value},
+        ledger::{Agreed, FieldChanges, Follower, Ledger, Values},
     },
     private::{Standing, Trust},
 };
@@ -51,7 +51,7 @@ fn values(account: &Account) -> Values {
     values
 }
 
-fn add_values(entry: &Entry, values: &mut Values) {
+fn add_values(entry: &RoomEntry, values: &mut Values) {
     let topic = entry.topic();
     // Each device gets these rooms from the roster.
     if entry.team.is_some() {
@@ -118,7 +118,7 @@ pub(crate) fn news(account: &Account, ledger: &Ledger) -> (Values, Vec<Decision>
 }
 
 impl Follower for Step<'_> {
-    const PART: Part = Part::Account;
+    const PART: ProfilePart = ProfilePart::Account;
 
     fn values(&self) -> Values {
         values(&self.account)
@@ -128,7 +128,7 @@ impl Follower for Step<'_> {
         &mut self.account.agreed
     }
 
-    fn follow(&mut self, wanted: &Wanted<'_>, ledger: &Ledger) {
+    fn follow(&mut self, wanted: &FieldChanges<'_>, ledger: &Ledger) {
         follow::all(self, wanted, ledger);
     }
 }
@@ -152,7 +152,7 @@ pub(crate) fn is_fresh_copy(account: &Account, now_ms: u64) -> bool {
         return false;
     }
     let is_admin = account.teams.iter().any(|record| record.role(account.me) >= Some(Role::Admin));
-    is_admin || account.rooms.current().any(Entry::is_joined)
+    is_admin || account.rooms.current().any(RoomEntry::is_joined)
 }
 
 pub(super) fn expire_baseline(Step { account, context, .. }: &mut Step<'_>) {
@@ -205,11 +205,11 @@ pub(super) fn inherit(Step { account, context, .. }: &mut Step<'_>, old: &Accoun
 }
 
 /// A private room stays as it is. A contact gets a new conversation, because its name depends on both keys.
-fn inherited_entry(entry: &Entry, old_key: AuthorId, keys: Option<&dyn Keys>) -> Option<Entry> {
+fn inherited_entry(entry: &RoomEntry, old_key: AuthorId, keys: Option<&dyn Keys>) -> Option<RoomEntry> {
     let Some(partner) = entry.partner.clone() else { return Some(entry.clone()) };
     if partner.author == old_key || partner.standing == Standing::Request {
         return None;
     }
     let name = keys?.conversation_with(partner.author)?;
-    Some(Entry { alias: entry.alias.clone(), ..Entry::new(name, Membership::Left, Some(partner)) })
+    Some(RoomEntry { alias: entry.alias.clone(), ..RoomEntry::new(name, Membership::Left, Some(partner)) })
 }

@@ -12,8 +12,8 @@ use rand::{RngExt, SeedableRng, rngs::StdRng};
 use super::{Stop, oracle};
 use crate::{
     account::{
-        Account, Context, Input, Keys, contacts::ContactInput, intents::IntentKind, names::SecretName,
-        observed::Observed, plan::Plan, rooms::Rooms, sharing,
+        Account, AccountInput, Context, Keys, contacts::ContactInput, intents::IntentKind, names::SecretName,
+        observed::Observed, plan::AccessPlan, rooms::Rooms, sharing,
     },
     model::{
         devices::{decision::Decision, ledger::Ledger},
@@ -21,17 +21,17 @@ use crate::{
     },
 };
 
-pub(super) struct Message {
+pub(super) struct SimMessage {
     pub(super) room: SecretName,
     pub(super) key: Key,
     pub(super) author: AuthorId,
-    pub(super) body: Body,
+    pub(super) body: SimBody,
 }
 
-pub(super) enum Body {
+pub(super) enum SimBody {
     Plain(u32, Vec<u8>),
     Decision(Decision),
-    Envelope(AuthorId, Rc<Message>),
+    Envelope(AuthorId, Rc<SimMessage>),
 }
 
 /// Stands in for the key agreement.
@@ -54,12 +54,12 @@ impl Keys for KeysOf {
 #[derive(Clone)]
 pub(super) struct Disk {
     pub(super) account: Account,
-    history: BTreeMap<Topic, BTreeMap<Key, Rc<Message>>>,
+    history: BTreeMap<Topic, BTreeMap<Key, Rc<SimMessage>>>,
     pub(super) seen: Arc<Observed>,
     tokens: BTreeSet<(Topic, [u8; 16])>,
     /// The direct messages that wait for a carrier.
-    unsealed: Vec<(AuthorId, Rc<Message>)>,
-    pub(super) outbox: Vec<Rc<Message>>,
+    unsealed: Vec<(AuthorId, Rc<SimMessage>)>,
+    pub(super) outbox: Vec<Rc<SimMessage>>,
 }
 
 impl Disk {
@@ -74,14 +74,14 @@ impl Disk {
         }
     }
 
-    pub(super) fn messages(&self, room: Topic) -> impl Iterator<Item = &Rc<Message>> {
+    pub(super) fn messages(&self, room: Topic) -> impl Iterator<Item = &Rc<SimMessage>> {
         self.history.get(&room).into_iter().flat_map(BTreeMap::values)
     }
 
-    fn store(&mut self, message: &Rc<Message>) {
-        let Message { ref room, key, author, ref body } = **message;
+    fn store(&mut self, message: &Rc<SimMessage>) {
+        let SimMessage { ref room, key, author, ref body } = **message;
         self.history.entry(room.topic).or_default().insert(key, message.clone());
-        if let Body::Plain(kind, body) = body {
+        if let SimBody::Plain(kind, body) = body {
             let seen = Arc::make_mut(&mut self.seen);
             seen.add(room.topic, key, author, *kind, body);
             if *kind == kind::NICK {
@@ -93,9 +93,9 @@ impl Disk {
     }
 }
 
-pub(super) struct Device {
+pub(super) struct SimDevice {
     pub(super) disk: Disk,
-    pub(super) plan: Plan,
+    pub(super) plan: AccessPlan,
     pub(super) now_ms: u64,
     /// How many more writes succeed before a crash.
     pub(super) writes_until_crash: Option<u32>,
@@ -108,13 +108,13 @@ pub(super) struct Device {
     rng: StdRng,
 }
 
-impl Device {
+impl SimDevice {
     pub(super) fn new(disk: Disk, now_ms: u64, seed: u64) -> Self {
         let notes = KeysOf(disk.account.me).notes().unwrap();
         let rng = StdRng::seed_from_u64(seed);
         Self {
             disk,
-            plan: Plan::default(),
+            plan: AccessPlan::default(),
             now_ms,
             writes_until_crash: None,
             writes: 0,
@@ -154,7 +154,7 @@ impl Device {
     }
 
     /// Returns the room that the input has added or entered. A refusal is a violation, unless the caller expects it.
-    pub(super) fn commit(&mut self, input: Input) -> Result<Option<Topic>, Stop> {
+    pub(super) fn commit(&mut self, input: AccountInput) -> Result<Option<Topic>, Stop> {
         let keys = KeysOf(self.me());
         let context =
             Context { now_ms: self.now_ms, entropy: &mut || self.rng.random(), keys: Some(&keys), signer: None };
@@ -166,10 +166,10 @@ impl Device {
         Ok(change.room)
     }
 
-    fn post(&mut self, room: &SecretName, body: Body) -> Rc<Message> {
+    fn post(&mut self, room: &SecretName, body: SimBody) -> Rc<SimMessage> {
         self.now_ms += 1;
         let key = Key { time: Timestamp::from_millis(self.now_ms), id: MessageId(self.rng.random()) };
-        let message = Rc::new(Message { room: room.clone(), key, author: self.me(), body });
+        let message = Rc::new(SimMessage { room: room.clone(), key, author: self.me(), body });
         self.disk.store(&message);
         message
     }
@@ -177,7 +177,7 @@ impl Device {
     fn post_once(&mut self, room: &SecretName, kind: u32, body: Vec<u8>, token: [u8; 16]) -> Result<(), Stop> {
         self.write()?;
         if self.disk.tokens.insert((room.topic, token)) {
-            let message = self.post(room, Body::Plain(kind, body));
+            let message = self.post(room, SimBody::Plain(kind, body));
             match self.disk.account.rooms.get(room.topic).and_then(|entry| entry.partner.as_ref()) {
                 Some(partner) => {
                     oracle::check_direct_message(self, partner.author, &message)?;
@@ -195,17 +195,17 @@ impl Device {
             Some(entry) if entry.standing() == Some(Standing::Blocked) => return Ok(false),
             Some(entry) if entry.is_joined() => {}
             _ => {
-                self.commit(Input::Contact(ContactInput::Request(from, self.disk.seen.people.clone())))?;
+                self.commit(AccountInput::Contact(ContactInput::Request(from, self.disk.seen.people.clone())))?;
             }
         }
         Ok(true)
     }
 
-    pub(super) fn receive(&mut self, message: &Rc<Message>) -> Result<(), Stop> {
+    pub(super) fn receive(&mut self, message: &Rc<SimMessage>) -> Result<(), Stop> {
         if self.disk.history.get(&message.room.topic).is_some_and(|room| room.contains_key(&message.key)) {
             return Ok(());
         }
-        if let Body::Envelope(to, content) = &message.body
+        if let SimBody::Envelope(to, content) = &message.body
             && *to == self.me()
         {
             let is_open = self.answer_call(message.author)?;
@@ -223,9 +223,9 @@ impl Device {
             return Ok(());
         }
         self.carry_out_intents()?;
-        self.commit(Input::Review(self.disk.seen.clone()))?;
+        self.commit(AccountInput::Review(self.disk.seen.clone()))?;
         self.round()?;
-        self.plan = Plan::of(&self.disk.account, &self.disk.seen, self.now_ms);
+        self.plan = AccessPlan::of(&self.disk.account, &self.disk.seen, self.now_ms);
         self.seal();
         self.kept_up = Some(self.writes);
         Ok(())
@@ -239,7 +239,7 @@ impl Device {
             for post in intent.posts(&self.disk.account, &self.disk.seen) {
                 self.post_once(&post.room, post.kind, post.body, post.token.0)?;
             }
-            self.commit(Input::Finished(vec![intent.token]))?;
+            self.commit(AccountInput::Finished(vec![intent.token]))?;
         }
         Ok(())
     }
@@ -251,7 +251,7 @@ impl Device {
                 self.disk.unsealed.push((to, message.clone()));
             }
             for carrier in carriers {
-                let envelope = self.post(&carrier.into(), Body::Envelope(to, message.clone()));
+                let envelope = self.post(&carrier.into(), SimBody::Envelope(to, message.clone()));
                 self.disk.outbox.push(envelope);
             }
         }
@@ -260,7 +260,7 @@ impl Device {
     pub(super) fn ledger(&self) -> Arc<Ledger> {
         let mut ledger = Ledger::default();
         for message in self.disk.messages(self.notes.topic) {
-            if let Body::Decision(decision) = &message.body {
+            if let SimBody::Decision(decision) = &message.body {
                 ledger.add(message.key, decision.clone());
             }
         }
@@ -286,10 +286,10 @@ impl Device {
             self.write()?;
         }
         for decision in news {
-            let key = self.post(&self.notes.clone(), Body::Decision(decision.clone())).key;
+            let key = self.post(&self.notes.clone(), SimBody::Decision(decision.clone())).key;
             Arc::make_mut(&mut ledger).add(key, decision);
         }
-        self.commit(Input::Agree(posted, ledger))?;
+        self.commit(AccountInput::Agree(posted, ledger))?;
         self.agreed = Some((self.disk.account.rooms.clone(), self.decisions()));
         Ok(())
     }

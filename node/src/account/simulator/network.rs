@@ -6,20 +6,20 @@ use distchat_crdt::{Key, Topic, kind};
 
 use super::{
     Stop,
-    device::{Body, Device, Message},
+    device::{SimBody, SimDevice, SimMessage},
     oracle::Oracle,
 };
-use crate::account::{DAY_MS, Input, contacts::ContactInput, devices::DeviceInput, plan, rooms::Entry};
+use crate::account::{AccountInput, DAY_MS, contacts::ContactInput, devices::DeviceInput, plan, rooms::RoomEntry};
 
 pub(super) const RETENTION_MS: u64 = 30 * DAY_MS;
 
-fn open_rooms(device: &Device) -> impl Iterator<Item = &Entry> {
+fn open_rooms(device: &SimDevice) -> impl Iterator<Item = &RoomEntry> {
     let account = &device.disk.account;
     account.rooms.iter().filter(|room| plan::is_open(account, room, device.now_ms))
 }
 
 /// Connects two devices, on a LAN or through the relay, until they are in sync.
-pub(super) fn meet(one: &mut Device, other: &mut Device, is_far: bool, oracle: &Oracle) -> Result<(), Stop> {
+pub(super) fn meet(one: &mut SimDevice, other: &mut SimDevice, is_far: bool, oracle: &Oracle) -> Result<(), Stop> {
     if one.me() == other.me() {
         greet(one, other)?;
         greet(other, one)?;
@@ -36,52 +36,54 @@ pub(super) fn meet(one: &mut Device, other: &mut Device, is_far: bool, oracle: &
 }
 
 /// The user accepts each copy of their profile.
-fn greet(device: &mut Device, peer: &mut Device) -> Result<(), Stop> {
+fn greet(device: &mut SimDevice, peer: &mut SimDevice) -> Result<(), Stop> {
     if peer.disk.account.rooms.with(peer.me()).is_none() {
-        peer.commit(Input::Device(DeviceInput::Identify))?;
-        peer.commit(Input::Contact(ContactInput::Notes))?;
+        peer.commit(AccountInput::Device(DeviceInput::Identify))?;
+        peer.commit(AccountInput::Contact(ContactInput::Notes))?;
     }
     let identity = peer.disk.account.devices.identity().unwrap();
-    device.commit(Input::Device(DeviceInput::Met(identity.clone())))?;
+    device.commit(AccountInput::Device(DeviceInput::Met(identity.clone())))?;
     if !device.disk.account.devices.is_device(identity.id) {
-        device.commit(Input::Device(DeviceInput::Accept(identity.id)))?;
+        device.commit(AccountInput::Device(DeviceInput::Accept(identity.id)))?;
     }
     Ok(())
 }
 
-fn send(from: &mut Device, to: &mut Device, is_far: bool, oracle: &Oracle) -> Result<(), Stop> {
+fn send(from: &mut SimDevice, to: &mut SimDevice, is_far: bool, oracle: &Oracle) -> Result<(), Stop> {
     from.upkeep()?;
     let conversation = from.disk.account.rooms.with(to.me()).filter(|entry| entry.is_joined() && from.me() != to.me());
     if conversation.is_some_and(|entry| from.disk.messages(entry.topic()).next().is_some()) {
         to.answer_call(from.me())?;
     }
-    let admits = |host: &Device, room, guest: &Device| host.plan.admits(room, guest.me(), is_far) != Some(false);
-    let theirs: Vec<Topic> = open_rooms(to).map(Entry::topic).filter(|room| admits(to, *room, from)).collect();
-    let common: Vec<Topic> =
-        open_rooms(from).map(Entry::topic).filter(|room| theirs.contains(room) && admits(from, *room, to)).collect();
+    let admits = |host: &SimDevice, room, guest: &SimDevice| host.plan.admits(room, guest.me(), is_far) != Some(false);
+    let theirs: Vec<Topic> = open_rooms(to).map(RoomEntry::topic).filter(|room| admits(to, *room, from)).collect();
+    let common: Vec<Topic> = open_rooms(from)
+        .map(RoomEntry::topic)
+        .filter(|room| theirs.contains(room) && admits(from, *room, to))
+        .collect();
     for room in common {
         oracle.check_admission(from, room, to.me(), is_far)?;
         for message in from.disk.messages(room) {
             to.receive(message)?;
         }
         if from.plan.earlier.get(&room).is_some_and(|earlier| !earlier.admitted.contains(&to.me())) {
-            from.commit(Input::Told(room, vec![to.me()]))?;
+            from.commit(AccountInput::Told(room, vec![to.me()]))?;
         }
     }
     if from.me() == to.me() && to.disk.account.is_behind() && !from.disk.account.is_behind() {
-        to.commit(Input::CaughtUp(to.ledger()))?;
+        to.commit(AccountInput::CaughtUp(to.ledger()))?;
     }
     to.upkeep()
 }
 
 /// The messages under each tag, and when they were last deposited.
 #[derive(Default)]
-pub(super) struct Mailbox(BTreeMap<Topic, BTreeMap<Key, (u64, Rc<Message>)>>);
+pub(super) struct SimMailbox(BTreeMap<Topic, BTreeMap<Key, (u64, Rc<SimMessage>)>>);
 
-impl Mailbox {
-    pub(super) fn exchange(&mut self, device: &mut Device) -> Result<(), Stop> {
+impl SimMailbox {
+    pub(super) fn exchange(&mut self, device: &mut SimDevice) -> Result<(), Stop> {
         let relayed = open_rooms(device).filter(|room| device.plan.relay(&device.disk.account, room).is_some());
-        let relayed: Vec<Topic> = relayed.map(Entry::topic).collect();
+        let relayed: Vec<Topic> = relayed.map(RoomEntry::topic).collect();
         for room in relayed {
             let now_ms = device.now_ms;
             let items = self.0.entry(room).or_default();
@@ -92,10 +94,10 @@ impl Mailbox {
 
             let mut due: Vec<_> = device.disk.outbox.extract_if(.., |message| message.room.topic == room).collect();
             let earlier = device.plan.earlier.get(&room);
-            let is_renewed = |message: &&Rc<Message>| match &message.body {
-                Body::Plain(kind::NICK, _) => message.author == device.me(),
-                Body::Plain(kind::MOVED, _) => earlier.is_some(),
-                Body::Envelope(to, _) => {
+            let is_renewed = |message: &&Rc<SimMessage>| match &message.body {
+                SimBody::Plain(kind::NICK, _) => message.author == device.me(),
+                SimBody::Plain(kind::MOVED, _) => earlier.is_some(),
+                SimBody::Envelope(to, _) => {
                     message.author == device.me() && earlier.is_some_and(|plan| plan.awaited.contains(to))
                 }
                 _ => false,
@@ -103,7 +105,7 @@ impl Mailbox {
             due.extend(device.disk.messages(room).filter(is_renewed).cloned());
             items.extend(due.into_iter().map(|message| (message.key, (now_ms, message))));
             if earlier.is_some_and(|plan| plan.is_undeposited) {
-                device.commit(Input::Deposited(room))?;
+                device.commit(AccountInput::Deposited(room))?;
             }
         }
         device.upkeep()

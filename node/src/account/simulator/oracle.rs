@@ -6,11 +6,11 @@ use distchat_crdt::{AuthorId, Topic, kind, private};
 
 use super::{
     Stop,
-    device::{Body, Device, Message},
+    device::{SimBody, SimDevice, SimMessage},
     require,
 };
 use crate::{
-    account::{names::SecretName, rooms::Entry},
+    account::{names::SecretName, rooms::RoomEntry},
     model::private::Standing,
 };
 
@@ -23,14 +23,14 @@ fn moves_between(from: &SecretName, to: &SecretName) -> Option<i8> {
 }
 
 /// Whether a device has a move that leaves out the outcast, in a room before this one.
-pub(super) fn knows_of_removal(device: &Device, room: &SecretName) -> bool {
+pub(super) fn knows_of_removal(device: &SimDevice, room: &SecretName) -> bool {
     let mut removals = device.disk.seen.moves.iter().filter(|moved| moved.content.left_out.contains(&OUTCAST));
     removals
         .any(|moved| device.disk.account.rooms.get(moved.room).and_then(|old| moves_between(&old.name, room)) > Some(0))
 }
 
-pub(super) fn check_direct_message(device: &Device, to: AuthorId, message: &Message) -> Result<(), Stop> {
-    let Body::Plain(kind::INVITATION, body) = &message.body else { return Ok(()) };
+pub(super) fn check_direct_message(device: &SimDevice, to: AuthorId, message: &SimMessage) -> Result<(), Stop> {
+    let SimBody::Plain(kind::INVITATION, body) = &message.body else { return Ok(()) };
     let is_leak = to == OUTCAST && knows_of_removal(device, &private::Invitation::read(body).unwrap().room.into());
     require(!is_leak, || format!("{} gives a secret to the removed", device.name()))
 }
@@ -56,12 +56,12 @@ pub(super) struct Oracle {
 }
 
 impl Oracle {
-    pub(super) fn note_move(&mut self, device: &Device, successor: Topic, has_outcast: bool) {
+    pub(super) fn note_move(&mut self, device: &SimDevice, successor: Topic, has_outcast: bool) {
         let successor = device.disk.account.rooms.get(successor).unwrap().name.clone();
         self.moves.push(Move { author: device.me(), device: device.name().to_owned(), successor, has_outcast });
     }
 
-    pub(super) fn note_block(&mut self, device: &Device, is_blocked: bool) {
+    pub(super) fn note_block(&mut self, device: &SimDevice, is_blocked: bool) {
         let blocking = self.blocks.entry(device.me()).or_default();
         blocking.is_blocked = is_blocked;
         blocking.devices.insert(device.name().to_owned());
@@ -70,7 +70,7 @@ impl Oracle {
     /// The removed gets into an earlier room only on a LAN, to hear of the move.
     pub(super) fn check_admission(
         &self,
-        host: &Device,
+        host: &SimDevice,
         room: Topic,
         guest: AuthorId,
         is_far: bool,
@@ -80,7 +80,7 @@ impl Oracle {
         if earlier.departure().is_none() || guest != OUTCAST || !is_far {
             return Ok(());
         }
-        let is_current = |moved: &&Move| rooms.get(moved.successor.topic).is_some_and(Entry::is_current);
+        let is_current = |moved: &&Move| rooms.get(moved.successor.topic).is_some_and(RoomEntry::is_current);
         let mut current = self.moves.iter().filter(is_current);
         let is_member =
             current.any(|moved| moved.has_outcast && moves_between(&earlier.name, &moved.successor).is_some());
@@ -89,7 +89,7 @@ impl Oracle {
 
     /// Each member has got the secret of each successor, of a rival, or of a later one. The mailbox alone does that, unless
     /// the mover's devices may be in rival rooms: a member who sees the mover in their own room no longer looks in the old one.
-    pub(super) fn check_invited(&self, devices: &[Device], all_have_met: bool) -> Result<(), Stop> {
+    pub(super) fn check_invited(&self, devices: &[SimDevice], all_have_met: bool) -> Result<(), Stop> {
         for Move { author, device, successor, .. } in &self.moves {
             let distances: Vec<i8> =
                 self.moves.iter().filter_map(|other| moves_between(successor, &other.successor)).collect();
@@ -99,7 +99,7 @@ impl Oracle {
             if !all_have_met && has_rivals && has_several_devices {
                 continue;
             }
-            let has_secret = |device: &Device| {
+            let has_secret = |device: &SimDevice| {
                 let invited = device.disk.seen.invitations.iter().map(|invitation| &invitation.content.room);
                 let mut rooms = device.disk.account.rooms.iter().map(|entry| &entry.name).chain(invited);
                 rooms.any(|room| moves_between(successor, room) >= Some(0))
@@ -113,10 +113,10 @@ impl Oracle {
         Ok(())
     }
 
-    pub(super) fn check_agreement(&self, devices: &[Device]) -> Result<(), Stop> {
-        let summary = |device: &Device| {
+    pub(super) fn check_agreement(&self, devices: &[SimDevice]) -> Result<(), Stop> {
+        let summary = |device: &SimDevice| {
             let describe =
-                |room: &Entry| (room.topic().short(), room.is_current(), room.standing(), room.via.relay.is_some());
+                |room: &RoomEntry| (room.topic().short(), room.is_current(), room.standing(), room.via.relay.is_some());
             device.disk.account.rooms.iter().map(describe).collect::<Vec<_>>()
         };
         for device in devices {

@@ -8,20 +8,20 @@ use rand::{RngExt, SeedableRng, rngs::StdRng, seq::IndexedRandom};
 
 use super::{
     RunReport, Stop,
-    device::{Device, Disk},
-    network::{self, Mailbox, RETENTION_MS},
+    device::{Disk, SimDevice},
+    network::{self, RETENTION_MS, SimMailbox},
     oracle::{self, MEMBERS, OUTCAST, Oracle},
     pairs, require,
 };
 use crate::{
     account::{
-        Account, DAY_MS, Input,
+        Account, AccountInput, DAY_MS,
         contacts::ContactInput,
         devices::{DeviceInput, Devices},
         invitations::{self, Pending, Relation},
         members, moves,
         names::Label,
-        plan::Plan,
+        plan::AccessPlan,
         relays::Offer,
         successors::MEMBERS_UNKNOWN,
     },
@@ -48,9 +48,9 @@ enum UserAction {
 }
 
 pub(super) struct World {
-    devices: Vec<Device>,
+    devices: Vec<SimDevice>,
     backups: Vec<Disk>,
-    mailbox: Mailbox,
+    mailbox: SimMailbox,
     oracle: Oracle,
     now_ms: u64,
     rng: StdRng,
@@ -62,7 +62,7 @@ impl World {
         let mut world = Self {
             devices: Vec::new(),
             backups: Vec::new(),
-            mailbox: Mailbox::default(),
+            mailbox: SimMailbox::default(),
             oracle: Oracle::default(),
             now_ms: 20_000 * DAY_MS,
             rng: StdRng::seed_from_u64(seed),
@@ -108,11 +108,11 @@ impl World {
         let (founder, others) = self.devices.split_first_mut().unwrap();
         for label in &["team", "ops"][..self.rng.random_range(1..=2)] {
             let label = Label::of(&label.parse().unwrap()).unwrap();
-            let room = founder.commit(Input::Create(label, None, Some(relay.clone())))?.unwrap();
+            let room = founder.commit(AccountInput::Create(label, None, Some(relay.clone())))?.unwrap();
             for device in others.iter_mut() {
                 let room = founder.disk.account.rooms.get(room).unwrap().name.clone();
                 let relay = Some(Offer { relay: relay.clone(), is_outdated: false });
-                device.commit(Input::Accept { room, from: None, relay, seen: device.disk.seen.clone() })?;
+                device.commit(AccountInput::Accept { room, from: None, relay, seen: device.disk.seen.clone() })?;
             }
         }
         for device in &mut self.devices {
@@ -191,11 +191,11 @@ impl World {
             UserAction::ToggleBlock if me != OUTCAST => {
                 let blocks = device.disk.account.rooms.standing_of(OUTCAST) != Some(Standing::Blocked);
                 let input = if blocks { ContactInput::Block } else { ContactInput::Allow };
-                device.commit(Input::Contact(input(OUTCAST, device.disk.seen.people.clone())))?;
+                device.commit(AccountInput::Contact(input(OUTCAST, device.disk.seen.people.clone())))?;
                 self.oracle.note_block(device, blocks);
             }
             UserAction::Link if has_space => {
-                device.commit(Input::Device(DeviceInput::Grant))?;
+                device.commit(AccountInput::Device(DeviceInput::Grant))?;
                 let from = device.disk.account.devices.identity().unwrap();
                 let devices = Devices::linked(DeviceId(self.rng.random()), &from, None, self.now_ms);
                 let new = self.add(Disk::new(Account { devices, ..Account::new(me) }));
@@ -205,7 +205,7 @@ impl World {
             UserAction::Restore if has_space => {
                 if let Some(backup) = self.backups.iter().find(|backup| backup.account.me == me).cloned() {
                     let new = self.add(backup);
-                    self.devices[new].commit(Input::Copied)?;
+                    self.devices[new].commit(AccountInput::Copied)?;
                     self.devices[new].upkeep()?;
                     self.set_up(at, new)?;
                 }
@@ -213,7 +213,7 @@ impl World {
             UserAction::Wait { days } => {
                 self.pass(days * DAY_MS);
                 for device in &mut self.devices {
-                    device.plan = Plan::of(&device.disk.account, &device.disk.seen, device.now_ms);
+                    device.plan = AccessPlan::of(&device.disk.account, &device.disk.seen, device.now_ms);
                 }
             }
             UserAction::Move { .. } | UserAction::ToggleBlock | UserAction::Link | UserAction::Restore => {}
@@ -228,7 +228,7 @@ impl World {
     fn add(&mut self, mut disk: Disk) -> usize {
         let me = disk.account.me;
         disk.account.devices.name = format!("{}{}", char::from(me.0[0]), self.count(me));
-        self.devices.push(Device::new(disk, self.now_ms, self.rng.random()));
+        self.devices.push(SimDevice::new(disk, self.now_ms, self.rng.random()));
         self.devices.len() - 1
     }
 
@@ -263,7 +263,7 @@ impl World {
         let members: Vec<AuthorId> = candidates.into_keys().collect();
         let has_outcast = members.contains(&OUTCAST);
         let label = Label(room.name.expose().label().parse().unwrap());
-        match device.commit(Input::Move { room: room.alias.name(), label, members, seen }) {
+        match device.commit(AccountInput::Move { room: room.alias.name(), label, members, seen }) {
             Err(Stop::Violation(refusal)) if refusal.contains(MEMBERS_UNKNOWN) => {}
             successor => self.oracle.note_move(device, successor?.unwrap(), has_outcast),
         }
@@ -272,7 +272,7 @@ impl World {
 }
 
 /// The program advises the earlier of two rival rooms, and no room that takes back a removal.
-fn is_advised(device: &Device, invitation: &Pending<'_>) -> bool {
+fn is_advised(device: &SimDevice, invitation: &Pending<'_>) -> bool {
     let room = &invitation.content.room;
     let takes_back = invitation.content.invited.contains(&OUTCAST) && oracle::knows_of_removal(device, room);
     if takes_back {
@@ -285,7 +285,7 @@ fn is_advised(device: &Device, invitation: &Pending<'_>) -> bool {
     open.iter().any(|(mark, moved)| *mark == room.mark && moved.is_earlier)
 }
 
-fn accept_all(device: &mut Device) -> Result<(), Stop> {
+fn accept_all(device: &mut SimDevice) -> Result<(), Stop> {
     loop {
         let seen = device.disk.seen.clone();
         let pending = invitations::pending(&device.disk.account, &seen);
@@ -293,7 +293,7 @@ fn accept_all(device: &mut Device) -> Result<(), Stop> {
         let room = next.content.room.clone();
         let from = Some(next.from);
         let relay = next.relay.map(|relay| Offer { relay, is_outdated: false });
-        device.commit(Input::Accept { room, from, relay, seen })?;
+        device.commit(AccountInput::Accept { room, from, relay, seen })?;
         device.upkeep()?;
     }
 }

@@ -11,7 +11,7 @@ use distchat_crdt::{
     team::{self, Action, Invitation, MailboxKey, Role, Roster, TeamId, Tip},
 };
 
-use super::{Founding, Record, RemovalNotice, invitations, rooms};
+use super::{Founding, RemovalNotice, TeamRecord, invitations, rooms};
 use crate::{
     account::{Step, observed::Observed},
     model::{
@@ -25,7 +25,7 @@ use crate::{
 const MAX_CHANGES: usize = team::MAX_ENTRIES - 2000;
 
 #[derive(Clone, Debug)]
-pub(crate) enum Command {
+pub(crate) enum TeamCommand {
     /// The tips are those of whoever leaves or is removed.
     Change(TeamChange, Vec<Tip>),
     Room {
@@ -71,14 +71,14 @@ pub(in crate::account) fn found(
     rooms::create(step, id, &general, None, from.as_ref())
 }
 
-pub(super) fn run(step: &mut Step<'_>, id: TeamId, command: Command) -> Result<(), PrivateError> {
+pub(super) fn run(step: &mut Step<'_>, id: TeamId, command: TeamCommand) -> Result<(), PrivateError> {
     match command {
-        Command::Change(TeamChange::Leave, tips) => leave(step, id, tips),
-        Command::Change(TeamChange::Relay(relay), _) => set_relay(step, id, relay),
-        Command::Change(change, tips) => apply_change(step, id, &change, tips),
-        Command::Room { label, lifetime, from } => rooms::create(step, id, &label, lifetime, from.as_ref()),
-        Command::Invite { invitation, to, seen } => invitations::invite(step, invitation, to, &seen),
-        Command::Retire { heir, nick, tips } => retire(step, id, heir, nick, tips),
+        TeamCommand::Change(TeamChange::Leave, tips) => leave(step, id, tips),
+        TeamCommand::Change(TeamChange::Relay(relay), _) => set_relay(step, id, relay),
+        TeamCommand::Change(change, tips) => apply_change(step, id, &change, tips),
+        TeamCommand::Room { label, lifetime, from } => rooms::create(step, id, &label, lifetime, from.as_ref()),
+        TeamCommand::Invite { invitation, to, seen } => invitations::invite(step, invitation, to, &seen),
+        TeamCommand::Retire { heir, nick, tips } => retire(step, id, heir, nick, tips),
     }
 }
 
@@ -126,7 +126,7 @@ fn retire(step: &mut Step<'_>, id: TeamId, heir: AuthorId, nick: String, tips: V
 }
 
 /// Fails if the user may not make a change to the members. Front ends ask before they have it confirmed.
-pub(crate) fn check(record: &Record, me: AuthorId, change: &TeamChange) -> Result<(), TeamError> {
+pub(crate) fn check(record: &TeamRecord, me: AuthorId, change: &TeamChange) -> Result<(), TeamError> {
     let own_role = record.check_member(me)?;
     let role = |who: &AuthorId| record.team().role(*who).ok_or_else(|| TeamError::NoMember(who.short()));
     match change {
@@ -143,7 +143,7 @@ pub(crate) fn check(record: &Record, me: AuthorId, change: &TeamChange) -> Resul
 
 /// Returns `None` if the change would make no difference. `room` is the full name of the room that the change names.
 fn action_of(
-    record: &Record,
+    record: &TeamRecord,
     me: AuthorId,
     change: &TeamChange,
     room: Option<RoomName>,

@@ -10,7 +10,7 @@ use distchat_crdt::{
     team::{Action, Claim, Entry, MAX_ENTRY, Role, TeamId},
 };
 
-use super::{Record, RemovalNotice, commands, invitations};
+use super::{RemovalNotice, TeamRecord, commands, invitations};
 use crate::{
     account::{Step, planted::Bug},
     model::team::{
@@ -20,12 +20,18 @@ use crate::{
 };
 
 /// The first greeting, to a peer whose author is not known.
-pub(crate) fn opening(record: &Record) -> Greeting {
+pub(crate) fn opening(record: &TeamRecord) -> Greeting {
     Greeting { heads: record.roster.heads().clone(), epoch: Some(record.epoch()), ..Greeting::default() }
 }
 
 /// The next greeting for a peer, after `theirs` has been taken.
-pub(crate) fn compose(record: &Record, me: AuthorId, to: AuthorId, theirs: Option<&Greeting>, now_ms: u64) -> Greeting {
+pub(crate) fn compose(
+    record: &TeamRecord,
+    me: AuthorId,
+    to: AuthorId,
+    theirs: Option<&Greeting>,
+    now_ms: u64,
+) -> Greeting {
     let is_member = to == me || record.team().members.contains_key(&to);
     let mut greeting = opening(record);
     greeting.removal = record.removal_of(to, me).cloned();
@@ -74,7 +80,7 @@ pub(crate) fn compose(record: &Record, me: AuthorId, to: AuthorId, theirs: Optio
 
 /// Finds the claim in the void join of a peer that still believes that it is a member. The peer may be a second
 /// device, which has no claim to send.
-fn void_claim(record: &Record, peer: AuthorId, theirs: &Greeting) -> Option<Claim> {
+fn void_claim(record: &TeamRecord, peer: AuthorId, theirs: &Greeting) -> Option<Claim> {
     let former = record.team().former.get(&peer)?;
     let acts_as_member = theirs.unaware.is_some();
     if !former.revocations.is_empty() || !acts_as_member {
@@ -129,7 +135,7 @@ pub(super) fn take(step: &mut Step<'_>, id: TeamId, from: AuthorId, mut greeting
 }
 
 fn take_news(
-    record: &mut Record,
+    record: &mut TeamRecord,
     me: AuthorId,
     from: AuthorId,
     Greeting { entries, unaware, removal, refusal, .. }: Greeting,
@@ -161,7 +167,7 @@ fn take_news(
     record.adopt(roster, me);
 }
 
-pub(super) fn note_heard(record: &mut Record, from: AuthorId, (removals, unaware): &Unaware) {
+pub(super) fn note_heard(record: &mut TeamRecord, from: AuthorId, (removals, unaware): &Unaware) {
     if *removals == record.team().removals && record.team().members.contains_key(&from) {
         record.unaware.retain(|author| unaware.contains(author));
     }

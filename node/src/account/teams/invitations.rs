@@ -6,7 +6,7 @@ use distchat_crdt::{
     team::{Action, Claim, INVITATION_MS, Invitation, Invite, TeamId},
 };
 
-use super::{Record, commands};
+use super::{TeamRecord, commands};
 use crate::{
     account::{
         Account, Step,
@@ -32,7 +32,7 @@ pub(in crate::account) fn read(body: &[u8]) -> Option<Invitation> {
     Invitation::read(text)
 }
 
-pub(crate) fn new(record: &Record, secret: [u8; 15]) -> Invitation {
+pub(crate) fn new(record: &TeamRecord, secret: [u8; 15]) -> Invitation {
     Invitation { label: record.team().label.clone(), team: record.id(), secret, relay: record.mail.relay.clone() }
 }
 
@@ -41,17 +41,17 @@ pub(super) fn expires_ms(invite: &Invite) -> u64 {
 }
 
 /// Whether an invitation is from before somebody left or was removed.
-fn is_outdated(record: &Record, invite: &Invite, who: AuthorId) -> bool {
+fn is_outdated(record: &TeamRecord, invite: &Invite, who: AuthorId) -> bool {
     let mut removals = record.team().log.iter().filter(|entry| entry.excludes() == Some(who));
     removals.any(|removal| !record.roster.precedes(&removal.id(), &invite.entry.id()))
 }
 
 /// The invitations that can still be used, with their keys.
-pub(crate) fn open(record: &Record, now_ms: u64) -> impl Iterator<Item = (&AuthorId, &Invite)> {
+pub(crate) fn open(record: &TeamRecord, now_ms: u64) -> impl Iterator<Item = (&AuthorId, &Invite)> {
     record.team().invitations.iter().filter(move |(_, invite)| is_open(record, invite, now_ms))
 }
 
-fn is_open(record: &Record, invite: &Invite, now_ms: u64) -> bool {
+fn is_open(record: &TeamRecord, invite: &Invite, now_ms: u64) -> bool {
     if invite.is_cancelled || !invite.used_by.is_empty() {
         return false;
     }
@@ -113,7 +113,7 @@ pub(super) fn abandon(account: &mut Account, id: TeamId) {
 }
 
 /// Whether somebody who is no member may join. `None` if their invitation is not known here yet.
-pub(super) fn judge(record: &Record, claim: &Claim, now_ms: u64) -> Option<Result<(), JoinRefusal>> {
+pub(super) fn judge(record: &TeamRecord, claim: &Claim, now_ms: u64) -> Option<Result<(), JoinRefusal>> {
     let team = record.team();
     let invite = team.invitations.get(&claim.invitation)?;
     // A void join shows that the claim came in time, but to a member who was being removed.

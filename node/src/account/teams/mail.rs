@@ -12,7 +12,7 @@ use distchat_crdt::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::{Record, commands, greetings};
+use super::{TeamRecord, commands, greetings};
 use crate::{
     account::{DAY_MS, Step, planted::Bug},
     model::{
@@ -88,7 +88,7 @@ pub(crate) enum MailInput {
 
 pub(super) fn handle(step: &mut Step<'_>, id: TeamId, input: MailInput) -> Result<(), PrivateError> {
     let now_ms = step.context.now_ms;
-    let Record { mail, roster, .. } = step.account.teams.get_or_add(id);
+    let TeamRecord { mail, roster, .. } = step.account.teams.get_or_add(id);
     match input {
         MailInput::Fetched { mailbox, position, parcels } => {
             let (known_mailbox, _) = mail.cursor;
@@ -129,7 +129,7 @@ fn take_parcel(step: &mut Step<'_>, id: TeamId, from: AuthorId, parcel: Greeting
 }
 
 /// The relay that the user needs now. Somebody who has left stays only to say so.
-pub(crate) fn relay(record: &Record, me: AuthorId) -> Option<&RelayAddress> {
+pub(crate) fn relay(record: &TeamRecord, me: AuthorId) -> Option<&RelayAddress> {
     let relay = record.mail.relay.as_ref()?;
     let is_needed = match record.standing(me) {
         TeamStanding::Member | TeamStanding::Joining | TeamStanding::Behind => true,
@@ -139,12 +139,12 @@ pub(crate) fn relay(record: &Record, me: AuthorId) -> Option<&RelayAddress> {
     is_needed.then_some(relay)
 }
 
-pub(crate) fn is_deposited(record: &Record) -> bool {
+pub(crate) fn is_deposited(record: &TeamRecord) -> bool {
     let (heads, _) = &record.mail.deposited;
     heads == record.roster.heads()
 }
 
-pub(crate) fn is_due(record: &Record, me: AuthorId, now_ms: u64) -> bool {
+pub(crate) fn is_due(record: &TeamRecord, me: AuthorId, now_ms: u64) -> bool {
     let may_deposit = matches!(record.standing(me), TeamStanding::Member | TeamStanding::Left);
     let (_, deposited_ms) = record.mail.deposited;
     let needs_renewal = now_ms.abs_diff(deposited_ms) > RENEWAL_MS;
@@ -152,7 +152,7 @@ pub(crate) fn is_due(record: &Record, me: AuthorId, now_ms: u64) -> bool {
 }
 
 /// The key for the user's messages, if there is one and they may deposit any.
-pub(crate) fn key(record: &Record, me: AuthorId) -> Option<MailboxKey> {
+pub(crate) fn key(record: &TeamRecord, me: AuthorId) -> Option<MailboxKey> {
     if record.standing(me) != TeamStanding::Member {
         return None;
     }
@@ -163,7 +163,7 @@ pub(crate) fn key(record: &Record, me: AuthorId) -> Option<MailboxKey> {
 pub(crate) type Parcel = (Vec<AuthorId>, Greeting);
 
 /// The whole roster for the members, and their removal for the removed. Only the last parcel has the heads.
-pub(crate) fn parcels(record: &Record, me: AuthorId, now_ms: u64) -> Vec<Parcel> {
+pub(crate) fn parcels(record: &TeamRecord, me: AuthorId, now_ms: u64) -> Vec<Parcel> {
     let team = record.team();
     let mut removed = Vec::new();
     for &author in team.former.keys() {
@@ -188,7 +188,7 @@ pub(crate) fn parcels(record: &Record, me: AuthorId, now_ms: u64) -> Vec<Parcel>
     all
 }
 
-pub(crate) fn receipt(record: &Record, me: AuthorId) -> Option<Parcel> {
+pub(crate) fn receipt(record: &TeamRecord, me: AuthorId) -> Option<Parcel> {
     if !record.mail.owes_receipt || record.role(me).is_none() {
         return None;
     }

@@ -1,7 +1,7 @@
 //! The user's teams.
 //!
-//! The user's [`commands`] and the [`greetings`] of other nodes change only a team's [`Record`]. Who may enter follows from that at
-//! once, by [`Record::policy`]. The [`rooms`] follow in the next review. [`mail`] says what a relay should get.
+//! The user's [`commands`] and the [`greetings`] of other nodes change only a team's [`TeamRecord`]. Who may enter follows from that at
+//! once, by [`TeamRecord::policy`]. The [`rooms`] follow in the next review. [`mail`] says what a relay should get.
 
 pub(crate) mod commands;
 pub(crate) mod greetings;
@@ -19,14 +19,14 @@ use distchat_crdt::{
 };
 use serde::{Deserialize, Serialize};
 
-use self::{commands::Command, mail::Mail};
+use self::{commands::TeamCommand, mail::Mail};
 use super::{Step, planted::Bug};
 use crate::model::{
     lookalike::look,
     private::PrivateError,
     team::{
         JoinRefusal, MAX_TEAMS, TeamError, TeamStanding,
-        greeting::{Greeting, Policy, Unaware},
+        greeting::{AdmissionPolicy, Greeting, Unaware},
     },
 };
 
@@ -35,7 +35,8 @@ const MAX_ALIAS_NUMBER: u32 = 999;
 
 /// What the account has of one team.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Record {
+#[serde(rename = "Record", expecting = "struct Record")]
+pub(crate) struct TeamRecord {
     /// Until the team's label is known, this is the start of its id.
     pub(crate) alias: String,
     pub(crate) roster: Roster,
@@ -84,7 +85,7 @@ impl RemovalNotice {
     }
 }
 
-impl Record {
+impl TeamRecord {
     fn new(id: TeamId) -> Self {
         Self {
             alias: id.short(),
@@ -174,7 +175,7 @@ impl Record {
     }
 
     /// Somebody who is out serves only their own devices.
-    pub(crate) fn policy(&self, me: AuthorId) -> Policy {
+    pub(crate) fn policy(&self, me: AuthorId) -> AdmissionPolicy {
         let admitted = if self.is_behind() {
             BTreeSet::new()
         } else if self.role(me).is_some() {
@@ -182,7 +183,7 @@ impl Record {
         } else {
             BTreeSet::from([me])
         };
-        Policy { epoch: self.epoch(), admitted, excluded: self.team().former.keys().copied().collect() }
+        AdmissionPolicy { epoch: self.epoch(), admitted, excluded: self.team().former.keys().copied().collect() }
     }
 
     pub(crate) fn epoch(&self) -> Epoch {
@@ -232,10 +233,10 @@ impl Record {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Teams(BTreeMap<TeamId, Record>);
+pub(crate) struct Teams(BTreeMap<TeamId, TeamRecord>);
 
 impl Teams {
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &Record> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &TeamRecord> {
         self.0.values()
     }
 
@@ -243,12 +244,12 @@ impl Teams {
         self.0.is_empty()
     }
 
-    pub(crate) fn get(&self, id: TeamId) -> Option<&Record> {
+    pub(crate) fn get(&self, id: TeamId) -> Option<&TeamRecord> {
         self.0.get(&id)
     }
 
     /// Finds a team as users write it: `acme`, `Acme` or `acme/`.
-    pub(crate) fn find(&self, name: &str) -> Result<&Record, TeamError> {
+    pub(crate) fn find(&self, name: &str) -> Result<&TeamRecord, TeamError> {
         // The parser of room names normalises the team's name, so give it any room of that team.
         let typed = name.trim().trim_end_matches('/');
         let room = RoomName::parse_local(&format!("{typed}/x")).map_err(|_| TeamError::Name)?;
@@ -257,16 +258,16 @@ impl Teams {
     }
 
     /// The teams in which both the user and another author are members.
-    pub(crate) fn with(&self, me: AuthorId, other: AuthorId) -> impl Iterator<Item = &Record> {
+    pub(crate) fn with(&self, me: AuthorId, other: AuthorId) -> impl Iterator<Item = &TeamRecord> {
         self.iter().filter(move |record| record.role(me).is_some() && record.team().members.contains_key(&other))
     }
 
     /// The state of a team whose roster is here.
     pub(crate) fn state(&self, id: Option<TeamId>) -> Option<&team::Team> {
-        self.get(id?).filter(|record| record.has_roster()).map(Record::team)
+        self.get(id?).filter(|record| record.has_roster()).map(TeamRecord::team)
     }
 
-    pub(crate) fn policies(&self, me: AuthorId) -> BTreeMap<TeamId, Policy> {
+    pub(crate) fn policies(&self, me: AuthorId) -> BTreeMap<TeamId, AdmissionPolicy> {
         self.iter().map(|team| (team.id(), team.policy(me))).collect()
     }
 
@@ -279,7 +280,7 @@ impl Teams {
     }
 
     /// Returns a team, which is added if it is new. One without a name gets this label, with a number if that is taken.
-    pub(super) fn add(&mut self, id: TeamId, label: &str) -> &mut Record {
+    pub(super) fn add(&mut self, id: TeamId, label: &str) -> &mut TeamRecord {
         let needs_name = team::is_label(label) && self.get(id).is_none_or(|team| team.alias == id.short());
         let alias = if needs_name { self.free_alias(label) } else { None };
         let record = self.get_or_add(id);
@@ -290,8 +291,8 @@ impl Teams {
     }
 
     /// Returns a team, which is added without a name if it is new.
-    fn get_or_add(&mut self, id: TeamId) -> &mut Record {
-        self.0.entry(id).or_insert_with(|| Record::new(id))
+    fn get_or_add(&mut self, id: TeamId) -> &mut TeamRecord {
+        self.0.entry(id).or_insert_with(|| TeamRecord::new(id))
     }
 
     fn free_alias(&self, label: &str) -> Option<String> {
@@ -313,7 +314,7 @@ impl Teams {
 
 #[derive(Clone, Debug)]
 pub(crate) enum TeamInput {
-    Command(Command),
+    Command(TeamCommand),
     /// A peer with this author has sent a greeting.
     Greeted(AuthorId, Box<Greeting>),
     /// The same, in answer to a greeting with this claim. The user may have accepted another invitation since.

@@ -8,7 +8,7 @@ use distchat_crdt::{
     team::{Action, Entry, Role},
 };
 
-use super::{Record, invitations};
+use super::{TeamRecord, invitations};
 use crate::{
     account::{
         Account, DAY_MS, members,
@@ -30,7 +30,7 @@ const ALERT_MS: u64 = 90 * DAY_MS;
 
 pub(crate) struct Report<'a> {
     pub(crate) account: &'a Account,
-    pub(crate) record: &'a Record,
+    pub(crate) record: &'a TeamRecord,
     pub(crate) people: &'a People,
     pub(crate) now_ms: u64,
 }
@@ -104,8 +104,8 @@ impl Report<'_> {
     }
 
     /// The latest events, without those that an earlier state of the record has had.
-    pub(crate) fn log(&self, since: Option<&Record>) -> Vec<TeamEvent> {
-        fn entries(record: &Record) -> impl DoubleEndedIterator<Item = &Entry> {
+    pub(crate) fn log(&self, since: Option<&TeamRecord>) -> Vec<TeamEvent> {
+        fn entries(record: &TeamRecord) -> impl DoubleEndedIterator<Item = &Entry> {
             record.team().log.iter().chain(record.notice.iter().flat_map(|notice| &notice.removal))
         }
         let mut known = BTreeSet::new();
@@ -217,7 +217,7 @@ impl Report<'_> {
 }
 
 /// The other members who have used the same invitation as this one.
-pub(crate) fn came_with(record: &Record, author: AuthorId) -> impl Iterator<Item = AuthorId> {
+pub(crate) fn came_with(record: &TeamRecord, author: AuthorId) -> impl Iterator<Item = AuthorId> {
     let key_of = |author| record.team().members.get(&author)?.invitation;
     let invite = key_of(author).and_then(|key| record.team().invitations.get(&key));
     let users = invite.into_iter().flat_map(|invite| &invite.used_by);

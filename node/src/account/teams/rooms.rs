@@ -8,14 +8,14 @@ use distchat_crdt::{
     team::{Action, EarlierRoom, Role, TeamId, TeamRoom},
 };
 
-use super::{Record, commands};
+use super::{TeamRecord, commands};
 use crate::{
     account::{
         Account, Step,
         cut::FAREWELL,
         intents::IntentKind,
         names::{Alias, SecretName},
-        rooms::{Entry, Membership, Rooms},
+        rooms::{Membership, RoomEntry, Rooms},
     },
     model::{
         private::{PrivateError, Standing},
@@ -56,7 +56,7 @@ pub(super) fn create(
         // This fails if the user has left that team.
         commands::append(step, other, &Action::Archive(source.topic, true)).ok();
     } else if source.expose().is_secret() {
-        step.edit(source.topic, Entry::begin_notice);
+        step.edit(source.topic, RoomEntry::begin_notice);
         let team = &record.team().label;
         let text = format!(
             "{FAREWELL}{team}/{label}. Everybody who is ever in the team {team} can read it. Its members no longer read new messages here."
@@ -83,7 +83,7 @@ fn rooms_before(rooms: &Rooms, source: &SecretName, team: TeamId) -> Vec<Earlier
 /// Fails if a team cannot get this room. Returns the full name of the room that it would continue.
 pub(crate) fn check_new(
     account: &Account,
-    record: &Record,
+    record: &TeamRecord,
     label: &RoomName,
     from: Option<&RoomName>,
 ) -> Result<Option<SecretName>, PrivateError> {
@@ -104,7 +104,8 @@ pub(crate) fn check_new(
 
 /// Returns the full name of a room, if the user may bring that room into a team.
 fn check_source(account: &Account, team: TeamId, from: &RoomName) -> Result<SecretName, PrivateError> {
-    let can_come = |entry: &&Entry| entry.partner.is_none() && entry.departure().is_none() && entry.team != Some(team);
+    let can_come =
+        |entry: &&RoomEntry| entry.partner.is_none() && entry.departure().is_none() && entry.team != Some(team);
     let Some(entry) = account.rooms.find(from).filter(can_come) else {
         if from.is_public() {
             return Ok(from.clone().into());
@@ -124,13 +125,15 @@ pub(in crate::account) fn add(account: &mut Account, id: TeamId, room: &SecretNa
     if account.rooms.get(room.topic).is_none() {
         let record = account.teams.get_or_add(id);
         let alias = format!("{}/{}", record.alias, room.expose().label());
-        account.rooms.add(&alias, Entry { team: Some(id), ..Entry::new(room.clone(), Membership::Joined, None) });
+        account
+            .rooms
+            .add(&alias, RoomEntry { team: Some(id), ..RoomEntry::new(room.clone(), Membership::Joined, None) });
     }
 }
 
 /// Lets rooms and conversations follow the rosters.
 pub(in crate::account) fn follow(step: &mut Step<'_>) {
-    let records: Vec<Record> = step.account.teams.iter().cloned().collect();
+    let records: Vec<TeamRecord> = step.account.teams.iter().cloned().collect();
     for record in records {
         let id = record.id();
         let team = record.team();
@@ -184,15 +187,15 @@ fn name(Account { teams, rooms, .. }: &mut Account, id: TeamId, label: &str) {
     if *alias == digits {
         return;
     }
-    let is_unnamed = |entry: &&Entry| entry.team == Some(id) && entry.alias.team() == Some(&digits);
-    let unnamed: Vec<Entry> = rooms.iter().filter(is_unnamed).cloned().collect();
+    let is_unnamed = |entry: &&RoomEntry| entry.team == Some(id) && entry.alias.team() == Some(&digits);
+    let unnamed: Vec<RoomEntry> = rooms.iter().filter(is_unnamed).cloned().collect();
     for entry in unnamed {
         rooms.add(&format!("{alias}/{}", entry.alias.label()), entry);
     }
 }
 
 /// Whether the user lets an author end a room. For a room of one of the user's teams, that takes an admin of that team.
-fn may_end_room(account: &Account, author: AuthorId, room: &Entry) -> bool {
+fn may_end_room(account: &Account, author: AuthorId, room: &RoomEntry) -> bool {
     let Some(record) = room.team.and_then(|team| account.teams.get(team)) else { return true };
     author == account.me || record.role(account.me).is_none() || record.team().role(author) >= Some(Role::Admin)
 }
@@ -215,7 +218,7 @@ fn bring_along(step: &mut Step<'_>, id: TeamId, room: &TeamRoom) -> Option<()> {
             }
         }
 
-        let mut entry = known.clone().unwrap_or_else(|| Entry::new(name, Membership::Joined, None));
+        let mut entry = known.clone().unwrap_or_else(|| RoomEntry::new(name, Membership::Joined, None));
         let was_written_in = known.is_some() && entry.departure().is_none();
         if entry.successor().is_none() {
             entry.depart(*moved_ms, Some(next));
@@ -245,7 +248,7 @@ pub(in crate::account) fn forget(Account { me, rooms, teams, .. }: &mut Account,
     record.forgotten.retain(|room| rooms.is_left(*room));
     record.awaited.remove(&room);
 
-    let team_rooms: Vec<Topic> = rooms.iter().filter(|entry| entry.team == Some(id)).map(Entry::topic).collect();
+    let team_rooms: Vec<Topic> = rooms.iter().filter(|entry| entry.team == Some(id)).map(RoomEntry::topic).collect();
     let is_out = record.role(*me).is_none() && !record.is_joining;
     if is_out && team_rooms.iter().all(|room| record.forgotten.contains(room)) {
         for room in team_rooms {

@@ -26,7 +26,7 @@ pub(crate) struct Position {
 
 /// How far one period or earlier room has been read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Progress {
+pub(crate) struct PartProgress {
     pub(crate) position: Position,
     /// The numbers of passed lines that may be shown later, once their author has joined or followed.
     pub(crate) pending: BTreeSet<i64>,
@@ -44,7 +44,7 @@ pub struct Cursor {
     pub(crate) read_ms: u64,
     /// `read_ms` when a log was last found stale. Lines dated up to then count as history, unless they come late.
     pub(crate) stale_ms: u64,
-    pub(crate) parts: BTreeMap<u64, Progress>,
+    pub(crate) parts: BTreeMap<u64, PartProgress>,
 }
 
 /// Returns the first 8 bytes of a topic as a number.
@@ -84,7 +84,7 @@ impl Cursor {
             let (pending, after_part) = after_header.split_at_checked(count)?;
             let pending = pending.iter().map(|number| number.cast_signed()).collect();
             let position = Position { number: number.cast_signed(), stamp: stamp.cast_signed() };
-            parts.insert(part, Progress { position, pending });
+            parts.insert(part, PartProgress { position, pending });
             rest = after_part;
         }
         if !rest.is_empty() {
@@ -97,7 +97,7 @@ impl Cursor {
 impl fmt::Display for Cursor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut numbers = vec![FORMAT, self.room, self.joined_ms, self.read_ms, self.stale_ms];
-        for (part, Progress { position: Position { number, stamp }, pending }) in &self.parts {
+        for (part, PartProgress { position: Position { number, stamp }, pending }) in &self.parts {
             numbers.extend([*part, number.cast_unsigned(), stamp.cast_unsigned(), pending.len() as u64]);
             numbers.extend(pending.iter().map(|number| number.cast_unsigned()));
         }
@@ -191,7 +191,7 @@ mod tests {
 
     #[test]
     fn text_round_trips_and_no_part_of_it_parses() {
-        let progress = Progress { position: Position { number: 70, stamp: -2 }, pending: [3, 69].into() };
+        let progress = PartProgress { position: Position { number: 70, stamp: -2 }, pending: [3, 69].into() };
         let cursor = Cursor { room: 9, joined_ms: 5, read_ms: 16, stale_ms: 0, parts: [(8, progress)].into() };
         let text = cursor.to_string();
         assert!(text.starts_with("c1-9-5-10-0-8-46-fffffffffffffffe-2-3-45-"), "{text}");

@@ -79,19 +79,21 @@ pub(crate) enum Field {
 
 /// The file of the profile that holds a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Part {
+pub(crate) enum ProfilePart {
     Account,
     Homes,
     State,
 }
 
 impl Field {
-    pub(crate) fn part(&self) -> Part {
+    pub(crate) fn part(&self) -> ProfilePart {
         match self {
-            Self::Home(..) => Part::Homes,
-            Self::Nick | Self::TypingOff | Self::Joined(_) | Self::Muted(..) => Part::State,
-            Self::Read(_) | Self::InboxRead(_) | Self::LeftAt(_) | Self::Notify(_) | Self::Unread(_) => Part::State,
-            _ => Part::Account,
+            Self::Home(..) => ProfilePart::Homes,
+            Self::Nick | Self::TypingOff | Self::Joined(_) | Self::Muted(..) => ProfilePart::State,
+            Self::Read(_) | Self::InboxRead(_) | Self::LeftAt(_) | Self::Notify(_) | Self::Unread(_) => {
+                ProfilePart::State
+            }
+            _ => ProfilePart::Account,
         }
     }
 

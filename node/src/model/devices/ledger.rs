@@ -9,12 +9,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use distchat_crdt::Key;
 use serde::{Deserialize, Serialize};
 
-use super::decision::{Decision, Field, Part, Value};
+use super::decision::{Decision, Field, ProfilePart, Value};
 
 /// The fields of a part that have a value, in the order in which they are posted.
 pub(crate) type Values = Vec<(Field, Value)>;
 /// Fields with the values that they are to get, in the order of their decisions.
-pub(crate) type Wanted<'a> = Vec<(&'a Field, Option<&'a Value>)>;
+pub(crate) type FieldChanges<'a> = Vec<(&'a Field, Option<&'a Value>)>;
 
 /// The decisions that no other one replaces.
 #[derive(Clone, Debug, Default)]
@@ -67,7 +67,7 @@ impl Ledger {
         self.live.get(field).into_iter().flat_map(|live| live.values().flatten())
     }
 
-    fn fields_of(&self, part: Part) -> impl Iterator<Item = &Field> {
+    fn fields_of(&self, part: ProfilePart) -> impl Iterator<Item = &Field> {
         self.live.keys().filter(move |field| field.part() == part)
     }
 
@@ -148,14 +148,14 @@ impl Agreed {
 
 /// A part of the profile, while it is locked.
 pub(crate) trait Follower {
-    const PART: Part;
+    const PART: ProfilePart;
 
     fn values(&self) -> Values;
 
     fn agreed(&mut self) -> &mut Agreed;
 
     /// Gives fields their values, as far as that is possible. The rest is tried again in the next round.
-    fn follow(&mut self, wanted: &Wanted<'_>, ledger: &Ledger);
+    fn follow(&mut self, wanted: &FieldChanges<'_>, ledger: &Ledger);
 
     /// Returns the values, and the decisions that the user has made here since the part last agreed.
     fn news(&mut self, ledger: &Ledger) -> (Values, Vec<Decision>) {
@@ -183,7 +183,7 @@ pub(crate) trait Follower {
             if field.only_grows() { posted <= present } else { posted == present }
         };
 
-        let mut wanted: Wanted<'_> = Vec::new();
+        let mut wanted: FieldChanges<'_> = Vec::new();
         for field in ledger.fields_of(Self::PART) {
             if !is_settled(field) {
                 continue;

@@ -38,14 +38,14 @@ pub(crate) struct Greeting {
 
 /// Who may be in a team's rooms.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Policy {
+pub(crate) struct AdmissionPolicy {
     /// What a peer must confirm.
     pub(crate) epoch: Epoch,
     pub(crate) admitted: BTreeSet<AuthorId>,
     pub(crate) excluded: BTreeSet<AuthorId>,
 }
 
-impl Policy {
+impl AdmissionPolicy {
     pub(crate) fn admits(&self, author: AuthorId, epoch: Epoch) -> bool {
         epoch == self.epoch && self.admitted.contains(&author)
     }

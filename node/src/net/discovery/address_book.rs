@@ -45,23 +45,25 @@ pub(crate) struct SavedAddresses {
 
 /// A handle to the address book.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct AddressBook(pub(crate) Saved<SavedAddresses>);
+pub(crate) struct AddressBook {
+    pub(crate) saved: Saved<SavedAddresses>,
+}
 
 impl AddressBook {
     /// Reads the book of a profile. Returns a warning if it is lost. Blocks.
     pub(crate) fn load(directory: Option<&Path>) -> (Self, Option<String>) {
         let (saved, warning) = Saved::load(directory, FILE, "addresses have to be given again");
-        let book = Self(saved);
+        let book = Self { saved };
         book.expire(now_ms());
         (book, warning)
     }
 
     pub(crate) fn port(&self) -> Option<u16> {
-        self.0.read().port
+        self.saved.read().port
     }
 
     pub(crate) fn set_port(&self, port: u16) {
-        self.0.edit(|content| {
+        self.saved.edit(|content| {
             let previous = content.port.replace(port);
             previous != Some(port)
         });
@@ -73,22 +75,22 @@ impl AddressBook {
             worked_ms: *worked_ms,
             expires_ms: expiry(*worked_ms),
         };
-        self.0.read().addresses.iter().map(remembered).collect()
+        self.saved.read().addresses.iter().map(remembered).collect()
     }
 
     /// Whether there is a place for an address that the user did not give.
     pub(crate) fn can_learn(&self) -> bool {
-        self.0.read().addresses.len() < MAX_LEARNED
+        self.saved.read().addresses.len() < MAX_LEARNED
     }
 
     /// Enters a member's address in a VPN. Returns false if there is no place for it.
     pub(crate) fn learn_vpn(&self, now_ms: u64, address: &Multiaddr) -> bool {
-        let is_known = self.0.read().addresses.contains_key(address);
+        let is_known = self.saved.read().addresses.contains_key(address);
         if !is_known && !self.can_learn() {
             return false;
         }
         self.worked(now_ms, address);
-        self.0.edit(|SavedAddresses { addresses, vpn, .. }| {
+        self.saved.edit(|SavedAddresses { addresses, vpn, .. }| {
             vpn.retain(|address| addresses.contains_key(address));
             vpn.insert(address.clone())
         });
@@ -96,11 +98,11 @@ impl AddressBook {
     }
 
     pub(crate) fn is_vpn(&self, address: &Multiaddr) -> bool {
-        self.0.read().vpn.contains(address)
+        self.saved.read().vpn.contains(address)
     }
 
     pub(crate) fn worked(&self, now_ms: u64, address: &Multiaddr) {
-        self.0.edit(|SavedAddresses { addresses, .. }| {
+        self.saved.edit(|SavedAddresses { addresses, .. }| {
             if addresses.get(address).is_some_and(|at| now_ms.abs_diff(*at) < REFRESH.as_millis() as u64) {
                 return false;
             }
@@ -115,7 +117,7 @@ impl AddressBook {
 
     /// Returns whether the address was in the book.
     pub(crate) fn forget(&self, address: &Multiaddr) -> bool {
-        self.0.edit(|content| {
+        self.saved.edit(|content| {
             content.vpn.remove(address);
             content.addresses.remove(address).is_some()
         })
@@ -124,7 +126,7 @@ impl AddressBook {
     /// Removes and returns the addresses that have not worked for too long.
     pub(crate) fn expire(&self, now_ms: u64) -> Vec<Multiaddr> {
         let mut expired = Vec::new();
-        self.0.edit(|content| {
+        self.saved.edit(|content| {
             expired.extend(content.addresses.extract_if(.., |_, at| expiry(*at) <= now_ms).map(|(address, _)| address));
             !expired.is_empty()
         });

@@ -4,9 +4,9 @@
 //!
 //! 1. A node subscribes to the topic of each of its rooms: [`Gossip::subscribe`].
 //! 2. An author's node publishes a frame to all peers that have subscribed: [`Gossip::publish`].
-//! 3. Each of them receives the frame, and decrypts it for the room: [`Gossip::take`].
+//! 3. Each of them receives the frame, and decrypts it for the room: [`Gossip::receive`].
 //! 4. The room validates the messages in its own task, and returns a verdict.
-//! 5. If the room accepts the frame, the node forwards it to a few peers, its *mesh*: [`Gossip::judge`].
+//! 5. If the room accepts the frame, the node forwards it to a few peers, its *mesh*: [`Gossip::on_verdict`].
 //!
 //! Gossip guarantees nothing. A frame may be dropped at any step, because anti-entropy later fetches whatever is missing.
 
@@ -44,7 +44,7 @@ use super::{
     room_topic,
     topics::{OwnTopics, SubscriptionFilter},
 };
-use crate::net::{Gate, counters::Counting};
+use crate::net::{Gate, counters::LiveCounters};
 
 /// Gossip in the topics of this node's rooms.
 pub(in crate::net) struct Gossip {
@@ -65,11 +65,11 @@ pub(in crate::net) struct Gossip {
 }
 
 /// What to do with a received frame.
-pub(in crate::net) enum Taken {
+pub(in crate::net) enum ReceivedFrame {
     /// The room must validate the frame, and return the ticket with its verdict.
     ForRoom { topic: Topic, ticket: Box<GossipTicket>, frame: Vec<u8> },
     /// Its author has said too much lately, so the frame is left to anti-entropy.
-    Left,
+    OverLimit,
     /// This node has left the room in the meantime.
     Foreign,
     /// It does not decrypt, so its sender does not know the room.
@@ -108,37 +108,37 @@ impl Gossip {
 
     /// Receives a frame: decrypts it, and decides whether its room gets it. `entered_as` is the author as which the sender
     /// has entered the room.
-    pub(in crate::net) fn take(
+    pub(in crate::net) fn receive(
         &mut self,
         from: PeerId,
         entered_as: Option<AuthorId>,
         id: MessageId,
         message: &Message,
-    ) -> Taken {
+    ) -> ReceivedFrame {
         let now = Instant::now();
         let Some((topic, key)) = self.topic_and_key(message) else {
             self.gossipsub.report_message_validation_result(&id, &from, MessageAcceptance::Ignore);
-            return Taken::Foreign;
+            return ReceivedFrame::Foreign;
         };
         let Some(frame) = key.open(&message.data) else {
             self.peer_limits.charge_unreadable(now, &from);
             self.gossipsub.report_message_validation_result(&id, &from, MessageAcceptance::Reject);
-            return Taken::Unreadable;
+            return ReceivedFrame::Unreadable;
         };
 
         let mut ticket = GossipTicket::new(id, from, entered_as, topic, &frame);
         self.peer_limits.count_published(now, &mut ticket);
         if !self.author_limits.allows(now, &ticket.author) {
             self.peer_limits.charge_excess(now, &ticket);
-            self.leave(&ticket);
-            return Taken::Left;
+            self.discard(&ticket);
+            return ReceivedFrame::OverLimit;
         }
-        Taken::ForRoom { topic, ticket: Box::new(ticket), frame }
+        ReceivedFrame::ForRoom { topic, ticket: Box::new(ticket), frame }
     }
 
     /// Forwards or drops a frame that its room has validated. `new_bytes` is how much of the frame the room did not have yet.
     /// `crowd` has the room's peers that are known to be connected to all others.
-    pub(in crate::net) fn judge(
+    pub(in crate::net) fn on_verdict(
         &mut self,
         ticket: &GossipTicket,
         verdict: Verdict,
@@ -157,7 +157,7 @@ impl Gossip {
     }
 
     /// Drops a frame without a verdict, which leaves its messages to anti-entropy.
-    pub(in crate::net) fn leave(&mut self, ticket: &GossipTicket) {
+    pub(in crate::net) fn discard(&mut self, ticket: &GossipTicket) {
         self.gossipsub.report_message_validation_result(&ticket.id, &ticket.from, MessageAcceptance::Ignore);
     }
 
@@ -185,7 +185,7 @@ impl Gossip {
 impl Gossip {
     /// # Errors
     /// If gossipsub rejects its settings.
-    pub(in crate::net) fn new(gate: Option<Gate>, counting: Arc<Counting>) -> Result<Self, String> {
+    pub(in crate::net) fn new(gate: Option<Gate>, counting: Arc<LiveCounters>) -> Result<Self, String> {
         let topics = OwnTopics::new(Arc::clone(&counting));
         let subscriptions = SubscriptionFilter::new(topics.clone());
         Ok(Self {
@@ -211,12 +211,12 @@ impl Gossip {
     }
 
     /// Sets the connected peers to which every message is forwarded, because they may be the only link to others.
-    pub(in crate::net) fn are_links(&mut self, links: BTreeSet<PeerId>) {
+    pub(in crate::net) fn set_links(&mut self, links: BTreeSet<PeerId>) {
         self.forwarding.set_links(links);
     }
 
     /// Sets the authors of the connected peers.
-    pub(in crate::net) fn are_here(&mut self, authors: BTreeSet<AuthorId>) {
+    pub(in crate::net) fn set_connected_authors(&mut self, authors: BTreeSet<AuthorId>) {
         self.author_limits.set_connected(authors);
     }
 

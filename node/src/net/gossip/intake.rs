@@ -16,18 +16,18 @@ use super::{
     room_topic,
     topics::SubscriptionFilter,
 };
-use crate::net::{Gate, counters::Counting};
+use crate::net::{Gate, counters::LiveCounters};
 
 pub(super) struct Intake {
     control: ControlFilter,
     gated: Option<Gated>,
     chunks: Chunks,
     subscriptions: SubscriptionFilter,
-    counting: Arc<Counting>,
+    counting: Arc<LiveCounters>,
 }
 
 impl Intake {
-    pub(super) fn new(gate: Option<Gate>, subscriptions: SubscriptionFilter, counting: Arc<Counting>) -> Self {
+    pub(super) fn new(gate: Option<Gate>, subscriptions: SubscriptionFilter, counting: Arc<LiveCounters>) -> Self {
         Self {
             control: ControlFilter::new(Instant::now()),
             gated: gate.map(Gated::new),

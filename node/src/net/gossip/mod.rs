@@ -32,7 +32,7 @@ pub(super) mod publish_queue;
 mod read_limit;
 mod topics;
 
-pub(super) use behaviour::{Gossip, Taken};
+pub(super) use behaviour::{Gossip, ReceivedFrame};
 
 /// How many topics a node may subscribe to. gossipsub names all of them to a new peer in one frame, and never again. A peer
 /// that rejected that frame would not hear of any room.

@@ -23,17 +23,17 @@ use libp2p::{
 };
 
 use super::{MAX_TOPICS, room_topic};
-use crate::net::counters::Counting;
+use crate::net::counters::LiveCounters;
 
 /// The topics of this node's rooms. It counts the received messages.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct OwnTopics {
     topics: Arc<RwLock<BTreeSet<Topic>>>,
-    counting: Arc<Counting>,
+    counting: Arc<LiveCounters>,
 }
 
 impl OwnTopics {
-    pub(super) fn new(counting: Arc<Counting>) -> Self {
+    pub(super) fn new(counting: Arc<LiveCounters>) -> Self {
         Self { topics: Arc::default(), counting }
     }
 

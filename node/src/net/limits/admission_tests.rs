@@ -7,13 +7,13 @@ fn origin(n: u8) -> Origin {
 }
 
 /// A node with few places for connections, which it numbers.
-struct Fixture {
+struct AdmissionFixture {
     connections: InboundConnections,
     next: usize,
     members: BTreeSet<PeerId>,
 }
 
-impl Fixture {
+impl AdmissionFixture {
     fn with(places: usize) -> Self {
         let rng = SmallRng::seed_from_u64(7);
         Self {
@@ -44,7 +44,7 @@ impl Fixture {
 
 #[test]
 fn connection_that_enters_no_room_is_evicted() {
-    let mut fixture = Fixture::with(3);
+    let mut fixture = AdmissionFixture::with(3);
     let now = Instant::now();
     let member = fixture.connect(now, 1).0;
     fixture.members.insert(member);
@@ -57,7 +57,7 @@ fn connection_that_enters_no_room_is_evicted() {
 
 #[test]
 fn quic_has_fewer_places_and_shuts_nobody_out() {
-    let mut fixture = Fixture::with(MAX_INBOUND);
+    let mut fixture = AdmissionFixture::with(MAX_INBOUND);
     let now = Instant::now();
     let member = fixture.connect(now, 1).0;
     let idle: Vec<_> = (0..MAX_OVER_QUIC).map(|_| fixture.connect_over(now, 2, true).0).collect();
@@ -67,7 +67,7 @@ fn quic_has_fewer_places_and_shuts_nobody_out() {
     assert_eq!(fixture.connect(now, 2).1, Ok(None), "over TCP there are other places");
     assert!(fixture.has(&member));
 
-    let mut fixture = Fixture::with(MAX_INBOUND);
+    let mut fixture = AdmissionFixture::with(MAX_INBOUND);
     for from in 0..MAX_OVER_QUIC as u8 {
         let peer = fixture.connect_over(now, from, true).0;
         fixture.members.insert(peer);
@@ -77,7 +77,7 @@ fn quic_has_fewer_places_and_shuts_nobody_out() {
 
 #[test]
 fn host_with_many_keys_shuts_nobody_out() {
-    let mut fixture = Fixture::with(20);
+    let mut fixture = AdmissionFixture::with(20);
     let now = Instant::now();
     // All places are taken by room members from two addresses.
     for n in 0..20 {
@@ -97,7 +97,7 @@ fn host_with_many_keys_shuts_nobody_out() {
 
 #[test]
 fn oldest_connections_are_never_evicted() {
-    let mut fixture = Fixture::with(KEPT + 4);
+    let mut fixture = AdmissionFixture::with(KEPT + 4);
     let now = Instant::now();
     let old: Vec<_> = (0..KEPT as u8).map(|n| fixture.connect(now, n).0).collect();
     fixture.members.extend(&old);
@@ -110,7 +110,7 @@ fn oldest_connections_are_never_evicted() {
 
 #[test]
 fn connections_and_attempts_are_limited_per_address() {
-    let mut fixture = Fixture::with(1000);
+    let mut fixture = AdmissionFixture::with(1000);
     let now = Instant::now();
     for _ in 0..MAX_OF_ONE {
         assert_eq!(fixture.connect(now, 1).1, Ok(None));
@@ -138,7 +138,7 @@ fn ipv6_prefix_counts_as_one_address() {
 
 #[test]
 fn full_node_rotates_members_slowly() {
-    let mut fixture = Fixture::with(KEPT + 4);
+    let mut fixture = AdmissionFixture::with(KEPT + 4);
     let now = Instant::now();
     let mut admitted = |at, from| {
         let (peer, evicted) = fixture.connect(at, from);

@@ -20,7 +20,7 @@ use libp2p::{
 };
 
 use super::admission::{Admission, Denied, Evicted};
-use crate::net::{counters::Counting, entered::Entered};
+use crate::net::{counters::LiveCounters, entered::Entered};
 
 /// How many connections to found peers a node opens. With those that others open, 200 nodes form a full mesh.
 pub(crate) const MAX_FOUND_DIALLED: usize = 128;
@@ -34,7 +34,7 @@ const MAX_WITH_ONE: usize = 4;
 /// others that may deny them.
 #[derive(Debug)]
 pub(crate) struct Limits {
-    counting: Arc<Counting>,
+    counting: Arc<LiveCounters>,
     per_peer: BTreeMap<PeerId, usize>,
     dialled: BTreeSet<ConnectionId>,
     circuits: BTreeMap<ConnectionId, PeerId>,
@@ -44,7 +44,7 @@ pub(crate) struct Limits {
 }
 
 impl Limits {
-    pub(crate) fn new(entered: Entered, counting: Arc<Counting>) -> Self {
+    pub(crate) fn new(entered: Entered, counting: Arc<LiveCounters>) -> Self {
         Self {
             counting,
             per_peer: BTreeMap::new(),
@@ -162,12 +162,12 @@ mod tests {
     use super::*;
 
     /// A node with some connections, and the number of the next one.
-    struct Fixture {
+    struct ConnectionsFixture {
         limits: Limits,
         next_id: usize,
     }
 
-    impl Fixture {
+    impl ConnectionsFixture {
         fn empty() -> Self {
             Self { limits: Limits::new(Entered::default(), Arc::default()), next_id: 0 }
         }
@@ -215,7 +215,7 @@ mod tests {
 
     #[test]
     fn a_peer_has_four_connections_whoever_opens_them() {
-        let mut fixture = Fixture::empty();
+        let mut fixture = ConnectionsFixture::empty();
         let peer = PeerId::random();
         let ids: Vec<_> = (0..10).filter_map(|n| fixture.connect(peer, n % 2 == 0)).collect();
         assert_eq!(ids.len(), MAX_WITH_ONE);
@@ -226,7 +226,7 @@ mod tests {
 
     #[test]
     fn outgoing_connections_are_bounded() {
-        let mut fixture = Fixture::empty();
+        let mut fixture = ConnectionsFixture::empty();
         let dialled: Vec<_> = (0..2 * MAX_DIALLED)
             .filter_map(|_| {
                 let peer = PeerId::random();
@@ -242,7 +242,7 @@ mod tests {
 
     #[test]
     fn disconnected_peer_is_forgotten() {
-        let mut fixture = Fixture::empty();
+        let mut fixture = ConnectionsFixture::empty();
         for n in 0..1000 {
             let peer = PeerId::random();
             let id = fixture.connect(peer, n % 2 == 0).unwrap();

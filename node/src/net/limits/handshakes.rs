@@ -25,7 +25,7 @@ use libp2p::{
 use tokio::sync::oneshot;
 
 use super::origin::Origin;
-use crate::net::counters::Counting;
+use crate::net::counters::LiveCounters;
 
 /// How many connections may be in setup at once. Each takes a socket and some KiB.
 const MAX_WAITING: usize = 128;
@@ -39,7 +39,7 @@ pub(crate) struct Handshakes {
 }
 
 impl Handshakes {
-    pub(crate) fn new(inner: Boxed<Connected>, counting: Arc<Counting>) -> Self {
+    pub(crate) fn new(inner: Boxed<Connected>, counting: Arc<LiveCounters>) -> Self {
         Self { inner, handshakes: PendingHandshakes { waiting: Arc::default(), counting } }
     }
 }
@@ -84,7 +84,7 @@ impl Transport for Handshakes {
 #[derive(Clone)]
 struct PendingHandshakes {
     waiting: Arc<Mutex<HandshakeTable>>,
-    counting: Arc<Counting>,
+    counting: Arc<LiveCounters>,
 }
 
 #[derive(Default)]

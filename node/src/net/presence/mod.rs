@@ -11,7 +11,7 @@ pub(super) type PresenceCodec = ShortFrames<Frame, (), MAX_FRAME>;
 
 /// The signs of a peer that has entered the room.
 #[derive(Debug)]
-pub(crate) struct Heard {
+pub(crate) struct ReceivedSigns {
     /// The room's own handle.
     pub(crate) handle: u32,
     pub(crate) peer: PeerId,

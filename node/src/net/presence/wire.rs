@@ -45,11 +45,15 @@ impl From<Activity> for u8 {
 
 /// A guest, with their statement that one peer speaks for them in one room.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Guest(pub(crate) AuthorId, Signature);
+pub(crate) struct Guest(AuthorId, Signature);
 
 impl Guest {
     pub(crate) fn sign(guest: &dyn Signer, room: &RoomId, host: &PeerId) -> Self {
         Self(guest.author(), guest.sign(&signed(room, host)))
+    }
+
+    pub(crate) fn author(&self) -> AuthorId {
+        self.0
     }
 
     pub(crate) fn is_of(&self, verifier: &dyn Verifier, room: &RoomId, host: &PeerId) -> bool {

@@ -59,7 +59,7 @@ pub(crate) fn multiaddr(address: &RelayAddress) -> Multiaddr {
 
 /// What the node wants of one relay. Its rooms may know it by several hosts or tokens, of which one must work.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Wanted {
+pub(crate) struct WantedLink {
     pub(crate) addresses: BTreeSet<RelayAddress>,
     pub(crate) tags: BTreeSet<Tag>,
     /// The aliases, for warnings.
@@ -103,13 +103,13 @@ impl Far {
 /// The links, by the peer ids of their relays. This outlives a crash of the network task.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Links {
-    pub(super) wanted: watch::Sender<BTreeMap<PeerId, Wanted>>,
+    pub(super) wanted: watch::Sender<BTreeMap<PeerId, WantedLink>>,
     pub(super) status: watch::Sender<BTreeMap<PeerId, LinkStatus>>,
     pub(super) far: watch::Sender<Vec<Far>>,
 }
 
 impl Links {
-    pub(crate) fn want(&self, wanted: BTreeMap<PeerId, Wanted>) {
+    pub(crate) fn want(&self, wanted: BTreeMap<PeerId, WantedLink>) {
         self.wanted.send_if_modified(|old| {
             let has_changed = *old != wanted;
             *old = wanted;

@@ -20,7 +20,7 @@ use super::{
 };
 use crate::net::{
     address::tcp,
-    counters::Counting,
+    counters::LiveCounters,
     devices::{self, DevicesCodec},
     discovery::members::{self, MembersCodec},
     entered::Entered,
@@ -96,7 +96,7 @@ impl Behaviour {
         keypair: &Keypair,
         entered: Entered,
         gate: Option<Gate>,
-        counting: Arc<Counting>,
+        counting: Arc<LiveCounters>,
         relays: RelayIds,
         circuits: client::Behaviour,
     ) -> Result<Self, String> {
@@ -114,7 +114,7 @@ impl Behaviour {
 }
 
 impl Chat {
-    fn new(keypair: &Keypair, gate: Option<Gate>, counting: Arc<Counting>) -> Result<Self, String> {
+    fn new(keypair: &Keypair, gate: Option<Gate>, counting: Arc<LiveCounters>) -> Result<Self, String> {
         let identify = identify::Config::new(PROTOCOL_VERSION.to_owned(), keypair.public())
             .with_agent_version(concat!("distchat/", env!("CARGO_PKG_VERSION")).to_owned())
             // The addresses that peers claim to have are never dialled. A machine may have so many that its message would be
@@ -164,13 +164,13 @@ mod tests {
     /// A node with as many incoming connections as it admits, each from another address.
     struct FullNode {
         behaviour: Behaviour,
-        counting: Arc<Counting>,
+        counting: Arc<LiveCounters>,
         attempts: usize,
     }
 
     impl FullNode {
         fn begin() -> Self {
-            let counting = Arc::<Counting>::default();
+            let counting = Arc::<LiveCounters>::default();
             let keypair = Keypair::generate_ed25519();
             let behaviour = Behaviour::new(
                 &keypair,

@@ -11,15 +11,15 @@ use tokio::sync::oneshot;
 use tracing::debug;
 
 use super::NetworkTask;
-use crate::net::devices::{Asked, Request, Response};
+use crate::net::devices::{DeviceRequest, Request, Response};
 
-type Served = (ResponseChannel<Response>, Response);
+type DeviceAnswer = (ResponseChannel<Response>, Response);
 
 /// The open requests in both directions. The node's queue and its callers bound their number.
 #[derive(Default)]
 pub(super) struct DeviceRequests {
     outbound: HashMap<OutboundRequestId, oneshot::Sender<Response>>,
-    pub(super) serving: FuturesUnordered<BoxFuture<'static, Served>>,
+    pub(super) serving: FuturesUnordered<BoxFuture<'static, DeviceAnswer>>,
 }
 
 impl NetworkTask {
@@ -36,7 +36,7 @@ impl NetworkTask {
             Event::Message { peer, message: Message::Request { request, channel, .. }, .. } => {
                 let (reply, answer) = oneshot::channel();
                 if let Some(node) = &self.supervised.config.devices {
-                    let queued = node.try_send(Asked { peer, request, reply });
+                    let queued = node.try_send(DeviceRequest { peer, request, reply });
                     if queued.is_err() {
                         self.out.counting.busy.add();
                     }
@@ -58,7 +58,7 @@ impl NetworkTask {
         }
     }
 
-    pub(super) fn answer_device(&mut self, (channel, response): Served) {
+    pub(super) fn answer_device(&mut self, (channel, response): DeviceAnswer) {
         if self.swarm.behaviour_mut().chat.devices.send_response(channel, response).is_err() {
             debug!("a device that has asked is gone");
         }

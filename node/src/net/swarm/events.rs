@@ -25,7 +25,7 @@ use crate::{
         address::{ip, tcp},
         discovery::members,
         error::{RequestError, io_cause},
-        gossip::{GossipTicket, Taken, room_topic},
+        gossip::{GossipTicket, ReceivedFrame, room_topic},
         limits::{budget::Offence, origin::Origin},
         presence,
     },
@@ -293,11 +293,11 @@ impl NetworkTask {
     fn on_gossip_message(&mut self, from: PeerId, id: gossipsub::MessageId, message: &gossipsub::Message) {
         let author = self.rooms.entered.author(&from);
         let gossip = &mut self.swarm.behaviour_mut().chat.gossip;
-        match gossip.take(from, author, id, message) {
-            Taken::ForRoom { topic, ticket, frame } => self.on_gossip(&topic, *ticket, frame),
-            Taken::Left => self.out.counting.gossip_left.add(),
-            Taken::Foreign => self.out.counting.gossip_foreign.add(),
-            Taken::Unreadable => {
+        match gossip.receive(from, author, id, message) {
+            ReceivedFrame::ForRoom { topic, ticket, frame } => self.on_gossip(&topic, *ticket, frame),
+            ReceivedFrame::OverLimit => self.out.counting.gossip_left.add(),
+            ReceivedFrame::Foreign => self.out.counting.gossip_foreign.add(),
+            ReceivedFrame::Unreadable => {
                 self.out.counting.gossip_unreadable.add();
                 // A peer that has not identified itself yet may be of another version, whose gossip is different.
                 if self.peers.is_ready(&from) {
@@ -316,6 +316,6 @@ impl NetworkTask {
             }
             self.out.counting.gossip_dropped.add();
         }
-        self.swarm.behaviour_mut().chat.gossip.leave(&ticket);
+        self.swarm.behaviour_mut().chat.gossip.discard(&ticket);
     }
 }

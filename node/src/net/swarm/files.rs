@@ -17,14 +17,14 @@ use crate::net::{FileReply, FileRequest};
 /// How many requests of peers may wait for the file service.
 const MAX_SERVING: usize = 1024;
 
-pub(super) type Served = (ResponseChannel<FileReply>, FileReply);
+pub(super) type FileAnswer = (ResponseChannel<FileReply>, FileReply);
 
 /// The open requests in both directions.
 #[derive(Default)]
 pub(super) struct FileRequests {
     /// The file service bounds their number.
     outbound: HashMap<OutboundRequestId, oneshot::Sender<Response>>,
-    pub(super) serving: FuturesUnordered<BoxFuture<'static, Served>>,
+    pub(super) serving: FuturesUnordered<BoxFuture<'static, FileAnswer>>,
 }
 
 impl NetworkTask {
@@ -74,7 +74,7 @@ impl NetworkTask {
         self.files.serving.push(answer.map(|reply| (channel, reply.unwrap_or(Response::Busy.into()))).boxed());
     }
 
-    pub(super) fn answer_file(&mut self, (channel, reply): Served) {
+    pub(super) fn answer_file(&mut self, (channel, reply): FileAnswer) {
         if self.swarm.behaviour_mut().chat.files.send_response(channel, reply).is_err() {
             debug!("a peer that asked for a file has gone");
         }

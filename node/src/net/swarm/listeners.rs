@@ -36,13 +36,13 @@ pub(super) enum Start {
 
 pub(super) struct Listeners {
     supervised: Arc<Supervised>,
-    slots: Vec<Slot>,
+    slots: Vec<ListenSlot>,
     /// The addresses that the listeners have reported. Scripts take the first, so those of IPv4 come first.
     active: Vec<(ListenerId, Multiaddr)>,
 }
 
 /// An address to listen on, with the port that the system chose once that is known.
-struct Slot {
+struct ListenSlot {
     address: Multiaddr,
     listener: Option<ListenerId>,
     retry: Option<Retry>,
@@ -90,7 +90,7 @@ impl Listeners {
                 Err(error) if is_ipv6(&address) => debug!(%error, "no IPv6"),
                 Err(error) => self.supervised.out.warn("listen-failed", error.to_string()),
             }
-            self.slots.push(Slot { address, listener, retry });
+            self.slots.push(ListenSlot { address, listener, retry });
             drop(reservation.take());
         }
         self.save();
@@ -220,7 +220,7 @@ mod tests {
     use crate::net::swarm::NetworkTask;
     use crate::net::{
         NetConfig, NetEvent,
-        counters::Counting,
+        counters::LiveCounters,
         discovery::members::Members,
         entered::Entered,
         swarm::{TaskOutputs, start, supervision::Supervised},
@@ -230,7 +230,7 @@ mod tests {
     /// Restarts a task whose previous port `taken` is in use. The node was configured to listen on `first`.
     async fn restarted(first: &Multiaddr, taken: &Multiaddr) -> (Box<NetworkTask>, mpsc::Receiver<NetEvent>) {
         let (events, heard) = mpsc::channel(100);
-        let counting = Arc::<Counting>::default();
+        let counting = Arc::<LiveCounters>::default();
         let out = TaskOutputs {
             events,
             listeners: watch::channel(Vec::new()).0,

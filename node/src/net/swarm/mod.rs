@@ -48,13 +48,13 @@ use self::{
     peers::Peers,
     probes::Probes,
     relays::Relays,
-    requests::{Answer, Reply},
+    requests::{ReadyResponse, SyncAnswer},
     supervision::Supervised,
     upkeep::{Every, Pace, Upkeep},
 };
 use super::{
-    Command, Guard, Inbox, Judged, NetEvent,
-    counters::{Counters, Counting},
+    Guard, Inbox, JudgedFrame, NetCommand, NetEvent,
+    counters::{Counters, LiveCounters},
     discovery::{
         dial::{AnnouncedBy, Dialer},
         mdns::Announcement,
@@ -100,9 +100,9 @@ struct NetworkTask {
     outbound: Outbound<OutboundRequestId>,
     gathered: Gathered,
     inbound: Inbound,
-    pacer: Pacer<Reply>,
+    pacer: Pacer<ReadyResponse>,
     /// Peers' requests that rooms are answering.
-    answers: FuturesUnordered<BoxFuture<'static, Answer>>,
+    answers: FuturesUnordered<BoxFuture<'static, SyncAnswer>>,
     offences: Offences,
     version_warnings: VersionWarnings,
     probes: Probes,
@@ -127,13 +127,13 @@ struct TaskOutputs {
     events: mpsc::Sender<NetEvent>,
     listeners: watch::Sender<Vec<Multiaddr>>,
     peers: watch::Sender<Vec<(PeerId, Multiaddr)>>,
-    counting: Arc<Counting>,
+    counting: Arc<LiveCounters>,
 }
 
 /// The queues and signals that the task reads.
 struct TaskInputs {
-    commands: mpsc::Receiver<Command>,
-    judged: mpsc::Receiver<Judged>,
+    commands: mpsc::Receiver<NetCommand>,
+    judged: mpsc::Receiver<JudgedFrame>,
     publications: Publications,
     run_dir_events: mpsc::Receiver<RunDirEvent>,
     found: mpsc::Receiver<Vec<Announcement>>,
@@ -255,43 +255,43 @@ impl NetworkTask {
         }
     }
 
-    fn on_commands(&mut self, commands: impl Iterator<Item = Command>) {
+    fn on_commands(&mut self, commands: impl Iterator<Item = NetCommand>) {
         let mut requests = Vec::new();
         for command in commands {
             match command {
-                Command::Request(request) => requests.push(request),
-                Command::Gather(request) => requests.extend(self.gathered.add(Instant::now(), request)),
-                Command::File { peer, request, reply } => self.request_file(peer, request, reply),
-                Command::Device { peer, request, reply } => self.ask_device(peer, request, reply),
-                Command::Greet { peer, frame, reply } => self.greet(peer, frame, reply),
-                Command::LetIn { peer, team } => self.let_in(peer, team),
-                Command::Expel { peer } => self.expel(peer),
-                Command::Relay { relay, request, reply } => self.ask_relay(relay, request, reply),
-                Command::Signs { handle, peers, signs } => self.send_signs(handle, &peers, &signs),
-                Command::Charge { peer, offence } => self.charge(peer, offence),
-                Command::Connect { address, reason, done } => {
+                NetCommand::Request(request) => requests.push(request),
+                NetCommand::Gather(request) => requests.extend(self.gathered.add(Instant::now(), request)),
+                NetCommand::File { peer, request, reply } => self.request_file(peer, request, reply),
+                NetCommand::Device { peer, request, reply } => self.ask_device(peer, request, reply),
+                NetCommand::Greet { peer, frame, reply } => self.greet(peer, frame, reply),
+                NetCommand::LetIn { peer, team } => self.let_in(peer, team),
+                NetCommand::Expel { peer } => self.expel(peer),
+                NetCommand::Relay { relay, request, reply } => self.ask_relay(relay, request, reply),
+                NetCommand::Signs { handle, peers, signs } => self.send_signs(handle, &peers, &signs),
+                NetCommand::Charge { peer, offence } => self.charge(peer, offence),
+                NetCommand::Connect { address, reason, done } => {
                     // Here and below, this fails if the caller no longer waits for the result.
                     let _ = done.send(self.want(address, reason));
                 }
-                Command::Forget { address, done } => {
+                NetCommand::Forget { address, done } => {
                     let _ = done.send(self.forget(&address));
                 }
-                Command::Admit { peer, topic, is_away: false } => self.admit(peer, topic),
-                Command::Admit { peer, topic, is_away: true } => self.admit_away(peer, topic),
-                Command::Join { topic, key, guard, inbox, joined } => {
+                NetCommand::Admit { peer, topic, is_away: false } => self.admit(peer, topic),
+                NetCommand::Admit { peer, topic, is_away: true } => self.admit_away(peer, topic),
+                NetCommand::Join { topic, key, guard, inbox, joined } => {
                     let handle = self.join(topic, key, guard, inbox);
                     let _ = joined.send(handle);
                 }
-                Command::Revoke { peer } => {
+                NetCommand::Revoke { peer } => {
                     // This fails if the peer has gone.
                     let _ = self.swarm.disconnect_peer_id(peer);
                 }
-                Command::Leave { handle } => self.leave(handle),
-                Command::Subscribers { done } => {
+                NetCommand::Leave { handle } => self.leave(handle),
+                NetCommand::Subscribers { done } => {
                     let _ = done.send(self.subscribers());
                 }
                 #[cfg(test)]
-                Command::Crash => panic!("the network was asked to crash"),
+                NetCommand::Crash => panic!("the network was asked to crash"),
             }
         }
         self.send_requests(requests);
@@ -331,16 +331,16 @@ impl NetworkTask {
         }
     }
 
-    fn judge(&mut self, judged: impl Iterator<Item = Judged>) {
+    fn judge(&mut self, judged: impl Iterator<Item = JudgedFrame>) {
         let gossip = &mut self.swarm.behaviour_mut().chat.gossip;
         for judged in judged {
             match judged {
-                Judged::Read { ticket, verdict, new } => {
+                JudgedFrame::Read { ticket, verdict, new } => {
                     let room = self.rooms.of_topic(&ticket.topic);
                     let crowd = room.and_then(|handle| self.supervised.members().crowd(handle));
-                    gossip.judge(&ticket, verdict, new, crowd.as_deref());
+                    gossip.on_verdict(&ticket, verdict, new, crowd.as_deref());
                 }
-                Judged::Unread(ticket) => gossip.leave(&ticket),
+                JudgedFrame::Unread(ticket) => gossip.discard(&ticket),
             }
         }
     }
@@ -453,9 +453,9 @@ impl NetworkTask {
         let is_link = |peer: &PeerId| self.peers.address(peer).is_some_and(|address| !self.is_nearby(peer, &address));
         let links =
             members.into_iter().filter(|peer| !self.peers.is_far(peer)).filter(is_link).take(MAX_LINKS).collect();
-        self.swarm.behaviour_mut().chat.gossip.are_links(links);
+        self.swarm.behaviour_mut().chat.gossip.set_links(links);
         let here = self.rooms.entered.authors();
-        self.swarm.behaviour_mut().chat.gossip.are_here(here);
+        self.swarm.behaviour_mut().chat.gossip.set_connected_authors(here);
     }
 
     /// Drops the peers that have not identified themselves in time, whose gossip stream is broken, or that flood.

@@ -11,7 +11,7 @@ use tracing::debug;
 use super::NetworkTask;
 use crate::{
     net::presence::{
-        Heard,
+        ReceivedSigns,
         wire::{Frame, Signs},
     },
     util::token_bucket::{Rate, TokenBucket},
@@ -55,6 +55,6 @@ impl NetworkTask {
             return None;
         }
         allowed.spend(now, signs.len().max(1) as u64);
-        self.supervised.config.presence.as_ref()?.try_send(Heard { handle, peer, signs }).ok()
+        self.supervised.config.presence.as_ref()?.try_send(ReceivedSigns { handle, peer, signs }).ok()
     }
 }

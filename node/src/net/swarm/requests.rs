@@ -21,12 +21,12 @@ use crate::net::{
         inbound::Grant,
         outbound::Turn,
         pacer::PageId,
-        routing::{Merged, Outgoing, PATIENCE, Part, merge, split},
+        routing::{Merged, OutgoingRequest, PATIENCE, RequestPart, merge, split},
     },
 };
 
 /// The response to a peer's request.
-pub(super) struct Answer {
+pub(super) struct SyncAnswer {
     id: InboundRequestId,
     channel: ResponseChannel<Response>,
     response: Response,
@@ -35,7 +35,7 @@ pub(super) struct Answer {
 }
 
 /// A response that is accounted for, and ready to be sent.
-pub(super) struct Reply {
+pub(super) struct ReadyResponse {
     id: InboundRequestId,
     channel: ResponseChannel<Response>,
     response: Response,
@@ -43,13 +43,13 @@ pub(super) struct Reply {
 
 impl NetworkTask {
     /// Sends the rooms' requests to peers.
-    pub(super) fn send_requests(&mut self, requests: Vec<Outgoing>) {
-        let is_held = |request: &Outgoing| {
+    pub(super) fn send_requests(&mut self, requests: Vec<OutgoingRequest>) {
+        let is_held = |request: &OutgoingRequest| {
             let Some(topic) = self.rooms.topic_of(request.handle) else { return false };
             self.supervised.gate().is_some_and(|gate| gate.holds(&request.peer, &topic))
         };
         let (held, requests): (Vec<_>, Vec<_>) = requests.into_iter().partition(is_held);
-        for Outgoing { handle, peer, id, .. } in held {
+        for OutgoingRequest { handle, peer, id, .. } in held {
             // To the room, a held peer is one that does not have it open.
             let response = if self.peers.contains(&peer) {
                 Ok(Response::Refused(Refusal::Unknown))
@@ -86,17 +86,17 @@ impl NetworkTask {
 
     /// Removes a request that has ended, and sends the next one that waits for the same peer. Returns the peer and the rooms
     /// that asked.
-    fn ended(&mut self, id: OutboundRequestId) -> Option<(PeerId, Vec<Part>)> {
-        let (peer, parts, next) = self.outbound.ended(&id)?;
-        if let Some(next) = next {
+    fn ended(&mut self, id: OutboundRequestId) -> Option<(PeerId, Vec<RequestPart>)> {
+        let ended = self.outbound.ended(&id)?;
+        if let Some(next) = ended.next {
             self.send(next);
         }
-        Some((peer, parts))
+        Some((ended.peer, ended.parts))
     }
 
     /// Tells the rooms that there is no response.
-    pub(super) fn give_up(&mut self, peer: PeerId, parts: Vec<Part>, error: RequestError) {
-        for Part { handle, id, .. } in parts {
+    pub(super) fn give_up(&mut self, peer: PeerId, parts: Vec<RequestPart>, error: RequestError) {
+        for RequestPart { handle, id, .. } in parts {
             self.rooms.deliver(handle, NetInput::Response { peer, id, response: Err(error) });
         }
     }
@@ -123,21 +123,21 @@ impl NetworkTask {
             if is_held { self.rooms.ask_reception(peer, request, space) } else { self.rooms.ask(peer, request, space) };
         self.answers.push(Box::pin(async move {
             let response = asked.answer(PATIENCE).await;
-            Answer { id, channel, response, grant, page }
+            SyncAnswer { id, channel, response, grant, page }
         }));
     }
 
-    pub(super) fn send_answer(&mut self, Answer { id, channel, response, grant, page }: Answer) {
+    pub(super) fn send_answer(&mut self, SyncAnswer { id, channel, response, grant, page }: SyncAnswer) {
         let response = self.inbound.settle(Instant::now(), grant, id, response);
         if response == Response::Refused(Refusal::Busy) {
             self.out.counting.busy.add();
         }
         match page.and_then(|id| self.pacer.page(id, &response)) {
             Some(page) => {
-                self.pacer.add(Instant::now(), page, Reply { id, channel, response });
+                self.pacer.add(Instant::now(), page, ReadyResponse { id, channel, response });
                 self.send_paced();
             }
-            None => self.send_reply(Reply { id, channel, response }),
+            None => self.send_reply(ReadyResponse { id, channel, response }),
         }
     }
 
@@ -148,7 +148,7 @@ impl NetworkTask {
         }
     }
 
-    pub(super) fn send_reply(&mut self, Reply { id, channel, response }: Reply) {
+    pub(super) fn send_reply(&mut self, ReadyResponse { id, channel, response }: ReadyResponse) {
         if !self.respond(channel, response) {
             self.inbound.failed(&id);
         }

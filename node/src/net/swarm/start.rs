@@ -32,7 +32,7 @@ use super::{
 };
 use crate::net::{
     NetConfig, NetError, NetEvent, Network,
-    counters::Counting,
+    counters::LiveCounters,
     discovery::{dial::Dialer, mdns, members::Members, port, resolver::resolve, rundir},
     entered::Entered,
     gossip::publish_queue,
@@ -71,7 +71,7 @@ pub(crate) async fn start(
     let me = keypair.public().to_peer_id();
     let (listeners_in, listeners) = watch::channel(Vec::new());
     let (peers_in, peers) = watch::channel(Vec::new());
-    let counting = Arc::new(Counting::default());
+    let counting = Arc::new(LiveCounters::default());
     let out = TaskOutputs { events, listeners: listeners_in, peers: peers_in, counting: Arc::clone(&counting) };
     let run_dir = config.run_dir.clone();
     let gate = config.gate.clone();

@@ -12,22 +12,22 @@ use tokio::sync::oneshot;
 use tracing::debug;
 
 use super::NetworkTask;
-use crate::net::teams::{Asked, Frame, Reply};
+use crate::net::teams::{Frame, GreetingReply, GreetingRequest};
 
-type Answer = Option<Box<Frame>>;
-type Served = Option<(ResponseChannel<Answer>, Answer)>;
+type GreetingResponse = Option<Box<Frame>>;
+type GreetingAnswer = Option<(ResponseChannel<GreetingResponse>, GreetingResponse)>;
 
 /// The open requests in both directions. The node's queue, and its one request for each peer and team, bound their number.
 #[derive(Default)]
 pub(super) struct TeamRequests {
-    outbound: HashMap<OutboundRequestId, Reply>,
-    pub(super) serving: FuturesUnordered<BoxFuture<'static, Served>>,
+    outbound: HashMap<OutboundRequestId, GreetingReply>,
+    pub(super) serving: FuturesUnordered<BoxFuture<'static, GreetingAnswer>>,
     /// These are blocked until their last connection has closed. A new one before that would keep them inside.
     pub(super) expelled: BTreeSet<PeerId>,
 }
 
 impl NetworkTask {
-    pub(super) fn greet(&mut self, peer: PeerId, frame: Box<Frame>, reply: Reply) {
+    pub(super) fn greet(&mut self, peer: PeerId, frame: Box<Frame>, reply: GreetingReply) {
         // Otherwise libp2p would dial the peer.
         if self.peers.is_ready(&peer) && !self.teams.expelled.contains(&peer) {
             let id = self.swarm.behaviour_mut().chat.teams.send_request(&peer, frame);
@@ -35,7 +35,7 @@ impl NetworkTask {
         }
     }
 
-    pub(super) fn on_teams(&mut self, event: Event<Box<Frame>, Answer>) {
+    pub(super) fn on_teams(&mut self, event: Event<Box<Frame>, GreetingResponse>) {
         match event {
             Event::Message { peer, message: Message::Request { request, channel, .. }, .. } => {
                 self.on_greeting(peer, request, channel);
@@ -55,10 +55,10 @@ impl NetworkTask {
         }
     }
 
-    fn on_greeting(&mut self, peer: PeerId, frame: Box<Frame>, channel: ResponseChannel<Answer>) {
+    fn on_greeting(&mut self, peer: PeerId, frame: Box<Frame>, channel: ResponseChannel<GreetingResponse>) {
         let (reply, answer) = oneshot::channel();
         if let Some(node) = &self.supervised.config.teams {
-            let queued = node.try_send(Asked { peer, frame, reply });
+            let queued = node.try_send(GreetingRequest { peer, frame, reply });
             if queued.is_err() {
                 self.out.counting.busy.add();
             }
@@ -66,14 +66,14 @@ impl NetworkTask {
         self.teams.serving.push(answer.map(|answer| Some((channel, answer.ok()?))).boxed());
     }
 
-    fn on_greeting_answered(&mut self, id: OutboundRequestId, answer: Answer) {
+    fn on_greeting_answered(&mut self, id: OutboundRequestId, answer: GreetingResponse) {
         if let Some(reply) = self.teams.outbound.remove(&id) {
             // This fails if the caller no longer waits.
             let _ = reply.send(answer);
         }
     }
 
-    pub(super) fn answer_greeting(&mut self, served: Served) {
+    pub(super) fn answer_greeting(&mut self, served: GreetingAnswer) {
         let is_sent = match served {
             Some((channel, answer)) => self.swarm.behaviour_mut().chat.teams.send_response(channel, answer).is_ok(),
             None => false,

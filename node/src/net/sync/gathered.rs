@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::routing::Outgoing;
+use super::routing::OutgoingRequest;
 
 /// How long the first hello waits for the others.
 const WAIT: Duration = Duration::from_millis(20);
@@ -11,13 +11,13 @@ const MAX_GATHERED: usize = 128;
 
 #[derive(Debug, Default)]
 pub(crate) struct Gathered {
-    requests: Vec<Outgoing>,
+    requests: Vec<OutgoingRequest>,
     until: Option<Instant>,
 }
 
 impl Gathered {
     /// Returns the requests that must not wait any longer.
-    pub(crate) fn add(&mut self, now: Instant, request: Outgoing) -> Vec<Outgoing> {
+    pub(crate) fn add(&mut self, now: Instant, request: OutgoingRequest) -> Vec<OutgoingRequest> {
         self.until.get_or_insert(now + WAIT);
         self.requests.push(request);
         if self.requests.len() < MAX_GATHERED { Vec::new() } else { self.take() }
@@ -28,7 +28,7 @@ impl Gathered {
         self.until
     }
 
-    pub(crate) fn take(&mut self) -> Vec<Outgoing> {
+    pub(crate) fn take(&mut self) -> Vec<OutgoingRequest> {
         std::mem::take(self).requests
     }
 }

@@ -27,7 +27,7 @@ use crate::net::NetInput;
 const FULL: usize = 16 * 1024;
 
 /// Stands between the network and a room that may be asleep.
-pub(crate) trait Doorbell: Debug + Send + Sync {
+pub(crate) trait RoomWaker: Debug + Send + Sync {
     /// Whether the room has a task, or is about to get one. A new task looks up the connected peers by itself.
     fn is_awake(&self) -> bool;
 
@@ -96,11 +96,11 @@ impl Inputs {
 #[derive(Clone, Debug)]
 pub(crate) struct Inbox {
     sender: InputSender,
-    bell: Arc<dyn Doorbell>,
+    bell: Arc<dyn RoomWaker>,
 }
 
 impl Inbox {
-    pub(crate) fn new(sender: InputSender, bell: Arc<dyn Doorbell>) -> Self {
+    pub(crate) fn new(sender: InputSender, bell: Arc<dyn RoomWaker>) -> Self {
         Self { sender, bell }
     }
 
@@ -109,7 +109,7 @@ impl Inbox {
         self.sender.sender.is_closed()
     }
 
-    pub(super) fn bell(&self) -> &dyn Doorbell {
+    pub(super) fn bell(&self) -> &dyn RoomWaker {
         &*self.bell
     }
 
@@ -127,7 +127,7 @@ impl Inbox {
 pub(crate) struct InboxPermit<'a> {
     permit: mpsc::Permit<'a, Box<SizedInput>>,
     held: &'a AtomicUsize,
-    bell: &'a dyn Doorbell,
+    bell: &'a dyn RoomWaker,
 }
 
 impl InboxPermit<'_> {
@@ -179,7 +179,7 @@ pub(crate) mod tests {
     #[derive(Debug)]
     struct Awake;
 
-    impl Doorbell for Awake {
+    impl RoomWaker for Awake {
         fn is_awake(&self) -> bool {
             true
         }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 use distchat_crdt::sync::Request;
 use libp2p::PeerId;
 
-use super::routing::{Merged, Part};
+use super::routing::{Merged, RequestPart};
 
 /// How many requests to one peer may be open, and how many more may wait. A transfer over a long link needs 24.
 const MAX_OPEN: usize = 28;
@@ -18,7 +18,7 @@ const MAX_WAITING_OFFERS: usize = 8;
 /// The requests by the ids under which they were sent.
 #[derive(Debug)]
 pub(crate) struct Outbound<Id> {
-    sent: BTreeMap<Id, (PeerId, Vec<Part>)>,
+    sent: BTreeMap<Id, (PeerId, Vec<RequestPart>)>,
     queues: BTreeMap<PeerId, PeerQueue>,
 }
 
@@ -49,6 +49,15 @@ pub(crate) enum Turn {
     Refused(Merged),
 }
 
+/// A request that was answered, or has failed.
+pub(crate) struct EndedRequest {
+    pub(crate) peer: PeerId,
+    /// The rooms that asked.
+    pub(crate) parts: Vec<RequestPart>,
+    /// The request to send in its place.
+    pub(crate) next: Option<Merged>,
+}
+
 impl<Id: Ord> Outbound<Id> {
     pub(crate) fn new() -> Self {
         Self { sent: BTreeMap::new(), queues: BTreeMap::new() }
@@ -68,7 +77,7 @@ impl<Id: Ord> Outbound<Id> {
         }
     }
 
-    pub(crate) fn sent(&mut self, id: Id, peer: PeerId, parts: Vec<Part>) {
+    pub(crate) fn sent(&mut self, id: Id, peer: PeerId, parts: Vec<RequestPart>) {
         self.sent.insert(id, (peer, parts));
     }
 
@@ -77,15 +86,15 @@ impl<Id: Ord> Outbound<Id> {
         self.sent.get(id).map(|(peer, _)| *peer)
     }
 
-    /// Removes a request that has ended. Returns the peer, the rooms that asked, and the request to send in its place.
-    pub(crate) fn ended(&mut self, id: &Id) -> Option<(PeerId, Vec<Part>, Option<Merged>)> {
+    /// Removes a request that has ended.
+    pub(crate) fn ended(&mut self, id: &Id) -> Option<EndedRequest> {
         let (peer, parts) = self.sent.remove(id)?;
-        let Some(queue) = self.queues.get_mut(&peer) else { return Some((peer, parts, None)) };
+        let Some(queue) = self.queues.get_mut(&peer) else { return Some(EndedRequest { peer, parts, next: None }) };
         let next = queue.waiting.pop_front();
         if next.is_none() {
             queue.open = queue.open.saturating_sub(1);
         }
-        Some((peer, parts, next))
+        Some(EndedRequest { peer, parts, next })
     }
 
     /// Returns the requests that were not sent yet. The open ones end by themselves.
@@ -112,7 +121,7 @@ mod tests {
         }
         assert!((0..MAX_WAITING_OFFERS).all(|_| matches!(outbound.add(offer()), Turn::Waits)));
         assert!(matches!(outbound.add(offer()), Turn::Refused(_)));
-        assert!(matches!(outbound.ended(&0), Some((_, _, Some(_)))));
+        assert!(matches!(outbound.ended(&0), Some(EndedRequest { next: Some(_), .. })));
         assert_eq!((outbound.awaited(&0), outbound.awaited(&1)), (None, Some(peer)));
         assert_eq!(outbound.disconnected(&peer).len(), MAX_WAITING_OFFERS - 1);
     }

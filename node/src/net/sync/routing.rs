@@ -251,56 +251,56 @@ impl Rooms {
         self.due.extend(opening);
     }
 
-    /// Passes a request to the room or rooms that it concerns. `room_for` is roughly how many bytes the response may have.
-    pub(crate) fn ask(&mut self, peer: PeerId, request: Request, room_for: usize) -> Asked {
+    /// Passes a request to the room or rooms that it concerns. `max_bytes` is roughly how many bytes the response may have.
+    pub(crate) fn ask(&mut self, peer: PeerId, request: Request, max_bytes: usize) -> PendingAnswer {
         let handle = match request {
             Request::Hello(Hello { clock, rooms }) => {
-                let room_for = room_for / rooms.len().max(1);
+                let max_bytes = max_bytes / rooms.len().max(1);
                 let mut slots = Vec::with_capacity(rooms.len());
                 for room in rooms.into_inner() {
                     let handle = room.handle;
                     let request = Request::Hello(Hello { clock, rooms: List::cut(vec![room]) });
-                    slots.push(self.ask_one(handle, peer, request, room_for));
+                    slots.push(self.ask_one(handle, peer, request, max_bytes));
                 }
-                return Asked::Several(slots);
+                return PendingAnswer::Several(slots);
             }
             Request::Enter(ref enter) => match self.of_topic(&enter.topic) {
                 Some(handle) => handle,
-                None => return self.ask_reception(peer, request, room_for),
+                None => return self.ask_reception(peer, request, max_bytes),
             },
             Request::Nodes(ref nodes) => nodes.handle,
             Request::Fetch(ref fetch) => fetch.handle,
             Request::Offer(ref offer) => offer.handle,
             Request::Have(ref have) => have.handle,
         };
-        Asked::One(self.ask_one(handle, peer, request, room_for))
+        PendingAnswer::One(self.ask_one(handle, peer, request, max_bytes))
     }
 
     /// Answers an enter as if its room were not open.
-    pub(crate) fn ask_reception(&mut self, peer: PeerId, request: Request, room_for: usize) -> Asked {
+    pub(crate) fn ask_reception(&mut self, peer: PeerId, request: Request, max_bytes: usize) -> PendingAnswer {
         let slot = match self.of_topic(&RECEPTION) {
-            Some(reception) => self.ask_one(reception, peer, request, room_for),
-            None if self.awaits_reception => Slot::Refused(Refusal::Busy),
-            None => Slot::Refused(Refusal::Unknown),
+            Some(reception) => self.ask_one(reception, peer, request, max_bytes),
+            None if self.awaits_reception => RoomAnswer::Refused(Refusal::Busy),
+            None => RoomAnswer::Refused(Refusal::Unknown),
         };
-        Asked::One(slot)
+        PendingAnswer::One(slot)
     }
 
-    fn ask_one(&mut self, handle: u32, peer: PeerId, request: Request, room_for: usize) -> Slot {
+    fn ask_one(&mut self, handle: u32, peer: PeerId, request: Request, max_bytes: usize) -> RoomAnswer {
         // For a peer that has not entered it, the room does not exist.
         let may_ask = matches!(request, Request::Enter(_)) || self.entered.has(&peer, handle);
         if !may_ask {
-            return Slot::Refused(Refusal::Unknown);
+            return RoomAnswer::Refused(Refusal::Unknown);
         }
-        let Some(room) = self.rooms.get(&handle) else { return Slot::Refused(Refusal::Unknown) };
+        let Some(room) = self.rooms.get(&handle) else { return RoomAnswer::Refused(Refusal::Unknown) };
         if let Some(response) = room.inbox.bell().answer(&peer, &request) {
-            return Slot::Answered(response);
+            return RoomAnswer::Answered(response);
         }
         let (reply, answer) = oneshot::channel();
-        if self.offer(handle, peer, NetInput::Request { peer, request, room_for, reply }) {
-            Slot::Waiting(answer)
+        if self.offer(handle, peer, NetInput::Request { peer, request, max_bytes, reply }) {
+            RoomAnswer::Waiting(answer)
         } else {
-            Slot::Refused(Refusal::Busy)
+            RoomAnswer::Refused(Refusal::Busy)
         }
     }
 }
@@ -338,22 +338,22 @@ impl NetInput {
 
 /// A request that one or several rooms are answering.
 #[derive(Debug)]
-pub(crate) enum Asked {
+pub(crate) enum PendingAnswer {
     /// A request to one room.
-    One(Slot),
+    One(RoomAnswer),
     /// A hello, with one slot for each room that it names.
-    Several(Vec<Slot>),
+    Several(Vec<RoomAnswer>),
 }
 
 /// The answer of one room, which may still be awaited.
 #[derive(Debug)]
-pub(crate) enum Slot {
+pub(crate) enum RoomAnswer {
     Waiting(oneshot::Receiver<Response>),
     Answered(Response),
     Refused(Refusal),
 }
 
-impl Slot {
+impl RoomAnswer {
     /// Waits for the room's answer. Returns "busy" if there is none in time.
     async fn answer(self, until: tokio::time::Instant) -> Response {
         match self {
@@ -367,7 +367,7 @@ impl Slot {
     }
 }
 
-impl Asked {
+impl PendingAnswer {
     /// Waits for the rooms, for about `patience`, and combines their answers.
     pub(crate) async fn answer(self, patience: Duration) -> Response {
         let until = tokio::time::Instant::now() + patience;
@@ -394,7 +394,7 @@ impl Asked {
 
 /// A request of one room to a peer.
 #[derive(Debug)]
-pub(crate) struct Outgoing {
+pub(crate) struct OutgoingRequest {
     pub(crate) handle: u32,
     pub(crate) peer: PeerId,
     pub(crate) id: u64,
@@ -403,7 +403,7 @@ pub(crate) struct Outgoing {
 
 /// Identifies the room's request to which a response belongs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Part {
+pub(crate) struct RequestPart {
     pub(crate) handle: u32,
     pub(crate) id: u64,
     /// How many of a hello's entries belong to this request; 0 for other requests.
@@ -415,20 +415,20 @@ pub(crate) struct Part {
 pub(crate) struct Merged {
     pub(crate) peer: PeerId,
     pub(crate) request: Request,
-    pub(crate) parts: Vec<Part>,
+    pub(crate) parts: Vec<RequestPart>,
 }
 
 /// Merges hellos to the same peer. All other requests stay as they are.
-pub(crate) fn merge(requests: Vec<Outgoing>) -> Vec<Merged> {
+pub(crate) fn merge(requests: Vec<OutgoingRequest>) -> Vec<Merged> {
     let mut merged: Vec<Merged> = Vec::with_capacity(requests.len());
     let mut last_hello: BTreeMap<PeerId, usize> = BTreeMap::new();
-    for Outgoing { handle, peer, id, request } in requests {
+    for OutgoingRequest { handle, peer, id, request } in requests {
         let Request::Hello(hello) = request else {
-            merged.push(Merged { peer, request, parts: vec![Part { handle, id, rooms: 0 }] });
+            merged.push(Merged { peer, request, parts: vec![RequestPart { handle, id, rooms: 0 }] });
             continue;
         };
         let rooms = hello.rooms.into_inner();
-        let part = Part { handle, id, rooms: rooms.len() };
+        let part = RequestPart { handle, id, rooms: rooms.len() };
         if let Some(&at) = last_hello.get(&peer)
             && let Some(Merged { request: Request::Hello(shared), parts, .. }) = merged.get_mut(at)
             && shared.rooms.len() + rooms.len() <= MAX_HELLO_ROOMS
@@ -448,10 +448,10 @@ pub(crate) fn merge(requests: Vec<Outgoing>) -> Vec<Merged> {
 }
 
 /// One room's part of a response.
-pub(super) type Share = (Part, Result<Response, RequestError>);
+pub(super) type Share = (RequestPart, Result<Response, RequestError>);
 
 /// Splits the response to a merged request. Fails if it does not fit the request.
-pub(crate) fn split(parts: Vec<Part>, response: Response) -> Result<Vec<Share>, Vec<Part>> {
+pub(crate) fn split(parts: Vec<RequestPart>, response: Response) -> Result<Vec<Share>, Vec<RequestPart>> {
     match response {
         Response::Refused(refusal) => {
             Ok(parts.into_iter().map(|part| (part, Ok(Response::Refused(refusal)))).collect())

@@ -41,13 +41,13 @@ fn enter_before_the_reception_has_joined_is_asked_to_try_again() {
     let signature = Signature([0; 64]);
     let enter = Request::Enter(Enter { topic, handle: 1, proof, author: AUTHOR, signature });
     let ask = |rooms: &mut Rooms| rooms.ask(PeerId::random(), enter.clone(), PAGE);
-    assert!(matches!(ask(&mut Rooms::default()), Asked::One(Slot::Refused(Refusal::Unknown))));
+    assert!(matches!(ask(&mut Rooms::default()), PendingAnswer::One(RoomAnswer::Refused(Refusal::Unknown))));
 
     let mut rooms = Rooms::new(Entered::default(), true);
-    assert!(matches!(ask(&mut rooms), Asked::One(Slot::Refused(Refusal::Busy))));
+    assert!(matches!(ask(&mut rooms), PendingAnswer::One(RoomAnswer::Refused(Refusal::Busy))));
     let (inbox, _inputs) = inbox(1);
     rooms.join(RECEPTION, inbox, std::iter::empty());
-    assert!(matches!(ask(&mut rooms), Asked::One(Slot::Waiting(_))));
+    assert!(matches!(ask(&mut rooms), PendingAnswer::One(RoomAnswer::Waiting(_))));
 }
 
 #[test]
@@ -86,7 +86,7 @@ fn reliable_inputs_wait_and_come_first() {
     rooms.deliver(handle, NetInput::PeerUp { peer: c });
     rooms.deliver(handle, NetInput::PeerDown { peer: c });
     assert!(rooms.waiting());
-    assert!(matches!(rooms.ask(a, have(handle), PAGE), Asked::One(Slot::Waiting(_))));
+    assert!(matches!(rooms.ask(a, have(handle), PAGE), PendingAnswer::One(RoomAnswer::Waiting(_))));
     let mut seen = Vec::new();
     let last = loop {
         match inputs.try_recv() {
@@ -123,10 +123,11 @@ fn backlog_of_one_peer_does_not_block_others() {
     for peer in [crowd, other] {
         rooms.entered.note(peer, handle, AUTHOR);
     }
-    let asked: Vec<Asked> = (0..1000).map(|_| rooms.ask(crowd, have(handle), PAGE)).collect();
-    let refused = asked.iter().filter(|asked| matches!(asked, Asked::One(Slot::Refused(Refusal::Busy)))).count();
+    let asked: Vec<PendingAnswer> = (0..1000).map(|_| rooms.ask(crowd, have(handle), PAGE)).collect();
+    let refused =
+        asked.iter().filter(|asked| matches!(asked, PendingAnswer::One(RoomAnswer::Refused(Refusal::Busy)))).count();
     assert!(refused > 800, "{refused}");
-    assert!(matches!(rooms.ask(other, have(handle), PAGE), Asked::One(Slot::Waiting(_))));
+    assert!(matches!(rooms.ask(other, have(handle), PAGE), PendingAnswer::One(RoomAnswer::Waiting(_))));
     let mut before = 0;
     while let Ok(NetInput::Request { peer, .. }) = inputs.try_recv() {
         if peer == other {
@@ -210,7 +211,7 @@ async fn a_room_that_is_slow_or_drops_the_reply_is_busy() {
 fn hellos_to_one_peer_are_merged_and_their_answer_is_split() {
     let a = PeerId::random();
     let b = PeerId::random();
-    let out = |handle, peer, id, request| Outgoing { handle, peer, id, request };
+    let out = |handle, peer, id, request| OutgoingRequest { handle, peer, id, request };
     let merged = merge(vec![
         out(1, a, 10, hello(&[101])),
         out(2, b, 20, hello(&[201])),
@@ -222,8 +223,8 @@ fn hellos_to_one_peer_are_merged_and_their_answer_is_split() {
     assert_eq!(merged[1].request, hello(&[201]));
     assert_eq!(merged[2].request, have(101));
     let shares = split(merged[0].parts.clone(), greeting(9, &[1, 2])).unwrap();
-    assert_eq!(shares[0], (Part { handle: 1, id: 10, rooms: 1 }, Ok(greeting(9, &[1]))));
-    assert_eq!(shares[1], (Part { handle: 3, id: 30, rooms: 1 }, Ok(greeting(9, &[2]))));
+    assert_eq!(shares[0], (RequestPart { handle: 1, id: 10, rooms: 1 }, Ok(greeting(9, &[1]))));
+    assert_eq!(shares[1], (RequestPart { handle: 3, id: 30, rooms: 1 }, Ok(greeting(9, &[2]))));
     let busy = Response::Refused(Refusal::Busy);
     assert!(
         split(merged[0].parts.clone(), busy.clone()).unwrap().iter().all(|(_, response)| *response == Ok(busy.clone()))
@@ -239,7 +240,7 @@ fn hellos_to_one_peer_are_merged_and_their_answer_is_split() {
 fn a_frame_has_no_more_rooms_than_allowed() {
     let peer = PeerId::random();
     let count = u32::try_from(2 * MAX_HELLO_ROOMS + 1).unwrap();
-    let many = (0..count).map(|n| Outgoing { handle: n, peer, id: 0, request: hello(&[n]) }).collect();
+    let many = (0..count).map(|n| OutgoingRequest { handle: n, peer, id: 0, request: hello(&[n]) }).collect();
     let lengths: Vec<usize> = merge(many).iter().map(|merged| merged.parts.len()).collect();
     assert_eq!(lengths, [MAX_HELLO_ROOMS, MAX_HELLO_ROOMS, 1]);
 }
@@ -251,7 +252,7 @@ fn peer_that_has_not_entered_takes_no_inbox_place() {
     let (other, _inputs) = joined(&mut rooms, 2, 4);
     let peer = PeerId::random();
     rooms.entered.note(peer, other, AUTHOR);
-    let refused = |asked: Asked| matches!(asked, Asked::One(Slot::Refused(Refusal::Unknown)));
+    let refused = |asked: PendingAnswer| matches!(asked, PendingAnswer::One(RoomAnswer::Refused(Refusal::Unknown)));
     assert!(refused(rooms.ask(peer, have(handle), PAGE)));
     assert!(inputs.try_recv().is_err());
     rooms.entered.note(peer, handle, AUTHOR);

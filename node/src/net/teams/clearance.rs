@@ -19,7 +19,7 @@ use tokio::{
     time::{Instant, timeout},
 };
 
-use crate::model::team::greeting::Policy;
+use crate::model::team::greeting::AdmissionPolicy;
 
 /// How long a member has to confirm a new epoch.
 const CONFIRMING: Duration = Duration::from_secs(2);
@@ -32,7 +32,7 @@ pub(crate) struct Clearances(watch::Sender<ClearanceTable>);
 
 #[derive(Debug, Default)]
 struct ClearanceTable {
-    policies: BTreeMap<TeamId, Policy>,
+    policies: BTreeMap<TeamId, AdmissionPolicy>,
     /// When each peer has connected. What it has confirmed before does not count.
     sessions: BTreeMap<PeerId, Instant>,
     inside: BTreeMap<(TeamId, PeerId), (AuthorId, Epoch)>,
@@ -56,7 +56,7 @@ impl ClearanceTable {
 
 impl Clearances {
     /// This must precede anything else that follows from a new roster.
-    pub(crate) fn set_policies(&self, new: BTreeMap<TeamId, Policy>) {
+    pub(crate) fn set_policies(&self, new: BTreeMap<TeamId, AdmissionPolicy>) {
         self.0.send_if_modified(|ClearanceTable { policies, inside, stale, .. }| {
             for (key @ (team, _), (author, epoch)) in &*inside {
                 let policy = new.get(team);
@@ -151,9 +151,13 @@ mod tests {
 
     const TEAM: TeamId = TeamId([1; 32]);
 
-    fn policy(epoch: u8, admitted: &[u8], excluded: &[u8]) -> BTreeMap<TeamId, Policy> {
+    fn policy(epoch: u8, admitted: &[u8], excluded: &[u8]) -> BTreeMap<TeamId, AdmissionPolicy> {
         let authors = |all: &[u8]| all.iter().map(|byte| AuthorId([*byte; 32])).collect();
-        [(TEAM, Policy { epoch: Epoch([epoch; 32]), admitted: authors(admitted), excluded: authors(excluded) })].into()
+        [(
+            TEAM,
+            AdmissionPolicy { epoch: Epoch([epoch; 32]), admitted: authors(admitted), excluded: authors(excluded) },
+        )]
+        .into()
     }
 
     #[tokio::test]

@@ -25,11 +25,11 @@ pub(crate) struct Frame {
 }
 
 /// Dropping this fails the request, which is then repeated.
-pub(crate) type Reply = oneshot::Sender<Option<Box<Frame>>>;
+pub(crate) type GreetingReply = oneshot::Sender<Option<Box<Frame>>>;
 
 #[derive(Debug)]
-pub(crate) struct Asked {
+pub(crate) struct GreetingRequest {
     pub(crate) peer: PeerId,
     pub(crate) frame: Box<Frame>,
-    pub(crate) reply: Reply,
+    pub(crate) reply: GreetingReply,
 }

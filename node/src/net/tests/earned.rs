@@ -7,7 +7,7 @@ use distchat_crdt::{
     sync::{Blob, Have, List, Page, Refusal, Request, Response},
 };
 
-use super::help::{Node, quiet, soon};
+use super::help::{TestNode, quiet, soon};
 use crate::net::NetInput;
 
 /// The values in PROTOCOL.md: the initial allowance of a connection, what each byte of a request and of an answer earns, and
@@ -23,8 +23,8 @@ const A_SECOND: u64 = 16 * 1024;
 async fn new_peer_gets_the_initial_allowance_and_a_multiple_of_its_requests() {
     const ASKED: u64 = 32;
     let began = Instant::now();
-    let a = Node::start(quiet()).await;
-    let b = Node::to(&[&a]).await;
+    let a = TestNode::start(quiet()).await;
+    let b = TestNode::to(&[&a]).await;
     let mut room_a = a.join(1).await;
     let mut room_b = b.join(1).await;
     room_a.up().await;
@@ -40,7 +40,7 @@ async fn new_peer_gets_the_initial_allowance_and_a_multiple_of_its_requests() {
         b.net.request(room_b.handle, a.id(), id, question.clone());
         tokio::select! {
             input = room_a.next() => match input {
-                NetInput::Request { room_for, reply, .. } => held.push((room_for, reply)),
+                NetInput::Request { max_bytes, reply, .. } => held.push((max_bytes, reply)),
                 other => panic!("not a request: {other:?}"),
             },
             input = room_b.next() => match input {
@@ -49,15 +49,15 @@ async fn new_peer_gets_the_initial_allowance_and_a_multiple_of_its_requests() {
             },
         }
     }
-    let promised: u64 = held.iter().map(|(room_for, _)| *room_for as u64).sum();
+    let promised: u64 = held.iter().map(|(max_bytes, _)| *max_bytes as u64).sum();
     let given = A_SECOND * (began.elapsed().as_secs() + 1);
     assert!(refused > 0 && promised <= START + FOR_ASKING * ASKED * wire.len() as u64 + given, "{promised} bytes");
     assert!(promised > START / 2, "{promised} bytes");
 
     // Once the peer has taken the answers, the next one may be as long as they have earned.
     let count = held.len();
-    for (room_for, reply) in held {
-        let messages = Blob::cut(vec![0; room_for]);
+    for (max_bytes, reply) in held {
+        let messages = Blob::cut(vec![0; max_bytes]);
         let page = Page { done: 1, messages, cuts: List::default(), lacks: Blob::default() };
         reply.send(Response::Page(page)).unwrap();
     }
@@ -71,8 +71,8 @@ async fn new_peer_gets_the_initial_allowance_and_a_multiple_of_its_requests() {
             tokio::select! {
                 input = room_a.next() => match input {
                     // The node may learn a moment later than the peer that an answer has been sent.
-                    NetInput::Request { room_for, .. } if room_for as u64 <= promised => {}
-                    NetInput::Request { room_for, .. } => break room_for as u64,
+                    NetInput::Request { max_bytes, .. } if max_bytes as u64 <= promised => {}
+                    NetInput::Request { max_bytes, .. } => break max_bytes as u64,
                     other => panic!("not a request: {other:?}"),
                 },
                 input = room_b.next() => assert!(matches!(input, NetInput::Response { .. }), "{input:?}"),

@@ -35,14 +35,14 @@ pub(super) fn quiet() -> NetConfig {
     NetConfig { listen: vec!["/ip4/127.0.0.1/tcp/0".parse().unwrap()], ..NetConfig::default() }
 }
 
-pub(super) struct Node {
+pub(super) struct TestNode {
     pub(super) net: Network,
     pub(super) events: mpsc::Receiver<NetEvent>,
     pub(super) task: JoinHandle<()>,
     pub(super) stop: CancellationToken,
 }
 
-impl Node {
+impl TestNode {
     pub(super) async fn start(config: NetConfig) -> Self {
         let (events_in, events) = mpsc::channel(100);
         let stop = CancellationToken::new();
@@ -51,7 +51,7 @@ impl Node {
     }
 
     /// Starts a quiet node that connects to these.
-    pub(super) async fn to(others: &[&Node]) -> Self {
+    pub(super) async fn to(others: &[&TestNode]) -> Self {
         Self::start(NetConfig { connect: others.iter().map(|node| node.address()).collect(), ..quiet() }).await
     }
 
@@ -63,14 +63,14 @@ impl Node {
         self.net.listeners().first().unwrap().clone()
     }
 
-    pub(super) async fn join(&self, n: u8) -> Room {
+    pub(super) async fn join(&self, n: u8) -> TestRoom {
         self.join_with(n, 64).await
     }
 
-    pub(super) async fn join_with(&self, n: u8, space: usize) -> Room {
+    pub(super) async fn join_with(&self, n: u8, space: usize) -> TestRoom {
         let (inbox, inputs) = inbox(space);
         let handle = self.net.join(&room(n), inbox).await.unwrap();
-        Room { handle, inputs }
+        TestRoom { handle, inputs }
     }
 
     pub(super) async fn event(&mut self) -> NetEvent {
@@ -92,12 +92,12 @@ impl Node {
     }
 }
 
-pub(super) struct Room {
+pub(super) struct TestRoom {
     pub(super) handle: u32,
     pub(super) inputs: Inputs,
 }
 
-impl Room {
+impl TestRoom {
     pub(super) async fn next(&mut self) -> NetInput {
         soon("an input", self.inputs.recv()).await.unwrap()
     }

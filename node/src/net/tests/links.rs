@@ -5,7 +5,7 @@ use libp2p::Multiaddr;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-use super::help::{Node, quiet, soon, until};
+use super::help::{TestNode, quiet, soon, until};
 use crate::{
     net::{ConnectError, NetConfig, NetEvent, NetInput, start, sync::inbox::tests::inbox},
     util::restart::MAX_RESTARTS,
@@ -14,7 +14,7 @@ use crate::{
 impl crate::net::Network {
     /// Makes the task panic.
     pub(crate) async fn crash(&self) {
-        self.commands.send(crate::net::Command::Crash).await.unwrap();
+        self.commands.send(crate::net::NetCommand::Crash).await.unwrap();
     }
 }
 
@@ -22,8 +22,8 @@ impl crate::net::Network {
 async fn nodes_of_one_machine_meet_in_the_run_directory() {
     let temp = tempfile::tempdir().unwrap();
     let config = NetConfig { run_dir: Some(temp.path().join("run")), ..quiet() };
-    let mut a = Node::start(config.clone()).await;
-    let b = Node::start(config).await;
+    let mut a = TestNode::start(config.clone()).await;
+    let b = TestNode::start(config).await;
     let mut room_a = a.join(1).await;
     let mut room_b = b.join(1).await;
     assert_eq!(room_a.up().await, b.id());
@@ -40,7 +40,7 @@ async fn nodes_of_one_machine_meet_in_the_run_directory() {
     assert_eq!(std::fs::read_dir(temp.path().join("run")).unwrap().count(), 0, "nothing is left behind");
 }
 
-async fn next_disconnected_peer(node: &mut Node) -> libp2p::PeerId {
+async fn next_disconnected_peer(node: &mut TestNode) -> libp2p::PeerId {
     loop {
         if let NetEvent::Disconnected { peer, .. } = node.event().await {
             return peer;
@@ -50,9 +50,9 @@ async fn next_disconnected_peer(node: &mut Node) -> libp2p::PeerId {
 
 #[tokio::test]
 async fn a_wanted_node_is_dialled_until_it_is_back() {
-    let first = Node::start(quiet()).await;
+    let first = TestNode::start(quiet()).await;
     let mut address = first.address();
-    let a = Node::start(NetConfig { connect: vec![address.clone()], ..quiet() }).await;
+    let a = TestNode::start(NetConfig { connect: vec![address.clone()], ..quiet() }).await;
     let mut room = a.join(1).await;
     assert_eq!(room.up().await, first.id());
     let before = first.id();
@@ -60,17 +60,17 @@ async fn a_wanted_node_is_dialled_until_it_is_back() {
     assert_eq!(room.down().await, before);
     assert!(a.net.peers().is_empty());
     address.pop();
-    let second = Node::start(NetConfig { listen: vec![address], ..NetConfig::default() }).await;
+    let second = TestNode::start(NetConfig { listen: vec![address], ..NetConfig::default() }).await;
     assert_ne!(second.id(), before);
     assert_eq!(room.up().await, second.id(), "another peer id, and welcome");
 }
 
 #[tokio::test]
 async fn absent_wanted_node_is_reported_once() {
-    let gone = Node::start(quiet()).await;
+    let gone = TestNode::start(quiet()).await;
     let address = gone.address();
     gone.shut_down().await;
-    let mut a = Node::start(quiet()).await;
+    let mut a = TestNode::start(quiet()).await;
     a.net.connect(address).await.unwrap();
     let (code, message) = a.warning().await;
     assert_eq!(code, "unreachable");
@@ -84,15 +84,16 @@ async fn absent_wanted_node_is_reported_once() {
 
 #[tokio::test]
 async fn nodes_connect_over_quic_alone() {
-    let a = Node::start(NetConfig { listen: vec!["/ip4/127.0.0.1/udp/0/quic-v1".parse().unwrap()], ..quiet() }).await;
-    let b = Node::to(&[&a]).await;
+    let a =
+        TestNode::start(NetConfig { listen: vec!["/ip4/127.0.0.1/udp/0/quic-v1".parse().unwrap()], ..quiet() }).await;
+    let b = TestNode::to(&[&a]).await;
     let mut room = b.join(1).await;
     assert_eq!(room.up().await, a.id());
 }
 
 #[tokio::test]
 async fn a_taken_port_and_a_strange_address_are_named() {
-    let a = Node::start(quiet()).await;
+    let a = TestNode::start(quiet()).await;
     let mut taken = a.address();
     taken.pop();
     let refused = |listen: &str| {
@@ -106,7 +107,7 @@ async fn a_taken_port_and_a_strange_address_are_named() {
     let error = refused("/ip4/127.0.0.1/udp/0").await;
     assert!(error.contains("not an address to listen on"), "{error}");
     let quic =
-        Node::start(NetConfig { listen: vec!["/ip4/127.0.0.1/udp/0/quic-v1".parse().unwrap()], ..quiet() }).await;
+        TestNode::start(NetConfig { listen: vec!["/ip4/127.0.0.1/udp/0/quic-v1".parse().unwrap()], ..quiet() }).await;
     let mut taken = quic.address();
     taken.pop();
     let error = refused(&taken.to_string()).await;
@@ -115,7 +116,7 @@ async fn a_taken_port_and_a_strange_address_are_named() {
 
 #[tokio::test]
 async fn without_addresses_all_interfaces_are_listened_on() {
-    let a = Node::start(NetConfig::default()).await;
+    let a = TestNode::start(NetConfig::default()).await;
     let listeners = a.net.listeners();
     let id = a.id().to_string();
     assert!(listeners.iter().all(|address| address.to_string().ends_with(&id)), "{listeners:?}");
@@ -126,8 +127,8 @@ async fn without_addresses_all_interfaces_are_listened_on() {
 
 #[tokio::test]
 async fn shutdown_ends_and_peers_notice() {
-    let a = Node::start(quiet()).await;
-    let b = Node::to(&[&a]).await;
+    let a = TestNode::start(quiet()).await;
+    let b = TestNode::to(&[&a]).await;
     let mut room = b.join(1).await;
     assert_eq!(room.up().await, a.id());
     let net = a.net.clone();
@@ -141,8 +142,8 @@ async fn shutdown_ends_and_peers_notice() {
 
 #[tokio::test]
 async fn a_room_whose_inbox_is_gone_is_let_go() {
-    let a = Node::start(quiet()).await;
-    let b = Node::to(&[&a]).await;
+    let a = TestNode::start(quiet()).await;
+    let b = TestNode::to(&[&a]).await;
     let before = a.join(1).await;
     let mut room_b = b.join(1).await;
     room_b.up().await;
@@ -163,8 +164,8 @@ async fn a_room_whose_inbox_is_gone_is_let_go() {
 
 #[tokio::test]
 async fn swarm_survives_a_crash() {
-    let mut a = Node::start(quiet()).await;
-    let b = Node::to(&[&a]).await;
+    let mut a = TestNode::start(quiet()).await;
+    let b = TestNode::to(&[&a]).await;
     let mut room_a = a.join(1).await;
     let mut room_b = b.join(1).await;
     assert_eq!((room_a.up().await, room_b.up().await), (b.id(), a.id()));
@@ -197,10 +198,10 @@ async fn swarm_survives_a_crash() {
 async fn after_a_crash_quic_is_back_at_its_port() {
     let loopback = ["/ip4/127.0.0.1/tcp/0", "/ip4/127.0.0.1/udp/0/quic-v1"].map(|address| address.parse().unwrap());
     for listen in [loopback.to_vec(), Vec::new()] {
-        let mut a = Node::start(NetConfig { listen, ..NetConfig::default() }).await;
+        let mut a = TestNode::start(NetConfig { listen, ..NetConfig::default() }).await;
         let mut before = a.net.listeners();
         let quic = before.iter().map(Multiaddr::to_string).find(|address| address.contains("127.0.0.1/udp")).unwrap();
-        let b = Node::start(NetConfig { connect: vec![quic.parse().unwrap()], ..quiet() }).await;
+        let b = TestNode::start(NetConfig { connect: vec![quic.parse().unwrap()], ..quiet() }).await;
         let mut room_a = a.join(1).await;
         let mut room_b = b.join(1).await;
         assert_eq!((room_a.up().await, room_b.up().await), (b.id(), a.id()));

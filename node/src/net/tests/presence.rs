@@ -3,7 +3,7 @@
 use distchat_crdt::{AuthorId, sync::List};
 use tokio::sync::mpsc;
 
-use super::help::{Node, quiet, soon, until};
+use super::help::{TestNode, quiet, soon, until};
 use crate::net::{
     NetConfig,
     presence::wire::{Activity, MAX_SIGNS},
@@ -12,8 +12,8 @@ use crate::net::{
 #[tokio::test]
 async fn signs_need_an_entered_peer_on_both_sides_and_are_limited() {
     let (heard_in, mut heard) = mpsc::channel(64);
-    let bob = Node::start(NetConfig { presence: Some(heard_in), ..quiet() }).await;
-    let ann = Node::to(&[&bob]).await;
+    let bob = TestNode::start(NetConfig { presence: Some(heard_in), ..quiet() }).await;
+    let ann = TestNode::to(&[&bob]).await;
     let mut at_ann = ann.join(1).await;
     let mut at_bob = bob.join(1).await;
     assert_eq!([at_ann.up().await, at_bob.up().await], [bob.id(), ann.id()]);

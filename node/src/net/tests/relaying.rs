@@ -6,21 +6,21 @@ use distchat_crdt::{AuthorId, sync::Verdict};
 use futures::future::join_all;
 use tokio::time::sleep;
 
-use super::help::{Node, Room, quiet, room, soon, until};
+use super::help::{TestNode, TestRoom, quiet, room, soon, until};
 use crate::net::NetInput;
 
 /// As many as gossipsub has in a mesh before it adds others.
 const LEAVES: usize = 6;
 
 /// A node that has dialled some others, all of which are in a room.
-async fn network() -> (Node, Room, Vec<(Node, Room)>) {
+async fn network() -> (TestNode, TestRoom, Vec<(TestNode, TestRoom)>) {
     let leaves = join_all((0..LEAVES).map(|_| async {
-        let leaf = Node::start(quiet()).await;
+        let leaf = TestNode::start(quiet()).await;
         let at_leaf = leaf.join(1).await;
         (leaf, at_leaf)
     }))
     .await;
-    let hub = Node::to(&leaves.iter().map(|(leaf, _)| leaf).collect::<Vec<_>>()).await;
+    let hub = TestNode::to(&leaves.iter().map(|(leaf, _)| leaf).collect::<Vec<_>>()).await;
     let at_hub = hub.join(1).await;
     until("all leaves", || hub.net.peers().len() == LEAVES).await;
     let all_subscribe = async {

@@ -12,7 +12,7 @@ use libp2p::{
     swarm::{NetworkBehaviour, SwarmEvent},
 };
 
-use super::help::{Node, quiet, soon, until};
+use super::help::{TestNode, quiet, soon, until};
 use crate::net::{
     NetInput, RequestError,
     sync::codec,
@@ -125,7 +125,7 @@ async fn ask(swarm: &mut Swarm<Strange>, peer: PeerId, bytes: &[u8]) -> Option<V
 
 #[tokio::test]
 async fn malformed_requests_are_charged_and_in_the_end_refused() {
-    let mut node = Node::start(quiet()).await;
+    let mut node = TestNode::start(quiet()).await;
     let mut swarm = stranger(codec::protocol());
     connect(&mut swarm, node.address()).await;
     let refused = codec::encode(&Response::Refused(Refusal::Malformed)).unwrap();
@@ -167,7 +167,7 @@ async fn until_gone(swarm: &mut Swarm<Strange>, peer: PeerId) {
 
 #[tokio::test]
 async fn a_malformed_answer_is_charged_and_the_room_hears_of_it() {
-    let node = Node::start(quiet()).await;
+    let node = TestNode::start(quiet()).await;
     let mut room = node.join(1).await;
     let mut swarm = stranger(codec::protocol());
     let id = *swarm.local_peer_id();
@@ -192,7 +192,7 @@ async fn a_malformed_answer_is_charged_and_the_room_hears_of_it() {
 
 #[tokio::test]
 async fn another_kind_of_program_is_sent_away() {
-    let node = Node::start(quiet()).await;
+    let node = TestNode::start(quiet()).await;
     let mut room = node.join(1).await;
     let mut swarm = stranger(StreamProtocol::new("/strange/sync/1"));
     connect(&mut swarm, node.address()).await;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use distchat_crdt::{AuthorId, RoomId};
 
-use super::help::{Node, Room, quiet, soon};
+use super::help::{TestNode, TestRoom, quiet, soon};
 use crate::net::{Inputs, MAX_TOPICS, NetInput, sync::inbox::tests::inbox};
 
 fn room(n: usize) -> RoomId {
@@ -13,18 +13,18 @@ fn room(n: usize) -> RoomId {
     RoomId(room)
 }
 
-async fn join_all(node: &Node, topics: std::ops::Range<usize>) -> Vec<Room> {
+async fn join_all(node: &TestNode, topics: std::ops::Range<usize>) -> Vec<TestRoom> {
     let mut rooms = Vec::new();
     for n in topics {
         let (inbox, inputs) = inbox(8);
         let handle = node.net.join(&room(n), inbox).await.unwrap();
-        rooms.push(Room { handle, inputs });
+        rooms.push(TestRoom { handle, inputs });
     }
     rooms
 }
 
 /// Publishes in a room until the other node hears it.
-async fn heard(from: &Node, to: &mut Inputs, n: usize) {
+async fn heard(from: &TestNode, to: &mut Inputs, n: usize) {
     let speak = async {
         for frame in 0_u64.. {
             from.net.publish(&room(n), &frame.to_be_bytes());
@@ -40,8 +40,8 @@ async fn heard(from: &Node, to: &mut Inputs, n: usize) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn gossip_arrives_in_the_maximum_number_of_topics() {
-    let a = Node::start(quiet()).await;
-    let b = Node::start(quiet()).await;
+    let a = TestNode::start(quiet()).await;
+    let b = TestNode::start(quiet()).await;
     // Node A joins the last room only after the nodes have met, long after B has announced that it is in it.
     let mut at_a = join_all(&a, 0..MAX_TOPICS - 1).await;
     let mut at_b = join_all(&b, 0..MAX_TOPICS).await;

@@ -12,7 +12,7 @@ use distchat_crdt::{
 use libp2p::PeerId;
 use tokio::time::timeout;
 
-use super::help::{Node, Room, quiet, room, soon};
+use super::help::{TestNode, TestRoom, quiet, room, soon};
 use crate::net::{NetConfig, NetInput, RequestError};
 
 fn have(handle: u32) -> Request {
@@ -29,7 +29,7 @@ fn equal(count: u64) -> Response {
 }
 
 /// Receives a request, sends this response, and returns the request.
-async fn answer(room: &mut Room, response: Response) -> (PeerId, Request) {
+async fn answer(room: &mut TestRoom, response: Response) -> (PeerId, Request) {
     match room.next().await {
         NetInput::Request { peer, request, reply, .. } => {
             reply.send(response).unwrap();
@@ -39,7 +39,7 @@ async fn answer(room: &mut Room, response: Response) -> (PeerId, Request) {
     }
 }
 
-async fn answered(room: &mut Room) -> (u64, Result<Response, RequestError>) {
+async fn answered(room: &mut TestRoom) -> (u64, Result<Response, RequestError>) {
     match room.next().await {
         NetInput::Response { id, response, .. } => (id, response),
         other => panic!("not an answer: {other:?}"),
@@ -48,8 +48,8 @@ async fn answered(room: &mut Room) -> (u64, Result<Response, RequestError>) {
 
 #[tokio::test]
 async fn a_request_finds_its_room_and_the_answer_its_asker() {
-    let a = Node::start(quiet()).await;
-    let b = Node::to(&[&a]).await;
+    let a = TestNode::start(quiet()).await;
+    let b = TestNode::to(&[&a]).await;
     let mut room_a = a.join(1).await;
     let mut room_b = b.join(1).await;
     assert_eq!(room_a.up().await, b.id());
@@ -102,8 +102,8 @@ async fn a_request_finds_its_room_and_the_answer_its_asker() {
 
 #[tokio::test]
 async fn hellos_of_several_rooms_share_a_frame() {
-    let a = Node::start(quiet()).await;
-    let b = Node::to(&[&a]).await;
+    let a = TestNode::start(quiet()).await;
+    let b = TestNode::to(&[&a]).await;
     let mut a1 = a.join(1).await;
     let mut a2 = a.join(2).await;
     let mut b1 = b.join(1).await;
@@ -124,10 +124,10 @@ async fn hellos_of_several_rooms_share_a_frame() {
 
 #[tokio::test]
 async fn a_room_without_space_misses_no_peer_and_is_busy() {
-    let a = Node::start(quiet()).await;
+    let a = TestNode::start(quiet()).await;
     let mut full = a.join_with(1, 1).await;
-    let b = Node::to(&[&a]).await;
-    let c = Node::to(&[&a]).await;
+    let b = TestNode::to(&[&a]).await;
+    let c = TestNode::to(&[&a]).await;
     let mut room_b = b.join(1).await;
     let mut room_c = c.join(1).await;
     room_b.up().await;
@@ -145,9 +145,9 @@ async fn a_room_without_space_misses_no_peer_and_is_busy() {
 
 #[tokio::test]
 async fn gossip_is_forwarded_according_to_verdicts() {
-    let b = Node::start(quiet()).await;
-    let a = Node::to(&[&b]).await;
-    let c = Node::to(&[&b]).await;
+    let b = TestNode::start(quiet()).await;
+    let a = TestNode::to(&[&b]).await;
+    let c = TestNode::to(&[&b]).await;
     let mut room_a = a.join(1).await;
     let mut room_b = b.join(1).await;
     let mut room_c = c.join(1).await;
@@ -192,8 +192,8 @@ async fn gossip_is_forwarded_according_to_verdicts() {
 async fn the_longest_frames_arrive_one_behind_the_other() {
     /// Several times as many as may be published at once, so most of them wait.
     const LONG: u8 = 50;
-    let a = Node::start(quiet()).await;
-    let b = Node::to(&[&a]).await;
+    let a = TestNode::start(quiet()).await;
+    let b = TestNode::to(&[&a]).await;
     let mut room_a = a.join(1).await;
     let mut room_b = b.join(1).await;
     room_a.up().await;
@@ -232,10 +232,10 @@ async fn the_longest_frames_arrive_one_behind_the_other() {
 async fn gossip_published_at_shutdown_goes_out() {
     /// More frames than are published in one go.
     const MANY: u32 = 600;
-    let a = Node::start(quiet()).await;
+    let a = TestNode::start(quiet()).await;
     let mut room_a = a.join_with(1, 2 * MANY as usize).await;
     for round in 0..8 {
-        let b = Node::to(&[&a]).await;
+        let b = TestNode::to(&[&a]).await;
         let mut room_b = b.join(1).await;
         room_b.up().await;
         // Publish until gossip reaches the other node.
@@ -261,7 +261,7 @@ async fn gossip_published_at_shutdown_goes_out() {
 }
 
 /// Returns the frames of this length that a room receives until a peer disconnects.
-async fn heard_until_it_leaves(room: &mut Room, length: usize) -> Vec<Vec<u8>> {
+async fn heard_until_it_leaves(room: &mut TestRoom, length: usize) -> Vec<Vec<u8>> {
     let mut heard = Vec::new();
     loop {
         match room.next().await {
@@ -276,8 +276,8 @@ async fn heard_until_it_leaves(room: &mut Room, length: usize) -> Vec<Vec<u8>> {
 #[tokio::test]
 async fn silent_peer_does_not_block_gossip_at_shutdown() {
     const MANY: u32 = 300;
-    let b = Node::start(quiet()).await;
-    let a = Node::to(&[&b]).await;
+    let b = TestNode::start(quiet()).await;
+    let a = TestNode::to(&[&b]).await;
     let mut room_a = a.join_with(1, 2 * MANY as usize).await;
     let mut room_b = b.join(1).await;
     assert_eq!(room_b.up().await, a.id());
@@ -288,7 +288,7 @@ async fn silent_peer_does_not_block_gossip_at_shutdown() {
     let sleeper = std::thread::spawn(move || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let _node = runtime.block_on(async {
-            let node = Node::start(NetConfig { connect, ..quiet() }).await;
+            let node = TestNode::start(NetConfig { connect, ..quiet() }).await;
             let mut room = node.join(1).await;
             // Gossip may come before the peer has identified itself.
             while !matches!(room.next().await, NetInput::PeerUp { .. }) {}

@@ -30,7 +30,7 @@ use thiserror::Error;
 use tracing::debug;
 
 use super::{muxer::WINDOW, unread::Unread};
-use crate::net::counters::Counting;
+use crate::net::counters::LiveCounters;
 
 /// The length of a frame's header in bytes: version, type, flags, stream and length.
 const HEADER: usize = 12;
@@ -77,14 +77,14 @@ pub(super) struct Frames<S> {
     written: HeaderScanner,
     streams: Streams,
     unread: Unread,
-    counting: Arc<Counting>,
+    counting: Arc<LiveCounters>,
     /// The fault after which nothing more is read or written.
     fault: Option<Fault>,
     has_pinged: bool,
 }
 
 impl<S> Frames<S> {
-    pub(super) fn new(io: S, unread: Unread, counting: Arc<Counting>) -> Self {
+    pub(super) fn new(io: S, unread: Unread, counting: Arc<LiveCounters>) -> Self {
         let read = HeaderScanner::default();
         let written = HeaderScanner::default();
         let extra_windows = u32::try_from(unread.growth()).unwrap_or(u32::MAX) / WINDOW;
@@ -160,20 +160,20 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Frames<S> {
 /// Whether these bytes are exactly one ping, as opposed to the answer to one.
 fn is_ping_request(bytes: &[u8]) -> bool {
     let Ok(header) = <[u8; HEADER]>::try_from(bytes) else { return false };
-    let frame = Frame::of(header);
+    let frame = FrameHeader::of(header);
     frame.kind == PING && frame.has(SYN)
 }
 
 /// The fields of a frame's header that matter here.
 #[derive(Clone, Copy)]
-struct Frame {
+struct FrameHeader {
     kind: u8,
     flags: u16,
     stream: u32,
     length: u32,
 }
 
-impl Frame {
+impl FrameHeader {
     fn of([_, kind, f0, f1, s0, s1, s2, s3, l0, l1, l2, l3]: [u8; HEADER]) -> Self {
         Self {
             kind,
@@ -213,7 +213,11 @@ impl HeaderScanner {
         self.begun == 0 && self.body == 0
     }
 
-    fn scan(&mut self, mut bytes: &[u8], mut on_frame: impl FnMut(Frame) -> Result<(), Fault>) -> Result<(), Fault> {
+    fn scan(
+        &mut self,
+        mut bytes: &[u8],
+        mut on_frame: impl FnMut(FrameHeader) -> Result<(), Fault>,
+    ) -> Result<(), Fault> {
         while !bytes.is_empty() {
             let skipped = self.body.min(bytes.len());
             self.body -= skipped;
@@ -225,7 +229,7 @@ impl HeaderScanner {
             }
             self.begun += part.len();
             if self.begun == HEADER {
-                let frame = Frame::of(self.header);
+                let frame = FrameHeader::of(self.header);
                 self.begun = 0;
                 self.body = usize::try_from(frame.body()).unwrap_or(usize::MAX);
                 on_frame(frame)?;
@@ -257,7 +261,7 @@ struct OpenStream {
 
 impl Streams {
     /// Handles a frame from the other side.
-    fn on_received(&mut self, frame: Frame) -> Result<(), Fault> {
+    fn on_received(&mut self, frame: FrameHeader) -> Result<(), Fault> {
         if !frame.is_of_a_stream() {
             return Ok(());
         }
@@ -288,7 +292,7 @@ impl Streams {
     }
 
     /// Handles a frame from this side.
-    fn on_sent(&mut self, frame: Frame) -> Result<(), Fault> {
+    fn on_sent(&mut self, frame: FrameHeader) -> Result<(), Fault> {
         match frame.kind {
             DATA | WINDOW_UPDATE => {}
             GO_AWAY if frame.length != 0 => return Err(Fault::Unruly),

@@ -32,11 +32,11 @@ impl AsyncWrite for Script {
 }
 
 /// A connection that transfers a limited number of bytes at a time.
-struct Wire {
+struct ChunkedIo {
     frames: Frames<Script>,
 }
 
-impl Wire {
+impl ChunkedIo {
     fn cut(at_once: usize) -> Self {
         let script = Script { coming: Vec::new(), at_once };
         Self { frames: Frames::new(script, Unread::default(), Arc::default()) }
@@ -80,7 +80,7 @@ fn data(flags: u16, stream: u32, length: u32) -> Vec<u8> {
 #[test]
 fn data_after_stream_end_is_refused_at_any_split() {
     for at_once in 1..50 {
-        let mut wire = Wire::cut(at_once);
+        let mut wire = ChunkedIo::cut(at_once);
         let begun = [data(SYN, 1, 40), frame(2, SYN, 0, 7), data(SYN, 3, 5), data(0, 1, 99)];
         assert_eq!(wire.receive(&begun), Ok(()));
         assert_eq!(
@@ -104,7 +104,7 @@ fn fin_and_rst_from_either_side_end_a_stream() {
         frame(WINDOW_UPDATE, RST, 1, 0),
     ] {
         for first in [true, false] {
-            let mut wire = Wire::whole();
+            let mut wire = ChunkedIo::whole();
             wire.receive(&[frame(WINDOW_UPDATE, SYN, 1, 0), data(0, 1, 9)]).unwrap();
             if first {
                 wire.send(&[data(FIN, 1, 0)]);
@@ -118,23 +118,23 @@ fn fin_and_rst_from_either_side_end_a_stream() {
             assert_eq!(wire.receive(&[data(0, 1, 1)]), Err(Fault::Behind));
         }
     }
-    let mut wire = Wire::whole();
+    let mut wire = ChunkedIo::whole();
     assert_eq!(wire.receive(&[data(SYN | FIN, 1, 20), data(0, 1, 1)]), Err(Fault::Behind), "it may be the first frame");
 }
 
 #[test]
 fn own_streams_are_checked_like_the_peers() {
-    let mut wire = Wire::whole();
+    let mut wire = ChunkedIo::whole();
     wire.send(&[data(SYN | FIN, 2, 50), frame(WINDOW_UPDATE, SYN, 4, 10)]);
     assert_eq!(wire.receive(&[data(2, 2, 9), data(FIN, 2, 9), data(0, 4, 9)]), Ok(()));
     assert_eq!(wire.frames.streams.open.keys().collect::<Vec<_>>(), [&4]);
     assert_eq!(wire.receive(&[data(0, 2, 1)]), Err(Fault::Behind));
-    assert_eq!(Wire::whole().receive(&[data(0, 2, 1)]), Err(Fault::Behind), "nobody has opened it");
+    assert_eq!(ChunkedIo::whole().receive(&[data(0, 2, 1)]), Err(Fault::Behind), "nobody has opened it");
 }
 
 #[test]
 fn data_in_flight_before_a_reset_is_accepted() {
-    let mut wire = Wire::whole();
+    let mut wire = ChunkedIo::whole();
     wire.receive(&[data(SYN, 1, 9)]).unwrap();
     wire.send(&[data(RST, 1, 0)]);
     assert_eq!(wire.receive(&[data(0, 1, 9), frame(WINDOW_UPDATE, 0, 1, 9), data(FIN, 1, 9)]), Ok(()));
@@ -151,12 +151,12 @@ fn data_in_flight_before_a_reset_is_accepted() {
 #[test]
 fn open_streams_are_bounded_on_both_sides() {
     let opened = |count: u32| -> Vec<_> { (0..count).map(|n| data(SYN, 2 * n + 1, 1)).collect() };
-    let mut wire = Wire::whole();
+    let mut wire = ChunkedIo::whole();
     assert_eq!(wire.receive(&opened(MAX_OPEN as u32)), Ok(()));
     wire.send(&[data(SYN, 2, 1)]);
     assert_eq!(wire.receive(&[]), Err(Fault::TooMany));
-    assert_eq!(Wire::whole().receive(&opened(MAX_OPEN as u32 + 1)), Err(Fault::TooMany));
-    let mut wire = Wire::whole();
+    assert_eq!(ChunkedIo::whole().receive(&opened(MAX_OPEN as u32 + 1)), Err(Fault::TooMany));
+    let mut wire = ChunkedIo::whole();
     for n in 0..10 * MAX_OPEN as u32 {
         wire.receive(&[data(SYN, 2 * n + 1, 1)]).unwrap();
         wire.send(&[data(FIN, 2 * n + 1, 1)]);
@@ -168,7 +168,7 @@ fn open_streams_are_bounded_on_both_sides() {
 #[test]
 fn tiny_frames_of_a_stream_are_bounded() {
     let tiny_frames = |count: u32| -> Vec<_> { (0..count).map(|_| data(0, 1, 1)).collect() };
-    let mut wire = Wire::whole();
+    let mut wire = ChunkedIo::whole();
     wire.receive(&[data(SYN, 1, 0)]).unwrap();
     wire.receive(&tiny_frames(PIECES)).unwrap();
     // The data is read, and a window update says so.
@@ -180,16 +180,16 @@ fn tiny_frames_of_a_stream_are_bounded() {
 
 #[test]
 fn no_frame_is_longer_than_a_window() {
-    let mut wire = Wire::whole();
+    let mut wire = ChunkedIo::whole();
     assert_eq!(wire.receive(&[data(SYN, 1, WINDOW)]), Ok(()));
     for flags in [0, SYN, RST, SYN | RST] {
-        assert_eq!(Wire::whole().receive(&[frame(DATA, flags, 3, WINDOW + 1)]), Err(Fault::TooLong));
+        assert_eq!(ChunkedIo::whole().receive(&[frame(DATA, flags, 3, WINDOW + 1)]), Err(Fault::TooLong));
     }
 }
 
 #[test]
 fn yamux_protocol_error_ends_the_connection() {
-    let mut wire = Wire::whole();
+    let mut wire = ChunkedIo::whole();
     wire.send(&[frame(GO_AWAY, 0, 0, 0)]);
     assert_eq!(wire.receive(&[data(SYN, 1, 1)]), Ok(()), "this side goes in good order");
     wire.send(&[frame(GO_AWAY, 0, 0, 1)]);

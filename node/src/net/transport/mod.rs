@@ -33,7 +33,7 @@ use self::{
     teardown::{Lifeline, Teardown},
     throttle::{Bandwidth, Throttled},
 };
-use super::{counters::Counting, limits::handshakes::Handshakes, relay::RelayIds};
+use super::{counters::LiveCounters, limits::handshakes::Handshakes, relay::RelayIds};
 
 /// How long the setup of a connection may take.
 const SETUP: Duration = Duration::from_secs(5);
@@ -62,14 +62,14 @@ pub(crate) fn pings() -> ping::Behaviour {
 }
 
 /// Returns the transports of a swarm that has nothing to do with relays.
-pub(super) fn build(keypair: &Keypair, teardown: Teardown, counting: Arc<Counting>) -> Result<Transports, String> {
+pub(super) fn build(keypair: &Keypair, teardown: Teardown, counting: Arc<LiveCounters>) -> Result<Transports, String> {
     direct(keypair, teardown, counting, |_| false, None)
 }
 
 pub(super) fn for_node(
     keypair: &Keypair,
     teardown: Teardown,
-    counting: Arc<Counting>,
+    counting: Arc<LiveCounters>,
     relays: RelayIds,
     circuits: relay::client::Transport,
 ) -> Result<Transports, String> {
@@ -93,7 +93,7 @@ pub(crate) fn for_relay(keypair: &Keypair, teardown: Teardown, bandwidth: Bandwi
 fn direct(
     keypair: &Keypair,
     teardown: Teardown,
-    counting: Arc<Counting>,
+    counting: Arc<LiveCounters>,
     is_link: impl Fn(&PeerId) -> bool + Send + Sync + 'static,
     bandwidth: Option<Bandwidth>,
 ) -> Result<Transports, String> {

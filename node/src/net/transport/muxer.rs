@@ -28,7 +28,7 @@ use super::{
     packing::Packing,
     unread::{Stream, Unread},
 };
-use crate::net::counters::Counting;
+use crate::net::counters::LiveCounters;
 
 /// The receive window of a stream: how many bytes may have arrived and not been read. It grows only on a link to a relay.
 pub(super) const WINDOW: u32 = DEFAULT_CREDIT;
@@ -38,12 +38,12 @@ const GROWTH: usize = 4 * 1024 * 1024;
 /// The connection upgrade that creates a [`Muxer`].
 #[derive(Clone)]
 pub(super) struct Muxing {
-    counting: Arc<Counting>,
+    counting: Arc<LiveCounters>,
     is_link: bool,
 }
 
 impl Muxing {
-    pub(super) fn new(counting: Arc<Counting>) -> Self {
+    pub(super) fn new(counting: Arc<LiveCounters>) -> Self {
         Self { counting, is_link: false }
     }
 

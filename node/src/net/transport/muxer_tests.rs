@@ -41,12 +41,12 @@ struct Muxed {
     open: mpsc::Sender<Opening>,
     /// How the connection ended.
     end: JoinHandle<ConnectionError>,
-    counting: Arc<Counting>,
+    counting: Arc<LiveCounters>,
 }
 
 impl Muxed {
     fn over(io: TcpStream, mode: Mode) -> Self {
-        let counting = Arc::<Counting>::default();
+        let counting = Arc::<LiveCounters>::default();
         let muxer = Muxing::new(Arc::clone(&counting)).mux(Io(io), mode).into_inner().unwrap();
         let (arriving, arrived) = mpsc::channel(MAX_STREAMS);
         let (open, wanted) = mpsc::channel(MAX_STREAMS);

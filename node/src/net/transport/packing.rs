@@ -108,18 +108,18 @@ mod tests {
     use super::*;
 
     /// Receives nothing, and notes how many bytes each flush sends.
-    struct Wire {
+    struct FlushRecorder {
         unflushed: usize,
         packets: Arc<Mutex<Vec<usize>>>,
     }
 
-    impl AsyncRead for Wire {
+    impl AsyncRead for FlushRecorder {
         fn poll_read(self: Pin<&mut Self>, _: &mut Context<'_>, _: &mut [u8]) -> Poll<io::Result<usize>> {
             Poll::Pending
         }
     }
 
-    impl AsyncWrite for Wire {
+    impl AsyncWrite for FlushRecorder {
         fn poll_write(mut self: Pin<&mut Self>, _: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
             self.unflushed += buf.len();
             Poll::Ready(Ok(buf.len()))
@@ -142,7 +142,7 @@ mod tests {
     fn packets(frames: &[usize]) -> Vec<usize> {
         let packets = Arc::default();
         let mut cx = Context::from_waker(Waker::noop());
-        let wire = Wire { unflushed: 0, packets: Arc::clone(&packets) };
+        let wire = FlushRecorder { unflushed: 0, packets: Arc::clone(&packets) };
         let mut yamux = Connection::new(Packing::new(wire), Config::default(), Mode::Client);
         let Poll::Ready(Ok(mut stream)) = yamux.poll_new_outbound(&mut cx) else { panic!("no stream") };
         for length in frames {

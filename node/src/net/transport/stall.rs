@@ -18,7 +18,7 @@ use futures::{AsyncRead, AsyncWrite, task::AtomicWaker};
 use libp2p::core::muxing::{StreamMuxer, StreamMuxerEvent, StreamMuxerExt};
 use tokio::time::{Sleep, sleep};
 
-use crate::net::counters::Counting;
+use crate::net::counters::LiveCounters;
 
 /// How long a stream may take to accept what is written at once, such as a frame. Gossip is read slowly on purpose, but
 /// with shorter pauses (see [`crate::net::gossip`]).
@@ -29,7 +29,7 @@ pub(super) struct Watched<M> {
     inner: M,
     stalled: Arc<Stalled>,
     patience: Duration,
-    counting: Arc<Counting>,
+    counting: Arc<LiveCounters>,
 }
 
 /// Whether a stream has stalled.
@@ -40,7 +40,7 @@ struct Stalled {
 }
 
 impl<M> Watched<M> {
-    pub(super) fn new(inner: M, counting: Arc<Counting>) -> Self {
+    pub(super) fn new(inner: M, counting: Arc<LiveCounters>) -> Self {
         Self { inner, stalled: Arc::default(), patience: PATIENCE, counting }
     }
 
@@ -142,7 +142,7 @@ mod tests {
         let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
         let dialled = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let accepted = listener.accept().await.unwrap().0;
-        let counting = Arc::<Counting>::default();
+        let counting = Arc::<LiveCounters>::default();
         let muxing = || Muxing::new(Arc::clone(&counting));
         let mut deaf = muxing().upgrade_inbound(Io(accepted), "").await.unwrap();
         let mut streams = Vec::new();

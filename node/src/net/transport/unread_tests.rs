@@ -21,9 +21,9 @@ const OF_EACH: usize = 100_000;
 const AT_ONCE: usize = MOST.div_ceil(OF_EACH + FRAME_OVERHEAD);
 
 /// Yields the prepared bytes as fast as they are read, and accepts all data.
-struct Wire(Cursor<Vec<u8>>);
+struct PreparedIo(Cursor<Vec<u8>>);
 
-impl AsyncRead for Wire {
+impl AsyncRead for PreparedIo {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut [u8]) -> Poll<io::Result<usize>> {
         match ready!(Pin::new(&mut self.0).poll_read(cx, buf))? {
             // The connection stays open after the prepared bytes.
@@ -33,7 +33,7 @@ impl AsyncRead for Wire {
     }
 }
 
-impl AsyncWrite for Wire {
+impl AsyncWrite for PreparedIo {
     fn poll_write(self: Pin<&mut Self>, _: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         Poll::Ready(Ok(buf.len()))
     }
@@ -57,8 +57,8 @@ impl Wake for Woken {
 }
 
 /// A connection whose other side sends as much as the windows allow, and the streams that arrived on it.
-struct Fixture {
-    muxer: Muxer<Wire>,
+struct FloodedConnection {
+    muxer: Muxer<PreparedIo>,
     woken: Arc<Woken>,
     arrived: Vec<Stream>,
 }
@@ -74,9 +74,9 @@ fn streams(count: u32) -> impl Iterator<Item = Vec<u8>> {
     (0..count).map(|n| frame(DATA, SYN, 2 * n + 1, OF_EACH))
 }
 
-impl Fixture {
+impl FloodedConnection {
     fn of(frames: impl Iterator<Item = Vec<u8>>) -> Self {
-        let wire = Wire(Cursor::new(frames.flatten().collect()));
+        let wire = PreparedIo(Cursor::new(frames.flatten().collect()));
         let muxer = block_on(Muxing::new(Arc::default()).upgrade_inbound(wire, "")).unwrap();
         Self { muxer, woken: Arc::default(), arrived: Vec::new() }
     }
@@ -100,7 +100,7 @@ impl Fixture {
 
 #[test]
 fn unread_data_blocks_the_connection_until_read_or_dropped() {
-    let mut fixture = Fixture::of(streams(100));
+    let mut fixture = FloodedConnection::of(streams(100));
     assert_eq!(fixture.accept_all(), AT_ONCE);
     assert_eq!(fixture.accept_all(), 0);
     block_on(fixture.arrived[3].read_exact(&mut [0; OF_EACH])).unwrap();
@@ -120,7 +120,7 @@ fn unread_data_blocks_the_connection_until_read_or_dropped() {
 
 #[test]
 fn partial_read_frees_part_of_the_budget() {
-    let mut fixture = Fixture::of(streams(100));
+    let mut fixture = FloodedConnection::of(streams(100));
     fixture.accept_all();
     for _ in 0..3 {
         for stream in &mut fixture.arrived[..5] {
@@ -134,7 +134,10 @@ fn partial_read_frees_part_of_the_budget() {
 fn tiny_frames_count_with_their_overhead() {
     const CRUMBS: usize = 10_000;
     let stream = |n: u32| (0..CRUMBS).map(move |crumb| frame(DATA, if crumb == 0 { SYN } else { 0 }, 2 * n + 1, 1));
-    assert_eq!(Fixture::of((0..50).flat_map(stream)).accept_all(), MOST.div_ceil(CRUMBS * (1 + FRAME_OVERHEAD)));
+    assert_eq!(
+        FloodedConnection::of((0..50).flat_map(stream)).accept_all(),
+        MOST.div_ceil(CRUMBS * (1 + FRAME_OVERHEAD))
+    );
 }
 
 #[test]
@@ -144,7 +147,7 @@ fn frames_without_a_stream_take_no_budget() {
         let (kind, flags, length) = none[n as usize % none.len()];
         frame(kind, flags, 2 * n + 1001, length)
     });
-    let mut fixture = Fixture::of(frames.chain(streams(100)));
+    let mut fixture = FloodedConnection::of(frames.chain(streams(100)));
     assert_eq!(fixture.accept_all(), AT_ONCE);
     assert_eq!(fixture.muxer.unread().lock().streams.len(), AT_ONCE);
     fixture.arrived.clear();

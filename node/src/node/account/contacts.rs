@@ -7,7 +7,7 @@ use distchat_crdt::{AuthorId, RoomName};
 use super::Committer;
 use crate::{
     account::{
-        Input,
+        AccountInput,
         contacts::{self, ContactInput, FoundPerson},
         observed::People,
     },
@@ -59,7 +59,7 @@ impl Contacts {
     }
 
     pub(in crate::node) async fn change(&self, input: ContactInput) -> Result<Contact, PrivateError> {
-        let entry = self.committer.commit_room(Input::Contact(input)).await?;
+        let entry = self.committer.commit_room(AccountInput::Contact(input)).await?;
         entry.contact().ok_or(PrivateError::ForeignConversation)
     }
 

@@ -7,11 +7,11 @@ use tokio::sync::Notify;
 
 use crate::{
     account::{
-        Input,
+        AccountInput,
         effects::{Effect, Renamed},
         marks,
         names::SecretName,
-        rooms::Entry,
+        rooms::RoomEntry,
     },
     files,
     model::{
@@ -35,7 +35,7 @@ pub(in crate::node) struct Committer {
     rooms: OpenRooms,
     turns: Turns,
     state: Arc<UserState>,
-    files: Arc<files::Service>,
+    files: Arc<files::FileService>,
     network: Network,
     events: Arc<EventHub>,
     mail: Arc<Notify>,
@@ -60,7 +60,10 @@ impl Committer {
 
     /// Saves a change, and lets the open rooms follow it. Returns the room that it has added or entered. Nobody opens a room by
     /// an alias that is changing meanwhile.
-    pub(in crate::node) async fn commit(self: &Arc<Self>, input: Input) -> Result<Option<Entry>, PrivateError> {
+    pub(in crate::node) async fn commit(
+        self: &Arc<Self>,
+        input: AccountInput,
+    ) -> Result<Option<RoomEntry>, PrivateError> {
         let committer = self.clone();
         let committing = Box::pin(async move {
             let (room, effects) = committer.account.apply(input).await?;
@@ -74,7 +77,7 @@ impl Committer {
     }
 
     /// Like [`Self::commit`], for an input that always has a room.
-    pub(super) async fn commit_room(self: &Arc<Self>, input: Input) -> Result<Entry, PrivateError> {
+    pub(super) async fn commit_room(self: &Arc<Self>, input: AccountInput) -> Result<RoomEntry, PrivateError> {
         let room = self.commit(input).await?;
         room.ok_or(RoomError::Closed.into())
     }

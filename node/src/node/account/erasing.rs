@@ -6,7 +6,7 @@ use distchat_crdt::{AuthorId, RoomName};
 
 use crate::{
     account::{
-        Input,
+        AccountInput,
         homes::PublicRooms,
         intents::{Intent, IntentKind},
         names::SecretName,
@@ -38,7 +38,7 @@ pub(in crate::node) struct Eraser {
     turns: Turns,
     store: Store,
     periods: Arc<Periods>,
-    files: Arc<files::Service>,
+    files: Arc<files::FileService>,
     public_rooms: Saved<PublicRooms>,
     state: Arc<UserState>,
     events: Arc<EventHub>,
@@ -85,7 +85,7 @@ impl Eraser {
 
     async fn erase_in_turn(&self, room: &RoomName, author: Option<AuthorId>) -> Result<u64, RoomError> {
         let full_name = self.account.read().rooms.full_name(room);
-        let intent = Input::Erase(full_name.clone(), author);
+        let intent = AccountInput::Erase(full_name.clone(), author);
         let mut deleted_first = 0;
         let is_saved = self.account.note(intent.clone()).await.is_ok();
         if !is_saved {
@@ -106,7 +106,8 @@ impl Eraser {
         for Intent { token, task } in &account.intents {
             let IntentKind::Erase { room, author } = task else { continue };
             result = self.delete(room, *author).await;
-            let end = if result.is_ok() { Input::Finished(vec![*token]) } else { Input::Abandoned(*token) };
+            let end =
+                if result.is_ok() { AccountInput::Finished(vec![*token]) } else { AccountInput::Abandoned(*token) };
             match Box::pin(self.account.apply(end)).await {
                 Ok(_) => {}
                 Err(AccountError::Unwritable(cause)) => return Err(NodeError::DeletionUnsaved(cause).into()),

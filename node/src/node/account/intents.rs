@@ -7,7 +7,7 @@ use distchat_crdt::{RoomName, Timestamp, clock::FUTURE_LIMIT_MS, kind, private::
 use super::Resolver;
 use crate::{
     account::{
-        Account, Input, cut,
+        Account, AccountInput, cut,
         intents::{Intent, IntentKind},
         names::SecretName,
         observed::Observed,
@@ -74,7 +74,7 @@ impl Poster {
             return Ok(());
         }
         let seen = self.observer.all().await?;
-        let mut batch = Batch { poster: self, account: &account, seen: &seen, opened: Vec::new() };
+        let mut batch = IntentBatch { poster: self, account: &account, seen: &seen, opened: Vec::new() };
         let mut done = Vec::new();
         let mut result = Ok(());
         for intent in due {
@@ -89,7 +89,7 @@ impl Poster {
             let closed = self.opener.close(&room, Closing::Temporary).await;
             result = result.and(closed);
         }
-        let noted = self.account.note(Input::Finished(done)).await;
+        let noted = self.account.note(AccountInput::Finished(done)).await;
         result.and(noted)
     }
 
@@ -123,7 +123,7 @@ fn consequence(task: &IntentKind) -> Option<(&'static str, &'static str)> {
 }
 
 /// The intents of one call, which all see the same account.
-struct Batch<'a> {
+struct IntentBatch<'a> {
     poster: &'a Poster,
     account: &'a Account,
     seen: &'a Observed,
@@ -131,7 +131,7 @@ struct Batch<'a> {
     opened: Vec<RoomName>,
 }
 
-impl Batch<'_> {
+impl IntentBatch<'_> {
     async fn open(&mut self, room: &SecretName) -> Result<Room, RoomError> {
         let name = room.expose();
         if name.is_public() && !self.poster.rooms.is_open(name) {

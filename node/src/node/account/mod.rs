@@ -26,7 +26,7 @@ use super::{
     wiring::Wiring,
 };
 use crate::{
-    account::{Input, plan, rooms::Entry},
+    account::{AccountInput, plan, rooms::RoomEntry},
     model::{private::PrivateError, update::EventHub},
     room::Room,
     store::Store,
@@ -133,9 +133,9 @@ impl AccountDriver {
             return Ok(room);
         }
         let alias = Box::pin(self.resolver.resolve(name, &[])).await?;
-        let left_room = self.account.read().rooms.find(&alias).filter(|entry| !entry.is_joined()).map(Entry::topic);
+        let left_room = self.account.read().rooms.find(&alias).filter(|entry| !entry.is_joined()).map(RoomEntry::topic);
         if let Some(topic) = left_room {
-            self.upkeep.carry_out(Input::Join(topic)).await?;
+            self.upkeep.carry_out(AccountInput::Join(topic)).await?;
         }
         Ok(self.resolver.open_room(&alias).await?)
     }

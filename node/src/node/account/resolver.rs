@@ -6,7 +6,7 @@ use distchat_crdt::{AuthorId, RoomName, RoomRef, private::CONVERSATION};
 
 use super::{Committer, Contacts};
 use crate::{
-    account::{Input, contacts::ContactInput},
+    account::{AccountInput, contacts::ContactInput},
     model::{error::RoomError, private::PrivateError, team::TeamError},
     node::{
         account_file::AccountFile,
@@ -85,7 +85,7 @@ impl Resolver {
             return Ok(contact.room);
         }
         let seen = self.observer.all().await?;
-        let entry = self.committer.commit_room(Input::Adopt(full_name.clone().into(), seen)).await?;
+        let entry = self.committer.commit_room(AccountInput::Adopt(full_name.clone().into(), seen)).await?;
         Ok(entry.alias.name())
     }
 

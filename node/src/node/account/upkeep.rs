@@ -11,7 +11,8 @@ use tokio::{
 use super::{Committer, intents::Poster};
 use crate::{
     account::{
-        Account, Input, invitations, moves, names::Mark, observed::Observed, plan::Plan, relays, rooms::Entry, teams,
+        Account, AccountInput, invitations, moves, names::Mark, observed::Observed, plan::AccessPlan, relays,
+        rooms::RoomEntry, teams,
     },
     model::{
         error::RoomError,
@@ -68,7 +69,7 @@ pub(super) fn waiting_at_start(account: &Account, seen: &Observed) -> BTreeSet<R
 pub(in crate::node) struct Upkeep {
     /// Held while intents are carried out, or a plan is made. So each invitation is either intended or observed.
     work: Mutex<()>,
-    plan: watch::Sender<Arc<Plan>>,
+    plan: watch::Sender<Arc<AccessPlan>>,
     account: Arc<AccountFile>,
     committer: Arc<Committer>,
     poster: Poster,
@@ -146,7 +147,10 @@ impl Upkeep {
     }
 
     /// Commits a change, and carries out its intents. Once it has begun, it completes even if the caller stops waiting.
-    pub(in crate::node) async fn carry_out(self: &Arc<Self>, input: Input) -> Result<Option<Entry>, PrivateError> {
+    pub(in crate::node) async fn carry_out(
+        self: &Arc<Self>,
+        input: AccountInput,
+    ) -> Result<Option<RoomEntry>, PrivateError> {
         let upkeep = self.clone();
         let working = tokio::spawn(async move {
             let _work = upkeep.work.lock().await;
@@ -180,10 +184,10 @@ impl Upkeep {
     async fn replan(&self) -> Result<Arc<Observed>, RoomError> {
         let seen = self.observer.news().await?;
         // Without a disk, the plan matters all the more: it refuses posts in a room that could not follow.
-        if let Err(error) = self.committer.commit(Input::Review(seen.clone())).await {
+        if let Err(error) = self.committer.commit(AccountInput::Review(seen.clone())).await {
             tracing::debug!(%error, "the account is reviewed again later");
         }
-        let plan = Arc::new(Plan::of(&self.account.read(), &seen, now_ms()));
+        let plan = Arc::new(AccessPlan::of(&self.account.read(), &seen, now_ms()));
         let old_plan = self.plan.send_replace(plan.clone());
         if old_plan != plan {
             if let Some(gate) = self.network.gate() {
@@ -220,7 +224,7 @@ impl Upkeep {
                 let receipt = room.receipt(last).await?;
                 outsiders.retain(|author| receipt.on.contains(author));
             }
-            self.account.note(Input::Told(topic, outsiders)).await?;
+            self.account.note(AccountInput::Told(topic, outsiders)).await?;
         }
         Ok(waits)
     }

@@ -10,7 +10,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{account_file::AccountFile, opening::Turns, registry::OpenRooms, wiring::Wiring};
 use crate::{
-    account::plan::Plan,
+    account::plan::AccessPlan,
     model::{
         cursor::{ArrivalPage, Cursor, CursorError, short},
         error::RoomError,
@@ -35,7 +35,7 @@ const ATTEMPTS: usize = 3;
 /// What the readers of all rooms use.
 pub(super) struct ArrivalReader {
     account: Arc<AccountFile>,
-    plan: watch::Receiver<Arc<Plan>>,
+    plan: watch::Receiver<Arc<AccessPlan>>,
     rooms: OpenRooms,
     turns: Turns,
     store: Store,

@@ -11,10 +11,10 @@ use crate::{
     model::{
         cursor::{Arrival, ArrivalPage, Cursor, MAX_PENDING, Position, short},
         error::RoomError,
-        kinds::Role,
+        kinds::KindRole,
         line::Line,
     },
-    room::{Part, Room},
+    room::{Room, RoomPart},
     store::arrivals::Logged,
     util::time::now_ms,
 };
@@ -42,7 +42,7 @@ struct ChosenEntry {
 
 /// What a part's log has after the cursor.
 struct Log<'a> {
-    part: &'a Part,
+    part: &'a RoomPart,
     joined_ms: u64,
     pending: Vec<(Position, LogEntry)>,
     new: VecDeque<(Position, LogEntry)>,
@@ -118,7 +118,7 @@ impl PageBuilder<'_> {
         let account = self.reader.account.read();
         let parts = self.room.parts().await?;
         let team = account.teams.state(self.room.slot().access.team());
-        let may_count_later = |part: &Part, LogEntry { key, author, .. }, is_shown: bool| {
+        let may_count_later = |part: &RoomPart, LogEntry { key, author, .. }, is_shown: bool| {
             let former = team.and_then(|team| team.former.get(&author));
             let is_removed = former.is_some_and(|former| !former.revocations.is_empty());
             !is_removed && (is_shown || part.may_show_later(author, key))
@@ -181,7 +181,7 @@ impl PageBuilder<'_> {
     }
 
     /// Reads a log up to its first lines, or to its end. A stale position starts over.
-    async fn log<'a>(&mut self, part: &'a Part) -> Result<Log<'a>, RoomError> {
+    async fn log<'a>(&mut self, part: &'a RoomPart) -> Result<Log<'a>, RoomError> {
         let mut joined_ms = self.page.cursor.joined_ms;
         let is_team_room = self.room.slot().access.team().is_some();
         if is_team_room && let Some(earlier) = &part.earlier {
@@ -196,7 +196,7 @@ impl PageBuilder<'_> {
             let from_ms = if self.with_history { 0 } else { joined_ms.saturating_sub(FUTURE_LIMIT_MS) };
             let stale_ms = if self.with_history { 0 } else { cursor.stale_ms };
             let choose = move |&Logged { key, author, kind, arrived_ms, .. }: &Logged<'_>| {
-                let is_wanted = Role::of(kind).is_line() && key.time.millis() >= from_ms && arrived_ms >= stale_ms;
+                let is_wanted = KindRole::of(kind).is_line() && key.time.millis() >= from_ms && arrived_ms >= stale_ms;
                 is_wanted.then_some(LogEntry { key, author, arrived_ms })
             };
             match part.store.arrivals(part.number, progress.position, count, choose).await? {

@@ -20,7 +20,7 @@ use crate::{
     model::{devices::DeviceError, error::RoomError},
     net::{
         Network,
-        devices::{Grant, Outcome, Request, Response},
+        devices::{Grant, LinkOutcome, Request, Response},
     },
     node::{
         Builder, Node, account_file,
@@ -114,7 +114,7 @@ async fn check_unused(config: &Config) -> Result<(), DeviceError> {
     node.shutdown().await;
     let is_alone = account.rooms.iter().next().is_none() && !account.devices.has_others();
     let authors = authors.map_err(RoomError::from)?;
-    let knows_others = authors.iter().any(|(_, author, _)| *author != node.author());
+    let knows_others = authors.iter().any(|row| row.author != node.author());
     if !is_alone || knows_others || has_written.map_err(RoomError::from)? {
         return Err(DeviceError::Used(config.profile.clone()));
     }
@@ -133,10 +133,10 @@ async fn fetch(
     let mut heard = Instant::now();
     while heard.elapsed() < MAX_SILENCE {
         match ask(network, code, old, Some(name)).await {
-            Some(Outcome::Granted(grant)) => return Ok(grant),
-            Some(Outcome::Refused) => return Err(DeviceError::Refused),
-            Some(Outcome::Expired) => return Err(DeviceError::Expired),
-            Some(Outcome::Waiting) => {
+            Some(LinkOutcome::Granted(grant)) => return Ok(grant),
+            Some(LinkOutcome::Refused) => return Err(DeviceError::Refused),
+            Some(LinkOutcome::Expired) => return Err(DeviceError::Expired),
+            Some(LinkOutcome::Waiting) => {
                 heard = Instant::now();
                 if let Some(asking) = asking.take() {
                     asking(name);
@@ -180,7 +180,7 @@ async fn find(network: &Network, code: &LinkCode) -> PeerId {
 }
 
 /// Returns a peer's answer, if it proves that the peer knows the code.
-async fn ask(network: &Network, code: &LinkCode, peer: PeerId, name: Option<&str>) -> Option<Outcome> {
+async fn ask(network: &Network, code: &LinkCode, peer: PeerId, name: Option<&str>) -> Option<LinkOutcome> {
     let new = network.peer_id().to_bytes();
     let old = peer.to_bytes();
     let own_proof = code.proof(Side::New, &new, &old)?;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use distchat_crdt::DeviceId;
 
 use crate::{
-    account::{Input, devices::DeviceInput},
+    account::{AccountInput, devices::DeviceInput},
     model::{
         devices::{Device, DeviceError, DeviceKind, Identity},
         error::RoomError,
@@ -69,7 +69,7 @@ impl DeviceList {
     }
 
     pub(super) async fn note(&self, input: DeviceInput) -> Result<(), RoomError> {
-        self.account.note(Input::Device(input)).await?;
+        self.account.note(AccountInput::Device(input)).await?;
         self.own_peers.set_several(self.account.has_devices());
         self.own_peers.decided.notify_one();
         Ok(())

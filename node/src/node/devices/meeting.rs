@@ -12,7 +12,7 @@ use crate::{
     model::{devices::Identity, error::RoomError, update::EventHub},
     net::{
         Network, Pins,
-        devices::{Asked, Request, Response},
+        devices::{DeviceRequest, Request, Response},
     },
     node::{account_file::AccountFile, registry::OpenRooms, wiring::Wiring},
     room::{OwnPeer, OwnPeers},
@@ -23,7 +23,7 @@ const PAUSE: Duration = Duration::from_millis(250);
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 
 pub(super) struct Meeting {
-    requests: Mutex<mpsc::Receiver<Asked>>,
+    requests: Mutex<mpsc::Receiver<DeviceRequest>>,
     list: Arc<DeviceList>,
     offers: Arc<Offers>,
     decisions: Arc<Decisions>,
@@ -38,7 +38,7 @@ pub(super) struct Meeting {
 impl Meeting {
     pub(super) fn new(
         wiring: &Wiring,
-        requests: mpsc::Receiver<Asked>,
+        requests: mpsc::Receiver<DeviceRequest>,
         list: &Arc<DeviceList>,
         offers: &Arc<Offers>,
         decisions: &Arc<Decisions>,
@@ -104,8 +104,8 @@ impl Meeting {
     /// Answers greetings, and requests for the key.
     pub(super) async fn answer(self: Arc<Self>) {
         let mut requests = self.requests.lock().await;
-        while let Some(Asked { peer, request, reply }) = requests.recv().await {
-            let is_own = self.pins.get(&peer).is_some_and(|(author, _)| author == self.account.me());
+        while let Some(DeviceRequest { peer, request, reply }) = requests.recv().await {
+            let is_own = self.pins.get(&peer).is_some_and(|pin| pin.author == self.account.me());
             let response = match request {
                 Request::Hello(identity) if is_own => self.answer_hello(peer, &identity).await,
                 Request::Hello(_) => Ok(Response::Unknown),

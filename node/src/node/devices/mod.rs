@@ -25,7 +25,7 @@ use super::{
     account::AccountDriver, account_file::AccountFile, homes::HomeNetworks, private::Private, services::Services,
     teams::TeamDriver, wiring::Wiring,
 };
-use crate::{account::sharing, net::devices::Asked, room::OwnPeers, util::time::now_ms};
+use crate::{account::sharing, net::devices::DeviceRequest, room::OwnPeers, util::time::now_ms};
 
 /// A node's part for the user's devices.
 pub(super) struct Devices {
@@ -41,7 +41,7 @@ pub(super) struct Devices {
 impl Devices {
     pub(super) fn new(
         wiring: &Wiring,
-        requests: mpsc::Receiver<Asked>,
+        requests: mpsc::Receiver<DeviceRequest>,
         driver: &AccountDriver,
         homes: &Arc<HomeNetworks>,
         private: &Private,

@@ -24,7 +24,7 @@ use crate::{
     },
     net::{
         Network,
-        devices::{Grant, MAX_GRANTED_ROOMS, Outcome, Response},
+        devices::{Grant, LinkOutcome, MAX_GRANTED_ROOMS, Response},
     },
     node::{
         account_file::AccountFile, homes::HomeNetworks, registry::OpenRooms, rooms::stored::StoredRooms,
@@ -187,12 +187,12 @@ impl Offers {
     pub(super) async fn answer(&self, peer: PeerId, proof: Proof, name: Option<String>) -> Result<Response, RoomError> {
         let Some((proof, state)) = self.check(peer, proof, name) else { return Ok(Response::Unknown) };
         let outcome = match state {
-            LinkState::Open | LinkState::Asking { .. } => Outcome::Waiting,
-            LinkState::Refused => Outcome::Refused,
-            LinkState::Expired => Outcome::Expired,
+            LinkState::Open | LinkState::Asking { .. } => LinkOutcome::Waiting,
+            LinkState::Refused => LinkOutcome::Refused,
+            LinkState::Expired => LinkOutcome::Expired,
             LinkState::Allowed(id) => {
                 let grant = self.grant(id).await?;
-                Outcome::Granted(grant.into())
+                LinkOutcome::Granted(grant.into())
             }
         };
         Ok(Response::Link { proof, outcome })

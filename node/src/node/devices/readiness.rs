@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 
 use super::rounds::Decisions;
 use crate::{
-    account::rooms::Entry,
+    account::rooms::RoomEntry,
     model::private::relay::{RelayState, RoomRelay},
     node::{
         account::Upkeep,
@@ -113,7 +113,7 @@ impl StartWait {
         let account = self.account.read();
         let has_heard_teams =
             account.teams.iter().all(|team| team.role(account.me).is_none() || self.teams.has_heard(team));
-        let has_heard_room = |entry: &Entry| {
+        let has_heard_room = |entry: &RoomEntry| {
             let is_fetched = relays.iter().any(|relay| relay.room == *entry.alias && relay.is_fetched);
             is_fetched || self.rooms.is_in_sync(&entry.alias)
         };

@@ -3,7 +3,7 @@
 use distchat_crdt::{Key, Message, RoomId, RoomName, Signer, Timestamp, device::Retired, kind};
 
 use crate::{
-    account::{Input, marks},
+    account::{AccountInput, marks},
     model::{
         devices::DeviceError,
         error::RoomError,
@@ -38,7 +38,7 @@ impl Node {
 
     /// Takes over the account, the state and the homes.
     async fn inherit_from(&self, old: &Self) -> Result<(), PrivateError> {
-        self.inner.driver.committer.commit(Input::Inherit(old.inner.account.read())).await?;
+        self.inner.driver.committer.commit(AccountInput::Inherit(old.inner.account.read())).await?;
         let nick = old.inner.observer.own_nick().await?;
         let inherited = marks::inherited(old.state(), nick);
         self.inner.shared.state.edit(|stored| {

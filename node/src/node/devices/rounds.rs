@@ -12,7 +12,7 @@ use tokio::{
 };
 
 use crate::{
-    account::{Input, devices::DeviceInput, homes::PublicRooms, marks::Following, sharing},
+    account::{AccountInput, devices::DeviceInput, homes::PublicRooms, marks::Following, sharing},
     model::{
         devices::{
             decision::{Decision, Field},
@@ -200,7 +200,7 @@ impl Decisions {
 
     async fn note_connected(&self) -> Result<(), RoomError> {
         let connected = self.own_peers.all().values().map(|peer| peer.id).collect();
-        self.account.note(Input::Device(DeviceInput::Saw(connected))).await
+        self.account.note(AccountInput::Device(DeviceInput::Saw(connected))).await
     }
 
     /// Returns false if it has to wait, because only a part of the other devices' decisions is here.
@@ -231,7 +231,7 @@ impl Decisions {
     async fn yield_to(&self, ledger: &Arc<Ledger>) -> Result<(), PrivateError> {
         self.homes.edit(|homes| homes.yield_to(ledger));
         self.state.edit(|stored| self.with_marks(stored, |marks| marks.yield_to(ledger)));
-        self.committer.commit(Input::CaughtUp(ledger.clone())).await?;
+        self.committer.commit(AccountInput::CaughtUp(ledger.clone())).await?;
         Ok(())
     }
 
@@ -240,7 +240,7 @@ impl Decisions {
         let (posted, news) = sharing::news(&before, &rounds.ledger);
         let has_moved = news.iter().any(|decision| matches!(decision.field, Field::Replaced(_)));
         rounds.post(room, news).await?;
-        self.committer.commit(Input::Agree(posted, rounds.ledger.clone())).await?;
+        self.committer.commit(AccountInput::Agree(posted, rounds.ledger.clone())).await?;
         if has_moved || self.account.read().rooms != before.rooms {
             // A device that is here now needs no earlier room to be found.
             self.note_connected().await?;

@@ -18,7 +18,7 @@ use crate::{
         decision::{Decision, Field, Value},
     },
     net::{
-        devices::{Grant, Outcome, Request, Response},
+        devices::{Grant, LinkOutcome, Request, Response},
         encode_frame,
     },
     node::profile,
@@ -272,7 +272,7 @@ fn frames_and_decisions_are_encoded_as_the_protocol_says() {
     let missing: Vec<String> = [
         encode_frame(&Request::Hello(grant(1).from)).unwrap(),
         encode_frame(&Request::Link { proof, name: Some("laptop".into()) }).unwrap(),
-        encode_frame(&Response::Link { proof, outcome: Outcome::Granted(grant(1).into()) }).unwrap(),
+        encode_frame(&Response::Link { proof, outcome: LinkOutcome::Granted(grant(1).into()) }).unwrap(),
         decision(Field::Blocked(author(2)), None),
         decision(Field::Alias(Topic([7; 32])), Some(Value::Text("p/team".into()))),
     ]

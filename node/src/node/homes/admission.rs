@@ -7,7 +7,7 @@ use distchat_crdt::AuthorId;
 
 use super::HomeNetworks;
 use crate::{
-    account::plan::Plan,
+    account::plan::AccessPlan,
     model::error::RoomError,
     net::{Gate, Visit},
     room::Slot,
@@ -38,7 +38,12 @@ pub(super) async fn review(homes: &HomeNetworks, gate: &Gate) -> Result<(), Room
 }
 
 /// Returns `None` if the peer is neither admitted nor sent away.
-async fn may_be_in(homes: &HomeNetworks, plan: &Plan, slot: &Slot, visit: &Visit) -> Result<Option<bool>, RoomError> {
+async fn may_be_in(
+    homes: &HomeNetworks,
+    plan: &AccessPlan,
+    slot: &Slot,
+    visit: &Visit,
+) -> Result<Option<bool>, RoomError> {
     if slot.access.is_replaced {
         let room = slot.access.lineage.topic;
         return Ok(visit.author.and_then(|author| plan.admits(room, author, visit.is_far)));

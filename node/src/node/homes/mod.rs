@@ -25,7 +25,7 @@ use super::{account_file::AccountFile, observer::Observer, registry::OpenRooms, 
 use crate::{
     account::{
         homes::{PublicRoom, PublicRooms},
-        plan::Plan,
+        plan::AccessPlan,
     },
     model::{
         error::RoomError,
@@ -46,7 +46,7 @@ pub(super) struct HomeNetworks {
     rooms: Saved<PublicRooms>,
     review: Mutex<Review>,
     account: Arc<AccountFile>,
-    plan: watch::Receiver<Arc<Plan>>,
+    plan: watch::Receiver<Arc<AccessPlan>>,
     open_rooms: OpenRooms,
     observer: Arc<Observer>,
     store: Store,

@@ -20,7 +20,7 @@ use crate::{
         home::{HomeGuard, NetworkId},
         update::{EventHub, Update},
     },
-    net::{Arrival, Candidate, Gate},
+    net::{ArrivalRoute, Gate, UnadmittedPeer},
     room::Slot,
 };
 
@@ -41,7 +41,7 @@ pub(super) struct Review {
     /// The addresses on which the node listened at the last survey.
     listeners: Vec<libp2p::Multiaddr>,
     /// Arrivals whose network cannot be identified yet.
-    pub(super) unplaced: Vec<Arrival>,
+    pub(super) unplaced: Vec<ArrivalRoute>,
     pub(super) rules: Rules,
     placed: BTreeMap<PeerId, KnownLocation>,
     pub(super) held: BTreeMap<(Topic, PeerId), Held>,
@@ -143,12 +143,17 @@ impl Review {
     }
 
     /// Brings the survey up to date, and notes the arrivals whose network can be identified.
-    async fn place_arrivals(&mut self, homes: &HomeNetworks, arrivals: Vec<Arrival>, candidates: &[Candidate]) {
+    async fn place_arrivals(
+        &mut self,
+        homes: &HomeNetworks,
+        arrivals: Vec<ArrivalRoute>,
+        candidates: &[UnadmittedPeer],
+    ) {
         let listeners = homes.network.listeners();
         let has_newer_candidate = candidates
             .iter()
             .any(|candidate| !candidate.waits_for.is_empty() && Some(candidate.route.since) > self.survey.taken);
-        let has_import = arrivals.iter().any(|arrival| matches!(arrival, Arrival::Import(_)));
+        let has_import = arrivals.iter().any(|arrival| matches!(arrival, ArrivalRoute::Import(_)));
         let is_stale = self.listeners != listeners || has_newer_candidate || has_import;
         self.unplaced.extend(arrivals);
         self.listeners = listeners;
@@ -164,7 +169,7 @@ impl Review {
     }
 
     /// Admits or holds each candidate. Returns whether any waits for its network to be identified.
-    async fn judge_all(&mut self, homes: &HomeNetworks, candidates: &[Candidate]) -> Result<bool, RoomError> {
+    async fn judge_all(&mut self, homes: &HomeNetworks, candidates: &[UnadmittedPeer]) -> Result<bool, RoomError> {
         let mut slots = BTreeMap::new();
         if !candidates.is_empty() {
             slots.extend(homes.open_rooms.slots().into_iter().map(|slot| (slot.id.topic(), slot)));
@@ -235,7 +240,7 @@ impl Review {
 
     /// Returns where a peer is. After this host has moved, a connection from the old network lingers, and must not pass
     /// for one on the new network.
-    fn place(&mut self, candidate: &Candidate) -> PeerLocation {
+    fn place(&mut self, candidate: &UnadmittedPeer) -> PeerLocation {
         let place = self.survey.place(&candidate.route);
         let connected = candidate.route.since;
         if let Some(before) = self.placed.get_mut(&candidate.peer)
@@ -267,7 +272,7 @@ impl Review {
 }
 
 /// Notes who has answered at an address that the user has given. Returns whether that is the author who was there first.
-fn note_given_address(homes: &HomeNetworks, candidate: &Candidate) -> bool {
+fn note_given_address(homes: &HomeNetworks, candidate: &UnadmittedPeer) -> bool {
     let Some(address) = &candidate.given else { return false };
     let Some(author) = candidate.author else { return false };
     homes.rooms.edit(|rooms| rooms.note_answer(address, author));

@@ -18,7 +18,7 @@ use crate::{
         guest::GuestId,
         home::{HomeGuard, NetworkId},
     },
-    net::{Arrival, Candidate},
+    net::{ArrivalRoute, UnadmittedPeer},
     room::Slot,
 };
 
@@ -52,12 +52,12 @@ impl Rules {
     }
 
     /// Notes who has entered a room, and gives it its first home. Returns false if that has to wait.
-    pub(super) fn note_arrival(&mut self, homes: &HomeNetworks, arrival: &Arrival, survey: &Survey) -> bool {
+    pub(super) fn note_arrival(&mut self, homes: &HomeNetworks, arrival: &ArrivalRoute, survey: &Survey) -> bool {
         match arrival {
-            Arrival::Import(topic) => self.note_shared(homes, *topic, survey.networks()),
+            ArrivalRoute::Import(topic) => self.note_shared(homes, *topic, survey.networks()),
             // Meeting an own device says nothing about the network: the user takes their devices anywhere.
-            Arrival::Peer { author, .. } if *author == homes.account.me() => true,
-            Arrival::Peer { topic, author, route, is_away } => {
+            ArrivalRoute::Peer { author, .. } if *author == homes.account.me() => true,
+            ArrivalRoute::Peer { topic, author, route, is_away } => {
                 homes.edit_room(*topic, |entry| entry.add_author(*author));
                 self.note_peer(homes, *topic, *author, survey.place(route), *is_away)
             }
@@ -116,7 +116,7 @@ impl Rules {
         &self,
         homes: &HomeNetworks,
         slot: &Slot,
-        candidate: &Candidate,
+        candidate: &UnadmittedPeer,
         place: &PeerLocation,
     ) -> Result<GateDecision, RoomError> {
         let topic = slot.id.topic();

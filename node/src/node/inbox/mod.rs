@@ -25,8 +25,8 @@ use crate::{
         state::StateChange,
         update::{EventHub, Update},
     },
-    room::{Part, Room},
-    store::arrivals::inbox::{Entry, MAX_ENTRIES, Mark},
+    room::{Room, RoomPart},
+    store::arrivals::inbox::{InboxEntry, MAX_ENTRIES, Mark},
 };
 
 /// How many lines are read at once for a list, at least. Some of them may no longer concern the user.
@@ -154,7 +154,8 @@ impl Inbox {
     /// If the room is not open, or the history cannot be written.
     pub async fn mark_seen(&self, room: &RoomName, keys: &[Key]) -> Result<(), RoomError> {
         let room = self.rooms.require(room)?;
-        let is_seen = |entry: &Entry, is_unread| is_unread && entry.mark != Mark::Unread && keys.contains(&entry.key);
+        let is_seen =
+            |entry: &InboxEntry, is_unread| is_unread && entry.mark != Mark::Unread && keys.contains(&entry.key);
         self.mark(&room, Mark::Read, is_seen).await?;
         Ok(())
     }
@@ -178,7 +179,7 @@ impl Inbox {
         &self,
         room: &Room,
         mark: Mark,
-        is_chosen: impl Fn(&Entry, bool) -> bool,
+        is_chosen: impl Fn(&InboxEntry, bool) -> bool,
     ) -> Result<Option<Key>, RoomError> {
         let _turn = self.marking.lock().await;
         let parts = self.entries(room).await?;
@@ -216,7 +217,7 @@ impl Inbox {
         Ok(ranked)
     }
 
-    async fn entries(&self, room: &Room) -> Result<Vec<(Part, Vec<Entry>)>, RoomError> {
+    async fn entries(&self, room: &Room) -> Result<Vec<(RoomPart, Vec<InboxEntry>)>, RoomError> {
         let scanned = Box::pin(self.scanner.scan(room)).await;
         if let Err(error) = unless_gone(scanned) {
             // A full disk must not hide what is in the inbox already.

@@ -18,17 +18,17 @@ use crate::{
     model::{
         error::RoomError,
         inbox::{Concern, NotifyLevel, names::Names},
-        kinds::Role,
+        kinds::KindRole,
         line::Line,
         state::{StateChange, preceding},
         text::{bot::BotName, mention::mentioned},
         update::{EventHub, Update},
     },
     node::{state::UserState, wiring::Wiring},
-    room::{Part, Room},
+    room::{Room, RoomPart},
     store::arrivals::{
         Logged, Position,
-        inbox::{Entry, MAX_PENDING, Mark},
+        inbox::{InboxEntry, MAX_PENDING, Mark},
     },
     util::time::now_ms,
 };
@@ -62,7 +62,7 @@ struct ScanProgress {
     position: Option<Position>,
     /// The number of the last position that was written to the store.
     saved: i64,
-    pending: BTreeMap<Key, Entry>,
+    pending: BTreeMap<Key, InboxEntry>,
 }
 
 impl Scanner {
@@ -103,7 +103,7 @@ impl Scanner {
 }
 
 #[derive(Clone, Copy)]
-struct Candidate {
+struct InboxCandidate {
     key: Key,
     arrived_ms: u64,
     is_edited: bool,
@@ -111,7 +111,7 @@ struct Candidate {
 }
 
 /// Returns the test for candidates. It must pass every line that concerns the user, and may pass others.
-fn candidate_filter(room: &Room, user: AuthorId) -> impl Fn(&Logged<'_>) -> Option<Candidate> + use<> {
+fn candidate_filter(room: &Room, user: AuthorId) -> impl Fn(&Logged<'_>) -> Option<InboxCandidate> + use<> {
     let nick = room.info().nick.unwrap_or_default();
     let in_conversation = room.name().is_conversation();
     let names = Names::of([(user, &*nick)]);
@@ -130,25 +130,25 @@ fn candidate_filter(room: &Room, user: AuthorId) -> impl Fn(&Logged<'_>) -> Opti
         if is_by_user {
             return None;
         }
-        let candidate = Candidate { key, arrived_ms, is_edited: false, may_concern: true };
+        let candidate = InboxCandidate { key, arrived_ms, is_edited: false, may_concern: true };
         match kind {
             kind::TEXT | kind::ACTION => {
-                Some(Candidate { may_concern: in_conversation || names_user(body), ..candidate })
+                Some(InboxCandidate { may_concern: in_conversation || names_user(body), ..candidate })
             }
             kind::EDIT => {
                 let (edited_key, text) = body.split_first_chunk::<KEY_LEN>()?;
                 if !names_user(text) {
                     return None;
                 }
-                Some(Candidate { key: Key::from_bytes(edited_key), is_edited: true, ..candidate })
+                Some(InboxCandidate { key: Key::from_bytes(edited_key), is_edited: true, ..candidate })
             }
-            _ if Role::of(kind).is_line() => Some(candidate),
+            _ if KindRole::of(kind).is_line() => Some(candidate),
             _ => None,
         }
     }
 }
 
-fn age_ms(entry: &Entry) -> u64 {
+fn age_ms(entry: &InboxEntry) -> u64 {
     now_ms().saturating_sub(entry.at_ms.max(entry.key.time.millis()))
 }
 
@@ -177,7 +177,7 @@ impl Drop for Scan<'_> {
 }
 
 impl Scan<'_> {
-    async fn part(&mut self, part: &Part, progress: &mut ScanProgress) -> Result<(), RoomError> {
+    async fn part(&mut self, part: &RoomPart, progress: &mut ScanProgress) -> Result<(), RoomError> {
         let store = &part.store;
         if progress.position.is_none() {
             progress.position = store.inbox_position(part.number).await?;
@@ -210,9 +210,9 @@ impl Scan<'_> {
     /// Judges a batch of candidates, stores those that concern the user, and advances the scan to `end`.
     async fn take(
         &mut self,
-        part: &Part,
+        part: &RoomPart,
         progress: &mut ScanProgress,
-        candidates: Vec<Candidate>,
+        candidates: Vec<InboxCandidate>,
         end: Position,
     ) -> Result<(), RoomError> {
         let chosen = self.choose(&candidates, progress);
@@ -225,7 +225,7 @@ impl Scan<'_> {
         }
         let is_history = |key: Key| key.time.millis().saturating_add(FUTURE_LIMIT_MS) < joined_ms;
         undecided.retain(|entry| !is_history(entry.key) && age_ms(entry) < PENDING_MS);
-        let pending: BTreeMap<Key, Entry> =
+        let pending: BTreeMap<Key, InboxEntry> =
             undecided.into_iter().rev().take(MAX_PENDING).map(|entry| (entry.key, entry)).collect();
 
         let mut entries = Vec::new();
@@ -266,24 +266,24 @@ impl Scan<'_> {
     }
 
     /// Returns the candidates that are read as lines, together with the lines that are pending.
-    fn choose(&self, candidates: &[Candidate], progress: &ScanProgress) -> BTreeMap<Key, Candidate> {
-        let mut wanted: Vec<&Candidate> = candidates.iter().filter(|candidate| candidate.may_concern).collect();
+    fn choose(&self, candidates: &[InboxCandidate], progress: &ScanProgress) -> BTreeMap<Key, InboxCandidate> {
+        let mut wanted: Vec<&InboxCandidate> = candidates.iter().filter(|candidate| candidate.may_concern).collect();
         if self.wants_all() {
             let fresh = candidates.iter().rev().filter(|candidate| self.is_fresh(candidate));
             wanted.extend(fresh.take(MAX_ORDINARY));
         }
         // An edit comes first, so that its line replaces it if both are new.
         wanted.sort_by_key(|candidate| !candidate.is_edited);
-        let mut chosen: BTreeMap<Key, Candidate> =
+        let mut chosen: BTreeMap<Key, InboxCandidate> =
             wanted.into_iter().map(|candidate| (candidate.key, *candidate)).collect();
-        for &Entry { key, at_ms, .. } in progress.pending.values() {
-            chosen.entry(key).or_insert(Candidate { key, arrived_ms: at_ms, is_edited: false, may_concern: true });
+        for &InboxEntry { key, at_ms, .. } in progress.pending.values() {
+            chosen.entry(key).or_insert(InboxCandidate { key, arrived_ms: at_ms, is_edited: false, may_concern: true });
         }
         chosen
     }
 
     /// Whether a candidate is a line that has arrived in this run.
-    fn is_fresh(&self, candidate: &Candidate) -> bool {
+    fn is_fresh(&self, candidate: &InboxCandidate) -> bool {
         candidate.arrived_ms >= self.scanner.started_ms && !candidate.is_edited
     }
 
@@ -296,10 +296,10 @@ impl Scan<'_> {
     /// cut of their room has come.
     async fn undecided(
         &self,
-        part: &Part,
-        chosen: &BTreeMap<Key, Candidate>,
+        part: &RoomPart,
+        chosen: &BTreeMap<Key, InboxCandidate>,
         lines: &[Line],
-    ) -> Result<Vec<Entry>, RoomError> {
+    ) -> Result<Vec<InboxEntry>, RoomError> {
         let roots = lines.iter().filter(|line| line.concern.is_none()).filter_map(|line| line.thread);
         let mut missing: BTreeSet<Key> = roots.filter(|root| *root > part.expired_through(now_ms())).collect();
         for root in self.room.lines_at(missing.iter().copied().collect()).await? {
@@ -316,15 +316,20 @@ impl Scan<'_> {
         let mut entries = Vec::new();
         for candidate in chosen.values() {
             if candidate.may_concern && is_undecided(candidate.key) {
-                entries.push(Entry { key: candidate.key, at_ms: candidate.arrived_ms, mark: Mark::Pending });
+                entries.push(InboxEntry { key: candidate.key, at_ms: candidate.arrived_ms, mark: Mark::Pending });
             }
         }
         Ok(entries)
     }
 
     /// Returns the entry for a line, and whether it is news to the user.
-    fn entry(&self, line: &Line, candidate: &Candidate, is_history: bool) -> Result<(Entry, bool), RoomError> {
-        let Candidate { key, arrived_ms, is_edited, .. } = *candidate;
+    fn entry(
+        &self,
+        line: &Line,
+        candidate: &InboxCandidate,
+        is_history: bool,
+    ) -> Result<(InboxEntry, bool), RoomError> {
+        let InboxCandidate { key, arrived_ms, is_edited, .. } = *candidate;
         let state = &self.scanner.state;
         let room = self.room.name();
         let stored = state.read();
@@ -343,7 +348,7 @@ impl Scan<'_> {
         let at_ms = if is_late { arrived_ms } else { arrived_ms.min(key.time.millis()) };
         let mark = if is_missed { Mark::Missed } else { Mark::None };
         let is_news = !is_history && (is_missed || Some(key) > position);
-        Ok((Entry { key, at_ms, mark }, is_news))
+        Ok((InboxEntry { key, at_ms, mark }, is_news))
     }
 
     /// Keeps the most pressing line of each author, and of their bots.

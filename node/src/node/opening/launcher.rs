@@ -9,13 +9,13 @@ use tokio_util::sync::CancellationToken;
 use crate::{
     model::{error::RoomError, event::RoomState},
     node::{registry::OpenRooms, wiring::Wiring},
-    room::{self, Access, OwnPosts, Shared, Slot},
+    room::{self, Access, OwnPosts, RoomContext, Slot},
     store::{RoomNo, Store},
 };
 
 pub(in crate::node) struct Launcher {
     /// What a room runs on.
-    shared: Arc<Shared>,
+    shared: Arc<RoomContext>,
     rooms: OpenRooms,
     /// Orders to the supervisor.
     starts: mpsc::Sender<Arc<Slot>>,
@@ -40,9 +40,9 @@ impl Launcher {
     /// if it may.
     pub(super) async fn start(&self, slot: &Arc<Slot>, may_sleep: bool) -> Result<bool, RoomError> {
         // If this fails, the room's task loads the history and handles the error.
-        let glance = if may_sleep { room::glance(slot, &self.shared).await.ok() } else { None };
+        let summary = if may_sleep { room::read_summary(slot, &self.shared).await.ok() } else { None };
         slot.join(&self.shared.network).await;
-        let sleeps = match glance {
+        let sleeps = match summary {
             Some(asleep) => slot.start_asleep(asleep).await,
             None => false,
         };

@@ -19,7 +19,7 @@ use super::{
     wiring::Wiring,
 };
 use crate::{
-    account::{Input, rooms::Entry},
+    account::{AccountInput, rooms::RoomEntry},
     files,
     model::{error::RoomError, state::StateChange, update::EventHub},
     room::{Access, ChangedRooms, Room, Slot, Wakes},
@@ -43,7 +43,7 @@ pub(super) struct Opener {
     observer: Arc<Observer>,
     state: Arc<UserState>,
     store: Store,
-    files: Arc<files::Service>,
+    files: Arc<files::FileService>,
     wakes: Arc<Wakes>,
     arrived: Arc<ChangedRooms<()>>,
     events: Arc<EventHub>,
@@ -141,11 +141,11 @@ impl Opener {
 
     async fn close_in_turn(&self, alias: RoomName, closing: Closing) -> Result<(), RoomError> {
         let is_left = closing == Closing::Leave;
-        let private_topic = self.account.read().rooms.find(&alias).map(Entry::topic);
+        let private_topic = self.account.read().rooms.find(&alias).map(RoomEntry::topic);
         if is_left && let Some(topic) = private_topic {
             // A history that cannot be read must not keep the room open. Old invitations to it are shown again then.
             let seen = Box::pin(self.observer.messages()).await.unwrap_or_default();
-            self.account.note(Input::Leave(topic, seen.into())).await?;
+            self.account.note(AccountInput::Leave(topic, seen.into())).await?;
         }
         let slot = self.rooms.registry().remove(&alias);
         if is_left && slot.is_some() && alias.is_public() {
@@ -182,7 +182,7 @@ impl Opener {
         if was_joined == is_joined {
             return;
         }
-        let input = if is_joined { Input::Join(topic) } else { Input::Leave(topic, Arc::default()) };
+        let input = if is_joined { AccountInput::Join(topic) } else { AccountInput::Leave(topic, Arc::default()) };
         if let Err(error) = self.account.note(input).await {
             self.events.warn("state-unsaved", format!("it is not remembered whether you are in {room}: {error}"));
         }

@@ -37,7 +37,7 @@ pub(in crate::node) struct Periods {
     rooms: OpenRooms,
     account: Arc<AccountFile>,
     retirements: Arc<Retirements>,
-    files: Arc<files::Service>,
+    files: Arc<files::FileService>,
     events: Arc<EventHub>,
     turns: Turns,
     stop: CancellationToken,

@@ -6,7 +6,7 @@ use super::courier::Urgency;
 use crate::{
     account::{
         contacts::{self, ContactInput},
-        rooms::Entry,
+        rooms::RoomEntry,
     },
     model::{
         error::RoomError,
@@ -19,7 +19,7 @@ impl Node {
     /// The other authors of this profile's conversations, by alias.
     pub fn contacts(&self) -> Vec<Contact> {
         let account = self.inner.account.read();
-        let contacts = account.rooms.sorted().into_iter().filter_map(Entry::contact);
+        let contacts = account.rooms.sorted().into_iter().filter_map(RoomEntry::contact);
         contacts.filter(|contact| contact.author != account.me).collect()
     }
 
@@ -41,7 +41,7 @@ impl Node {
     pub async fn find_contact(&self, who: &str) -> Result<Contact, PrivateError> {
         let (found, _) = self.inner.driver.contacts.look_up(who).await?;
         let account = self.inner.account.read();
-        let contact = account.rooms.with(found.author).and_then(Entry::contact);
+        let contact = account.rooms.with(found.author).and_then(RoomEntry::contact);
         contact.ok_or_else(|| contacts::unknown(who))
     }
 

@@ -18,7 +18,7 @@ use tokio::sync::oneshot;
 use super::Conversations;
 use crate::{
     model::{private::PrivateError, update::EventHub},
-    net::{self, Inbox, NetInput, Network, Pin, Pins, RECEPTION, RequestError},
+    net::{self, Inbox, NetInput, Network, PinnedAuthor, Pins, RECEPTION, RequestError},
     node::{account_file::AccountFile, registry::OpenRooms, services::Services, wiring::Wiring},
     room::OwnPeers,
     util::time::ticker,
@@ -46,7 +46,7 @@ pub(super) struct Reception {
 }
 
 /// What one run of the task keeps.
-struct Session {
+struct ReceptionRun {
     handle: u32,
     signature: Signature,
     /// The peers whose introduction has failed, with the number of the next try.
@@ -83,7 +83,7 @@ impl Reception {
         let Ok(handle) = self.network.join_directly(RECEPTION, inbox).await else { return };
         let own_peer = Peer::new(&self.network.peer_id().to_bytes());
         let signature = sign_peer(&*self.signer, &own_peer);
-        let mut session = Session { handle, signature, again: BTreeMap::new(), told_full: false };
+        let mut session = ReceptionRun { handle, signature, again: BTreeMap::new(), told_full: false };
         let mut retry = ticker(PAUSE);
         loop {
             tokio::select! {
@@ -100,7 +100,7 @@ impl Reception {
         }
     }
 
-    async fn take(&self, session: &mut Session, input: NetInput) {
+    async fn take(&self, session: &mut ReceptionRun, input: NetInput) {
         match input {
             NetInput::PeerUp { peer } => self.introduce(session, peer, 1),
             NetInput::PeerDown { peer } => {
@@ -124,7 +124,7 @@ impl Reception {
         }
     }
 
-    fn introduce(&self, session: &Session, peer: PeerId, id: u64) {
+    fn introduce(&self, session: &ReceptionRun, peer: PeerId, id: u64) {
         let enter = Enter {
             topic: RoomId(rand::random()).topic(),
             handle: session.handle,
@@ -137,13 +137,19 @@ impl Reception {
 
     /// Answers an enter for a room that is not open. A peer that asks for its conversation also gets "unknown": this node
     /// opens the conversation, which then sends an enter of its own.
-    async fn answer_enter(&self, session: &mut Session, peer: PeerId, enter: &Enter, reply: oneshot::Sender<Response>) {
+    async fn answer_enter(
+        &self,
+        session: &mut ReceptionRun,
+        peer: PeerId,
+        enter: &Enter,
+        reply: oneshot::Sender<Response>,
+    ) {
         let earlier_pin = self.pins.get(&peer);
         let pin = match earlier_pin {
             Some(pin) => Some(pin),
             None => self.pin(peer, enter),
         };
-        let Some((author, conversation)) = pin else { return refuse(reply, Refusal::Unknown) };
+        let Some(PinnedAuthor { author, conversation }) = pin else { return refuse(reply, Refusal::Unknown) };
         let wants_conversation = conversation == Some(enter.topic);
         let room = if wants_conversation {
             match self.conversations.admit(author).await {
@@ -174,7 +180,7 @@ impl Reception {
     }
 
     /// Pins the author of an enter to its peer, if the signature holds.
-    fn pin(&self, peer: PeerId, enter: &Enter) -> Option<Pin> {
+    fn pin(&self, peer: PeerId, enter: &Enter) -> Option<PinnedAuthor> {
         if !verify_peer(&*self.verifier, &enter.author, &Peer::new(&peer.to_bytes()), &enter.signature) {
             return None;
         }
@@ -183,7 +189,7 @@ impl Reception {
             self.pins.retain(|peer| connected.contains(peer));
         }
         let conversation = self.account.keys().and_then(|keys| keys.conversation_with(enter.author));
-        let pin = (enter.author, conversation.map(|name| name.topic));
+        let pin = PinnedAuthor { author: enter.author, conversation: conversation.map(|name| name.topic) };
         self.pins.pin(peer, pin);
         if enter.author == self.account.me() {
             self.own_peers.changed.notify_one();
@@ -191,7 +197,7 @@ impl Reception {
         Some(pin)
     }
 
-    fn report(&self, session: &mut Session, error: &PrivateError) {
+    fn report(&self, session: &mut ReceptionRun, error: &PrivateError) {
         match error {
             PrivateError::TooManyRequests if !session.told_full => {
                 session.told_full = true;

@@ -9,7 +9,7 @@ use distchat_crdt::{
 
 use crate::{
     account::{
-        Input, invitations, members, moves,
+        AccountInput, invitations, members, moves,
         names::{Label, SecretName},
         successors, teams,
     },
@@ -117,10 +117,10 @@ impl Node {
             self.inner.periods.check_limit()?;
         }
         let label = Label::of(label)?;
-        self.enter_by(Input::Create(label, lifetime, relay)).await
+        self.enter_by(AccountInput::Create(label, lifetime, relay)).await
     }
 
-    async fn enter_by(&self, input: Input) -> Result<Room, PrivateError> {
+    async fn enter_by(&self, input: AccountInput) -> Result<Room, PrivateError> {
         let entry = self.inner.driver.upkeep.carry_out(input).await?.ok_or(RoomError::Closed)?;
         Ok(self.open_room(entry.name.expose()).await?)
     }
@@ -185,7 +185,7 @@ impl Node {
         let relay = Box::pin(self.inner.private.relays.try_offer(alias.as_ref(), relay)).await?;
         // Trying the relay may have brought mail.
         let seen = self.inner.observer.all().await?;
-        self.enter_by(Input::Accept { room, from, relay, seen }).await
+        self.enter_by(AccountInput::Accept { room, from, relay, seen }).await
     }
 
     /// Sends an author the invitation to a private room, in their conversation.
@@ -199,7 +199,7 @@ impl Node {
         self.inner.shared.check_unretired(room)?;
         self.inner.shared.check_unfrozen(room, topic)?;
         let seen = self.inner.observer.all().await?;
-        self.inner.driver.upkeep.carry_out(Input::Invite { room: topic, to: author, seen }).await.map(drop)
+        self.inner.driver.upkeep.carry_out(AccountInput::Invite { room: topic, to: author, seen }).await.map(drop)
     }
 
     /// The invitations that have come and were neither accepted nor declined, oldest first. One to a room that the user
@@ -222,7 +222,7 @@ impl Node {
     /// If there is no such invitation, or the decision cannot be saved.
     pub async fn decline_invitation(&self, key: Key) -> Result<(), PrivateError> {
         let seen = self.inner.observer.news().await?;
-        self.inner.driver.upkeep.carry_out(Input::Decline(key, seen)).await.map(drop)
+        self.inner.driver.upkeep.carry_out(AccountInput::Decline(key, seen)).await.map(drop)
     }
 
     /// Returns who was invited to a private room by this node's author, or together with them, and is not blocked. They
@@ -327,7 +327,7 @@ impl Node {
         self.await_devices().await;
         let seen = self.inner.observer.all().await?;
         let room = self.inner.account.read().rooms.alias(old.full_name());
-        self.enter_by(Input::Move { room, label: Label::of(label)?, members: members.to_vec(), seen }).await
+        self.enter_by(AccountInput::Move { room, label: Label::of(label)?, members: members.to_vec(), seen }).await
     }
 
     /// The successors that others have made of this profile's private rooms, and that were neither joined nor dismissed.
@@ -348,7 +348,7 @@ impl Node {
     pub async fn dismiss_moves(&self, room: &RoomName) -> Result<(), PrivateError> {
         let room = self.inner.account.read().rooms.private(room)?.topic();
         let seen = self.inner.observer.news().await?;
-        self.inner.driver.upkeep.carry_out(Input::Dismiss(room, seen)).await.map(drop)
+        self.inner.driver.upkeep.carry_out(AccountInput::Dismiss(room, seen)).await.map(drop)
     }
 
     /// The rooms that the user has moved on from, and who has not followed yet.

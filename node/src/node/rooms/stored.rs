@@ -8,7 +8,7 @@ use super::StoredRoom;
 use crate::{
     model::{error::RoomError, update::EventHub},
     node::account_file::AccountFile,
-    room::Shared,
+    room::RoomContext,
     store::{PeriodId, PeriodStores, RoomNo, Store, StoreError},
     util::time::now_ms,
 };
@@ -30,7 +30,7 @@ pub(in crate::node) struct StoredRooms {
 }
 
 impl StoredRooms {
-    pub(in crate::node) fn new(shared: &Shared, account: Arc<AccountFile>) -> Self {
+    pub(in crate::node) fn new(shared: &RoomContext, account: Arc<AccountFile>) -> Self {
         Self { account, store: shared.store.clone(), periods: shared.periods.clone(), events: shared.events.clone() }
     }
 

@@ -105,12 +105,12 @@ impl AuthorShares {
     async fn add(&mut self, store: &Store, room: RoomNo) -> Result<(), RoomError> {
         // This makes the store count the bytes that it does not know yet.
         store.size(room).await?;
-        for (author, messages, bytes) in store.shares(room).await? {
-            let share = self.by_author.entry(author).or_default();
-            share.messages += messages;
-            share.bytes += bytes;
-            self.total.messages += messages;
-            self.total.bytes += bytes;
+        for stored in store.shares(room).await? {
+            let share = self.by_author.entry(stored.author).or_default();
+            share.messages += stored.messages;
+            share.bytes += stored.bytes;
+            self.total.messages += stored.messages;
+            self.total.bytes += stored.bytes;
         }
         Ok(())
     }

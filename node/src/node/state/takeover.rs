@@ -101,11 +101,11 @@ pub(in crate::node) async fn take_over_nick(
     let mut names = BTreeSet::new();
     if has_person.unwrap_or(false) {
         let joined = state.read().state.joined.clone();
-        for (room, _, nick) in store.authors(Some(me)).await? {
-            let nick = String::from_utf8_lossy(&nick).into_owned();
-            let is_used = joined.is_empty() || joined.contains(&room);
+        for row in store.authors(Some(me)).await? {
+            let nick = String::from_utf8_lossy(&row.nick).into_owned();
+            let is_used = joined.is_empty() || joined.contains(&row.room);
             let is_chosen = default_nick != Some(nick.as_str());
-            if is_used && room.is_public() && check_nick(&nick).is_ok() && is_chosen {
+            if is_used && row.room.is_public() && check_nick(&nick).is_ok() && is_chosen {
                 names.insert(nick);
             }
         }

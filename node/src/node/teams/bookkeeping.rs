@@ -16,8 +16,8 @@ use tokio::sync::Mutex;
 use super::{links::Links, tips::TipReader};
 use crate::{
     account::{
-        Account, Input,
-        teams::{Record, TeamInput},
+        Account, AccountInput,
+        teams::{TeamInput, TeamRecord},
     },
     model::error::RoomError,
     node::{account_file::AccountFile, wiring::Wiring},
@@ -59,7 +59,7 @@ impl Bookkeeper {
     pub(super) async fn recover(&self, team: TeamId, entries: Vec<Entry>) -> Result<(), RoomError> {
         let ids = entries.iter().map(Entry::id).collect();
         self.copied.lock().await.insert(team, ids);
-        self.account.note(Input::Team(team, TeamInput::Recover(entries))).await
+        self.account.note(AccountInput::Team(team, TeamInput::Recover(entries))).await
     }
 
     pub(super) async fn copy_rosters(&self) -> Result<(), RoomError> {
@@ -93,14 +93,14 @@ impl Bookkeeper {
         for (team, heard) in self.links.take_heard() {
             let has_unaware = self.account.read().teams.get(team).is_some_and(|record| !record.unaware.is_empty());
             if has_unaware {
-                self.account.note(Input::Team(team, TeamInput::Heard(heard))).await?;
+                self.account.note(AccountInput::Team(team, TeamInput::Heard(heard))).await?;
             }
         }
         Ok(())
     }
 
     /// Takes retired keys out of the roster. The owner's key stays until the owner has handed over the team.
-    pub(super) async fn copy_retirements(&self, team: &Record) -> Result<(), RoomError> {
+    pub(super) async fn copy_retirements(&self, team: &TeamRecord) -> Result<(), RoomError> {
         let me = self.account.me();
         for retirement in self.retirements.all() {
             let author = retirement.author;
@@ -111,7 +111,7 @@ impl Bookkeeper {
             }
             let Some(message) = self.harmless_retirement(team.id(), author).await? else { continue };
             let tips = self.tips.read(team, &[author], message.time()).await?;
-            self.account.note(Input::Team(team.id(), TeamInput::Retired(message, tips))).await?;
+            self.account.note(AccountInput::Team(team.id(), TeamInput::Retired(message, tips))).await?;
         }
         Ok(())
     }

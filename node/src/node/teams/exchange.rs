@@ -19,13 +19,13 @@ use tokio::{
 use super::links::{GreetingStatus, LinkId, Links, Version};
 use crate::{
     account::{
-        Input,
-        teams::{Record, TeamInput, greetings},
+        AccountInput,
+        teams::{TeamInput, TeamRecord, greetings},
     },
     model::team::greeting::Greeting,
     net::{
         Network,
-        teams::{Asked, Frame},
+        teams::{Frame, GreetingRequest},
     },
     node::{account_file::AccountFile, private::relays::RosterMail, services::Services, wiring::Wiring},
     room::OwnPeers,
@@ -44,7 +44,7 @@ const CLAIMING: Duration = Duration::from_secs(3);
 const POLL: Duration = Duration::from_millis(20);
 
 pub(super) struct Exchange {
-    requests: Mutex<mpsc::Receiver<Asked>>,
+    requests: Mutex<mpsc::Receiver<GreetingRequest>>,
     /// A newcomer asks one member at a time, or each would write a join.
     claiming: Mutex<()>,
     /// Proves that this peer is the user's.
@@ -69,7 +69,7 @@ struct Confirmed {
 impl Exchange {
     pub(super) fn new(
         wiring: &Wiring,
-        requests: mpsc::Receiver<Asked>,
+        requests: mpsc::Receiver<GreetingRequest>,
         links: &Arc<Links>,
         rosters: &Arc<RosterMail>,
     ) -> Self {
@@ -151,7 +151,7 @@ impl Exchange {
         }
     }
 
-    fn record(&self, team: TeamId) -> Option<Record> {
+    fn record(&self, team: TeamId) -> Option<TeamRecord> {
         self.account.read().teams.get(team).cloned()
     }
 
@@ -167,9 +167,14 @@ impl Exchange {
     }
 
     /// Returns the team once the greeting is on disk, and the next greeting.
-    async fn take(&self, (team, peer): LinkId, frame: &Frame, sent: Option<&Greeting>) -> Option<(Record, Greeting)> {
+    async fn take(
+        &self,
+        (team, peer): LinkId,
+        frame: &Frame,
+        sent: Option<&Greeting>,
+    ) -> Option<(TeamRecord, Greeting)> {
         let input = TeamInput::of(frame.author, &frame.greeting, sent);
-        let noted = self.account.note(Input::Team(team, input)).await;
+        let noted = self.account.note(AccountInput::Team(team, input)).await;
         let record = self.record(team)?;
         if let Err(error) = noted {
             tracing::warn!(%error, "a change of a team is taken later");
@@ -183,15 +188,16 @@ impl Exchange {
         Some((record, next))
     }
 
-    fn confirmed(&self, record: &Record, peer: PeerId, frame: &Frame) -> Option<Confirmed> {
+    fn confirmed(&self, record: &TeamRecord, peer: PeerId, frame: &Frame) -> Option<Confirmed> {
         let author = frame.author;
         let epoch = frame.greeting.epoch?;
         let is_admitted = record.policy(self.account.me()).admits(author, epoch);
         is_admitted.then_some(Confirmed { team: record.id(), peer, author, epoch })
     }
 
-    async fn answer(&self, Asked { peer, frame, reply }: Asked) -> Option<Confirmed> {
-        let team = self.account.read().teams.iter().map(Record::id).find(|team| self.is_about((*team, peer), &frame));
+    async fn answer(&self, GreetingRequest { peer, frame, reply }: GreetingRequest) -> Option<Confirmed> {
+        let team =
+            self.account.read().teams.iter().map(TeamRecord::id).find(|team| self.is_about((*team, peer), &frame));
         let Some(team) = team else {
             // The peer may be gone.
             let _ = reply.send(None);
@@ -272,7 +278,7 @@ impl Exchange {
     }
 
     /// Whether an admin may have removed an author without this node's knowledge.
-    fn may_be_removed(&self, record: &Record, author: AuthorId) -> bool {
+    fn may_be_removed(&self, record: &TeamRecord, author: AuthorId) -> bool {
         let me = self.account.me();
         if author == me {
             return false;
@@ -286,7 +292,7 @@ impl Exchange {
 
     /// Whether this node has heard, since its start, from somebody who would know of a removal: the relay, the owner,
     /// or two members. One member is not enough, because that one may have been removed.
-    pub(super) fn has_heard(&self, team: &Record) -> bool {
+    pub(super) fn has_heard(&self, team: &TeamRecord) -> bool {
         let level = self.links.level_with(team);
         let has_owner = level.iter().any(|author| team.team().role(*author) == Some(Role::Owner));
         level.len() > 1 || has_owner || self.rosters.is_fetched(team.id())
@@ -294,7 +300,7 @@ impl Exchange {
 }
 
 /// A newcomer has nothing to leak, and cannot have been removed yet.
-fn has_just_joined(record: &Record, either: [AuthorId; 2]) -> bool {
+fn has_just_joined(record: &TeamRecord, either: [AuthorId; 2]) -> bool {
     record.team().log.iter().any(|entry| {
         let age = Duration::from_millis(entry.time_ms().abs_diff(now_ms()));
         let is_their_join = matches!(entry.action(), Action::Join(claim) if either.contains(&claim.member));

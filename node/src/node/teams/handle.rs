@@ -13,11 +13,11 @@ use tokio::time::timeout;
 use super::{TeamDriver, links::Links, tips::TipReader};
 use crate::{
     account::{
-        Account, Input,
-        rooms::Entry,
+        Account, AccountInput,
+        rooms::RoomEntry,
         teams::{
-            Founding, Record, TeamInput,
-            commands::{self, Command},
+            Founding, TeamInput, TeamRecord,
+            commands::{self, TeamCommand},
             invitations, mail,
             report::{self, Report},
             rooms,
@@ -171,7 +171,7 @@ impl Teams {
         self.check_source(from).await?;
         let nick = self.own_nick().await?;
         let founding = Founding { name: name.to_owned(), nick, relay, from: from.cloned() };
-        let entry = self.carry_out(Input::Found(founding)).await?;
+        let entry = self.carry_out(AccountInput::Found(founding)).await?;
         self.open(entry).await
     }
 
@@ -196,7 +196,7 @@ impl Teams {
             self.periods.check_limit()?;
         }
         self.check_source(from).await?;
-        let entry = self.command(&record, Command::Room { label, lifetime, from: from.cloned() }).await?;
+        let entry = self.command(&record, TeamCommand::Room { label, lifetime, from: from.cloned() }).await?;
         self.open(entry).await
     }
 
@@ -209,7 +209,7 @@ impl Teams {
         let invitation = invitations::new(&record, rand::random());
         let text = invitation.expose().into();
         let seen = self.observer.all().await?;
-        self.command(&record, Command::Invite { invitation, to, seen }).await?;
+        self.command(&record, TeamCommand::Invite { invitation, to, seen }).await?;
         Ok(text)
     }
 
@@ -277,7 +277,7 @@ impl Teams {
             _ => Vec::new(),
         };
         let tips = self.tips.read(&record, &going, Timestamp::MAX).await?;
-        self.command(&record, Command::Change(change, tips)).await?;
+        self.command(&record, TeamCommand::Change(change, tips)).await?;
         drop(trial);
         Ok(())
     }
@@ -299,7 +299,7 @@ impl Teams {
             }
             let nick = self.own_nick().await?;
             let tips = self.tips.read(team, &[account.me], until).await?;
-            let command = Command::Retire { heir: new.author(), nick, tips };
+            let command = TeamCommand::Retire { heir: new.author(), nick, tips };
             let committed = self.commit(team.id(), TeamInput::Command(command)).await;
             result = result.and(committed);
         }
@@ -317,7 +317,7 @@ impl Teams {
         let key = invitation.key();
         self.relays.check(None, invitation.relay.as_ref())?;
         let nick = self.own_nick().await?;
-        self.carry_out(Input::JoinTeam(invitation, nick)).await?;
+        self.carry_out(AccountInput::JoinTeam(invitation, nick)).await?;
         if self.is_online {
             self.await_answer(id).await;
         }
@@ -346,12 +346,12 @@ impl Teams {
         self.services.until_stopped(answered).await;
     }
 
-    fn record(&self, team: &str) -> Result<Record, TeamError> {
+    fn record(&self, team: &str) -> Result<TeamRecord, TeamError> {
         self.account.read().teams.find(team).cloned()
     }
 
     /// See [`Team::is_in_sync`].
-    fn is_in_sync(&self, account: &Account, record: &Record) -> bool {
+    fn is_in_sync(&self, account: &Account, record: &TeamRecord) -> bool {
         let links = &self.links;
         let rosters = self.relays.rosters();
         let is_outside = record.role(account.me).is_none();
@@ -362,7 +362,7 @@ impl Teams {
         (is_at_relay || is_at_member) && has_rooms && !is_busy
     }
 
-    fn writable_room(&self, team: &Record) -> Option<Room> {
+    fn writable_room(&self, team: &TeamRecord) -> Option<Room> {
         let mut open = team.team().rooms.iter().filter_map(|room| self.rooms.get(&room.name));
         open.find(|room| room.check_writable().is_ok())
     }
@@ -387,11 +387,11 @@ impl Teams {
         Ok(())
     }
 
-    async fn command(&self, team: &Record, command: Command) -> Result<Option<Entry>, PrivateError> {
-        self.carry_out(Input::Team(team.id(), TeamInput::Command(command))).await
+    async fn command(&self, team: &TeamRecord, command: TeamCommand) -> Result<Option<RoomEntry>, PrivateError> {
+        self.carry_out(AccountInput::Team(team.id(), TeamInput::Command(command))).await
     }
 
-    async fn carry_out(&self, input: Input) -> Result<Option<Entry>, PrivateError> {
+    async fn carry_out(&self, input: AccountInput) -> Result<Option<RoomEntry>, PrivateError> {
         let me = self.account.me();
         if self.retirements.has(&me) {
             return Err(PrivateError::Retired(me));
@@ -400,11 +400,11 @@ impl Teams {
     }
 
     async fn commit(&self, team: TeamId, input: TeamInput) -> Result<(), PrivateError> {
-        self.driver.committer.commit(Input::Team(team, input)).await?;
+        self.driver.committer.commit(AccountInput::Team(team, input)).await?;
         Ok(())
     }
 
-    async fn open(&self, entry: Option<Entry>) -> Result<Room, PrivateError> {
+    async fn open(&self, entry: Option<RoomEntry>) -> Result<Room, PrivateError> {
         let entry = entry.ok_or(RoomError::Closed)?;
         Ok(self.driver.resolver.open_room(entry.name.expose()).await?)
     }

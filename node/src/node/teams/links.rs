@@ -14,7 +14,7 @@ use libp2p::PeerId;
 use tokio::time::Instant;
 
 use crate::{
-    account::{Account, teams::Record},
+    account::{Account, teams::TeamRecord},
     model::team::{
         TeamStanding,
         greeting::{Greeting, Unaware},
@@ -38,7 +38,7 @@ pub(super) struct Version {
 }
 
 impl Version {
-    pub(super) fn of(team: &Record, me: AuthorId, to: Option<AuthorId>) -> Self {
+    pub(super) fn of(team: &TeamRecord, me: AuthorId, to: Option<AuthorId>) -> Self {
         let is_to_admin = to.is_some_and(|to| team.team().role(to) >= Some(Role::Admin));
         let unaware = if is_to_admin { team.unaware.len() } else { 0 };
         Self { heads: team.roster.heads().clone(), standing: team.standing(me), claim: team.claim.clone(), unaware }
@@ -148,7 +148,7 @@ impl Links {
     }
 
     /// Notes a greeting that the account has taken.
-    pub(super) fn note(&self, team: &Record, peer: PeerId, author: AuthorId, greeting: &Greeting) {
+    pub(super) fn note(&self, team: &TeamRecord, peer: PeerId, author: AuthorId, greeting: &Greeting) {
         let mut state = self.state();
         let heads = team.roster.heads();
         // A member that knows that the user has left adds entries that the user never gets, so its heads differ.
@@ -191,16 +191,16 @@ impl Links {
     }
 
     /// The connected members who have the same roster.
-    pub(super) fn level_with(&self, team: &Record) -> BTreeSet<AuthorId> {
+    pub(super) fn level_with(&self, team: &TeamRecord) -> BTreeSet<AuthorId> {
         self.members(team, true)
     }
 
     /// Whether a connected member has yet to get an entry, or to give one.
-    pub(super) fn is_exchanging(&self, team: &Record) -> bool {
+    pub(super) fn is_exchanging(&self, team: &TeamRecord) -> bool {
         !self.members(team, false).is_empty()
     }
 
-    fn members(&self, team: &Record, is_level: bool) -> BTreeSet<AuthorId> {
+    fn members(&self, team: &TeamRecord, is_level: bool) -> BTreeSet<AuthorId> {
         let state = self.state();
         let mut members = BTreeSet::new();
         for ((team_id, _), link) in &state.links {
@@ -216,7 +216,7 @@ impl Links {
         members
     }
 
-    pub(super) fn is_delivered(&self, team: &Record) -> bool {
+    pub(super) fn is_delivered(&self, team: &TeamRecord) -> bool {
         self.state().delivered.get(&team.id()) == Some(team.roster.heads())
     }
 

@@ -18,9 +18,9 @@ pub use self::handle::Teams;
 use self::{bookkeeping::Bookkeeper, exchange::Exchange, links::Links, news::News, tips::TipReader};
 use super::{account::Upkeep, private::relays::Relays, services::Services, wiring::Wiring};
 use crate::{
-    account::{Account, teams::Record},
+    account::{Account, teams::TeamRecord},
     model::{error::RoomError, update::EventHub},
-    net::teams::Asked,
+    net::teams::GreetingRequest,
 };
 
 /// A node's part for teams.
@@ -34,7 +34,12 @@ pub(super) struct TeamDriver {
 }
 
 impl TeamDriver {
-    pub(super) fn new(wiring: &Wiring, requests: mpsc::Receiver<Asked>, upkeep: &Arc<Upkeep>, relays: &Relays) -> Self {
+    pub(super) fn new(
+        wiring: &Wiring,
+        requests: mpsc::Receiver<GreetingRequest>,
+        upkeep: &Arc<Upkeep>,
+        relays: &Relays,
+    ) -> Self {
         let links = Arc::new(Links::default());
         let tips = Arc::new(TipReader::new(wiring));
         let exchange = Arc::new(Exchange::new(wiring, requests, &links, relays.rosters()));
@@ -73,7 +78,7 @@ impl TeamDriver {
     }
 
     /// Whether somebody has spoken since the start who would know of a removal.
-    pub(super) fn has_heard(&self, team: &Record) -> bool {
+    pub(super) fn has_heard(&self, team: &TeamRecord) -> bool {
         self.exchange.has_heard(team)
     }
 }

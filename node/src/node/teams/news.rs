@@ -8,7 +8,7 @@ use super::bookkeeping::Bookkeeper;
 use crate::{
     account::{
         Account,
-        teams::{Record, report::Report},
+        teams::{TeamRecord, report::Report},
     },
     model::{
         error::RoomError,
@@ -103,13 +103,13 @@ impl News {
         }
     }
 
-    fn warn_if_outside(&self, team: &Record) {
+    fn warn_if_outside(&self, team: &TeamRecord) {
         if let Err(error) = team.check_member(self.account.me()) {
             self.events.warn(error.code(), format!("{}: {error}", team.alias));
         }
     }
 
-    fn report_standing(&self, team: &Record) {
+    fn report_standing(&self, team: &TeamRecord) {
         match team.standing(self.account.me()) {
             TeamStanding::Removed => {
                 let message = format!("you are no longer in the team {}: its rooms are read-only", team.alias);
@@ -121,7 +121,7 @@ impl News {
         }
     }
 
-    async fn report(&self, before: Option<&Record>, team: &Record) -> Result<(), RoomError> {
+    async fn report(&self, before: Option<&TeamRecord>, team: &TeamRecord) -> Result<(), RoomError> {
         let me = self.account.me();
         let standing_before = before.map(|before| before.standing(me));
         if standing_before != Some(team.standing(me)) {

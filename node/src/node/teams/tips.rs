@@ -9,7 +9,7 @@ use distchat_crdt::{
 };
 
 use crate::{
-    account::teams::Record,
+    account::teams::TeamRecord,
     model::error::RoomError,
     node::{registry::OpenRooms, wiring::Wiring},
     store::{PeriodStores, RoomNo, Store, StoreError},
@@ -23,7 +23,7 @@ pub(super) struct TipReader {
 }
 
 /// A room, or one of its periods.
-struct RoomPart {
+struct TeamRoomPart {
     topic: Topic,
     stored: Option<(Store, RoomNo)>,
 }
@@ -38,7 +38,7 @@ impl TipReader {
     /// Other members may have more of a room that is not in sync here. There, all that is dated before now counts.
     pub(super) async fn read(
         &self,
-        team: &Record,
+        team: &TeamRecord,
         authors: &[AuthorId],
         until: Timestamp,
     ) -> Result<Vec<Tip>, RoomError> {
@@ -71,15 +71,15 @@ impl TipReader {
         Ok(tips)
     }
 
-    async fn parts(&self, full_name: &RoomName, topic: Topic) -> Result<Vec<RoomPart>, StoreError> {
+    async fn parts(&self, full_name: &RoomName, topic: Topic) -> Result<Vec<TeamRoomPart>, StoreError> {
         let number = self.store.find_room(full_name).await?;
         let stored = number.map(|number| (self.store.clone(), number));
-        let mut parts = vec![RoomPart { topic, stored }];
+        let mut parts = vec![TeamRoomPart { topic, stored }];
         if let Some(lifetime) = full_name.lifetime() {
             for period in lifetime.periods_at(now_ms()) {
                 let topic = RoomId::of(&period.name(full_name)).topic();
                 let stored = self.periods.get(full_name, period).await?;
-                parts.push(RoomPart { topic, stored });
+                parts.push(TeamRoomPart { topic, stored });
             }
         }
         Ok(parts)

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use distchat_crdt::Key;
 
 use super::{
-    reader::Reader,
-    team::Membership,
+    reader::LineReader,
+    team::RosterView,
     threads,
     view::{View, shown_nick},
 };
@@ -20,12 +20,12 @@ use crate::{
 
 /// The lines must have their quotes, and only the `targets` among them can have replies. `view` is that of the reader's slot.
 pub(super) async fn fold(
-    reader: &Reader<'_>,
+    reader: &LineReader<'_>,
     view: Option<&View>,
     lines: &mut [Line],
     targets: &BTreeSet<Key>,
 ) -> Result<(), StoreError> {
-    let Reader { slot, shared, horizon } = *reader;
+    let LineReader { slot, shared, horizon } = *reader;
     let linked = lines.iter().filter(|line| line.quote.is_some() || targets.contains(&line.key)).map(threads::link);
     let forest = Forest::new(linked, threads::COUNTED);
     let forest = threads::walk(slot, shared, horizon, forest).await?;
@@ -57,7 +57,7 @@ pub(super) async fn fold(
 
 /// Returns the names that the list of members shows. Each source overrides those before it.
 async fn names(
-    Reader { slot, shared, .. }: &Reader<'_>,
+    LineReader { slot, shared, .. }: &LineReader<'_>,
     view: Option<&View>,
     own_nick: &str,
 ) -> Result<Names, StoreError> {
@@ -81,14 +81,14 @@ async fn names(
     }
     if anchor.is_some() || view.is_none() {
         let stored = room.store.nicks(room.number).await?;
-        nicks.extend(stored.into_iter().map(|(author, _, nick)| (author, shown_nick(&nick, &author))));
+        nicks.extend(stored.into_iter().map(|nick| (nick.author, shown_nick(&nick.body, &nick.author))));
     }
     if let Some(view) = view {
         nicks.extend(view.current_names());
     }
     nicks.insert(shared.signer.author(), own_nick.to_owned());
 
-    let membership = Membership::of(slot, shared);
+    let membership = RosterView::of(slot, shared);
     nicks.retain(|author, _| membership.has(*author) && !shared.retirements.has(author));
     Ok(Names::of(nicks.iter().map(|(author, nick)| (*author, &**nick))))
 }

@@ -48,7 +48,7 @@ impl Cuts {
             let followed_later = next.and_then(|room| cuts.followed.get(&room.successor.topic));
             let mut followed = followed_later.cloned().unwrap_or_default();
             let named = store.named(Some(successor.expose().clone())).await?;
-            followed.extend(named.into_iter().map(|(_, author, times)| (author, *times.start())));
+            followed.extend(named.into_iter().map(|row| (row.author, *row.times.start())));
             cuts.followed.insert(successor.topic, followed);
             cuts.messages.insert(successor.topic, store.cuts(successor.expose(), 2 * MAX_MESSAGES).await?);
         }

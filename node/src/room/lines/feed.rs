@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_crdt::{Key, Message, RoomName, kind};
 
-use super::{Detail, reader::Reader, team::Membership, view::View};
+use super::{Detail, reader::LineReader, team::RosterView, view::View};
 use crate::{
     model::{
         event::{Event, Reaction, RoomTopic},
-        kinds::{self, Role},
+        kinds::{self, KindRole},
         limits::{EMOJI_BYTES, text_start},
         line::{Body, Change, Line, Page},
         post::{Record, Revision},
@@ -52,15 +52,15 @@ impl Feed {
     /// the commit again, and nothing is reported twice.
     pub(in crate::room) async fn announce(
         &mut self,
-        reader: &Reader<'_>,
+        reader: &LineReader<'_>,
         commit: &Unannounced,
     ) -> Result<(), StoreError> {
-        let Reader { slot, shared, horizon, .. } = *reader;
+        let LineReader { slot, shared, horizon, .. } = *reader;
         let messages = self.shown_messages(slot, commit);
         let is_new = |key: &Key| messages.binary_search_by_key(key, |message| message.key()).is_ok();
-        self.last_target = self.last_target.max(targets(&messages, Role::has_target).pop_last());
+        self.last_target = self.last_target.max(targets(&messages, KindRole::has_target).pop_last());
         let retires_key = self.view.vouched.take(slot, shared, &messages).await?;
-        let membership = Membership::of(slot, shared);
+        let membership = RosterView::of(slot, shared);
         let has_non_member = messages.iter().any(|message| !membership.has(message.author()));
         let changes_many = has_non_member
             || retires_key
@@ -77,7 +77,7 @@ impl Feed {
             if !is_read && message.kind() == kind::TEXT && Some(message.key()) > self.last_target {
                 // No service follows plain texts.
                 self.view.passed(message.key(), horizon);
-            } else if Role::of(message.kind()).is_line() {
+            } else if KindRole::of(message.kind()).is_line() {
                 report.lines.push(self.view.arrived(message, commit, horizon));
                 report.updates.push(None);
             } else if let Some(update) = update_of(&slot.name, &mut self.view, message) {
@@ -88,7 +88,7 @@ impl Feed {
         // An edit or a reaction may have arrived before the line that it is about.
         let awaited: BTreeSet<Key> =
             report.lines.iter().map(|line| line.key).take_while(|key| Some(*key) <= self.last_target).collect();
-        let revised = &targets(&messages, Role::is_revision) | &awaited;
+        let revised = &targets(&messages, KindRole::is_revision) | &awaited;
         report.revisions = reader.revise(&self.view, &mut report.lines, revised.clone()).await?;
         report.revisions.retain(|revision| is_new(&revision.key) || is_new(&revision.to));
         report.has_deletion = report.revisions.iter().any(|revision| revision.deleted);
@@ -133,7 +133,7 @@ impl Feed {
     /// Reads lines that have changed.
     pub(in crate::room) async fn changes(
         &self,
-        reader: &Reader<'_>,
+        reader: &LineReader<'_>,
         mut keys: BTreeSet<Key>,
     ) -> Result<Vec<Change>, StoreError> {
         match keys.len() {
@@ -162,15 +162,15 @@ impl Feed {
 
 impl CommitReport {
     /// Wakes each service that may have work because of these messages.
-    fn wake_services(&self, reader: &Reader<'_>, messages: &[&Message]) {
-        let Reader { slot, shared, .. } = *reader;
+    fn wake_services(&self, reader: &LineReader<'_>, messages: &[&Message]) {
+        let LineReader { slot, shared, .. } = *reader;
         if self.has_deletion {
             shared.changed_files.mark(slot.id.topic(), FileChange::Any);
         } else if self.has_non_member || self.lines.iter().any(|line| matches!(line.body, Body::File(_))) {
             shared.changed_files.mark(slot.id.topic(), FileChange::Shared);
         }
         if slot.access.partner().is_some()
-            || messages.iter().any(|message| matches!(Role::of(message.kind()), Role::Mail))
+            || messages.iter().any(|message| matches!(KindRole::of(message.kind()), KindRole::Mail))
         {
             shared.mail.notify_one();
         }
@@ -191,13 +191,13 @@ impl CommitReport {
     }
 
     /// Tells those who know a room with periods only by its anchor: its successors, the inbox, and the list of typists.
-    fn tell_whole_room(&self, reader: &Reader<'_>, messages: &[&Message]) {
-        let Reader { slot, shared, .. } = *reader;
+    fn tell_whole_room(&self, reader: &LineReader<'_>, messages: &[&Message]) {
+        let LineReader { slot, shared, .. } = *reader;
         let id = match slot.anchor() {
             Some(anchor) => anchor.id,
             None => slot.id,
         };
-        let changes_lines = || !self.lines.is_empty() || !targets(messages, Role::has_target).is_empty();
+        let changes_lines = || !self.lines.is_empty() || !targets(messages, KindRole::has_target).is_empty();
         if self.has_deletion || (slot.access.is_replaced && changes_lines()) {
             for successor in shared.overlay().map(|overlay| overlay.successors(id.topic())).unwrap_or_default() {
                 if self.has_deletion {
@@ -211,12 +211,12 @@ impl CommitReport {
         if messages.iter().any(|message| message.author() != shared.signer.author() || is_by_bot(message)) {
             shared.arrived.mark(id.topic(), ());
         }
-        let posted = messages.iter().filter(|message| Role::of(message.kind()).is_line() && !is_by_bot(message));
+        let posted = messages.iter().filter(|message| KindRole::of(message.kind()).is_line() && !is_by_bot(message));
         shared.presence.have_written(&id, posted.map(|message| message.author()));
     }
 
     /// Sends the updates to subscribers.
-    fn emit(self, reader: &Reader<'_>) {
+    fn emit(self, reader: &LineReader<'_>) {
         let events = &reader.shared.events;
         let room = &reader.slot.name;
         let mut lines = self.lines.into_iter();
@@ -242,14 +242,14 @@ impl CommitReport {
 }
 
 /// Returns the keys that the messages with a wanted role are about.
-fn targets(messages: &[&Message], wanted: fn(Role) -> bool) -> BTreeSet<Key> {
-    let chosen = messages.iter().filter(|message| wanted(Role::of(message.kind())));
+fn targets(messages: &[&Message], wanted: fn(KindRole) -> bool) -> BTreeSet<Key> {
+    let chosen = messages.iter().filter(|message| wanted(KindRole::of(message.kind())));
     chosen.filter_map(|message| kinds::target(message)).collect()
 }
 
 /// Adds to `changed` the replies that quote one of the `revised` lines.
 async fn add_replies(
-    reader: &Reader<'_>,
+    reader: &LineReader<'_>,
     revised: &BTreeSet<Key>,
     changed: &mut BTreeSet<Key>,
 ) -> Result<(), StoreError> {
@@ -267,8 +267,8 @@ async fn add_replies(
 
 /// A message about a line expires with that line. Names, mail and retirements do not expire.
 fn has_expired(message: &Message, expired_through: Key) -> bool {
-    let role = Role::of(message.kind());
-    if matches!(role, Role::Name | Role::Mail | Role::Retirement) {
+    let role = KindRole::of(message.kind());
+    if matches!(role, KindRole::Name | KindRole::Mail | KindRole::Retirement) {
         return false;
     }
     let place = if role.is_line() { message.key() } else { kinds::target(message).unwrap_or(message.key()) };
@@ -285,7 +285,7 @@ fn moves_cut(slot: &Slot, messages: &[&Message]) -> bool {
 /// Whether a commit has a name that arrives after messages that were posted under it.
 fn renames_lines(Unannounced { commit, .. }: &Unannounced, newest_shown: Key) -> bool {
     let is_old_name =
-        |message: &&Message| message.key() < newest_shown && matches!(Role::of(message.kind()), Role::Name);
+        |message: &&Message| message.key() < newest_shown && matches!(KindRole::of(message.kind()), KindRole::Name);
     let seq_of_name: BTreeMap<_, _> =
         commit.messages.iter().filter(is_old_name).map(|name| (name.author(), name.seq())).collect();
     for (author, log) in &commit.authors {
@@ -306,16 +306,16 @@ pub(in crate::room) fn update_of(room: &RoomName, view: &mut View, message: &Mes
     let key = message.key();
     let author = message.author();
     let body = message.body();
-    Some(match Role::of(message.kind()) {
-        Role::Name => {
+    Some(match KindRole::of(message.kind()) {
+        KindRole::Name => {
             let nick = view.renamed(author, key, body);
             Event::Named { room, author, from: key, nick }.into()
         }
-        Role::Topic => {
+        KindRole::Topic => {
             let text = str::from_utf8(body).ok()?;
             Event::Topic { room, topic: RoomTopic { key, author, text: text.into() } }.into()
         }
-        Role::Record(kind) => Update::Record { room, record: Record { key, author, kind, body: body.to_vec() } },
+        KindRole::Record(kind) => Update::Record { room, record: Record { key, author, kind, body: body.to_vec() } },
         _ if message.kind() == kind::REACTION => {
             let (to, emoji) = body.split_first_chunk()?;
             let to = Key::from_bytes(to);

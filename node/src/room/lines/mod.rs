@@ -19,7 +19,7 @@ use distchat_crdt::{Key, Topic};
 use futures::{StreamExt, future::ready};
 
 use self::span::Span;
-use super::{Command, Room, Slot};
+use super::{Room, RoomCommand, Slot};
 use crate::{
     model::{
         error::RoomError,
@@ -41,7 +41,7 @@ pub(crate) trait Overlay: Send + Sync {
     fn successors(&self, room: Topic) -> Vec<Arc<Slot>>;
 
     /// Gives the account an input that has no effect on open rooms.
-    fn note(&self, input: crate::account::Input) -> futures::future::BoxFuture<'_, Result<(), RoomError>>;
+    fn note(&self, input: crate::account::AccountInput) -> futures::future::BoxFuture<'_, Result<(), RoomError>>;
 }
 
 /// How much is folded into lines.
@@ -155,7 +155,7 @@ impl Room {
     pub async fn records(&self, kind: u16, after: Key, oldest: usize) -> Result<Vec<Record>, RoomError> {
         let mut stored = Vec::new();
         for slot in self.holders()? {
-            let membership = team::Membership::of(&slot, &self.shared);
+            let membership = team::RosterView::of(&slot, &self.shared);
             let enough = stored.len().saturating_add(oldest);
             let mut next = Some(after.max(slot.access.expired_through()));
             while let Some(after) = next
@@ -181,7 +181,7 @@ impl Room {
     /// Waits until [`Room::info`] has the user's name, which a room that is being opened lacks for a moment.
     pub(crate) async fn await_names(&self) -> Result<(), RoomError> {
         if self.slot.is_awake() && self.info().nick.is_none() {
-            self.call(|reply| Command::Lines { page: Page::Newest(0), detail: Detail::Bare, reply }).await?;
+            self.call(|reply| RoomCommand::Lines { page: Page::Newest(0), detail: Detail::Bare, reply }).await?;
         }
         Ok(())
     }
@@ -195,7 +195,7 @@ impl Room {
         let lineage = &self.slot.access.lineage;
         let own = match lineage.lifetime {
             Some(_) => Vec::new(),
-            None => self.call(|reply| Command::Lines { page: page.clone(), detail, reply }).await?,
+            None => self.call(|reply| RoomCommand::Lines { page: page.clone(), detail, reply }).await?,
         };
         if lineage.lifetime.is_none() && (lineage.earlier.is_empty() || !with_earlier) {
             return Ok(own);

@@ -7,24 +7,24 @@ use distchat_crdt::{Key, Timestamp};
 use super::{Detail, span::Span, view::View};
 use crate::{
     model::{
-        kinds::{self, Annotation, KINDS, Role},
+        kinds::{self, Annotation, KINDS, KindRole},
         line::{Line, Page},
         post::Revision,
     },
-    room::{Shared, Slot},
+    room::{RoomContext, Slot},
     store::StoreError,
 };
 
 /// Reads a room as of one moment.
-pub(in crate::room) struct Reader<'a> {
+pub(in crate::room) struct LineReader<'a> {
     pub(in crate::room) slot: &'a Slot,
-    pub(in crate::room) shared: &'a Shared,
+    pub(in crate::room) shared: &'a RoomContext,
     /// Messages dated later than this are future-dated.
     pub(in crate::room) horizon: Timestamp,
 }
 
-impl<'a> Reader<'a> {
-    pub(in crate::room) fn new(slot: &'a Slot, shared: &'a Shared, horizon: Timestamp) -> Self {
+impl<'a> LineReader<'a> {
+    pub(in crate::room) fn new(slot: &'a Slot, shared: &'a RoomContext, horizon: Timestamp) -> Self {
         Self { slot, shared, horizon }
     }
 
@@ -52,7 +52,7 @@ impl<'a> Reader<'a> {
         let expired = self.slot.access.expired_through();
         stored.retain(|line| self.slot.access.admits(&line.author) && line.key > expired);
         let mut lines: Vec<Line> = stored.iter().map(|line| view.stored(line, self.horizon)).collect();
-        super::team::Membership::of(self.slot, self.shared).mark(&mut lines);
+        super::team::RosterView::of(self.slot, self.shared).mark(&mut lines);
         self.revise(view, &mut lines, stored.iter().map(|line| line.key).collect()).await?;
         Ok(lines)
     }
@@ -80,7 +80,7 @@ impl<'a> Reader<'a> {
         targets: &BTreeSet<Key>,
     ) -> Result<(), StoreError> {
         for (kind, role) in KINDS {
-            if let Role::Annotation(fold) = role {
+            if let KindRole::Annotation(fold) = role {
                 fold_annotations(lines, *fold, &self.about(*kind, targets).await?);
             }
         }
@@ -116,7 +116,12 @@ impl<'a> Reader<'a> {
 }
 
 /// Applies edits and retractions to the lines, and marks those that the thief of a retired key may have written.
-pub(super) fn fold_revisions(shared: &Shared, view: &View, lines: &mut [Line], revisions: &BTreeMap<Key, Revision>) {
+pub(super) fn fold_revisions(
+    shared: &RoomContext,
+    view: &View,
+    lines: &mut [Line],
+    revisions: &BTreeMap<Key, Revision>,
+) {
     for line in lines {
         let revision = revisions.get(&line.key);
         if let Some(revision) = revision {
@@ -144,7 +149,7 @@ pub(super) fn quoted_keys(lines: &[Line]) -> Vec<Key> {
 }
 
 /// Adds the quoted lines, which are in order, and what the node knows.
-pub(super) fn fold_quotes(slot: &Slot, shared: &Shared, lines: &mut [Line], mut quoted: Vec<Line>) {
+pub(super) fn fold_quotes(slot: &Slot, shared: &RoomContext, lines: &mut [Line], mut quoted: Vec<Line>) {
     if let Some(overlay) = shared.overlay() {
         for line in lines.iter_mut().chain(&mut quoted) {
             overlay.apply(slot, line);

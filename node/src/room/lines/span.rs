@@ -7,15 +7,15 @@ use distchat_crdt::{AuthorId, Key, Timestamp, kind};
 
 use super::{
     Detail,
-    reader::{Reader, fold_annotations, fold_quotes, fold_revisions, quoted_keys},
+    reader::{LineReader, fold_annotations, fold_quotes, fold_revisions, quoted_keys},
     view::View,
 };
 use crate::{
     model::{
-        kinds::{Annotation, KINDS, Role},
+        kinds::{Annotation, KINDS, KindRole},
         line::{Line, Page},
     },
-    room::{Shared, Slot, lineage::Part, retirements::Vouched},
+    room::{RoomContext, Slot, lineage::RoomPart, retirements::Vouched},
     store::{RoomNo, Selection, StoreError, StoredFile, StoredMessage},
     util::time::now_ms,
 };
@@ -23,16 +23,16 @@ use crate::{
 /// The parts of a room as of one moment.
 pub(crate) struct Span<'a> {
     slot: &'a Slot,
-    shared: &'a Shared,
+    shared: &'a RoomContext,
     horizon: Timestamp,
     now_ms: u64,
-    parts: Vec<Part>,
+    parts: Vec<RoomPart>,
     /// The number of the room itself in the profile's history. It tells who is a member.
     number: Option<RoomNo>,
 }
 
 impl<'a> Span<'a> {
-    pub(crate) async fn of(slot: &'a Slot, shared: &'a Shared, horizon: Timestamp) -> Result<Self, StoreError> {
+    pub(crate) async fn of(slot: &'a Slot, shared: &'a RoomContext, horizon: Timestamp) -> Result<Self, StoreError> {
         let lineage = &slot.access.lineage;
         let now_ms = now_ms();
         let parts = lineage.parts(shared, now_ms).await?;
@@ -77,7 +77,7 @@ impl<'a> Span<'a> {
     }
 
     /// Returns the part that shows a line.
-    pub(in crate::room) async fn part_of(&self, key: Key) -> Result<Option<&Part>, StoreError> {
+    pub(in crate::room) async fn part_of(&self, key: Key) -> Result<Option<&RoomPart>, StoreError> {
         for part in &self.parts {
             if !self.select(part, &Page::These(vec![key])).await?.is_empty() {
                 return Ok(Some(part));
@@ -87,7 +87,7 @@ impl<'a> Span<'a> {
     }
 
     /// Returns the files among the lines, the newest first.
-    pub(crate) async fn files(&self, selection: &Selection) -> Result<Vec<(&Part, StoredFile)>, StoreError> {
+    pub(crate) async fn files(&self, selection: &Selection) -> Result<Vec<(&RoomPart, StoredFile)>, StoreError> {
         let mut files = Vec::new();
         for part in &self.parts {
             let selection = match (selection, &part.earlier) {
@@ -136,7 +136,7 @@ impl<'a> Span<'a> {
         &self,
         page: &Page,
         others: &[Line],
-        is_read: impl Fn(&Part) -> bool,
+        is_read: impl Fn(&RoomPart) -> bool,
     ) -> Result<Vec<Line>, StoreError> {
         let mut found = Vec::new();
         for part in self.parts.iter().filter(|part| is_read(part)) {
@@ -158,7 +158,7 @@ impl<'a> Span<'a> {
     }
 
     /// Returns a page of the messages that one part shows as lines.
-    async fn select(&self, part: &Part, page: &Page) -> Result<Vec<StoredMessage>, StoreError> {
+    async fn select(&self, part: &RoomPart, page: &Page) -> Result<Vec<StoredMessage>, StoreError> {
         let expired = part.expired_through(self.now_ms);
         let last = part.last_place();
         let (mut next, count) = match *page {
@@ -193,7 +193,7 @@ impl<'a> Span<'a> {
     /// arrives later counts only from those who have come along.
     async fn is_shown(
         &self,
-        part: &Part,
+        part: &RoomPart,
         line: &StoredMessage,
         members: &mut BTreeMap<AuthorId, bool>,
     ) -> Result<bool, StoreError> {
@@ -220,8 +220,8 @@ impl<'a> Span<'a> {
         Ok(is_member)
     }
 
-    async fn fold(&self, part: &Part, stored: &[StoredMessage]) -> Result<Vec<Line>, StoreError> {
-        let Part { store, number, .. } = part;
+    async fn fold(&self, part: &RoomPart, stored: &[StoredMessage]) -> Result<Vec<Line>, StoreError> {
+        let RoomPart { store, number, .. } = part;
         let mut nicks = store.nicks(*number).await?;
         // Somebody may take the name of a member who has not written in this period.
         let is_own_period = part.period.is_some() && part.earlier.is_none();
@@ -239,7 +239,7 @@ impl<'a> Span<'a> {
             Line { earlier: earlier.cloned(), exposed, ..view.stored(stored, self.horizon) }
         };
         let mut lines: Vec<Line> = stored.iter().map(line).collect();
-        super::team::Membership::of(self.slot, self.shared).in_part(part.topic).mark(&mut lines);
+        super::team::RosterView::of(self.slot, self.shared).in_part(part.topic).mark(&mut lines);
         let keys: BTreeSet<Key> = stored.iter().map(|line| line.key).collect();
         // Taking a line back counts after the move, too.
         let revisions = store.revisions_within(*number, keys, part.horizon(self.horizon), within(part)).await?;
@@ -250,7 +250,7 @@ impl<'a> Span<'a> {
     async fn complete(&self, lines: &mut [Line]) -> Result<(), StoreError> {
         let keys = lines.iter().map(|line| line.key).collect();
         for (kind, role) in KINDS {
-            if let Role::Annotation(fold) = role {
+            if let KindRole::Annotation(fold) = role {
                 fold_annotations(lines, *fold, &self.about(*kind, &keys).await?);
             }
         }
@@ -258,7 +258,8 @@ impl<'a> Span<'a> {
         let quoted =
             if quoted.is_empty() { Vec::new() } else { self.bare(&Page::These(quoted), &[], |_| true).await? };
         fold_quotes(self.slot, self.shared, lines, quoted);
-        Box::pin(super::attention::fold(&Reader::new(self.slot, self.shared, self.horizon), None, lines, &keys)).await
+        Box::pin(super::attention::fold(&LineReader::new(self.slot, self.shared, self.horizon), None, lines, &keys))
+            .await
     }
 
     /// Returns the replies in any part that quote these lines.
@@ -267,8 +268,8 @@ impl<'a> Span<'a> {
     }
 }
 
-/// Returns [`Part::counts`] for the store's thread.
-fn within(part: &Part) -> impl Fn(&Annotation<&[u8]>) -> bool + Send + Sync + 'static {
+/// Returns [`RoomPart::counts`] for the store's thread.
+fn within(part: &RoomPart) -> impl Fn(&Annotation<&[u8]>) -> bool + Send + Sync + 'static {
     let cut = part.cut.clone();
     move |annotation| cut.as_ref().is_none_or(|cut| cut.counts(annotation.author, annotation.key, annotation.seq))
 }

@@ -7,19 +7,19 @@ use distchat_crdt::{AuthorId, Key, Topic, team::TeamId};
 use crate::{
     account::Account,
     model::{event::Member, line::Line},
-    room::{Shared, Slot},
+    room::{RoomContext, Slot},
     store::teams::Filter,
 };
 
 /// The roster of a room or period as of one moment. Without one, everybody counts.
-pub(in crate::room) struct Membership {
+pub(in crate::room) struct RosterView {
     account: Arc<Account>,
     team: Option<TeamId>,
     room: Topic,
 }
 
-impl Membership {
-    pub(in crate::room) fn of(slot: &Slot, shared: &Shared) -> Self {
+impl RosterView {
+    pub(in crate::room) fn of(slot: &Slot, shared: &RoomContext) -> Self {
         Self { account: shared.account(), team: slot.access.team(), room: slot.id.topic() }
     }
 
@@ -72,8 +72,8 @@ impl Membership {
     }
 }
 
-/// Returns [`Membership::vouches_for`] for the store's threads, with the roster of the moment of each call.
-pub(crate) fn filter(slot: &Slot, shared: &Shared) -> Option<Filter> {
+/// Returns [`RosterView::vouches_for`] for the store's threads, with the roster of the moment of each call.
+pub(crate) fn filter(slot: &Slot, shared: &RoomContext) -> Option<Filter> {
     let team = slot.access.team()?;
     let room = slot.id.topic();
     let account = shared.account.clone();

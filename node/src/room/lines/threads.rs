@@ -10,7 +10,7 @@ use crate::{
         inbox::Thread,
         line::{Line, Page},
     },
-    room::{Part, Room, Shared, Slot},
+    room::{Room, RoomContext, RoomPart, Slot},
     store::{
         StoreError,
         threads::{Forest, Shown},
@@ -38,7 +38,7 @@ enum Direction {
 /// Finds the roots and the replies of a forest.
 pub(super) async fn walk(
     slot: &Slot,
-    shared: &Shared,
+    shared: &RoomContext,
     horizon: Timestamp,
     mut forest: Forest,
 ) -> Result<Forest, StoreError> {
@@ -71,7 +71,7 @@ pub(super) async fn walk(
 }
 
 /// Returns a test for whether a part shows a message. `pair` has the two authors of a conversation.
-fn shown_in(part: Part, pair: Option<[AuthorId; 2]>, horizon: Timestamp) -> Shown {
+fn shown_in(part: RoomPart, pair: Option<[AuthorId; 2]>, horizon: Timestamp) -> Shown {
     let expired = part.expired_through(now_ms());
     let last = part.last_place().min(Key::last_of(horizon));
     Arc::new(move |author, key, seq| {

@@ -19,7 +19,7 @@ use crate::{
         lookalike::{is_like_a_key, look, look_of_key},
     },
     room::{retirements::Vouched, slot::Unannounced},
-    store::{MAX_NAMES, StoredMessage},
+    store::{MAX_NAMES, StoredMessage, StoredNick},
 };
 
 /// The text shown instead of a message that crashes the program.
@@ -76,7 +76,7 @@ pub(in crate::room) struct View {
 }
 
 impl View {
-    pub(in crate::room) fn new(own: AuthorId, nicks: Vec<(AuthorId, Key, Vec<u8>)>, newest_shown: Key) -> Self {
+    pub(in crate::room) fn new(own: AuthorId, nicks: Vec<StoredNick>, newest_shown: Key) -> Self {
         Self::without(BTreeSet::new(), own, nicks, newest_shown)
     }
 
@@ -84,7 +84,7 @@ impl View {
     pub(in crate::room) fn without(
         withheld: BTreeSet<Key>,
         own: AuthorId,
-        nicks: Vec<(AuthorId, Key, Vec<u8>)>,
+        nicks: Vec<StoredNick>,
         newest_shown: Key,
     ) -> Self {
         let mut view = Self {
@@ -96,7 +96,7 @@ impl View {
             newest_shown,
             vouched: Vouched::default(),
         };
-        for (author, key, body) in nicks {
+        for StoredNick { author, key, body } in nicks {
             if !view.withheld.contains(&key) {
                 view.names.entry(author).or_default().insert(key, Name::new(&body, &author));
             }
@@ -261,7 +261,7 @@ impl View {
 /// Shows a message from the store without loading its room. `nick` is the last name that its author had chosen before
 /// it. Names of other authors are not known, so a shared name is not marked.
 pub(crate) fn shown(own: AuthorId, message: &StoredMessage, nick: Option<(Key, Vec<u8>)>, horizon: Timestamp) -> Line {
-    let nick = nick.into_iter().map(|(key, body)| (message.author, key, body)).collect();
+    let nick = nick.into_iter().map(|(key, body)| StoredNick { author: message.author, key, body }).collect();
     View::new(own, nick, Key::MIN).stored(message, horizon)
 }
 
@@ -292,7 +292,10 @@ mod tests {
     const B: AuthorId = AuthorId([0xbb; 32]);
 
     fn view(nicks: &[(AuthorId, u64, &str)]) -> View {
-        let nicks = nicks.iter().map(|(author, time, nick)| (*author, key(*time), nick.as_bytes().to_vec())).collect();
+        let nicks = nicks
+            .iter()
+            .map(|(author, time, nick)| StoredNick { author: *author, key: key(*time), body: nick.as_bytes().to_vec() })
+            .collect();
         View::new(A, nicks, Key::MIN)
     }
 

@@ -20,10 +20,10 @@ use tokio::{
 };
 
 use self::board::{Board, Report};
-use super::{Room, Shared, Slot};
+use super::{Room, RoomContext, Slot};
 use crate::{
     model::{error::RoomError, event::RoomState, guest::GuestId, presence::Typist, private::Standing, update::Update},
-    net::presence::{Heard, wire::Guest},
+    net::presence::{ReceivedSigns, wire::Guest},
 };
 
 /// The shortest time between two rounds, in which changes gather, and the longest while there is a board.
@@ -93,7 +93,11 @@ fn has_signs(slot: &Slot) -> bool {
 }
 
 /// Takes in peers' signs, sends own ones, and tells users. Runs until it is dropped. `slot_of` finds a room by its handle.
-pub(crate) async fn run(shared: &Shared, mut heard: mpsc::Receiver<Heard>, slot_of: impl Fn(u32) -> Option<Arc<Slot>>) {
+pub(crate) async fn run(
+    shared: &RoomContext,
+    mut heard: mpsc::Receiver<ReceivedSigns>,
+    slot_of: impl Fn(u32) -> Option<Arc<Slot>>,
+) {
     let mut last = Instant::now();
     let mut due = None;
     loop {
@@ -123,7 +127,7 @@ pub(crate) async fn run(shared: &Shared, mut heard: mpsc::Receiver<Heard>, slot_
 }
 
 /// Takes in a peer's signs. Stops and returns `false` at the first one that is refused.
-fn hear(shared: &Shared, slot: &Arc<Slot>, Heard { peer, signs, .. }: &Heard) -> bool {
+fn hear(shared: &RoomContext, slot: &Arc<Slot>, ReceivedSigns { peer, signs, .. }: &ReceivedSigns) -> bool {
     let sender = slot.status.borrow().peers.iter().find(|known| known.peer == *peer).map(|known| known.author);
     let Some(sender) = sender else { return false };
     let heard: usize = shared.presence.rooms().values().map(|active| active.board.heard()).sum();
@@ -134,7 +138,7 @@ fn hear(shared: &Shared, slot: &Arc<Slot>, Heard { peer, signs, .. }: &Heard) ->
     for sign in signs.iter() {
         let (_, guest) = sign;
         let author = match guest {
-            Some(guest) => guest.0,
+            Some(guest) => guest.author(),
             None => sender,
         };
         let is_known = shared.presence.edit(slot, |board| board.knows(peer, &author));
@@ -155,7 +159,7 @@ fn hear(shared: &Shared, slot: &Arc<Slot>, Heard { peer, signs, .. }: &Heard) ->
 
 impl ActiveRoom {
     /// Tells peers and users what has changed.
-    fn step(&mut self, shared: &Shared, now: Instant) {
+    fn step(&mut self, shared: &RoomContext, now: Instant) {
         let own = shared.signer.author();
         if !has_signs(&self.slot) {
             self.board = Board::default();

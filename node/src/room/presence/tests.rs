@@ -49,7 +49,7 @@ fn frame_is_encoded_as_the_protocol_says() {
 #[test]
 fn guest_is_valid_only_from_its_host_in_its_room() {
     let verifier = Zip215::new([0; 32]);
-    assert_eq!(guest().0, Keypair::from_seed([1; 32]).author());
+    assert_eq!(guest().author(), Keypair::from_seed([1; 32]).author());
     assert!(guest().is_of(&verifier, &ROOM, &peer(2)));
     assert!(!guest().is_of(&verifier, &ROOM, &peer(3)) && !guest().is_of(&verifier, &RoomId([8; 32]), &peer(2)));
     let mut forged = guest();

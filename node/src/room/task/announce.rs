@@ -2,13 +2,13 @@
 
 use distchat_crdt::{Key, Timestamp};
 
-use super::Task;
+use super::RoomTask;
 use crate::{
     model::{event::Event, update::Update},
-    room::{RoomFailure, lines::reader::Reader, slot::Unannounced},
+    room::{RoomFailure, lines::reader::LineReader, slot::Unannounced},
 };
 
-impl Task {
+impl RoomTask {
     /// Reports the messages of the oldest commit, which is on disk, to users.
     pub(super) async fn announce(&mut self) -> Result<(), RoomFailure> {
         let Some(commit) = self.slot.to_announce() else { return Ok(()) };
@@ -42,7 +42,7 @@ impl Task {
     }
 
     async fn report(&mut self, commit: &Unannounced) -> Result<(), RoomFailure> {
-        let reader = Reader::new(&self.slot, &self.shared, self.horizon());
+        let reader = LineReader::new(&self.slot, &self.shared, self.horizon());
         Box::pin(self.feed.announce(&reader, commit)).await?;
         for &author in &commit.forked {
             // A user with several devices knows that their key is used in several places.
@@ -63,8 +63,8 @@ impl Task {
         }
     }
 
-    pub(super) fn reader(&self) -> Reader<'_> {
-        Reader::new(&self.slot, &self.shared, self.horizon())
+    pub(super) fn reader(&self) -> LineReader<'_> {
+        LineReader::new(&self.slot, &self.shared, self.horizon())
     }
 
     fn horizon(&self) -> Timestamp {

@@ -7,7 +7,7 @@ use distchat_crdt::{
     sync::{Imported, Input},
 };
 
-use super::{Task, tickets::Waiter};
+use super::{RoomTask, tickets::Waiter};
 use crate::{
     model::{
         error::RoomError,
@@ -15,21 +15,21 @@ use crate::{
     },
     room::{
         RoomFailure,
-        slot::{Command, Reply},
+        slot::{Reply, RoomCommand},
     },
 };
 
-impl Task {
-    pub(super) async fn command(&mut self, command: Command) -> Result<(), RoomFailure> {
+impl RoomTask {
+    pub(super) async fn command(&mut self, command: RoomCommand) -> Result<(), RoomFailure> {
         self.activity.heard();
         self.update_pause().await?;
 
         // A retry gets the messages of its first attempt, even in a paused room.
-        if let Command::Post { poster, .. } | Command::PostAs { poster, .. } = &command
+        if let RoomCommand::Post { poster, .. } | RoomCommand::PostAs { poster, .. } = &command
             && let Some(token) = poster.token
             && let Some(messages) = self.posted_with(token, poster.count).await?
         {
-            if let Command::Post { poster, .. } | Command::PostAs { poster, .. } = command {
+            if let RoomCommand::Post { poster, .. } | RoomCommand::PostAs { poster, .. } = command {
                 poster.reply.send(Ok(messages)).ok();
             }
             return Ok(());
@@ -42,18 +42,18 @@ impl Task {
         }
 
         // The answer to any other command must include what its caller has posted before.
-        if !matches!(command, Command::Post { .. }) {
+        if !matches!(command, RoomCommand::Post { .. }) {
             self.post_queued().await?;
         }
         match command {
-            Command::Post { kind, bodies, is_users, poster } => {
+            RoomCommand::Post { kind, bodies, is_users, poster } => {
                 if is_users && let Some(why) = self.why_crowding(&bodies).await? {
                     poster.reply.send(Err(why)).ok();
                     return Ok(());
                 }
                 self.queue_posts(kind, bodies, poster);
             }
-            Command::PostAs { signer, prev, kind, body, poster } => {
+            RoomCommand::PostAs { signer, prev, kind, body, poster } => {
                 let clock = self.replica.clock(self.shared.now());
                 match self.replica.room().sign_after(prev, &*signer, &clock, kind, body) {
                     Ok(message) => self.take_from_guest(&message, poster).await?,
@@ -62,22 +62,22 @@ impl Task {
                     }
                 }
             }
-            Command::Lines { page, detail, reply } => {
+            RoomCommand::Lines { page, detail, reply } => {
                 self.catch_up().await?;
                 let reader = self.reader();
                 let lines = Box::pin(reader.page(&self.feed.view, page, detail)).await;
                 reply.send(lines.map_err(RoomError::from)).ok();
             }
-            Command::Changed(key) => self.report_change(key).await,
-            Command::Greet { asked, reply } => {
+            RoomCommand::Changed(key) => self.report_change(key).await,
+            RoomCommand::Greet { asked, reply } => {
                 self.greet(asked).await?;
                 reply.send(Ok(())).ok();
             }
-            Command::Members { at_most, reply } => {
+            RoomCommand::Members { at_most, reply } => {
                 self.catch_up().await?;
                 reply.send(Ok(self.members(at_most))).ok();
             }
-            Command::Fingerprint { reply } => {
+            RoomCommand::Fingerprint { reply } => {
                 let room = self.replica.room();
                 let info = FingerprintInfo {
                     messages: room.index().len(),
@@ -89,24 +89,24 @@ impl Task {
                 self.catch_up().await?;
             }
             // Answered once the status includes everything written before.
-            Command::CatchUp { reply } => {
+            RoomCommand::CatchUp { reply } => {
                 self.catch_up().await?;
                 self.show_status();
                 reply.send(Ok(())).ok();
             }
-            Command::Delivered { reply } => {
+            RoomCommand::Delivered { reply } => {
                 self.activity.watched();
                 self.handle(Input::WatchReceipts { of: Vec::new() }).await?;
                 reply.send(Ok(self.is_delivered())).ok();
             }
-            Command::Receipts { of, reply } => {
+            RoomCommand::Receipts { of, reply } => {
                 self.handle(Input::WatchReceipts { of: of.clone() }).await?;
                 let receipts = of.into_iter().map(|key| self.receipt_of(key)).collect();
                 reply.send(Ok(receipts)).ok();
             }
-            Command::Import { messages, is_new_mail, reply } => self.import(&messages, is_new_mail, reply).await?,
+            RoomCommand::Import { messages, is_new_mail, reply } => self.import(&messages, is_new_mail, reply).await?,
             #[expect(clippy::panic, reason = "this is what was asked for")]
-            Command::Crash => panic!("room `{}` was asked to crash", self.slot.name),
+            RoomCommand::Crash => panic!("room `{}` was asked to crash", self.slot.name),
         }
         Ok(())
     }

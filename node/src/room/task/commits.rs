@@ -13,9 +13,9 @@ use distchat_crdt::{
 };
 use tokio::sync::watch;
 
-use super::{Task, tickets::Waiter};
+use super::{RoomTask, tickets::Waiter};
 use crate::{
-    model::{error::RoomError, kinds::Role},
+    model::{error::RoomError, kinds::KindRole},
     room::{
         RoomFailure,
         slot::{Poster, Reply},
@@ -23,7 +23,7 @@ use crate::{
     store::{CommitJob, StoreError},
 };
 
-impl Task {
+impl RoomTask {
     /// Hands a commit to the store, which answers the waiting callers itself. So a message on disk is acknowledged even
     /// if this task crashes meanwhile. If a caller gets no answer, its message was never handed over.
     pub(super) async fn commit(
@@ -68,7 +68,7 @@ impl Task {
         // A new name alone is not worth an envelope.
         let is_outgoing = is_own
             && self.slot.access.partner().is_some_and(|partner| partner != own)
-            && commit.messages.iter().any(|message| !matches!(Role::of(message.kind()), Role::Name));
+            && commit.messages.iter().any(|message| !matches!(KindRole::of(message.kind()), KindRole::Name));
         let job = CommitJob { room, own, commit, arrived_ms, frontier, is_outgoing, tokens, done: Box::new(done) };
         self.slot.store.submit(job).await.map_err(|closed| RoomFailure::Store(closed.into()))
     }
@@ -124,7 +124,7 @@ pub(super) struct Written {
     pub(super) failed: Option<StoreError>,
 }
 
-type Answer = Box<dyn FnOnce() + Send + Sync>;
+type DeferredReply = Box<dyn FnOnce() + Send + Sync>;
 
 #[derive(Default)]
 pub(super) struct Commits {
@@ -132,7 +132,7 @@ pub(super) struct Commits {
     last: u64,
     written: watch::Sender<Written>,
     /// Answers that are given once the commit with this number is on disk.
-    deferred: VecDeque<(u64, Answer)>,
+    deferred: VecDeque<(u64, DeferredReply)>,
     /// The caller of an import whose new messages are in the next commit.
     importer: Option<Importer>,
     /// The authors whose keys are known to be used in two places. Users hear of each only once.

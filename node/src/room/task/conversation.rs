@@ -8,13 +8,13 @@ use distchat_crdt::{
 };
 use libp2p::PeerId;
 
-use super::{Task, peer_of, peers::peer_id};
+use super::{RoomTask, peer_of, peers::peer_id};
 use crate::{model::private::Standing, room::RoomFailure};
 
 /// The id of an offer that replaces gossip. The replica numbers its own requests from 1, so it ignores the answer.
 const UNANSWERED: u64 = 0;
 
-impl Task {
+impl RoomTask {
     /// Enters this conversation at the user's other devices, and at the other author's peers. An empty one does the latter
     /// only if they have `asked`, so that merely opening it makes no request.
     pub(super) async fn greet(&mut self, asked: bool) -> Result<(), RoomFailure> {

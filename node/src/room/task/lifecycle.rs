@@ -13,7 +13,7 @@ use futures::stream::FuturesUnordered;
 use tokio::{sync::watch, time::Instant};
 
 use super::{
-    Task,
+    RoomTask,
     activity::Activity,
     commits::{Commits, Written},
     pausing::Pause,
@@ -24,19 +24,19 @@ use super::{
 };
 use crate::{
     room::{
-        RoomFailure, Shared,
+        RoomContext, RoomFailure,
         lines::{feed::Feed, view::View},
         own_posts::OwnPosts,
         sleep::{Asleep, Resumed},
-        slot::{Command, Mailbox, Slot},
+        slot::{RoomCommand, RoomMailbox, Slot},
     },
-    store::{Frontier, Loaded},
+    store::{Frontier, LoadedRoom},
 };
 
-impl Task {
+impl RoomTask {
     /// Creates a task from what the store holds. `view` has the authors' names.
-    pub(in crate::room) fn new(slot: Arc<Slot>, shared: Arc<Shared>, loaded: Loaded, mut view: View) -> Self {
-        let Loaded { index, snapshot, frontier: interrupted_at, .. } = loaded;
+    pub(in crate::room) fn new(slot: Arc<Slot>, shared: Arc<RoomContext>, loaded: LoadedRoom, mut view: View) -> Self {
+        let LoadedRoom { index, snapshot, frontier: interrupted_at, .. } = loaded;
         let pause = Pause::new(slot.store.disk());
         let author = shared.signer.author();
         let room = Room::restore_indexed(slot.id, author, shared.verifier.clone(), index, snapshot);
@@ -74,7 +74,7 @@ impl Task {
     }
 
     /// Takes over from the previous task, meets the connected peers, and handles the commands that came during loading.
-    pub(super) async fn start(&mut self, early_commands: VecDeque<Command>) -> Result<(), RoomFailure> {
+    pub(super) async fn start(&mut self, early_commands: VecDeque<RoomCommand>) -> Result<(), RoomFailure> {
         let bytes = self.slot.store.size(self.slot.number).await.map_err(RoomFailure::Loading)?;
         self.pause.set_size(bytes);
         self.feed.last_target = self.slot.store.last_target(self.slot.number).await.map_err(RoomFailure::Loading)?;
@@ -112,7 +112,7 @@ impl Task {
     }
 
     /// Puts the room to sleep until something is put into its mailbox. Returns `false` if something is in it already.
-    pub(super) fn fall_asleep(&self, mailbox: &Mailbox) -> bool {
+    pub(super) fn fall_asleep(&self, mailbox: &RoomMailbox) -> bool {
         let clocks = self.replica.clocks().clone();
         let resumed = Resumed { clocks, synced: self.synced.clone(), frontier: Some(self.frontier) };
         let asleep =
@@ -128,7 +128,7 @@ impl Task {
     /// Handles the commands given before the end, and waits until all messages are on disk.
     pub(super) async fn finish(
         mut self,
-        mailbox: &mut Mailbox,
+        mailbox: &mut RoomMailbox,
         store_progress: &mut watch::Receiver<Written>,
     ) -> Result<(), RoomFailure> {
         while let Ok(command) = mailbox.commands.try_recv() {
@@ -144,7 +144,7 @@ impl Task {
 }
 
 /// Creates a replica that goes on collecting receipts for what earlier tasks have posted.
-fn new_replica(room: Room, slot: &Slot, shared: &Shared) -> Replica {
+fn new_replica(room: Room, slot: &Slot, shared: &RoomContext) -> Replica {
     let OwnPosts { messages: said, confirmed } = slot.own_posts();
     let config = ReplicaConfig {
         me: peer_of(&shared.network.peer_id()),

@@ -4,17 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_crdt::AuthorId;
 
-use super::Task;
-use crate::{model::event::Member, room::lines::team::Membership};
+use super::RoomTask;
+use crate::{model::event::Member, room::lines::team::RosterView};
 
 /// As much of a [`Member`] as is needed to rank it.
-struct Candidate {
+struct MemberCandidate {
     author: AuthorId,
     messages: u64,
     forked: bool,
 }
 
-impl Task {
+impl RoomTask {
     /// The authors who have written here or are here now, at most `at_most`, in the order of [`crate::room::Room::members`].
     pub(super) fn members(&self, at_most: usize) -> Vec<Member> {
         let room = self.replica.room();
@@ -38,7 +38,7 @@ impl Task {
         let mut announced = self.feed.view.announced(&announced);
 
         let mut members = Vec::new();
-        for Candidate { author, messages, forked } in self.rank_authors(&here, at_most) {
+        for MemberCandidate { author, messages, forked } in self.rank_authors(&here, at_most) {
             let (mut nick, nick_shared) = announced.remove(&author).unwrap_or_else(|| self.feed.view.nick_now(&author));
             if author == own
                 && let Some(known) = &own_nick
@@ -53,25 +53,26 @@ impl Task {
     }
 
     /// Returns the first `at_most` of the authors who have written in the room or are `here`.
-    fn rank_authors(&self, here: &BTreeSet<AuthorId>, at_most: usize) -> Vec<Candidate> {
+    fn rank_authors(&self, here: &BTreeSet<AuthorId>, at_most: usize) -> Vec<MemberCandidate> {
         let room = self.replica.room();
         let own = self.shared.signer.author();
-        let writers = room.authors().iter().map(|(author, log)| Candidate {
+        let writers = room.authors().iter().map(|(author, log)| MemberCandidate {
             author: *author,
             messages: log.count(),
             forked: log.is_forked(),
         });
-        let silent = here.iter().filter(|author| !room.authors().contains_key(author)).map(|author| Candidate {
+        let silent = here.iter().filter(|author| !room.authors().contains_key(author)).map(|author| MemberCandidate {
             author: *author,
             messages: 0,
             forked: false,
         });
-        let membership = Membership::of(&self.slot, &self.shared);
+        let membership = RosterView::of(&self.slot, &self.shared);
         let is_listed =
             |author: AuthorId| self.slot.access.admits(&author) && (author == own || membership.has(author));
-        let mut all: Vec<Candidate> = writers.chain(silent).filter(|candidate| is_listed(candidate.author)).collect();
+        let mut all: Vec<MemberCandidate> =
+            writers.chain(silent).filter(|candidate| is_listed(candidate.author)).collect();
 
-        let rank = |candidate: &Candidate| {
+        let rank = |candidate: &MemberCandidate| {
             let is_own = candidate.author == own;
             let is_online = here.contains(&candidate.author);
             (std::cmp::Reverse((is_own, is_online, candidate.messages)), candidate.author)

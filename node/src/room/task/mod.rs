@@ -4,9 +4,9 @@
 //!
 //! 1. **Take.** [`run`] takes a user's command, or a peer's input, from the mailbox.
 //! 2. **Merge.** The [`Replica`] adds the message to the room's set. It does no I/O: it returns [`Output`]s, which
-//!    [`Task::perform`] carries out.
+//!    [`RoomTask::perform`] carries out.
 //! 3. **Store.** One of these outputs is a commit. The task hands it to the store, and goes on while the store writes.
-//! 4. **Tell.** When the commit is on disk, [`Task::written`] passes that to the replica. Only then do subscribers see
+//! 4. **Tell.** When the commit is on disk, [`RoomTask::written`] passes that to the replica. Only then do subscribers see
 //!    the message, and only then is a message that was written here gossiped to peers.
 //!
 //! A crash loses nothing. What was acknowledged is on disk, and the mailbox belongs to the [`Slot`], which outlives the
@@ -40,25 +40,25 @@ use self::{
     commits::{Commits, Written},
     pausing::Pause,
     posts::PostQueue,
-    status::{Arrival, Introduction},
+    status::{InputOrigin, Introduction},
     tickets::Tickets,
 };
 use super::{
-    RoomFailure, Shared,
+    RoomContext, RoomFailure,
     lines::feed::Feed,
     opening,
-    slot::{Mailbox, Poster, Slot},
+    slot::{Poster, RoomMailbox, Slot},
 };
 use crate::{model::error::RoomError, store::Frontier};
 
 /// How many waiting inputs or posts are handled in one go, before users and peers hear of the results.
 const BATCH: usize = 256;
 
-pub(super) struct Task {
+pub(super) struct RoomTask {
     /// The part of the room that survives a crash, above all its mailbox and its store.
     slot: Arc<Slot>,
     /// What all rooms of the node share, such as the network.
-    shared: Arc<Shared>,
+    shared: Arc<RoomContext>,
 
     // The way of a message, in order.
     /// What users have posted, until the replica takes it.
@@ -90,7 +90,7 @@ pub(super) struct Task {
 }
 
 /// Runs the room until it is stopped, or falls asleep because nothing happens in it.
-pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<Shared>) -> Result<(), RoomFailure> {
+pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<RoomContext>) -> Result<(), RoomFailure> {
     // A crash releases this lock, and the next task finds the mailbox as this one left it.
     let mut mailbox_guard = slot.mailbox.lock().await;
     let mailbox = &mut *mailbox_guard;
@@ -146,7 +146,7 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<Shared>) -> Result<(), Room
     Box::pin(task.finish(mailbox, &mut store_progress)).await
 }
 
-impl Task {
+impl RoomTask {
     /// Merges all posts that commands have queued. They make one commit, and cost each peer one signature check.
     async fn post_queued(&mut self) -> Result<(), RoomFailure> {
         if self.posts.is_empty() {
@@ -166,7 +166,7 @@ impl Task {
     async fn handle(&mut self, input: Input) -> Result<(), RoomFailure> {
         // A team's room takes nothing in until its peers have confirmed who the members are.
         self.shared.await_clearance(&self.slot).await;
-        let arrival = Arrival::of(&input);
+        let arrival = InputOrigin::of(&input);
         let held_before = self.replica.room().index().len();
         let outputs = self.replica.handle(self.shared.now(), input);
         self.count_arrivals(arrival, held_before);
@@ -205,7 +205,7 @@ impl Task {
                 Output::Receipt { author, through } => self.report_receipt(author, through),
                 Output::Holds { .. } => self.slot.note_receipt(),
                 Output::Imported { ticket, imported, .. } => self.answer_import(ticket, imported),
-                // The store answers those who have posted, even if this task crashes: see `Task::commit`.
+                // The store answers those who have posted, even if this task crashes: see `RoomTask::commit`.
                 Output::Said { .. } => {}
             }
         }
@@ -229,7 +229,7 @@ impl Task {
     }
 
     /// Handles what else is in the mailbox, so that the store and the users get the results in one batch.
-    async fn drain(&mut self, mailbox: &mut Mailbox) -> Result<(), RoomFailure> {
+    async fn drain(&mut self, mailbox: &mut RoomMailbox) -> Result<(), RoomFailure> {
         for _ in 0..BATCH {
             if self.posts.len() >= BATCH {
                 break;

@@ -3,7 +3,7 @@
 use distchat_crdt::{AuthorId, Message, sync::Input};
 use tokio::sync::watch;
 
-use super::Task;
+use super::RoomTask;
 use crate::{
     model::{error::RoomError, event::Event, private::Standing},
     room::{RoomFailure, access::REQUEST_LIMIT, posting::OVERHEAD},
@@ -56,7 +56,7 @@ impl Pause {
     }
 }
 
-impl Task {
+impl RoomTask {
     /// Checks whether the room must pause or can go on. If that has changed, tells the replica and the users.
     pub(super) async fn update_pause(&mut self) -> Result<(), RoomFailure> {
         let paused = self.is_full() || !self.pause.disk_works();
@@ -114,8 +114,8 @@ impl Task {
         if self.pause.own_bytes.is_none() {
             self.slot.store.settle().await?;
             let shares = self.slot.store.shares(self.slot.number).await?;
-            let own_shares = shares.iter().filter(|(author, ..)| *author == own);
-            self.pause.own_bytes = Some(own_shares.map(|(.., bytes)| bytes).sum());
+            let own_shares = shares.iter().filter(|share| share.author == own);
+            self.pause.own_bytes = Some(own_shares.map(|share| share.bytes).sum());
         }
         let own_after = self.pause.own_bytes.unwrap_or(0) + queued + new;
         if 2 * own_after <= size_after {

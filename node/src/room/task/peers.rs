@@ -6,13 +6,13 @@ use distchat_crdt::{
 };
 use libp2p::PeerId;
 
-use super::{Task, tickets::Waiter};
+use super::{RoomTask, tickets::Waiter};
 use crate::{
     net::{NetInput, Offence, RequestError},
     room::RoomFailure,
 };
 
-impl Task {
+impl RoomTask {
     /// Passes an input from the network to the replica, unless the room must refuse it.
     pub(super) async fn input(&mut self, input: NetInput) -> Result<(), RoomFailure> {
         self.activity.heard();
@@ -35,13 +35,13 @@ impl Task {
                 let ticket = self.tickets.issue(Waiter::Frame(ticket));
                 Input::Frame { peer: peer_of(&from), ticket, bytes: frame }
             }
-            NetInput::Request { peer, request, room_for, reply } => {
+            NetInput::Request { peer, request, max_bytes, reply } => {
                 if let Some(refusal) = self.refusal(&peer, &request) {
                     // The peer may be gone.
                     reply.send(refusal).ok();
                     return Ok(());
                 }
-                self.replica.limit_answers(&peer_of(&peer), room_for);
+                self.replica.limit_answers(&peer_of(&peer), max_bytes);
                 if self.begins_catch_up(&peer, &request) {
                     self.frontier.unfinished = true;
                 }

@@ -4,10 +4,10 @@ use std::collections::{BTreeSet, HashSet};
 
 use distchat_crdt::{Key, Message, sync::Input};
 
-use super::Task;
+use super::RoomTask;
 use crate::{
     model::{
-        kinds::{self, Role},
+        kinds::{self, KindRole},
         post::{MAX_TOKENS, Post, PostToken},
     },
     room::{RoomFailure, slot::Poster},
@@ -64,12 +64,12 @@ impl PostQueue {
     }
 }
 
-impl Task {
+impl RoomTask {
     /// Queues a caller's posts, behind the user's display name if the room lacks it.
     pub(super) fn queue_posts(&mut self, kind: u32, bodies: Vec<Vec<u8>>, poster: Poster) {
         let named_ms = self.shared.state.read().named_ms;
         let name_may_be_new = self.introduction.note_choice(named_ms);
-        let posts_name = matches!(Role::of(kind), Role::Name);
+        let posts_name = matches!(KindRole::of(kind), KindRole::Name);
         if name_may_be_new && !posts_name {
             self.queue_own_nick();
         }

@@ -8,7 +8,7 @@ use distchat_crdt::{
     sync::{Input, Peer, SyncState},
 };
 
-use super::{Task, peers::peer_id};
+use super::{RoomTask, peers::peer_id};
 use crate::{
     model::event::Event,
     room::slot::{RoomPeer, Status},
@@ -36,13 +36,13 @@ impl Introduction {
 }
 
 /// How the messages in an input have reached this node.
-pub(super) enum Arrival {
+pub(super) enum InputOrigin {
     Gossip,
     AntiEntropy,
     Import,
 }
 
-impl Arrival {
+impl InputOrigin {
     pub(super) fn of(input: &Input) -> Self {
         match input {
             Input::Frame { .. } => Self::Gossip,
@@ -52,7 +52,7 @@ impl Arrival {
     }
 }
 
-impl Task {
+impl RoomTask {
     /// Updates the status that the rest of the node sees.
     pub(super) fn show_status(&mut self) {
         let now = self.shared.now();
@@ -91,15 +91,15 @@ impl Task {
     }
 
     /// Adds to the statistics the messages that the room has gained since it held `held_before`.
-    pub(super) fn count_arrivals(&self, arrival: Arrival, held_before: u64) {
+    pub(super) fn count_arrivals(&self, arrival: InputOrigin, held_before: u64) {
         let new = self.replica.room().index().len() - held_before;
         if new == 0 {
             return;
         }
         match arrival {
-            Arrival::Gossip => self.slot.statistics.send_modify(|counts| counts.by_gossip += new),
-            Arrival::AntiEntropy => self.slot.statistics.send_modify(|counts| counts.by_anti_entropy += new),
-            Arrival::Import => {}
+            InputOrigin::Gossip => self.slot.statistics.send_modify(|counts| counts.by_gossip += new),
+            InputOrigin::AntiEntropy => self.slot.statistics.send_modify(|counts| counts.by_anti_entropy += new),
+            InputOrigin::Import => {}
         }
     }
 

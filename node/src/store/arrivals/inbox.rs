@@ -30,14 +30,14 @@ pub(crate) enum Mark {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Entry {
+pub(crate) struct InboxEntry {
     pub(crate) key: Key,
     /// Its place in the inbox: when it was written, or when it arrived if that was late.
     pub(crate) at_ms: u64,
     pub(crate) mark: Mark,
 }
 
-impl Entry {
+impl InboxEntry {
     pub(crate) fn is_unread(&self, position: Option<Key>) -> bool {
         match self.mark {
             Mark::None => position.is_some_and(|read| self.key > read),
@@ -47,7 +47,7 @@ impl Entry {
 }
 
 impl Store {
-    pub(crate) async fn inbox(&self, room: RoomNo) -> Result<Vec<Entry>, StoreError> {
+    pub(crate) async fn inbox(&self, room: RoomNo) -> Result<Vec<InboxEntry>, StoreError> {
         self.cached(move |conn| {
             let rows: Vec<_> = collect(conn, "SELECT time, id, at, mark FROM inbox WHERE room = ?", [room.0], |row| {
                 let at_ms = row.get::<_, i64>(2).unwrap_or(0).cast_unsigned();
@@ -55,7 +55,7 @@ impl Store {
                 let mark = [Mark::Missed, Mark::Read, Mark::Unread, Mark::Pending]
                     .into_iter()
                     .find(|mark| *mark as u8 == number);
-                Ok(read_key(row).ok().map(|key| Entry { key, at_ms, mark: mark.unwrap_or(Mark::None) }))
+                Ok(read_key(row).ok().map(|key| InboxEntry { key, at_ms, mark: mark.unwrap_or(Mark::None) }))
             })?;
             Ok(rows.into_iter().flatten().collect())
         })
@@ -75,14 +75,14 @@ impl Store {
     pub(crate) async fn extend_inbox(
         &self,
         room: RoomNo,
-        entries: Vec<Entry>,
+        entries: Vec<InboxEntry>,
         end: Position,
     ) -> Result<BTreeSet<Key>, StoreError> {
         self.on_writer(move |conn| {
             let tx = Transaction::new_unchecked(conn, TransactionBehavior::Immediate)?;
             let mut new = BTreeSet::new();
             tx.execute("DELETE FROM inbox WHERE room = ? AND mark = 4", [room.0])?;
-            for Entry { key, at_ms, mark } in &entries {
+            for InboxEntry { key, at_ms, mark } in &entries {
                 let (room, time, id) = at(room, key);
                 let mut insert = tx.prepare_cached("INSERT OR IGNORE INTO inbox VALUES (?, ?, ?, ?, ?)")?;
                 let inserted = insert.execute(params![room, time, id, at_ms.cast_signed(), *mark as u8])?; if inserted > 0 && *mark != Mark::Pending { new.insert(*key); }

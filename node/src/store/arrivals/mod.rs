@@ -123,7 +123,7 @@ impl Store {
         count: usize,
         choose: impl Fn(&Logged<'_>) -> Option<T> + Send + 'static,
     ) -> Result<Option<Stretch<T>>, StoreError> {
-        if self.0.period.is_some() && self.last_arrival(room).await? == after {
+        if self.shared.period.is_some() && self.last_arrival(room).await? == after {
             return Ok(Some(Stretch { chosen: Vec::new(), end: after, has_more: false }));
         }
         self.on_reader(move |conn| {

@@ -35,7 +35,7 @@ impl Store {
 
     /// Returns the messages that retire a key, of one room or of all.
     pub(crate) async fn retirements(&self, room: Option<RoomNo>) -> Result<Vec<Message>, StoreError> {
-        let suspects = self.0.suspects.clone();
+        let suspects = self.shared.suspects.clone();
         self.on_reader(move |conn| {
             let mut statement = conn.prepare_cached(&format!(
                 "SELECT time, m.id, bytes, no FROM room CROSS JOIN message AS m INDEXED BY message_kind

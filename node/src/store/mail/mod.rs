@@ -20,7 +20,7 @@ use super::{
 };
 
 /// Where a message is stored.
-pub(crate) type Place = (RoomNo, Key);
+pub(crate) type MessageLocation = (RoomNo, Key);
 
 const CONVERSATIONS: &str = "name GLOB 'dm~*'";
 /// How many envelopes are read at once, if they are short.
@@ -44,14 +44,19 @@ pub(crate) struct Letter {
     pub(crate) envelope: Option<(RoomName, Key)>,
 }
 
-pub(super) fn enqueue(conn: &Connection, table: &str, (room, key): Place) -> Result<(), StoreError> {
+pub(super) fn enqueue(conn: &Connection, table: &str, (room, key): MessageLocation) -> Result<(), StoreError> {
     let insert = format!("INSERT OR IGNORE INTO {table} (room, time, id) VALUES (?, ?, ?)");
     conn.prepare_cached(&insert)?.execute(at(room, &key))?;
     Ok(())
 }
 
 /// Runs a statement for each place, in one transaction. `values` are its parameters before those of the place.
-fn execute_at_each(conn: &Connection, change: &str, values: &[&dyn ToSql], places: &[Place]) -> Result<(), StoreError> {
+fn execute_at_each(
+    conn: &Connection,
+    change: &str,
+    values: &[&dyn ToSql],
+    places: &[MessageLocation],
+) -> Result<(), StoreError> {
     let tx = rusqlite::Transaction::new_unchecked(conn, rusqlite::TransactionBehavior::Immediate)?;
     let mut statement = tx.prepare_cached(&format!("{change} WHERE room = ? AND time = ? AND id = ?"))?;
     for (room, key) in places {
@@ -77,7 +82,7 @@ impl Store {
         stages: RangeInclusive<Stage>,
         at_most: usize,
     ) -> Result<Vec<Letter>, StoreError> {
-        if self.0.period.is_some() && !self.mail_state(room).await?.has_outbox {
+        if self.shared.period.is_some() && !self.mail_state(room).await?.has_outbox {
             return Ok(Vec::new());
         }
         let from = *stages.start() as u8;
@@ -97,24 +102,31 @@ impl Store {
         .await
     }
 
-    pub(crate) async fn mark_sealed(&self, letters: Vec<Place>, (carrier, envelope): Place) -> Result<(), StoreError> {
+    pub(crate) async fn mark_sealed(
+        &self,
+        letters: Vec<MessageLocation>,
+        (carrier, envelope): MessageLocation,
+    ) -> Result<(), StoreError> {
         let change = "UPDATE outbox SET stage = 1, carrier = ?, envelope = ?";
         self.on_writer(move |conn| execute_at_each(conn, change, params![carrier.0, envelope.to_bytes()], &letters))
             .await
     }
 
-    pub(crate) async fn mark_carried(&self, letters: Vec<Place>) -> Result<(), StoreError> {
+    pub(crate) async fn mark_carried(&self, letters: Vec<MessageLocation>) -> Result<(), StoreError> {
         self.on_writer(move |conn| execute_at_each(conn, "UPDATE outbox SET stage = 2", &[], &letters)).await
     }
 
-    pub(crate) async fn mark_delivered(&self, letters: Vec<Place>) -> Result<(), StoreError> {
+    pub(crate) async fn mark_delivered(&self, letters: Vec<MessageLocation>) -> Result<(), StoreError> {
         self.on_writer(move |conn| execute_at_each(conn, "DELETE FROM outbox", &[], &letters)).await
     }
 
     /// Returns the unopened envelopes after a place, at most [`MAX_PAGE`] bytes of them. A damaged one is `None`, and is
     /// queued again when an intact copy arrives.
-    pub(crate) async fn unopened(&self, after: Option<Place>) -> Result<Vec<(Place, Option<Message>)>, StoreError> {
-        let suspects = self.0.suspects.clone();
+    pub(crate) async fn unopened(
+        &self,
+        after: Option<MessageLocation>,
+    ) -> Result<Vec<(MessageLocation, Option<Message>)>, StoreError> {
+        let suspects = self.shared.suspects.clone();
         let (room, key) = after.unwrap_or((RoomNo(i64::MIN), Key::MIN));
         self.on_reader(move |conn| {
             let mut statement = conn.prepare_cached(
@@ -140,7 +152,7 @@ impl Store {
         .await
     }
 
-    pub(crate) async fn mark_opened(&self, envelopes: Vec<Place>) -> Result<(), StoreError> {
+    pub(crate) async fn mark_opened(&self, envelopes: Vec<MessageLocation>) -> Result<(), StoreError> {
         self.on_writer(move |conn| execute_at_each(conn, "DELETE FROM unopened", &[], &envelopes)).await
     }
 }

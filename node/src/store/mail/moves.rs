@@ -7,7 +7,7 @@ use rusqlite::params;
 
 use super::{CONVERSATIONS, enqueue, rooms};
 use crate::{
-    model::kinds::{CUT, Tip},
+    model::kinds::{AuthorTip, CUT},
     store::{
         RoomNo, Store,
         error::StoreError,
@@ -30,10 +30,18 @@ fn of_kind(reader: &RoomReader<'_>, kind: u32, selection: &str, at_most: usize) 
     Ok(all.into_iter().flatten().collect())
 }
 
+/// When an author has first and last written their name in a room.
+#[derive(Debug)]
+pub(crate) struct NickTimes {
+    pub(crate) room: RoomName,
+    pub(crate) author: AuthorId,
+    pub(crate) times: RangeInclusive<Timestamp>,
+}
+
 impl Store {
     /// Returns the newest invitations, moves and vias of all rooms.
     pub(crate) async fn account_messages(&self) -> Result<Vec<Message>, StoreError> {
-        let suspects = self.0.suspects.clone();
+        let suspects = self.shared.suspects.clone();
         self.on_reader(move |conn| {
             let mut found = Vec::new();
             for (kind, condition) in
@@ -55,10 +63,7 @@ impl Store {
     }
 
     /// Returns when each author has first and last written their name in a private room, or in each.
-    pub(crate) async fn named(
-        &self,
-        room: Option<RoomName>,
-    ) -> Result<Vec<(RoomName, AuthorId, RangeInclusive<Timestamp>)>, StoreError> {
+    pub(crate) async fn named(&self, room: Option<RoomName>) -> Result<Vec<NickTimes>, StoreError> {
         let rooms = if room.is_some() { "name = ?" } else { "? IS NULL AND name GLOB '*~*' AND NOT name GLOB 'dm~*'" };
         let query = format!(
             "SELECT name, substr(bytes, 39, 32), min(time), max(time) FROM room CROSS JOIN message INDEXED BY message_nick
@@ -67,7 +72,11 @@ impl Store {
         self.on_reader(move |conn| {
             let all: Vec<_> = collect(conn, &query, [room.as_ref().map(RoomName::as_str)], |row| {
                 let time = |column| row.get(column).ok().map(|time: i64| Timestamp(time.cast_unsigned()));
-                Ok(name_in(row, 0).and_then(|name| Some((name, AuthorId(row.get(1).ok()?), time(2)?..=time(3)?))))
+                let Some(room) = name_in(row, 0) else { return Ok(None) };
+                let Ok(author) = row.get(1).map(AuthorId) else { return Ok(None) };
+                let Some(first) = time(2) else { return Ok(None) };
+                let Some(last) = time(3) else { return Ok(None) };
+                Ok(Some(NickTimes { room, author, times: first..=last }))
             })?;
             Ok(all.into_iter().flatten().collect())
         })
@@ -90,7 +99,7 @@ impl Store {
     }
 
     /// Returns the tips of all authors up to a time. An author who has not forked has one.
-    pub(crate) async fn tips(&self, room: RoomNo, until: Timestamp) -> Result<Vec<Tip>, StoreError> {
+    pub(crate) async fn tips(&self, room: RoomNo, until: Timestamp) -> Result<Vec<AuthorTip>, StoreError> {
         let forked: BTreeSet<AuthorId> = self.forked(room).await?.into_iter().map(|(author, _)| author).collect();
         self.read_room(room, move |reader| {
             let mut statement = reader.conn.prepare_cached(
@@ -109,7 +118,7 @@ impl Store {
                 let key = read_key(row)?;
                 let Some(message) = message else { continue };
                 if !referred.contains(&(key, author)) {
-                    tips.push(Tip { author, key, seq: message.seq() });
+                    tips.push(AuthorTip { author, key, seq: message.seq() });
                 }
                 referred.split_off(&(key, author));
                 referred.extend(message.refs().map(|key| (key, author)));

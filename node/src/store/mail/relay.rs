@@ -6,7 +6,7 @@
 use distchat_crdt::{Key, Timestamp, kind};
 use rusqlite::{Connection, OptionalExtension, Transaction, TransactionBehavior, params};
 
-use super::Place;
+use super::MessageLocation;
 use crate::{
     store::{RoomNo, Store, error::StoreError, rows::at},
     util::time::now_ms,
@@ -137,6 +137,6 @@ impl Store {
     }
 
     pub(crate) async fn mark_deposited(&self, room: RoomNo, keys: &[Key]) -> Result<(), StoreError> {
-        self.mark_delivered(keys.iter().map(|key| (room, *key)).collect::<Vec<Place>>()).await
+        self.mark_delivered(keys.iter().map(|key| (room, *key)).collect::<Vec<MessageLocation>>()).await
     }
 }

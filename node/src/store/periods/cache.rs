@@ -47,7 +47,7 @@ impl Store {
         holds: impl Fn(&T) -> bool,
         work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {
-        let Some(cache) = self.0.period.clone() else { return self.on_reader(work).await };
+        let Some(cache) = self.shared.period.clone() else { return self.on_reader(work).await };
         let query = work.type_id();
         let cached: Option<T> = cache.lock().answers.get(&query).and_then(|answer| answer.downcast_ref().cloned());
         if let Some(answer) = cached.filter(holds) {

@@ -22,7 +22,7 @@ use crate::{
         repair::{anchor::Anchor, salvage, suspects::SuspectRooms},
         schema,
         search::Search,
-        writer::{MAX_GROUP_BYTES, Queued, Writer, WriterTask},
+        writer::{MAX_GROUP_BYTES, Queued, StoreWriter, WriterTask},
     },
     util::{durable, private},
 };
@@ -41,7 +41,7 @@ pub(super) enum HistoryState {
     /// Nothing was ever written, so there is no file.
     Blank,
     Unexamined,
-    Open(Box<Writer>),
+    Open(Box<StoreWriter>),
     Closed(Stamp),
 }
 
@@ -200,7 +200,7 @@ impl Driver {
         };
         let conn = conn.map_err(|error| error.at(path))?;
         let anchor = Anchor::new(&conn, path, self.disk.clone()).into();
-        let writer = Writer::new(conn, path, self.disk.clone(), anchor, self.retry.clone(), self.search.clone());
+        let writer = StoreWriter::new(conn, path, self.disk.clone(), anchor, self.retry.clone(), self.search.clone());
         self.state = HistoryState::Open(writer.into());
         Ok(())
     }

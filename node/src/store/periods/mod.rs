@@ -171,7 +171,7 @@ impl PeriodStores {
             retry: inner.retry.clone(),
             search: inner.search.clone(),
         });
-        PeriodSlot::Running(Store(inner.into()), tokio::spawn(driver.run(queue)))
+        PeriodSlot::Running(Store { shared: inner.into() }, tokio::spawn(driver.run(queue)))
     }
 
     /// Like [`Self::get`], but adds the period if it is new. Its first change creates its folder.

@@ -38,12 +38,12 @@ use crate::{
 const RETRY: Duration = Duration::from_secs(15);
 
 /// A file's device and inode. No other file gets them while it is open.
-type Identity = (u64, u64);
+type FileIdentity = (u64, u64);
 
 /// The files that the store has open, and where they must be.
 pub(in crate::store) struct Anchor {
     /// The history, and then its log. Empty in memory.
-    files: Vec<(PathBuf, Identity)>,
+    files: Vec<(PathBuf, FileIdentity)>,
     /// The profile's directory. It is kept open, so that no other gets its inode.
     directory: Option<fs::File>,
     /// How long the history's file is at least. Only the writer's thread changes it. Once the file was shorter, no length
@@ -190,35 +190,35 @@ impl Anchor {
 impl Store {
     /// Checks that the history's files are in place: see [`Anchor::check`]. If they are, this does not wait for the writer.
     pub(crate) async fn check_place(&self) -> Result<(), StoreError> {
-        let anchor = self.0.anchor.clone();
+        let anchor = self.shared.anchor.clone();
         let look = move || anchor.displaced().is_some();
         if !tokio::task::spawn_blocking(look).await.map_err(|_| StoreError::Closed)? {
             return Ok(());
         }
-        let anchor = self.0.anchor.clone();
+        let anchor = self.shared.anchor.clone();
         self.on_writer_once(move |conn| anchor.check(conn)).await
     }
 
     /// Returns a function that says whether a file of the history is out of place. It blocks, and keeps nothing open.
     pub(crate) fn displacement_check(&self) -> impl Fn() -> bool + Send + use<> {
-        let anchor = Arc::downgrade(&self.0.anchor);
+        let anchor = Arc::downgrade(&self.shared.anchor);
         move || anchor.upgrade().is_some_and(|anchor| anchor.displaced().is_some())
     }
 
     /// Whether the history has files that could be replaced.
     pub(crate) fn has_place(&self) -> bool {
-        !self.0.anchor.files.is_empty()
+        !self.shared.anchor.files.is_empty()
     }
 }
 
 #[cfg(unix)]
-fn identity(metadata: &fs::Metadata) -> Identity {
+fn identity(metadata: &fs::Metadata) -> FileIdentity {
     use std::os::unix::fs::MetadataExt;
     (metadata.dev(), metadata.ino())
 }
 
 /// Windows lets nobody replace, delete or move a file that SQLite has open.
 #[cfg(not(unix))]
-fn identity(_: &fs::Metadata) -> Identity {
+fn identity(_: &fs::Metadata) -> FileIdentity {
     (0, 0)
 }

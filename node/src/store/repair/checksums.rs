@@ -25,12 +25,12 @@ pub(crate) struct Checksums {
 
 /// Whether a row was added or removed.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Change {
+pub(crate) enum RowChange {
     Added,
     Removed,
 }
 
-impl Change {
+impl RowChange {
     fn to(self, sum: &mut u64, number: u64) {
         *sum = match self {
             Self::Added => sum.wrapping_add(number),
@@ -50,23 +50,23 @@ impl Checksums {
         (self.messages, self.keys) == (other.messages, other.keys)
     }
 
-    pub(crate) fn head(&mut self, change: Change, key: &Key) {
+    pub(crate) fn head(&mut self, change: RowChange, key: &Key) {
         change.to(&mut self.heads, number_of(key));
     }
 
-    pub(crate) fn claim(&mut self, change: Change, claim: &Claim) {
+    pub(crate) fn claim(&mut self, change: RowChange, claim: &Claim) {
         let vouched = claim.vouched_seq.unwrap_or(u64::MAX);
         change.to(&mut self.claims, mix(number_of(&claim.key) ^ mix(number(&claim.author.0) ^ vouched)));
     }
 
     /// Adds or removes an author's row, as it stands in the table.
-    pub(crate) fn author(&mut self, change: Change, author: &AuthorId, forked: bool, count: u64, ranges: &[u8]) {
+    pub(crate) fn author(&mut self, change: RowChange, author: &AuthorId, forked: bool, count: u64, ranges: &[u8]) {
         let row = number(&author.0) ^ mix(count ^ u64::from(forked) << 63) ^ number(ranges).rotate_left(17);
         change.to(&mut self.authors, mix(row));
     }
 
     /// Adds or removes a page of an author's ranges, as it stands in the table.
-    pub(crate) fn page(&mut self, change: Change, author: &AuthorId, first: i64, ranges: &[u8]) {
+    pub(crate) fn page(&mut self, change: RowChange, author: &AuthorId, first: i64, ranges: &[u8]) {
         let row = number(&author.0) ^ mix(first.cast_unsigned()) ^ number(ranges).rotate_left(29);
         change.to(&mut self.authors, mix(row));
     }
@@ -169,7 +169,7 @@ mod tests {
             let author = AuthorId(id);
             let mut sums = Checksums::default();
             let claim = Claim { key, author, vouched_seq: Some(count) };
-            for change in [Change::Added, Change::Removed] {
+            for change in [RowChange::Added, RowChange::Removed] {
                 sums.head(change, &key);
                 sums.claim(change, &claim);
                 sums.author(change, &author, true, count, &ranges);

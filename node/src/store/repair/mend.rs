@@ -17,7 +17,7 @@ use rusqlite::{Connection, params};
 
 use super::{
     audit::{Walk, all},
-    checksums::{self, Change, Checksums},
+    checksums::{self, Checksums, RowChange},
 };
 use crate::store::{
     RoomNo, authors,
@@ -44,7 +44,7 @@ pub(crate) struct Mended {
 }
 
 /// The result of judging a room's messages.
-pub(crate) struct Judged {
+pub(crate) struct JudgedRoom {
     walk: Walk,
     kept: Option<Checksums>,
 }
@@ -53,7 +53,7 @@ pub(crate) struct Judged {
 ///
 /// # Errors
 /// If the database itself is damaged: the messages cannot be read to the end, or some that it lists cannot be found.
-pub(crate) fn judge(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Judged, StoreError> {
+pub(crate) fn judge(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<JudgedRoom, StoreError> {
     let tx = conn.unchecked_transaction()?;
     let name: String = tx.query_row("SELECT name FROM room WHERE no = ?", [room.0], |row| row.get(0))?;
     let name = RoomName::parse(&name).map_err(|_| StoreError::row("a room has an invalid name"))?;
@@ -76,12 +76,17 @@ pub(crate) fn judge(conn: &Connection, room: RoomNo, own: AuthorId) -> Result<Ju
             return Err(StoreError::damaged(format!("{lost} messages of room `{}` are missing", walk.name)));
         }
     }
-    Ok(Judged { walk, kept })
+    Ok(JudgedRoom { walk, kept })
 }
 
 /// Sets aside the messages that failed, and rewrites the data derived from the rest. The indexes must be sound.
-pub(crate) fn rewrite(conn: &Connection, room: RoomNo, own: AuthorId, judged: &Judged) -> Result<Mended, StoreError> {
-    let Judged { walk, kept } = judged;
+pub(crate) fn rewrite(
+    conn: &Connection,
+    room: RoomNo,
+    own: AuthorId,
+    judged: &JudgedRoom,
+) -> Result<Mended, StoreError> {
+    let JudgedRoom { walk, kept } = judged;
     let tx = conn.unchecked_transaction()?;
     let mut mended = Mended::default();
     let now = (now_ms() / 1000).cast_signed();
@@ -149,7 +154,7 @@ fn derive(conn: &Connection, room: RoomNo, walk: &Walk) -> Result<Checksums, Sto
     let mut insert = conn.prepare_cached("INSERT INTO head VALUES (?, ?, ?)")?;
     for key in walk.room.heads() {
         insert.execute(at(room, key))?;
-        sums.head(Change::Added, key);
+        sums.head(RowChange::Added, key);
     }
     let mut insert = conn.prepare_cached("INSERT INTO claim VALUES (?, ?, ?, ?, ?)")?;
     for claim in walk.room.holes() {
@@ -157,7 +162,7 @@ fn derive(conn: &Connection, room: RoomNo, walk: &Walk) -> Result<Checksums, Sto
         let time = claim.key.time.0.cast_signed();
         let id = claim.key.id.0;
         insert.execute(params![room.0, time, id, claim.author.0, vouched_seq])?;
-        sums.claim(Change::Added, &claim);
+        sums.claim(RowChange::Added, &claim);
     }
     for (author, log) in walk.room.authors() {
         authors::write(conn, room, author, log, &[], &mut sums)?;

@@ -9,7 +9,7 @@ use super::{
     history::{History, StoredHit},
     index::{Index, IndexEntry},
     tokens,
-    words::Question,
+    words::ParsedQuery,
     work::IndexError,
 };
 use crate::store::RoomNo;
@@ -26,7 +26,7 @@ const MAX_UNREAD: usize = 32;
 pub(super) fn find(
     index: &Index,
     history: &History,
-    question: &Question,
+    question: &ParsedQuery,
     limit: usize,
 ) -> Result<Vec<StoredHit>, IndexError> {
     let Some(filters) = filters(history, question)? else { return Ok(Vec::new()) };
@@ -64,7 +64,7 @@ pub(super) fn find(
 }
 
 /// Whether the message can be read, and does not match.
-fn differs(history: &History, question: &Question, entry: IndexEntry) -> Result<bool, IndexError> {
+fn differs(history: &History, question: &ParsedQuery, entry: IndexEntry) -> Result<bool, IndexError> {
     let read = history.texts(entry.room, vec![entry.key], 0)?.unwrap_or_default();
     let Some(text) = read.first() else { return Ok(false) };
     let is_match = text.document.as_ref().is_some_and(|document| question.matches(document));
@@ -72,7 +72,7 @@ fn differs(history: &History, question: &Question, entry: IndexEntry) -> Result<
 }
 
 /// Returns the filters by room and author in the syntax of FTS5, or `None` if no message can pass them.
-fn filters(history: &History, question: &Question) -> Result<Option<Vec<String>>, IndexError> {
+fn filters(history: &History, question: &ParsedQuery) -> Result<Option<Vec<String>>, IndexError> {
     let mut filters: Vec<Vec<String>> = Vec::new();
     if !question.rooms.is_empty() {
         let rooms = history.rooms()?.into_iter();

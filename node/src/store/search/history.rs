@@ -17,7 +17,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::{index::Tally, superseded, tokens};
 use crate::model::{
-    kinds::{self, Role},
+    kinds::{self, KindRole},
     text::fold,
 };
 use crate::store::{
@@ -192,7 +192,7 @@ impl History {
                 let kind = message.kind();
                 let body = message.body();
                 let document = searchable_text(kind, body).map(|text| tokens::document(room, &message.author(), &text));
-                let revises = if Role::of(kind).is_revision() { kinds::target(&message) } else { None };
+                let revises = if KindRole::of(kind).is_revision() { kinds::target(&message) } else { None };
                 Some(Text { key: *key, document, revises, is_file: kind == kind::FILE })
             })?;
             let named = |(_, mut text): (Key, Text)| {

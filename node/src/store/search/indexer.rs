@@ -11,10 +11,10 @@ use distchat_crdt::Key;
 use tokio::sync::mpsc;
 
 use super::{
-    Found, IndexerTask, Marks, Pace,
+    IndexerTask, Marks, Pace, StoredHits,
     history::History,
     index::{self, Index},
-    words::Question,
+    words::ParsedQuery,
     work::{IndexBuilder, IndexError},
 };
 use crate::{
@@ -176,7 +176,11 @@ impl Indexer {
     }
 
     /// Searches an index that has no thread. What is missing after a second is left for the next search.
-    pub(super) fn catch_up_and_find(&mut self, question: &Question, limit: usize) -> Result<Found, SearchError> {
+    pub(super) fn catch_up_and_find(
+        &mut self,
+        question: &ParsedQuery,
+        limit: usize,
+    ) -> Result<StoredHits, SearchError> {
         self.pause_until = None;
         self.attempt(Self::take_up_marks);
         let end = Instant::now() + Duration::from_secs(1);
@@ -186,7 +190,7 @@ impl Indexer {
         self.find(question, limit)
     }
 
-    fn find(&mut self, question: &Question, limit: usize) -> Result<Found, SearchError> {
+    fn find(&mut self, question: &ParsedQuery, limit: usize) -> Result<StoredHits, SearchError> {
         let trouble = match self.try_find(question, limit) {
             Ok(found) => return Ok(found),
             Err(trouble) => trouble,
@@ -199,7 +203,7 @@ impl Indexer {
         self.try_find(question, limit).map_err(|trouble| SearchError::Failed(trouble.to_string()))
     }
 
-    fn try_find(&mut self, question: &Question, limit: usize) -> Result<Found, IndexError> {
+    fn try_find(&mut self, question: &ParsedQuery, limit: usize) -> Result<StoredHits, IndexError> {
         match self.take_in() {
             // Search what is there. The answer says that the index is incomplete.
             Err(trouble) if trouble.is_lack_of_space() => {

@@ -33,14 +33,14 @@ use distchat_crdt::{Key, Message};
 use tokio::sync::{mpsc, oneshot};
 
 use super::RoomNo;
-use crate::model::{error::SearchError, kinds::Role, search::Indexing};
+use crate::model::{error::SearchError, kinds::KindRole, search::Indexing};
 pub(crate) use history::StoredHit;
 #[cfg(test)]
 pub(super) use history::hit_query;
 pub(super) use history::{History, HistoryConnection};
 use indexer::Indexer;
 pub(super) use pace::Pace;
-pub(crate) use words::Question;
+pub(crate) use words::ParsedQuery;
 
 /// How many commits and searches may wait for the indexer.
 const QUEUE: usize = 256;
@@ -49,7 +49,7 @@ const MAX_LIVE: usize = 64;
 
 /// The result of a search.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Found {
+pub(crate) struct StoredHits {
     /// The newest first.
     pub(crate) hits: Vec<StoredHit>,
     /// How far the index is, if it is incomplete.
@@ -57,7 +57,7 @@ pub(crate) struct Found {
 }
 
 /// Where to send the result of a search.
-type Reply = oneshot::Sender<Result<Found, SearchError>>;
+type SearchReply = oneshot::Sender<Result<StoredHits, SearchError>>;
 
 /// A task for the indexer.
 enum IndexerTask {
@@ -66,7 +66,7 @@ enum IndexerTask {
     /// A room was marked. Wakes the indexer.
     Marked,
     /// Search for lines with these words.
-    Find { question: Question, limit: usize, reply: Reply },
+    Find { question: ParsedQuery, limit: usize, reply: SearchReply },
     /// Delete the index, and build it anew.
     Reset(oneshot::Sender<()>),
     /// Take in the waiting messages, and end.
@@ -151,7 +151,7 @@ impl Search {
             return;
         }
         if messages.len() <= MAX_LIVE {
-            let revises = messages.iter().any(|message| Role::of(message.kind()).is_revision());
+            let revises = messages.iter().any(|message| KindRole::of(message.kind()).is_revision());
             let keys = messages.iter().map(Message::key).collect();
             let sent = self.queue.try_send(IndexerTask::Committed { room, keys, revises });
             if sent.is_ok() {
@@ -168,7 +168,7 @@ impl Search {
     }
 
     /// Finds the newest lines with these words.
-    pub(super) async fn find(&self, question: Question, limit: usize) -> Result<Found, SearchError> {
+    pub(super) async fn find(&self, question: ParsedQuery, limit: usize) -> Result<StoredHits, SearchError> {
         if let Some(indexer) = self.on_demand.clone() {
             let find = move || indexer.lock().map_err(|_| SearchError::Stopped)?.catch_up_and_find(&question, limit);
             return tokio::task::spawn_blocking(find).await.map_err(|_| SearchError::Stopped)?;

@@ -11,7 +11,7 @@ const QUOTES: [char; 4] = ['"', '“', '”', '„'];
 
 /// A parsed query.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Question {
+pub(crate) struct ParsedQuery {
     phrases: Vec<Phrase>,
     pub(super) rooms: Vec<RoomName>,
     pub(super) author: Option<String>,
@@ -28,7 +28,7 @@ struct Phrase {
     is_prefix: bool,
 }
 
-impl Question {
+impl ParsedQuery {
     /// # Errors
     /// If there is neither a word nor a filter, or there are too many words.
     pub(crate) fn new(query: &Query) -> Result<Self, SearchError> {
@@ -106,7 +106,7 @@ impl Phrase {
 mod tests {
     use super::*;
 
-    impl Question {
+    impl ParsedQuery {
         pub(crate) fn parse(words: &str) -> Result<Self, SearchError> {
             Self::new(&Query::new(words))
         }
@@ -121,16 +121,16 @@ mod tests {
             ("nul\0byte ?!", r#""nul" "byte"*"#),
             ("東京都 京 C++", r#""東京 京都" "京"* "c + +""#),
         ] {
-            assert_eq!(Question::parse(words).unwrap().terms(true).collect::<Vec<_>>().join(" "), expect);
+            assert_eq!(ParsedQuery::parse(words).unwrap().terms(true).collect::<Vec<_>>().join(" "), expect);
         }
     }
 
     #[test]
     fn query_without_words_is_refused() {
         for words in ["", " \t", "\"*\"", "\u{200d}", "\0"] {
-            assert_eq!(Question::parse(words), Err(SearchError::Empty), "{words:?}");
+            assert_eq!(ParsedQuery::parse(words), Err(SearchError::Empty), "{words:?}");
         }
-        assert_eq!(Question::parse(&"word ".repeat(33)), Err(SearchError::TooMany { max: 32 }));
+        assert_eq!(ParsedQuery::parse(&"word ".repeat(33)), Err(SearchError::TooMany { max: 32 }));
         assert!(SearchError::Empty.to_string().contains("give at least one"));
     }
 }

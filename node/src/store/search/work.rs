@@ -7,11 +7,11 @@ use rusqlite::ErrorCode;
 use thiserror::Error;
 
 use super::{
-    Found,
+    StoredHits,
     find::find,
     history::History,
     index::{Index, Tally},
-    words::Question,
+    words::ParsedQuery,
 };
 use crate::{
     model::search::Indexing,
@@ -203,7 +203,12 @@ impl IndexBuilder {
     }
 
     /// Finds the newest lines that match.
-    pub(super) fn find(&mut self, history: &History, question: &Question, limit: usize) -> Result<Found, IndexError> {
+    pub(super) fn find(
+        &mut self,
+        history: &History,
+        question: &ParsedQuery,
+        limit: usize,
+    ) -> Result<StoredHits, IndexError> {
         let hits = find(&self.index, history, question, limit)?;
         self.measure_again(history)?;
 
@@ -217,7 +222,7 @@ impl IndexBuilder {
             of += room.held.max(at_least);
         }
         let is_incomplete = done < of || self.is_walking();
-        Ok(Found { hits, indexing: is_incomplete.then_some(Indexing { done, of }) })
+        Ok(StoredHits { hits, indexing: is_incomplete.then_some(Indexing { done, of }) })
     }
 
     /// Returns the state of a room. A new room counts as complete, because the indexer is told of all its messages.

@@ -87,8 +87,8 @@ fn without(commits: &[Commit], gone: &BTreeSet<Key>) -> Room {
 }
 
 #[track_caller]
-pub(super) fn assert_same(loaded: Loaded, expect: &Room, what: &str) {
-    let Loaded { index, snapshot, .. } = loaded;
+pub(super) fn assert_same(loaded: LoadedRoom, expect: &Room, what: &str) {
+    let LoadedRoom { index, snapshot, .. } = loaded;
     let Snapshot { mut heads, mut claims, authors, own, .. } = snapshot;
     assert_eq!(index.root(), expect.fingerprint(), "{what}");
     heads.sort();

@@ -223,7 +223,7 @@ async fn the_queue_is_bounded_by_bytes_too() {
     for done in waiting {
         done.await.unwrap().unwrap();
     }
-    assert_eq!(store.0.places.available_permits(), QUEUE_KIB);
+    assert_eq!(store.shared.places.available_permits(), QUEUE_KIB);
 }
 
 #[tokio::test]

@@ -111,7 +111,7 @@ fn commit(pool: &[Message], indices: &Indices) -> Commit {
 async fn check(store: &Store, room: RoomNo, model: &Model, pool: &[Message]) -> Result<(), TestCaseError> {
     let own = keypair(0).author();
     store.settle().await.unwrap();
-    let Loaded { index, snapshot, .. } = store.load(room, own).await.unwrap();
+    let LoadedRoom { index, snapshot, .. } = store.load(room, own).await.unwrap();
     let Snapshot { keys: _, mut heads, mut claims, mut authors, own: mut tips } = snapshot;
     prop_assert_eq!(keys_of(&index), model.messages.keys().copied().collect::<Vec<_>>());
     heads.sort();
@@ -186,7 +186,9 @@ async fn check(store: &Store, room: RoomNo, model: &Model, pool: &[Message]) -> 
     let start = |body: &[u8]| body.get(..NICK_BYTES).unwrap_or(body).to_vec();
     let mut nicks: Vec<_> = nicks.map(|message| (message.author(), message.key(), start(message.body()))).collect();
     nicks.sort();
-    prop_assert_eq!(store.nicks(room).await.unwrap(), nicks);
+    let stored = store.nicks(room).await.unwrap();
+    let stored: Vec<_> = stored.into_iter().map(|nick| (nick.author, nick.key, nick.body)).collect();
+    prop_assert_eq!(stored, nicks);
     Ok(())
 }
 

@@ -31,7 +31,7 @@ fn flip(path: &Path, message: &Message, byte: usize, bit: u8) {
 }
 
 /// Loads the room `general` once its damage was noticed, which takes a scrub if it does not concern own messages.
-async fn repaired(store: &Store) -> Result<Loaded, StoreError> {
+async fn repaired(store: &Store) -> Result<LoadedRoom, StoreError> {
     let room = store.room(&name("general")).await?;
     let own = keypair(ME).author();
     let loaded = store.load(room, own).await?;

@@ -14,8 +14,8 @@ pub(super) fn text(author: u8, time: u64, text: &str) -> Message {
     said(author, time, Content::Text(text))
 }
 
-pub(super) async fn find(store: &Store, words: &str, limit: usize) -> Found {
-    store.find(Question::parse(words).unwrap(), limit).await.unwrap()
+pub(super) async fn find(store: &Store, words: &str, limit: usize) -> StoredHits {
+    store.find(ParsedQuery::parse(words).unwrap(), limit).await.unwrap()
 }
 
 /// Returns the room and the text of each hit.
@@ -248,7 +248,7 @@ proptest! {
             let messages = said.iter().zip(10..).map(|(line, time)| text(0, time, line)).collect();
             save(&store, room, messages).await.unwrap();
             for words in asked.iter().chain(["AND", "a OR b", "NEAR(a b)", "a*b", "^a", "text:a", "\"", "a\"b"].map(String::from).iter()) {
-                let Ok(question) = Question::parse(words) else {
+                let Ok(question) = ParsedQuery::parse(words) else {
                     prop_assert!(words_of(words).is_empty());
                     continue;
                 };
@@ -260,7 +260,7 @@ proptest! {
                 prop_assert_eq!(found, expect, "{:?}", words);
             }
             for words in anything {
-                if let Ok(question) = Question::parse(&words) {
+                if let Ok(question) = ParsedQuery::parse(&words) {
                     prop_assert!(store.find(question, 9).await.is_ok(), "{:?}", words);
                 }
             }

@@ -188,7 +188,7 @@ async fn a_crash_of_the_indexer_leaves_the_rest_as_it_is() {
     let store = Store::open_waiting(None);
     let room = store.room(&name("r")).await.unwrap();
     store.indexer().panic().await;
-    let question = Question::parse("word").unwrap();
+    let question = ParsedQuery::parse("word").unwrap();
     let error = store.find(question.clone(), 9).await.unwrap_err();
     assert_eq!(error, SearchError::Stopped);
     assert!(error.to_string().contains("restart distchat"));
@@ -205,7 +205,7 @@ async fn an_index_that_cannot_be_had_keeps_nobody_from_writing() {
     let store = Store::open_waiting(Some(&temp.path().join("h")));
     let room = store.room(&name("r")).await.unwrap();
     save(&store, room, vec![text(0, 10, "word")]).await.unwrap();
-    let error = store.find(Question::parse("word").unwrap(), 9).await.unwrap_err();
+    let error = store.find(ParsedQuery::parse("word").unwrap(), 9).await.unwrap_err();
     assert!(error.to_string().contains("delete search.sqlite3"), "{error}");
     fs::remove_dir_all(temp.path().join(INDEX)).unwrap();
     complete(&store).await;

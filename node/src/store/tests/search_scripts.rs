@@ -69,7 +69,7 @@ async fn filters_select_rooms_authors_and_times() {
         (Query { since_ms: Some(20), until_ms: Some(30), ..word() }, &[20]),
         (Query { since_ms: Some(21), ..Query::default() }, &[40, 30]),
     ] {
-        let found = store.find(Question::new(&query).unwrap(), 9).await.unwrap();
+        let found = store.find(ParsedQuery::new(&query).unwrap(), 9).await.unwrap();
         let times: Vec<u64> = found.hits.iter().map(|hit| hit.message.key.time.millis()).collect();
         assert_eq!(times, expect, "{query:?}");
     }
@@ -93,7 +93,7 @@ proptest! {
             save(&store, store.room(&name("r")).await.unwrap(), messages.clone()).await.unwrap();
             for (words, message) in lines.iter().zip(&messages) {
                 for word in words {
-                    let Ok(question) = Question::parse(word) else {
+                    let Ok(question) = ParsedQuery::parse(word) else {
                         prop_assert!(!word.contains(|c: char| c.is_lowercase() && c.to_uppercase().ne([c])), "{word:?}");
                         continue;
                     };

@@ -82,7 +82,7 @@ async fn reads_of_short_kinds_are_truncated() {
     let reactions = reactions(&store, room, &[target.key()], ANY_TIME).await;
     assert_eq!(reactions.iter().map(|reaction| reaction.text.as_str()).collect::<Vec<_>>(), [&long[..256]]);
     let nicks = store.nicks(room).await.unwrap();
-    assert_eq!(nicks.iter().map(|(.., nick)| &nick[..]).collect::<Vec<_>>(), [&long.as_bytes()[..512]]);
+    assert_eq!(nicks.iter().map(|nick| &nick.body[..]).collect::<Vec<_>>(), [&long.as_bytes()[..512]]);
 }
 
 /// Somebody can change their name any number of times.
@@ -98,15 +98,15 @@ async fn of_each_authors_names_the_newest_are_known_and_searches_show_no_others(
     super::search::complete(&store).await;
 
     let nicks = store.nicks(room).await.unwrap();
-    let of = |author: u8| nicks.iter().filter(move |(by, ..)| *by == keypair(author).author());
+    let of = |author: u8| nicks.iter().filter(move |name| name.author == keypair(author).author());
     assert_eq!(of(2).count(), 1);
     assert!((12..=48).contains(&of(1).count()), "{}", of(1).count());
-    assert!(of(1).any(|(.., name)| *name == nick(99).into_bytes()));
-    let found = store.find(Question::parse("hello").unwrap(), 1000).await.unwrap();
+    assert!(of(1).any(|name| name.body == nick(99).into_bytes()));
+    let found = store.find(ParsedQuery::parse("hello").unwrap(), 1000).await.unwrap();
     assert_eq!(found.hits.len(), 101);
     for hit in found.hits {
-        let known = of(1).filter(|(_, key, _)| *key < hit.message.key).max_by_key(|(_, key, _)| *key);
-        assert_eq!(hit.nick, known.map(|(_, key, name)| (*key, name.clone())));
+        let known = of(1).filter(|name| name.key < hit.message.key).max_by_key(|name| name.key);
+        assert_eq!(hit.nick, known.map(|name| (name.key, name.body.clone())));
     }
 }
 

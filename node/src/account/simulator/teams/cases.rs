@@ -7,43 +7,43 @@ use distchat_crdt::{
     team::{Invitation, TeamId},
 };
 
-use super::device::{Device, Mailbox};
+use super::device::{TeamDevice, TeamMailbox};
 use crate::{
     account::{
-        DAY_MS, Input,
-        teams::{Founding, TeamInput, commands::Command, invitations},
+        AccountInput, DAY_MS,
+        teams::{Founding, TeamInput, commands::TeamCommand, invitations},
     },
     model::team::{MAX_MEMBERS, MAX_ROOMS, MAX_TEAMS, TeamChange, TeamStanding},
 };
 
-fn found(device: &mut Device, name: String) -> bool {
-    device.commit(Input::Found(Founding { name, nick: "0".into(), relay: super::relay(), from: None })).unwrap()
+fn found(device: &mut TeamDevice, name: String) -> bool {
+    device.commit(AccountInput::Found(Founding { name, nick: "0".into(), relay: super::relay(), from: None })).unwrap()
 }
 
-pub(super) fn founder(now_ms: u64) -> Device {
-    let mut founder = Device::new(0, TeamId([0; 32]));
+pub(super) fn founder(now_ms: u64) -> TeamDevice {
+    let mut founder = TeamDevice::new(0, TeamId([0; 32]));
     founder.now_ms = now_ms;
     assert!(found(&mut founder, "acme".into()));
     founder.team = founder.account.teams.find("acme").unwrap().id();
     founder
 }
 
-fn invite(admin: &mut Device) -> Option<Invitation> {
+fn invite(admin: &mut TeamDevice) -> Option<Invitation> {
     let secret = *u128::from(admin.now_ms).to_le_bytes().first_chunk()?;
     let invitation = invitations::new(admin.record()?, secret);
-    let command = Command::Invite { invitation: invitation.clone(), to: None, seen: Arc::default() };
+    let command = TeamCommand::Invite { invitation: invitation.clone(), to: None, seen: Arc::default() };
     let is_taken = admin.take(TeamInput::Command(command)).unwrap();
     is_taken.then_some(invitation)
 }
 
-fn join(person: u8, invitation: Option<Invitation>, at: &mut Device) -> Device {
-    let mut newcomer = Device::new(person, at.team);
-    newcomer.commit(Input::JoinTeam(invitation.unwrap(), String::new())).unwrap();
+fn join(person: u8, invitation: Option<Invitation>, at: &mut TeamDevice) -> TeamDevice {
+    let mut newcomer = TeamDevice::new(person, at.team);
+    newcomer.commit(AccountInput::JoinTeam(invitation.unwrap(), String::new())).unwrap();
     newcomer.greet(at, None).unwrap();
     newcomer
 }
 
-fn standing(device: &Device) -> TeamStanding {
+fn standing(device: &TeamDevice) -> TeamStanding {
     device.record().unwrap().standing(device.me())
 }
 
@@ -67,7 +67,7 @@ fn limits_are_enforced_and_a_long_roster_travels() {
     let last = invite(&mut owner);
     let invited = count_successes(MAX_MEMBERS, |_| invite(&mut owner).is_some());
     assert_eq!(invited, MAX_MEMBERS - 3);
-    let room = |number| Command::Room { label: format!("r{number}").parse().unwrap(), lifetime: None, from: None };
+    let room = |number| TeamCommand::Room { label: format!("r{number}").parse().unwrap(), lifetime: None, from: None };
     let created = count_successes(MAX_ROOMS, |number| owner.take(TeamInput::Command(room(number))).unwrap());
     assert_eq!(created, MAX_ROOMS - 1);
     let founded = count_successes(MAX_TEAMS, |number| found(&mut owner, format!("t{number}")));
@@ -77,7 +77,7 @@ fn limits_are_enforced_and_a_long_roster_travels() {
     assert_eq!(standing(&newcomer), TeamStanding::Member);
     assert_eq!(newcomer.account.rooms.iter().count(), MAX_ROOMS);
 
-    let mut mailbox = Mailbox::default();
+    let mut mailbox = TeamMailbox::default();
     mailbox.exchange(&mut owner).unwrap();
     mailbox.exchange(&mut away).unwrap();
     assert_eq!(away.record().unwrap().roster, owner.record().unwrap().roster);
@@ -90,7 +90,7 @@ fn newcomer_stays_if_the_member_who_let_them_in_was_removed() {
     let mut owner = founder(0);
     let invitation = invite(&mut owner);
     let mut removed = join(1, invite(&mut owner), &mut owner);
-    owner.take(TeamInput::Command(Command::Change(TeamChange::Remove(removed.me()), Vec::new()))).unwrap();
+    owner.take(TeamInput::Command(TeamCommand::Change(TeamChange::Remove(removed.me()), Vec::new()))).unwrap();
     let mut newcomer = join(2, invitation, &mut removed);
     owner.now_ms += 8 * DAY_MS;
     newcomer.greet(&mut owner, None).unwrap();
@@ -126,11 +126,11 @@ fn refusal_of_an_old_invitation_does_not_hit_a_new_one() {
     use crate::model::team::{JoinRefusal, greeting::Greeting};
 
     let owner = founder(0);
-    let mut newcomer = Device::new(1, owner.team);
+    let mut newcomer = TeamDevice::new(1, owner.team);
     let mut sent = Vec::new();
     for seed in [1, 2] {
         let invitation = invitations::new(owner.record().unwrap(), std::array::from_fn(|_| seed));
-        newcomer.commit(Input::JoinTeam(invitation, String::new())).unwrap();
+        newcomer.commit(AccountInput::JoinTeam(invitation, String::new())).unwrap();
         sent.push(Greeting { claim: newcomer.record().unwrap().claim.clone(), ..Greeting::default() });
     }
     let answer = Greeting { refusal: Some(JoinRefusal::Used), ..Greeting::default() };

@@ -14,9 +14,9 @@ use rand::{RngExt, SeedableRng, rngs::StdRng};
 use super::super::{Stop, network::RETENTION_MS, require};
 use crate::{
     account::{
-        Account, Context, Input,
+        Account, AccountInput, Context,
         teams::{
-            Record, TeamInput, greetings,
+            TeamInput, TeamRecord, greetings,
             mail::{self, MailInput},
         },
     },
@@ -36,7 +36,7 @@ pub(super) struct Line {
 pub(super) type Lines = BTreeMap<usize, Line>;
 
 #[derive(Clone)]
-pub(super) struct Device {
+pub(super) struct TeamDevice {
     pub(super) team: TeamId,
     key: Keypair,
     pub(super) account: Account,
@@ -49,7 +49,7 @@ pub(super) struct Device {
     pub(super) writes_until_crash: Option<u32>,
 }
 
-impl Device {
+impl TeamDevice {
     pub(super) fn new(person: u8, team: TeamId) -> Self {
         let key = Keypair::from_seed([person; 32]);
         Self {
@@ -68,12 +68,12 @@ impl Device {
         self.account.me
     }
 
-    pub(super) fn record(&self) -> Option<&Record> {
+    pub(super) fn record(&self) -> Option<&TeamRecord> {
         self.account.teams.get(self.team)
     }
 
     /// Returns whether the input was taken.
-    pub(super) fn commit(&mut self, input: Input) -> Result<bool, Stop> {
+    pub(super) fn commit(&mut self, input: AccountInput) -> Result<bool, Stop> {
         self.now_ms += 1;
         let mut rng = StdRng::seed_from_u64(self.now_ms << 8 | u64::from(self.me().0[0]));
         let context =
@@ -89,7 +89,7 @@ impl Device {
     }
 
     pub(super) fn take(&mut self, input: TeamInput) -> Result<bool, Stop> {
-        self.commit(Input::Team(self.team, input))
+        self.commit(AccountInput::Team(self.team, input))
     }
 
     pub(super) fn restart(&mut self) {
@@ -131,8 +131,8 @@ impl Device {
             sent = next;
         }
         // Each reviews its account, even if the other crashes.
-        let peer_review = peer.commit(Input::Review(Arc::default()));
-        let own_review = self.commit(Input::Review(Arc::default()));
+        let peer_review = peer.commit(AccountInput::Review(Arc::default()));
+        let own_review = self.commit(AccountInput::Review(Arc::default()));
         peer_review.and(own_review).map(drop)
     }
 
@@ -162,13 +162,13 @@ struct DepositedLine {
 }
 
 #[derive(Default)]
-pub(super) struct Mailbox {
+pub(super) struct TeamMailbox {
     parcels: Vec<DepositedParcel>,
     lines: Vec<DepositedLine>,
 }
 
-impl Mailbox {
-    pub(super) fn exchange(&mut self, device: &mut Device) -> Result<(), Stop> {
+impl TeamMailbox {
+    pub(super) fn exchange(&mut self, device: &mut TeamDevice) -> Result<(), Stop> {
         let me = device.me();
         let now_ms = device.now_ms;
         let Some(record) = device.record().filter(|record| device.is_stubborn || mail::relay(record, me).is_some())

@@ -15,12 +15,12 @@ use distchat_crdt::{
 };
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 
-use self::device::{Device, Line, Mailbox};
+use self::device::{Line, TeamDevice, TeamMailbox};
 use super::{RunReport, Stop, pairs, require};
 use crate::{
     account::{
-        DAY_MS, Input,
-        teams::{TeamInput, commands::Command, invitations, rooms},
+        AccountInput, DAY_MS,
+        teams::{TeamInput, commands::TeamCommand, invitations, rooms},
     },
     model::team::{TeamChange, TeamStanding},
 };
@@ -59,9 +59,9 @@ enum UserAction {
 }
 
 struct World {
-    devices: Vec<Device>,
-    backups: Vec<Device>,
-    mailbox: Mailbox,
+    devices: Vec<TeamDevice>,
+    backups: Vec<TeamDevice>,
+    mailbox: TeamMailbox,
     invitation: Option<Invitation>,
     /// All entries that anybody has ever had, and those that were ever void for anybody.
     whole: Roster,
@@ -80,11 +80,11 @@ pub(super) fn run(seed: u64) -> RunReport {
     let whole = founder.record().unwrap().roster.clone();
     let now_ms = founder.now_ms;
     let mut devices = vec![founder];
-    devices.extend((1..PEOPLE as u8).map(|person| Device::new(person, whole.id())));
+    devices.extend((1..PEOPLE as u8).map(|person| TeamDevice::new(person, whole.id())));
     let mut world = World {
         devices,
         backups: Vec::new(),
-        mailbox: Mailbox::default(),
+        mailbox: TeamMailbox::default(),
         invitation: None,
         whole,
         voided: BTreeSet::new(),
@@ -97,7 +97,7 @@ pub(super) fn run(seed: u64) -> RunReport {
 }
 
 /// A device's standing and the length of its roster, for the trace.
-fn describe(device: &Device) -> String {
+fn describe(device: &TeamDevice) -> String {
     match device.record() {
         Some(record) => format!("{:?}{}", record.standing(device.me()), record.roster.entries().len()),
         None => "-".to_owned(),
@@ -193,7 +193,7 @@ impl World {
         if matches!(action, UserAction::Reuse)
             && let Some(invitation) = self.invitation.clone()
         {
-            return self.devices[at].commit(Input::JoinTeam(invitation, String::new())).map(drop);
+            return self.devices[at].commit(AccountInput::JoinTeam(invitation, String::new())).map(drop);
         }
         let Some(record) = self.devices[at].record().cloned() else { return Ok(()) };
 
@@ -201,8 +201,8 @@ impl World {
         let team = self.whole.id();
         let room = self.whole.team().rooms[0].topic;
         let has_place = self.devices.len() < MAX_DEVICES;
-        let change = |change| TeamInput::Command(Command::Change(change, Vec::new()));
-        let people: Vec<AuthorId> = self.devices.iter().map(Device::me).collect();
+        let change = |change| TeamInput::Command(TeamCommand::Change(change, Vec::new()));
+        let people: Vec<AuthorId> = self.devices.iter().map(TeamDevice::me).collect();
         let device = &mut self.devices[at];
         match action {
             UserAction::Meet { with, turns } => {
@@ -224,7 +224,7 @@ impl World {
             }
             UserAction::Invite(newcomer) => {
                 let invitation = invitations::new(&record, self.rng.random());
-                let command = Command::Invite { invitation: invitation.clone(), to: None, seen: Arc::default() };
+                let command = TeamCommand::Invite { invitation: invitation.clone(), to: None, seen: Arc::default() };
                 let is_taken = device.take(TeamInput::Command(command))?;
                 if is_taken {
                     self.invitation = Some(invitation);
@@ -241,11 +241,11 @@ impl World {
                 device.take(change(TeamChange::Leave))?;
             }
             UserAction::Room => {
-                let command = Command::Room { label: "dev".parse().unwrap(), lifetime: None, from: None };
+                let command = TeamCommand::Room { label: "dev".parse().unwrap(), lifetime: None, from: None };
                 device.take(TeamInput::Command(command))?;
             }
             UserAction::Link if has_place && at < PEOPLE => {
-                let mut linked = Device::new(at as u8, team);
+                let mut linked = TeamDevice::new(at as u8, team);
                 linked.account.teams.add(team, "acme");
                 self.devices.push(linked);
             }
@@ -269,7 +269,7 @@ impl World {
     }
 
     fn check_secrecy(&mut self) -> Result<(), Stop> {
-        for record in self.devices.iter().filter_map(Device::record) {
+        for record in self.devices.iter().filter_map(TeamDevice::record) {
             if record.roster.heads().iter().any(|head| self.whole.get(head).is_none()) {
                 self.whole.merge(record.roster.entries().cloned()).unwrap();
             }

@@ -17,7 +17,7 @@ use rand::{RngExt, SeedableRng, distr::Alphanumeric, rngs::StdRng};
 use super::{
     cache::AnnouncementCache,
     link::Link,
-    schedule::{Outgoing, SendSchedule},
+    schedule::{DuePacket, SendSchedule},
     wire::{self, Packet},
 };
 use crate::net::address::{ip, tcp};
@@ -179,11 +179,11 @@ impl Core {
             while let Some(outgoing) = state.schedule.next(now, self.connected.len(), &mut state.delays) {
                 self.cache.forget(now);
                 let packet = match outgoing {
-                    Outgoing::Question => {
+                    DuePacket::Question => {
                         state.asked = self.random.random();
                         Some(wire::question(state.asked))
                     }
-                    Outgoing::Answer => {
+                    DuePacket::Answer => {
                         wire::answer(&self.name, self.me, &state.own, std::mem::take(&mut state.enumerated))
                     }
                 };

@@ -37,7 +37,7 @@ use crate::{
     net::{
         NetEvent,
         address::{dialable, ip},
-        counters::Counting,
+        counters::LiveCounters,
     },
     util::{poller::Poller, restart},
 };
@@ -57,13 +57,13 @@ pub(crate) struct MdnsContext {
     pub(crate) found: mpsc::Sender<Vec<Announcement>>,
     pub(crate) subnets: watch::Sender<Subnets>,
     pub(crate) events: mpsc::Sender<NetEvent>,
-    pub(crate) counting: Arc<Counting>,
+    pub(crate) counting: Arc<LiveCounters>,
     pub(crate) shutdown: CancellationToken,
 }
 
 /// Runs mDNS until cancelled. After a panic, it is restarted.
 pub(crate) async fn run(context: MdnsContext) {
-    if !restart::keep("mDNS", || Driver::new(context.clone()).run()).await {
+    if !restart::supervise("mDNS", || Driver::new(context.clone()).run()).await {
         context.warn("mDNS crashed too often");
     }
 }

@@ -39,7 +39,7 @@ const ANNOUNCE_PAUSE_PER_PEER: Duration = Duration::from_secs(4);
 
 /// What to send now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Outgoing {
+pub(super) enum DuePacket {
     Question,
     Answer,
 }
@@ -51,7 +51,7 @@ pub(super) struct SendSchedule {
     /// How often a question was due since discovery began.
     asked: usize,
     announce_at: Instant,
-    answer: Option<PendingAnswer>,
+    answer: Option<ScheduledAnswer>,
     answered: Option<Instant>,
     /// How many answers were heard since then.
     answers_seen: u32,
@@ -59,7 +59,7 @@ pub(super) struct SendSchedule {
 
 /// An answer to a question, which waits for its random delay.
 #[derive(Debug)]
-struct PendingAnswer {
+struct ScheduledAnswer {
     due: Instant,
     /// How many peers have answered the question meanwhile.
     peer_answers: usize,
@@ -90,7 +90,7 @@ impl SendSchedule {
         if let Some(pending) = &self.answer {
             due = due.min(pending.due);
         }
-        self.answer = Some(PendingAnswer { due, peer_answers: 0 });
+        self.answer = Some(ScheduledAnswer { due, peer_answers: 0 });
     }
 
     /// Handles another node's question, which is the same as this node's own.
@@ -112,7 +112,7 @@ impl SendSchedule {
         }
     }
 
-    pub(super) fn next(&mut self, now: Instant, peers: usize, random: &mut StdRng) -> Option<Outgoing> {
+    pub(super) fn next(&mut self, now: Instant, peers: usize, random: &mut StdRng) -> Option<DuePacket> {
         if self.ask_at <= now {
             let pause = FIRST_PAUSES.get(self.asked).map(|seconds| Duration::from_secs(*seconds));
             self.ask_at = now + pause.unwrap_or_else(|| question_pause(peers, random));
@@ -123,7 +123,7 @@ impl SendSchedule {
             let repeats = (1..=FIRST_PAUSES.len()).contains(&self.asked);
             self.asked = self.asked.saturating_add(1);
             if !repeats || peers == 0 {
-                return Some(Outgoing::Question);
+                return Some(DuePacket::Question);
             }
         }
         if self.answer_at() <= now {
@@ -132,7 +132,7 @@ impl SendSchedule {
             self.answer = None;
             self.answered = Some(now);
             self.answers_seen = 0;
-            return Some(Outgoing::Answer);
+            return Some(DuePacket::Answer);
         }
         None
     }
@@ -171,7 +171,7 @@ mod tests {
     use super::*;
 
     /// Returns what is sent within this many seconds, and when, in milliseconds.
-    fn run(seconds: u64, peers: usize, mut answers_seen: impl FnMut(u64) -> usize) -> Vec<(u64, Outgoing)> {
+    fn run(seconds: u64, peers: usize, mut answers_seen: impl FnMut(u64) -> usize) -> Vec<(u64, DuePacket)> {
         let start = Instant::now();
         let mut random = StdRng::seed_from_u64(7);
         let mut schedule = SendSchedule::new(start, &mut random);
@@ -189,7 +189,7 @@ mod tests {
         sent
     }
 
-    fn times(sent: &[(u64, Outgoing)], what: Outgoing) -> Vec<u64> {
+    fn times(sent: &[(u64, DuePacket)], what: DuePacket) -> Vec<u64> {
         sent.iter().filter(|(_, outgoing)| *outgoing == what).map(|(ms, _)| *ms).collect()
     }
 
@@ -200,18 +200,18 @@ mod tests {
     #[test]
     fn questions_back_off() {
         let sent = run(35, 0, |_| 0);
-        let asked = times(&sent, Outgoing::Question);
+        let asked = times(&sent, DuePacket::Question);
         assert!(HELD_BACK.contains(&asked[0]), "{asked:?}");
         assert_eq!(pauses(&asked)[..4], [1000, 2000, 4000, 8000]);
         assert!(pauses(&asked)[4..].iter().all(|pause| (7_500..10_000).contains(pause)), "{asked:?}");
-        assert_eq!(times(&sent, Outgoing::Answer).len(), 4, "it announces itself");
-        let with_peers = times(&run(120, 1, |_| 0), Outgoing::Question);
+        assert_eq!(times(&sent, DuePacket::Answer).len(), 4, "it announces itself");
+        let with_peers = times(&run(120, 1, |_| 0), DuePacket::Question);
         assert!(pauses(&with_peers)[1..].iter().all(|pause| (22_500..30_000).contains(pause)), "{with_peers:?}");
     }
 
     #[test]
     fn a_flood_of_questions_gets_an_answer_a_second() {
-        let answers = times(&run(30, 1, |_| 10), Outgoing::Answer);
+        let answers = times(&run(30, 1, |_| 10), DuePacket::Answer);
         assert!(pauses(&answers).iter().all(|pause| *pause >= 1000), "{answers:?}");
         assert!((27..=30).contains(&answers.len()), "{answers:?}");
     }
@@ -237,7 +237,7 @@ mod tests {
 
     #[test]
     fn duplicate_questions_are_suppressed_unless_alone() {
-        let asked = |peers| times(&run(300, peers, |ms| usize::from(ms % 5000 == 0)), Outgoing::Question).len();
+        let asked = |peers| times(&run(300, peers, |ms| usize::from(ms % 5000 == 0)), DuePacket::Question).len();
         assert_eq!(asked(1), 1);
         assert!(asked(0) > 30);
     }

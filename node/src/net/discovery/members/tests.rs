@@ -13,14 +13,14 @@ use crate::net::sync::codec::{decode, encode};
 const ROOM: RoomId = RoomId([7; 32]);
 const NOW_MS: u64 = 1_790_000_000_000;
 
-struct Member {
+struct TestMember {
     peer: PeerId,
     roster: Roster,
 }
 
 /// Nodes in one room. Node n has the nick `n`.
 struct Group {
-    nodes: Vec<Member>,
+    nodes: Vec<TestMember>,
     now: Instant,
     requests: usize,
 }
@@ -31,7 +31,7 @@ impl Group {
             let peer = PeerId::random();
             let mut roster = Roster::new(peer);
             roster.introduce(1, ROOM, Arc::new(Keypair::from_seed([n; 32])), &n.to_string());
-            Member { peer, roster }
+            TestMember { peer, roster }
         };
         Self { nodes: (0..count).map(node).collect(), now: Instant::now(), requests: 0 }
     }

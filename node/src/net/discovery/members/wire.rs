@@ -22,7 +22,7 @@ const TAG: &[u8] = b"distchat/1/member\0";
 
 type Field = Blob<MAX_FIELD>;
 /// Author, peer id, expiry, nick and addresses.
-type Body = (AuthorId, Field, u64, Field, List<Field, MAX_ADDRESSES>);
+type RecordBody = (AuthorId, Field, u64, Field, List<Field, MAX_ADDRESSES>);
 
 /// A record as it travels: its encoded body, and the author's signature.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -51,7 +51,8 @@ impl Record {
         addresses: &[Multiaddr],
     ) -> Option<Self> {
         let addresses = List::cut(addresses.iter().map(|address| Blob::cut(address.to_vec())).collect());
-        let body: Body = (signer.author(), Blob::cut(peer.to_bytes()), expires_ms, Blob::cut(nick.to_vec()), addresses);
+        let body: RecordBody =
+            (signer.author(), Blob::cut(peer.to_bytes()), expires_ms, Blob::cut(nick.to_vec()), addresses);
         let mut bytes = Vec::new();
         ciborium::into_writer(&body, &mut bytes).ok()?;
         let signature = signer.sign(&[TAG, room.as_bytes(), &bytes].concat());
@@ -68,7 +69,7 @@ impl Record {
 
     fn decode(signed: Signed) -> Option<Self> {
         let mut rest = &*signed.0;
-        let (author, peer, expires_ms, nick, addresses): Body = ciborium::from_reader(&mut rest).ok()?;
+        let (author, peer, expires_ms, nick, addresses): RecordBody = ciborium::from_reader(&mut rest).ok()?;
         if !rest.is_empty() {
             return None;
         }

@@ -33,7 +33,7 @@ use crate::{
         address::{dialable, ip, tcp},
         discovery::resolver::resolve,
         relay::{
-            LONGEST_WAIT, LinkStatus, Wanted, multiaddr,
+            LONGEST_WAIT, LinkStatus, WantedLink, multiaddr,
             wire::{News, Refusal, Request, Response},
         },
         swarm::{TaskOutputs, behaviour::Behaviour, dialling::dial_cause},
@@ -65,7 +65,7 @@ pub(super) struct LinkIo<'a> {
 
 pub(super) struct RelayLink {
     relay: PeerId,
-    wanted: Wanted,
+    wanted: WantedLink,
     pub(super) status: LinkStatus,
     stage: LinkStage,
     pause: Duration,
@@ -79,10 +79,10 @@ pub(super) struct RelayLink {
 enum LinkStage {
     Waiting(Instant),
     Resolving,
-    Dialled(Box<Session>),
+    Dialled(Box<RelaySession>),
 }
 
-struct Session {
+struct RelaySession {
     address: Multiaddr,
     /// The addresses to try if this one fails.
     rest: Vec<Multiaddr>,
@@ -107,7 +107,7 @@ struct PendingHello {
     id: OutboundRequestId,
     sent: Instant,
     /// What was wanted when the hello was sent.
-    wanted: Wanted,
+    wanted: WantedLink,
 }
 
 enum DialFailure {
@@ -125,7 +125,7 @@ impl DialFailure {
     }
 }
 
-impl Session {
+impl RelaySession {
     fn circuit_address(&self, relay: PeerId) -> Multiaddr {
         self.address.clone().with(Protocol::P2p(relay)).with(Protocol::P2pCircuit)
     }
@@ -146,7 +146,7 @@ impl RelayLink {
     pub(super) fn new(relay: PeerId) -> Self {
         Self {
             relay,
-            wanted: Wanted::default(),
+            wanted: WantedLink::default(),
             status: LinkStatus::default(),
             stage: LinkStage::Waiting(Instant::now()),
             pause: FIRST_PAUSE,
@@ -156,7 +156,7 @@ impl RelayLink {
         }
     }
 
-    fn session(&self) -> Option<&Session> {
+    fn session(&self) -> Option<&RelaySession> {
         if let LinkStage::Dialled(session) = &self.stage { Some(session) } else { None }
     }
 
@@ -179,11 +179,11 @@ impl RelayLink {
         is_served.then(|| session.circuit_address(self.relay))
     }
 
-    pub(super) fn want(&mut self, io: &mut LinkIo<'_>, wanted: Wanted) {
+    pub(super) fn want(&mut self, io: &mut LinkIo<'_>, wanted: WantedLink) {
         let old = std::mem::replace(&mut self.wanted, wanted);
         self.status.addresses.clone_from(&self.wanted.addresses);
         let is_in_use = |address: &RelayAddress| self.status.welcome.is_some_and(|(token, _)| token == address.token());
-        let places = |wanted: &Wanted| wanted.addresses.iter().map(RelayAddress::place).collect::<BTreeSet<_>>();
+        let places = |wanted: &WantedLink| wanted.addresses.iter().map(RelayAddress::place).collect::<BTreeSet<_>>();
         let still_works = self.wanted.addresses.iter().any(is_in_use) && places(&old).is_subset(&places(&self.wanted));
         let may_fit = self.status.state == RelayState::Full && self.wanted.tags.len() < old.tags.len();
         if may_fit || (old.addresses != self.wanted.addresses && !still_works) {
@@ -262,7 +262,7 @@ impl RelayLink {
             Err(error) => return self.dial_next(io, rest, Some(DialFailure::after(failure, &error))),
         };
         let tokens = self.wanted.addresses.iter().map(RelayAddress::token).collect();
-        let session = Session {
+        let session = RelaySession {
             address,
             rest,
             failure,
@@ -363,7 +363,7 @@ impl RelayLink {
         None
     }
 
-    fn welcomed(&mut self, io: &mut LinkIo<'_>, named: &Wanted) {
+    fn welcomed(&mut self, io: &mut LinkIo<'_>, named: &WantedLink) {
         let old = std::mem::take(&mut self.status.mail);
         self.status.mail =
             named.tags.iter().map(|tag| (*tag, old.get(tag).copied().unwrap_or_else(rand::random))).collect();

@@ -39,14 +39,14 @@ use super::{
 use crate::net::{
     address::{is_circuit, is_routable},
     relay::{
-        Links, RelayIds, Wanted,
+        Links, RelayIds, WantedLink,
         wire::{Request, Response},
     },
 };
 
 pub(super) struct Relays {
     ids: RelayIds,
-    wanted: watch::Receiver<BTreeMap<PeerId, Wanted>>,
+    wanted: watch::Receiver<BTreeMap<PeerId, WantedLink>>,
     links: BTreeMap<PeerId, RelayLink>,
     resolving: FuturesUnordered<BoxFuture<'static, Resolved>>,
     circuits: Circuits,

@@ -7,7 +7,7 @@ use distchat_crdt::{AuthorId, Message, RoomId, private::Conversation};
 use crate::{
     model::{error::RoomError, private::PrivateError},
     node::{author_key::AuthorKey, private::Conversations},
-    store::{Place, Store},
+    store::{MessageLocation, Store},
 };
 
 /// For how many authors the key is kept during a round. Deriving one takes as long as trying fifty envelopes.
@@ -18,15 +18,15 @@ type ConversationKeys = BTreeMap<AuthorId, Option<Conversation>>;
 /// The envelopes of one author that are for this node, and the messages in them.
 #[derive(Default)]
 struct OpenedEnvelopes {
-    envelopes: Vec<Place>,
+    envelopes: Vec<MessageLocation>,
     messages: Vec<Vec<u8>>,
 }
 
 /// A page of envelopes that were tried.
 struct TriedEnvelopes {
-    last: Place,
+    last: MessageLocation,
     /// Those for others.
-    foreign: Vec<Place>,
+    foreign: Vec<MessageLocation>,
     opened: BTreeMap<AuthorId, OpenedEnvelopes>,
     /// The keys that are known after this page.
     keys: ConversationKeys,
@@ -65,7 +65,7 @@ pub(super) async fn open_envelopes(
 async fn try_page(
     store: &Store,
     own: Arc<AuthorKey>,
-    after: Option<Place>,
+    after: Option<MessageLocation>,
     keys: ConversationKeys,
 ) -> Result<Option<TriedEnvelopes>, RoomError> {
     let envelopes = store.unopened(after).await?;
@@ -81,7 +81,7 @@ async fn try_page(
     Ok(Some(page))
 }
 
-async fn mark_opened(store: &Store, envelopes: Vec<Place>) -> Result<(), RoomError> {
+async fn mark_opened(store: &Store, envelopes: Vec<MessageLocation>) -> Result<(), RoomError> {
     if !envelopes.is_empty() {
         store.mark_opened(envelopes).await?;
     }
@@ -95,7 +95,7 @@ async fn import(conversations: &Conversations, author: AuthorId, messages: Vec<V
 }
 
 impl TriedEnvelopes {
-    fn add(&mut self, place: Place, envelope: Option<Message>, own: &AuthorKey) {
+    fn add(&mut self, place: MessageLocation, envelope: Option<Message>, own: &AuthorKey) {
         if self.keys.len() >= MAX_CACHED_KEYS {
             self.keys.clear();
         }

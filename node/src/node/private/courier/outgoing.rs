@@ -15,8 +15,8 @@ use tokio::{
 use crate::{
     account::{
         contacts::ContactInput,
-        plan::{Carriers, Plan},
-        rooms::Entry,
+        plan::{AccessPlan, Carriers},
+        rooms::RoomEntry,
     },
     model::{
         error::RoomError,
@@ -34,7 +34,7 @@ use crate::{
         wiring::Wiring,
     },
     room::{Retirements, Room},
-    store::{Place, RoomNo, Stage, Store},
+    store::{MessageLocation, RoomNo, Stage, Store},
 };
 
 /// For how long the other author must be out of reach before messages are sealed. While they are connected, however
@@ -61,7 +61,7 @@ pub(super) struct Outbox {
     turn: Mutex<()>,
     sends_envelopes: bool,
     account: Arc<AccountFile>,
-    plan: watch::Receiver<Arc<Plan>>,
+    plan: watch::Receiver<Arc<AccessPlan>>,
     contacts: Arc<Contacts>,
     resolver: Arc<Resolver>,
     observer: Arc<Observer>,
@@ -83,13 +83,13 @@ struct Undelivered {
 }
 
 impl Undelivered {
-    fn places(&self, keys: &[Key]) -> Vec<Place> {
+    fn places(&self, keys: &[Key]) -> Vec<MessageLocation> {
         keys.iter().map(|key| (self.number, *key)).collect()
     }
 }
 
 /// The messages for one envelope.
-struct Batch {
+struct EnvelopeBatch {
     keys: Vec<Key>,
     bytes: Vec<u8>,
 }
@@ -139,7 +139,7 @@ impl Outbox {
         let rooms = self.store.outbox_rooms().await.map_err(RoomError::from)?;
         let mut result = Ok(!rooms.is_empty());
         for (number, full_name) in rooms {
-            let contact = self.account.read().rooms.find(&full_name).and_then(Entry::contact);
+            let contact = self.account.read().rooms.find(&full_name).and_then(RoomEntry::contact);
             let Some(contact) = contact else { continue };
             if contact.standing == Standing::Blocked || self.retirements.has(&contact.author) {
                 continue;
@@ -245,18 +245,18 @@ impl Outbox {
     }
 
     /// Reads a page of the messages that wait, and divides it among envelopes.
-    async fn next_batches(&self, conversation: &Undelivered) -> Result<Vec<Batch>, RoomError> {
+    async fn next_batches(&self, conversation: &Undelivered) -> Result<Vec<EnvelopeBatch>, RoomError> {
         let mut keys = self.keys(conversation, Stage::Waiting).await?;
         keys.reverse();
         let messages = self.store.read(conversation.number, keys, MAX_PAGE).await?;
-        let mut batches: Vec<Batch> = Vec::new();
+        let mut batches: Vec<EnvelopeBatch> = Vec::new();
         for (key, bytes) in messages.into_iter().rev() {
             match batches.last_mut() {
                 Some(batch) if batch.bytes.len() + bytes.len() <= ENVELOPE_CONTENT => {
                     batch.keys.push(key);
                     batch.bytes.extend(bytes);
                 }
-                _ => batches.push(Batch { keys: vec![key], bytes }),
+                _ => batches.push(EnvelopeBatch { keys: vec![key], bytes }),
             }
         }
         Ok(batches)

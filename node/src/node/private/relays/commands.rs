@@ -5,7 +5,7 @@ use distchat_crdt::{Key, RoomName, private::Lifetime, relay::RelayAddress};
 use super::trial::{REPLACED, Trial};
 use crate::{
     account::{
-        Input,
+        AccountInput,
         relays::{self, RelayInput},
     },
     model::{
@@ -77,7 +77,7 @@ impl Node {
         let account = self.inner.account.read();
         let entry = account.rooms.private(room)?;
         let would_leak = relays::would_leak(&account, entry, &relay, &seen);
-        let input = Input::Relay(entry.topic(), RelayInput::Set(relay, seen));
+        let input = AccountInput::Relay(entry.topic(), RelayInput::Set(relay, seen));
         self.inner.driver.upkeep.carry_out(input).await?;
         drop(trial);
         relays.leave_former_host().await;
@@ -113,7 +113,7 @@ impl Node {
         {
             return Err(PrivateError::RelayRefuses(REPLACED.to_owned()));
         }
-        let input = Input::Relay(entry.topic(), RelayInput::Answer { proposal, yes, seen });
+        let input = AccountInput::Relay(entry.topic(), RelayInput::Answer { proposal, yes, seen });
         self.inner.driver.upkeep.carry_out(input).await?;
         relays.leave_former_host().await;
         Ok(())

@@ -20,7 +20,7 @@ use tokio::sync::{Notify, watch};
 
 use super::RosterMail;
 use crate::{
-    account::{DAY_MS, Input, plan::Plan},
+    account::{AccountInput, DAY_MS, plan::AccessPlan},
     model::error::RoomError,
     net::{
         Network,
@@ -96,7 +96,7 @@ struct Skipped {
 /// What the exchanges of all rooms share.
 pub(super) struct MailboxClient {
     account: Arc<AccountFile>,
-    plan: watch::Receiver<Arc<Plan>>,
+    plan: watch::Receiver<Arc<AccessPlan>>,
     rosters: Arc<RosterMail>,
     rooms: OpenRooms,
     network: Network,
@@ -122,16 +122,16 @@ impl MailboxClient {
         slot: Arc<Slot>,
         address: &RelayAddress,
         link: &LinkStatus,
-    ) -> Option<Mailbox> {
+    ) -> Option<RemoteMailbox> {
         let (_, id) = link.welcome?;
         let relay = peer_id(address)?;
         let tag = Tag::of(&slot.id);
         let number = link.mail.get(&tag).copied();
-        Some(Mailbox { client: self.clone(), slot, tag, place: address.place(), relay, id, number })
+        Some(RemoteMailbox { client: self.clone(), slot, tag, place: address.place(), relay, id, number })
     }
 }
 
-pub(super) struct Mailbox {
+pub(super) struct RemoteMailbox {
     client: Arc<MailboxClient>,
     pub(super) slot: Arc<Slot>,
     pub(super) tag: Tag,
@@ -141,7 +141,7 @@ pub(super) struct Mailbox {
     number: Option<u64>,
 }
 
-impl Mailbox {
+impl RemoteMailbox {
     /// Fetches a page and deposits an item. `always` fetches also if the relay has told of nothing new.
     pub(super) async fn exchange(&self, before: &MailProgress, always: bool) -> MailProgress {
         let entries = self.roster().map(|roster| roster.entries().len());
@@ -260,7 +260,7 @@ impl Mailbox {
                 self.client.plan.borrow().earlier.get(&topic).is_some_and(|earlier| earlier.is_undeposited);
             let has_unposted = account.intents.iter().any(|intent| intent.room().topic == topic);
             if is_awaited && !has_unposted {
-                self.client.account.note(Input::Deposited(topic)).await?;
+                self.client.account.note(AccountInput::Deposited(topic)).await?;
             }
             return Ok(false);
         }

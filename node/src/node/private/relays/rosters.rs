@@ -16,9 +16,9 @@ use super::{
 };
 use crate::{
     account::{
-        Input,
+        AccountInput,
         teams::{
-            Record, TeamInput,
+            TeamInput, TeamRecord,
             mail::{self, MailInput, Parcel},
         },
     },
@@ -104,7 +104,7 @@ impl RosterMail {
     }
 
     /// Whether a team has a relay that has not failed.
-    pub(in crate::node) fn is_expected(&self, team: &Record) -> bool {
+    pub(in crate::node) fn is_expected(&self, team: &TeamRecord) -> bool {
         let Some(relay) = mail::relay(team, self.account.me()) else { return false };
         let link = link_status(&self.network, relay);
         let may_answer = matches!(link.state, RelayState::Connecting | RelayState::Connected);
@@ -119,7 +119,7 @@ impl RosterMail {
     /// Returns the key for messages that were read before this call.
     pub(super) async fn deposit_key(&self, team: TeamId) -> Result<MailboxKey, MailError> {
         if self.key(team).is_none() {
-            self.account.note(Input::Team(team, TeamInput::Mail(MailInput::NeedKey))).await?;
+            self.account.note(AccountInput::Team(team, TeamInput::Mail(MailInput::NeedKey))).await?;
         }
         self.key(team).ok_or(MailError::Silent)
     }
@@ -179,12 +179,12 @@ struct RosterMailbox<'a> {
 }
 
 impl RosterMailbox<'_> {
-    fn record(&self) -> Result<Record, RoomError> {
+    fn record(&self) -> Result<TeamRecord, RoomError> {
         self.account.read().teams.get(self.team).cloned().ok_or(RoomError::Closed)
     }
 
     async fn note(&self, input: MailInput) -> Result<(), MailError> {
-        self.account.note(Input::Team(self.team, TeamInput::Mail(input))).await?;
+        self.account.note(AccountInput::Team(self.team, TeamInput::Mail(input))).await?;
         Ok(())
     }
 

@@ -20,14 +20,14 @@ use tokio::{
 
 use super::{
     RosterMail, link_status,
-    mail::{MailError, MailProgress, Mailbox, MailboxClient, RETRY},
+    mail::{MailError, MailProgress, MailboxClient, RETRY, RemoteMailbox},
 };
 use crate::{
     account::{
-        Input,
-        plan::Plan,
+        AccountInput,
+        plan::AccessPlan,
         relays::{self, RelayInput},
-        rooms::Entry,
+        rooms::RoomEntry,
     },
     model::{
         event::RoomState,
@@ -36,7 +36,7 @@ use crate::{
     },
     net::{
         Network,
-        relay::{Wanted, peer_id},
+        relay::{WantedLink, peer_id},
     },
     node::{account_file::AccountFile, observer::Observer, registry::OpenRooms, services::Services, wiring::Wiring},
     room::{Room, Slot},
@@ -58,7 +58,7 @@ pub(super) struct Relayed {
 
 /// A relay that an open room has left, and that is to get the proposal.
 pub(super) struct FormerRelay {
-    room: Entry,
+    room: RoomEntry,
     address: RelayAddress,
 }
 
@@ -81,7 +81,7 @@ pub(super) struct MailRounds {
     client: Arc<MailboxClient>,
     rosters: Arc<RosterMail>,
     account: Arc<AccountFile>,
-    plan: watch::Receiver<Arc<Plan>>,
+    plan: watch::Receiver<Arc<AccessPlan>>,
     observer: Arc<Observer>,
     rooms: OpenRooms,
     network: Network,
@@ -298,11 +298,11 @@ impl MailRounds {
             }
             return Ok(());
         }
-        self.account.note(Input::Relay(entry.topic(), RelayInput::Parted(address.clone()))).await?;
+        self.account.note(AccountInput::Relay(entry.topic(), RelayInput::Parted(address.clone()))).await?;
         Ok(())
     }
 
-    async fn deposit_proposal(&self, entry: &Entry, room: &Room, mailbox: &Mailbox) -> Result<(), MailError> {
+    async fn deposit_proposal(&self, entry: &RoomEntry, room: &Room, mailbox: &RemoteMailbox) -> Result<(), MailError> {
         let seen = self.observer.messages().await?;
         let keys = seen.proposal(&entry.name).map(|proposal| proposal.key).into_iter().collect();
         let messages = room.store()?.read(room.slot().number, keys, usize::MAX).await?;
@@ -325,12 +325,12 @@ struct WantedLinks {
     /// A relay has one link, even if it is known at several hosts. These addresses take precedence: those on trial, and
     /// former hosts at which the members have yet to be told of the new one.
     pinned: Vec<RelayAddress>,
-    wanted: BTreeMap<PeerId, Wanted>,
+    wanted: BTreeMap<PeerId, WantedLink>,
 }
 
 impl WantedLinks {
     /// Adds an address to its relay's link, and returns that. Returns `None` if the address is left out.
-    fn add(&mut self, address: RelayAddress) -> Option<&mut Wanted> {
+    fn add(&mut self, address: RelayAddress) -> Option<&mut WantedLink> {
         let relay = peer_id(&address)?;
         let has_place = self.wanted.len() < MAX_RELAYS || self.wanted.contains_key(&relay);
         let pinned = self.pinned.iter().find(|pinned| pinned.key() == address.key());

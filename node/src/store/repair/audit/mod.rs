@@ -59,7 +59,7 @@ impl Store {
             Err(error) => return Err(error),
             Ok(()) => None,
         };
-        let source = match self.0.path.clone() {
+        let source = match self.shared.path.clone() {
             Some(path) if displaced.is_none() => {
                 // So that everything that was acknowledged is on disk.
                 self.settle().await?;

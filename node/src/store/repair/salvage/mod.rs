@@ -251,7 +251,7 @@ fn rooms(conn: &Connection) -> Result<Vec<(RoomNo, bool)>, StoreError> {
 }
 
 /// When a message arrived, and whether it was late. `None` if its row could not be read.
-type Arrival = Option<(i64, bool)>;
+type SalvagedArrival = Option<(i64, bool)>;
 
 /// Messages on their way into a history. Of the derived data only the lists of keys are updated, so their rooms must be
 /// judged afterwards.
@@ -259,7 +259,7 @@ struct Importer<'a> {
     conn: &'a Connection,
     own: AuthorId,
     rooms: BTreeMap<RoomId, RoomNo>,
-    batch: Vec<(RoomNo, Message, Arrival)>,
+    batch: Vec<(RoomNo, Message, SalvagedArrival)>,
     bytes: usize,
 }
 
@@ -268,7 +268,7 @@ impl<'a> Importer<'a> {
         Self { conn, own, rooms: BTreeMap::new(), batch: Vec::new(), bytes: 0 }
     }
 
-    fn take(&mut self, message: Message, row: Arrival) -> Result<(), StoreError> {
+    fn take(&mut self, message: Message, row: SalvagedArrival) -> Result<(), StoreError> {
         let room = self.room(message.room())?;
         self.bytes += message.bytes().len();
         self.batch.push((room, message, row));
