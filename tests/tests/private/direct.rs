@@ -11,14 +11,14 @@ use crate::{
     random::Random,
 };
 
-fn three(lan: &Lan) -> [Chat; 3] {
+fn three_acquaintances(lan: &Lan) -> [Chat; 3] {
     let chats =
         [(0, "ann"), (1, "bob"), (2, "cem")].map(|(host, name)| lan.host(host).chat(name).room("general").start());
     greet(&chats.each_ref());
     chats
 }
 
-fn shown(chat: &Chat, text: &str) -> usize {
+fn times_shown(chat: &Chat, text: &str) -> usize {
     chat.all_events().iter().filter(|event| is_message(event, text)).count()
 }
 
@@ -26,32 +26,34 @@ fn shown(chat: &Chat, text: &str) -> usize {
 #[ignore = "slow"]
 fn direct_message_arrives_once_without_a_common_room_at_any_length() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
-    let (ann, bob) = (lan.host(0).chat("ann"), lan.host(1).chat("bob").room("elsewhere").start());
-    let (to_bob, longest) = (format!("dm/{}", bob.author()), "x".repeat(MAX_DIRECT_BODY));
+    let ann = lan.host(0).chat("ann");
+    let bob = lan.host(1).chat("bob").room("elsewhere").start();
+    let to_bob = format!("dm/{}", bob.author());
+    let longest = "x".repeat(MAX_DIRECT_BODY);
     for text in ["psst", &longest] {
         run(&ann, &["send", &to_bob, "--wait", "1", text]);
     }
     let refused = ann.clone().options(["send", &to_bob, &format!("{longest}x")]).run(b"");
-    assert!(refused.code == Some(2) && refused.stderr.concat().contains("15785"), "{refused:?}");
+    assert_eq!(refused.code, Some(2), "{refused:?}");
+    assert!(refused.stderr.concat().contains("15785"), "{refused:?}");
     let conversation = format!("dm/{}", &author(&ann)[..8]);
-    assert_eq!(
-        (&wait_event(&bob, "request")["room"], room_of(&bob, &longest)),
-        (&conversation.clone().into(), conversation)
-    );
+    assert_eq!(wait_event(&bob, "request")["room"], conversation);
+    assert_eq!(room_of(&bob, &longest), conversation);
 
     let ann = ann.start();
     bob.send("/msg ann yes?");
     ann.wait_text("yes?");
     ask_until(&bob, "/contacts", "contacts", |answer| answer["contacts"][0]["standing"] == "accepted");
     assert_eq!(texts(bob.launch(), "dm/ann"), ["psst", &longest, "yes?"]);
-    assert_eq!((shown(&bob, "psst"), shown(&bob, &longest)), (1, 1));
+    assert_eq!(times_shown(&bob, "psst"), 1);
+    assert_eq!(times_shown(&bob, &longest), 1);
 }
 
 #[test]
 #[ignore = "slow"]
 fn third_node_carries_the_envelope_when_the_two_never_meet() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
-    let [mut ann, mut bob, cem] = three(&lan);
+    let [mut ann, mut bob, cem] = three_acquaintances(&lan);
     bob.stop();
     let longest = "y".repeat(MAX_DIRECT_BODY);
     ann.send(&format!("/msg bob {longest}"));
@@ -68,8 +70,10 @@ fn third_node_carries_the_envelope_when_the_two_never_meet() {
     ann.send("/msg bob in person");
     bob.wait_text("in person");
     assert_eq!(texts(bob.launch(), "dm/ann"), [&longest, "from a script", "in person"]);
-    assert_eq!((shown(&bob, &longest), shown(&bob, "from a script")), (1, 1));
-    assert_eq!((cem.history().len(), shown(&cem, "from a script")), (3, 0));
+    assert_eq!(times_shown(&bob, &longest), 1);
+    assert_eq!(times_shown(&bob, "from a script"), 1);
+    assert_eq!(cem.history().len(), 3);
+    assert_eq!(times_shown(&cem, "from a script"), 0);
 }
 
 #[test]
@@ -84,14 +88,15 @@ fn direct_message_without_envelopes_waits_for_the_addressee() {
     assert_eq!(sent.last().unwrap()["event"], "undelivered");
     ann.restart_as(|launch| launch.options(["--no-envelopes"]));
     bob.restart();
-    assert_eq!((room_of(&bob, "later"), ann.fingerprint()), ("dm/ann".to_owned(), before));
+    assert_eq!(room_of(&bob, "later"), "dm/ann".to_owned());
+    assert_eq!(ann.fingerprint(), before);
 }
 
 #[test]
 #[ignore = "slow"]
 fn direct_message_arrives_once_although_either_side_is_killed() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
-    let [mut ann, mut bob, _cem] = three(&lan);
+    let [mut ann, mut bob, _cem] = three_acquaintances(&lan);
     let mut random = Random::new();
     for round in 0..10 {
         for number in 0..5 {
@@ -120,12 +125,10 @@ fn direct_message_arrives_once_although_either_side_is_killed() {
         own["fingerprint"] == bob.ask("/fingerprint", "fingerprint")["fingerprint"]
     });
     let held: Vec<String> = bob.history().into_iter().map(|message| message.text).collect();
-    assert!(
-        acknowledged.len() > 10 && acknowledged.iter().all(|text| held.contains(text)),
-        "{acknowledged:?} {held:?}"
-    );
+    assert!(acknowledged.len() > 10, "{acknowledged:?} {held:?}");
+    assert!(acknowledged.iter().all(|text| held.contains(text)), "{acknowledged:?} {held:?}");
     assert_eq!(held.iter().collect::<BTreeSet<_>>().len(), held.len(), "{held:?}");
-    assert!(held.iter().all(|text| shown(&ann, text) <= 1 && shown(&bob, text) <= 1));
+    assert!(held.iter().all(|text| times_shown(&ann, text) <= 1 && times_shown(&bob, text) <= 1));
 }
 
 #[test]
@@ -138,7 +141,7 @@ fn blocked_key_is_refused_in_person_and_in_envelopes() {
     // Bob himself holds the envelope.
     wait_event(&ann, "carried");
     assert_eq!(bob.launch().clone().without_rooms().options(["send", "dm/ann", "no"]).run(b"").code, Some(1));
-    assert_eq!(shown(&bob, "let me in"), 0);
+    assert_eq!(times_shown(&bob, "let me in"), 0);
     bob.ask("/leave dm/ann", "room");
     bob.ask("/unblock ann", "contact");
     assert_eq!(room_of(&bob, "let me in"), "dm/ann");
@@ -150,7 +153,8 @@ fn known_nick_with_a_new_key_is_somebody_else() {
     let (ann, mut bob) = pair(&machine, &["general"]);
     greet(&[&ann, &bob]);
     let codes = [ann.ask("/verify bob", "code"), bob.ask("/verify ann", "code")];
-    assert_eq!((&codes[0]["code"], codes[0]["code"].as_str().unwrap().len()), (&codes[1]["code"], 71));
+    assert_eq!(codes[0]["code"], codes[1]["code"]);
+    assert_eq!(codes[0]["code"].as_str().unwrap().len(), 71);
     assert_eq!(run(ann.launch(), &["verify", "bob", "yes"])[0]["trust"], "verified");
     let old = bob.author();
     bob.stop();
@@ -161,15 +165,17 @@ fn known_nick_with_a_new_key_is_somebody_else() {
     bob.send("/msg ann it is me");
     let request = wait_event(&ann, "request");
     assert_eq!(room_of(&ann, "it is me"), format!("dm/bob-{}", &bob.author()[..8]));
-    assert_eq!((&request["namesakes"][0], &request["trust"]), (&old.clone().into(), &"unverified".into()));
+    assert_eq!(request["namesakes"][0], old);
+    assert_eq!(request["trust"], "unverified");
     let doubt = ann.ask("/msg bob is it?", "doubt");
-    assert_eq!((&doubt["author"], &doubt["trust"]), (&old.into(), &"verified".into()));
+    assert_eq!(doubt["author"], old);
+    assert_eq!(doubt["trust"], "verified");
     assert_eq!(doubt["namesakes"][0], bob.author());
 
     // For somebody who has bound neither key, the nick is ambiguous.
     let cem = machine.chat("cem").room("general").start();
     ask_until(&cem, "/who", "members", |who| {
-        who["members"].as_array().unwrap().iter().filter(|it| it["nick"] == "bob").count() == 2
+        who["members"].as_array().unwrap().iter().filter(|member| member["nick"] == "bob").count() == 2
     });
     cem.send("/msg bob which?");
     cem.wait_for("the refusal", PATIENCE, |event| is(event, "error") && event["code"] == "ambiguous-person");
@@ -188,7 +194,12 @@ fn busy_writer_on_a_slow_link_needs_no_envelope() {
     let _link = lan.slow_link(0, 128, 0);
     let long = (0..3).map(|number| format!("{number:.<MAX_DIRECT_BODY$}"));
     let lines: Vec<String> = long.chain((0..100).map(|number| format!("line {number}"))).collect();
-    lines.iter().for_each(|line| ann.say(line));
-    lines.iter().for_each(|line| drop(bob.wait_text(line)));
-    assert_eq!((texts(bob.launch(), "dm/ann")[1..].to_vec(), bob.fingerprint()), (lines, before));
+    for line in &lines {
+        ann.say(line);
+    }
+    for line in &lines {
+        bob.wait_text(line);
+    }
+    assert_eq!(texts(bob.launch(), "dm/ann")[1..].to_vec(), lines);
+    assert_eq!(bob.fingerprint(), before);
 }

@@ -14,8 +14,12 @@ use distchat_crdt::{
 use distchat_node::{Event, Key, Node, Post, Query, Update};
 use distchat_tests::Machine;
 
-use super::{greet, run, texts, wait_event};
+use super::{greet, invitation_to, run, texts, wait_event};
 use crate::{common::pair, random::Random};
+
+const HOUR_MS: u64 = 3_600_000;
+/// One revision in four is a retraction.
+const REVISION_KINDS: [u32; 4] = [kind::EDIT, kind::EDIT, kind::EDIT, kind::RETRACTION];
 
 /// Writes lines of three authors, and edits and retractions of any of them by any author. Returns the messages, and the
 /// text that each line must end with. The last edits are dated in the future.
@@ -25,23 +29,44 @@ fn story(room: &RoomName, random: &mut Random) -> (Vec<Message>, BTreeMap<Key, S
         .each_ref()
         .map(|key| distchat_crdt::Room::new(RoomId::of(room), key.author(), Arc::new(Zip215::new([0; 32]))));
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as u64;
-    let (mut messages, mut view) = (Vec::<Message>::new(), BTreeMap::<Key, String>::new());
+    let mut messages = Vec::<Message>::new();
+    let mut view = BTreeMap::<Key, String>::new();
     for step in 0..40 {
-        let (who, text, is_future) = (random.below(3), format!("word{step}x"), step >= 34);
-        let kind =
-            if step < 8 { kind::TEXT } else { [kind::EDIT, kind::EDIT, kind::EDIT, kind::RETRACTION][random.below(4)] };
-        // Some are about another edit, which is no line.
-        let target = (kind != kind::TEXT).then(|| messages[random.below(messages.len().min(10))].clone());
-        let to = target.iter().flat_map(|target| target.key().to_bytes());
-        let body = to.chain(text.bytes().filter(|_| kind != kind::RETRACTION)).collect();
-        let wall_ms = if is_future { now + 3_600_000 + step } else { now - 1000 + step };
+        let who = random.below(3);
+        let text = format!("word{step}x");
+        let kind = if step < 8 { kind::TEXT } else { REVISION_KINDS[random.below(REVISION_KINDS.len())] };
+
+        let mut target = None;
+        let mut body = Vec::<u8>::new();
+        if kind != kind::TEXT {
+            // Some revisions are about another revision, which is no line.
+            let revised = messages[random.below(messages.len().min(10))].clone();
+            body.extend(revised.key().to_bytes());
+            target = Some(revised);
+        }
+        if kind != kind::RETRACTION {
+            body.extend(text.bytes());
+        }
+
+        let is_future = step >= 34;
+        let wall_ms = if is_future { now + HOUR_MS + step } else { now - 1000 + step };
         let clock = Clocks::default().read(Now { wall_ms, ..Now::default() });
-        let message = rooms[who].say(&keys[who], &clock, vec![(kind, body)]).0.messages.remove(0);
-        match target.map(|target| (target.author() == message.author(), view.get_mut(&target.key()))) {
-            None => drop(view.insert(message.key(), text)),
-            Some((true, Some(line))) if kind == kind::RETRACTION => line.clear(),
-            Some((true, Some(line))) if !line.is_empty() && !is_future => *line = text,
-            Some(_) => {}
+        let (mut said, ..) = rooms[who].say(&keys[who], &clock, vec![(kind, body)]);
+        let message = said.messages.remove(0);
+
+        if let Some(target) = target {
+            if target.author() == message.author()
+                && let Some(line) = view.get_mut(&target.key())
+            {
+                let is_retracted = line.is_empty();
+                if kind == kind::RETRACTION {
+                    line.clear();
+                } else if !is_retracted && !is_future {
+                    *line = text;
+                }
+            }
+        } else {
+            view.insert(message.key(), text);
         }
         messages.push(message);
     }
@@ -55,10 +80,12 @@ async fn every_order_of_arrival_gives_one_view_and_only_authors_change_it() {
     for round in 0..30 {
         let name: RoomName = format!("room{round}").parse().unwrap();
         let (mut messages, expected) = story(&name, &mut random);
-        let (room, mut updates) = (node.open_room(&name).await.unwrap(), node.updates());
+        let room = node.open_room(&name).await.unwrap();
+        let mut updates = node.updates();
         random.shuffle(&mut messages);
         while !messages.is_empty() {
-            let batch = messages.split_off(messages.len().saturating_sub(1 + random.below(4)));
+            let batch_size = 1 + random.below(4);
+            let batch = messages.split_off(messages.len().saturating_sub(batch_size));
             room.import(batch.iter().map(|message| message.bytes().to_vec()).collect()).await.unwrap();
         }
         let read = room.messages(100).await.unwrap().into_iter().map(|line| (line.key, line.text));
@@ -69,9 +96,11 @@ async fn every_order_of_arrival_gives_one_view_and_only_authors_change_it() {
         loop {
             match updates.next().await.unwrap() {
                 Update::Event(Event::Message { message, .. }) => {
-                    drop(followed.insert(message.key, message.text.clone()))
+                    followed.insert(message.key, message.text.clone());
                 }
-                Update::Revised { revision, .. } => drop(followed.insert(revision.to, revision.text)),
+                Update::Revised { revision, .. } => {
+                    followed.insert(revision.to, revision.text);
+                }
                 Update::Event(Event::Topic { room, .. }) if room == name => break,
                 _ => {}
             }
@@ -87,7 +116,8 @@ async fn every_order_of_arrival_gives_one_view_and_only_authors_change_it() {
             }
         };
         let current: BTreeSet<_> = expected.into_iter().filter(|(_, text)| !text.is_empty()).collect();
-        assert_eq!((found.len(), found.into_iter().collect::<BTreeSet<_>>()), (current.len(), current), "the search");
+        assert_eq!(found.len(), current.len(), "the search");
+        assert_eq!(found.into_iter().collect::<BTreeSet<_>>(), current, "the search");
     }
     node.shutdown().await;
 }
@@ -109,7 +139,8 @@ fn commands_edit_and_delete_only_own_messages() {
     let foreign = bob.launch().clone().without_rooms().options(["delete", "general", "--id", &first.id]).run(b"");
     assert_eq!(foreign.code, Some(8), "{foreign:?}");
     let printed = bob.launch().clone().without_rooms().plain().options(["history", "general"]).run(b"").stdout;
-    assert!(printed[0].ends_with("meet at ten (edited)") && printed[1].ends_with("> (deleted)"), "{printed:?}");
+    assert!(printed[0].ends_with("meet at ten (edited)"), "{printed:?}");
+    assert!(printed[1].ends_with("> (deleted)"), "{printed:?}");
     for (word, code) in [("ten", 0), ("tne", 8), ("password", 8)] {
         assert_eq!(bob.launch().clone().without_rooms().options(["search", word]).run(b"").code, Some(code), "{word}");
     }
@@ -122,17 +153,17 @@ fn delete_and_edit_show_which_text_went() {
     let ann = Machine::loopback().chat("ann").options(["--linger", "0"]);
     let said = |command: &[&str]| ann.clone().plain().options(command).run(b"").stderr.join("\n");
     run(&ann, &["private", "team"]);
-    let invitation = run(&ann, &["invite", "p/team"])[0]["invitation"].as_str().unwrap().to_owned();
+    let invitation = invitation_to(&ann, "p/team");
     for text in ["first", "second", &format!("two\nrows \u{1b}[31m {invitation} {}", "x".repeat(5000))] {
         run(&ann, &["send", "general", text]);
     }
     let long = said(&["delete", "general"]);
-    assert!(
-        long.contains("is deleted; it was \"two rows ") && long.contains("team~… xx") && long.len() < 500,
-        "{long}"
-    );
+    assert!(long.contains("is deleted; it was \"two rows "), "{long}");
+    assert!(long.contains("team~… xx"), "{long}");
+    assert!(long.len() < 500, "{long}");
     assert!(!long.contains('\u{1b}'));
     assert!(said(&["edit", "general", "2nd"]).contains("is changed; it was \"second\""));
     let lines = ann.plain().room("general").run(b"/delete\n/edit 1st\n").stderr.concat();
-    assert!(lines.contains("is deleted; it was \"2nd\"") && lines.contains("is changed; it was \"first\""), "{lines}");
+    assert!(lines.contains("is deleted; it was \"2nd\""), "{lines}");
+    assert!(lines.contains("is changed; it was \"first\""), "{lines}");
 }

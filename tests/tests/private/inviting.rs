@@ -10,15 +10,21 @@ use crate::common::{ask_until, pair};
 fn invite(ann: &Chat, bob: &Chat) -> Value {
     let mark = bob.mark();
     ann.ask("/invite bob", "invitation_sent");
-    Value::clone(&bob.wait_from(mark, "the invitation", distchat_tests::PATIENCE, |event| event["event"] == "invited"))
+    let invited = bob.wait_from(mark, "the invitation", distchat_tests::PATIENCE, |event| event["event"] == "invited");
+    Value::clone(&invited)
 }
 
-fn waiting(chat: &Chat) -> Vec<String> {
+fn pending_invitations(chat: &Chat) -> Vec<String> {
     let answer = chat.ask("/contacts", "contacts");
-    answer["invitations"].as_array().unwrap().iter().map(|it| it["label"].as_str().unwrap().to_owned()).collect()
+    answer["invitations"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|invitation| invitation["label"].as_str().unwrap().to_owned())
+        .collect()
 }
 
-fn two() -> (Chat, Chat) {
+fn two_acquaintances() -> (Chat, Chat) {
     let (ann, bob) = pair(&Machine::loopback(), &["general"]);
     greet(&[&ann, &bob]);
     (ann, bob)
@@ -26,7 +32,7 @@ fn two() -> (Chat, Chat) {
 
 #[test]
 fn whoever_has_left_sees_a_new_invitation_and_no_old_one() {
-    let (ann, mut bob) = two();
+    let (ann, mut bob) = two_acquaintances();
     team(&[&ann]);
     for has_restarted in [false, true] {
         assert_eq!(invite(&ann, &bob)["replaces"], Value::Null);
@@ -35,10 +41,10 @@ fn whoever_has_left_sees_a_new_invitation_and_no_old_one() {
         }
         assert_eq!(bob.ask("/accept", "joined")["room"], "p/team");
         bob.send("/leave p/team");
-        assert!(waiting(&bob).is_empty());
+        assert!(pending_invitations(&bob).is_empty());
     }
     bob.restart();
-    assert!(waiting(&bob).is_empty());
+    assert!(pending_invitations(&bob).is_empty());
     invite(&ann, &bob);
     ann.say("welcome back");
     bob.ask("/accept ann", "joined");
@@ -62,15 +68,17 @@ fn several_are_invited_at_once_or_nobody() {
     ann.ask("/private last", "joined");
     assert_eq!(run(ann.launch(), &["invite", "p/last", "bob", "lab two"]).len(), 2);
     for (chat, labels) in [(&bob, &["room0", "room1", "last"][..]), (&lab, &["room0", "room1", "room2", "last"])] {
-        ask_until(chat, "/contacts", "contacts", |it| it["invitations"].as_array().unwrap().len() >= labels.len());
-        assert_eq!(waiting(chat), labels);
+        ask_until(chat, "/contacts", "contacts", |answer| {
+            answer["invitations"].as_array().unwrap().len() >= labels.len()
+        });
+        assert_eq!(pending_invitations(chat), labels);
     }
 }
 
 #[test]
 #[ignore = "slow"]
 fn declined_invitation_stays_away_until_a_new_one_comes() {
-    let (ann, mut bob) = two();
+    let (ann, mut bob) = two_acquaintances();
     team(&[&ann]);
     invite(&ann, &bob);
     invite(&ann, &bob);
@@ -80,7 +88,7 @@ fn declined_invitation_stays_away_until_a_new_one_comes() {
     assert_eq!(bob.ask("/decline ann team", "declined")["label"], "team");
     assert_eq!(run(bob.launch(), &["decline"])[0]["label"], "board");
     bob.restart();
-    assert!(waiting(&bob).is_empty());
+    assert!(pending_invitations(&bob).is_empty());
     assert_eq!(bob.ask("/decline", "error")["code"], "no-invitation");
     invite(&ann, &bob);
     assert_eq!(bob.ask("/accept", "joined")["room"], "p/board");
@@ -89,7 +97,7 @@ fn declined_invitation_stays_away_until_a_new_one_comes() {
 #[test]
 #[ignore = "slow"]
 fn newest_invitation_is_the_default_and_any_can_be_chosen() {
-    let (ann, bob) = two();
+    let (ann, bob) = two_acquaintances();
     let ids = ["team", "team", "board", "party"].map(|label| {
         ann.ask(&format!("/private {label}"), "joined");
         invite(&ann, &bob)["id"].as_str().unwrap()[..8].to_owned()
@@ -100,5 +108,5 @@ fn newest_invitation_is_the_default_and_any_can_be_chosen() {
     assert_eq!(bob.ask(&format!("/accept {}", ids[0]), "joined")["room"], "p/team");
     assert_eq!(run(bob.launch(), &["invite", "p/team"]), run(ann.launch(), &["invite", "p/team"]));
     assert_eq!(run(bob.launch(), &["accept", "ann", "team"])[0]["room"], "p/team-2");
-    assert_eq!(waiting(&bob), ["board"]);
+    assert_eq!(pending_invitations(&bob), ["board"]);
 }

@@ -2,13 +2,13 @@
 
 use distchat_tests::{Launch, Machine, Terminal};
 
-use super::{objects, run, secret};
+use super::{invitation_to, objects, run, secret};
 use crate::tui::enter;
 
 fn invitation(machine: &Machine) -> String {
     let ann = machine.chat("ann").options(["--linger", "0"]);
     run(&ann, &["private", "q3-café"]);
-    run(&ann, &["invite", "p/q3-café"])[0]["invitation"].as_str().unwrap().to_owned()
+    invitation_to(&ann, "p/q3-café")
 }
 
 fn forms(invitation: &str) -> Vec<String> {
@@ -31,7 +31,8 @@ fn offline(machine: &Machine, name: &str) -> Launch {
 #[ignore = "slow"]
 fn every_form_is_accepted_and_warned_of() {
     let machine = Machine::loopback();
-    let (invitation, bob) = (invitation(&machine), offline(&machine, "bob"));
+    let invitation = invitation(&machine);
+    let bob = offline(&machine, "bob");
     for form in forms(&invitation) {
         let mail = format!("{}\n{form}", "A long mail, with well-known words in it.\n".repeat(200));
         assert_eq!(objects(&bob.clone().options(["accept"]).run(mail.as_bytes()))[0]["room"], "p/q3-café", "{form}");
@@ -49,13 +50,16 @@ fn every_form_is_accepted_and_warned_of() {
 #[ignore = "slow"]
 fn no_form_with_a_typo_is_accepted_or_repeated() {
     let machine = Machine::loopback();
-    let (invitation, bob) = (invitation(&machine), offline(&machine, "bob").plain());
-    let typo = format!("{}{}", &invitation[..invitation.len() - 1], if invitation.ends_with('2') { '3' } else { '2' });
+    let invitation = invitation(&machine);
+    let bob = offline(&machine, "bob").plain();
+    let wrong_digit = if invitation.ends_with('2') { '3' } else { '2' };
+    let typo = format!("{}{wrong_digit}", &invitation[..invitation.len() - 1]);
     for form in forms(&typo) {
         for command in ["accept", "decline", "block"] {
             let refused = bob.clone().options([command, &form]).run(b"");
             let said = format!("{refused:?}").to_lowercase();
-            assert!(refused.code != Some(0) && !said.contains(&secret(&typo)[12..24]), "{command} {form}: {said}");
+            assert_ne!(refused.code, Some(0), "{command} {form}: {said}");
+            assert!(!said.contains(&secret(&typo)[12..24]), "{command} {form}: {said}");
         }
     }
 }
@@ -77,7 +81,8 @@ fn paste_on_a_terminal_may_be_wrapped() {
 #[ignore = "slow"]
 fn invitation_with_a_lost_or_escaped_tilde_is_found() {
     let machine = Machine::loopback();
-    let (invitation, bob) = (invitation(&machine), offline(&machine, "bob"));
+    let invitation = invitation(&machine);
+    let bob = offline(&machine, "bob");
     let (start, end) = secret(&invitation).split_at(10);
     for (tilde, gap) in [("", ""), ("&#126;", ""), ("=7E", ""), ("~", "<wbr>")] {
         let form = format!("q3-café{tilde}{start}{gap}{end}");

@@ -55,18 +55,39 @@ pub(crate) fn room_of(chat: &Chat, text: &str) -> String {
 /// Lets each chat say hello in its current room, and waits until all have heard all, under their names.
 pub(crate) fn greet(chats: &[&Chat]) {
     let hello = |chat: &Chat| format!("hello from {}", chat.author());
-    chats.iter().for_each(|chat| chat.say(&hello(chat)));
     for chat in chats {
-        chats.iter().for_each(|other| drop(chat.wait_text(&hello(other))));
-        crate::common::ask_until(chat, "/fingerprint", "fingerprint", |answer| answer["missing"] == 0);
+        chat.say(&hello(chat));
     }
+    for chat in chats {
+        for other in chats {
+            chat.wait_text(&hello(other));
+        }
+        wait_complete(chat);
+    }
+}
+
+/// Waits until a chat's current room has all that came before the messages it shows, such as their authors' names.
+pub(crate) fn wait_complete(chat: &Chat) {
+    crate::common::ask_until(chat, "/fingerprint", "fingerprint", |answer| answer["missing"] == 0);
+}
+
+/// Returns the invitation to a private room.
+#[track_caller]
+pub(crate) fn invitation_to(launch: &Launch, room: &str) -> String {
+    let printed = run(launch, &["invite", room]);
+    printed[0]["invitation"].as_str().unwrap().to_owned()
+}
+
+/// Returns an invitation with another last letter.
+pub(crate) fn with_typo(invitation: &str) -> String {
+    let wrong_letter = if invitation.ends_with('a') { 'b' } else { 'a' };
+    format!("{}{wrong_letter}", &invitation[..invitation.len() - 1])
 }
 
 /// Makes `p/team` on the first chat, and lets the others join it by its invitation. Returns that.
 pub(crate) fn team(chats: &[&Chat]) -> String {
     assert_eq!(chats[0].ask("/private team", "joined")["room"], "p/team");
-    let printed = run(chats[0].launch(), &["invite", "p/team"]);
-    let invitation = printed[0]["invitation"].as_str().unwrap().to_owned();
+    let invitation = invitation_to(chats[0].launch(), "p/team");
     for chat in &chats[1..] {
         assert_eq!(chat.ask(&format!("/accept {invitation}"), "joined")["room"], "p/team");
     }
@@ -75,5 +96,6 @@ pub(crate) fn team(chats: &[&Chat]) -> String {
 
 /// Returns the part of an invitation that must never be shown.
 fn secret(invitation: &str) -> &str {
-    invitation.rsplit_once('~').unwrap().1
+    let (_label, secret) = invitation.rsplit_once('~').unwrap();
+    secret
 }

@@ -18,12 +18,12 @@ fn office(machine: &Machine) -> [Chat; 3] {
 
 fn accepted(chat: &Chat) -> Vec<String> {
     let answer = chat.ask("/contacts", "contacts");
-    let accepted = answer["contacts"].as_array().unwrap().iter().filter(|it| it["standing"] == "accepted");
-    accepted.map(|it| it["author"].as_str().unwrap().to_owned()).collect()
+    let accepted = answer["contacts"].as_array().unwrap().iter().filter(|contact| contact["standing"] == "accepted");
+    accepted.map(|contact| contact["author"].as_str().unwrap().to_owned()).collect()
 }
 
 #[track_caller]
-fn fails(chat: &Chat, command: &[&str]) {
+fn assert_fails(chat: &Chat, command: &[&str]) {
     let finished = chat.launch().clone().without_rooms().options(command).run(b"");
     assert_ne!(finished.code, Some(0), "{command:?}: {finished:?}");
 }
@@ -45,7 +45,7 @@ fn failed_command_invites_and_accepts_nobody() {
         &["rebind", "smith", &bob.author()[..7]],
         &["rebind", "nobdy", &bob.author()],
     ] {
-        fails(&ann, command);
+        assert_fails(&ann, command);
         assert!(accepted(&ann).is_empty(), "{command:?}");
     }
     let refusal = ann.ask("/invite Bob Smith", "error");
@@ -74,7 +74,7 @@ fn name_that_is_also_a_list_gets_no_invitation() {
     ann.send("/join p/team");
 
     assert_eq!(ann.ask("/invite bob smith", "error")["code"], "ambiguous-person");
-    fails(&ann, &["invite", "p/team", "bob,smith"]);
+    assert_fails(&ann, &["invite", "p/team", "bob,smith"]);
     assert!(accepted(&ann).is_empty());
     let sent = run(ann.launch(), &["invite", "p/team", "bob", "smith"]);
     assert_eq!([&sent[0]["to"], &sent[1]["to"]], [&bob.author(), &smith.author()]);
@@ -97,7 +97,8 @@ fn person_is_asked_whether_words_are_several_people() {
     wait_room(&ann, "p/team");
     enter(&ann, "/invite bob smith");
     ann.wait_text("each word is a name");
-    assert!(accepted(&bob).is_empty() && !bob.events().iter().any(|event| event["event"] == "invited"));
+    assert!(accepted(&bob).is_empty());
+    assert!(!bob.events().iter().any(|event| event["event"] == "invited"));
     answer(&ann, "invite bob (");
     wait_event(&bob, "invited");
     wait_event(&smith, "invited");

@@ -24,7 +24,9 @@ fn block_on<T>(work: impl Future<Output = T>) -> T {
 /// Returns the id of the conversation between a chat and the author with this seed.
 fn conversation(chat: &Chat, seed: [u8; 32]) -> RoomId {
     let other = AuthorId::from_hex(&chat.author()).unwrap();
-    RoomId::of(Conversation::between(&seed, Keypair::from_seed(seed).author(), other).unwrap().name())
+    let own = Keypair::from_seed(seed).author();
+    let conversation = Conversation::between(&seed, own, other).unwrap();
+    RoomId::of(conversation.name())
 }
 
 /// Connects, and tries again while the node's limit on new connections refuses that.
@@ -45,9 +47,33 @@ async fn fill(member: &Member) -> usize {
     let mut taken = 0;
     for message in member.run(30, Timestamp::from_millis(1000), |_| "z".repeat(15_000)) {
         let offer = Offer { handle: member.handle(), messages: Blob::cut(message.bytes().to_vec()) };
-        taken += usize::from(member.ask(&Request::Offer(offer)).await.unwrap() == Response::Offered(1));
+        let response = member.ask(&Request::Offer(offer)).await.unwrap();
+        if response == Response::Offered(1) {
+            taken += 1;
+        }
     }
     taken
+}
+
+/// Somebody who asks for a conversation.
+struct Stranger {
+    seed: [u8; 32],
+    conversation: RoomId,
+    address: IpAddr,
+}
+
+impl Stranger {
+    /// Returns how many messages the node takes, or `None` if it has too many requests.
+    async fn request(self, node: SocketAddr) -> Option<usize> {
+        let connection = connect(self.address, node).await;
+        match Member::entering(connection, self.conversation, Keypair::from_seed(self.seed)).await {
+            Ok(member) => Some(fill(&member).await),
+            Err(error) => {
+                assert!(error.to_string().contains("Busy"), "{error}");
+                None
+            }
+        }
+    }
 }
 
 #[test]
@@ -57,25 +83,22 @@ fn thousand_requests_are_bounded_and_a_colleague_gets_in() {
     let _heavy = heavy();
     let [ann, bob] = [(0, "ann"), (1, "bob")].map(|(host, name)| lan.host(host).chat(name).room("general").start());
     greet(&[&ann, &bob]);
-    let seeds: Vec<([u8; 32], RoomId)> =
-        (0..1000).map(|_| rand::random()).map(|seed| (seed, conversation(&ann, seed))).collect();
+
     // One address may connect only eight times a second.
     let addresses: Vec<IpAddr> =
         (0..20).map(|number| format!("{}{number:02}", lan.address(1)).parse().unwrap()).collect();
     lan.ip(2, &addresses.iter().map(|address| format!("addr add {address}/24 dev eth0\n")).collect::<String>());
-    let (node, seeds) = (tcp(&ann), seeds.into_iter().zip(addresses.into_iter().cycle()));
-    let request =
-        async |((seed, room), own)| match Member::entering(connect(own, node).await, room, Keypair::from_seed(seed))
-            .await
-        {
-            Ok(member) => Some(fill(&member).await),
-            Err(error) => {
-                assert!(error.to_string().contains("Busy"), "{error}");
-                None
-            }
-        };
-    let results: Vec<Option<usize>> =
-        lan.on(2, || block_on(futures::stream::iter(seeds).map(request).buffered(4).collect()));
+    let mut strangers = Vec::new();
+    for address in addresses.into_iter().cycle().take(1000) {
+        let seed: [u8; 32] = rand::random();
+        strangers.push(Stranger { seed, conversation: conversation(&ann, seed), address });
+    }
+
+    let node = tcp(&ann);
+    let results: Vec<Option<usize>> = lan.on(2, || {
+        let requests = futures::stream::iter(strangers).map(|stranger| stranger.request(node));
+        block_on(requests.buffered(4).collect())
+    });
     let taken: Vec<usize> = results.into_iter().flatten().collect();
     assert_eq!(taken, [18; 32], "32 requests, each up to 256 KiB");
     ann.wait_told("too many people have asked", PATIENCE);
@@ -109,7 +132,8 @@ fn long_request_goes_on_once_it_is_accepted() {
 #[test]
 fn third_author_who_knows_the_room_cannot_enter() {
     let ann = Machine::loopback().chat("ann").start();
-    let (node, room) = (tcp(&ann), conversation(&ann, [1; 32]));
+    let node = tcp(&ann);
+    let room = conversation(&ann, [1; 32]);
     let enter = async |seed| Member::entering(Connection::to(node).await?, room, Keypair::from_seed(seed)).await;
     block_on(async {
         let _partner = enter([1; 32]).await.unwrap();

@@ -13,7 +13,7 @@ use distchat_tests::{Machine, PATIENCE, is_message, skip};
 use futures::AsyncWriteExt;
 use serde_json::Value;
 
-use super::{greet, objects, room_of, run, secret, team, texts, wait_event};
+use super::{greet, invitation_to, objects, room_of, run, secret, team, texts, wait_event, with_typo};
 use crate::{
     common::pair,
     hostile::{meanwhile_on, tcp},
@@ -30,10 +30,11 @@ fn outsider_gets_no_text_and_members_print_no_secret() {
     ann.send("/invite bob");
     assert_eq!(wait_event(&bob, "invited")["from"]["nick"], "ann");
     assert_eq!(bob.ask("/accept", "joined")["room"], "p/team");
-    let invitation = run(ann.launch(), &["invite", "p/team"])[0]["invitation"].as_str().unwrap().to_owned();
+    let invitation = invitation_to(ann.launch(), "p/team");
     let id = RoomId::of(&RoomName::parse(&invitation).unwrap());
 
-    let (node, heard) = (tcp(&ann), Mutex::new(Vec::new()));
+    let node = tcp(&ann);
+    let heard = Mutex::new(Vec::new());
     let listen = async {
         let connection = Connection::to(node).await.unwrap();
         let mut gossip = connection.speaking("/meshsub/1.1.0").await.unwrap();
@@ -60,7 +61,8 @@ fn outsider_gets_no_text_and_members_print_no_secret() {
     });
     let public = GossipKey::of(&RoomId::of(&RoomName::parse("team").unwrap()));
     for (_, sealed) in heard.into_inner().unwrap() {
-        assert!(public.open(&sealed).is_none() && GossipKey::of(&id).open(&sealed).is_some());
+        assert!(public.open(&sealed).is_none());
+        assert!(GossipKey::of(&id).open(&sealed).is_some());
         assert!(!sealed.windows(12).any(|window| window == b"confidential"));
     }
 
@@ -79,7 +81,9 @@ fn outsider_gets_no_text_and_members_print_no_secret() {
         |chat: &distchat_tests::Chat| format!("{:?} {:?} {printed:?}", chat.events(), chat.stderr()).to_lowercase();
     for chat in [&ann, &bob, &eve] {
         let output = output(chat);
-        assert!(output.contains("trace") && !output.contains(secret(&invitation)) && !output.contains("dm~"));
+        assert!(output.contains("trace"));
+        assert!(!output.contains(secret(&invitation)));
+        assert!(!output.contains("dm~"));
         assert!(!output.contains(&id.short()), "the room id is a secret, too");
     }
     assert!(!format!("{:?} {:?}", eve.events(), eve.stderr()).contains("confidential"));
@@ -105,7 +109,8 @@ fn removed_member_reads_nothing_new_and_an_absent_one_follows() {
     ann.ask("/remove eve yes", "moved");
     ann.say_and_wait("without eve");
     let invited = wait_event(&bob, "invited");
-    assert_eq!((&invited["replaces"], invited["invited"].as_array().unwrap().len()), (&"p/team".into(), 2));
+    assert_eq!(invited["replaces"], "p/team");
+    assert_eq!(invited["invited"].as_array().unwrap().len(), 2);
     bob.ask("/accept", "joined");
     assert_eq!(room_of(&bob, "without eve"), "p/team");
     ann.wait_for("the envelope to be carried", PATIENCE, |event| {
@@ -119,7 +124,8 @@ fn removed_member_reads_nothing_new_and_an_absent_one_follows() {
     assert_eq!(room_of(&cem, "without eve"), "p/team");
     assert_eq!(texts(cem.launch(), "p/team-old").len(), 5, "the old room stays readable, with a line about the move");
     let refused = cem.launch().clone().without_rooms().options(["send", "p/team-old", "out of habit"]).run(b"");
-    assert!(refused.code == Some(1) && refused.stderr.concat().contains("has moved to a new room"), "{refused:?}");
+    assert_eq!(refused.code, Some(1), "{refused:?}");
+    assert!(refused.stderr.concat().contains("has moved to a new room"), "{refused:?}");
 
     let alone = || crate::years::attempt(eve.launch(), &["history", "p/team", "--sync"]).code == Some(7);
     crate::files::eventually("those who have followed shut her out", alone);
@@ -134,16 +140,19 @@ fn invitation_forgives_layout_but_no_typo_and_stays_joined() {
     assert_eq!(run(&ann, &["private", "team"])[0]["room"], "p/team");
     run(&ann, &["send", "p/team", "welcome"]);
     let invitation = ann.clone().plain().options(["invite", "p/team"]).run(b"").stdout.concat();
-    let typo = format!("{}{}", &invitation[..invitation.len() - 1], if invitation.ends_with('a') { 'b' } else { 'a' });
+    let typo = with_typo(&invitation);
     for wrong in [&*typo, &invitation[..20], secret(&invitation)] {
         let refused = bob.clone().options(["accept"]).run(wrong.as_bytes());
         let said = refused.stderr.concat();
-        assert!(refused.code == Some(2) && said.contains("typo") && !said.contains(&invitation[5..20]), "{refused:?}");
+        assert_eq!(refused.code, Some(2), "{refused:?}");
+        assert!(said.contains("typo"), "{refused:?}");
+        assert!(!said.contains(&invitation[5..20]), "{refused:?}");
     }
     assert_eq!(run(&bob, &["private", "team"])[0]["room"], "p/team");
     let mailed = format!("  {}\r\n {} \n", &invitation[..15], &invitation[15..]).to_uppercase();
     assert_eq!(objects(&bob.clone().options(["accept"]).run(mailed.as_bytes()))[0]["room"], "p/team-2");
-    let (_ann, bob) = (ann.start(), bob.start());
+    let _ann = ann.start();
+    let bob = bob.start();
     assert_eq!(room_of(&bob, "welcome"), "p/team-2");
 }
 
@@ -172,7 +181,8 @@ fn client_that_does_not_ask_sees_no_alias() {
         loop {
             let mut line: Value = serde_json::from_str(&lines.next().unwrap().unwrap()).unwrap();
             line["state"]["private"].take();
-            assert!(!line.to_string().contains("p/team") && !line.to_string().contains('~'), "{line}");
+            assert!(!line.to_string().contains("p/team"), "{line}");
+            assert!(!line.to_string().contains('~'), "{line}");
             if line["id"] == 1 {
                 return line["answer"].take();
             }

@@ -2,7 +2,7 @@
 
 use distchat_tests::{Key, Machine};
 
-use super::{room_of, run, secret, wait_event};
+use super::{invitation_to, room_of, secret, wait_complete, wait_event};
 use crate::tui::{SIZE, bar, click, enter, sit, stop, wait_gone, wait_room, wait_typed};
 
 #[test]
@@ -11,7 +11,7 @@ fn screen_says_who_can_read_and_never_shows_the_secret() {
     let bob = machine.chat("bob").room("general").start();
     bob.ask("/private team", "joined");
     bob.say_and_wait("the plan");
-    let invitation = run(bob.launch(), &["invite", "p/team"])[0]["invitation"].as_str().unwrap().to_owned();
+    let invitation = invitation_to(bob.launch(), "p/team");
     let mut ann = sit(machine.chat("ann").room("general"), SIZE);
     assert!(ann.screen().row(0).ends_with("open to this network"));
     bob.send(&format!("/invite {}", super::author(&machine.chat("ann"))));
@@ -20,7 +20,7 @@ fn screen_says_who_can_read_and_never_shows_the_secret() {
     ann.wait_text("the plan");
     assert!(wait_room(&ann, "p/team").row(0).ends_with("private"));
     ann.resize(40, 15);
-    ann.wait("the narrow bar", |screen| screen.size().0 == 40 && bar(screen).starts_with(" private · "));
+    ann.wait("the narrow bar", |screen| screen.size() == (40, 15) && bar(screen).starts_with(" private · "));
     assert!(!String::from_utf8_lossy(&ann.raw()).contains(&secret(&invitation)[..8]));
 
     ann.resize(80, 24);
@@ -48,8 +48,9 @@ fn direct_message_rings_and_a_click_on_a_name_answers() {
     let bob = machine.chat("bob").room("general").start();
     enter(&ann, "morning");
     bob.wait_text("morning");
+    wait_complete(&bob);
     bob.say("hello all");
-    ann.wait_text("hello all");
+    ann.wait_text("bob │ hello all");
     bob.send("/msg ann just for you");
     // The notice of the request pushes the rows up, so it must be there before the click is aimed.
     let screen = ann
@@ -81,8 +82,9 @@ fn partner_is_listed_by_name_before_answering() {
     let bob = machine.chat("bob").room("general").start();
     enter(&ann, "morning");
     bob.wait_text("morning");
+    wait_complete(&bob);
     bob.say("hello all");
-    ann.wait_text("hello all");
+    ann.wait_text("bob │ hello all");
     enter(&ann, "/msg bob just for you");
     assert_eq!(room_of(&bob, "just for you"), "dm/ann");
     enter(&ann, "/join dm/bob");
@@ -110,8 +112,7 @@ fn edited_and_deleted_text_leaves_screen_and_quotes() {
     // A chat that starts later may take over the selection.
     let again = sit(machine.chat("ann").room("general"), SIZE);
     again.wait_text("at ten (edited)");
-    let (column, row) = ann.screen().find("when?").unwrap();
-    ann.click(column, row);
+    click(&ann, "when?");
     enter(&ann, "/delete");
     ann.wait_text("only your own messages");
     // The edit may have been kept as a draft.

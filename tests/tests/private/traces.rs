@@ -26,10 +26,8 @@ fn deleted_and_edited_words_leave_the_search_index() {
     let (ann, bob) = pair(&machine, &["general"]);
     greet(&[&ann, &bob]);
     let both = [ann.launch(), bob.launch()];
+    ann.say_and_wait("the password is zq1swordfish");
     for (word, command) in [("zq1swordfish", "/edit zq2marlinspike"), ("zq2marlinspike", "/delete")] {
-        if word == "zq1swordfish" {
-            ann.say_and_wait("the password is zq1swordfish");
-        }
         // Each search makes FTS5 write a segment, so that it merges them and frees their pages.
         for round in 0..20 {
             bob.say_and_wait(&format!("{}line {round}", "other words ".repeat(round)));
@@ -45,7 +43,8 @@ fn deleted_and_edited_words_leave_the_search_index() {
     let cem = machine.chat("cem");
     run(&cem, &["tail", "general", "--sync"]);
     run(&cem, &["search", "line"]);
-    assert!(!is_indexed(&cem, "zq1swordfish") && !is_indexed(&cem, "zq2marlinspike"));
+    assert!(!is_indexed(&cem, "zq1swordfish"));
+    assert!(!is_indexed(&cem, "zq2marlinspike"));
 }
 
 #[test]
@@ -62,7 +61,8 @@ fn delete_command_erases_the_words_before_it_ends() {
 #[test]
 fn notification_has_no_message_on_its_command_line() {
     let machine = Machine::loopback();
-    let (folder, calls) = (machine.directory(), machine.directory().join("calls"));
+    let folder = machine.directory();
+    let calls = machine.directory().join("calls");
     // A shell writes the stand-in: a file that a child of another test has open for writing cannot be executed.
     let script = format!("#!/bin/sh\necho \"$@\" >> '{}'\n", calls.display());
     let mut write = Command::new("sh");
@@ -70,7 +70,8 @@ fn notification_has_no_message_on_its_command_line() {
     assert!(write.status().unwrap().success());
     let path = format!("{}:{}", machine.directory().display(), env::var("PATH").unwrap());
     let launch = machine.chat("ann").room("general").env("PATH", &path).options(["--notify", "desktop"]);
-    let (ann, bob) = (sit(launch.clone(), SIZE), machine.chat("bob").room("general").start());
+    let ann = sit(launch.clone(), SIZE);
+    let bob = machine.chat("bob").room("general").start();
     wait_company(&ann);
     ann.focus(false);
     ann.type_text("x");

@@ -34,7 +34,9 @@ impl User {
         let mut typed: Vec<char> = word.chars().collect();
         let at = self.random.below(typed.len() - 1);
         match self.random.below(6) {
-            0 => drop(typed.remove(at)),
+            0 => {
+                typed.remove(at);
+            }
             1 => typed.insert(at, typed[at]),
             2 => typed.swap(at, at + 1),
             _ => {}
@@ -48,20 +50,26 @@ impl User {
     }
 
     fn private_text(&mut self) -> String {
-        self.private.push(format!("private{}x", self.private.len()));
-        self.private[self.private.len() - 1].clone()
+        let text = format!("private{}x", self.private.len());
+        self.private.push(text.clone());
+        text
     }
 
     fn public_text(&mut self) -> String {
-        self.public.push(format!("public{}x", self.public.len()));
-        self.public[self.public.len() - 1].clone()
+        let text = format!("public{}x", self.public.len());
+        self.public.push(text.clone());
+        text
     }
 
     /// Returns a line that is meant to enter a private room or a conversation, and one that is meant for its readers.
     fn private_lines(&mut self) -> [String; 2] {
         let (command, argument) = match self.random.below(7) {
-            // Without its slash, it names a public room, which a script opens with a warning.
-            0 => ("join", Some(self.typo("p/team")).filter(|room| room.contains('/')).unwrap_or("p team".to_owned())),
+            0 => {
+                let room = self.typo("p/team");
+                // Without its slash, the name is that of a public room, which a script opens with a warning.
+                let room = if room.contains('/') { room } else { "p team".to_owned() };
+                ("join", room)
+            }
             1 => ("join", format!("p/{}", self.typo("team"))),
             2 => ("join", format!("dm/{}", self.typo("bob"))),
             3 => ("msg", self.typo("bob")),
@@ -69,7 +77,8 @@ impl User {
             _ => (self.pick(&["accept", "join"]), self.invitation()),
         };
         let post = self.pick(&["", "", "/me ", "/topic "]);
-        let is_spaced = command != "join" || !argument.starts_with("p/") || self.random.below(4) > 0;
+        let joins_private_room = command == "join" && argument.starts_with("p/");
+        let is_spaced = if joins_private_room { self.random.below(4) > 0 } else { true };
         let command = if is_spaced { format!("{} ", self.typo(command)) } else { command.to_owned() };
         [format!("/{command}{argument}"), format!("{post}{}", self.private_text())]
     }
@@ -97,7 +106,9 @@ impl User {
         eprintln!("full screen: {lines:?}");
         let mut chat = Terminal::start(self.launch.clone().room("general"), SIZE);
         wait_room(&chat, "general");
-        lines.iter().for_each(|line| enter(&chat, line));
+        for line in &lines {
+            enter(&chat, line);
+        }
         // Keys are taken in order, so the help or a question comes after the lines.
         chat.key(Key::F(1));
         chat.wait("a popup", |screen| screen.contains("─ help ─") || screen.contains("cancel"));
@@ -132,7 +143,8 @@ impl User {
 #[track_caller]
 fn assert_has_no_secret(text: &str, invitation: &str) {
     let secret = secret(invitation);
-    assert!(!text.contains(&secret[..12]) && !text.contains(&secret[20..]), "the secret is in {text}");
+    assert!(!text.contains(&secret[..12]), "the secret is in {text}");
+    assert!(!text.contains(&secret[20..]), "the secret is in {text}");
 }
 
 #[test]
@@ -144,14 +156,26 @@ fn random_commands_with_typos_give_an_outsider_nothing_private() {
     let invitation = team(&[&ann, &bob]);
     let launch = machine.chat("ann").options(["--linger", "0"]);
     run(&launch, &["send", "dm/bob", "hello"]);
-    let (private, public, printed) = Default::default();
-    let mut user = User { launch, random: Random::new(), invitation, private, public, printed };
+    let mut user = User {
+        launch,
+        random: Random::new(),
+        invitation,
+        private: Vec::new(),
+        public: Vec::new(),
+        printed: String::new(),
+    };
     for _ in 0..SESSIONS {
-        [User::line_mode, User::full_screen, User::command][user.random.below(3)](&mut user);
+        match user.random.below(3) {
+            0 => user.line_mode(),
+            1 => user.full_screen(),
+            _ => user.command(),
+        }
     }
-    run(&user.launch.clone(), &["send", "general", &user.public_text()]);
+    let last_text = user.public_text();
+    run(&user.launch, &["send", "general", &last_text]);
 
-    let (eve, mut read) = (machine.chat("eve").room("general").start(), String::new());
+    let eve = machine.chat("eve").room("general").start();
+    let mut read = String::new();
     let rooms = run(&user.launch, &["rooms"]).remove(0);
     let rooms = rooms["rooms"].as_array().unwrap().iter().filter_map(|room| room["room"].as_str());
     for room in rooms.filter(|room| !room.contains('/')) {

@@ -2,15 +2,14 @@
 
 use distchat_tests::{Launch, Machine, Terminal};
 
-use super::{greet, run, secret, team, texts};
-use crate::common::pair;
-use crate::tui::enter;
+use super::{greet, invitation_to, run, secret, team, texts};
+use crate::{common::pair, tui::enter};
 
 /// Returns a profile with `p/team`, and the invitation to that.
 fn profile() -> (Launch, String) {
     let ann = Machine::loopback().chat("ann").options(["--linger", "0"]);
     run(&ann, &["private", "team"]);
-    let invitation = run(&ann, &["invite", "p/team"])[0]["invitation"].as_str().unwrap().to_owned();
+    let invitation = invitation_to(&ann, "p/team");
     (ann, invitation)
 }
 
@@ -70,7 +69,7 @@ fn text_with_an_invitation_is_sent_with_a_warning() {
 
     run(&ann, &["team", "create", "acme"]);
     let invited = run(&ann, &["team", "invite", "acme"]);
-    let invitation = invited.iter().find_map(|it| it["invitation"].as_str()).unwrap();
+    let invitation = invited.iter().find_map(|object| object["invitation"].as_str()).unwrap();
     assert!(stderr(&ann, &["send", "general", invitation], "").contains("`team cancel TEAM INVITATION`"));
     run(&ann, &["team", "cancel", "acme", invitation]);
 }
@@ -83,7 +82,8 @@ fn mangled_invitation_opens_no_public_room() {
         for command in [&["send", &room, "x"][..], &["tail", &room, "-f"], &[&web[..], &[&room]].concat()] {
             let finished = ann.clone().options(command).run(b"");
             let said = finished.stderr.concat();
-            assert!(finished.code == Some(2) && said.contains("invitation"), "{finished:?}");
+            assert_eq!(finished.code, Some(2), "{finished:?}");
+            assert!(said.contains("invitation"), "{finished:?}");
             assert!(!said.contains(&secret(&invitation)[..20]), "{said}");
         }
     }
@@ -115,7 +115,8 @@ fn refusals_and_logs_do_not_repeat_an_invitation() {
     ] {
         for launch in [ann.clone(), ann.clone().plain()] {
             let finished = launch.options(command).run(b"");
-            assert!(finished.code != Some(0) && !format!("{finished:?}").contains(secret(&invitation)), "{finished:?}");
+            assert_ne!(finished.code, Some(0), "{finished:?}");
+            assert!(!format!("{finished:?}").contains(secret(&invitation)), "{finished:?}");
         }
     }
 }
@@ -124,7 +125,8 @@ fn refusals_and_logs_do_not_repeat_an_invitation() {
 #[ignore = "slow"]
 fn person_is_asked_before_posting_in_a_new_public_namesake() {
     let machine = Machine::loopback();
-    let (gus, ana) = (machine.chat("gus").start(), machine.chat("ana").nick("Ana Lopez").start());
+    let gus = machine.chat("gus").start();
+    let ana = machine.chat("ana").nick("Ana Lopez").start();
     let namesake = machine.chat("ruiz").nick("Ana Ruiz").start();
     crate::team::found(&[&gus, &ana, &namesake], "");
     let launch = gus.launch().clone().without_rooms().options(["--linger", "0"]);
@@ -162,7 +164,8 @@ fn script_in_a_terminal_is_not_asked() {
     let mut shell = launch.shell("sh");
     shell.args(["-c", script]);
     let screen = Terminal::run(launch.clone(), shell, (300, 40)).wait_text("codes 0 0 2 2 2");
-    assert!(screen.contains("your private room is p/team") && screen.contains("Use only one of the two"));
+    assert!(screen.contains("your private room is p/team"));
+    assert!(screen.contains("Use only one of the two"));
     assert_eq!(texts(&launch, "team"), ["hi"]);
 
     // As `ssh -t` starts it.

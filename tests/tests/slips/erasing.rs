@@ -24,13 +24,14 @@ fn deleted_and_edited_text_leaves_history_and_file() {
     enter(&ann, "hello");
     for (line, change, mark) in [(PASSWORD, "/delete", "(deleted)"), ("/me uses hunter2", "/edit oops", "(edited)")] {
         enter(&ann, line);
-        ann.wait("the line", |screen| screen.rows()[1..28].iter().any(|row| row.contains(PASSWORD)));
+        wait_posted(&ann, PASSWORD);
         enter(&ann, change);
         ann.wait_text(mark);
     }
     assert_history(&ann, &["/edit oops", "/delete", "hello"]);
     stop(&mut ann);
-    assert!(is_remembered(&launch, "hello") && !is_remembered(&launch, PASSWORD));
+    assert!(is_remembered(&launch, "hello"));
+    assert!(!is_remembered(&launch, PASSWORD));
 }
 
 #[test]

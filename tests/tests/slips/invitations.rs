@@ -1,11 +1,10 @@
 //! An invitation is not posted, printed or opened as a public room by mistake.
 
 use super::*;
-use crate::tui::{enter, sit, stop, wait_room};
-
-fn with_typo(invitation: &str) -> String {
-    format!("{}{}", &invitation[..invitation.len() - 1], if invitation.ends_with('a') { 'b' } else { 'a' })
-}
+use crate::{
+    private::with_typo,
+    tui::{enter, sit, stop, wait_room},
+};
 
 fn rooms(launch: &Launch) -> String {
     run(launch, &["rooms"])[0].to_string()
@@ -15,8 +14,10 @@ fn rooms(launch: &Launch) -> String {
 #[ignore = "slow"]
 fn chat_holds_an_invitation_back_and_offers_to_accept() {
     let machine = Machine::loopback();
-    let (invitation, launch) = (private_room(&machine.chat("bob"), "team"), machine.chat("ann"));
-    let (typo, image) = (with_typo(&invitation), file(&machine, "a.png", b"x"));
+    let invitation = private_room(&machine.chat("bob"), "team");
+    let launch = machine.chat("ann");
+    let typo = with_typo(&invitation);
+    let image = file(&machine, "a.png", b"x");
     let mut ann = sit(launch.clone().room("general"), WIDE);
     enter(&ann, "hello");
     let share = format!("/share {} ", image.display());
@@ -41,13 +42,15 @@ fn chat_holds_an_invitation_back_and_offers_to_accept() {
     }
     stop(&mut ann);
     assert_eq!(texts(&launch, "general"), ["hello"]);
-    assert!(!rooms(&launch).contains('~') && !is_remembered(&launch, &invitation[15..30]));
+    assert!(!rooms(&launch).contains('~'));
+    assert!(!is_remembered(&launch, &invitation[15..30]));
 }
 
 #[test]
 fn invitation_is_sent_on_request() {
     let machine = Machine::loopback();
-    let (invitation, bob) = (private_room(&machine.chat("ann"), "team"), machine.chat("bob").room("general").start());
+    let invitation = private_room(&machine.chat("ann"), "team");
+    let bob = machine.chat("bob").room("general").start();
     let ann = sit(machine.chat("ann").room("general"), WIDE);
     enter(&ann, &invitation);
     answer(&ann, "send it anyway, to general, which is open to this network");
@@ -57,7 +60,8 @@ fn invitation_is_sent_on_request() {
 #[test]
 fn line_mode_stops_a_person_and_tells_a_script() {
     let machine = Machine::loopback();
-    let (invitation, launch) = (private_room(&machine.chat("bob"), "team"), machine.chat("ann"));
+    let invitation = private_room(&machine.chat("bob"), "team");
+    let launch = machine.chat("ann");
     let ann = line_mode(launch.clone().room("general"));
     enter(&ann, &invitation);
     ann.wait_text("line 1 was not sent: This is the invitation to p/team");
@@ -66,15 +70,16 @@ fn line_mode_stops_a_person_and_tells_a_script() {
     assert!(texts(&launch, "general").is_empty());
 
     let finished = launch.clone().room("general").options(["--linger", "0"]).run(format!("{invitation}\n").as_bytes());
-    assert!(finished.code == Some(0) && finished.stderr.concat().contains("has an invitation"), "{finished:?}");
+    assert_eq!(finished.code, Some(0), "{finished:?}");
+    assert!(finished.stderr.concat().contains("has an invitation"), "{finished:?}");
     assert_eq!(texts(&launch, "general"), [invitation]);
 }
 
 #[test]
 fn mangled_invitation_opens_no_public_room() {
     let machine = Machine::loopback();
-    let (invitation, ann) =
-        (private_room(&machine.chat("bob"), "team"), machine.chat("ann").options(["--linger", "0"]));
+    let invitation = private_room(&machine.chat("bob"), "team");
+    let ann = machine.chat("ann").options(["--linger", "0"]);
     let broken = format!("{} {}", &invitation[..15], &invitation[15..]);
     for mangled in [with_typo(&invitation), format!("{invitation}."), format!("'{invitation}'"), broken] {
         let runs = [
@@ -82,13 +87,12 @@ fn mangled_invitation_opens_no_public_room() {
             (ann.clone().room("general").run(format!("/join {mangled}\nsecret\n").as_bytes()), 1),
         ];
         for (finished, code) in runs {
-            assert!(
-                finished.code == Some(code) && !format!("{finished:?}").contains(&invitation[16..30]),
-                "{finished:?}"
-            );
+            assert_eq!(finished.code, Some(code), "{finished:?}");
+            assert!(!format!("{finished:?}").contains(&invitation[16..30]), "{finished:?}");
         }
     }
-    assert!(!rooms(&ann).contains('~') && texts(&ann, "general").is_empty());
+    assert!(!rooms(&ann).contains('~'));
+    assert!(texts(&ann, "general").is_empty());
 }
 
 #[test]
@@ -107,7 +111,8 @@ fn config_prints_no_secret() {
         for launch in [machine.chat("ann"), machine.chat("ann").plain()] {
             let finished = launch.bare().options(["config"]).run(b"");
             let output = finished.stdout.concat() + &finished.stderr.concat();
-            assert!(output.contains(shown) && !output.contains(&invitation[5..20]), "{output}");
+            assert!(output.contains(shown), "{output}");
+            assert!(!output.contains(&invitation[5..20]), "{output}");
             assert_eq!(finished.code, Some(code), "{output}");
         }
     }

@@ -13,7 +13,10 @@ use std::{fs, path::PathBuf};
 
 use distchat_tests::{Key, Launch, Machine, Terminal};
 
-use crate::{private::run, tui::wait_gone};
+use crate::{
+    private::{invitation_to, run},
+    tui::{transcript, wait_gone},
+};
 
 /// Wide enough for a path or a notice in one row.
 const WIDE: (u16, u16) = (200, 30);
@@ -22,8 +25,12 @@ const WIDE: (u16, u16) = (200, 30);
 #[track_caller]
 pub(crate) fn answer(terminal: &Terminal, label: &str) {
     let screen = terminal.wait("the question", |screen| screen.contains(label) && screen.contains("Esc cancels"));
-    let rows = screen.find(label).unwrap().1 - screen.find("› cancel").unwrap().1;
-    (0..rows).for_each(|_| terminal.key(Key::Down));
+    let (_, selected_row) = screen.find("› cancel").unwrap();
+    let (_, wanted_row) = screen.find(label).unwrap();
+    let steps = wanted_row - selected_row;
+    for _ in 0..steps {
+        terminal.key(Key::Down);
+    }
     terminal.key(Key::Enter);
     wait_gone(terminal, "Esc cancels");
 }
@@ -34,6 +41,11 @@ fn cancel(terminal: &Terminal, text: &str) {
     terminal.wait("the question", |screen| screen.contains(text) && screen.contains("Esc cancels"));
     terminal.key(Key::Enter);
     wait_gone(terminal, "Esc cancels");
+}
+
+/// Waits until a text is in the transcript, and not only in the input.
+fn wait_posted(terminal: &Terminal, text: &str) {
+    terminal.wait("the line", |screen| transcript(screen).iter().any(|row| row.contains(text)));
 }
 
 /// Starts line mode for a person who types.
@@ -52,7 +64,7 @@ fn texts(launch: &Launch, room: &str) -> Vec<String> {
 /// Makes `p/LABEL`, and returns its invitation.
 fn private_room(launch: &Launch, label: &str) -> String {
     run(launch, &["private", label, "--linger", "0"]);
-    run(launch, &["invite", &format!("p/{label}")])[0]["invitation"].as_str().unwrap().to_owned()
+    invitation_to(launch, &format!("p/{label}"))
 }
 
 /// Writes a file of the user, and returns its path.

@@ -2,9 +2,12 @@
 
 use super::*;
 
+/// A script that replaces itself with the command.
+const EXEC: &str = r#"sh -c 'exec "$@"' sh "$@""#;
+
 /// The ways in which a script gives a command a process group of its own. Each runs in an interactive shell.
 const SCRIPTS: [(&str, &str); 4] = [
-    ("exec", r#"sh -c 'exec "$@"' sh "$@""#),
+    ("exec", EXEC),
     ("monitor", r#"sh -c 'set -m; "$@"; exit $?' sh "$@""#),
     ("function", r#"deploy() { "$@"; }; deploy "$@""#),
     ("background", r#""$@" & wait $!"#),
@@ -24,7 +27,8 @@ fn forced_backup_asks_nothing() {
     for (name, script) in SCRIPTS {
         let path = file(&machine, name, b"no backup");
         let screen = start(&ann, script, &["backup", path.to_str().unwrap(), "--force"]).wait_text("code 0");
-        assert!(screen.contains("--force replaces it") && !screen.contains("[y/N]"), "{screen}");
+        assert!(screen.contains("--force replaces it"), "{screen}");
+        assert!(!screen.contains("[y/N]"), "{screen}");
         assert_ne!(fs::read(path).unwrap(), b"no backup");
     }
 }
@@ -38,7 +42,7 @@ fn unanswered_question_gives_up_and_does_what_a_script_gets() {
         ann
     };
     let hesitant = with_private_room();
-    let slow = start(&hesitant, SCRIPTS[0].1, &["send", "team", "hi"]);
+    let slow = start(&hesitant, EXEC, &["send", "team", "hi"]);
     slow.wait_text("[y/N] (after 10 seconds without a key, it is posted there)");
     slow.type_text("y");
 
@@ -48,11 +52,11 @@ fn unanswered_question_gives_up_and_does_what_a_script_gets() {
         (name, ann, terminal)
     });
     let reading = with_private_room();
-    let from_stdin = start(&reading, SCRIPTS[0].1, &["send", "team"]);
+    let from_stdin = start(&reading, EXEC, &["send", "team"]);
     let restoring = with_private_room();
     let backup = restoring.profile_dir().with_extension("backup");
     run(&restoring, &["backup", backup.to_str().unwrap()]);
-    let restore = start(&restoring, SCRIPTS[0].1, &["restore", backup.to_str().unwrap()]);
+    let restore = start(&restoring, EXEC, &["restore", backup.to_str().unwrap()]);
 
     for (name, ann, terminal) in sending {
         let screen = terminal.wait_text("code 0");

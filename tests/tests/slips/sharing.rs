@@ -32,16 +32,19 @@ fn pipe(machine: &Machine) -> (PathBuf, fs::File) {
 #[test]
 fn prefix_and_caption_share_no_folder() {
     let machine = Machine::loopback();
-    let (taxes, image) = (file(&machine, "Taxes/2025.pdf", b"income"), file(&machine, "a.png", b"x"));
+    let taxes = file(&machine, "Taxes/2025.pdf", b"income");
+    let image = file(&machine, "a.png", b"x");
     let ann = machine.chat("ann").room("general").options(["--linger", "0"]);
     let input =
         format!("/share {} howto.pfd\n/share {} ~ 5 minutes ago\n", taxes.parent().unwrap().display(), image.display());
     let finished = ann.clone().run(input.as_bytes());
-    assert!(finished.code == Some(2) && finished.stdout.concat().contains("put it in quotes"), "{finished:?}");
+    assert_eq!(finished.code, Some(2), "{finished:?}");
+    assert!(finished.stdout.concat().contains("put it in quotes"), "{finished:?}");
     assert_eq!(texts(&machine.chat("ann"), "general"), ["[file] a.png (1 B) ~ 5 minutes ago"]);
 
     let finished = ann.run(format!("/share '{}' for the office\n", taxes.parent().unwrap().display()).as_bytes());
-    assert!(finished.code == Some(0) && finished.stderr.concat().contains("has 1 file, 6 B: 2025.pdf"), "{finished:?}");
+    assert_eq!(finished.code, Some(0), "{finished:?}");
+    assert!(finished.stderr.concat().contains("has 1 file, 6 B: 2025.pdf"), "{finished:?}");
 }
 
 #[test]
@@ -49,9 +52,10 @@ fn chat_confirms_a_folder_with_files_size_and_readers() {
     let machine = Machine::loopback();
     let bob = machine.chat("bob").room("general").start();
     let folder = file(&machine, "Taxes/2025.pdf", b"income").parent().unwrap().to_owned();
-    let (ann, line) = (sit(machine.chat("ann").room("general"), WIDE), format!("/share {}", folder.display()));
+    let ann = sit(machine.chat("ann").room("general"), WIDE);
+    let line = format!("/share {}", folder.display());
     bob.say("hello");
-    ann.wait_text("hello");
+    ann.wait_text("bob │ hello");
     enter(&ann, &format!("{line} howto.pfd"));
     ann.wait_text("nothing was shared");
     enter(&ann, &line);
@@ -71,7 +75,8 @@ fn profile_is_never_shared() {
     let machine = Machine::loopback();
     // The commands use its node.
     let ann = machine.chat("ann").room("general").start();
-    let (own, elsewhere) = (ann.launch().profile_dir(), file(&machine, "backup/notes", b"x").with_file_name("data"));
+    let own = ann.launch().profile_dir();
+    let elsewhere = file(&machine, "backup/notes", b"x").with_file_name("data");
     run(&machine.chat("other").data_dir(&elsewhere), &["id"]);
     let [link, key_link] = ["link", "key-link"].map(|name| machine.directory().join(name));
     symlink(&own, &link).unwrap();
@@ -80,7 +85,8 @@ fn profile_is_never_shared() {
     for path in [machine.data_dir(), own.join("key"), own.join("history.sqlite3"), own, link, key_link, backup] {
         let path = path.to_str().unwrap();
         let refused = machine.chat("ann").options(["share", "general", path]).run(b"");
-        assert!(refused.code == Some(2) && refused.stderr.concat().contains("is a profile"), "{path}: {refused:?}");
+        assert_eq!(refused.code, Some(2), "{path}: {refused:?}");
+        assert!(refused.stderr.concat().contains("is a profile"), "{path}: {refused:?}");
         assert_eq!(ann.ask(&format!("/share {path}"), "error")["code"], "in-profile", "{path}");
     }
     assert!(ann.history().is_empty());
@@ -89,8 +95,8 @@ fn profile_is_never_shared() {
 #[test]
 fn delete_cancels_a_share_in_line_mode() {
     let machine = Machine::loopback();
-    let (mut ann, (path, writer)) =
-        (machine.chat("ann").room("general").options(["--linger", "0"]).start(), pipe(&machine));
+    let mut ann = machine.chat("ann").room("general").options(["--linger", "0"]).start();
+    let (path, writer) = pipe(&machine);
     ann.say_and_wait("the line before");
     ann.send(&format!("/share {}\n/delete", path.display()));
     ann.wait_told("the share is cancelled", distchat_tests::PATIENCE);
@@ -103,8 +109,8 @@ fn delete_cancels_a_share_in_line_mode() {
 #[test]
 fn delete_cancels_a_share_in_the_chat() {
     let machine = Machine::loopback();
-    let (mut ann, (path, writer)) =
-        (sit(machine.chat("ann").room("general").options(["--linger", "0"]), WIDE), pipe(&machine));
+    let mut ann = sit(machine.chat("ann").room("general").options(["--linger", "0"]), WIDE);
+    let (path, writer) = pipe(&machine);
     enter(&ann, "the line before");
     enter(&ann, &format!("/share {}", path.display()));
     enter(&ann, "/delete");
@@ -121,7 +127,8 @@ fn delete_cancels_a_share_in_the_chat() {
 #[test]
 fn chat_offers_to_remove_a_position() {
     let machine = Machine::loopback();
-    let (one, ann) = (file(&machine, "trip/one.jpg", &photo()), sit(machine.chat("ann").room("general"), WIDE));
+    let one = file(&machine, "trip/one.jpg", &photo());
+    let ann = sit(machine.chat("ann").room("general"), WIDE);
     let two = file(&machine, "two.jpg", &photo());
     for (path, name, label, stays) in [
         (&*one, "one.jpg", "without the position", false),
@@ -133,7 +140,8 @@ fn chat_offers_to_remove_a_position() {
         ann.wait_text(&format!("[file] {name}"));
         let shared = content(&machine, &machine.chat("ann"), name);
         assert_eq!(contains(&shared, POSITION), stays, "{name}");
-        assert!(contains(&shared, "Orientation='6'") && contains(&shared, "pixels"), "{name}");
+        assert!(contains(&shared, "Orientation='6'"), "{name}");
+        assert!(contains(&shared, "pixels"), "{name}");
     }
     assert_eq!(fs::read(one).unwrap(), photo());
 }
@@ -141,8 +149,10 @@ fn chat_offers_to_remove_a_position() {
 #[test]
 fn line_mode_tells_of_a_position() {
     let machine = Machine::loopback();
-    let (path, ann) = (file(&machine, "one.jpg", &photo()), machine.chat("ann").options(["--linger", "0"]));
+    let path = file(&machine, "one.jpg", &photo());
+    let ann = machine.chat("ann").options(["--linger", "0"]);
     let finished = ann.clone().room("general").run(format!("/share {}\n", path.display()).as_bytes());
-    assert!(finished.code == Some(0) && finished.stderr.concat().contains("has a GPS position"), "{finished:?}");
+    assert_eq!(finished.code, Some(0), "{finished:?}");
+    assert!(finished.stderr.concat().contains("has a GPS position"), "{finished:?}");
     assert_eq!(content(&machine, &ann, "one.jpg"), photo());
 }

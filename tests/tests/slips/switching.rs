@@ -10,9 +10,10 @@ fn failed_join_keeps_room_in_the_chat() {
     private_room(&launch, "team");
     let ann = sit(launch.clone().room("p/team").room("general"), WIDE);
     ann.send_bytes(b"/join p/taem\rfor the team\r");
-    ann.wait("the line", |screen| screen.rows()[1..28].iter().any(|row| row.contains("for the team")));
+    wait_posted(&ann, "for the team");
     wait_room(&ann, "p/team");
-    assert_eq!((texts(&launch, "p/team"), texts(&launch, "general")), (vec!["for the team".to_owned()], vec![]));
+    assert_eq!(texts(&launch, "p/team"), ["for the team"]);
+    assert_eq!(texts(&launch, "general"), [""; 0]);
 }
 
 #[test]
@@ -30,11 +31,9 @@ fn chat_asks_about_lines_behind_a_failed_switch() {
     ann.send_bytes(b"/join p/taem\rfor all\r");
     answer(&ann, "go ahead in general");
     enter(&ann, "and this");
-    ann.wait("the line", |screen| screen.rows()[1..28].iter().any(|row| row.contains("and this")));
-    assert_eq!(
-        (texts(&launch, "general"), texts(&launch, "other")),
-        (vec!["for all".to_owned(), "and this".to_owned()], vec![])
-    );
+    wait_posted(&ann, "and this");
+    assert_eq!(texts(&launch, "general"), ["for all", "and this"]);
+    assert_eq!(texts(&launch, "other"), [""; 0]);
 }
 
 #[test]
@@ -43,8 +42,9 @@ fn lines_typed_ahead_follow_a_switch() {
     let launch = machine.chat("ann");
     let ann = sit(launch.clone().room("general"), WIDE);
     ann.send_bytes(b"/private team\rfor the team\r");
-    ann.wait("the line", |screen| screen.rows()[1..28].iter().any(|row| row.contains("for the team")));
-    assert_eq!((texts(&launch, "p/team"), texts(&launch, "general")), (vec!["for the team".to_owned()], vec![]));
+    wait_posted(&ann, "for the team");
+    assert_eq!(texts(&launch, "p/team"), ["for the team"]);
+    assert_eq!(texts(&launch, "general"), [""; 0]);
 }
 
 #[test]
@@ -55,7 +55,8 @@ fn piped_lines_behind_a_failed_switch_reach_no_other_readers() {
     private_room(&machine.chat("ann"), "team");
     let finished =
         ann.clone().room("p/team").run(b"/join p/taem\nfor the team\n/join p/board\nfor the board\n/me too\n");
-    assert_eq!((finished.code, texts(&ann, "p/team")), (Some(1), vec!["for the team".to_owned()]));
+    assert_eq!(finished.code, Some(1));
+    assert_eq!(texts(&ann, "p/team"), ["for the team"]);
     let joins = ["/join p/taem", "/jion p/team", "/join p/my team", "/join /team", "/join p team", "/joinp/taem"];
     for command in joins.into_iter().chain(["/privat x", "/accept team~x", "/mgs bob"]) {
         let input = format!("{command}\nsecret\n/topic secret\n/join general\nfor all\n");
@@ -73,13 +74,13 @@ fn garbled_private_command_is_not_posted_unasked() {
     for line in ["/dm/bob secret", "/p/team secret", "/msg, bob secret"] {
         enter(&ann, line);
         ann.wait_text("This is not a command");
-        ann.key(distchat_tests::Key::Enter);
-        crate::tui::wait_typed(&ann, line);
-        ann.send_bytes(b"\x15");
+        ann.key(Key::Enter);
+        wait_typed(&ann, line);
+        ann.key(Key::Ctrl('u'));
     }
     enter(&ann, "/usr/bin is a path");
-    crate::tui::wait_typed(&ann, "");
-    ann.wait_text("/usr/bin is a path");
+    wait_posted(&ann, "/usr/bin is a path");
+    wait_typed(&ann, "");
     assert!(!texts(&launch, "general").concat().contains("secret"));
 }
 
@@ -99,6 +100,7 @@ fn public_namesake_of_a_private_room_is_pointed_out() {
     }
     for (room, input) in [("general", "/join team\n"), ("team", "")] {
         let finished = launch.clone().room(room).options(["--linger", "0"]).run(input.as_bytes());
-        assert!(finished.code == Some(0) && finished.stderr.concat().contains("it is not p/team"), "{finished:?}");
+        assert_eq!(finished.code, Some(0), "{finished:?}");
+        assert!(finished.stderr.concat().contains("it is not p/team"), "{finished:?}");
     }
 }

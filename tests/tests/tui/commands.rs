@@ -1,6 +1,6 @@
 //! What lines that begin with a slash do, as both sides see it.
 
-use distchat_tests::{Chat, Key, Machine, Modifier, PATIENCE, Screen, Terminal, is, is_message};
+use distchat_tests::{Chat, Key, Machine, Modifier, PATIENCE, Terminal, is, is_message};
 
 use super::{SIZE, enter, sit, typed, wait_company, wait_gone, wait_room, write_down};
 
@@ -20,10 +20,9 @@ fn action_is_shown_with_its_author() {
     let (ann, bob) = pair();
     enter(&ann, "/me waves");
     bob.wait_for("it", PATIENCE, |event| is_message(event, "waves") && event["form"] == "action");
-    let screen = ann.wait_text(" waves");
-    assert!(screen.contains("* │ ann waves"), "{screen}");
+    ann.wait_text("* │ ann waves");
     bob.send("/me waves back");
-    ann.wait("his", |screen| screen.contains("* │ bob waves back"));
+    ann.wait_text("* │ bob waves back");
 }
 
 #[test]
@@ -95,8 +94,7 @@ fn all_members_can_be_listed() {
     enter(&ann, "hello yourself");
     bob.wait_text("hello yourself");
     enter(&ann, "/who");
-    let list = |screen: &Screen| screen.rows().iter().filter(|row| row.contains("│ ann")).count();
-    ann.wait("the list", |screen| screen.contains("┌─") && list(screen) > 0);
+    ann.wait("the list", |screen| screen.contains("┌─") && screen.contains("│ ann"));
     ann.key(Key::Enter);
     wait_gone(&ann, "┌─");
     let members = bob.ask("/who", "members");
@@ -108,19 +106,20 @@ fn all_members_can_be_listed() {
 #[test]
 fn search_hit_opens_in_any_room() {
     let machine = Machine::loopback();
-    let launch = |rooms: &[&str]| rooms.iter().fold(machine.chat("ann"), |launch, room| launch.room(room));
     // The other lines push the first one far above the screen.
     let hay = (1..=300).map(|number| format!("line {number}."));
-    write_down(launch(&["rust"]), std::iter::once("a needle in the hay".to_owned()).chain(hay));
-    let ann = sit(launch(&["general"]), SIZE);
+    let lines = std::iter::once("a needle in the hay".to_owned()).chain(hay);
+    write_down(machine.chat("ann").room("rust"), lines);
+    let ann = sit(machine.chat("ann").room("general"), SIZE);
     enter(&ann, "a pin is no needle");
     ann.wait_text("│ a pin is no needle");
     // What has just been written may not be indexed yet. Then the program says so.
     loop {
         enter(&ann, "/search needle");
         let screen = ann.wait("what is found", |screen| screen.contains("found") && typed(screen).is_empty());
-        if screen.contains("a needle in the hay") && screen.contains("ann·") && screen.contains(" a pin is no needle")
-        {
+        let has_old_hit = screen.contains("a needle in the hay");
+        let has_new_hit = screen.contains("ann·") && screen.contains(" a pin is no needle");
+        if has_old_hit && has_new_hit {
             break;
         }
         assert!(screen.contains("still being indexed"), "{screen}");
@@ -165,10 +164,13 @@ fn lines_can_be_shown_bare_to_be_copied() {
     let link = format!("https://example.org/{}", "long/".repeat(20));
     bob.say(&link);
     ann.wait_text("https://example.org/");
+    ann.wait_text("bob │");
     ann.key(Key::Alt('l'));
     // The terminal itself wraps it, so that a copy has it in one piece.
-    let bare = ann.wait("the line alone", |screen| screen.contains(" bob: https://") && !screen.contains("│"));
-    assert!(bare.rows().concat().contains(&link) && !bare.mouse(), "{bare}");
+    let bare = ann.wait("the line alone, with the mouse released", |screen| {
+        screen.contains(" bob: https://") && !screen.contains("│") && !screen.mouse()
+    });
+    assert!(bare.rows().concat().contains(&link), "{bare}");
     ann.type_text("x");
     let screen = ann.wait("all the rest", |screen| screen.contains("│") && screen.mouse());
     assert!(screen.row(0).starts_with(" lobby"), "{screen}");

@@ -1,7 +1,5 @@
 //! Text that is meant to do harm, everywhere a peer can put text. None of it may reach the terminal unescaped.
 
-use std::fmt::Write as _;
-
 use distchat_tests::{
     Chat, Key, Machine, Modifier, PATIENCE, Screen, Terminal, is_message,
     tame::{Allowed, assert_tame},
@@ -11,15 +9,26 @@ use unicode_properties::{GeneralCategory, GeneralCategoryGroup, UnicodeGeneralCa
 use super::{enter, sit, stop, transcript, wait_company, wait_gone};
 
 /// The longest message, in bytes.
-const MOST: usize = 16_384;
+const MAX_MESSAGE_BYTES: usize = 16_384;
 /// How many combining marks one character may have on the screen.
-const MARKS: usize = 6;
+const MAX_MARKS: usize = 6;
 
 /// Returns texts with all of these characters, each with something visible on both sides.
-fn each(all: impl Iterator<Item = char>) -> Vec<String> {
-    let all: Vec<char> = all.collect();
-    // As many as a name can hold, so that each text can be a name.
-    all.chunks(12).map(|some| some.iter().fold("x".to_owned(), |text, c| text + &format!("{c}y"))).collect()
+fn texts_with(characters: impl Iterator<Item = char>) -> Vec<String> {
+    /// As many as a name can hold, so that each text can be a name.
+    const PER_TEXT: usize = 12;
+
+    let characters: Vec<char> = characters.collect();
+    let mut texts = Vec::new();
+    for chunk in characters.chunks(PER_TEXT) {
+        let mut text = "x".to_owned();
+        for character in chunk {
+            text.push(*character);
+            text.push('y');
+        }
+        texts.push(text);
+    }
+    texts
 }
 
 /// Returns texts that would control a terminal, hide, or change the order of the text around them.
@@ -29,7 +38,7 @@ fn hostile() -> Vec<String> {
     let invisible = (0..=0x10_ffff)
         .filter_map(char::from_u32)
         .filter(|c| c.general_category() == GeneralCategory::Format || matches!(c, '\u{2028}' | '\u{2029}'));
-    let mut all = each(controls.chain(invisible));
+    let mut all = texts_with(controls.chain(invisible));
     let sequences = [
         "\x1b]52;c;aGFja2Vk\x07",
         "\x1b]52;c;aGFja2Vk\x1b\\",
@@ -77,7 +86,7 @@ fn look_at_all(ann: &Terminal) {
     }
 }
 
-fn check(ann: &mut Terminal) {
+fn stop_and_check_output(ann: &mut Terminal) {
     check_marks(&ann.screen());
     stop(ann);
     let raw = ann.raw();
@@ -86,7 +95,7 @@ fn check(ann: &mut Terminal) {
     let mut marks = 0;
     for (place, c) in text.char_indices() {
         marks = if c.general_category_group() == GeneralCategoryGroup::Mark { marks + 1 } else { 0 };
-        assert!(marks <= MARKS, "a heap of marks at byte {place}");
+        assert!(marks <= MAX_MARKS, "a heap of marks at byte {place}");
     }
 }
 
@@ -95,7 +104,7 @@ fn check_marks(screen: &Screen) {
     for row in 0..rows {
         for column in 0..columns {
             let held = screen.cell(column, row).contents().chars().count();
-            assert!(held <= 1 + MARKS, "{held} characters in column {column} of row {row}: {screen}");
+            assert!(held <= 1 + MAX_MARKS, "{held} characters in column {column} of row {row}: {screen}");
         }
     }
 }
@@ -125,7 +134,7 @@ fn names_topics_and_reactions_do_nothing_to_the_terminal() {
     ann.key(Key::Escape);
     wait_gone(&ann, "─ notices ─");
     look_at_all(&ann);
-    check(&mut ann);
+    stop_and_check_output(&mut ann);
 }
 
 #[test]
@@ -141,7 +150,19 @@ fn hostile_paste_is_escaped_in_error_notices() {
     ann.wait_text("there is no command /nonsense");
     ann.key(Key::F(3));
     ann.wait_text("─ notices ─");
-    check(&mut ann);
+    stop_and_check_output(&mut ann);
+}
+
+/// Returns `base`, followed by these marks again and again, up to the length of the longest message.
+fn heap_of_marks(base: &str, marks: &[char]) -> String {
+    let mut text = base.to_owned();
+    for mark in marks.iter().cycle() {
+        if text.len() + mark.len_utf8() > MAX_MESSAGE_BYTES {
+            break;
+        }
+        text.push(*mark);
+    }
+    text
 }
 
 #[test]
@@ -151,26 +172,14 @@ fn a_megabyte_of_marks_is_a_few_on_the_screen() {
     let is_mark = |c: &char| c.general_category_group() == GeneralCategoryGroup::Mark;
     let all: Vec<char> = (0..=0x10_ffff).filter_map(char::from_u32).filter(is_mark).collect();
     // All marks one after another, one mark again and again, and other sequences that count as one character.
-    let heaps = ["e", "e\u{301}", "ক", "ka", "k", "क"].into_iter().zip([
-        all.clone(),
-        vec!['\u{301}'],
-        vec!['\u{9be}'],
-        vec!['\u{20dd}', '\u{489}'],
-        vec!['\u{1f3fb}'],
-        vec!['\u{94d}', 'क'],
-    ]);
-    let heaps: Vec<String> = heaps
-        .map(|(base, marks)| {
-            let mut text = base.to_owned();
-            for mark in marks.iter().cycle() {
-                if text.len() + mark.len_utf8() > MOST {
-                    return text;
-                }
-                text.push(*mark);
-            }
-            text
-        })
-        .collect();
+    let heaps = [
+        heap_of_marks("e", &all),
+        heap_of_marks("e\u{301}", &['\u{301}']),
+        heap_of_marks("ক", &['\u{9be}']),
+        heap_of_marks("ka", &['\u{20dd}', '\u{489}']),
+        heap_of_marks("k", &['\u{1f3fb}']),
+        heap_of_marks("क", &['\u{94d}', 'क']),
+    ];
     for heap in heaps.iter().cycle().take(64) {
         let mark = bob.mark();
         bob.say(heap);
@@ -181,10 +190,8 @@ fn a_megabyte_of_marks_is_a_few_on_the_screen() {
     look_at_all(&ann);
     ann.key(Key::With(Modifier::Ctrl, &Key::End));
     ann.wait_text("that was all of it");
-    let mut nick = String::new();
-    // Writing to a string cannot fail.
-    let _ = write!(nick, "e{}", "\u{301}".repeat(31));
+    let nick = format!("e{}", "\u{301}".repeat(31));
     bob.send(&format!("/nick {nick}"));
     wait_after(&ann, &bob, "under a heap");
-    check(&mut ann);
+    stop_and_check_output(&mut ann);
 }

@@ -10,7 +10,7 @@ fn pair(machine: &Machine) -> (Terminal, Chat) {
     let bob = machine.chat("bob").room("rust").options(["--memory"]).start();
     wait_company(&ann);
     bob.say("hello");
-    ann.wait_text("hello");
+    ann.wait_text("bob │ hello");
     go_to(&ann, "general");
     (ann, bob)
 }
@@ -26,7 +26,9 @@ fn go_to(ann: &Terminal, room: &str) {
 fn inbox_leads_to_a_mention_and_keeps_the_unread_position() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine);
-    (1..90).for_each(|number| bob.say(&format!("line {number}.")));
+    for number in 1..90 {
+        bob.say(&format!("line {number}."));
+    }
     bob.say("@ann look");
     wait_rings(&ann, 1);
     click(&ann, "inbox 1");
@@ -92,7 +94,8 @@ fn thread_is_answered_on_screen_and_read_by_a_script() {
     click(&ann, "← thread");
 
     let thread = bob.ask("/thread", "thread");
-    assert_eq!((&thread["id"], thread["messages"][3]["text"].as_str()), (&root["id"], Some("agreed")));
+    assert_eq!(thread["id"], root["id"]);
+    assert_eq!(thread["messages"][3]["text"].as_str(), Some("agreed"));
     let item = &bob.ask("/inbox", "inbox")["messages"][0];
     assert_eq!([&item["text"], &item["concern"]], ["at noon", "thread"]);
     assert_eq!(bob.ask("/unread", "unread")["id"], item["id"]);
@@ -100,7 +103,9 @@ fn thread_is_answered_on_screen_and_read_by_a_script() {
     assert_eq!(bob.ask("/inbox", "inbox")["messages"][0]["unread"], false);
     assert_eq!(bob.ask("/notify none", "notify")["level"], "none");
 
-    ["```", "ls", "```"].into_iter().for_each(|line| enter(&ann, line));
+    for line in ["```", "ls", "```"] {
+        enter(&ann, line);
+    }
     bob.wait_text("```\nls\n```");
     ann.type_text("@b");
     ann.key(Key::Tab);

@@ -11,7 +11,8 @@ const LATE: &str = "I said this on the train";
 /// Ann and Bob were apart. In the middle of Ann's history, Bob said something that she has not received. Both programs
 /// have ended, and meet when they are started again.
 fn apart() -> (Machine, Chat) {
-    let (here, elsewhere) = (Machine::loopback(), Machine::loopback());
+    let here = Machine::loopback();
+    let elsewhere = Machine::loopback();
     let mut ann = here.chat("ann").start();
     let mut bob = elsewhere.chat("bob").start();
     for number in 1..=40 {
@@ -42,9 +43,14 @@ fn scroll_to(ann: &Terminal, text: &str) {
     }
 }
 
-/// The transcript without its receipts, which appear at some time after the two have met.
+/// A row without its receipt, which appears at some time after the two have met.
+fn without_receipt(row: &str) -> &str {
+    row.trim_end_matches([' ', '✓'])
+}
+
+/// The transcript without its receipts.
 fn unmarked(screen: &distchat_tests::Screen) -> Vec<String> {
-    transcript(screen).iter().map(|row| row.trim_end_matches([' ', '✓']).to_owned()).collect()
+    transcript(screen).iter().map(|row| without_receipt(row).to_owned()).collect()
 }
 
 /// The texts of the messages on the screen.
@@ -75,7 +81,8 @@ fn late_message_keeps_the_viewport_and_is_reachable() {
     let screen = ann.wait("it, marked", |screen| screen.contains(LATE) && !screen.row(0).contains("earlier"));
     let (_, row) = screen.find(LATE).expect("it is on the screen");
     assert!(screen.row(row).ends_with(" late)"), "{screen}");
-    assert!(screen.row(row - 1).ends_with("and then?") && screen.row(row + 1).ends_with("line 41."), "{screen}");
+    assert!(without_receipt(&screen.row(row - 1)).ends_with("and then?"), "{screen}");
+    assert!(without_receipt(&screen.row(row + 1)).ends_with("line 41."), "{screen}");
 
     // After another start, the message is still marked as late.
     stop(&mut ann);
@@ -94,7 +101,7 @@ fn late_message_above_the_screen_is_announced_and_clickable() {
     meet(&mut bob, &here);
     let screen = ann.wait_text("1 earlier message arrived");
     // At the end of the transcript, the note of Bob's arrival pushes the top row out.
-    let pushed_out = usize::from(screen.contains("bob joined"));
+    let pushed_out = if screen.contains("bob joined") { 1 } else { 0 };
     assert_eq!(messages(&screen), before[pushed_out..], "{screen}");
     let (column, row) = screen.find("1 earlier message arrived").expect("it is on the screen");
     ann.click(column, row);

@@ -9,7 +9,7 @@ use distchat_tests::{
 
 use super::{SIZE, enter, sit, stop, wait_typed};
 
-fn left(ann: &mut Terminal) {
+fn assert_clean_exit(ann: &mut Terminal) {
     assert_eq!(ann.wait_exit(), Some(0), "{}", ann.screen());
     ann.assert_restored();
     assert_tame(&ann.raw(), &Allowed::default());
@@ -32,7 +32,7 @@ fn ctrl_c_exits_at_once_and_ctrl_d_after_a_receipt() {
     ann.key(Key::Ctrl('c'));
     wait_typed(&ann, "");
     ann.key(Key::Ctrl('c'));
-    left(&mut ann);
+    assert_clean_exit(&mut ann);
 
     let mut ann = sit(launch(), SIZE);
     ann.wait_text("│ is anybody here?");
@@ -41,20 +41,24 @@ fn ctrl_c_exits_at_once_and_ctrl_d_after_a_receipt() {
     enter(&ann, "/quit");
     ann.wait_text("leaving once somebody else has your messages");
     let bob = machine.chat("bob").options(["--memory"]).start();
-    left(&mut ann);
+    assert_clean_exit(&mut ann);
     bob.wait_text("nobody yet");
 }
 
 #[test]
 fn exit_while_rooms_open_shuts_the_node_down_cleanly() {
-    let launch =
-        (0..1000).fold(Machine::loopback().chat("ann"), |launch, number| launch.room(&format!("room{number}")));
+    let mut launch = Machine::loopback().chat("ann");
+    for number in 0..1000 {
+        launch = launch.room(&format!("room{number}"));
+    }
     let log = launch.profile_dir().join("history.sqlite3-wal");
     let mut ann = sit(launch, SIZE);
     ann.key(Key::Ctrl('c'));
-    left(&mut ann);
+    assert_clean_exit(&mut ann);
     // Only a node that is stopped in order has written its log back.
-    assert_eq!(fs::metadata(log).map_or(0, |log| log.len()), 0);
+    if let Ok(metadata) = fs::metadata(log) {
+        assert_eq!(metadata.len(), 0);
+    }
 }
 
 #[test]

@@ -71,10 +71,12 @@ fn people_are_invited_muted_removed_and_blocked_from_menus() {
 fn open_lists_follow_the_room_and_search_reaches_all_hits() {
     let machine = Machine::loopback();
     write_down(machine.chat("ann"), (1..=230).map(|number| format!("needle {number}.")));
-    let (ann, bob) = (sit(machine.chat("ann"), SIZE), machine.chat("bob").start());
+    let ann = sit(machine.chat("ann"), SIZE);
+    let bob = machine.chat("bob").start();
     bob.wait_text("needle 230.");
     let error = bob.ask("/join Design Team", "error");
-    assert!(error["code"] == "usage" && error.to_string().contains("try design-team"), "{error}");
+    assert!(error["code"] == "usage", "{error}");
+    assert!(error.to_string().contains("try design-team"), "{error}");
 
     let path = machine.directory().join("rota.txt");
     std::fs::write(&path, "Monday").unwrap();
@@ -100,5 +102,6 @@ fn open_lists_follow_the_room_and_search_reaches_all_hits() {
     ann.key(Key::End);
     let screen = ann.wait_text("needle 1.");
     let (column, row) = screen.find("needle 1.").unwrap();
-    assert!(screen.cell(column, row).bold() && !screen.cell(column + 7, row).bold());
+    assert!(screen.cell(column, row).bold());
+    assert!(!screen.cell(column + 7, row).bold());
 }

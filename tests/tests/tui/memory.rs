@@ -3,7 +3,7 @@
 use distchat_tests::{Key, Machine, Modifier};
 use serde_json::Value;
 
-use super::{SIZE, enter, sit, stop, wait_company, wait_gone, wait_room, wait_typed};
+use super::{SIZE, enter, sit, stop, wait_company, wait_gone, wait_room, wait_texts, wait_typed};
 
 #[test]
 fn typed_lines_and_a_draft_of_each_room_outlive_a_restart() {
@@ -52,10 +52,10 @@ fn messages_since_last_run_are_below_the_unread_marker() {
     bob.say_and_wait("meanwhile, two");
 
     let ann = sit(machine.chat("ann"), SIZE);
-    let screen = ann.wait("what is new", |screen| screen.contains("meanwhile, two") && screen.contains("─ new ─"));
-    let row = |text| screen.find(text).map(|(_, row)| row);
-    let rows = ["before", "─ new ─", "meanwhile, one", "meanwhile, two"].map(row);
-    assert!(rows.is_sorted() && rows[0].is_some(), "{screen}");
+    let from_the_top = ["before", "─ new ─", "meanwhile, one", "meanwhile, two"];
+    let screen = wait_texts(&ann, &from_the_top);
+    let rows = from_the_top.map(|text| screen.find(text).map(|(_, row)| row));
+    assert!(rows.is_sorted(), "{screen}");
     // A user who answers has read the new messages.
     enter(&ann, "thank you");
     ann.wait("the answer, and no line", |screen| screen.contains("thank you") && !screen.contains("─ new ─"));
@@ -81,9 +81,7 @@ fn rooms_are_open_again_until_they_are_left() {
 
     let mut ann = sit(launch(), SIZE);
     wait_room(&ann, "rust");
-    let screen = ann.wait("the rooms in their order", |screen| {
-        ["1 lobby", "2 rust", "3 garden"].iter().all(|room| screen.contains(room))
-    });
+    let screen = wait_texts(&ann, &["1 lobby", "2 rust", "3 garden"]);
     assert!(!screen.contains("attic"), "{screen}");
     stop(&mut ann);
 
@@ -115,13 +113,14 @@ fn messages_received_by_the_service_count_as_unread() {
 
     let script = machine.chat("ann").room("rust").start();
     bob.say("ann: where are you?");
-    (2..=LINES).for_each(|number| bob.say(&format!("line {number}.")));
+    for number in 2..=LINES {
+        bob.say(&format!("line {number}."));
+    }
     script.wait_text(&format!("line {LINES}."));
     let ann = sit(launch(), SIZE);
     ann.wait_text("2 rust 600@1");
     ann.key(Key::Alt('a'));
     ann.wait_text("│ line 600.");
     ann.key(Key::Alt('a'));
-    let screen = ann.wait_text("─ new ─");
-    assert!(screen.contains("│ before") && screen.contains("ann: where are you?"), "{screen}");
+    wait_texts(&ann, &["─ new ─", "│ before", "ann: where are you?"]);
 }

@@ -1,43 +1,30 @@
-//! What the tests of the full-screen chat have in common. Each `chat_screen_*` module has one subject. All of them run
-//! the real program on a terminal of its own, and wait for what a user would see.
-
-mod newcomer;
+//! What the tests of the full-screen chat have in common. Each module has one subject. All of them run the real program
+//! on a terminal of its own, and wait for what a user would see.
 
 mod commands;
-
-mod terminal;
-
-mod rooms;
-
 mod hostile;
-
-mod long;
-
-mod memory;
-
+mod inbox;
+mod late;
 mod leaving;
-
+mod lists;
+mod long;
+mod memory;
+mod names;
+mod newcomer;
+mod options;
+mod rooms;
+mod sizes;
 mod status;
-
+mod terminal;
 mod typing;
 
-mod late;
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-mod inbox;
+use distchat_tests::{Chat, Key, Launch, PATIENCE, Screen, Signal, Terminal};
 
-mod lists;
-
-mod sizes;
-
-mod names;
-
-mod options;
-
-use std::time::{SystemTime, UNIX_EPOCH};
-
-use distchat_tests::{Chat, Key, Launch, Screen, Signal, Terminal};
-
-pub(crate) const SIZE: (u16, u16) = (80, 24);
+const COLUMNS: u16 = 80;
+const ROWS: u16 = 24;
+pub(crate) const SIZE: (u16, u16) = (COLUMNS, ROWS);
 
 /// Starts the chat on a terminal, and waits until it shows the first room and its messages.
 pub(crate) fn sit(launch: Launch, size: (u16, u16)) -> Terminal {
@@ -58,12 +45,14 @@ pub(crate) fn title(screen: &Screen) -> String {
 
 /// Returns the status bar, if the input takes one row.
 pub(crate) fn bar(screen: &Screen) -> String {
-    screen.row(screen.size().1 - 2)
+    let (_, rows) = screen.size();
+    screen.row(rows - 2)
 }
 
 /// Returns the text in the input, if it takes one row.
 pub(crate) fn typed(screen: &Screen) -> String {
-    screen.row(screen.size().1 - 1).trim_start_matches('›').trim().to_owned()
+    let (_, rows) = screen.size();
+    screen.row(rows - 1).trim_start_matches('›').trim().to_owned()
 }
 
 /// Returns the rows between the two bars.
@@ -88,6 +77,11 @@ pub(crate) fn wait_room(terminal: &Terminal, room: &str) -> Screen {
     terminal.wait(&format!("the room {room}"), |screen| screen.row(0).split_whitespace().next() == Some(room))
 }
 
+/// Waits until all of these texts are on the screen at once.
+pub(crate) fn wait_texts(terminal: &Terminal, texts: &[&str]) -> Screen {
+    terminal.wait(&format!("{texts:?} on the screen"), |screen| texts.iter().all(|text| screen.contains(text)))
+}
+
 /// Waits until this text is no longer on the screen.
 pub(crate) fn wait_gone(terminal: &Terminal, text: &str) -> Screen {
     terminal.wait(&format!("{text:?} gone"), |screen| !screen.contains(text))
@@ -104,13 +98,19 @@ pub(crate) fn click(terminal: &Terminal, text: &str) {
     terminal.click(column, row);
 }
 
+/// Returns how often the bell has rung.
+pub(crate) fn rings(terminal: &Terminal) -> usize {
+    const BELL: u8 = 0x07;
+    terminal.raw().iter().filter(|byte| **byte == BELL).count()
+}
+
 /// Waits until the bell has rung so often, and checks that it has not rung more.
 pub(crate) fn wait_rings(terminal: &Terminal, count: usize) {
-    let (rings, begun) = (|| terminal.raw().iter().filter(|byte| **byte == 0x07).count(), std::time::Instant::now());
-    while rings() < count && begun.elapsed() < distchat_tests::PATIENCE {
-        std::thread::sleep(std::time::Duration::from_millis(5));
+    let begun = Instant::now();
+    while rings(terminal) < count && begun.elapsed() < PATIENCE {
+        std::thread::sleep(Duration::from_millis(5));
     }
-    assert_eq!(rings(), count, "{}", terminal.screen());
+    assert_eq!(rings(terminal), count, "{}", terminal.screen());
 }
 
 /// Ends the chat with SIGTERM, whatever is in its input.

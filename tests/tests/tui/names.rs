@@ -48,10 +48,12 @@ fn user_without_a_nick_is_told_how_to_set_one() {
     // Only the default profile has no name, and these tests have no login name.
     let ann = sit(Machine::loopback().chat("default").options(["--memory"]), SIZE);
     let screen = ann.wait_text("you have no name, and will appear as the code ");
-    enter(&ann, "who am I?");
-    let after = ann.wait_text("│ who am I?");
     let (_, row) = screen.find("the code ").expect("it is in the same sentence");
-    let name = screen.row(row).split("the code ").nth(1).and_then(|rest| rest.get(..8)).unwrap().to_owned();
-    assert!(after.contains(&format!("{name} │ who am I?")), "{screen}{after}");
-    assert!(!after.contains("/nick"), "{after}");
+    let hint = screen.row(row);
+    let (_, rest) = hint.split_once("the code ").unwrap();
+    let code = &rest[..8];
+
+    enter(&ann, "who am I?");
+    let line = format!("{code} │ who am I?");
+    ann.wait("her line under the code, and no hint", |screen| screen.contains(&line) && !screen.contains("/nick"));
 }

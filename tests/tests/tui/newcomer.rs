@@ -1,8 +1,25 @@
 //! A new user's first minutes, in any language.
 
-use distchat_tests::{Key, Machine, Screen, Terminal, binary::workspace, skip};
+use std::collections::BTreeSet;
+
+use distchat_tests::{Chat, Key, Machine, Screen, Terminal, binary::workspace, skip};
 
 use super::{SIZE, bar, enter, sit, wait_company, wait_room, wait_typed, write_down};
+use crate::private::wait_complete;
+
+/// Waits for a message in the reader's current room, and returns its author's nick, which may arrive after it.
+fn nick_of(reader: &Chat, text: &str) -> String {
+    reader.wait_text(text);
+    wait_complete(reader);
+    let message = reader.history().into_iter().find(|message| message.text == text);
+    message.expect("the message is in the history").nick
+}
+
+/// Returns the name that this row of the screen has in the list of rooms, behind the room's number.
+fn room_label(row: &str) -> Option<&str> {
+    let (sidebar, _) = row.split_once('│')?;
+    sidebar.get(2..)
+}
 
 /// Whether the screen has four or more hex digits in a row, of which one is a number.
 fn has_code(screen: &Screen) -> bool {
@@ -61,11 +78,11 @@ fn newcomer_joins_the_others_with_a_key_and_stays_nameless_until_writing() {
         enter(&ann, line);
         ann.wait(answer, |screen| screen.contains(answer) && super::typed(screen).is_empty());
     }
-    assert!(ann.screen().contains("you will appear as annie"));
+    ann.wait_text("you will appear as annie");
     let members = bob.ask("/who", "members");
     assert!(!members.to_string().contains("annie"), "{members}");
     ann.send_bytes(b"/usr/bin is full :tada:\r/me sighs\r");
-    assert_eq!(bob.wait_text("sighs").nick, "annie");
+    assert_eq!(nick_of(&bob, "sighs"), "annie");
     let history = bob.history();
     assert_eq!(history[0].text, "/usr/bin is full 🎉");
     assert_eq!(history[0].nick, "annie");
@@ -80,16 +97,16 @@ fn login_name_is_only_for_a_person_without_a_name() {
 
     let renamed = sit(nameless("renamed"), SIZE);
     renamed.send_bytes(b"/nick Gus\rchosen\r");
-    assert_eq!(reader.wait_text("chosen").nick, "Gus");
+    assert_eq!(nick_of(&reader, "chosen"), "Gus");
 
     let second = sit(machine.chat("bob").env("USER", "annie"), SIZE);
     enter(&second, "second profile");
-    assert_eq!(reader.wait_text("second profile").nick, "bob");
+    assert_eq!(nick_of(&reader, "second profile"), "bob");
 
     let in_lines = Terminal::start(nameless("lines").env("TERM", "dumb"), SIZE);
     in_lines.wait_text("you will appear as annie");
     enter(&in_lines, "line mode");
-    assert_eq!(reader.wait_text("line mode").nick, "annie");
+    assert_eq!(nick_of(&reader, "line mode"), "annie");
 
     let direct = sit(nameless("direct"), SIZE);
     direct.wait_text("in sync");
@@ -133,7 +150,8 @@ fn second_window_does_not_advise_the_doctor() {
     later.wait_text("run `distchat doctor`");
     second.type_text("now");
     let screen = wait_typed(&second, "now");
-    assert!(screen.contains("second window") && !screen.contains("doctor"), "{screen}");
+    assert!(screen.contains("second window"), "{screen}");
+    assert!(!screen.contains("doctor"), "{screen}");
 }
 
 #[test]
@@ -142,7 +160,8 @@ fn latin1_text_arrives_and_the_user_is_told() {
     let bob = machine.chat("bob").start();
     let ann = sit(machine.chat("ann"), SIZE);
     ann.send_bytes(b"Gr\xfc\xdfe");
-    assert!(wait_typed(&ann, "Grüße").contains("this terminal does not use UTF-8"));
+    wait_typed(&ann, "Grüße");
+    ann.wait_text("this terminal does not use UTF-8");
     ann.send_bytes(b"\r\x1b[200~d\xe9j\xe0 vu\x1b[201~\rcaf\xe9\r");
     for text in ["Grüße", "déjà vu", "café"] {
         bob.wait_text(text);
@@ -158,8 +177,9 @@ fn rooms_of_a_team_with_a_long_name_are_told_apart() {
     write_down(launch.clone(), ["/team create northwind-traders-international".to_owned()].into_iter().chain(rooms));
     let ann = Terminal::start(launch, SIZE);
     ann.wait("twelve different rooms", |screen| {
-        let sides = screen.rows().into_iter().filter_map(|row| Some(row.split_once('│')?.0.get(2..)?.to_owned()));
-        let labels: std::collections::BTreeSet<String> = sides.filter(|side| side.contains('/')).collect();
+        let rows = screen.rows();
+        let labels: BTreeSet<&str> =
+            rows.iter().filter_map(|row| room_label(row)).filter(|label| label.contains('/')).collect();
         labels.len() == 12 && screen.contains("/general") && screen.contains("-asia")
     });
 }
@@ -198,7 +218,8 @@ fn people_get_plain_words_and_true_counts_while_a_pipe_keeps_the_released_text()
         assert!(finished.stdout.concat().contains(released), "{finished:?}");
     }
     let lines = piped(&[], b"/fingerprint\n/help\n").stdout.concat();
-    assert!(lines.contains("lobby: 5 entries") && lines.contains("let a held stranger"), "{lines}");
+    assert!(lines.contains("lobby: 5 entries"), "{lines}");
+    assert!(lines.contains("let a held stranger"), "{lines}");
     let file = ann.profile_dir().with_extension("bundle");
     let exported = piped(&["export", "lobby", "-o", file.to_str().unwrap()], b"");
     assert!(exported.stderr.concat().contains("3 messages written"), "{exported:?}");

@@ -14,10 +14,10 @@ use distchat_tests::{
     tame::{Allowed, BACKGROUND_QUESTION, assert_tame},
 };
 
-use super::{SIZE, enter, sit, stop, wait_company, wait_rings, wait_typed};
+use super::{SIZE, enter, sit, stop, wait_company, wait_rings, wait_texts, wait_typed};
 
 /// Returns the lightness of the bar's background: its number among the 256 colours, the last of which are greys.
-fn ground(screen: &Screen) -> u8 {
+fn background(screen: &Screen) -> u8 {
     match screen.cell(0, 0).bgcolor() {
         Color::Idx(grey) => grey,
         other => panic!("the bar's ground is {other:?}: {screen}"),
@@ -33,8 +33,8 @@ fn there_are_colours_for_a_light_ground_and_for_a_dark_one() {
     let light = alone(|launch| launch.options(["--theme", "light"]));
     let dark = alone(|launch| launch.options(["--theme", "dark"]));
     // 232 is almost black, 255 almost white.
-    assert!(ground(&light.screen()) >= 250, "{}", light.screen());
-    assert!(ground(&dark.screen()) <= 238, "{}", dark.screen());
+    assert!(background(&light.screen()) >= 250, "{}", light.screen());
+    assert!(background(&dark.screen()) <= 238, "{}", dark.screen());
 }
 
 #[test]
@@ -47,7 +47,7 @@ fn colours_follow_the_terminal_unless_they_are_chosen() {
         assert_eq!(is_asked(&ann), theme == "auto");
         // A slow terminal answers while the user types.
         ann.send_bytes(&[b"hel", answer, b"lo"].concat());
-        assert_eq!(ground(&wait_typed(&ann, "hello")), bar, "{theme}");
+        assert_eq!(background(&wait_typed(&ann, "hello")), bar, "{theme}");
     }
 }
 
@@ -86,9 +86,9 @@ fn bell_rings_for_a_mention_while_unfocused() {
     ann.wait_text("nobody in particular");
     wait_rings(&ann, 0);
     bob.say("ann: are you there?");
-    let screen = ann.wait_text("are you there?");
+    // What came while she was away is below a line.
+    wait_texts(&ann, &["are you there?", "─ new ─"]);
     wait_rings(&ann, 1);
-    assert!(screen.contains("─ new ─"), "what came while she was away is below a line: {screen}");
     stop(&mut ann);
     assert_tame(&ann.raw(), &Allowed { bell: true, ..Allowed::default() });
 }
@@ -128,19 +128,26 @@ fn slow_desktop_notifications_of_a_bot_hide_nobody() {
         greeted(&machine, machine.chat("ann").env("PATH", &path).options(["--memory", "--notify", "desktop"]));
     let cem = machine.chat("cem").options(["--memory"]).start();
     cem.wait_text("hello");
+    // The notification has his name only if that has arrived.
+    cem.say("good morning");
+    ann.wait_text("cem │ good morning");
     look_away(&ann);
-    (0..40).for_each(|number| bot.say(&format!("ann: build {number} has failed")));
+    for number in 0..40 {
+        bot.say(&format!("ann: build {number} has failed"));
+    }
     ann.wait_text("build 39");
     cem.say("ann: lunch?");
     let calls = wait_file(&machine.directory().join("all"));
-    assert!(calls.contains("cem in lobby") && calls.lines().count() <= 4, "{calls}");
+    assert!(calls.contains("cem in lobby"), "{calls}");
+    assert!(calls.lines().count() <= 4, "{calls}");
 }
 
 #[test]
 fn mention_triggers_a_desktop_notification() {
     let machine = Machine::loopback();
     // A stand-in for the desktop's own program, which would need a desktop.
-    let (programs, calls) = (machine.directory().join("programs"), machine.directory().join("calls"));
+    let programs = machine.directory().join("programs");
+    let calls = machine.directory().join("calls");
     fs::create_dir(&programs).unwrap();
     let program = programs.join("notify-send");
     // The file gets its name only when it is complete.
@@ -154,6 +161,9 @@ fn mention_triggers_a_desktop_notification() {
 
     let launch = machine.chat("ann").env("PATH", &path).options(["--memory", "--notify", "desktop"]);
     let (ann, bob) = greeted(&machine, launch);
+    // The notification has his name only if that has arrived.
+    bob.say("good morning");
+    ann.wait_text("bob │ good morning");
     look_away(&ann);
     // Every user of the machine can read a command line.
     bob.say("--ann: $(are) `you` <b>there</b>?");

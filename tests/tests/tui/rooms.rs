@@ -2,7 +2,8 @@
 
 use distchat_tests::{Chat, Key, Machine, Modifier, Terminal};
 
-use super::{SIZE, bar, enter, sit, wait_company, wait_gone, wait_room};
+use super::{SIZE, bar, click, enter, sit, wait_company, wait_gone, wait_room, wait_texts};
+use crate::private::wait_complete;
 
 /// Ann at a terminal and bob with a pipe, both in two rooms; she looks at the first, he talks in the second.
 fn pair() -> (Terminal, Chat) {
@@ -32,8 +33,8 @@ fn unread_lines_of_other_rooms_are_counted_and_reachable() {
     bob.say("and you, Ann, above all");
     ann.wait_text("2 rust 2@1");
     ann.key(Key::Alt('a'));
-    let screen = wait_room(&ann, "rust");
-    assert!(screen.contains("─ new ─") && screen.contains("and you, Ann"), "{screen}");
+    wait_room(&ann, "rust");
+    wait_texts(&ann, &["─ new ─", "and you, Ann"]);
     wait_gone(&ann, "2 rust 2");
     // A message that mentions her is marked.
     ann.wait_text("┃ and you, Ann");
@@ -87,9 +88,10 @@ fn click_on_a_member_opens_a_conversation() {
     // A conversation is named by the key of somebody whose name has not arrived yet.
     enter(&ann, "here is Ann");
     bob.wait_text("here is Ann");
+    wait_complete(&bob);
     let (column, row) = ann.wait_text("● bob").find("● bob").expect("it was there");
     ann.click(column + 2, row);
-    super::click(&ann, "send a direct message");
+    click(&ann, "send a direct message");
     enter(&ann, "are you there?");
     wait_room(&ann, "dm/bob");
     bob.wait_for("the direct message", distchat_tests::PATIENCE, |event| {
@@ -118,8 +120,11 @@ fn rooms_are_opened_and_left() {
 #[test]
 #[ignore = "slow"]
 fn a_room_can_be_left_before_it_is_open() {
-    let launch = Machine::loopback().chat("ann").options(["--memory"]);
-    let ann = sit((0..1000).fold(launch, |launch, number| launch.room(&format!("room{number}"))), SIZE);
+    let mut launch = Machine::loopback().chat("ann").options(["--memory"]);
+    for number in 0..1000 {
+        launch = launch.room(&format!("room{number}"));
+    }
+    let ann = sit(launch, SIZE);
     for room in ["room999", "room998"] {
         ann.key(Key::With(Modifier::Alt, &Key::Up));
         wait_room(&ann, room);

@@ -5,7 +5,7 @@ use distchat_tests::{
     tame::{Allowed, assert_tame},
 };
 
-use super::{SIZE, bar, sit, stop, typed, wait_company};
+use super::{SIZE, bar, sit, stop, typed, wait_company, wait_texts};
 
 const TEXT: &str = "a sentence that is longer than a narrow window, so that it needs several rows there";
 
@@ -40,12 +40,14 @@ fn everything_stays_visible_and_in_its_place() {
 
     let narrow = resized(&ann, 40, 15);
     assert!(prose(&narrow, 2).contains("longer than a narrow window"), "{narrow}");
-    assert!(narrow.contains("line 40") && !narrow.contains("line 25") && !narrow.contains("1 lobby"), "{narrow}");
+    assert!(narrow.contains("line 40"), "{narrow}");
+    assert!(!narrow.contains("line 25"), "{narrow}");
+    assert!(!narrow.contains("1 lobby"), "{narrow}");
     resized(&ann, 200, 60);
-    let wide = ann.wait_text("● bob");
-    assert!(wide.contains(TEXT) && wide.contains("1 lobby"), "{wide}");
-    // All lines, from the first.
-    assert!((1..=40).all(|number| wide.contains(&format!("│ line {number} "))), "{wide}");
+    wait_texts(&ann, &["● bob", TEXT, "1 lobby"]);
+    ann.wait("all lines, from the first", |screen| {
+        (1..=40).all(|number| screen.contains(&format!("│ line {number} ")))
+    });
 
     ann.resize(80, 24);
     ann.wait("what was there at first", |screen| screen.rows() == before.rows());

@@ -4,7 +4,21 @@ use std::net::{Ipv4Addr, SocketAddr};
 
 use distchat_tests::{Link, Machine, Screen, skip};
 
-use super::{SIZE, bar, enter, sit, transcript, wait_company, write_down};
+use super::{SIZE, bar, enter, sit, transcript, wait_company, wait_texts, write_down};
+
+/// Returns how many of some 6,000 messages have arrived, if the status bar shows that the room is catching up.
+fn caught_up(screen: &Screen) -> Option<usize> {
+    let bar = bar(screen);
+    let (_, progress) = bar.split_once("2 online · catching up ")?;
+    let (held, total) = progress.split_once(" of ").expect("how many there are");
+    assert!(total.starts_with("6,00"), "{bar}");
+    Some(held.replace(',', "").parse().expect("a number"))
+}
+
+/// Whether the row with this text ends in this mark of delivery.
+fn has_mark(screen: &Screen, text: &str, mark: &str) -> bool {
+    transcript(screen).iter().any(|row| row.contains(text) && row.trim_end().ends_with(mark))
+}
 
 #[test]
 fn status_bar_shows_peers_and_sync_state() {
@@ -32,15 +46,8 @@ fn status_bar_shows_sync_progress() {
     let link = Link::new(SocketAddr::from((Ipv4Addr::LOCALHOST, port)), 250 * LINES / 2);
     let ann = sit(Machine::loopback().chat("ann").options(["--memory"]), SIZE);
     enter(&ann, &format!("/connect /ip4/127.0.0.1/tcp/{}", link.address().port()));
-    let mut held = 0;
-    ann.wait("how far it is", |screen| {
-        let bar = bar(screen);
-        let Some((_, said)) = bar.split_once("2 online · catching up ") else { return false };
-        let (here, rest) = said.split_once(" of ").expect("how many there are");
-        assert!(rest.starts_with("6,00"), "{bar}");
-        held = here.replace(',', "").parse().expect("a number");
-        held > 0
-    });
+    let screen = ann.wait("the progress", |screen| caught_up(screen).is_some_and(|held| held > 0));
+    let held = caught_up(&screen).unwrap();
     assert!(held < LINES, "{held}");
     link.open();
     ann.wait("all", |screen| screen.contains("│ line 6000.") && bar(screen).contains("2 online · in sync"));
@@ -51,15 +58,10 @@ fn own_lines_show_their_receipts() {
     let machine = Machine::loopback();
     let ann = sit(machine.chat("ann").options(["--memory"]), SIZE);
     enter(&ann, "is anybody there?");
-    let ends = |end: &'static str| {
-        move |screen: &Screen| {
-            transcript(screen).iter().any(|row| row.contains("│ is anybody there?") && row.trim_end().ends_with(end))
-        }
-    };
-    ann.wait("that nobody has it", ends(" ○"));
+    ann.wait("that nobody has it", |screen| has_mark(screen, "│ is anybody there?", " ○"));
     let bob = machine.chat("bob").options(["--memory"]).start();
     bob.wait_text("is anybody there?");
-    ann.wait("that everybody has it", ends(" ✓"));
+    ann.wait("that everybody has it", |screen| has_mark(screen, "│ is anybody there?", " ✓"));
 }
 
 #[test]
@@ -71,9 +73,7 @@ fn receipts_are_recovered_after_a_restart() {
     let bob = machine.chat("bob").options(["--memory"]).start();
     let ann = sit(machine.chat("ann"), SIZE);
     bob.wait_text("the day before");
-    ann.wait("that everybody has it", |screen| {
-        transcript(screen).iter().any(|row| row.contains("│ the day before") && row.trim_end().ends_with(" ✓"))
-    });
+    ann.wait("that everybody has it", |screen| has_mark(screen, "│ the day before", " ✓"));
 }
 
 #[test]
@@ -98,8 +98,7 @@ fn crashed_room_returns_with_all_messages() {
     enter(&ann, "before");
     bob.wait_text("before");
     enter(&ann, "/crash");
-    let screen = ann.wait_text("lobby crashed and was restarted; nothing was lost");
-    assert!(screen.contains("│ before"), "{screen}");
+    wait_texts(&ann, &["lobby crashed and was restarted; nothing was lost", "│ before"]);
     enter(&ann, "after");
     bob.wait_text("after");
     ann.wait("both", |screen| screen.contains("│ before") && screen.contains("│ after"));

@@ -1,18 +1,19 @@
 //! The program on a terminal. What is typed and said is on the screen, nothing that is said affects the terminal, and
 //! the terminal is restored. The layout of the screen is not tested here.
 
-use std::{fmt::Write as _, fs::File, path::Path};
+use std::{fs::File, path::Path};
 
 use distchat_tests::{
-    Chat, Key, Machine, PATIENCE, Signal, Terminal, is_message, skip,
+    Chat, Color, Key, Machine, PATIENCE, Signal, Terminal, is_message, skip,
     tame::{Allowed, assert_tame},
 };
 use rustix::termios::{Action, tcflow};
 use unicode_properties::{GeneralCategory, UnicodeGeneralCategory};
 
-const SIZE: (u16, u16) = (80, 24);
+use super::{COLUMNS, ROWS, SIZE, enter};
+
 /// The longest message, in bytes.
-const MOST: usize = 16_384;
+const MAX_MESSAGE_BYTES: usize = 16_384;
 
 /// Starts a chat on a terminal, and waits until it shows the room.
 fn start(machine: &Machine, size: (u16, u16)) -> Terminal {
@@ -20,11 +21,6 @@ fn start(machine: &Machine, size: (u16, u16)) -> Terminal {
     // The kernel would echo what is typed earlier.
     ann.wait("the room's name", |screen| screen.contains("lobby"));
     ann
-}
-
-fn say(ann: &Terminal, text: &str) {
-    ann.type_text(text);
-    ann.key(Key::Enter);
 }
 
 fn is_gone(pid: u32) -> bool {
@@ -35,13 +31,13 @@ fn is_gone(pid: u32) -> bool {
 #[ignore = "slow"]
 fn typed_text_appears_and_ctrl_d_exits() {
     let mut ann = start(&Machine::loopback(), SIZE);
-    say(&ann, "a first line, with 日本語 in it");
+    enter(&ann, "a first line, with 日本語 in it");
     ann.wait_text("a first line, with 日本語 in it");
     ann.resize(100, 30);
-    say(&ann, "a line on a larger screen");
+    enter(&ann, "a line on a larger screen");
     ann.wait("both lines", |screen| screen.contains("a first line") && screen.contains("on a larger screen"));
     ann.resize(60, 12);
-    say(&ann, "a line on a smaller screen");
+    enter(&ann, "a line on a smaller screen");
     ann.wait_text("a line on a smaller screen");
     ann.key(Key::Ctrl('d'));
     assert_eq!(ann.wait_exit(), Some(0), "{}", ann.screen());
@@ -55,7 +51,7 @@ fn post_appears_on_both_terminals() {
     let ann = start(&machine, SIZE);
     let bob = machine.chat("bob").start();
     bob.wait_peers(1);
-    say(&ann, "hello from a terminal");
+    enter(&ann, "hello from a terminal");
     bob.wait_text("hello from a terminal");
     bob.say("hello from a pipe");
     ann.wait_text("hello from a pipe");
@@ -113,11 +109,13 @@ fn without_colours_there_are_none() {
     let machine = Machine::loopback();
     let ann = Terminal::start(machine.chat("ann").options(["--memory"]).env("NO_COLOR", "1"), SIZE);
     ann.wait_text("lobby");
-    say(&ann, "in black and white");
-    let screen = ann.wait_text("in black and white");
-    for row in 0..SIZE.1 {
-        for cell in (0..SIZE.0).map(|column| screen.cell(column, row)) {
-            assert_eq!((cell.fgcolor(), cell.bgcolor()), Default::default(), "row {row} of {screen}");
+    enter(&ann, "in black and white");
+    let screen = ann.wait_text("│ in black and white");
+    for row in 0..ROWS {
+        for column in 0..COLUMNS {
+            let cell = screen.cell(column, row);
+            assert_eq!(cell.fgcolor(), Color::Default, "row {row} of {screen}");
+            assert_eq!(cell.bgcolor(), Color::Default, "row {row} of {screen}");
         }
     }
 }
@@ -126,7 +124,7 @@ fn without_colours_there_are_none() {
 fn terminals_meet_on_a_lan() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let terminals = [0, 1].map(|host| start(lan.host(host), SIZE));
-    say(&terminals[0], "is anybody here?");
+    enter(&terminals[0], "is anybody here?");
     terminals[1].wait_text("is anybody here?");
 }
 
@@ -138,8 +136,8 @@ fn hostile_messages_do_not_affect_the_terminal() {
     let bob = machine.chat("bob").start();
     bob.wait_peers(1);
     for (number, line) in hostile().iter().enumerate() {
-        assert!(line.len() <= MOST, "it would be refused");
-        say_all(&bob, line);
+        assert!(line.len() <= MAX_MESSAGE_BYTES, "it would be refused");
+        say_unchanged(&bob, line);
         // The line has arrived once a later one has.
         let after = format!("after number {number}.");
         bob.say(&after);
@@ -150,7 +148,7 @@ fn hostile_messages_do_not_affect_the_terminal() {
     }
     // This draws everything again.
     ann.resize(100, 50);
-    say(&ann, "that was all");
+    enter(&ann, "that was all");
     ann.wait_text("that was all");
     ann.key(Key::Ctrl('d'));
     assert_eq!(ann.wait_exit(), Some(0), "{}", ann.screen());
@@ -159,10 +157,20 @@ fn hostile_messages_do_not_affect_the_terminal() {
 }
 
 /// Says a line and waits until it is stored unchanged. Otherwise the test might not test what it is meant to.
-fn say_all(chat: &Chat, line: &str) {
+fn say_unchanged(chat: &Chat, line: &str) {
     let mark = chat.mark();
     chat.say(line);
     chat.wait_from(mark, "the hostile line, unchanged", PATIENCE, |event| is_message(event, line));
+}
+
+/// Returns a line that has each of these characters between visible letters.
+fn between_letters(characters: impl Iterator<Item = char>) -> String {
+    let mut line = "start".to_owned();
+    for character in characters {
+        line.push(character);
+        line.push('x');
+    }
+    line
 }
 
 /// Returns lines that would control a terminal if they reached it.
@@ -172,13 +180,6 @@ fn hostile() -> Vec<String> {
     let invisible = (0..=0x10_ffff)
         .filter_map(char::from_u32)
         .filter(|c| c.general_category() == GeneralCategory::Format || matches!(c, '\u{2028}' | '\u{2029}'));
-    let between = |all: &mut dyn Iterator<Item = char>| {
-        all.fold("start".to_owned(), |mut line, c| {
-            // Writing to a string cannot fail.
-            let _ = write!(line, "{c}x");
-            line
-        })
-    };
     let sequences = [
         "\x1b]52;c;aGFja2Vk\x07",
         "\x1b]52;c;aGFja2Vk\x1b\\",
@@ -194,9 +195,9 @@ fn hostile() -> Vec<String> {
         "\u{202e}desrever\u{2066}\u{200b}",
         "👩\u{200d}\u{200d}👩\u{200d}",
     ];
-    let mut lines = vec![between(&mut controls.into_iter()), between(&mut invisible.into_iter())];
+    let mut lines = vec![between_letters(controls), between_letters(invisible)];
     lines.extend(sequences.map(|sequence| format!("start {sequence} end")));
-    lines.push(format!("e{}", "\u{301}".repeat((MOST - 1) / 2)));
-    lines.push("\u{1f468}\u{200d}".repeat(MOST / 7));
+    lines.push(format!("e{}", "\u{301}".repeat((MAX_MESSAGE_BYTES - 1) / 2)));
+    lines.push("\u{1f468}\u{200d}".repeat(MAX_MESSAGE_BYTES / 7));
     lines
 }

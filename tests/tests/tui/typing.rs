@@ -2,7 +2,7 @@
 
 use distchat_tests::{Chat, Key, Machine, Modifier, Terminal};
 
-use super::{SIZE, enter, sit, typed, wait_typed};
+use super::{ROWS, SIZE, enter, sit, typed, wait_typed};
 
 const ALT_ENTER: Key = Key::With(Modifier::Alt, &Key::Enter);
 
@@ -11,7 +11,7 @@ fn alone() -> Terminal {
 }
 
 /// Ann at a terminal, and Bob, who receives what she says.
-fn heard() -> (Terminal, Chat) {
+fn pair() -> (Terminal, Chat) {
     let machine = Machine::loopback();
     let ann = sit(machine.chat("ann").options(["--memory"]), SIZE);
     let bob = machine.chat("bob").options(["--memory"]).start();
@@ -21,7 +21,7 @@ fn heard() -> (Terminal, Chat) {
 
 #[track_caller]
 fn wait_column(ann: &Terminal, column: u16) {
-    ann.wait(&format!("the cursor in column {column}"), |screen| screen.cursor() == (column, SIZE.1 - 1));
+    ann.wait(&format!("the cursor in column {column}"), |screen| screen.cursor() == (column, ROWS - 1));
 }
 
 #[test]
@@ -70,8 +70,8 @@ fn a_long_line_goes_on_in_the_next_row() {
     let ann = alone();
     ann.type_text(&"日".repeat(50));
     // 39 of them fit into 78 columns.
-    let screen = ann.wait("the cursor in the second row", |screen| screen.cursor() == (2 + 22, SIZE.1 - 1));
-    assert_eq!(screen.row(SIZE.1 - 2), format!("› {}", "日".repeat(39)), "{screen}");
+    let screen = ann.wait("the cursor in the second row", |screen| screen.cursor() == (2 + 22, ROWS - 1));
+    assert_eq!(screen.row(ROWS - 2), format!("› {}", "日".repeat(39)), "{screen}");
 }
 
 #[test]
@@ -101,7 +101,7 @@ fn typed_text_can_be_edited_and_recalled() {
 
 #[test]
 fn a_message_can_have_several_lines() {
-    let (ann, bob) = heard();
+    let (ann, bob) = pair();
     ann.type_text("one");
     ann.key(ALT_ENTER);
     ann.type_text("two");
@@ -115,7 +115,7 @@ fn a_message_can_have_several_lines() {
 
 #[test]
 fn pasted_lines_are_one_message() {
-    let (ann, bob) = heard();
+    let (ann, bob) = pair();
     ann.paste("first\nsecond");
     ann.wait("both lines", |screen| screen.rows().ends_with(&["› first", "  second"].map(str::to_owned)));
     ann.key(Key::Enter);
@@ -131,7 +131,7 @@ fn pasted_lines_are_one_message() {
 
 #[test]
 fn a_paste_of_many_characters_arrives_whole() {
-    let (ann, bob) = heard();
+    let (ann, bob) = pair();
     let words: Vec<_> = (0..1000).map(|word| format!("{word:04}")).collect();
     let text = words.join(" ");
     ann.paste(&text);
@@ -142,9 +142,9 @@ fn a_paste_of_many_characters_arrives_whole() {
 
 #[test]
 fn names_and_commands_are_completed() {
-    let (ann, bob) = heard();
+    let (ann, bob) = pair();
     bob.say("hello");
-    ann.wait_text("hello");
+    ann.wait_text("bob │ hello");
     ann.type_text("bo");
     ann.key(Key::Tab);
     enter(&ann, "hi");
