@@ -26,10 +26,12 @@ fn clone_is_reported_and_gets_no_notes_until_both_accept() {
         }
         copy_profile(&launches[0], &launches[1]);
         let [one, two] = launches.map(|launch| launch.start());
-        let (on_one, _) = (wait_clone(&one), wait_clone(&two));
+        let on_one = wait_clone(&one);
+        wait_clone(&two);
         if !has_devices {
             let doctor = command(two.launch(), &["doctor"]).run(b"");
-            assert!(doctor.code >= Some(10) && doctor.stdout.concat().contains("devices --accept"), "{doctor:?}");
+            assert!(doctor.code >= Some(10), "{doctor:?}");
+            assert!(doctor.stdout.concat().contains("devices --accept"), "{doctor:?}");
         }
         one.send("/msg me a note");
         two.send("/msg me");

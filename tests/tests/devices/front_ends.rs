@@ -8,7 +8,7 @@ use super::{command, link};
 use crate::{
     private::{author, run},
     state::page,
-    tui::{SIZE, enter, sit, stop, wait_company, wait_gone, wait_room},
+    tui::{SIZE, enter, rings, sit, stop, wait_company, wait_gone, wait_room},
 };
 
 #[test]
@@ -65,18 +65,20 @@ fn what_was_read_on_one_device_does_not_notify_on_the_other() {
     two.key(Key::Alt('2'));
     two.wait_text("you read this");
     stop(&mut two);
-    assert_eq!(two.raw().iter().filter(|byte| **byte == 0x07).count(), 1);
+    assert_eq!(rings(&two), 1);
 }
 
 #[test]
 fn chat_shows_a_code_holds_it_back_and_asks() {
+    const CODE_LENGTH: usize = 49;
     let machine = Machine::loopback();
     let desk = machine.chat("ann").room("general");
     let laptop = machine.chat("laptop");
     let chat = sit(desk.clone(), SIZE);
     enter(&chat, "/link");
     let screen = chat.wait_text("Any key returns").to_string();
-    let code = screen[screen.find("link-").expect(&screen)..][..49].to_owned();
+    let start = screen.find("link-").expect(&screen);
+    let code = screen[start..start + CODE_LENGTH].to_owned();
     chat.key(Key::Enter);
     wait_room(&chat, "general");
     enter(&chat, &code);

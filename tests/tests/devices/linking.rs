@@ -26,15 +26,21 @@ fn wrong_refused_and_used_codes_give_no_key() {
     assert!(wait_event(&offering, "link_asked")["name"].as_str().unwrap().starts_with("ann on "));
     assert_fails(&command(&other, &["link", &code]).run(b""), 2, "has been used");
     offering.send("n");
-    assert_eq!([offering.wait_exit(PATIENCE).code(), asking.wait_exit(PATIENCE).code()], [Some(2); 2]);
+    assert_eq!(offering.wait_exit(PATIENCE).code(), Some(2));
+    assert_eq!(asking.wait_exit(PATIENCE).code(), Some(2));
     asking.wait_told("has refused", PATIENCE);
-    assert!([&new, &other].iter().all(|launch| author(launch) != author(&old) && device_count(launch) == 1));
+    for launch in [&new, &other] {
+        assert_ne!(author(launch), author(&old));
+        assert_eq!(device_count(launch), 1);
+    }
 
     let (mut offering, code) = offer(&old, &[]);
     offering.send("y");
     let linked = command(&new, &["link", "-"]).run(format!("\n{}\r\n", code.to_uppercase()).as_bytes());
-    assert!(linked.code == Some(0) && offering.wait_exit(PATIENCE).success(), "{linked:?}");
-    assert_eq!((author(&new), texts(&new, "general")), (author(&old), vec!["before".to_owned()]));
+    assert_eq!(linked.code, Some(0), "{linked:?}");
+    assert!(offering.wait_exit(PATIENCE).success(), "{linked:?}");
+    assert_eq!(author(&new), author(&old));
+    assert_eq!(texts(&new, "general"), ["before"]);
     assert_eq!([device_count(&old), device_count(&new)], [2, 2]);
 }
 
@@ -42,11 +48,14 @@ fn wrong_refused_and_used_codes_give_no_key() {
 #[ignore = "slow"]
 fn used_profile_keeps_its_key() {
     let machine = Machine::loopback();
-    let (old, used) = (machine.chat("ann"), machine.chat("bob"));
+    let old = machine.chat("ann");
+    let used = machine.chat("bob");
     run(&used, &["--linger", "0", "send", "general", "mine"]);
-    let (before, (_offering, code)) = (author(&used), offer(&old, &["--yes"]));
+    let before = author(&used);
+    let (_offering, code) = offer(&old, &["--yes"]);
     assert_fails(&command(&used, &["link", &code]).run(b""), 2, "already has a profile `bob`: add --set-aside");
-    assert_eq!((author(&used), texts(&used, "general")), (before, vec!["mine".to_owned()]));
+    assert_eq!(author(&used), before);
+    assert_eq!(texts(&used, "general"), ["mine"]);
 
     let without_lines = machine.chat("cem");
     without_lines.clone().room("general").options(["--linger", "0"]).run(b"/topic mine\n");
@@ -57,7 +66,8 @@ fn used_profile_keeps_its_key() {
 #[ignore = "slow"]
 fn kill_of_either_side_leaves_a_device_or_an_unused_profile() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
-    let (old, mut rng) = (lan.host(0).chat("ann"), crate::random::Random::new());
+    let old = lan.host(0).chat("ann");
+    let mut rng = crate::random::Random::new();
     run(&old, &["--linger", "0", "send", "general", "before"]);
     for round in 0..6 {
         let new = lan.host(1).chat(&format!("new{round}"));
@@ -78,7 +88,8 @@ fn kill_of_either_side_leaves_a_device_or_an_unused_profile() {
             assert_eq!(device_count(&new), 1);
             link(&old, &new);
         }
-        let (there, here) = (old.clone().room("general").start(), new.room("general").start());
+        let there = old.clone().room("general").start();
+        let here = new.room("general").start();
         there.send(&format!("/msg me note {round}"));
         here.wait_text(&format!("note {round}"));
     }

@@ -6,7 +6,7 @@ mod linking;
 mod retiring;
 mod sharing;
 
-use std::{fs, path::Path};
+use std::fs;
 
 use distchat_tests::{Chat, Finished, Launch, PATIENCE};
 use serde_json::Value;
@@ -39,7 +39,8 @@ pub(crate) fn link(old: &Launch, new: &Launch) {
 
 #[track_caller]
 fn assert_fails(finished: &Finished, code: i32, words: &str) {
-    assert!(finished.code == Some(code) && finished.stderr.concat().contains(words), "{finished:?}");
+    assert_eq!(finished.code, Some(code), "{finished:?}");
+    assert!(finished.stderr.concat().contains(words), "{finished:?}");
 }
 
 /// Waits until a chat's contact with this key has a standing.
@@ -49,17 +50,21 @@ pub(crate) fn wait_standing(chat: &Chat, author: &str, standing: &str) {
 }
 
 pub(crate) fn wait_open(chat: &Chat, room: &str) {
-    ask_until(chat, "/rooms", "rooms", |list| list["rooms"].as_array().unwrap().iter().any(|it| it["room"] == room));
+    ask_until(chat, "/rooms", "rooms", |list| {
+        list["rooms"].as_array().unwrap().iter().any(|open| open["room"] == room)
+    });
 }
 
 /// Copies a profile that is not running, as a disk image would.
 pub(crate) fn copy_profile(from: &Launch, to: &Launch) {
-    fn copy(from: &Path, to: &Path) {
-        fs::create_dir_all(to).unwrap();
-        fs::set_permissions(to, from.metadata().unwrap().permissions()).unwrap();
-        for entry in fs::read_dir(from).unwrap().map(Result::unwrap).filter(|it| it.file_type().unwrap().is_file()) {
+    let from = from.profile_dir();
+    let to = to.profile_dir();
+    fs::create_dir_all(&to).unwrap();
+    fs::set_permissions(&to, from.metadata().unwrap().permissions()).unwrap();
+    for entry in fs::read_dir(from).unwrap() {
+        let entry = entry.unwrap();
+        if entry.file_type().unwrap().is_file() {
             fs::copy(entry.path(), to.join(entry.file_name())).unwrap();
         }
     }
-    copy(&from.profile_dir(), &to.profile_dir());
 }

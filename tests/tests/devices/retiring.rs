@@ -23,15 +23,18 @@ fn contacts_leave_the_old_key_and_see_a_rival_claim() {
     wait_open(&stolen, "p/team");
     stolen.stop();
     lan.cut(1);
-    let (ann, thief) = (desk.launch().clone(), stolen.launch().clone().options(["--linger", "0"]));
+    let ann = desk.launch().clone();
+    let thief = stolen.launch().clone().options(["--linger", "0"]);
     assert_fails(&command(&ann, &["retire", "--yes"]).run(b""), 3, "stop that first");
     desk.stop();
     assert_fails(&command(&ann, &["retire"]).run(b"\n"), 2, "your key stays");
 
     let retired = command(&ann, &["retire"]).run(b"y\ny\n");
-    assert!(retired.code == Some(0) && retired.stdout.concat().contains("\"moved\""), "{retired:?}");
+    assert_eq!(retired.code, Some(0), "{retired:?}");
+    assert!(retired.stdout.concat().contains("\"moved\""), "{retired:?}");
     let new = author(&ann);
-    assert!(new != old && author(&lan.host(0).chat("ann-retired")) == old);
+    assert!(new != old);
+    assert!(author(&lan.host(0).chat("ann-retired")) == old);
     assert_eq!(texts(&lan.host(0).chat("ann-retired"), "dm/bob")[0], "direct");
     assert_eq!(bob.ask("/contacts", "retired")["offered"], serde_json::json!([new]));
     assert!(bob.ask("/msg ann secret", "error")["message"].as_str().unwrap().contains("has replaced their key"));
@@ -43,7 +46,7 @@ fn contacts_leave_the_old_key_and_see_a_rival_claim() {
     let thief = thief.room("general").start();
     let line = bob.wait_for("the thief's line", PATIENCE, |event| is_message(event, "send me money"));
     assert_eq!(line["retired"], true);
-    ask_until(&bob, "/contacts", "retired", |it| it["offered"] == serde_json::json!([new, thief.author()]));
+    ask_until(&bob, "/contacts", "retired", |answer| answer["offered"] == serde_json::json!([new, thief.author()]));
     let history = run(bob.launch(), &["history", "general"]);
     assert!(history.iter().any(|line| line["author"] == old && line["retired"].is_null()), "{history:?}");
 
@@ -106,7 +109,8 @@ fn key_that_a_thief_offers_is_not_invited() {
     run(&ann, &["import", bundle.to_str().unwrap()]);
 
     let retired = command(&ann, &["retire", "--yes"]).run(b"");
-    assert!(retired.code == Some(0) && retired.stderr.concat().contains("already been replaced"), "{retired:?}");
+    assert_eq!(retired.code, Some(0), "{retired:?}");
+    assert!(retired.stderr.concat().contains("already been replaced"), "{retired:?}");
     let moved = retired.stdout.iter().find(|line| line.contains("\"moved\"")).unwrap();
     assert!(moved.contains(&bob) && !moved.contains(&author(&thief)), "{moved}");
 }

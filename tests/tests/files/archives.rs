@@ -17,15 +17,9 @@ fn assert_sparse_file_is_named(program: &str, options: &[&str]) {
     let from = tree(&ann, "from", &["vm/notes", "vm/disk.img"]);
     fs::File::create(from.join("vm/disk.img")).unwrap().write_all_at(b"end", 1 << 20).unwrap();
     let mut tar = Command::new(program);
-    assert!(
-        tar.args(options)
-            .args(["-cf", "vm.tar", "vm/disk.img", "vm/notes"])
-            .current_dir(&from)
-            .status()
-            .unwrap()
-            .success()
-    );
-    assert_fails(&extract(&ann, &from.join("vm.tar")), 0, "left out of vm.tar: vm/disk.img (");
+    tar.args(options).args(["-cf", "vm.tar", "vm/disk.img", "vm/notes"]).current_dir(&from);
+    assert!(tar.status().unwrap().success());
+    assert_exit(&extract(&ann, &from.join("vm.tar")), 0, "left out of vm.tar: vm/disk.img (");
     assert_eq!(names(&folder(&ann, "in").join("vm")), ["notes"], "{options:?}");
 }
 
@@ -48,9 +42,8 @@ fn sparse_file_of_bsdtar_is_left_out_and_named() {
 /// Returns an archive of an empty file, with an extension header of this kind and length.
 fn with_header(kind: EntryType, length: usize) -> Vec<u8> {
     let mut archive = Builder::new(Vec::new());
-    for (kind, content) in
-        [(kind, [&b"profile/"[..], &b"n/".repeat(length / 2)].concat()), (EntryType::Regular, Vec::new())]
-    {
+    let long_name = [&b"profile/"[..], &b"n/".repeat(length / 2)].concat();
+    for (kind, content) in [(kind, long_name), (EntryType::Regular, Vec::new())] {
         let mut header = Header::new_gnu();
         header.set_entry_type(kind);
         header.set_size(content.len() as u64);
@@ -64,7 +57,8 @@ fn with_header(kind: EntryType, length: usize) -> Vec<u8> {
 fn endless_name_is_refused_in_one_line() {
     let machine = Machine::loopback();
     let ann = machine.chat("ann").options(["--linger", "0"]);
-    let (path, new) = (folder(&ann, "out").join("long.tar"), machine.chat("new"));
+    let path = folder(&ann, "out").join("long.tar");
+    let new = machine.chat("new");
     run(&ann, &["send", "general", "hello"]);
     run(&ann, &["backup", text(&path)]);
     let label = fs::read(&path).unwrap()[..1024].to_vec();
@@ -77,11 +71,15 @@ fn endless_name_is_refused_in_one_line() {
         let archive = with_header(kind, length);
         fs::write(&path, &archive).unwrap();
         let extracted = extract(&ann, &path);
-        assert_fails(&extracted, 2, why);
+        assert_exit(&extracted, 2, why);
         fs::write(&path, [&label[..], &archive, &[0; 1024]].concat()).unwrap();
         let restored = command(&new, &["restore", text(&path)]).run(b"");
-        assert_fails(&restored, 9, "nothing was restored");
-        assert!([extracted, restored].iter().all(|it| matches!(&it.stderr[..], [line] if line.len() < 300)));
-        assert!(names(&folder(&ann, "in")).is_empty() && !new.profile_dir().exists());
+        assert_exit(&restored, 9, "nothing was restored");
+        for finished in [extracted, restored] {
+            assert_eq!(finished.stderr.len(), 1);
+            assert!(finished.stderr[0].len() < 300);
+        }
+        assert!(names(&folder(&ann, "in")).is_empty());
+        assert!(!new.profile_dir().exists());
     }
 }

@@ -34,18 +34,21 @@ fn file_without_a_holder_does_not_hold_up_those_of_its_sender() {
 #[test]
 fn bad_archive_is_named_and_the_last_version_of_an_entry_counts() {
     let ann = Machine::loopback().chat("ann").room("general").start();
-    let (ann, to) = (ann.launch(), folder(ann.launch(), "in"));
+    let ann = ann.launch();
+    let to = folder(ann, "in");
     let from = tree(ann, "from", &["x", "y"]);
     let tar = |words: &[&str]| assert!(Command::new("tar").args(words).current_dir(&from).status().unwrap().success());
     tar(&["cf", "a.tar", "--transform", &format!("s,x,{},", "n".repeat(300)), "x"]);
     std::os::unix::fs::symlink("y", from.join("z")).unwrap();
     tar(&["cf", "b.tar", "x", "y", "y", "z"]);
     fs::remove_file(from.join("z")).unwrap();
-    ["x", "z"].iter().for_each(|name| fs::write(from.join(name), "new").unwrap());
+    for name in ["x", "z"] {
+        fs::write(from.join(name), "new").unwrap();
+    }
     tar(&["rf", "b.tar", "x", "z"]);
     run(ann, &["share", "general", text(&from.join("a.tar")), text(&from.join("b.tar"))]);
     let finished = command(ann, &["get", "general", "--all", "--extract", "-o", text(&to)]).run(b"");
-    assert_fails(&finished, 2, "1 of 2 files");
+    assert_exit(&finished, 2, "1 of 2 files");
     assert!(finished.stdout.concat().contains("a.tar is not unpacked: its entry nnn"), "{finished:?}");
     assert_eq!(names(&to), ["b"]);
     assert_eq!(names(&to.join("b")), ["x", "y", "z"]);
@@ -56,12 +59,14 @@ fn bad_archive_is_named_and_the_last_version_of_an_entry_counts() {
 #[ignore = "slow"]
 fn two_commands_at_once_save_each_file_once() {
     let ann = Machine::loopback().chat("ann").room("general").start();
-    let (ann, to) = (ann.launch(), folder(ann.launch(), "in"));
+    let ann = ann.launch();
+    let to = folder(ann, "in");
     let files = ["a", "b", "c", "d", "e", "f", "g", "h"];
     for (at, name) in files.iter().enumerate() {
         share(ann, "general", name, 500_000 + at);
     }
-    for mut getting in [(); 2].map(|()| Chat::start(command(ann, &["get", "general", "--all", "-o", text(&to)]))) {
+    let start_getting = || Chat::start(command(ann, &["get", "general", "--all", "-o", text(&to)]));
+    for mut getting in [start_getting(), start_getting()] {
         assert_eq!(getting.wait_exit(PATIENCE).code(), Some(0));
     }
     assert_eq!(names(&to), files);

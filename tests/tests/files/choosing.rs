@@ -23,7 +23,8 @@ fn archived(launch: &Launch) -> Vec<String> {
     let saved = run(launch, &["get", "general", "-o", text(&folder(launch, "in"))]).remove(0);
     let listed = Command::new("tar").args(["tf", saved["path"].as_str().unwrap()]).output().unwrap().stdout;
     let paths = String::from_utf8(listed).unwrap();
-    paths.lines().filter_map(|path| Some(path.split_once('/')?.1.to_owned())).filter(|path| !path.is_empty()).collect()
+    let below_top_folder = paths.lines().filter_map(|path| path.split_once('/')).map(|(_top, path)| path.to_owned());
+    below_top_folder.filter(|path| !path.is_empty()).collect()
 }
 
 /// Wide enough for a notice in one row.
@@ -32,7 +33,9 @@ const WIDE: (u16, u16) = (200, 30);
 /// Selects the answer in this row below "cancel".
 fn answer(terminal: &Terminal, row: usize, label: &str) {
     terminal.wait_text(label);
-    (0..row).for_each(|_| terminal.key(Key::Down));
+    for _ in 0..row {
+        terminal.key(Key::Down);
+    }
     terminal.key(Key::Enter);
 }
 
@@ -42,7 +45,7 @@ const FILES: [&str; 6] = ["a.txt", "b.txt", ".hidden.txt", "notes", "My Pictures
 fn line_mode_shares_several_files_and_keeps_captions() {
     let machine = Machine::loopback();
     let here = tree(&machine.chat("user"), "here", &FILES);
-    for (at, (line, expected, told)) in [
+    let cases = [
         ("a.txt b.txt --", &["a.txt:", "b.txt:"][..], "2 files, 10 B: a.txt, b.txt"),
         ("a.txt notes", &["a.txt:notes"], "put -- after the last"),
         ("a.* b.*", &["a.txt:", "b.txt:"], "2 files"),
@@ -67,10 +70,8 @@ fn line_mode_shares_several_files_and_keeps_captions() {
         ("a.txt 'My Pictures'", &["a.txt:'My Pictures'"], ""),
         ("*.png", &[], "no file matches *.png"),
         ("*.txt *.png", &[], "no file matches *.png"),
-    ]
-    .into_iter()
-    .enumerate()
-    {
+    ];
+    for (at, (line, expected, told)) in cases.into_iter().enumerate() {
         let ann = machine.chat(&format!("ann{at}")).room("general").options(["--linger", "0"]);
         let mut chat = ann.command().current_dir(&here).spawn().unwrap();
         writeln!(chat.stdin.take().unwrap(), "/share {line}").unwrap();
@@ -118,7 +119,7 @@ fn command_gives_the_caption_to_each_file() {
 fn command_leaves_patterns_to_the_shell() {
     let ann = Machine::loopback().chat("ann").room("general").options(["--linger", "0"]);
     let here = tree(&ann, "here", &["PRIVATE.LOG", "a.log"]);
-    assert_fails(&command(&ann, &["share", "general", text(&here.join("*.log"))]).run(b""), 2, "cannot be read");
+    assert_exit(&command(&ann, &["share", "general", text(&here.join("*.log"))]).run(b""), 2, "cannot be read");
 }
 
 #[test]
@@ -129,11 +130,12 @@ fn exclusions_take_names_and_paths_and_must_match() {
     let launch = wrapped(ann.launch(), &format!("env -C '{}'", proj.display()));
     let share = |words: &[&str]| command(&launch, &[&["share", "general"], words].concat()).run(b"");
     for typo in ["secrte", "a,sub", "*.{pdf,env}", "/b"] {
-        assert_fails(&share(&[".", "--exclude", "a", "--exclude", typo]), 2, &format!("{typo} matches nothing"));
+        assert_exit(&share(&[".", "--exclude", "a", "--exclude", typo]), 2, &format!("{typo} matches nothing"));
     }
-    assert_fails(&share(&["--as", "x", "--exclude", "a"]), 2, "matches nothing");
+    assert_exit(&share(&["--as", "x", "--exclude", "a"]), 2, "matches nothing");
     assert_eq!(shared(&launch), [""; 0]);
-    let (no_tax, no_sub) = (&["a", "sub", "sub/b"][..], &["a", "tax [2024].pdf"][..]);
+    let no_tax = &["a", "sub", "sub/b"][..];
+    let no_sub = &["a", "tax [2024].pdf"][..];
     for (path, excluded, expected) in [
         (".", "tax [2024].pdf", no_tax),
         (".", text(&proj.join("tax [2024].pdf")), no_tax),
@@ -141,10 +143,10 @@ fn exclusions_take_names_and_paths_and_must_match() {
         (".", "/sub", no_sub),
         (text(&proj), "../proj/sub/", no_sub),
     ] {
-        assert_fails(&share(&[path, "--exclude", excluded]), 0, "excluded: ");
+        assert_exit(&share(&[path, "--exclude", excluded]), 0, "excluded: ");
         assert_eq!(archived(&launch), expected, "{excluded}");
     }
-    assert_fails(&share(&["a", "sub/", "--exclude", "sub"]), 0, "excluded: sub");
+    assert_exit(&share(&["a", "sub/", "--exclude", "sub"]), 0, "excluded: sub");
     assert_eq!(shared(&launch).last().unwrap(), "a:");
 }
 
@@ -153,13 +155,14 @@ const PROJECT: [&str; 5] = [".env", ".git/config", "a.log", "src/a.log", "src/ma
 #[test]
 fn hidden_files_are_mentioned_and_patterns_exclude() {
     let ann = Machine::loopback().chat("ann").room("general").start();
-    let (launch, proj) = (ann.launch(), tree(ann.launch(), "proj", &PROJECT));
+    let launch = ann.launch();
+    let proj = tree(ann.launch(), "proj", &PROJECT);
     let share = |words: &[&str]| command(launch, &[&["share", "general", text(&proj)], words].concat()).run(b"");
-    assert_fails(&share(&[]), 0, "hidden files are included: .env, .git;");
+    assert_exit(&share(&[]), 0, "hidden files are included: .env, .git;");
     assert_eq!(archived(launch).len(), 7);
-    assert_fails(&share(&["--exclude", ".git/", "--exclude", "*.log"]), 0, "excluded: .git, a.log, src/a.log");
+    assert_exit(&share(&["--exclude", ".git/", "--exclude", "*.log"]), 0, "excluded: .git, a.log, src/a.log");
     assert_eq!(archived(launch), [".env", "src", "src/main.rs"]);
-    assert_fails(&share(&["--exclude", "[a"]), 2, "matches nothing");
+    assert_exit(&share(&["--exclude", "[a"]), 2, "matches nothing");
     ann.ask(&format!("/share {} --exclude .* --exclude=src/*.log", proj.display()), "shared");
     assert_eq!(archived(launch), ["a.log", "src", "src/main.rs"]);
 }
@@ -177,8 +180,8 @@ fn skipping_unreadable_files_is_offered() {
         fs::set_permissions(proj.join(name), fs::Permissions::from_mode(0o000)).unwrap();
     }
     let share = command(&launch, &["share", "general", text(&proj)]);
-    assert_fails(&share.clone().run(b""), 2, "src (permission denied); --skip-unreadable shares the rest");
-    assert_fails(&share.options(["--skip-unreadable"]).run(b""), 0, "left out, since it cannot be read");
+    assert_exit(&share.clone().run(b""), 2, "src (permission denied); --skip-unreadable shares the rest");
+    assert_exit(&share.options(["--skip-unreadable"]).run(b""), 0, "left out, since it cannot be read");
     assert_eq!(archived(&launch), [".env", ".git", ".git/config"]);
 
     fs::write(proj.join("new"), "").unwrap();
@@ -223,7 +226,8 @@ fn edited_caption_keeps_the_name_in_history_and_search() {
         ann.send(&format!("/edit {new}"));
         let line = format!("[file] budget.pdf (10 B) {new}");
         eventually("the new caption is found", || found(&format!("budget {new}")) == [&*line]);
-        assert_eq!((found("budget").len(), found(old).len()), (1, 0));
+        assert_eq!(found("budget").len(), 1);
+        assert_eq!(found(old).len(), 0);
         assert_eq!(run(bob.launch(), &["history", "general"])[0]["text"], line);
     }
     ann.send("/delete");

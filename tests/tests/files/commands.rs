@@ -28,16 +28,17 @@ fn small_files_come_unasked_and_large_ones_on_request() {
     for (name, size) in [("large", LARGE), ("empty", 0), ("SMALL", 40_000)] {
         get(bob.launch(), "general", name, size);
     }
-    assert_fails(&getting(bob.launch(), "general", "none").run(b""), 8, "no file none");
+    assert_exit(&getting(bob.launch(), "general", "none").run(b""), 8, "no file none");
 }
 
 #[test]
 fn commands_work_without_a_running_node() {
     let machine = Machine::loopback();
-    let (ann, bob) = (machine.chat("ann"), machine.chat("bob"));
+    let ann = machine.chat("ann");
+    let bob = machine.chat("bob");
     let alone =
         command(&ann, &["share", "general", "--as", "log.txt", "--wait", "1", "--timeout", "0.2"]).run(b"a\xff\r\n");
-    assert_fails(&alone, 7, "0 of 1 other members have log.txt");
+    assert_exit(&alone, 7, "0 of 1 other members have log.txt");
     let path = folder(&ann, "out").join("image.iso");
     fs::write(&path, content(LARGE)).unwrap();
     let mut sharing = Chat::start(command(&ann, &["share", "general", text(&path), "--wait", "1"]));
@@ -55,7 +56,8 @@ fn commands_work_without_a_running_node() {
 #[test]
 fn folder_goes_as_one_archive_without_what_its_links_lead_to() {
     let ann = Machine::loopback().chat("ann").options(["--linger", "0"]);
-    let (out, saved) = (folder(&ann, "out"), folder(&ann, "in"));
+    let out = folder(&ann, "out");
+    let saved = folder(&ann, "in");
     let deep = format!("写真/{}/a.txt", "d".repeat(150));
     fs::create_dir_all(out.join(&deep).parent().unwrap()).unwrap();
     fs::write(out.join(&deep), "inside").unwrap();
@@ -65,21 +67,23 @@ fn folder_goes_as_one_archive_without_what_its_links_lead_to() {
     run(&ann, &["get", "general", "-o", text(&saved)]);
     assert!(Command::new("tar").args(["xf", "写真.tar"]).current_dir(&saved).status().unwrap().success());
     assert_eq!(fs::read_to_string(saved.join(deep)).unwrap(), "inside");
-    assert!(saved.join("写真/link").is_symlink() && !saved.join("写真/link").exists());
+    assert!(saved.join("写真/link").is_symlink());
+    assert!(!saved.join("写真/link").exists());
 }
 
 #[test]
 fn existing_files_are_never_replaced() {
     let ann = Machine::loopback().chat("ann").options(["--linger", "0"]);
-    let (id, saved) = (share(&ann, "general", "a.tar.gz", 1000)["id"].clone(), folder(&ann, "in"));
+    let id = share(&ann, "general", "a.tar.gz", 1000)["id"].clone();
+    let saved = folder(&ann, "in");
     fs::write(saved.join("a.tar.gz"), "mine").unwrap();
     std::os::unix::fs::symlink("target", saved.join("a (1).tar.gz")).unwrap();
     get(&ann, "general", &id.as_str().unwrap()[..8], 1000);
-    assert_fails(&command(&ann, &["get", "general", "-o", text(&saved.join("a.tar.gz"))]).run(b""), 2, "exists");
+    assert_exit(&command(&ann, &["get", "general", "-o", text(&saved.join("a.tar.gz"))]).run(b""), 2, "exists");
     assert_eq!(names(&saved), ["a (1).tar.gz", "a (2).tar.gz", "a.tar.gz"]);
     assert_eq!(fs::read_to_string(saved.join("a.tar.gz")).unwrap(), "mine");
-    assert_fails(&command(&ann, &["share", "general", text(&saved.join("a.tar.gz")), "typo"]).run(b""), 2, "typo");
-    assert_fails(&command(&ann, &["share", "general", "/dev/zero"]).run(b""), 2, "device");
+    assert_exit(&command(&ann, &["share", "general", text(&saved.join("a.tar.gz")), "typo"]).run(b""), 2, "typo");
+    assert_exit(&command(&ann, &["share", "general", "/dev/zero"]).run(b""), 2, "device");
     assert_eq!(states(&ann, "general"), ["a.tar.gz held"]);
 }
 
@@ -93,15 +97,16 @@ fn search_finds_names_and_captions_until_the_file_is_deleted() {
     bob.wait_text("[file] 会議の資料 v2.pdf (50 kB) for Friday");
     assert_eq!(wait_state(&bob, "会議の資料 v2.pdf", "held")["media_type"], "application/pdf");
     let hits = |words: &str| bob.ask(&format!("/search {words}"), "found")["messages"].as_array().unwrap().len();
-    eventually("both are found", || (hits("資料"), hits("friday")) == (1, 1));
+    eventually("both are found", || hits("資料") == 1 && hits("friday") == 1);
 
     ann.send("/delete");
     eventually("all copies are removed", || copies(ann.launch()).is_empty() && copies(bob.launch()).is_empty());
-    assert_eq!((hits("資料"), states(bob.launch(), "general")), (0, vec![]));
+    assert_eq!(hits("資料"), 0);
+    assert_eq!(states(bob.launch(), "general"), [""; 0]);
     ann.ask(&format!("/share {}", path.display()), "shared");
     eventually("it can be shared again", || states(bob.launch(), "general") == ["会議の資料 v2.pdf held"]);
     run(bob.launch(), &["forget", "general", "--yes"]);
-    assert_eq!(copies(bob.launch()), [] as [PathBuf; 0]);
+    assert_eq!(copies(bob.launch()), Vec::<PathBuf>::new());
 }
 
 #[test]
@@ -115,7 +120,7 @@ fn private_rooms_and_accepted_conversations_carry_files() {
 
     share(ann.launch(), "dm/bob", "photo", 90_000);
     assert_eq!(wait_file(&bob, "photo")["room"], "dm/ann");
-    assert_fails(&getting(bob.launch(), "dm/ann", "photo").run(b""), 2, "accept their request first");
+    assert_exit(&getting(bob.launch(), "dm/ann", "photo").run(b""), 2, "accept their request first");
     assert_eq!(states(bob.launch(), "dm/ann"), ["photo remote"]);
     bob.ask("/accept ann", "contact");
     wait_state(&bob, "photo", "held");
@@ -130,7 +135,8 @@ fn chat_in_memory_shares_at_its_end_and_keeps_nothing() {
     let path = folder(&ann, "out").join("last.png");
     fs::write(&path, content(300_000)).unwrap();
     let finished = ann.clone().run(format!("/share {}\n", path.display()).as_bytes());
-    assert!(finished.code == Some(0) && !ann.profile_dir().exists(), "{finished:?}");
+    assert_eq!(finished.code, Some(0), "{finished:?}");
+    assert!(!ann.profile_dir().exists(), "{finished:?}");
     wait_file(&bob, "last.png");
     get(bob.launch(), "general", "last.png", 300_000);
     assert_eq!(bob.events().iter().filter(|event| is(event, "file")).count(), 1);

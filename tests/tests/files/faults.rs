@@ -57,8 +57,9 @@ fn quota_evicts_fetched_copies_and_never_own_ones() {
 
     share(ann.launch(), "general", "huge", LARGE);
     wait_file(&bob, "huge");
-    assert_fails(&getting(bob.launch(), "general", "huge").run(b""), 1, "raise --file-quota");
-    assert_eq!((names(&folder(bob.launch(), "in")), copies(bob.launch()).len()), (vec!["first".to_owned()], 3));
+    assert_exit(&getting(bob.launch(), "general", "huge").run(b""), 1, "raise --file-quota");
+    assert_eq!(names(&folder(bob.launch(), "in")), ["first"]);
+    assert_eq!(copies(bob.launch()).len(), 3);
 }
 
 #[test]
@@ -69,7 +70,7 @@ fn full_disk_is_an_error_and_leaves_the_chat_working() {
     let bob = machine.chat("bob").room("general").data_dir(disk.path()).start();
     share(ann.launch(), "general", "huge", 15_000_000);
     wait_file(&bob, "huge");
-    assert_fails(&getting(bob.launch(), "general", "huge").run(b""), 1, "too full for this file");
+    assert_exit(&getting(bob.launch(), "general", "huge").run(b""), 1, "too full for this file");
     let mut endless = command(bob.launch(), &["share", "general", "--as", "zeros"]).command();
     let output = endless.stdin(fs::File::open("/dev/zero").unwrap()).output().unwrap();
     assert!(String::from_utf8_lossy(&output.stderr).contains("too full for this file"), "{output:?}");
@@ -80,7 +81,7 @@ fn full_disk_is_an_error_and_leaves_the_chat_working() {
     drop(bob);
     disk.fill();
     let full = command(ann.launch(), &["get", "general", "huge", "-o", text(&disk.path().join("bob.in"))]).run(b"");
-    assert_fails(&full, 1, "No space left");
+    assert_exit(&full, 1, "No space left");
     assert_eq!(names(&disk.path().join("bob.in")), [""; 0]);
 }
 
@@ -88,7 +89,8 @@ fn full_disk_is_an_error_and_leaves_the_chat_working() {
 #[ignore = "slow"]
 fn source_that_changes_while_it_is_read_is_not_shared() {
     let ann = Machine::loopback().chat("ann").room("general").start();
-    let (out, is_done) = (folder(ann.launch(), "out"), AtomicBool::new(false));
+    let out = folder(ann.launch(), "out");
+    let is_done = AtomicBool::new(false);
     let mut log = fs::File::create(out.join("growing.log")).unwrap();
     log.write_all(&content(40_000_000)).unwrap();
     let results = std::thread::scope(|scope| {
@@ -99,8 +101,8 @@ fn source_that_changes_while_it_is_read_is_not_shared() {
                 std::thread::sleep(std::time::Duration::from_micros(100));
             }
         });
-        let share = |path: &PathBuf| command(ann.launch(), &["share", "general", text(path)]).command().output();
-        let results = [out.join("growing.log"), out.clone()].each_ref().map(share);
+        let share = |path: &Path| command(ann.launch(), &["share", "general", text(path)]).command().output();
+        let results = [share(&out.join("growing.log")), share(&out)];
         is_done.store(true, Ordering::Relaxed);
         results
     });

@@ -62,18 +62,20 @@ fn holder_that_sends_wrong_bytes_is_dropped_for_another() {
     let told = lies.clone();
     let answers = Answers::of(room("general"), &Keypair::from_seed([99; 32]), quiet).with_files(move |request| {
         if request.range.is_empty() {
-            return Response::Held(Vec::from_iter(Some(0..request.content.size)));
+            let everything = 0..request.content.size;
+            return Response::Held(vec![everything]);
         }
         told.fetch_add(1, Ordering::Relaxed);
         Response::Data(vec![7; (request.range.end - request.range.start) as usize + 1024])
     });
-    let (address, mark) = (tcp(&bob), bob.mark());
+    let address = tcp(&bob);
+    let mark = bob.mark();
     let liar = async move {
         let _member = Member::answering(address, answers).await.unwrap();
         std::future::pending().await
     };
     meanwhile(liar, || {
-        assert_fails(
+        assert_exit(
             &getting(bob.launch(), "general", "image.iso").run(b""),
             9,
             "does not match the file that was shared",
@@ -94,18 +96,22 @@ fn false_size_is_an_error() {
     let machine = Machine::loopback();
     let (ann, bob) = pair(&machine, &["general"]);
     let real = content_id(&share(ann.launch(), "general", "real", LARGE));
-    for (size, words) in [(real.size - 1, "its size is wrong"), (0, "does not match"), (1 << 39, "quota")] {
+    for (size, code, words) in
+        [(real.size - 1, 9, "its size is wrong"), (0, 9, "does not match"), (1 << 39, 1, "quota")]
+    {
         let id = forge(&bob, "false", ContentId { size, ..real });
         let finished = getting(bob.launch(), "general", &id).run(b"");
-        assert_fails(&finished, if words == "quota" { 1 } else { 9 }, words);
+        assert_exit(&finished, code, words);
     }
-    assert_eq!((names(&folder(bob.launch(), "in")), copies(bob.launch())), (vec![], vec![]));
+    assert_eq!(names(&folder(bob.launch(), "in")), [""; 0]);
+    assert_eq!(copies(bob.launch()), Vec::<PathBuf>::new());
 }
 
 #[test]
 fn harmful_names_stay_inside_the_folder() {
     let ann = Machine::loopback().chat("ann").room("general").start();
-    let (real, long) = (content_id(&share(ann.launch(), "general", "real", 1000)), "語".repeat(100));
+    let real = content_id(&share(ann.launch(), "general", "real", 1000));
+    let long = "語".repeat(100);
     for name in ["../x", "/etc/y", "CON", ".bashrc", "-rf", &long, "a\x1b[2J\nb", "تقرير.pdf", "x"] {
         get(ann.launch(), "general", &forge(&ann, name, real), 1000);
     }
@@ -144,7 +150,8 @@ fn private_root_in_a_public_room_gets_nobody_the_file() {
         for (room, range) in
             [(room("general"), 0..0), (room("general"), 0..BLOCK), (private, 0..0), (private, 0..BLOCK)]
         {
-            assert_eq!(ask(&mut outsider, room, range).await, Response::Absent.encode().0);
+            let (absent, ..) = Response::Absent.encode();
+            assert_eq!(ask(&mut outsider, room, range).await, absent);
         }
         let mut member = Member::of(tcp(&ann), private).await.unwrap();
         assert!(ask(&mut member, private, 0..BLOCK).await.len() > BLOCK as usize);

@@ -54,7 +54,8 @@ fn tree(launch: &Launch, name: &str, files: &[&str]) -> PathBuf {
 
 /// Starts the program through another one, which replaces itself with it.
 pub(crate) fn wrapped(launch: &Launch, wrapper: &str) -> Launch {
-    let (script, program) = (folder(launch, "bin").join("distchat"), distchat_tests::binary::distchat());
+    let script = folder(launch, "bin").join("distchat");
+    let program = distchat_tests::binary::distchat();
     let lines = format!("#!/bin/sh\nexec {wrapper} '{}' \"$@\"\n", program.display());
     // A file cannot be run while a child of this process has inherited it open for writing.
     let mut write = std::process::Command::new("sh");
@@ -105,9 +106,11 @@ fn assert_saved(saved: &Value, size: usize) {
     assert!(fs::read(saved["path"].as_str().unwrap()).unwrap() == content(size), "{saved}");
 }
 
+/// Checks a command's exit code, and that its stderr has these words.
 #[track_caller]
-fn assert_fails(finished: &Finished, code: i32, words: &str) {
-    assert!(finished.code == Some(code) && finished.stderr.concat().contains(words), "{finished:?}");
+fn assert_exit(finished: &Finished, code: i32, words: &str) {
+    assert_eq!(finished.code, Some(code), "{finished:?}");
+    assert!(finished.stderr.concat().contains(words), "{finished:?}");
 }
 
 fn wait_file(chat: &Chat, name: &str) -> Arc<Value> {
@@ -127,8 +130,14 @@ fn states(launch: &Launch, room: &str) -> Vec<String> {
 
 /// Returns everything below a profile's folder `files`.
 fn copies(launch: &Launch) -> Vec<PathBuf> {
-    let rooms = fs::read_dir(launch.profile_dir().join("files")).into_iter().flatten();
-    rooms.flat_map(|room| fs::read_dir(room.unwrap().path()).unwrap()).map(|copy| copy.unwrap().path()).collect()
+    let Ok(rooms) = fs::read_dir(launch.profile_dir().join("files")) else { return Vec::new() };
+    let mut paths = Vec::new();
+    for room in rooms {
+        for copy in fs::read_dir(room.unwrap().path()).unwrap() {
+            paths.push(copy.unwrap().path());
+        }
+    }
+    paths
 }
 
 /// Waits for something that no event reports.

@@ -30,7 +30,8 @@ pub(crate) fn fetched(launch: &Launch, name: &str) -> Vec<u8> {
 #[test]
 fn share_command_names_a_position_and_removes_it_on_request() {
     let ann = Machine::loopback().chat("ann").options(["--linger", "0"]);
-    let ([with, without], path) = (photo(), folder(&ann, "out").join("photo.jpg"));
+    let [with, without] = photo();
+    let path = folder(&ann, "out").join("photo.jpg");
     for (name, given, options, warns, shared) in [
         ("kept", &with, &[][..], true, &with),
         ("removed", &with, &["--remove-position"], false, &without),
@@ -39,7 +40,8 @@ fn share_command_names_a_position_and_removes_it_on_request() {
         fs::write(&path, given).unwrap();
         let finished = command(&ann, &["share", "general", text(&path), "--as", name]).options(options).run(b"");
         assert_eq!(finished.stderr.concat().contains("GPS position"), warns, "{finished:?}");
-        assert!(fetched(&ann, name) == *shared && fs::read(&path).unwrap() == *given, "{name}");
+        assert!(fetched(&ann, name) == *shared, "{name}");
+        assert!(fs::read(&path).unwrap() == *given, "{name}");
     }
     command(&ann, &["share", "general", "--as", "piped", "--remove-position"]).run(&with);
     assert!(fetched(&ann, "piped") == without);
@@ -64,7 +66,7 @@ fn other_images_and_videos_lose_their_position() {
     ] {
         let path = folder(&ann, "out").join(name);
         fs::write(&path, with).unwrap();
-        assert_fails(&command(&ann, &["share", "other", text(&path)]).run(b""), 0, "has a GPS position");
+        assert_exit(&command(&ann, &["share", "other", text(&path)]).run(b""), 0, "has a GPS position");
         run(&ann, &["share", "general", text(&path), "--remove-position"]);
         assert_eq!(fetched(&ann, name), without, "{name}");
     }
@@ -73,16 +75,18 @@ fn other_images_and_videos_lose_their_position() {
 #[test]
 fn position_that_may_stay_is_named_and_a_person_is_asked() {
     let ann = Machine::loopback().chat("ann").options(["--linger", "0"]);
-    let (trip, warning) = (folder(&ann, "trip"), "a.avi may have a GPS position that cannot be removed");
+    let trip = folder(&ann, "trip");
+    let warning = "a.avi may have a GPS position that cannot be removed";
     fs::write(trip.join("a.avi"), AVI).unwrap();
     let sharing = command(&ann, &["share", "general", "--remove-position"]);
     for (answer, code, shared) in [("n", 2, 0), ("y", 0, 1)] {
         let mut person = Terminal::start_typed(sharing.clone().options([&trip]), (200, 20));
         assert!(person.wait_text("share anyway?").contains(warning));
         enter(&person, answer);
-        assert_eq!((person.wait_exit(), states(&ann, "general").len()), (Some(code), shared));
+        assert_eq!(person.wait_exit(), Some(code));
+        assert_eq!(states(&ann, "general").len(), shared);
     }
-    assert_fails(&command(&ann, &["share", "general", text(&trip)]).run(b""), 0, warning);
-    assert_fails(&sharing.clone().options([&trip]).run(b""), 0, warning);
-    assert_fails(&sharing.options(["--as", "a.avi"]).run(AVI), 0, warning);
+    assert_exit(&command(&ann, &["share", "general", text(&trip)]).run(b""), 0, warning);
+    assert_exit(&sharing.clone().options([&trip]).run(b""), 0, warning);
+    assert_exit(&sharing.options(["--as", "a.avi"]).run(AVI), 0, warning);
 }

@@ -17,7 +17,8 @@ fn saved_names(saved: &[Value]) -> Vec<&str> {
 fn volume_without_hard_links_takes_files_and_folders() {
     let Some(stick) = skip::exfat_or_skip() else { return };
     let ann = Machine::loopback().chat("ann").room("general").start();
-    let (ann, to) = (ann.launch(), text(stick.path()));
+    let ann = ann.launch();
+    let to = text(stick.path());
     share(ann, "general", "a.txt", 1000);
     for path in [to, to, &format!("{to}/b.txt")] {
         assert_saved(&run(ann, &["get", "general", "-o", path])[0], 1000);
@@ -26,7 +27,7 @@ fn volume_without_hard_links_takes_files_and_folders() {
     let proj = tree(ann, "proj", &["README", "readme"]);
     std::os::unix::fs::symlink("README", proj.join("link")).unwrap();
     run(ann, &["share", "general", text(&proj)]);
-    assert_fails(&command(ann, &["get", "general", "proj", "--extract", "-o", to]).run(b""), 0, "proj/link");
+    assert_exit(&command(ann, &["get", "general", "proj", "--extract", "-o", to]).run(b""), 0, "proj/link");
     assert_eq!(names(stick.path()), ["a (1).txt", "a.txt", "b.txt", "proj"]);
     assert_eq!(names(&stick.path().join("proj")), ["README", "readme (1)"]);
 }
@@ -54,7 +55,7 @@ fn names_are_found_as_people_type_them() {
     ] {
         get(ann, "general", typed, 1000 + at);
     }
-    assert_fails(&getting(ann, "general", "pro").run(b""), 8, "no file pro, but it has proj.tar");
+    assert_exit(&getting(ann, "general", "pro").run(b""), 8, "no file pro, but it has proj.tar");
 }
 
 #[test]
@@ -79,19 +80,22 @@ fn special_spaces_dashes_and_apostrophes_are_typed_as_plain_ones() {
 #[ignore = "slow"]
 fn get_takes_names_patterns_and_all_and_goes_on_where_it_was() {
     let ann = Machine::loopback().chat("ann").room("general").start();
-    let (ann, to) = (ann.launch(), folder(ann.launch(), "in").join("new"));
+    let ann = ann.launch();
+    let to = folder(ann, "in").join("new");
     for (name, size) in [("a.jpg", 1000), ("B.JPG", 1001), ("c.txt", 1002), ("a.jpg", 1003)] {
         share(ann, "general", name, size);
     }
     let get = |words: &[&str]| command(ann, &[&["get", "general", "-o", text(&to)], words].concat());
-    assert_fails(&get(&["c.txt", "typo"]).run(b""), 8, "no file typo");
-    assert_fails(&get(&["*.png"]).run(b""), 8, "no file *.png");
-    assert_fails(&command(ann, &["get", "general", "--all", "-o", "-"]).run(b""), 2, "stdout takes one file");
+    assert_exit(&get(&["c.txt", "typo"]).run(b""), 8, "no file typo");
+    assert_exit(&get(&["*.png"]).run(b""), 8, "no file *.png");
+    assert_exit(&command(ann, &["get", "general", "--all", "-o", "-"]).run(b""), 2, "stdout takes one file");
     assert!(!to.exists());
 
     assert_eq!(saved_names(&run(&get(&["c.txt", "b.jpg", "c.*"]), &[])), ["B.JPG", "c.txt"]);
     assert_eq!(saved_names(&run(&get(&["*.jpg"]), &[])), ["B.JPG", "a.jpg", "a.jpg"]);
-    assert!(run(&get(&["--all"]), &[]).iter().map(|saved| &saved["existed"]).eq([true; 4].iter()));
+    let saved_again = run(&get(&["--all"]), &[]);
+    assert_eq!(saved_again.len(), 4);
+    assert!(saved_again.iter().all(|saved| saved["existed"] == true));
     assert_eq!(names(&to), ["B.JPG", "a (1).jpg", "a.jpg", "c.txt"]);
     assert!(fs::read(to.join("a.jpg")).unwrap() == content(1003));
 }
@@ -120,19 +124,18 @@ fn file_that_fails_or_has_no_holder_does_not_hold_up_the_others() {
 #[test]
 fn chat_gets_several_files_into_a_folder() {
     let ann = Machine::loopback().chat("ann").room("general").start();
-    let (launch, to) = (ann.launch(), folder(ann.launch(), "in"));
+    let launch = ann.launch();
+    let to = folder(ann.launch(), "in");
     share(launch, "general", "my notes.txt", 1000);
     share(launch, "general", "b.jpg", 1001);
     run(launch, &["share", "general", text(&tree(launch, "proj", &["a"]))]);
-    for (at, (words, expected)) in [
+    let cases = [
         ("my notes.txt", &["my notes.txt"][..]),
         ("'my notes.txt' *.jpg", &["b.jpg", "my notes.txt"]),
         ("--all", &["b.jpg", "my notes.txt", "proj.tar"]),
         ("proj --extract", &["proj"]),
-    ]
-    .into_iter()
-    .enumerate()
-    {
+    ];
+    for (at, (words, expected)) in cases.into_iter().enumerate() {
         let to = to.join(format!("new folder {at}/proj"));
         ann.send(&format!("/get {words} {}", to.display()));
         eventually(words, || to.exists() && names(&to) == expected);
@@ -176,14 +179,16 @@ fn chat_saves_into_the_desktops_folder_for_downloads() {
 }
 
 fn hang_up(chat: &Chat) {
-    kill_process(Pid::from_raw(chat.pid().try_into().unwrap()).unwrap(), Signal::HUP).unwrap();
+    let pid = Pid::from_raw(chat.pid().try_into().unwrap()).unwrap();
+    kill_process(pid, Signal::HUP).unwrap();
 }
 
 #[test]
 #[ignore = "slow"]
 fn hangup_while_saving_leaves_nothing() {
     let ann = Machine::loopback().chat("ann").room("general").start();
-    let (proj, to) = (tree(ann.launch(), "proj", &["a"]), folder(ann.launch(), "in"));
+    let proj = tree(ann.launch(), "proj", &["a"]);
+    let to = folder(ann.launch(), "in");
     fs::write(proj.join("large"), content(LARGE)).unwrap();
     run(ann.launch(), &["share", "general", text(&proj)]);
     let launch = wrapped(ann.launch(), "env --default-signal=HUP");
@@ -195,7 +200,8 @@ fn hangup_while_saving_leaves_nothing() {
     wait_event(&getting, "no_holder");
     assert_eq!(names(&to).len(), 1);
     hang_up(&getting);
-    assert_eq!((getting.wait_exit(PATIENCE).code(), names(&to)), (Some(1), vec![]));
+    assert_eq!(getting.wait_exit(PATIENCE).code(), Some(1));
+    assert_eq!(names(&to), [""; 0]);
 
     share(ann.launch(), "general", "image.iso", LARGE);
     let copy = copies(ann.launch()).into_iter().find(|copy| text(copy).contains(&format!("-{LARGE}."))).unwrap();
@@ -205,7 +211,8 @@ fn hangup_while_saving_leaves_nothing() {
     wait_event(&chat, "no_holder");
     assert_eq!(names(&to).len(), 1);
     hang_up(&chat);
-    assert_eq!((chat.wait_exit(PATIENCE).code(), names(&to)), (Some(0), vec![]));
+    assert_eq!(chat.wait_exit(PATIENCE).code(), Some(0));
+    assert_eq!(names(&to), [""; 0]);
 }
 
 #[test]
@@ -215,13 +222,16 @@ fn program_under_nohup_survives_a_hangup() {
     ann.say_and_wait("still here");
     let status = fs::read_to_string(format!("/proc/{}/status", ann.pid())).unwrap();
     let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:")).unwrap();
-    assert_eq!(u64::from_str_radix(ignored.trim(), 16).unwrap() & 1, 1);
+    let ignored = u64::from_str_radix(ignored.trim(), 16).unwrap();
+    let hangup_bit = 1;
+    assert_eq!(ignored & hangup_bit, hangup_bit);
 }
 
 #[test]
 fn folder_is_unpacked_beside_what_exists() {
     let ann = Machine::loopback().chat("ann").room("general").start();
-    let (ann, to) = (ann.launch(), folder(ann.launch(), "in"));
+    let ann = ann.launch();
+    let to = folder(ann, "in");
     let deep = format!("{}/写真.txt", "d".repeat(150));
     let proj = tree(ann, "proj", &[".env", "run.sh", &deep]);
     fs::create_dir(proj.join("empty")).unwrap();
@@ -232,9 +242,10 @@ fn folder_is_unpacked_beside_what_exists() {
     run(ann, &["share", "general", text(&proj)]);
     fs::create_dir(to.join("proj")).unwrap();
     let finished = command(ann, &["get", "general", "proj", "--extract", "-o", text(&to)]).run(b"");
-    assert_fails(&finished, 0, "left out of proj.tar: proj/absolute, proj/around, proj/up");
+    assert_exit(&finished, 0, "left out of proj.tar: proj/absolute, proj/around, proj/up");
     let new = to.join("proj (1)");
-    assert_eq!((names(&to), names(&to.join("proj"))), (vec!["proj".to_owned(), "proj (1)".to_owned()], vec![]));
+    assert_eq!(names(&to), ["proj", "proj (1)"]);
+    assert_eq!(names(&to.join("proj")), [""; 0]);
     assert_eq!(names(&new), [".env", &deep[..150], "empty", "inside", "run.sh"]);
     assert_eq!([&*deep, "inside"].map(|name| fs::read_to_string(new.join(name)).unwrap()), [&*deep, "run.sh"]);
     let mode = std::os::unix::fs::MetadataExt::mode(&new.join("run.sh").metadata().unwrap());
@@ -245,7 +256,8 @@ fn folder_is_unpacked_beside_what_exists() {
 #[ignore = "slow"]
 fn archives_of_other_programs_stay_inside_the_target() {
     let ann = Machine::loopback().chat("ann").room("general").start();
-    let (ann, to) = (ann.launch(), folder(ann.launch(), "in").join("target"));
+    let ann = ann.launch();
+    let to = folder(ann, "in").join("target");
     let from = tree(ann, "from", &["a", "b", "sub/c", ".ssh/config"]);
     fs::hard_link(from.join("a"), from.join("same")).unwrap();
     let extract = |name: &str, bytes: &[u8]| {
@@ -253,15 +265,16 @@ fn archives_of_other_programs_stay_inside_the_target() {
         command(ann, &["get", "general", name, "--extract", "-o", text(&to)]).run(b"")
     };
     let tar = |words: &[&str]| Command::new("tar").arg("cP").args(words).current_dir(&from).output().unwrap().stdout;
-    assert_fails(&extract("up.tar", &tar(&["a", "--transform", "s,^b,../b,", "b"])), 2, "../b leads out");
-    assert_fails(&extract("absolute.tar", &tar(&[text(&from.join("a"))])), 2, "leads out");
-    assert_fails(&extract("cut.tar", &tar(&["sub/c"])[..514]), 2, "cut off");
-    assert_fails(&extract("text.tar", &content(2000)), 2, "no tar archive");
-    assert_eq!((names(&to), names(to.parent().unwrap())), (vec![], vec!["target".to_owned()]));
+    assert_exit(&extract("up.tar", &tar(&["a", "--transform", "s,^b,../b,", "b"])), 2, "../b leads out");
+    assert_exit(&extract("absolute.tar", &tar(&[text(&from.join("a"))])), 2, "leads out");
+    assert_exit(&extract("cut.tar", &tar(&["sub/c"])[..514]), 2, "cut off");
+    assert_exit(&extract("text.tar", &content(2000)), 2, "no tar archive");
+    assert_eq!(names(&to), [""; 0]);
+    assert_eq!(names(to.parent().unwrap()), ["target"]);
 
     assert_eq!(extract("loose.tar", &tar(&["./a", "same", "sub/c"])).code, Some(0));
     assert_eq!(extract("keys.tar", &tar(&[".ssh"])).code, Some(0));
-    assert_fails(&extract("a.zip", b"PK"), 0, "saved as it is");
+    assert_exit(&extract("a.zip", b"PK"), 0, "saved as it is");
     assert_eq!(names(&to), ["_.ssh", "a.zip", "loose"]);
     assert_eq!(names(&to.join("loose")), ["a", "same", "sub"]);
 }

@@ -13,7 +13,8 @@ fn paths_are_completed_and_dropped_ones_are_shared_on_request() {
     let out = folder(&launch, "out");
     fs::create_dir(out.join("My Pictures")).unwrap();
     fs::write(out.join("My Pictures/cat.png"), content(2000)).unwrap();
-    let (ann, at) = (sit(launch, (140, 24)), out.display());
+    let ann = sit(launch, (140, 24));
+    let at = out.display();
     ann.type_text(&format!("/share {at}/my"));
     ann.key(Key::Tab);
     wait_typed(&ann, &format!("/share {at}/My Pictures/"));
@@ -61,7 +62,8 @@ fn line_shows_the_fetch_which_can_be_cancelled() {
 #[test]
 fn selected_file_is_saved_into_a_folder() {
     let launch = Machine::loopback().chat("ann").room("general");
-    let (to, ann) = (folder(&launch, "in"), sit(launch.clone(), SIZE));
+    let to = folder(&launch, "in");
+    let ann = sit(launch.clone(), SIZE);
     for name in ["older", "newest"] {
         share(&launch, "general", name, 1000);
         ann.wait_text(&format!("[file] {name}"));

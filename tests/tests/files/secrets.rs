@@ -10,7 +10,8 @@ use crate::private::wait_event;
 #[test]
 fn history_stays_locked_whatever_is_shared_or_compared() {
     let ann = Machine::loopback().chat("ann").room("general").start();
-    let (profile, links) = (ann.launch().profile_dir(), folder(ann.launch(), "in"));
+    let profile = ann.launch().profile_dir();
+    let links = folder(ann.launch(), "in");
     let history = profile.join("history.sqlite3");
     symlink(&history, links.join("link")).unwrap();
     ann.say_and_wait("hello");
@@ -30,14 +31,15 @@ fn history_stays_locked_whatever_is_shared_or_compared() {
 #[test]
 fn backup_is_never_shared() {
     let ann = Machine::loopback().chat("ann").room("general").start();
-    let (launch, here) = (ann.launch(), tree(ann.launch(), "here", &["a"]));
+    let launch = ann.launch();
+    let here = tree(ann.launch(), "here", &["a"]);
     let backup = here.join("old");
     run(launch, &["backup", text(&backup)]);
     for path in [&backup, &here, &here.join("*")] {
         assert_eq!(ann.ask(&format!("/share {}", path.display()), "error")["code"], "in-profile");
     }
     let stdin = command(launch, &["share", "general", "--as", "x"]);
-    assert_fails(&stdin.clone().run(&fs::read(&backup).unwrap()[..2048]), 2, "stdin is a backup");
+    assert_exit(&stdin.clone().run(&fs::read(&backup).unwrap()[..2048]), 2, "stdin is a backup");
     let key = fs::File::open(launch.profile_dir().join("key")).unwrap();
     assert_eq!(stdin.command().stdin(key).output().unwrap().status.code(), Some(2));
     assert_eq!(shared(launch), [""; 0]);

@@ -12,7 +12,8 @@ use crate::{common::pair, private::wait_event};
 fn third_host_fetches_from_the_second_after_the_sender_has_left() {
     let Some(lan) = skip::lan_or_skip(3) else { return };
     let launch = |host, name| lan.host(host).chat(name).room("general");
-    let (mut ann, bob) = (launch(0, "ann").start(), launch(1, "bob").start());
+    let mut ann = launch(0, "ann").start();
+    let bob = launch(1, "bob").start();
     share(ann.launch(), "general", "image.iso", LARGE);
     wait_file(&bob, "image.iso");
     get(bob.launch(), "general", "image.iso", LARGE);
@@ -52,7 +53,8 @@ fn transfer_resumes_after_kills_and_a_cut_cable() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let _link = lan.slow_link(0, 40_000, 0);
     let start = |host, name| lan.host(host).chat(name).room("general").start();
-    let (mut ann, mut bob) = (start(0, "ann"), start(1, "bob"));
+    let mut ann = start(0, "ann");
+    let mut bob = start(1, "bob");
     share(ann.launch(), "general", "image.iso", SIZE);
     wait_file(&bob, "image.iso");
     let before = lan.received(1);
@@ -83,7 +85,8 @@ fn large_file_is_saved_during_its_fetch_unless_that_stalls() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let _link = lan.slow_link(0, 60_000, 0);
     let start = |host, name| lan.host(host).chat(name).room("general").start();
-    let (mut ann, bob) = (start(0, "ann"), start(1, "bob"));
+    let mut ann = start(0, "ann");
+    let bob = start(1, "bob");
     let to = folder(bob.launch(), "in");
     for (name, size) in [("stalls.iso", SIZE), ("flows.iso", SIZE + 1)] {
         share(ann.launch(), "general", name, size);
@@ -106,7 +109,8 @@ fn large_file_is_saved_during_its_fetch_unless_that_stalls() {
 #[test]
 fn saved_content_does_not_pass_through_the_node() {
     if !cfg!(target_os = "linux") {
-        return eprintln!("skipped: needs Linux");
+        eprintln!("skipped: needs Linux");
+        return;
     }
     let ann = Machine::loopback().chat("ann").room("general").start();
     share(ann.launch(), "general", "image.iso", LARGE);
@@ -128,7 +132,8 @@ fn file_that_is_deleted_while_it_is_saved_fails() {
     getting.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
     run(ann.launch(), &["delete", "general"]);
     let output = getting.wait_with_output().unwrap();
-    assert!(!output.status.success() && output.stdout.len() < 2 * LARGE - 1, "{:?}", output.status);
+    assert!(!output.status.success(), "{:?}", output.status);
+    assert!(output.stdout.len() < 2 * LARGE - 1, "{:?}", output.status);
 }
 
 #[test]
@@ -152,7 +157,9 @@ fn partial_holder_serves_what_it_has() {
         fs::write(copy.with_extension("wanted"), bytes).unwrap();
         fs::remove_file(copy).unwrap();
     }
-    holders.iter_mut().for_each(Chat::restart);
+    for holder in &mut holders {
+        holder.restart();
+    }
     for holder in &holders {
         get(holder.launch(), "general", "image.iso", LARGE);
     }
@@ -164,7 +171,8 @@ fn slow_link_delivers_a_file_and_keeps_its_peer() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
     let _link = lan.slow_link(0, 128, 0);
     let start = |host, name| lan.host(host).chat(name).room("general").start();
-    let (ann, bob) = (start(0, "ann"), start(1, "bob"));
+    let ann = start(0, "ann");
+    let bob = start(1, "bob");
     share(ann.launch(), "general", "photo", 150_000);
     wait_state(&bob, "photo", "fetching");
     ann.say("meanwhile");

@@ -32,7 +32,9 @@ const MASKS: &[(&str, &str)] = &[
     (r"(/tcp/|/udp/|127\.0\.0\.1:)[3-6]\d{4}\b", "$1<port>"),
 ];
 
-pub(super) struct Masks(Vec<(Regex, &'static str)>);
+pub(super) struct Masks {
+    replacements: Vec<(Regex, &'static str)>,
+}
 
 impl Masks {
     /// `folder` is the one that has the scene's files.
@@ -42,12 +44,12 @@ impl Masks {
         let device = format!(r"\bon {}\b", regex::escape(host.trim()));
         let own = [(&*folder, "<folder>"), (&*device, "on <host>")];
         let masks = own.iter().chain(MASKS).map(|(pattern, mask)| (Regex::new(pattern).unwrap(), *mask));
-        Self(masks.collect())
+        Self { replacements: masks.collect() }
     }
 
     pub(super) fn apply(&self, line: &str) -> String {
         let mut line = line.to_owned();
-        for (pattern, mask) in &self.0 {
+        for (pattern, mask) in &self.replacements {
             line = pattern.replace_all(&line, *mask).into_owned();
         }
         line

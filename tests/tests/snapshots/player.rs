@@ -32,7 +32,7 @@ impl Mode {
 }
 
 /// What a command has printed, and its exit code.
-struct Output {
+struct CommandOutput {
     lines: Vec<String>,
     code: Option<i32>,
 }
@@ -66,7 +66,7 @@ impl<'a> Player<'a> {
         let masks = Masks::new(self.machine.directory());
         let mut transcript = String::new();
         for step in steps {
-            let Some(Output { lines, code }) = self.perform(step) else { continue };
+            let Some(CommandOutput { lines, code }) = self.perform(step) else { continue };
             transcript += &format!("$ {}\n", step.recorded().unwrap());
             let mut lines: Vec<String> = lines.iter().map(|line| masks.apply(line) + "\n").collect();
             if matches!(step, Step::RunChat(_)) {
@@ -78,7 +78,7 @@ impl<'a> Player<'a> {
         transcript
     }
 
-    fn perform(&mut self, step: &Step) -> Option<Output> {
+    fn perform(&mut self, step: &Step) -> Option<CommandOutput> {
         match step {
             Step::Run { line, answers } => return Some(self.run(line, answers)),
             Step::RunChat(line) => return Some(self.run(line, &[])),
@@ -88,16 +88,20 @@ impl<'a> Player<'a> {
                 let launch = self.machine.chat(profile).clock(&self.clock);
                 self.online.push(launch.options(["--no-mdns", "--listen", "127.0.0.1:0", "--linger", "0"]).start());
             }
-            Step::Offline => self.online.drain(..).for_each(|mut chat| chat.stop()),
+            Step::Offline => {
+                for mut chat in self.online.drain(..) {
+                    chat.stop();
+                }
+            }
         }
         None
     }
 
-    fn run(&self, line: &str, answers: &[String]) -> Output {
+    fn run(&self, line: &str, answers: &[String]) -> CommandOutput {
         if self.mode == Mode::Terminal { self.run_at_terminal(line, answers) } else { self.run_on_pipes(line, answers) }
     }
 
-    fn serve(&self, line: &str, until: &str) -> Output {
+    fn serve(&self, line: &str, until: &str) -> CommandOutput {
         if self.mode == Mode::Terminal { self.serve_at_terminal(line, until) } else { self.serve_on_pipes(line, until) }
     }
 
@@ -123,13 +127,13 @@ impl<'a> Player<'a> {
         if self.mode == Mode::Json { shell.env("DISTCHAT_JSON", "true") } else { shell }
     }
 
-    fn run_on_pipes(&self, line: &str, answers: &[String]) -> Output {
+    fn run_on_pipes(&self, line: &str, answers: &[String]) -> CommandOutput {
         let input: String = answers.iter().map(|answer| format!("{answer}\n")).collect();
         let finished = self.piped_shell(line).run(input.as_bytes());
-        Output { lines: both_streams(finished.stdout, finished.stderr), code: finished.code }
+        CommandOutput { lines: both_streams(finished.stdout, finished.stderr), code: finished.code }
     }
 
-    fn serve_on_pipes(&self, line: &str, until: &str) -> Output {
+    fn serve_on_pipes(&self, line: &str, until: &str) -> CommandOutput {
         let mut server = Chat::start(self.piped_shell(&format!("exec {line}")));
         let printed = |server: &Chat| {
             let stdout = server.events().iter().map(|line| line.as_str().unwrap().to_owned()).collect();
@@ -138,10 +142,10 @@ impl<'a> Player<'a> {
         eventually(&format!("{line} prints {until}"), || printed(&server).concat().contains(until));
         server.sigterm();
         let code = server.wait_exit(PATIENCE).code();
-        Output { lines: printed(&server), code }
+        CommandOutput { lines: printed(&server), code }
     }
 
-    fn run_at_terminal(&self, line: &str, answers: &[String]) -> Output {
+    fn run_at_terminal(&self, line: &str, answers: &[String]) -> CommandOutput {
         // With job control, and a command behind it, the line is a job as if it were typed.
         let terminal = Terminal::start(self.shell("-mc", &format!("{line}; exit $?")), SCREEN);
         for (answered, answer) in answers.iter().enumerate() {
@@ -151,7 +155,7 @@ impl<'a> Player<'a> {
         last_screen(terminal)
     }
 
-    fn serve_at_terminal(&self, line: &str, until: &str) -> Output {
+    fn serve_at_terminal(&self, line: &str, until: &str) -> CommandOutput {
         let terminal = Terminal::start(self.shell("-c", &format!("exec {line}")), SCREEN);
         terminal.wait_text(until);
         terminal.signal(Signal::TERM);
@@ -173,10 +177,10 @@ fn both_streams(stdout: Vec<String>, stderr: Vec<String>) -> Vec<String> {
 }
 
 /// Separate threads write results and notices, so their order on the screen varies. This lists the notices last.
-fn last_screen(mut terminal: Terminal) -> Output {
+fn last_screen(mut terminal: Terminal) -> CommandOutput {
     let code = terminal.wait_exit();
     let mut lines = terminal.screen().rows();
     lines.retain(|line| !line.is_empty());
     lines.sort_by_key(|line| line.starts_with("* ") || line.starts_with("distchat: "));
-    Output { lines, code }
+    CommandOutput { lines, code }
 }

@@ -35,7 +35,8 @@ fn chat_holds_back_an_address_and_joins_through_the_relay() {
     bob.wait_text("p/ops uses the relay");
     stop(&mut bob);
     let remembered = std::fs::read(launch.profile_dir().join("chat.cbor")).unwrap();
-    assert!(!String::from_utf8_lossy(&remembered).contains(relay.secret()) && texts(&launch, "general").is_empty());
+    assert!(!String::from_utf8_lossy(&remembered).contains(relay.secret()));
+    assert!(texts(&launch, "general").is_empty());
 }
 
 #[test]

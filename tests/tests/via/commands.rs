@@ -13,7 +13,9 @@ const NO_HURRY: &str = "--linger=3600";
 #[test]
 #[ignore = "slow"]
 fn messages_wait_at_the_relay() {
-    let (relay, ann, bob) = (Relay::start(), remote("ann"), remote("bob"));
+    let relay = Relay::start();
+    let ann = remote("ann");
+    let bob = remote("bob");
     assert_has(&told(&bob, &["accept", NO_HURRY], &relay.team(&ann), 0), ": connected");
     assert_eq!(the(&run(&bob, &["send", "p/team", "to all", NO_HURRY]), "deposited")["relay"], relay.place());
     // Ann has not heard of Bob yet.
@@ -27,7 +29,9 @@ fn messages_wait_at_the_relay() {
 #[test]
 #[ignore = "slow"]
 fn script_gets_the_mail_that_is_fetched_while_it_starts() {
-    let (relay, ann, bob) = (Relay::start(), remote("ann"), remote("bob"));
+    let relay = Relay::start();
+    let ann = remote("ann");
+    let bob = remote("bob");
     run(&bob, &["accept", &relay.team(&ann)]);
     run(&bob, &["send", "p/team", "to all", NO_HURRY]);
     run(&bob, &["send", "dm/ann", "to you", NO_HURRY]);
@@ -40,11 +44,13 @@ fn script_gets_the_mail_that_is_fetched_while_it_starts() {
 #[test]
 #[ignore = "slow"]
 fn relay_that_another_device_gives_up_leaves_no_outbox() {
-    let (relay, home) = (Relay::start(), Machine::loopback());
+    let relay = Relay::start();
+    let home = Machine::loopback();
     let [desk, laptop] = ["desk", "laptop"].map(|name| home.chat(name));
     relay.team(&desk);
     link(&desk, &laptop);
-    let (desk, laptop) = (desk.start(), laptop.start());
+    let desk = desk.start();
+    let laptop = laptop.start();
     let history = rusqlite::Connection::open(laptop.launch().profile_dir().join("history.sqlite3")).unwrap();
     let has_mailbox = || history.prepare("SELECT 1 FROM mailbox").unwrap().exists([]).unwrap();
     eventually("the laptop uses the mailbox", has_mailbox);
@@ -58,7 +64,8 @@ fn clock_that_differs_from_the_relays_is_reported() {
     if !distchat_tests::skip::clocks_or_skip() {
         return;
     }
-    let (relay, ann) = (Relay::start(), remote("ann"));
+    let relay = Relay::start();
+    let ann = remote("ann");
     run(&ann, &["private", "team", "--keep", "1h", "--via", &relay.address]);
     assert!(!told(&ann, &["send", "p/team", "in time"], "", 0).contains("clock"));
     for (offset, direction, sign) in [("-2h", "behind", 1), ("+2h", "ahead of", -1)] {
@@ -75,7 +82,8 @@ fn clock_that_differs_from_the_relays_is_reported() {
 #[test]
 #[ignore = "slow"]
 fn commands_say_that_the_relay_is_down() {
-    let (mut relay, ann) = (Relay::start(), remote("ann"));
+    let mut relay = Relay::start();
+    let ann = remote("ann");
     told(&ann, &["private", "team", "--keep", "7d", "--via", "-"], &relay.address, 0);
     the(&run(&ann, &["send", "p/team", "early", "--linger=0"]), "deposited");
     relay.process.kill9();
@@ -88,7 +96,8 @@ fn commands_say_that_the_relay_is_down() {
 #[test]
 #[ignore = "slow"]
 fn member_who_has_missed_a_removal_keeps_the_new_token_out_of_the_old_room() {
-    let (relay, [ann, bob, cat, eve]) = (Relay::start(), ["ann", "bob", "cat", "eve"].map(remote));
+    let relay = Relay::start();
+    let [ann, bob, cat, eve] = ["ann", "bob", "cat", "eve"].map(remote);
     let old = relay.team(&ann);
     for member in [&bob, &cat, &eve] {
         run(member, &["accept", &old]);
@@ -116,7 +125,9 @@ fn member_who_has_missed_a_removal_keeps_the_new_token_out_of_the_old_room() {
 #[test]
 #[ignore = "slow"]
 fn nick_is_deposited_again_before_it_expires() {
-    let (relay, ann, bob) = (Relay::start(), remote("ann"), remote("bob"));
+    let relay = Relay::start();
+    let ann = remote("ann");
+    let bob = remote("bob");
     let invitation = relay.team(&ann);
     let execute = |file, sql| assert!(rusqlite::Connection::open(file).unwrap().execute(sql, []).unwrap() > 0);
     execute(
@@ -132,7 +143,8 @@ fn nick_is_deposited_again_before_it_expires() {
 #[test]
 #[ignore = "slow"]
 fn lan_carries_an_envelope_while_the_relay_is_down() {
-    let (mut relay, office) = (Relay::start(), Machine::loopback());
+    let mut relay = Relay::start();
+    let office = Machine::loopback();
     let [mut ann, mut bob, cat] = ["ann", "bob", "cat"].map(|name| office.chat(name).start());
     greet(&[&ann, &bob, &cat]);
     run(bob.launch(), &["accept", &relay.team(ann.launch())]);
@@ -147,7 +159,8 @@ fn lan_carries_an_envelope_while_the_relay_is_down() {
 
 #[test]
 fn members_are_asked_and_can_change_their_mind() {
-    let (relay, office) = (Relay::start(), Machine::loopback());
+    let relay = Relay::start();
+    let office = Machine::loopback();
     let [ann, mut bob] = ["ann", "bob"].map(|name| office.chat(name).start());
     let plain = team(&[&ann, &bob]);
     greet(&[&ann, &bob]);

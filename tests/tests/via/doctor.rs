@@ -16,12 +16,14 @@ fn diagnose(launch: &Launch, options: &[&str]) -> Value {
 #[ignore = "slow"]
 fn doctor_tests_the_relay_with_and_without_a_node() {
     let Some(lan) = skip::lan_or_skip(2) else { return };
-    let (machine, ann) = (lan.host(0).clone(), lan.host(1).chat("ann"));
+    let machine = lan.host(0).clone();
+    let ann = lan.host(1).chat("ann");
     let process = Chat::start(machine.chat("relay").options(["relay", "--public", &lan.address(0)]));
     let mut relay = Relay { address: text(&wait_event(&process, "relay")["address"]), process, machine };
     relay.team(&ann);
     let found = diagnose(&ann, &[]);
-    assert!(found["relay-ok"] == "ok" && found.as_object().unwrap().values().all(|it| it == "ok"), "{found}");
+    assert!(found["relay-ok"] == "ok", "{found}");
+    assert!(found.as_object().unwrap().values().all(|severity| severity == "ok"), "{found}");
 
     // With an address, it does not listen for half a minute.
     let quick = [&*lan.address(0)];

@@ -6,7 +6,8 @@ use super::*;
 fn mailed_invitation_keeps_its_relay() {
     let relay = Relay::start();
     let whole = relay.team(&remote("ann"));
-    let ((start, end), (mailbox, _)) = (whole.split_at(72), whole.split_once(':').unwrap());
+    let (start, end) = whole.split_at(72);
+    let (mailbox, _) = whole.split_once(':').unwrap();
     for mail in [
         format!("Subject: {start}…\n\n> join \"{start}\r\n> {end}\" please"),
         format!("{start}=\r\n{end}\nAnn"),
@@ -22,9 +23,11 @@ fn mailed_invitation_keeps_its_relay() {
 #[test]
 #[ignore = "slow"]
 fn damaged_invitation_joins_nothing_and_is_not_repeated() {
-    let (relay, bob) = (Relay::start(), remote("bob"));
+    let relay = Relay::start();
+    let bob = remote("bob");
     let whole = relay.team(&remote("ann"));
-    let (at, cut) = (whole.find('@').unwrap(), &whole[..whole.len() - 1]);
+    let at = whole.find('@').unwrap();
+    let cut = &whole[..whole.len() - 1];
     for damaged in [&whole[..=at], &whole[..at + 10], cut, &whole.replace('@', " at ")] {
         assert_has(&told(&bob, &["accept"], damaged, 2), "cut off or has a typo");
         assert_has(&told(&bob, &["--linger=0"], &format!("/join {damaged}\nfor the team\n"), 1), "cut off");

@@ -30,7 +30,8 @@ impl Relay {
     }
 
     fn place(&self) -> &str {
-        self.address.rsplit_once(':').unwrap().0
+        let (place, _) = self.address.rsplit_once(':').unwrap();
+        place
     }
 
     /// The part of the address that has the token.
@@ -62,6 +63,7 @@ fn text(value: &Value) -> String {
     value.as_str().unwrap().to_owned()
 }
 
+/// Returns the first object of this kind, which must be there.
 #[track_caller]
 pub(crate) fn the(objects: &[Value], kind: &str) -> Value {
     let Some(object) = objects.iter().find(|object| is(object, kind)) else { panic!("no {kind} in {objects:#?}") };

@@ -9,19 +9,22 @@ use crate::web::request;
 #[ignore = "slow"]
 fn relay_serves_metrics_and_logs_no_token() {
     let mut relay = Relay::with(&["--metrics", "127.0.0.1:0", "--log", "debug"]);
-    let (ann, owner) = (remote("ann"), relay.machine.chat("relay"));
+    let ann = remote("ann");
+    let owner = relay.machine.chat("relay");
     relay.team(&ann);
     run(&ann, &["send", "p/team", "hello"]);
     let url = text(&wait_event(&relay.process, "relay")["metrics"]);
     let (_, metrics) = request(url.split('/').nth(2).unwrap(), "GET /metrics", &[]);
     assert_has(&metrics, "# TYPE distchat_relay_stored_bytes gauge");
-    assert!(metrics.contains("distchat_relay_deposits_total ") && !metrics.contains("relay_deposits_total 0"));
+    assert!(metrics.contains("distchat_relay_deposits_total "));
+    assert!(!metrics.contains("relay_deposits_total 0"));
     assert_eq!(told(&owner, &["relay", "--address"], "", 0), relay.address);
     told(&owner, &["relay"], "", 3);
     relay.process.wait_told("only this machine", PATIENCE);
     relay.process.sigterm();
     assert_eq!(relay.process.wait_exit(PATIENCE).code(), Some(0));
-    assert!(!relay.process.stderr().concat().contains(relay.secret()) && !owner.profile_dir().exists());
+    assert!(!relay.process.stderr().concat().contains(relay.secret()));
+    assert!(!owner.profile_dir().exists());
 
     let service = Chat::start(owner.options(["relay", "--quiet"]));
     assert!(wait_event(&service, "relay")["address"].is_null());

@@ -3,7 +3,7 @@
 use distchat_tests::{Machine, PATIENCE, skip};
 use serde_json::Value;
 
-use super::{Minutes, forgetting_team, is_on_disk, say_after_jump};
+use super::{PeriodClock, forgetting_team, is_on_disk, say_after_jump};
 use crate::{common::ask_until, files::eventually, private::texts};
 
 #[test]
@@ -13,13 +13,15 @@ fn lying_peers_erase_nothing_and_a_corrected_clock_fetches_again() {
         return;
     }
     let machine = Machine::loopback();
-    let right = Minutes::new(&machine, "right");
+    let right = PeriodClock::new(&machine, "right");
     let wrong = right.copy(&machine, "wrong");
     let ann = right.chat(&machine, "ann").start();
     let mut liars = ["bob", "cem", "dan"].map(|name| wrong.chat(&machine, name).start());
     forgetting_team(&[&ann, &liars[0], &liars[1], &liars[2]]);
     ann.say("zqkept");
-    liars.iter().for_each(|liar| drop(liar.wait_text("zqkept")));
+    for liar in &liars {
+        liar.wait_text("zqkept");
+    }
 
     wrong.set(365 * 24 * 60);
     for liar in &mut liars {
@@ -45,11 +47,14 @@ fn first_post_after_the_own_clock_has_jumped_is_refused() {
         return;
     }
     let machine = Machine::loopback();
-    let right = Minutes::new(&machine, "right");
+    let right = PeriodClock::new(&machine, "right");
     let wrong = right.copy(&machine, "wrong");
-    let (ann, bob) = (right.chat(&machine, "ann").start(), wrong.chat(&machine, "bob").start());
+    let ann = right.chat(&machine, "ann").start();
+    let bob = wrong.chat(&machine, "bob").start();
     forgetting_team(&[&ann, &bob]);
-    ask_until(&bob, "/who", "members", |it| it["members"].as_array().unwrap().iter().all(|it| it["online"] == true));
+    ask_until(&bob, "/who", "members", |answer| {
+        answer["members"].as_array().unwrap().iter().all(|member| member["online"] == true)
+    });
     wrong.set(3 * 24 * 60);
     bob.say("nobody would see this");
     let is_end = |event: &Value| event["code"] == "room-paused" || event["text"] == "nobody would see this";

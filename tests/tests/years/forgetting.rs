@@ -9,7 +9,8 @@ use distchat_tests::{
 };
 
 use super::{
-    Minutes, assert_refused, files, forgetting_team, found, get, is_on_disk, line, say_after_jump, share, size, whole,
+    PeriodClock, assert_refused, files, forgetting_team, get, is_on_disk, line, say_after_jump, search_hits, share,
+    size, whole,
 };
 use crate::{
     common::ask_until,
@@ -25,7 +26,7 @@ fn no_byte_is_left_after_a_lifetime_and_a_quarter() {
         return;
     }
     let machine = Machine::loopback();
-    let time = Minutes::new(&machine, "time");
+    let time = PeriodClock::new(&machine, "time");
     let [ann, mut off, mut killed] = ["ann", "off", "killed"].map(|name| time.chat(&machine, name).start());
     let invitation = forgetting_team(&[&ann, &off, &killed]);
     ann.say("zqline");
@@ -33,23 +34,24 @@ fn no_byte_is_left_after_a_lifetime_and_a_quarter() {
     let launches = [&ann, &off, &killed].map(|chat| chat.launch().clone());
     let words = ["zqline", "zqname", "zqcontent"];
     eventually("all have all", || launches.iter().all(|launch| words.iter().all(|word| is_on_disk(launch, word))));
-    assert_eq!(
-        (found(off.launch(), "p/team", "zqline"), get(off.launch(), "p/team", "zqname.txt")),
-        (1, b"zqcontent".into())
-    );
-    let (backup, bundle) = (machine.directory().join("backup"), machine.directory().join("bundle"));
+    assert_eq!(search_hits(off.launch(), "p/team", "zqline"), 1);
+    assert_eq!(get(off.launch(), "p/team", "zqname.txt"), b"zqcontent");
+
+    let backup = machine.directory().join("backup");
+    let bundle = machine.directory().join("bundle");
     run(ann.launch(), &["backup", backup.to_str().unwrap()]);
     let saved = String::from_utf8_lossy(&fs::read(&backup).unwrap()).into_owned();
     assert_eq!(words.iter().find(|word| saved.contains(*word)), None);
     assert_refused(ann.launch(), &["export", "p/team", "-o", bundle.to_str().unwrap()], "cannot be exported");
     off.stop();
     killed.kill9();
-    // A kill while erasing leaves any part of a period's folder. Nor must the list of rooms be needed.
+    // A kill while erasing may leave any part of a period's folder. Erasing must also work without the list of rooms.
     let profile = killed.launch().profile_dir();
-    files(&profile.join("periods"))
-        .iter()
-        .filter(|file| file.ends_with("period.sqlite3"))
-        .for_each(|file| fs::remove_file(file).unwrap());
+    for file in files(&profile.join("periods")) {
+        if file.ends_with("period.sqlite3") {
+            fs::remove_file(file).unwrap();
+        }
+    }
     fs::remove_file(profile.join("account.cbor")).unwrap();
 
     // A line is dated by the slowest clock, and those of peers do not jump with this one.
@@ -60,16 +62,20 @@ fn no_byte_is_left_after_a_lifetime_and_a_quarter() {
     ann.say_and_wait("young");
     time.set(65);
     assert_eq!(texts(ann.launch(), "p/team"), ["zqlater", "young"]);
-    assert_eq!(found(ann.launch(), "p/team", "zqline"), 0);
+    assert_eq!(search_hits(ann.launch(), "p/team", "zqline"), 0);
     assert_refused(ann.launch(), &["get", "p/team", "zqname.txt"], "zqname");
     let new = time.chat(&machine, "new").start();
     new.ask(&format!("/accept {invitation}"), "joined");
-    ["zqlater", "young"].iter().for_each(|text| drop(new.wait_text(text)));
+    for text in ["zqlater", "young"] {
+        new.wait_text(text);
+    }
     assert!(!new.events().iter().any(|event| is_message(event, "zqline")));
     assert_eq!(texts(new.launch(), "p/team"), ["zqlater", "young"]);
 
     time.set(75);
-    [&off, &killed].iter().for_each(|chat| drop(run(chat.launch(), &["id"])));
+    for chat in [&off, &killed] {
+        run(chat.launch(), &["id"]);
+    }
     for launch in launches.iter().chain([new.launch()]) {
         eventually("nothing is left", || words.iter().chain(&["zqlater"]).all(|word| !is_on_disk(launch, word)));
     }
@@ -83,7 +89,7 @@ fn edits_replies_reactions_and_a_second_device_work_across_periods() {
         return;
     }
     let machine = Machine::loopback();
-    let time = Minutes::new(&machine, "time");
+    let time = PeriodClock::new(&machine, "time");
     let [ann, bob] = ["ann", "bob"].map(|name| time.chat(&machine, name).start());
     forgetting_team(&[&ann, &bob]);
     let first = ann.say_and_wait("zqfirst");
@@ -99,17 +105,18 @@ fn edits_replies_reactions_and_a_second_device_work_across_periods() {
     run(laptop.launch(), &["edit", "p/team", "--id", &first.id, "zqedited"]);
     for chat in [&ann, &bob, &laptop] {
         eventually("the edit", || line(chat.launch(), "p/team", "zqedited").is_some());
+        eventually("the answer", || line(chat.launch(), "p/team", "an answer").is_some());
         assert_eq!(line(chat.launch(), "p/team", "an answer").unwrap()["reply_to"], first.id.as_str());
     }
-    ask_until(&ann, "/fingerprint", "fingerprint", |it| {
-        it["fingerprint"] == bob.ask("/fingerprint", "fingerprint")["fingerprint"]
+    ask_until(&ann, "/fingerprint", "fingerprint", |answer| {
+        answer["fingerprint"] == bob.ask("/fingerprint", "fingerprint")["fingerprint"]
     });
     assert!(is_on_disk(ann.launch(), "👍"));
 
     time.set(76);
     for chat in [&ann, &bob, &laptop] {
         eventually("they go with their line", || {
-            ["zqfirst", "zqedited", "👍"].iter().all(|it| !is_on_disk(chat.launch(), it))
+            ["zqfirst", "zqedited", "👍"].iter().all(|word| !is_on_disk(chat.launch(), word))
         });
         assert_eq!(texts(chat.launch(), "p/team"), ["an answer"]);
     }
@@ -123,10 +130,11 @@ fn successor_inherits_the_lifetime_and_a_silent_member() {
         return;
     }
     let machine = Machine::loopback();
-    let time = Minutes::new(&machine, "time");
+    let time = PeriodClock::new(&machine, "time");
     let [ann, mut bob, mut eve] = ["ann", "bob", "eve"].map(|name| time.chat(&machine, name).start());
     forgetting_team(&[&ann, &bob, &eve]);
-    [&mut bob, &mut eve].into_iter().for_each(distchat_tests::Chat::stop);
+    bob.stop();
+    eve.stop();
     // After the jump, a post is refused while a peer with the old time still counts as connected.
     ask_until(&ann, "/peers", "peers", |answer| answer["peers"].as_array().unwrap().is_empty());
     time.set(200);
@@ -151,10 +159,11 @@ fn disk_use_stays_the_same_and_forget_leaves_nothing() {
         return;
     }
     let machine = Machine::loopback();
-    let time = Minutes::new(&machine, "time");
+    let time = PeriodClock::new(&machine, "time");
     let mut ann = time.chat(&machine, "ann").options(["--linger", "0"]).start();
     forgetting_team(&[&ann]);
-    let (profile, mut sizes) = (ann.launch().profile_dir(), Vec::new());
+    let profile = ann.launch().profile_dir();
+    let mut sizes = Vec::new();
     for period in 1..=24 {
         time.set(15 * period + 1);
         ann.say_and_wait(&format!("zq{period:02} {}", "x".repeat(10_000)));
@@ -182,7 +191,7 @@ fn forget_erases_what_was_written_while_the_clock_was_ahead() {
         return;
     }
     let machine = Machine::loopback();
-    let time = Minutes::new(&machine, "time");
+    let time = PeriodClock::new(&machine, "time");
     time.set(600);
     let mut ann = time.chat(&machine, "ann").options(["--linger", "0"]).start();
     forgetting_team(&[&ann]);
@@ -201,7 +210,8 @@ fn forget_erases_a_killed_share_in_an_empty_period() {
     let Some(disk) = skip::faulty_disk_or_skip(&machine) else { return };
     let ann = machine.chat("ann").options(["--linger", "0"]);
     run(&ann, &["private", "team", "--keep", "30d"]);
-    let (periods, copies) = (ann.profile_dir().join("periods"), ann.profile_dir().join("files"));
+    let periods = ann.profile_dir().join("periods");
+    let copies = ann.profile_dir().join("files");
     let has_copy = || files(&copies).iter().any(|file| !file.starts_with(copies.join("uploads")));
     for step in (1..).take_while(|_| !has_copy()) {
         // As in a later period, in which nobody has written yet.
@@ -226,5 +236,5 @@ fn period_that_cannot_be_opened_stops_no_other_room() {
     fs::remove_file(&periods[0]).unwrap();
     fs::create_dir(&periods[0]).unwrap();
     assert_eq!(texts(&ann, "general"), ["hello"]);
-    assert_eq!(found(&ann, "general", "hello"), 1);
+    assert_eq!(search_hits(&ann, "general", "hello"), 1);
 }

@@ -2,12 +2,12 @@
 
 use distchat_tests::{Key, Machine, skip};
 
-use super::{Minutes, forgetting_team, is_on_disk, say_after_jump};
+use super::{PeriodClock, forgetting_team, is_on_disk, say_after_jump};
 use crate::{
     files::eventually,
     private::{greet, run, texts, wait_event},
     state::page,
-    tui::{SIZE, enter, sit, stop, wait_gone, wait_room},
+    tui::{SIZE, enter, sit, stop, wait_gone, wait_room, wait_texts},
 };
 
 #[test]
@@ -22,7 +22,7 @@ fn chat_asks_before_a_move_and_quotes_across_the_divider() {
     ann.key(Key::Down);
     ann.key(Key::Enter);
     wait_room(&ann, "p/team");
-    assert!(ann.wait_text("moved here from general").contains("an old question"));
+    wait_texts(&ann, &["moved here from general", "an old question"]);
     enter(&ann, "/reply a new answer");
     ann.wait_text("↪ bob: an old question");
     enter(&ann, "/search old question");
@@ -52,7 +52,8 @@ fn chat_saves_nothing_typed_in_a_room_that_was_forgotten_meanwhile() {
     run(&launch, &["forget", "p/team", "--yes"]);
     wait_gone(&chat, "disappears after 1h");
     stop(&mut chat);
-    assert!(!is_on_disk(&launch, "zqtyped") && !is_on_disk(&launch, "zqdraft"));
+    assert!(!is_on_disk(&launch, "zqtyped"));
+    assert!(!is_on_disk(&launch, "zqdraft"));
 }
 
 #[test]
@@ -62,7 +63,7 @@ fn chat_counts_across_periods_drops_expired_lines_and_keeps_no_draft() {
         return;
     }
     let machine = Machine::loopback();
-    let time = Minutes::new(&machine, "time");
+    let time = PeriodClock::new(&machine, "time");
     let [mut ann, bob] = ["ann", "bob"].map(|name| time.chat(&machine, name).start());
     forgetting_team(&[&ann, &bob]);
     ann.stop();
@@ -91,7 +92,8 @@ fn chat_counts_across_periods_drops_expired_lines_and_keeps_no_draft() {
     time.set(76);
     eventually("the line is erased", || !is_on_disk(ann.launch(), "zqtyped"));
     stop(&mut chat);
-    assert!(!is_on_disk(ann.launch(), "zqtyped") && !is_on_disk(ann.launch(), "zqdraft"));
+    assert!(!is_on_disk(ann.launch(), "zqtyped"));
+    assert!(!is_on_disk(ann.launch(), "zqdraft"));
 }
 
 #[test]
@@ -131,7 +133,7 @@ fn expired_line_leaves_every_list_of_the_page() {
         return;
     }
     let machine = Machine::loopback();
-    let time = Minutes::new(&machine, "time");
+    let time = PeriodClock::new(&machine, "time");
     let [ann, bob] = ["ann", "bob"].map(|name| time.chat(&machine, name).start());
     forgetting_team(&[&ann, &bob]);
     let (_server, mut browser) = page(&machine, ann.launch().clone());

@@ -21,6 +21,8 @@ use crate::{
 };
 
 const MINUTE: i64 = 60;
+/// The period of a room that keeps lines for an hour, in seconds.
+const PERIOD: i64 = 15 * MINUTE;
 
 pub(crate) fn attempt(launch: &Launch, words: &[&str]) -> Finished {
     launch.clone().without_rooms().options(words).run(b"")
@@ -29,7 +31,8 @@ pub(crate) fn attempt(launch: &Launch, words: &[&str]) -> Finished {
 #[track_caller]
 fn assert_refused(launch: &Launch, words: &[&str], why: &str) {
     let finished = attempt(launch, words);
-    assert!(finished.code != Some(0) && finished.stderr.concat().contains(why), "{finished:?}");
+    assert_ne!(finished.code, Some(0), "{finished:?}");
+    assert!(finished.stderr.concat().contains(why), "{finished:?}");
 }
 
 /// Returns the lines of a room with those of its earlier rooms.
@@ -44,9 +47,10 @@ pub(crate) fn line(launch: &Launch, room: &str, text: &str) -> Option<Value> {
 }
 
 #[track_caller]
-fn found(launch: &Launch, room: &str, word: &str) -> usize {
+fn search_hits(launch: &Launch, room: &str, word: &str) -> usize {
     let finished = attempt(launch, &["search", word, "--room", room]);
-    serde_json::from_str::<Value>(&finished.stdout[0]).unwrap()["messages"].as_array().unwrap().len()
+    let answer: Value = serde_json::from_str(&finished.stdout[0]).unwrap();
+    answer["messages"].as_array().unwrap().len()
 }
 
 #[track_caller]
@@ -64,8 +68,17 @@ pub(crate) fn get(launch: &Launch, room: &str, name: &str) -> Vec<u8> {
 
 /// Returns the files below a folder. Some may be gone by the time they are read.
 pub(crate) fn files(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
-    entries.flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] }).collect()
+    let Ok(entries) = fs::read_dir(folder) else { return Vec::new() };
+    let mut paths = Vec::new();
+    for entry in entries.flatten() {
+        let path = entry.path();
+        if path.is_dir() {
+            paths.extend(files(&path));
+        } else {
+            paths.push(path);
+        }
+    }
+    paths
 }
 
 fn size(folder: &Path) -> u64 {
@@ -80,16 +93,18 @@ pub(crate) fn is_on_disk(launch: &Launch, word: &str) -> bool {
 
 /// A clock that counts minutes from the start of a period of a room that keeps lines for an hour.
 #[derive(Clone)]
-struct Minutes {
+struct PeriodClock {
     clock: Clock,
     offset: i64,
 }
 
-impl Minutes {
+impl PeriodClock {
     fn new(machine: &Machine, name: &str) -> Self {
-        let (folder, now) = (machine.directory().join(name), SystemTime::now().duration_since(UNIX_EPOCH).unwrap());
+        let folder = machine.directory().join(name);
         fs::create_dir(&folder).unwrap();
-        let minutes = Self { clock: Clock::new(&folder), offset: -(now.as_secs().cast_signed() % (15 * MINUTE)) };
+        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
+        let seconds_into_period = now.as_secs().cast_signed() % PERIOD;
+        let minutes = Self { clock: Clock::new(&folder), offset: -seconds_into_period };
         minutes.set(1);
         minutes
     }
@@ -116,12 +131,14 @@ fn forgetting_team(chats: &[&Chat]) -> String {
     let report = run(chats[0].launch(), &["invite", "p/team"]).remove(0);
     assert_eq!(report["lifetime"], "1h");
     let invitation = report["invitation"].as_str().unwrap().to_owned();
-    chats[1..].iter().for_each(|chat| drop(chat.ask(&format!("/accept {invitation}"), "joined")));
+    for chat in &chats[1..] {
+        chat.ask(&format!("/accept {invitation}"), "joined");
+    }
     greet(chats);
     invitation
 }
 
-/// Posts a line after all clocks have jumped. It is refused until the node has heard that of its peers.
+/// Posts a line after all clocks have jumped. The node refuses it until it has heard its peers' new time.
 fn say_after_jump(chat: &Chat, typed: &str, text: &str) {
     eventually(text, || {
         let mark = chat.mark();

@@ -2,7 +2,7 @@
 
 use distchat_tests::{Chat, Machine, is_message};
 
-use super::{assert_refused, attempt, found, get, is_on_disk, line, share, whole};
+use super::{assert_refused, attempt, get, is_on_disk, line, search_hits, share, whole};
 use crate::{
     devices::link,
     files::eventually,
@@ -32,15 +32,20 @@ fn member_reads_searches_quotes_and_fetches_through_three_rooms() {
     eventually("the pin", || line(bob.launch(), "p/team", "ahoy one").is_some_and(|line| line["pinned"] == true));
 
     eve.say("too true");
-    [&ann, &bob].iter().for_each(|chat| drop(chat.wait_text("too true")));
+    for chat in [&ann, &bob] {
+        chat.wait_text("too true");
+    }
 
     ann.ask("/remove eve yes", "moved");
     eve.send("/edit too forged");
     eve.say("too late");
     assert_eq!(room_of(&bob, "too late"), "p/team");
-    [&bob, &fay].into_iter().for_each(follow);
+    follow(&bob);
+    follow(&fay);
     fay.say("ahoy two");
-    [&ann, &bob].iter().for_each(|chat| drop(chat.wait_text("ahoy two")));
+    for chat in [&ann, &bob] {
+        chat.wait_text("ahoy two");
+    }
     share(ann.launch(), "p/team", "second.txt", b"second");
     eventually("the file", || attempt(bob.launch(), &["files", "p/team"]).stdout.concat().contains("second.txt"));
     ann.ask("/remove fay yes", "moved");
@@ -52,14 +57,16 @@ fn member_reads_searches_quotes_and_fetches_through_three_rooms() {
     let mut lines = whole(launch, "p/team");
     lines.retain(|line| ["ahoy", "too "].iter().any(|start| line["text"].as_str().unwrap().starts_with(start)));
     let shown: Vec<_> = lines.iter().map(|line| (line["text"].as_str().unwrap(), line["earlier"].as_str())).collect();
-    let (first, second) = (Some("p/team-old"), Some("p/team-old-2"));
+    let first = Some("p/team-old");
+    let second = Some("p/team-old-2");
     assert_eq!(shown, [("ahoy one", first), ("too true", first), ("ahoy two", second), ("ahoy three", None)]);
     assert_eq!(texts(launch, "p/team"), ["ahoy three"], "a script gets what it got before");
     assert!(texts(launch, "p/team-old").contains(&"too late".to_owned()));
-    assert_eq!(found(launch, "p/team", "ahoy"), 3);
+    assert_eq!(search_hits(launch, "p/team", "ahoy"), 3);
     assert!(attempt(launch, &["pins", "p/team"]).stdout.concat().contains("ahoy one"));
     run(ann.launch(), &["forget", "p/team-old-2", "--from", "fay", "--yes"]);
-    assert_eq!((get(launch, "p/team", "first.bin"), get(launch, "p/team", "second.txt")), (large, b"second".into()));
+    assert_eq!(get(launch, "p/team", "first.bin"), large);
+    assert_eq!(get(launch, "p/team", "second.txt"), b"second");
 
     let old = lines[0]["id"].as_str().unwrap();
     run(launch, &["unpin", "p/team", "--id", old]);
@@ -87,9 +94,12 @@ fn public_room_goes_on_as_a_private_one() {
     let [ann, bob, eve] = ["ann", "bob", "eve"].map(|name| machine.chat(name).room("general").start());
     greet(&[&ann, &bob, &eve]);
     eve.say("in public");
-    [&ann, &bob].iter().for_each(|chat| drop(chat.wait_text("in public")));
+    for chat in [&ann, &bob] {
+        chat.wait_text("in public");
+    }
     let unconfirmed = attempt(ann.launch(), &["move", "general", "team"]);
-    assert!(unconfirmed.code == Some(2) && unconfirmed.stdout.concat().contains(&eve.author()), "{unconfirmed:?}");
+    assert_eq!(unconfirmed.code, Some(2), "{unconfirmed:?}");
+    assert!(unconfirmed.stdout.concat().contains(&eve.author()), "{unconfirmed:?}");
     assert_refused(ann.launch(), &["move", "general", "team", "--without", "eev", "--yes"], "no other member eev");
 
     assert_eq!(ann.ask("/move team without eve yes", "moved")["members"][0]["author"], bob.author());
@@ -156,7 +166,7 @@ fn new_label_takes_over_the_alias_by_a_printed_invitation_and_after_a_missed_mov
     let last = run(ann.launch(), &["invite", "p/team"]).remove(0);
     eventually("both invitations", || {
         let invitations = cem.ask("/contacts", "contacts")["invitations"].as_array().unwrap().clone();
-        invitations.iter().any(|it| it["label"] == "band" && it["replaces"] == "p/team")
+        invitations.iter().any(|invitation| invitation["label"] == "band" && invitation["replaces"] == "p/team")
     });
     ann.stop();
     cem.stop();
@@ -196,7 +206,8 @@ fn script_gets_the_files_since_the_move_first_and_old_copies_go_with_their_room(
     eventually("the deleted file is gone", || !is_on_disk(ann.launch(), "zqdeleted content"));
     assert!(is_on_disk(ann.launch(), "zqthinned content"));
     run(ann.launch(), &["forget", "p/team-old", "--from", "bob", "--yes"]);
-    assert!(!is_on_disk(ann.launch(), "zqthinned content") && is_on_disk(ann.launch(), "new plan"));
+    assert!(!is_on_disk(ann.launch(), "zqthinned content"));
+    assert!(is_on_disk(ann.launch(), "new plan"));
 }
 
 #[test]
@@ -213,7 +224,7 @@ fn device_that_is_linked_after_a_move_shows_the_same_earlier_lines() {
     link(ann.launch(), &laptop);
     let laptop = laptop.start();
     eventually("the old room", || texts(laptop.launch(), "p/team-old").contains(&"too late".to_owned()));
-    let ids = |launch| Vec::from_iter(whole(launch, "p/team").iter().map(|line| line["id"].clone()));
+    let ids = |launch| -> Vec<_> { whole(launch, "p/team").iter().map(|line| line["id"].clone()).collect() };
     assert!(line(laptop.launch(), "p/team", &format!("hello from {}", eve.author())).is_some());
     assert!(line(laptop.launch(), "p/team", "too late").is_none());
     assert!(ids(laptop.launch()).iter().all(|id| ids(ann.launch()).contains(id)));

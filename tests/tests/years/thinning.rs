@@ -15,7 +15,9 @@ fn spam(launch: &Launch, room: &str, lines: usize) -> distchat_tests::Finished {
 }
 
 fn usage(launch: &Launch, room: &str) -> Value {
-    run(launch, &["usage"])[0]["rooms"].as_array().unwrap().iter().find(|it| it["room"] == room).unwrap().clone()
+    let printed = run(launch, &["usage"]);
+    let rooms = printed[0]["rooms"].as_array().unwrap();
+    rooms.iter().find(|usage| usage["room"] == room).unwrap().clone()
 }
 
 #[test]
@@ -23,7 +25,9 @@ fn usage(launch: &Launch, room: &str) -> Value {
 fn full_room_is_moved_and_thinned_out_and_the_spam_does_not_return() {
     let machine = Machine::loopback();
     let start = |name, limit| machine.chat(name).room(name).env("DISTCHAT_ROOM_LIMIT", limit).start();
-    let (mut ann, bob, bot) = (start("ann", "2M"), start("bob", "2M"), start("bot", "1G"));
+    let mut ann = start("ann", "2M");
+    let bob = start("bob", "2M");
+    let bot = start("bot", "1G");
     team(&[&ann, &bob, &bot]);
     greet(&[&ann, &bob, &bot]);
     bob.say("a line of value");
@@ -35,10 +39,9 @@ fn full_room_is_moved_and_thinned_out_and_the_spam_does_not_return() {
         chat.wait_for("a full room", PATIENCE, |event| is_room(event, "p/team", "paused"));
     }
     let full = usage(ann.launch(), "p/team");
-    assert!(
-        full["authors"][0]["nick"] == "bot" && full["bytes"].as_u64() > Some(2_000_000) && full["file_bytes"] == 6,
-        "{full}"
-    );
+    assert_eq!(full["authors"][0]["nick"], "bot", "{full}");
+    assert!(full["bytes"].as_u64() > Some(2_000_000), "{full}");
+    assert_eq!(full["file_bytes"], 6, "{full}");
     assert_refused(ann.launch(), &["forget", "p/team", "--from", "bot", "--yes"], "`move` to a new room first");
 
     run(ann.launch(), &["move", "p/team", "team", "--without", "bot", "--yes"]);
@@ -55,13 +58,13 @@ fn full_room_is_moved_and_thinned_out_and_the_spam_does_not_return() {
     bot.wait_text("you are connected");
     assert_eq!(line(ann.launch(), "p/team", "a line of value").unwrap()["earlier"], "p/team-old");
     let rooms = ann.ask("/rooms", "rooms");
-    assert_eq!(rooms["rooms"].as_array().unwrap().iter().find(|it| it["room"] == "p/team-old").unwrap()["peers"], 0);
+    let old_room = rooms["rooms"].as_array().unwrap().iter().find(|room| room["room"] == "p/team-old").unwrap();
+    assert_eq!(old_room["peers"], 0);
     ann.stop();
-    assert!(!is_on_disk(ann.launch(), "zqspam") && !is_on_disk(ann.launch(), "zqjunk"));
-    assert!(
-        size(&ann.launch().profile_dir()) < 1_000_000
-            && usage(ann.launch(), "p/team-old")["bytes"].as_u64() < Some(5000)
-    );
+    assert!(!is_on_disk(ann.launch(), "zqspam"));
+    assert!(!is_on_disk(ann.launch(), "zqjunk"));
+    assert!(size(&ann.launch().profile_dir()) < 1_000_000);
+    assert!(usage(ann.launch(), "p/team-old")["bytes"].as_u64() < Some(5000));
     run(ann.launch(), &["verify"]);
 }
 
@@ -70,10 +73,12 @@ fn full_room_is_moved_and_thinned_out_and_the_spam_does_not_return() {
 fn bot_stops_itself_and_leaves_space_to_the_others() {
     let machine = Machine::loopback();
     let start = |name| machine.chat(name).room("general").room(name).env("DISTCHAT_ROOM_LIMIT", "1M").start();
-    let (ann, bot) = (start("ann"), start("bot"));
+    let ann = start("ann");
+    let bot = start("bot");
     greet(&[&ann, &bot]);
     let stopped = spam(bot.launch(), "general", 300);
-    assert!(stopped.code != Some(0) && stopped.stderr.concat().contains("more than half"), "{:?}", stopped.stderr);
+    assert_ne!(stopped.code, Some(0), "{:?}", stopped.stderr);
+    assert!(stopped.stderr.concat().contains("more than half"), "{:?}", stopped.stderr);
     for _ in 0..40 {
         spam(bot.launch(), "general", 1);
     }
