@@ -38,8 +38,8 @@ fn build(kind: &str, name: &str) -> Result<PathBuf, String> {
     // Build all default members, as `cargo run` does. Building only the one package would select other features for its
     // dependencies, and compile them all again.
     command.args(["build", kind, name, "--message-format", "json-render-diagnostics"]);
-    if let Some(place) = Place::of_this_test() {
-        command.args(place.arguments());
+    if let Some(location) = BuildLocation::of_this_test() {
+        command.args(location.arguments());
     }
     // Do not pass on the variables in which cargo describes this test's package. Some build scripts watch them, so ring
     // and everything that needs it would be compiled again every time.
@@ -68,24 +68,31 @@ pub fn workspace() -> &'static Path {
 
 /// Where cargo put the running program, and so how it was built:
 /// `<directory>/[<triple>/]<profile>/[deps|examples/]<program>`.
-struct Place {
+struct BuildLocation {
     directory: PathBuf,
     triple: Option<OsString>,
     profile: String,
 }
 
-impl Place {
+impl BuildLocation {
     fn of_this_test() -> Option<Self> {
         let program = env::current_exe().ok()?;
         let folder = program.parent()?;
-        let below = folder.ends_with("deps") || folder.ends_with("examples");
-        let profile = if below { folder.parent()? } else { folder };
+        let is_in_subfolder = folder.ends_with("deps") || folder.ends_with("examples");
+        let profile = if is_in_subfolder { folder.parent()? } else { folder };
         let above = profile.parent()?;
         // Cargo puts this file into its target directory, even if something else created that directory, but not into a
         // triple's folder inside.
         let is_target = |directory: &Path| directory.join(".rustc_info.json").exists();
-        let (directory, triple) = if is_target(above) { (above, None) } else { (above.parent()?, above.file_name()) };
-        is_target(directory).then_some(())?;
+        let mut directory = above;
+        let mut triple = None;
+        if !is_target(above) {
+            directory = above.parent()?;
+            triple = above.file_name();
+        }
+        if !is_target(directory) {
+            return None;
+        }
         Some(Self {
             directory: directory.to_owned(),
             triple: triple.map(OsString::from),

@@ -39,18 +39,18 @@ impl Clock {
 
 /// How a program's calendar clock is wrong.
 #[derive(Clone, Debug)]
-pub(crate) enum Wrong {
+pub(crate) enum FakeTime {
     /// By a fixed offset, such as `+365d`, or it starts at a given time, such as `@2100-01-01 00:00:00`.
-    By(String),
+    Fixed(String),
     /// As a test sets it.
-    As(Clock),
+    Adjustable(Clock),
 }
 
 /// Returns the environment variables that make a program's clock wrong.
 ///
 /// The library is preloaded directly, not through the `faketime` command. That command would stay between the test and
 /// the program as a process, and killing it would leave the program running.
-pub(crate) fn environment(wrong: &Wrong) -> Vec<(&'static str, OsString)> {
+pub(crate) fn environment(fake_time: &FakeTime) -> Vec<(&'static str, OsString)> {
     let library = library().expect("the test has asked whether libfaketime is installed");
     let mut environment = vec![
         ("LD_PRELOAD", library.into()),
@@ -58,9 +58,9 @@ pub(crate) fn environment(wrong: &Wrong) -> Vec<(&'static str, OsString)> {
         ("FAKETIME_DONT_FAKE_MONOTONIC", "1".into()),
         ("NO_FAKE_STAT", "1".into()),
     ];
-    match wrong {
-        Wrong::By(offset) => environment.push(("FAKETIME", offset.into())),
-        Wrong::As(Clock(file)) => {
+    match fake_time {
+        FakeTime::Fixed(offset) => environment.push(("FAKETIME", offset.into())),
+        FakeTime::Adjustable(Clock(file)) => {
             environment.push(("FAKETIME_TIMESTAMP_FILE", file.into()));
             // Otherwise libfaketime looks at the file only every ten seconds.
             environment.push(("FAKETIME_NO_CACHE", "1".into()));
@@ -78,16 +78,13 @@ pub fn sweep(pid: u32) {
 
 fn library() -> Option<&'static Path> {
     static LIBRARY: OnceLock<Option<PathBuf>> = OnceLock::new();
-    LIBRARY
-        .get_or_init(|| {
-            // /usr/lib/<architecture>/faketime on Debian, /usr/lib*/faketime elsewhere.
-            let above = ["/usr/lib", "/usr/lib64", "/usr/local/lib"].map(PathBuf::from);
-            let below = fs::read_dir("/usr/lib").into_iter().flatten().flatten().map(|entry| entry.path());
-            above
-                .into_iter()
-                .chain(below)
-                .map(|directory| directory.join("faketime/libfaketimeMT.so.1"))
-                .find(|path| path.exists())
-        })
-        .as_deref()
+    LIBRARY.get_or_init(find_library).as_deref()
+}
+
+fn find_library() -> Option<PathBuf> {
+    // /usr/lib/<architecture>/faketime on Debian, /usr/lib*/faketime elsewhere.
+    let usual = ["/usr/lib", "/usr/lib64", "/usr/local/lib"].map(PathBuf::from);
+    let by_architecture = fs::read_dir("/usr/lib").into_iter().flatten().flatten().map(|entry| entry.path());
+    let directories = usual.into_iter().chain(by_architecture);
+    directories.map(|directory| directory.join("faketime/libfaketimeMT.so.1")).find(|path| path.exists())
 }

@@ -9,6 +9,7 @@ use std::{collections::BTreeMap, fmt, ops::Range};
 
 use unicode_properties::{GeneralCategory, UnicodeGeneralCategory};
 
+const BEL: u8 = 0x07;
 const ESC: u8 = 0x1b;
 /// CAN and SUB, which abort a sequence.
 const BREAKS: [u8; 2] = [0x18, 0x1a];
@@ -96,7 +97,7 @@ impl Scanner<'_> {
             byte if byte.is_ascii_control() => {
                 self.before = None;
                 self.at += 1;
-                self.found(Function::Control(byte), start);
+                self.record(Function::Control(byte), start);
             }
             byte => match character(&self.bytes[self.at..]) {
                 Some(c) => {
@@ -107,7 +108,7 @@ impl Scanner<'_> {
                 None => {
                     self.before = None;
                     self.at += 1;
-                    self.found(Function::NotUtf8(byte), start);
+                    self.record(Function::NotUtf8(byte), start);
                 }
             },
         }
@@ -117,9 +118,9 @@ impl Scanner<'_> {
     fn character(&mut self, c: char, start: usize) {
         use GeneralCategory::{Format, LineSeparator, ParagraphSeparator};
         if ('\u{80}'..='\u{9f}').contains(&c) {
-            self.found(Function::C1(c), start);
+            self.record(Function::C1(c), start);
         } else if matches!(c.general_category(), Format | LineSeparator | ParagraphSeparator) && !self.joins(c) {
-            self.found(Function::Format(c), start);
+            self.record(Function::Format(c), start);
         }
         self.before = Some(c);
     }
@@ -143,12 +144,12 @@ impl Scanner<'_> {
                 let text = self.string();
                 let number = text.split(|&byte| byte == b';').next().unwrap_or_default();
                 let number = String::from_utf8_lossy(number).chars().take(LONGEST).collect();
-                self.found(Function::Osc(number), start);
+                self.record(Function::Osc(number), start);
             }
             first @ (b'P' | b'X' | b'^' | b'_') => {
                 self.at += 1;
                 self.string();
-                self.found(Function::Text(char::from(first)), start);
+                self.record(Function::Text(char::from(first)), start);
             }
             _ => {
                 let rest = self.at;
@@ -158,9 +159,9 @@ impl Scanner<'_> {
                 if matches!(self.peek()?, 0x30..=0x7e) {
                     self.at += 1;
                     let text = String::from_utf8_lossy(&self.bytes[rest..self.at]).into_owned();
-                    self.found(Function::Escape(text), start);
+                    self.record(Function::Escape(text), start);
                 } else {
-                    self.found(Function::BrokenOff, start);
+                    self.record(Function::BrokenOff, start);
                 }
             }
         }
@@ -168,13 +169,14 @@ impl Scanner<'_> {
     }
 
     fn csi(&mut self, start: usize) -> Option<()> {
-        let (mut parameters, mut intermediates) = (String::new(), String::new());
+        let mut parameters = String::new();
+        let mut intermediates = String::new();
         loop {
             let byte = self.peek()?;
             match byte {
                 // A terminal executes control characters even in the middle of a sequence.
                 _ if byte != ESC && !BREAKS.contains(&byte) && byte.is_ascii_control() => {
-                    self.found(Function::Control(byte), self.at);
+                    self.record(Function::Control(byte), self.at);
                 }
                 b'0'..=b'?' if intermediates.is_empty() => parameters.push(char::from(byte)),
                 b' '..=b'/' => intermediates.push(char::from(byte)),
@@ -184,7 +186,7 @@ impl Scanner<'_> {
                     return Some(());
                 }
                 _ => {
-                    self.found(Function::BrokenOff, start);
+                    self.record(Function::BrokenOff, start);
                     return Some(());
                 }
             }
@@ -195,12 +197,16 @@ impl Scanner<'_> {
     fn control_sequence(&mut self, parameters: &str, intermediates: &str, last: char, start: usize) {
         let numbers = parameters.trim_start_matches(['<', '=', '>', '?']);
         let marks = &parameters[..parameters.len() - numbers.len()];
-        let told = |number: &str| Function::Csi(format!("{marks}{number}{intermediates}{last}"));
+        let function = |number: &str| Function::Csi(format!("{marks}{number}{intermediates}{last}"));
         match last {
             // Several modes may be set by one sequence.
-            'h' | 'l' => numbers.split(';').for_each(|number| self.found(told(number), start)),
-            'n' | 't' => self.found(told(numbers.split(';').next().unwrap_or_default()), start),
-            _ => self.found(told(""), start),
+            'h' | 'l' => {
+                for number in numbers.split(';') {
+                    self.record(function(number), start);
+                }
+            }
+            'n' | 't' => self.record(function(numbers.split(';').next().unwrap_or_default()), start),
+            _ => self.record(function(""), start),
         }
     }
 
@@ -208,15 +214,17 @@ impl Scanner<'_> {
     fn string(&mut self) -> Vec<u8> {
         let begin = self.at;
         while let Some(byte) = self.peek() {
-            let text = self.at;
+            let end = self.at;
             if byte == ESC {
                 // Any other ESC begins a sequence of its own.
-                self.at += if self.bytes.get(text + 1) == Some(&b'\\') { 2 } else { 0 };
-                return self.bytes[begin..text].to_vec();
+                if self.bytes.get(end + 1) == Some(&b'\\') {
+                    self.at += 2;
+                }
+                return self.bytes[begin..end].to_vec();
             }
             self.at += 1;
-            if byte == 0x07 || BREAKS.contains(&byte) {
-                return self.bytes[begin..text].to_vec();
+            if byte == BEL || BREAKS.contains(&byte) {
+                return self.bytes[begin..end].to_vec();
             }
         }
         self.bytes[begin..].to_vec()
@@ -226,7 +234,7 @@ impl Scanner<'_> {
         self.bytes.get(self.at).copied()
     }
 
-    fn found(&mut self, function: Function, start: usize) {
+    fn record(&mut self, function: Function, start: usize) {
         let range = start..self.at.max(start + 1);
         self.found.entry(function).or_insert(Uses { count: 0, first: range }).count += 1;
     }

@@ -140,7 +140,8 @@ pub fn mouse(mouse: Mouse, column: u16, row: u16, screen: &Screen) -> Vec<u8> {
         Mouse::WheelUp => 64,
         Mouse::WheelDown => 65,
     };
-    let (x, y) = (column + 1, row + 1);
+    let x = column + 1;
+    let y = row + 1;
     let release = if code < 64 { format!("\x1b[<{code};{x};{y}m") } else { String::new() };
     format!("\x1b[<{code};{x};{y}M{release}").into_bytes()
 }
@@ -176,7 +177,8 @@ mod tests {
 
     #[test]
     fn a_paste_is_marked_where_that_is_asked_for() {
-        let (plain, marked) = (Screen::of((10, 2), b""), Screen::of((10, 2), b"\x1b[?2004h"));
+        let plain = Screen::of((10, 2), b"");
+        let marked = Screen::of((10, 2), b"\x1b[?2004h");
         assert_eq!(paste("a\nb", &plain), b"a\rb");
         assert_eq!(paste("a\nb\x1b[201~c", &marked), b"\x1b[200~a\rb[201~c\x1b[201~");
     }

@@ -63,7 +63,8 @@ impl Lan {
         // Without snooping, a bridge passes multicasts on to all hosts, as a simple switch does.
         let mut cables = "link add br0 type bridge mcast_snooping 0\nlink set br0 up\n".to_owned();
         for host in 0..hosts {
-            let (name, cable) = (lan.name(host), cable(host));
+            let name = lan.name(host);
+            let cable = cable(host);
             ip(
                 None,
                 &format!("netns add {name}\nlink add {cable} netns {bridge} type veth peer name eth0 netns {name}\n"),
@@ -158,7 +159,8 @@ impl Lan {
 
     /// Connects two hosts by a separate cable. Each gets a second interface, on a network that no other host is on.
     pub fn wire(&self, one: usize, other: usize) {
-        let (name, far) = (self.name(one), self.name(other));
+        let name = self.name(one);
+        let far = self.name(other);
         ip(None, &format!("link add eth1 netns {name} type veth peer name eth1 netns {far}\n"));
         for host in [one, other] {
             self.ip(host, &format!("addr add {SECOND_NETWORK}.{}/24 dev eth1\nlink set eth1 up", host + 1));
@@ -364,7 +366,8 @@ mod tests {
             return;
         };
         let mut short = Command::new("true").spawn().unwrap();
-        let (gone, _) = (short.id(), short.wait().unwrap());
+        let gone = short.id();
+        short.wait().unwrap();
         let left = format!("{PREFIX}-{gone}-0-h0");
         ip(None, &format!("netns add {left}\n"));
         sweep();

@@ -2,13 +2,13 @@
 
 use std::{
     ffi::{OsStr, OsString},
-    path::PathBuf,
+    path::{Path, PathBuf},
     process::{Command, ExitStatus, Stdio},
 };
 
 use crate::{
     Chat, Machine, PATIENCE, binary,
-    clock::{self, Clock, Wrong},
+    clock::{self, Clock, FakeTime},
 };
 
 /// A command line, built step by step. [`Launch::start`] runs it.
@@ -20,7 +20,7 @@ pub struct Launch {
     data_dir: PathBuf,
     options: Vec<OsString>,
     variables: Vec<(String, String)>,
-    clock: Option<Wrong>,
+    clock: Option<FakeTime>,
     umask: Option<u32>,
     json: bool,
     bare: bool,
@@ -113,13 +113,13 @@ impl Launch {
     /// Makes the program's calendar clock wrong by `offset`, such as `+365d`, or lets it start at a given time, such as
     /// `@2100-01-01 00:00:00`; see [`crate::skip::clocks_or_skip`].
     pub fn clock(mut self, offset: &str) -> Self {
-        self.clock = Some(Wrong::By(offset.to_owned()));
+        self.clock = Some(FakeTime::Fixed(offset.to_owned()));
         self
     }
 
     /// Gives the program a calendar clock that a test can set while it runs.
     pub fn set_by(mut self, clock: &Clock) -> Self {
-        self.clock = Some(Wrong::As(clock.clone()));
+        self.clock = Some(FakeTime::Adjustable(clock.clone()));
         self
     }
 
@@ -209,8 +209,8 @@ impl Launch {
     pub fn shell(&self, program: &str) -> Command {
         assert!(self.machine.namespace().is_none(), "a shell outside of any namespace");
         let mut command = Command::new(program);
-        self.surround(&mut command);
-        let beside = binary::distchat().parent().unwrap_or(std::path::Path::new("."));
+        self.isolate_environment(&mut command);
+        let beside = binary::distchat().parent().unwrap_or(Path::new("."));
         let path = std::env::var("PATH").unwrap_or_default();
         command
             .env("PATH", format!("{}:{path}", beside.display()))
@@ -223,7 +223,7 @@ impl Launch {
     }
 
     /// Sets the environment that all programs get.
-    fn surround(&self, command: &mut Command) {
+    fn isolate_environment(&self, command: &mut Command) {
         let machine = &self.machine;
         // A test must never touch the profile of the person who runs it, whatever options it forgets. Nor may that
         // person's options affect the test.
@@ -253,38 +253,10 @@ impl Launch {
     /// Returns the command that runs the program, for callers that manage the process themselves. Its three standard
     /// streams are pipes.
     pub fn command(&self) -> Command {
-        let machine = &self.machine;
         let program = self.program.as_deref().unwrap_or_else(|| binary::distchat());
-        let mut command = match (machine.namespace(), self.umask) {
-            (Some(namespace), umask) => {
-                assert!(umask.is_none(), "nobody has needed that yet");
-                // `ip` replaces itself with the program instead of staying as its parent, so signals reach the program.
-                let mut command = Command::new("ip");
-                command.args(["netns", "exec", namespace]);
-                if machine.etc().exists() {
-                    // `ip` has made a mount namespace, so only this program sees the files.
-                    let bind = r#"for file in "$0"/*; do mount --bind "$file" "/etc/${file##*/}"; done; exec "$@""#;
-                    command.args(["sh", "-ec", bind]).arg(machine.etc());
-                }
-                command.arg(program);
-                command
-            }
-            (None, umask) => {
-                let mut command = match umask {
-                    // The shell replaces itself with the program, too.
-                    Some(umask) => {
-                        let mut command = Command::new("sh");
-                        command.args(["-c", &format!("umask {umask:04o}; exec \"$0\" \"$@\"")]).arg(program);
-                        command
-                    }
-                    None => Command::new(program),
-                };
-                command.arg("--no-mdns");
-                if !self.listens {
-                    command.args(["--listen", "/ip4/127.0.0.1/tcp/0"]);
-                }
-                command
-            }
+        let mut command = match self.machine.namespace() {
+            Some(namespace) => self.command_in_namespace(program, namespace),
+            None => self.command_on_loopback(program),
         };
         if self.json {
             command.arg("--json");
@@ -293,7 +265,7 @@ impl Launch {
             command.args(["--name", &self.profile]).arg("--data-dir").arg(&self.data_dir);
         }
         command.args(&self.options);
-        self.surround(&mut command);
+        self.isolate_environment(&mut command);
         if self.terminal {
             // The program must not see the settings of the terminal on which the tests run.
             for name in ["COLORTERM", "NO_COLOR", "TERM_PROGRAM", "COLUMNS", "LINES"] {
@@ -302,18 +274,54 @@ impl Launch {
             command.env("TERM", "xterm-256color").env("TZ", "UTC");
         }
         command.envs(self.variables.iter().map(|(name, value)| (name, value)));
-        if let Some(wrong) = &self.clock {
-            command.envs(clock::environment(wrong));
+        if let Some(fake_time) = &self.clock {
+            command.envs(clock::environment(fake_time));
         }
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        command
+    }
+
+    fn command_in_namespace(&self, program: &Path, namespace: &str) -> Command {
+        assert!(self.umask.is_none(), "nobody has needed that yet");
+        // `ip` replaces itself with the program instead of staying as its parent, so signals reach the program.
+        let mut command = Command::new("ip");
+        command.args(["netns", "exec", namespace]);
+        if self.machine.etc().exists() {
+            // `ip` has made a mount namespace, so only this program sees the files.
+            let bind = r#"for file in "$0"/*; do mount --bind "$file" "/etc/${file##*/}"; done; exec "$@""#;
+            command.args(["sh", "-ec", bind]).arg(self.machine.etc());
+        }
+        command.arg(program);
+        command
+    }
+
+    fn command_on_loopback(&self, program: &Path) -> Command {
+        let mut command = match self.umask {
+            // The shell replaces itself with the program, so signals reach the program.
+            Some(umask) => {
+                let mut command = Command::new("sh");
+                command.args(["-c", &format!("umask {umask:04o}; exec \"$0\" \"$@\"")]).arg(program);
+                command
+            }
+            None => Command::new(program),
+        };
+        command.arg("--no-mdns");
+        if !self.listens {
+            command.args(["--listen", "/ip4/127.0.0.1/tcp/0"]);
+        }
         command
     }
 }
 
 impl Chat {
     fn finished(&self, status: ExitStatus) -> Finished {
-        let stdout =
-            self.events().iter().map(|event| event.as_str().map_or_else(|| event.to_string(), str::to_owned)).collect();
+        let mut stdout = Vec::new();
+        for event in self.events() {
+            match event.as_str() {
+                Some(line) => stdout.push(line.to_owned()),
+                None => stdout.push(event.to_string()),
+            }
+        }
         Finished { code: status.code(), stderr: self.stderr(), stdout }
     }
 }

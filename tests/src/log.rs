@@ -30,6 +30,13 @@ impl Mark {
     pub const START: Self = Self(0);
 }
 
+/// A position in each of a program's two output streams.
+#[derive(Clone, Copy)]
+pub(crate) struct StreamMarks {
+    pub(crate) events: Mark,
+    pub(crate) stderr: Mark,
+}
+
 #[derive(Default)]
 struct Captured {
     events: Vec<Arc<Value>>,
@@ -48,7 +55,7 @@ pub(crate) struct Log {
 }
 
 /// Why a wait has failed.
-pub(crate) enum Unmet {
+pub(crate) enum WaitError {
     TooLate,
     Ended,
     Broken(String),
@@ -100,8 +107,12 @@ impl Log {
             let mut stream = BufReader::with_capacity(1 << 16, stream);
             let mut line = Vec::new();
             let mut slow_motion = SlowMotion::from_env();
-            // The last line of a killed program may be incomplete. It is dropped, because it proves nothing.
-            while matches!(stream.read_until(b'\n', &mut line), Ok(1..)) && line.pop() == Some(b'\n') {
+            while let Ok(1..) = stream.read_until(b'\n', &mut line) {
+                // The last line of a killed program may be incomplete. It is dropped, because it proves nothing.
+                let last_byte = line.pop();
+                if last_byte != Some(b'\n') {
+                    break;
+                }
                 slow_motion.pause();
                 keep(&mut log.captured(), String::from_utf8_lossy(&line).into_owned());
                 log.changed.notify_all();
@@ -116,8 +127,10 @@ impl Log {
         Mark(self.captured().events.len())
     }
 
-    pub(crate) fn mark_stderr(&self) -> Mark {
-        Mark(self.captured().stderr.len())
+    pub(crate) fn mark_streams(&self) -> StreamMarks {
+        let events = self.mark();
+        let stderr = Mark(self.captured().stderr.len());
+        StreamMarks { events, stderr }
     }
 
     /// Waits for the first event after the mark that `wanted` accepts.
@@ -126,7 +139,7 @@ impl Log {
         from: Mark,
         within: Duration,
         mut wanted: impl FnMut(&Value) -> bool,
-    ) -> Result<Arc<Value>, Unmet> {
+    ) -> Result<Arc<Value>, WaitError> {
         let mut next = from.0;
         self.wait_until(within, |captured| {
             let found = captured.events[next..].iter().find(|event| wanted(event)).cloned();
@@ -138,22 +151,24 @@ impl Log {
     /// Waits until `wanted` accepts a line on standard error or an `error` event, after the marks.
     pub(crate) fn wait_said(
         &self,
-        from: (Mark, Mark),
+        from: StreamMarks,
         within: Duration,
         mut wanted: impl FnMut(&str) -> bool,
-    ) -> Result<String, Unmet> {
+    ) -> Result<String, WaitError> {
+        let Mark(first_event) = from.events;
+        let Mark(first_line) = from.stderr;
         self.wait_until(within, |captured| {
-            let errors = captured.events[from.0.0..]
+            let errors = captured.events[first_event..]
                 .iter()
                 .filter(|event| event["event"] == "error")
                 .map(|event| event.to_string());
-            captured.stderr[from.1.0..].iter().cloned().chain(errors).find(|line| wanted(line))
+            captured.stderr[first_line..].iter().cloned().chain(errors).find(|line| wanted(line))
         })
     }
 
     /// Waits until the program has closed its output, as it does when it ends. Returns whether that happens in time.
     pub(crate) fn wait_end(&self, within: Duration) -> bool {
-        matches!(self.wait_until::<()>(within, |_| None), Err(Unmet::Ended))
+        matches!(self.wait_until::<()>(within, |_| None), Err(WaitError::Ended))
     }
 
     /// Waits for any event after the mark, but no longer than `within`. For callers that ask again and again.
@@ -161,7 +176,7 @@ impl Log {
         let _ = self.wait_until(within, |captured| (captured.events.len() > from.0).then_some(()));
     }
 
-    fn wait_until<T>(&self, within: Duration, mut found: impl FnMut(&Captured) -> Option<T>) -> Result<T, Unmet> {
+    fn wait_until<T>(&self, within: Duration, mut found: impl FnMut(&Captured) -> Option<T>) -> Result<T, WaitError> {
         let deadline = Instant::now() + within;
         let mut captured = self.captured();
         loop {
@@ -169,14 +184,14 @@ impl Log {
                 return Ok(found);
             }
             if let Some(broken) = &captured.broken {
-                return Err(Unmet::Broken(broken.clone()));
+                return Err(WaitError::Broken(broken.clone()));
             }
             if captured.reading == 0 {
-                return Err(Unmet::Ended);
+                return Err(WaitError::Ended);
             }
             let left = deadline.saturating_duration_since(Instant::now());
             if left.is_zero() {
-                return Err(Unmet::TooLate);
+                return Err(WaitError::TooLate);
             }
             captured = self.changed.wait_timeout(captured, left).unwrap_or_else(PoisonError::into_inner).0;
         }
@@ -227,10 +242,10 @@ mod tests {
     #[test]
     fn log_keeps_up_with_a_hundred_thousand_events() {
         let text = "x".repeat(200);
-        let output: String = (0..100_000).fold(String::new(), |mut output, number| {
+        let mut output = String::new();
+        for number in 0..100_000 {
             let _ = writeln!(output, r#"{{"event":"message","seq":{number},"text":"{text}"}}"#);
-            output
-        });
+        }
         let log = log_of(output, true);
         assert_eq!(log.mark().0, 100_000);
         assert!(log.wait(Mark::START, PATIENCE, |event| event["seq"] == 99_999).is_ok());
@@ -240,14 +255,14 @@ mod tests {
     fn the_last_line_of_a_program_that_was_killed_is_no_event() {
         let log = log_of("{\"event\":\"one\"}\n{\"event\":\"tw", true);
         assert_eq!(log.events(Mark::START).len(), 1);
-        assert!(matches!(log.wait(Mark::START, PATIENCE, |event| event["event"] == "two"), Err(Unmet::Ended)));
+        assert!(matches!(log.wait(Mark::START, PATIENCE, |event| event["event"] == "two"), Err(WaitError::Ended)));
     }
 
     #[test]
     fn invalid_json_line_fails_the_waiter() {
         let log = log_of("{\"event\":\"one\"}\nthread panicked\n", true);
         assert!(log.wait(Mark::START, PATIENCE, |event| event["event"] == "one").is_ok());
-        assert!(matches!(log.wait(Mark::START, PATIENCE, |_| false), Err(Unmet::Broken(_))));
+        assert!(matches!(log.wait(Mark::START, PATIENCE, |_| false), Err(WaitError::Broken(_))));
         assert_eq!(log_of("thread panicked\n", false).events(Mark::START).len(), 1);
     }
 }

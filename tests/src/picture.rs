@@ -13,8 +13,9 @@ pub use palette::{Palette, Rgb};
 use crate::Screen;
 
 /// A cell's width and height in pixels. In most monospaced fonts, letters of 15 pixels are 9 wide.
-const CELL: (u32, u32) = (9, 19);
-const LETTERS: u32 = 15;
+const CELL_WIDTH: u32 = 9;
+const CELL_HEIGHT: u32 = 19;
+const FONT_SIZE: u32 = 15;
 /// The letters' baseline, in pixels from the upper edge of the cell.
 const BASELINE: u32 = 14;
 const UNDERLINE: u32 = 16;
@@ -39,14 +40,14 @@ struct CellStyle {
 }
 
 /// A cell and its position in the row.
-struct Place<'a> {
+struct PlacedCell<'a> {
     column: u32,
     width: u32,
     text: &'a str,
-    look: CellStyle,
+    style: CellStyle,
 }
 
-impl Place<'_> {
+impl PlacedCell<'_> {
     fn end(&self) -> u32 {
         self.column + self.width
     }
@@ -55,30 +56,33 @@ impl Place<'_> {
 /// Draws the screen as SVG, in a window with this title.
 pub fn svg(screen: &Screen, title: &str, palette: &Palette) -> String {
     let (columns, rows) = screen.size();
-    let (left, top) = (PADDING, TITLE_BAR + PADDING / 2);
-    let width = u32::from(columns) * CELL.0 + 2 * PADDING;
-    let height = top + u32::from(rows) * CELL.1 + PADDING;
+    let left = PADDING;
+    let top = TITLE_BAR + PADDING / 2;
+    let width = u32::from(columns) * CELL_WIDTH + 2 * PADDING;
+    let height = top + u32::from(rows) * CELL_HEIGHT + PADDING;
     let mut svg = String::new();
     draw!(
         svg,
-        r#"<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" viewBox="0 0 {width} {height}" font-family="{FONTS}" font-size="{LETTERS}">"#
+        r#"<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" viewBox="0 0 {width} {height}" font-family="{FONTS}" font-size="{FONT_SIZE}">"#
     );
-    window(&mut svg, (width, height), title, palette);
+    draw_window(&mut svg, (width, height), title, palette);
     draw!(svg, r#"<g transform="translate({left} {top})">"#);
     for row in 0..rows {
-        let places = places(screen, row, palette);
-        let y = u32::from(row) * CELL.1;
-        grounds(&mut svg, &places, y, palette);
-        letters(&mut svg, &places, y);
+        let cells = cells(screen, row, palette);
+        let y = u32::from(row) * CELL_HEIGHT;
+        draw_backgrounds(&mut svg, &cells, y, palette);
+        draw_letters(&mut svg, &cells, y);
     }
     draw!(svg, "</g>\n</svg>");
     svg
 }
 
-fn window(svg: &mut String, (width, height): (u32, u32), title: &str, palette: &Palette) {
-    let (inner, middle) = (width - 1, TITLE_BAR / 2);
+fn draw_window(svg: &mut String, (width, height): (u32, u32), title: &str, palette: &Palette) {
+    let inner = width - 1;
+    let middle = TITLE_BAR / 2;
     draw!(svg, "<title>{}</title>", escaped(title));
-    let (ground, frame) = (palette.ground, palette.frame);
+    let ground = palette.ground;
+    let frame = palette.frame;
     draw!(
         svg,
         r#"<rect x=".5" y=".5" width="{inner}" height="{}" rx="8" fill="{ground}" stroke="{frame}"/>"#,
@@ -92,7 +96,9 @@ fn window(svg: &mut String, (width, height): (u32, u32), title: &str, palette: &
     for (number, colour) in palette.buttons.iter().enumerate() {
         draw!(svg, r#"<circle cx="{}" cy="{middle}" r="6" fill="{colour}"/>"#, 20 + 20 * number);
     }
-    let (x, y, title) = (width / 2, middle + 5, escaped(title));
+    let x = width / 2;
+    let y = middle + 5;
+    let title = escaped(title);
     draw!(
         svg,
         r#"<text x="{x}" y="{y}" text-anchor="middle" font-family="sans-serif" font-size="13" fill="{}">{title}</text>"#,
@@ -101,63 +107,74 @@ fn window(svg: &mut String, (width, height): (u32, u32), title: &str, palette: &
 }
 
 /// Returns the cells of a row. The one under the cursor has the cursor's colours.
-fn places<'a>(screen: &'a Screen, row: u16, palette: &Palette) -> Vec<Place<'a>> {
+fn cells<'a>(screen: &'a Screen, row: u16, palette: &Palette) -> Vec<PlacedCell<'a>> {
     let (columns, _) = screen.size();
-    let mut places = Vec::new();
+    let mut cells = Vec::new();
     for column in (0..columns).filter(|&column| !screen.cell(column, row).is_wide_continuation()) {
         let cell = screen.cell(column, row);
         let bold = cell.bold();
-        let (mut ink, mut ground) = (palette.ink(cell.fgcolor()), palette.ground(cell.bgcolor()));
+        let mut ink = palette.ink(cell.fgcolor());
+        let mut ground = palette.ground(cell.bgcolor());
         if cell.inverse() {
-            (ink, ground) = (ground, ink);
+            std::mem::swap(&mut ink, &mut ground);
         }
         if cell.dim() {
             ink = ink.mixed(ground);
         }
         if screen.cursor_visible() && screen.cursor() == (column, row) {
-            (ink, ground) = (palette.ground, palette.cursor);
+            ink = palette.ground;
+            ground = palette.cursor;
         }
-        let look = CellStyle { ink, ground, bold, italic: cell.italic(), underline: cell.underline() };
+        let style = CellStyle { ink, ground, bold, italic: cell.italic(), underline: cell.underline() };
         let width = if cell.is_wide() { 2 } else { 1 };
-        places.push(Place { column: column.into(), width, text: cell.contents(), look });
+        cells.push(PlacedCell { column: column.into(), width, text: cell.contents(), style });
     }
-    places
+    cells
 }
 
 /// Draws backgrounds and underlines, with one rectangle for adjacent cells that look alike.
-fn grounds(svg: &mut String, places: &[Place<'_>], y: u32, palette: &Palette) {
-    for run in places.chunk_by(|one, next| one.look.ground == next.look.ground) {
-        let (x, width, ground) = (run[0].column * CELL.0, extent(run), run[0].look.ground);
+fn draw_backgrounds(svg: &mut String, cells: &[PlacedCell<'_>], y: u32, palette: &Palette) {
+    for run in cells.chunk_by(|one, next| one.style.ground == next.style.ground) {
+        let x = run[0].column * CELL_WIDTH;
+        let width = extent(run);
+        let ground = run[0].style.ground;
         if ground != palette.ground {
-            draw!(svg, r#"<rect x="{x}" y="{y}" width="{width}" height="{}" fill="{ground}"/>"#, CELL.1);
+            draw!(svg, r#"<rect x="{x}" y="{y}" width="{width}" height="{}" fill="{ground}"/>"#, CELL_HEIGHT);
         }
     }
-    let line = |place: &Place<'_>| place.look.underline.then_some(place.look.ink);
-    for run in places.chunk_by(|one, next| line(one) == line(next)) {
+    let line = |cell: &PlacedCell<'_>| cell.style.underline.then_some(cell.style.ink);
+    for run in cells.chunk_by(|one, next| line(one) == line(next)) {
         if let Some(ink) = line(&run[0]) {
-            let (x, width) = (run[0].column * CELL.0, extent(run));
+            let x = run[0].column * CELL_WIDTH;
+            let width = extent(run);
             draw!(svg, r#"<rect x="{x}" y="{}" width="{width}" height="1" fill="{ink}"/>"#, y + UNDERLINE);
         }
     }
 }
 
-fn extent(run: &[Place<'_>]) -> u32 {
-    (run[run.len() - 1].end() - run[0].column) * CELL.0
+fn extent(run: &[PlacedCell<'_>]) -> u32 {
+    (run[run.len() - 1].end() - run[0].column) * CELL_WIDTH
 }
 
 /// Draws the text. Letters are drawn word by word. Each character that may have another width in another font is drawn
 /// by itself.
-fn letters(svg: &mut String, places: &[Place<'_>], y: u32) {
-    let together = |one: &Place<'_>, next: &Place<'_>| one.look == next.look && is_letter(one) && is_letter(next);
-    for run in places.chunk_by(together).filter(|run| !run[0].text.trim().is_empty()) {
-        let (look, x) = (run[0].look, run[0].column * CELL.0);
-        if lines::draw(svg, run[0].text, (x, y), CELL, look.ink) {
+fn draw_letters(svg: &mut String, cells: &[PlacedCell<'_>], y: u32) {
+    let together =
+        |one: &PlacedCell<'_>, next: &PlacedCell<'_>| one.style == next.style && is_letter(one) && is_letter(next);
+    for run in cells.chunk_by(together).filter(|run| !run[0].text.trim().is_empty()) {
+        let style = run[0].style;
+        let x = run[0].column * CELL_WIDTH;
+        let cell = lines::Rect { x, y, width: CELL_WIDTH, height: CELL_HEIGHT };
+        let was_drawn_as_shape = lines::draw(svg, run[0].text, cell, style.ink);
+        if was_drawn_as_shape {
             continue;
         }
-        let text: String = run.iter().map(|place| escaped(place.text)).collect();
-        let bold = if look.bold { r#" font-weight="bold""# } else { "" };
-        let italic = if look.italic { r#" font-style="italic""# } else { "" };
-        let (y, width, ink) = (y + BASELINE, extent(run), look.ink);
+        let text: String = run.iter().map(|cell| escaped(cell.text)).collect();
+        let bold = if style.bold { r#" font-weight="bold""# } else { "" };
+        let italic = if style.italic { r#" font-style="italic""# } else { "" };
+        let y = y + BASELINE;
+        let width = extent(run);
+        let ink = style.ink;
         draw!(
             svg,
             r#"<text x="{x}" y="{y}" textLength="{width}" lengthAdjust="spacingAndGlyphs" fill="{ink}"{bold}{italic}>{text}</text>"#
@@ -166,14 +183,15 @@ fn letters(svg: &mut String, places: &[Place<'_>], y: u32) {
 }
 
 /// Returns whether a cell holds a letter that has the usual width in every monospaced font.
-fn is_letter(place: &Place<'_>) -> bool {
-    let mut all = place.text.chars();
+fn is_letter(cell: &PlacedCell<'_>) -> bool {
+    let mut all = cell.text.chars();
     let first = all.next().is_some_and(|c| c > ' ' && c < '\u{250}');
     first && all.next().is_none()
 }
 
 fn escaped(text: &str) -> String {
-    text.chars().fold(String::new(), |mut escaped, c| {
+    let mut escaped = String::new();
+    for c in text.chars() {
         match c {
             '<' => escaped += "&lt;",
             '>' => escaped += "&gt;",
@@ -183,8 +201,8 @@ fn escaped(text: &str) -> String {
             '\u{0}'..='\u{1f}' | '\u{7f}'..='\u{9f}' | '\u{fffe}' | '\u{ffff}' => escaped.push('\u{fffd}'),
             c => escaped.push(c),
         }
-        escaped
-    })
+    }
+    escaped
 }
 
 #[cfg(test)]

@@ -16,7 +16,7 @@ use serde_json::Value;
 
 use crate::{
     Fingerprint, Launch, Mark, Message, PATIENCE, clock, is,
-    log::{Log, Unmet},
+    log::{Log, StreamMarks, WaitError},
 };
 
 /// How many inputs can wait for a program that does not read them yet.
@@ -30,7 +30,7 @@ pub struct Chat {
     log: Arc<Log>,
     run: Option<Run>,
     /// Where the current run begins, in events and in lines of standard error.
-    began: (Mark, Mark),
+    began: StreamMarks,
 }
 
 /// One process, from its start to its end.
@@ -44,7 +44,7 @@ impl Chat {
     /// Starts the program without waiting for anything.
     pub fn start(launch: Launch) -> Self {
         let log = Log::new(&launch.label());
-        let began = (log.mark(), log.mark_stderr());
+        let began = log.mark_streams();
         let mut chat = Self { launch, log, run: None, began };
         chat.spawn();
         chat
@@ -53,7 +53,7 @@ impl Chat {
     fn spawn(&mut self) {
         let mut command = self.launch.command();
         let mut child = command.spawn().unwrap_or_else(|error| panic!("{command:?} does not start: {error}"));
-        self.began = (self.log.mark(), self.log.mark_stderr());
+        self.began = self.log.mark_streams();
         let stdin = child.stdin.take().expect("standard input is piped");
         let (input, lines) = sync_channel(MOST_WAITING);
         let threads = vec![
@@ -131,7 +131,7 @@ impl Chat {
     /// # Panics
     /// If it does not come. The message contains the end of the log. All other methods that wait do the same.
     pub fn wait_for(&self, what: &str, within: Duration, wanted: impl FnMut(&Value) -> bool) -> Arc<Value> {
-        self.wait_from(self.began.0, what, within, wanted)
+        self.wait_from(self.began.events, what, within, wanted)
     }
 
     /// Waits for an event after the mark.
@@ -142,7 +142,7 @@ impl Chat {
         within: Duration,
         wanted: impl FnMut(&Value) -> bool,
     ) -> Arc<Value> {
-        self.log.wait(mark, within, wanted).unwrap_or_else(|unmet| self.unmet(what, within, unmet))
+        self.log.wait(mark, within, wanted).unwrap_or_else(|error| self.fail_wait(what, within, error))
     }
 
     /// Waits until a message with this text is shown.
@@ -157,7 +157,7 @@ impl Chat {
         let word = word.to_lowercase();
         self.log
             .wait_said(self.began, within, |line| line.to_lowercase().contains(&word))
-            .unwrap_or_else(|unmet| self.unmet(&format!("the user to be told of {word:?}"), within, unmet))
+            .unwrap_or_else(|error| self.fail_wait(&format!("the user to be told of {word:?}"), within, error))
     }
 
     /// Waits for any event after the mark, but no longer than `within`.
@@ -185,9 +185,10 @@ impl Chat {
         self.wait_for(&format!("{count} peers"), PATIENCE, |event| {
             if is(event, "peer") {
                 let peer = event["peer_id"].as_str().unwrap_or_default().to_owned();
-                match event["state"].as_str() {
-                    Some("connected") => _ = connected.insert(peer),
-                    _ => _ = connected.remove(&peer),
+                if event["state"] == "connected" {
+                    connected.insert(peer);
+                } else {
+                    connected.remove(&peer);
                 }
             }
             connected.len() >= count
@@ -228,7 +229,7 @@ impl Chat {
 
     /// Returns the events of this run so far.
     pub fn events(&self) -> Vec<Arc<Value>> {
-        self.log.events(self.began.0)
+        self.log.events(self.began.events)
     }
 
     /// Returns the events after the mark.
@@ -238,7 +239,7 @@ impl Chat {
 
     /// Returns the lines that this run has written to standard error so far.
     pub fn stderr(&self) -> Vec<String> {
-        self.log.stderr(self.began.1)
+        self.log.stderr(self.began.stderr)
     }
 
     /// Kills the program with SIGKILL, which is as sudden as a power failure.
@@ -333,11 +334,11 @@ impl Chat {
         self.log.report()
     }
 
-    fn unmet<T>(&self, what: &str, within: Duration, unmet: Unmet) -> T {
-        match unmet {
-            Unmet::TooLate => self.fail(&format!("waited {within:?} in vain for {what}")),
-            Unmet::Ended => self.fail(&format!("it ended, and never came: {what}")),
-            Unmet::Broken(why) => self.fail(&why),
+    fn fail_wait<T>(&self, what: &str, within: Duration, error: WaitError) -> T {
+        match error {
+            WaitError::TooLate => self.fail(&format!("waited {within:?} in vain for {what}")),
+            WaitError::Ended => self.fail(&format!("it ended, and never came: {what}")),
+            WaitError::Broken(why) => self.fail(&why),
         }
     }
 }

@@ -51,17 +51,18 @@ impl Allowed {
 /// # Panics
 /// If it contains a function that neither draws a screen nor is allowed. The message says which one, and where.
 pub fn assert_tame(bytes: &[u8], allowed: &Allowed) {
-    let wild: Vec<_> = scan(bytes)
-        .into_iter()
-        .filter(|(_, uses)| !(uses.count == 1 && bytes[uses.first.start..].starts_with(BACKGROUND_QUESTION)))
-        .filter(|(function, _)| !allowed.allows(function))
-        .map(|(function, uses)| {
-            let place = uses.first.start.saturating_sub(AROUND)..bytes.len().min(uses.first.end.saturating_add(AROUND));
-            let excerpt = String::from_utf8_lossy(&bytes[place]).escape_debug().to_string();
-            format!("{function}, {} times, first at byte {}: \"{excerpt}\"", uses.count, uses.first.start)
-        })
-        .collect();
-    assert!(wild.is_empty(), "the terminal is told what it must not be told:\n{}", wild.join("\n"));
+    let mut forbidden = Vec::new();
+    for (function, uses) in scan(bytes) {
+        let is_background_question = uses.count == 1 && bytes[uses.first.start..].starts_with(BACKGROUND_QUESTION);
+        if is_background_question || allowed.allows(&function) {
+            continue;
+        }
+        let start = uses.first.start.saturating_sub(AROUND);
+        let end = bytes.len().min(uses.first.end.saturating_add(AROUND));
+        let excerpt = String::from_utf8_lossy(&bytes[start..end]).escape_debug().to_string();
+        forbidden.push(format!("{function}, {} times, first at byte {}: \"{excerpt}\"", uses.count, uses.first.start));
+    }
+    assert!(forbidden.is_empty(), "the terminal is told what it must not be told:\n{}", forbidden.join("\n"));
 }
 
 #[cfg(test)]
@@ -71,7 +72,8 @@ mod tests {
     use super::*;
 
     fn is_tame(bytes: &[u8], allowed: &Allowed) -> bool {
-        let (bytes, allowed) = (bytes.to_vec(), allowed.clone());
+        let bytes = bytes.to_vec();
+        let allowed = allowed.clone();
         catch_unwind(move || assert_tame(&bytes, &allowed)).is_ok()
     }
 
@@ -84,7 +86,7 @@ mod tests {
 
     #[test]
     fn other_sequences_are_refused() {
-        for wild in [
+        for forbidden in [
             "\x1b]52;c;aGk=\x07",
             "\x1b]0;title\x1b\\",
             "\x1b]8;;http://x\x1b\\",
@@ -109,7 +111,7 @@ mod tests {
             "\x0e",
             "\0",
         ] {
-            assert!(!is_tame(format!("before {wild} after").as_bytes(), &Allowed::default()), "{wild:?}");
+            assert!(!is_tame(format!("before {forbidden} after").as_bytes(), &Allowed::default()), "{forbidden:?}");
         }
         assert!(!is_tame(b"\xff", &Allowed::default()));
     }

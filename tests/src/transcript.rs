@@ -26,7 +26,8 @@ pub fn lines(host: usize, count: usize) -> Vec<&'static str> {
 fn text(line: &str) -> Option<&str> {
     let (_time, rest) = line.strip_prefix('[')?.split_once("] <")?;
     let (_nick, text) = rest.split_once("> ")?;
-    Some(text.trim()).filter(|text| !text.is_empty())
+    let text = text.trim();
+    if text.is_empty() { None } else { Some(text) }
 }
 
 #[cfg(test)]

@@ -43,6 +43,17 @@ pub enum DiskError {
     Kill = 1000,
 }
 
+/// The 64-bit numbers in the control file, which the test shares with `shim.c`.
+#[derive(Clone, Copy)]
+enum Slot {
+    Operations = 0,
+    Error = 1,
+    FailFrom = 2,
+    FailUntil = 3,
+    Counted = 4,
+    Failed = 5,
+}
+
 /// The disk of one machine's data directory.
 pub struct FaultyDisk {
     library: PathBuf,
@@ -58,7 +69,8 @@ impl FaultyDisk {
     /// If there is no C compiler; see [`crate::skip::faulty_disk_or_skip`].
     pub fn new(machine: &Machine) -> Self {
         let place = machine.directory();
-        let (source, library) = (place.join("shim.c"), place.join("faults.so"));
+        let source = place.join("shim.c");
+        let library = place.join("faults.so");
         std::fs::write(&source, include_str!("shim.c")).expect("the scratch directory can be written");
         let mut cc = Command::new("cc");
         cc.args(["-shared", "-fPIC", "-O1", "-o"]).arg(&library).arg(&source).args(["-ldl", "-lpthread"]);
@@ -89,11 +101,13 @@ impl FaultyDisk {
     /// `until` fail.
     pub fn fail(&self, operations: Operations, error: DiskError, from: u64, until: u64) {
         // Nothing is counted while the other numbers are written.
-        self.set(0, 0);
-        for (at, number) in [(4, 0), (5, 0), (1, error as u64), (2, from), (3, until)] {
-            self.set(at, number);
-        }
-        self.set(0, operations as u64);
+        self.set(Slot::Operations, 0);
+        self.set(Slot::Counted, 0);
+        self.set(Slot::Failed, 0);
+        self.set(Slot::Error, error as u64);
+        self.set(Slot::FailFrom, from);
+        self.set(Slot::FailUntil, until);
+        self.set(Slot::Operations, operations as u64);
     }
 
     /// Makes all these operations fail.
@@ -108,12 +122,12 @@ impl FaultyDisk {
 
     /// Ends all failures.
     pub fn mend(&self) {
-        self.set(0, 0);
+        self.set(Slot::Operations, 0);
     }
 
     /// Returns how many operations there were, and how many of them failed.
     pub fn counted(&self) -> (u64, u64) {
-        (self.get(4), self.get(5))
+        (self.get(Slot::Counted), self.get(Slot::Failed))
     }
 
     /// Returns everything that the program has done to the disk and written to its standard output so far.
@@ -121,13 +135,15 @@ impl FaultyDisk {
         trace::read(&std::fs::read(&self.trace).expect("there is a trace"), &self.data)
     }
 
-    fn set(&self, at: u64, number: u64) {
-        self.control.write_all_at(&number.to_ne_bytes(), at * 8).expect("the scratch directory can be written");
+    fn set(&self, slot: Slot, number: u64) {
+        self.control
+            .write_all_at(&number.to_ne_bytes(), slot as u64 * 8)
+            .expect("the scratch directory can be written");
     }
 
-    fn get(&self, at: u64) -> u64 {
+    fn get(&self, slot: Slot) -> u64 {
         let mut number = [0; 8];
-        self.control.read_exact_at(&mut number, at * 8).expect("the scratch directory can be read");
+        self.control.read_exact_at(&mut number, slot as u64 * 8).expect("the scratch directory can be read");
         u64::from_ne_bytes(number)
     }
 }

@@ -26,25 +26,25 @@ pub type Image = BTreeMap<PathBuf, Option<Vec<u8>>>;
 pub struct Cache {
     /// The synced content of each file, by the file's number.
     contents: Vec<Vec<u8>>,
-    durable: BTreeMap<PathBuf, Node>,
+    durable: BTreeMap<PathBuf, Inode>,
     /// The names that the program sees.
-    names: BTreeMap<PathBuf, Node>,
-    open: BTreeMap<u64, (PathBuf, Node)>,
+    names: BTreeMap<PathBuf, Inode>,
+    open: BTreeMap<u64, (PathBuf, Inode)>,
     /// Changes that are not synced, in the order in which the program made them.
-    pending: Vec<Pending>,
+    pending: Vec<UnsyncedChange>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Node {
+enum Inode {
     File(usize),
     Directory,
 }
 
 #[derive(Clone, Debug)]
-enum Pending {
+enum UnsyncedChange {
     Write { content: usize, at: u64, bytes: Vec<u8> },
     Length { content: usize, length: u64 },
-    Name { path: PathBuf, node: Option<Node> },
+    Name { path: PathBuf, inode: Option<Inode> },
 }
 
 /// A power cut, described by which pending changes have reached the disk.
@@ -67,62 +67,66 @@ impl Cache {
             Step::Printed(_) => {}
             Step::Open { file, path, created, emptied } => {
                 if *created {
-                    let node = self.new_file();
-                    self.name(path.clone(), Some(node));
+                    let inode = self.new_file();
+                    self.name(path.clone(), Some(inode));
                 }
                 // If the path was there before the trace began, it is a directory.
-                let node = self.names.get(path).copied().unwrap_or(Node::Directory);
-                self.open.insert(*file, (path.clone(), node));
-                if let (true, Node::File(content)) = (*emptied, node) {
-                    self.pending.push(Pending::Length { content, length: 0 });
+                let inode = self.names.get(path).copied().unwrap_or(Inode::Directory);
+                self.open.insert(*file, (path.clone(), inode));
+                if *emptied && let Inode::File(content) = inode {
+                    self.pending.push(UnsyncedChange::Length { content, length: 0 });
                 }
             }
             Step::Write { file, at, bytes } => {
                 let content = self.content(*file);
-                self.pending.push(Pending::Write { content, at: *at, bytes: bytes.clone() });
+                self.pending.push(UnsyncedChange::Write { content, at: *at, bytes: bytes.clone() });
             }
             Step::Truncate { file, length } => {
                 let content = self.content(*file);
-                self.pending.push(Pending::Length { content, length: *length });
+                self.pending.push(UnsyncedChange::Length { content, length: *length });
             }
             Step::Sync { file } => self.sync(*file),
             Step::Rename { from, to } => {
-                let node = self.names.get(from).copied();
-                self.name(to.clone(), node);
+                let inode = self.names.get(from).copied();
+                self.name(to.clone(), inode);
                 self.name(from.clone(), None);
             }
             Step::Unlink(path) => self.name(path.clone(), None),
-            Step::Mkdir(path) => self.name(path.clone(), Some(Node::Directory)),
+            Step::Mkdir(path) => self.name(path.clone(), Some(Inode::Directory)),
         }
     }
 
-    fn new_file(&mut self) -> Node {
+    fn new_file(&mut self) -> Inode {
         self.contents.push(Vec::new());
-        Node::File(self.contents.len() - 1)
+        Inode::File(self.contents.len() - 1)
     }
 
     fn content(&self, file: u64) -> usize {
         match self.open.get(&file) {
-            Some((_, Node::File(content))) => *content,
+            Some((_, Inode::File(content))) => *content,
             other => panic!("{other:?} is written to"),
         }
     }
 
-    fn name(&mut self, path: PathBuf, node: Option<Node>) {
-        put(&mut self.names, &path, node);
-        self.pending.push(Pending::Name { path, node });
+    fn name(&mut self, path: PathBuf, inode: Option<Inode>) {
+        put(&mut self.names, &path, inode);
+        self.pending.push(UnsyncedChange::Name { path, inode });
     }
 
     fn sync(&mut self, file: u64) {
-        let (path, node) = self.open.get(&file).expect("what is synced is open").clone();
-        let (now, later) = std::mem::take(&mut self.pending).into_iter().partition(|pending| match pending {
-            Pending::Write { content, .. } | Pending::Length { content, .. } => node == Node::File(*content),
-            Pending::Name { path: name, .. } => node == Node::Directory && name.parent() == Some(&path),
-        });
-        self.pending = later;
-        let now: Vec<Pending> = now;
-        for pending in &now {
-            apply(&mut self.contents, &mut self.durable, pending);
+        let (path, inode) = self.open.get(&file).expect("what is synced is open").clone();
+        for pending in std::mem::take(&mut self.pending) {
+            let is_synced = match &pending {
+                UnsyncedChange::Write { content, .. } | UnsyncedChange::Length { content, .. } => {
+                    inode == Inode::File(*content)
+                }
+                UnsyncedChange::Name { path: name, .. } => inode == Inode::Directory && name.parent() == Some(&path),
+            };
+            if is_synced {
+                apply(&mut self.contents, &mut self.durable, &pending);
+            } else {
+                self.pending.push(pending);
+            }
         }
     }
 
@@ -130,7 +134,7 @@ impl Cache {
     pub fn cuts(&self) -> Vec<Cut> {
         let mut cuts = vec![Cut::First(0)];
         for (number, pending) in self.pending.iter().enumerate() {
-            if let Pending::Write { at, bytes, .. } = pending {
+            if let UnsyncedChange::Write { at, bytes, .. } = pending {
                 for sectors in 1..sectors(*at, bytes.len()) {
                     cuts.extend([Cut::Torn(number, sectors), Cut::Alone(number, sectors)]);
                 }
@@ -148,45 +152,61 @@ impl Cache {
 
     /// Returns what is on the disk after the cut.
     pub fn after(&self, cut: Cut) -> Image {
-        let (mut contents, mut names) = (self.contents.clone(), self.durable.clone());
-        let mut take = |pending: &Pending| apply(&mut contents, &mut names, pending);
+        let mut contents = self.contents.clone();
+        let mut names = self.durable.clone();
+        let mut take = |pending: &UnsyncedChange| apply(&mut contents, &mut names, pending);
         match cut {
-            Cut::First(count) => self.pending.iter().take(count).for_each(take),
+            Cut::First(count) => {
+                for pending in self.pending.iter().take(count) {
+                    take(pending);
+                }
+            }
             Cut::Torn(number, sectors) => {
-                self.pending.iter().take(number).for_each(&mut take);
+                for pending in self.pending.iter().take(number) {
+                    take(pending);
+                }
                 take(&torn(&self.pending[number], |sector| sector < sectors));
             }
             Cut::Alone(number, sectors) => take(&torn(&self.pending[number], |sector| sector < sectors)),
-            Cut::Random(seed, of) => {
-                let mut random = Random(seed);
-                let named = self.pending.iter().filter(|pending| matches!(pending, Pending::Name { .. })).count();
-                let mut names_left = random.below(named as u64 + 1);
-                for pending in &self.pending {
-                    match pending {
-                        Pending::Write { at, bytes, .. } => {
-                            for number in 0..sectors(*at, bytes.len()) {
-                                if random.below(of) == 0 {
-                                    take(&torn(pending, |sector| sector == number));
-                                }
-                            }
-                        }
-                        Pending::Length { .. } if random.below(of) == 0 => take(pending),
-                        Pending::Name { .. } if names_left > 0 => {
-                            names_left -= 1;
-                            take(pending);
-                        }
-                        Pending::Length { .. } | Pending::Name { .. } => {}
-                    }
-                }
-            }
+            Cut::Random(seed, one_in) => self.take_at_random(seed, one_in, take),
         }
         names
             .into_iter()
-            .map(|(path, node)| match node {
-                Node::File(content) => (path, Some(contents[content].clone())),
-                Node::Directory => (path, None),
+            .map(|(path, inode)| match inode {
+                Inode::File(content) => (path, Some(contents[content].clone())),
+                Inode::Directory => (path, None),
             })
             .collect()
+    }
+
+    /// Passes to `take` the pending changes that reach the disk in a [`Cut::Random`].
+    fn take_at_random(&self, seed: u64, one_in: u64, mut take: impl FnMut(&UnsyncedChange)) {
+        let mut random = Random(seed);
+        let name_changes = self.pending.iter().filter(|pending| matches!(pending, UnsyncedChange::Name { .. })).count();
+        let mut names_left = random.below(name_changes as u64 + 1);
+        for pending in &self.pending {
+            match pending {
+                UnsyncedChange::Write { at, bytes, .. } => {
+                    for number in 0..sectors(*at, bytes.len()) {
+                        let survives = random.below(one_in) == 0;
+                        if survives {
+                            take(&torn(pending, |sector| sector == number));
+                        }
+                    }
+                }
+                UnsyncedChange::Length { .. } => {
+                    let survives = random.below(one_in) == 0;
+                    if survives {
+                        take(pending);
+                    }
+                }
+                UnsyncedChange::Name { .. } if names_left > 0 => {
+                    names_left -= 1;
+                    take(pending);
+                }
+                UnsyncedChange::Name { .. } => {}
+            }
+        }
     }
 }
 
@@ -206,28 +226,29 @@ pub fn restore(image: &Image, into: &Path) {
     }
 }
 
-fn put(names: &mut BTreeMap<PathBuf, Node>, path: &Path, node: Option<Node>) {
-    match node {
-        Some(node) => names.insert(path.to_owned(), node),
+fn put(names: &mut BTreeMap<PathBuf, Inode>, path: &Path, inode: Option<Inode>) {
+    match inode {
+        Some(inode) => names.insert(path.to_owned(), inode),
         None => names.remove(path),
     };
 }
 
-fn apply(contents: &mut [Vec<u8>], names: &mut BTreeMap<PathBuf, Node>, pending: &Pending) {
+fn apply(contents: &mut [Vec<u8>], names: &mut BTreeMap<PathBuf, Inode>, pending: &UnsyncedChange) {
     match pending {
-        Pending::Write { content, at, bytes } if !bytes.is_empty() => {
-            let (content, at) = (&mut contents[*content], usize::try_from(*at).expect("a length"));
+        UnsyncedChange::Write { content, at, bytes } if !bytes.is_empty() => {
+            let content = &mut contents[*content];
+            let at = usize::try_from(*at).expect("a length");
             let end = at + bytes.len();
             if content.len() < end {
                 content.resize(end, 0);
             }
             content[at..end].copy_from_slice(bytes);
         }
-        Pending::Write { .. } => {}
-        Pending::Length { content, length } => {
+        UnsyncedChange::Write { .. } => {}
+        UnsyncedChange::Length { content, length } => {
             contents[*content].resize(usize::try_from(*length).expect("a length"), 0);
         }
-        Pending::Name { path, node } => put(names, path, *node),
+        UnsyncedChange::Name { path, inode } => put(names, path, *inode),
     }
 }
 
@@ -238,16 +259,17 @@ fn sectors(at: u64, length: usize) -> u64 {
 
 /// Returns the part of a write that lies in the sectors to keep, which must be adjacent. Sectors are counted from the
 /// first that the write touches.
-fn torn(pending: &Pending, keep: impl Fn(u64) -> bool) -> Pending {
-    let Pending::Write { content, at, bytes } = pending else { return pending.clone() };
+fn torn(pending: &UnsyncedChange, keep: impl Fn(u64) -> bool) -> UnsyncedChange {
+    let UnsyncedChange::Write { content, at, bytes } = pending else { return pending.clone() };
     let kept: Vec<u64> = (0..sectors(*at, bytes.len())).filter(|sector| keep(*sector)).collect();
     let (Some(first), Some(last)) = (kept.first(), kept.last()) else {
-        return Pending::Write { content: *content, at: *at, bytes: Vec::new() };
+        return UnsyncedChange::Write { content: *content, at: *at, bytes: Vec::new() };
     };
     let begin = |sector: u64| ((at / SECTOR + sector) * SECTOR).max(*at);
-    let (from, to) = (begin(*first), begin(last + 1).min(at + bytes.len() as u64));
+    let from = begin(*first);
+    let to = begin(last + 1).min(at + bytes.len() as u64);
     let part = &bytes[(from - at) as usize..(to - at) as usize];
-    Pending::Write { content: *content, at: from, bytes: part.to_vec() }
+    UnsyncedChange::Write { content: *content, at: from, bytes: part.to_vec() }
 }
 
 /// SplitMix64. It takes a few lines, and gives the same numbers everywhere.
@@ -279,7 +301,9 @@ mod tests {
     fn cache(steps: &[Step]) -> Cache {
         let mut cache = Cache::default();
         cache.step(&Step::Open { file: 99, path: "".into(), created: false, emptied: false });
-        steps.iter().for_each(|step| cache.step(step));
+        for step in steps {
+            cache.step(step);
+        }
         cache
     }
 

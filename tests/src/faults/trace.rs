@@ -61,7 +61,11 @@ pub(super) fn read(mut bytes: &[u8], data: &Path) -> Vec<Step> {
             bytes = rest;
             u64::from_ne_bytes(*head)
         };
-        let [what, file, at, length] = [(); 4].map(|()| number());
+        let what = number();
+        let file = number();
+        // A position for a write, a length for a truncation, and flags for an opening.
+        let at = number();
+        let length = number();
         let (body, rest) = bytes.split_at(usize::try_from(length).expect("a length"));
         bytes = rest;
         let path = |bytes: &[u8]| {

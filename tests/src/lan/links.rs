@@ -30,11 +30,17 @@ impl Lan {
         pipe(Command::new("tc").args(["-n", &switch, "-batch", "-"]), &queues)
             .unwrap_or_else(|error| panic!("{error}"));
         // Otherwise the kernel passes segments of 64 KiB as one packet.
-        (0..self.hosts.len()).for_each(|host| self.ip(host, "link set eth0 gso_max_segs 1"));
-        let wire = format!("dpipe vde_plug tap://near = wirefilter -d {} = vde_plug tap://far", round_trip_ms / 2);
-        let mut command = Command::new("ip");
-        command.args(["netns", "exec", &switch]).args(wire.split(' ')).stdin(Stdio::null()).stderr(Stdio::null());
-        let link = SlowLink { delay: (round_trip_ms > 0).then(|| command.spawn().expect("ip runs")) };
+        for host in 0..self.hosts.len() {
+            self.ip(host, "link set eth0 gso_max_segs 1");
+        }
+
+        let mut link = SlowLink { delay: None };
+        if round_trip_ms > 0 {
+            let wire = format!("dpipe vde_plug tap://near = wirefilter -d {} = vde_plug tap://far", round_trip_ms / 2);
+            let mut command = Command::new("ip");
+            command.args(["netns", "exec", &switch]).args(wire.split(' ')).stdin(Stdio::null()).stderr(Stdio::null());
+            link.delay = Some(command.spawn().expect("ip runs"));
+        }
         self.settle();
         link
     }

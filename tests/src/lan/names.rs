@@ -24,7 +24,8 @@ impl Lan {
         let bind = |last| UdpSocket::bind((Ipv4Addr::new(127, 0, 0, last), 53)).expect("the port is free");
         let sockets = self.on(host, || [51, 52, 53].map(bind));
         thread::spawn(move || {
-            let (good, mut query) = (&sockets[2], [0; 512]);
+            let good = &sockets[2];
+            let mut query = [0; 512];
             good.set_read_timeout(Some(PATIENCE)).expect("a timeout can be set");
             while let Ok((length, from)) = good.recv_from(&mut query) {
                 good.send_to(&answer(&query[..length], address), from).expect("loopback works");
@@ -43,11 +44,18 @@ impl Lan {
 
 /// Answers a DNS query for an A record with this address, and any other with no record.
 fn answer(query: &[u8], address: Ipv4Addr) -> Vec<u8> {
+    const RESPONSE_FLAGS: [u8; 2] = [0x81, 0x80];
+    const TYPE_A_CLASS_IN: [u8; 4] = [0, 1, 0, 1];
+    const ANSWER_COUNT_OFFSET: usize = 7;
+    /// A pointer to the question's name, type A, class IN, a time to live of 0, and a length of 4.
+    const RECORD_HEADER: [u8; 12] = [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 0, 0, 4];
+
     let mut answer = query.to_vec();
-    answer[2..4].copy_from_slice(&[0x81, 0x80]);
-    if query.ends_with(&[0, 1, 0, 1]) {
-        answer[7] = 1;
-        answer.extend([0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 0, 0, 4].into_iter().chain(address.octets()));
+    answer[2..4].copy_from_slice(&RESPONSE_FLAGS);
+    if query.ends_with(&TYPE_A_CLASS_IN) {
+        answer[ANSWER_COUNT_OFFSET] = 1;
+        answer.extend(RECORD_HEADER);
+        answer.extend(address.octets());
     }
     answer
 }

@@ -12,7 +12,8 @@ use std::{
 
 use super::Lan;
 
-const GROUP: (Ipv4Addr, u16) = (Ipv4Addr::new(224, 0, 0, 251), 5353);
+const GROUP_ADDRESS: Ipv4Addr = Ipv4Addr::new(224, 0, 0, 251);
+const GROUP: (Ipv4Addr, u16) = (GROUP_ADDRESS, 5353);
 
 /// Repeats mDNS packets until it is dropped.
 pub struct Reflector {
@@ -29,7 +30,7 @@ impl Lan {
             listener.set_read_timeout(Some(Duration::from_millis(50))).expect("a timeout can be set");
             // Linux sends multicasts through the interface whose address the socket has.
             let senders = own.map(|address| {
-                listener.join_multicast_v4(&GROUP.0, &address).expect("the host has this address");
+                listener.join_multicast_v4(&GROUP_ADDRESS, &address).expect("the host has this address");
                 UdpSocket::bind((address, 0)).expect("the host has this address")
             });
             (listener, senders)
@@ -42,9 +43,10 @@ impl Lan {
                 let Ok((length, from)) = listener.recv_from(&mut buffer) else { continue };
                 let IpAddr::V4(from) = from.ip() else { continue };
                 if !own.contains(&from) && passes(&buffer[..length]) {
-                    let other = usize::from(from.octets()[..3] == own[0].octets()[..3]);
-                    // Nodes repeat what is lost.
-                    let _ = senders[other].send_to(&buffer[..length], GROUP);
+                    let is_from_first_network = from.octets()[..3] == own[0].octets()[..3];
+                    let sender = if is_from_first_network { &senders[1] } else { &senders[0] };
+                    // An error does no harm, because nodes repeat packets that are lost.
+                    let _ = sender.send_to(&buffer[..length], GROUP);
                 }
             }
         });
@@ -55,6 +57,8 @@ impl Lan {
 impl Drop for Reflector {
     fn drop(&mut self) {
         self.stop.store(true, Ordering::Relaxed);
-        self.thread.take().map(JoinHandle::join);
+        if let Some(thread) = self.thread.take() {
+            let _ = thread.join();
+        }
     }
 }

@@ -36,19 +36,31 @@ const FRAMES: [(char, [u8; 4]); 26] = [
 const ROUND: [(char, [u8; 4]); 4] =
     [('╭', [0, 1, 1, 0]), ('╮', [0, 0, 1, 1]), ('╰', [1, 1, 0, 0]), ('╯', [1, 0, 0, 1])];
 
-/// Draws a frame or block character into the cell at this place. Returns false if the text is not one.
-pub(super) fn draw(svg: &mut String, text: &str, place: (u32, u32), cell: (u32, u32), ink: Rgb) -> bool {
-    let mut all = text.chars();
-    let (Some(c), None) = (all.next(), all.next()) else { return false };
+/// A rectangle, in pixels.
+#[derive(Clone, Copy)]
+pub(super) struct Rect {
+    pub(super) x: u32,
+    pub(super) y: u32,
+    pub(super) width: u32,
+    pub(super) height: u32,
+}
+
+/// Draws a frame or block character into a cell. Returns false if the text is not one.
+pub(super) fn draw(svg: &mut String, text: &str, cell: Rect, ink: Rgb) -> bool {
+    let Ok(c) = text.parse::<char>() else { return false };
     let find = |list: &[(char, [u8; 4])]| list.iter().find(|(own, _)| *own == c).map(|(_, arms)| *arms);
     if let Some(arms) = find(&FRAMES) {
         let width = arms.into_iter().max().unwrap_or(1);
-        path(svg, &straight(arms, place, cell), width, ink);
+        path(svg, &straight(arms, cell), width, ink);
     } else if let Some(arms) = find(&ROUND) {
-        path(svg, &round(arms, place, cell), 1, ink);
-    } else if let Some((x, y, width, height, opacity)) = block(c, cell) {
-        let (x, y) = (place.0 + x, place.1 + y);
-        let opacity = if opacity < 4 { format!(" fill-opacity=\".{}\"", opacity * 25) } else { String::new() };
+        path(svg, &round(arms, cell), 1, ink);
+    } else if let Some(Rect { x, y, width, height }) = block(c, cell) {
+        let opacity = match c {
+            '░' => r#" fill-opacity=".25""#,
+            '▒' => r#" fill-opacity=".50""#,
+            '▓' => r#" fill-opacity=".75""#,
+            _ => "",
+        };
         // Writing to a string cannot fail.
         let _ = writeln!(svg, r#"<rect x="{x}" y="{y}" width="{width}" height="{height}" fill="{ink}"{opacity}/>"#);
     } else {
@@ -63,43 +75,48 @@ fn path(svg: &mut String, path: &str, width: u8, ink: Rgb) {
 }
 
 /// Returns the middle of a cell. It is the middle of a pixel, so that light lines are sharp.
-fn middle((x, y): (u32, u32), (width, height): (u32, u32)) -> (String, String) {
+fn middle(Rect { x, y, width, height }: Rect) -> (String, String) {
     (format!("{}.5", x + width / 2), format!("{}.5", y + height / 2))
 }
 
-fn straight(arms: [u8; 4], place: (u32, u32), cell: (u32, u32)) -> String {
-    let (x, y) = middle(place, cell);
+fn straight(arms: [u8; 4], cell: Rect) -> String {
+    let (x, y) = middle(cell);
     let ends = [
-        format!("V{}", place.1),
-        format!("H{}", place.0 + cell.0),
-        format!("V{}", place.1 + cell.1),
-        format!("H{}", place.0),
+        format!("V{}", cell.y),
+        format!("H{}", cell.x + cell.width),
+        format!("V{}", cell.y + cell.height),
+        format!("H{}", cell.x),
     ];
     arms.into_iter().zip(ends).filter(|(arm, _)| *arm > 0).map(|(_, end)| format!("M{x} {y}{end}")).collect()
 }
 
 /// Returns the path of a round corner: a quarter of a circle as wide as half a cell, and a straight line from there.
-fn round(arms: [u8; 4], place: (u32, u32), cell: (u32, u32)) -> String {
-    let (x, y) = middle(place, cell);
-    let (from, bend) =
-        if arms[0] > 0 { (place.1, place.1 + cell.1 / 2 - 4) } else { (place.1 + cell.1, place.1 + cell.1 / 2 + 5) };
-    let end = if arms[1] > 0 { place.0 + cell.0 } else { place.0 };
+fn round(arms: [u8; 4], cell: Rect) -> String {
+    let (x, y) = middle(cell);
+    let [up, right, _, _] = arms;
+    let from = if up > 0 { cell.y } else { cell.y + cell.height };
+    let half_way = cell.y + cell.height / 2;
+    let bend = if up > 0 { half_way - 4 } else { half_way + 5 };
+    let end = if right > 0 { cell.x + cell.width } else { cell.x };
     format!("M{x} {from}V{bend}Q{x} {y} {end} {y}")
 }
 
-/// Returns a block's left and upper edge, width and height within its cell, and how many quarters of it are ink.
-fn block(c: char, (width, height): (u32, u32)) -> Option<(u32, u32, u32, u32, u32)> {
+/// Returns the part of a cell that a block character covers.
+fn block(c: char, cell: Rect) -> Option<Rect> {
     let code = u32::from(c);
     Some(match c {
-        '▀' => (0, 0, width, height / 2, 4),
-        // Eighths, here from the bottom, and below from the left.
+        '▀' => Rect { height: cell.height / 2, ..cell },
         '▁'..='█' => {
-            let high = (height * (code - 0x2580)).div_ceil(8);
-            (0, height - high, width, high, 4)
+            let eighths = code - 0x2580;
+            let height = (cell.height * eighths).div_ceil(8);
+            Rect { y: cell.y + cell.height - height, height, ..cell }
         }
-        '▉'..='▏' => (0, 0, (width * (0x2590 - code)).div_ceil(8), height, 4),
-        '▐' => (width / 2, 0, width - width / 2, height, 4),
-        '░'..='▓' => (0, 0, width, height, code - 0x2590),
+        '▉'..='▏' => {
+            let eighths = 0x2590 - code;
+            Rect { width: (cell.width * eighths).div_ceil(8), ..cell }
+        }
+        '▐' => Rect { x: cell.x + cell.width / 2, width: cell.width - cell.width / 2, ..cell },
+        '░'..='▓' => cell,
         _ => return None,
     })
 }
@@ -110,7 +127,7 @@ mod tests {
 
     fn drawn(text: &str) -> String {
         let mut svg = String::new();
-        draw(&mut svg, text, (9, 19), (9, 19), Rgb(0, 0, 0));
+        draw(&mut svg, text, Rect { x: 9, y: 19, width: 9, height: 19 }, Rgb(0, 0, 0));
         svg.lines().next().unwrap_or_default().to_owned()
     }
 

@@ -22,8 +22,8 @@ impl Link {
         assert!(to.ip().is_loopback(), "{to} is outside this computer");
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
         let address = listener.local_addr().expect("it has an address");
-        let gate =
-            Arc::new(Gate { state: Mutex::new(State { left: bytes, ..State::default() }), turned: Condvar::new() });
+        let state = GateState { left: bytes, ..GateState::default() };
+        let gate = Arc::new(Gate { state: Mutex::new(state), changed: Condvar::new() });
         let relay = {
             let gate = Arc::clone(&gate);
             thread::spawn(move || relay(&listener, to, &gate))
@@ -38,18 +38,19 @@ impl Link {
 
     /// Lets everything through from now on.
     pub fn open(&self) {
-        self.gate.turn(|state| state.left = usize::MAX);
+        self.gate.update(|state| state.left = usize::MAX);
     }
 
     /// Returns everything that has passed so far, to the program and from it.
     pub fn heard(&self) -> [Vec<u8>; 2] {
-        self.gate.state().heard.clone()
+        let state = self.gate.state();
+        [state.to_program.clone(), state.from_program.clone()]
     }
 
     /// Changes the last byte of what comes from the program next. The first bytes may be a length, which must stay
     /// correct.
     pub fn change_one(&self) {
-        self.gate.turn(|state| state.changes = true);
+        self.gate.update(|state| state.alter_next = true);
     }
 
     /// Returns how many connections have been made through the relay.
@@ -60,7 +61,7 @@ impl Link {
 
 impl Drop for Link {
     fn drop(&mut self) {
-        self.gate.turn(|state| state.closed = true);
+        self.gate.update(|state| state.closed = true);
         // The relay is waiting for a connection. This one lets it see that it must end.
         drop(TcpStream::connect(self.address));
         if let Some(relay) = self.relay.take() {
@@ -72,60 +73,60 @@ impl Drop for Link {
 
 /// Decides what may come through.
 struct Gate {
-    state: Mutex<State>,
-    turned: Condvar,
+    state: Mutex<GateState>,
+    changed: Condvar,
 }
 
 #[derive(Default)]
-struct State {
+struct GateState {
     /// How many more bytes may come from the program.
     left: usize,
     closed: bool,
     /// Whether to change what comes from the program next.
-    changes: bool,
-    heard: [Vec<u8>; 2],
+    alter_next: bool,
+    to_program: Vec<u8>,
+    from_program: Vec<u8>,
     /// Both sockets of each connection.
     ends: Vec<TcpStream>,
 }
 
 impl Gate {
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, GateState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn turn(&self, turn: impl FnOnce(&mut State)) {
+    fn update(&self, update: impl FnOnce(&mut GateState)) {
         let mut state = self.state();
-        turn(&mut state);
+        update(&mut state);
         if state.closed {
             for end in state.ends.drain(..) {
                 // It may be closed already.
                 let _ = end.shutdown(Shutdown::Both);
             }
         }
-        self.turned.notify_all();
+        self.changed.notify_all();
     }
 
     /// Waits until these bytes may come from the program. Returns false if the relay is closed instead.
     fn pass(&self, bytes: &mut [u8]) -> bool {
         let mut state = self
-            .turned
+            .changed
             .wait_while(self.state(), |state| state.left < bytes.len() && !state.closed)
             .unwrap_or_else(PoisonError::into_inner);
         if !state.closed && state.left != usize::MAX {
             state.left -= bytes.len();
         }
-        if std::mem::take(&mut state.changes)
-            && let Some(last) = bytes.last_mut()
-        {
+        let must_alter = std::mem::take(&mut state.alter_next);
+        if must_alter && let Some(last) = bytes.last_mut() {
             *last ^= 1;
         }
-        state.heard[1].extend_from_slice(bytes);
+        state.from_program.extend_from_slice(bytes);
         !state.closed
     }
 
     /// Records what goes to the program. Always lets it pass.
     fn note(&self, bytes: &[u8]) -> bool {
-        self.state().heard[0].extend_from_slice(bytes);
+        self.state().to_program.extend_from_slice(bytes);
         true
     }
 }
@@ -139,11 +140,14 @@ fn relay(listener: &TcpListener, to: SocketAddr, gate: &Arc<Gate>) {
         // If the program is gone, this closes the caller's connection, which tells the caller.
         let Ok(far) = TcpStream::connect(to) else { continue };
         let ends = [&near, &far].map(|end| end.try_clone().expect("a handle"));
-        gate.turn(|state| state.ends.extend(ends));
-        let [near_too, far_too] = [&near, &far].map(|end| end.try_clone().expect("a handle"));
-        let [gate, gate_too] = [gate, gate].map(Arc::clone);
-        copies.push(thread::spawn(move || copy(near_too, far_too, |bytes| gate_too.note(bytes))));
-        copies.push(thread::spawn(move || copy(far, near, |bytes| gate.pass(bytes))));
+        gate.update(|state| state.ends.extend(ends));
+
+        let from_caller = near.try_clone().expect("a handle");
+        let to_program = far.try_clone().expect("a handle");
+        let inbound_gate = Arc::clone(gate);
+        copies.push(thread::spawn(move || copy(from_caller, to_program, |bytes| inbound_gate.note(bytes))));
+        let outbound_gate = Arc::clone(gate);
+        copies.push(thread::spawn(move || copy(far, near, |bytes| outbound_gate.pass(bytes))));
     }
     for copy in copies {
         // A panic needs no report here, for the same reason as in `Link::drop`.

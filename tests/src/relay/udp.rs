@@ -13,19 +13,19 @@ use std::{
 };
 
 /// How long the relay waits for a packet before it checks whether it must end.
-const LOOK: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The size of the longest packet, in bytes.
 const LONGEST: usize = 65_536;
 
 /// A UDP relay with an address of its own, which forwards packets to a program and back.
 pub struct Packets {
     address: SocketAddr,
-    shared: Arc<Shared>,
+    control: Arc<RelayControl>,
     relay: Option<JoinHandle<()>>,
 }
 
 #[derive(Default)]
-struct Shared {
+struct RelayControl {
     over: AtomicBool,
     /// How many of the next packets from the program to change.
     changes: AtomicUsize,
@@ -38,12 +38,12 @@ impl Packets {
         assert!(to.ip().is_loopback(), "{to} is outside this computer");
         let near = socket();
         let address = near.local_addr().expect("it has an address");
-        let shared = Arc::<Shared>::default();
+        let control = Arc::<RelayControl>::default();
         let relay = {
-            let shared = Arc::clone(&shared);
-            thread::spawn(move || relay(&near, to, &shared))
+            let control = Arc::clone(&control);
+            thread::spawn(move || relay(&near, to, &control))
         };
-        Self { address, shared, relay: Some(relay) }
+        Self { address, control, relay: Some(relay) }
     }
 
     /// Returns the relay's own address.
@@ -53,23 +53,23 @@ impl Packets {
 
     /// Returns everything that has passed so far, to the program and from it.
     pub fn heard(&self) -> [Vec<u8>; 2] {
-        self.shared.heard().clone()
+        self.control.heard().clone()
     }
 
     /// Changes the last byte of each of the next `packets` packets from the program.
     pub fn change(&self, packets: usize) {
-        self.shared.changes.store(packets, Ordering::Relaxed);
+        self.control.changes.store(packets, Ordering::Relaxed);
     }
 
     /// Returns how many packets are still to be changed.
     pub fn unchanged(&self) -> usize {
-        self.shared.changes.load(Ordering::Relaxed)
+        self.control.changes.load(Ordering::Relaxed)
     }
 }
 
 impl Drop for Packets {
     fn drop(&mut self) {
-        self.shared.over.store(true, Ordering::Relaxed);
+        self.control.over.store(true, Ordering::Relaxed);
         if let Some(relay) = self.relay.take() {
             // If the relay has panicked, the program has got no more packets, which the test has noticed.
             let _ = relay.join();
@@ -77,7 +77,7 @@ impl Drop for Packets {
     }
 }
 
-impl Shared {
+impl RelayControl {
     fn heard(&self) -> MutexGuard<'_, [Vec<u8>; 2]> {
         self.heard.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -94,13 +94,13 @@ impl Shared {
 
 fn socket() -> UdpSocket {
     let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port");
-    socket.set_read_timeout(Some(LOOK)).expect("it can be waited for");
+    socket.set_read_timeout(Some(POLL_INTERVAL)).expect("it can be waited for");
     socket
 }
 
 /// Returns the next packet of a socket, or `None` once the relay must end.
-fn next(socket: &UdpSocket, shared: &Shared, buffer: &mut [u8]) -> Option<(usize, SocketAddr)> {
-    while !shared.is_over() {
+fn next(socket: &UdpSocket, control: &RelayControl, buffer: &mut [u8]) -> Option<(usize, SocketAddr)> {
+    while !control.is_over() {
         match socket.recv_from(buffer) {
             Ok(came) => return Some(came),
             // Nothing came in time; or nobody listens at the other end yet, or any more.
@@ -112,20 +112,21 @@ fn next(socket: &UdpSocket, shared: &Shared, buffer: &mut [u8]) -> Option<(usize
     None
 }
 
-fn relay(near: &UdpSocket, to: SocketAddr, shared: &Arc<Shared>) {
+fn relay(near: &UdpSocket, to: SocketAddr, control: &Arc<RelayControl>) {
     let mut buffer = vec![0; LONGEST];
-    let mut ways: BTreeMap<SocketAddr, UdpSocket> = BTreeMap::new();
+    let mut sockets_by_caller: BTreeMap<SocketAddr, UdpSocket> = BTreeMap::new();
     let mut back = Vec::new();
-    while let Some((length, from)) = next(near, shared, &mut buffer) {
-        let far = ways.entry(from).or_insert_with(|| {
+    while let Some((length, from)) = next(near, control, &mut buffer) {
+        let far = sockets_by_caller.entry(from).or_insert_with(|| {
             let far = socket();
-            let [near, far_too] = [near, &far].map(|end| end.try_clone().expect("a handle"));
-            let shared = Arc::clone(shared);
-            back.push(thread::spawn(move || bring_back(&far_too, &near, from, &shared)));
+            let near = near.try_clone().expect("a handle");
+            let far_too = far.try_clone().expect("a handle");
+            let control = Arc::clone(control);
+            back.push(thread::spawn(move || bring_back(&far_too, &near, from, &control)));
             far
         });
         let packet = &buffer[..length];
-        shared.heard()[0].extend_from_slice(packet);
+        control.heard()[0].extend_from_slice(packet);
         // UDP packets may get lost, so an error here changes nothing.
         let _ = far.send_to(packet, to);
     }
@@ -135,16 +136,15 @@ fn relay(near: &UdpSocket, to: SocketAddr, shared: &Arc<Shared>) {
     }
 }
 
-fn bring_back(far: &UdpSocket, near: &UdpSocket, to: SocketAddr, shared: &Shared) {
+fn bring_back(far: &UdpSocket, near: &UdpSocket, to: SocketAddr, control: &RelayControl) {
     let mut buffer = vec![0; LONGEST];
-    while let Some((length, _)) = next(far, shared, &mut buffer) {
+    while let Some((length, _)) = next(far, control, &mut buffer) {
         let packet = &mut buffer[..length];
-        if shared.takes_change()
-            && let Some(last) = packet.last_mut()
-        {
+        let must_alter = control.takes_change();
+        if must_alter && let Some(last) = packet.last_mut() {
             *last ^= 1;
         }
-        shared.heard()[1].extend_from_slice(packet);
+        control.heard()[1].extend_from_slice(packet);
         let _ = near.send_to(packet, to);
     }
 }

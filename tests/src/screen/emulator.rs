@@ -12,6 +12,10 @@ use vt100::{Callbacks, Parser};
 
 use crate::Screen;
 
+// The numbers of two private modes of a terminal.
+const FOCUS_REPORTING: u16 = 1004;
+const SYNCHRONIZED_OUTPUT: u16 = 2026;
+
 /// The modes that a program has set and that the parser does not know.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Modes {
@@ -89,8 +93,8 @@ impl Callbacks for ModeTracker {
             (Some(b'?'), 'h' | 'l') => {
                 for &mode in parameters {
                     match mode {
-                        [1004] => self.modes.focus = last == 'h',
-                        [2026] => self.modes.held = last == 'h',
+                        [FOCUS_REPORTING] => self.modes.focus = last == 'h',
+                        [SYNCHRONIZED_OUTPUT] => self.modes.held = last == 'h',
                         _ => {}
                     }
                 }

@@ -45,7 +45,8 @@ impl Screen {
 
     /// Returns the texts of all rows.
     pub fn rows(&self) -> Vec<String> {
-        (0..self.size().1).map(|row| self.row(row)).collect()
+        let (_, rows) = self.size();
+        (0..rows).map(|row| self.row(row)).collect()
     }
 
     /// Returns whether any row contains this text.
@@ -55,8 +56,10 @@ impl Screen {
 
     /// Returns the column and row of the first place with this text, within one row.
     pub fn find(&self, text: &str) -> Option<(u16, u16)> {
-        (0..self.size().1).find_map(|row| {
-            let (mut line, mut starts) = (String::new(), Vec::new());
+        let (_, rows) = self.size();
+        (0..rows).find_map(|row| {
+            let mut line = String::new();
+            let mut starts = Vec::new();
             for (column, cell) in self.characters(row) {
                 starts.push((line.len(), column));
                 line += cell;
@@ -69,10 +72,14 @@ impl Screen {
 
     /// Returns the characters of a row with their columns. A wide character covers two columns and is returned once.
     fn characters(&self, row: u16) -> impl Iterator<Item = (u16, &str)> {
-        (0..self.size().0).filter_map(move |column| {
+        let (columns, _) = self.size();
+        (0..columns).filter_map(move |column| {
             let cell = self.shown.cell(row, column)?;
+            if cell.is_wide_continuation() {
+                return None;
+            }
             let text = if cell.has_contents() { cell.contents() } else { " " };
-            (!cell.is_wide_continuation()).then_some((column, text))
+            Some((column, text))
         })
     }
 
@@ -131,7 +138,7 @@ impl Screen {
             (self.modes.held, "a frame is not finished"),
             (self.colours_left(), "what is written next has colours or attributes"),
         ];
-        all.into_iter().filter_map(|(is, what)| is.then_some(what)).collect()
+        all.into_iter().filter(|(is_altered, _)| *is_altered).map(|(_, description)| description).collect()
     }
 
     fn colours_left(&self) -> bool {
@@ -144,16 +151,22 @@ impl Screen {
 
 /// See [`Screen::before_cursor`].
 pub(crate) fn before_cursor(shown: &vt100::Screen) -> &str {
-    let (row, column) = shown.cursor_position();
-    let place = match (column.checked_sub(1), row.checked_sub(1)) {
-        (Some(column), _) => (row, column),
-        (None, Some(row)) => (row, shown.size().1.get() - 1),
-        (None, None) => return "",
-    };
-    let cell = |column| shown.cell(place.0, column);
+    let (mut row, mut column) = shown.cursor_position();
+    if column > 0 {
+        column -= 1;
+    } else if row > 0 {
+        let (_, columns) = shown.size();
+        row -= 1;
+        column = columns.get() - 1;
+    } else {
+        return "";
+    }
+
     // Only the first of a wide character's two cells has its text.
-    let wide = cell(place.1).is_some_and(Cell::is_wide_continuation);
-    cell(place.1 - u16::from(wide)).map_or("", Cell::contents)
+    if shown.cell(row, column).is_some_and(Cell::is_wide_continuation) {
+        column -= 1;
+    }
+    shown.cell(row, column).map_or("", Cell::contents)
 }
 
 /// Draws the screen for the message of a failed test.

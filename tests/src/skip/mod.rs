@@ -15,17 +15,17 @@ use crate::{Machine, faults};
 
 /// Returns a LAN of `hosts` machines, or `None` if the test is to return.
 pub fn lan_or_skip(hosts: usize) -> Option<Lan> {
-    namespaces_or_skip().then(|| Lan::new(hosts))
+    if namespaces_or_skip() { Some(Lan::new(hosts)) } else { None }
 }
 
 /// Returns an [`Internet`] of these sites, or `None` if the test is to return.
 pub fn internet_or_skip(sites: &[(Nat, usize)]) -> Option<Internet> {
-    namespaces_or_skip().then(|| Internet::new(sites))
+    if namespaces_or_skip() { Some(Internet::new(sites)) } else { None }
 }
 
 /// Returns a machine with nothing but its own loopback interface, or `None` if the test is to return.
 pub fn loopback_or_skip() -> Option<Lan> {
-    namespaces_or_skip().then(Lan::single_loopback)
+    if namespaces_or_skip() { Some(Lan::single_loopback()) } else { None }
 }
 
 /// Returns whether LANs can be made. A test that makes them on other threads must ask this first, on its own.
@@ -51,7 +51,8 @@ pub fn exfat_or_skip() -> Option<SmallDisk> {
 /// Returns a disk for this machine that fails on demand, or `None` if none can be made.
 #[cfg(unix)]
 pub fn faulty_disk_or_skip(machine: &Machine) -> Option<faults::FaultyDisk> {
-    or_skip(faults::available(), "Linux and cc (apt install gcc)").map(|()| faults::FaultyDisk::new(machine))
+    or_skip(faults::available(), "Linux and cc (apt install gcc)")?;
+    Some(faults::FaultyDisk::new(machine))
 }
 
 /// Returns whether this process can act as another user. The root of a user namespace cannot.
@@ -94,7 +95,9 @@ fn privileged<T>(tried: Result<T, String>, need: &str) -> Option<T> {
         return or_skip(tried, need);
     }
     or_skip(user_namespace::available(), "Linux with root or user namespaces (see CONTRIBUTING.md)")?;
-    user_namespace::run_this_test().iter().for_each(|need| summary::add(need));
+    for need in user_namespace::run_this_test() {
+        summary::add(&need);
+    }
     None
 }
 

@@ -22,7 +22,11 @@ pub(super) fn add(need: &str) {
     static COLLECTOR: LazyLock<io::Result<Child>> = LazyLock::new(|| collector().stdout(io::stderr()).spawn());
     let line = format!("{}\t{need}\n", thread::current().name().unwrap_or("a test"));
     let input = COLLECTOR.as_ref().ok().and_then(|collector| collector.stdin.as_ref());
-    if input.is_none_or(|mut input| input.write_all(line.as_bytes()).is_err()) {
+    let was_collected = match input {
+        Some(mut input) => input.write_all(line.as_bytes()).is_ok(),
+        None => false,
+    };
+    if !was_collected {
         // Not `eprintln!`: the test runner hides what a passing test prints that way.
         let _ = write!(io::stderr(), "skipped: {line}");
     }

@@ -31,7 +31,8 @@ pub(super) fn run_this_test() -> Vec<String> {
     if HAS_RUN.replace(true) {
         return Vec::new();
     }
-    let (thread, mut command) = (thread::current(), unshare());
+    let thread = thread::current();
+    let mut command = unshare();
     command.arg(env::current_exe().expect("the test has a path")).env(binary::OVERRIDE, binary::distchat());
     command.args([
         "--include-ignored",
@@ -40,7 +41,8 @@ pub(super) fn run_this_test() -> Vec<String> {
         thread.name().expect("this is the test's own thread"),
     ]);
     let output = command.output().expect("unshare has run before");
-    let [stdout, stderr] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    let stderr = String::from_utf8_lossy(&output.stderr);
     eprint!("{stderr}");
     assert!(output.status.success() && stdout.contains(" 1 passed;"), "in a user namespace: {stdout}");
     stderr.lines().filter_map(|line| line.strip_prefix(NEEDS)).map(str::to_owned).collect()

@@ -10,9 +10,9 @@ use std::{
 
 use rustix::process::{Pid, kill_process};
 
-use self::pty::Line;
+use self::pty::PtyConnection;
 use crate::{
-    Key, Launch, Mouse, PATIENCE, Screen, clock, keys, log::Unmet, screen::before_cursor, slow_motion::SlowMotion,
+    Key, Launch, Mouse, PATIENCE, Screen, clock, keys, log::WaitError, screen::before_cursor, slow_motion::SlowMotion,
 };
 
 pub use rustix::process::Signal;
@@ -33,7 +33,7 @@ pub struct Terminal {
     child: Child,
     status: Option<ExitStatus>,
     /// `None` once the window is closed. Then there is nothing left to look at.
-    line: Option<Line>,
+    pty: Option<PtyConnection>,
 }
 
 impl Terminal {
@@ -41,15 +41,16 @@ impl Terminal {
     /// drawn something, the kernel echoes what is typed.
     pub fn start(launch: Launch, size: (u16, u16)) -> Self {
         let launch = launch.on_terminal();
-        let (child, line) = Line::spawn(launch.command(), size)
+        let (child, pty) = PtyConnection::spawn(launch.command(), size)
             .unwrap_or_else(|error| panic!("{:?} does not start on a terminal: {error}", launch.command()));
-        Self { launch, child, status: None, line: Some(line) }
+        Self { launch, child, status: None, pty: Some(pty) }
     }
 
     /// Like [`Self::start`], as a job of a shell: as if a person had typed the command.
     pub fn start_typed(launch: Launch, size: (u16, u16)) -> Self {
         let launch = launch.on_terminal();
-        let (program, mut shell) = (launch.command(), Command::new("/bin/sh"));
+        let program = launch.command();
+        let mut shell = Command::new("/bin/sh");
         // Without the `exit`, the shell would replace itself with the program.
         shell.args(["-mc", r#""$0" "$@"; exit $?"#]).arg(program.get_program()).args(program.get_args());
         for (name, value) in program.get_envs() {
@@ -66,8 +67,9 @@ impl Terminal {
 
     /// Runs another program on a terminal, such as one that [`Launch::shell`] returns.
     pub fn run(launch: Launch, command: Command, size: (u16, u16)) -> Self {
-        let (child, line) = Line::spawn(command, size).unwrap_or_else(|error| panic!("it does not start: {error}"));
-        Self { launch, child, status: None, line: Some(line) }
+        let (child, pty) =
+            PtyConnection::spawn(command, size).unwrap_or_else(|error| panic!("it does not start: {error}"));
+        Self { launch, child, status: None, pty: Some(pty) }
     }
 
     /// Waits until `wanted` accepts the screen, and returns it.
@@ -79,8 +81,11 @@ impl Terminal {
     /// If that does not happen in time, or the program ends first. The message shows the screen. All other methods that
     /// wait do the same.
     pub fn wait(&self, what: &str, mut wanted: impl FnMut(&Screen) -> bool) -> Screen {
-        let found = self.line().output().wait(PATIENCE, |state| Some(state.emulator.screen()).filter(&mut wanted));
-        found.unwrap_or_else(|unmet| self.unmet(what, unmet))
+        let found = self.pty().output().wait(PATIENCE, |state| {
+            let screen = state.emulator.screen();
+            if wanted(&screen) { Some(screen) } else { None }
+        });
+        found.unwrap_or_else(|error| self.fail_wait(what, error))
     }
 
     /// Waits until a row contains this text.
@@ -90,18 +95,18 @@ impl Terminal {
 
     /// Waits until the bell has rung.
     pub fn wait_bell(&self) {
-        let rung = self.line().output().wait(PATIENCE, |state| state.raw.contains(&0x07).then_some(()));
-        rung.unwrap_or_else(|unmet| self.unmet("the bell", unmet));
+        let rung = self.pty().output().wait(PATIENCE, |state| state.raw.contains(&0x07).then_some(()));
+        rung.unwrap_or_else(|error| self.fail_wait("the bell", error));
     }
 
     /// Returns the screen as it is now.
     pub fn screen(&self) -> Screen {
-        self.line().output().state().emulator.screen()
+        self.pty().output().state().emulator.screen()
     }
 
     /// Returns everything that the program has ever written to the terminal; see [`crate::tame`].
     pub fn raw(&self) -> Vec<u8> {
-        self.line().output().state().raw.clone()
+        self.pty().output().state().raw.clone()
     }
 
     /// Types characters. For Enter and other keys, use [`Terminal::key`].
@@ -149,18 +154,18 @@ impl Terminal {
 
     /// Sends exactly these bytes.
     pub fn send_bytes(&self, bytes: &[u8]) {
-        self.line().write(bytes, PATIENCE).unwrap_or_else(|why| self.fail(&why));
+        self.pty().write(bytes, PATIENCE).unwrap_or_else(|why| self.fail(&why));
     }
 
     /// Resizes the window to this number of columns and rows.
     pub fn resize(&self, columns: u16, rows: u16) {
-        self.line().resize((columns, rows)).expect("a terminal can be resized");
+        self.pty().resize((columns, rows)).expect("a terminal can be resized");
     }
 
     /// Closes the window. The kernel tells the program.
     pub fn hang_up(&mut self) {
-        if let Some(line) = self.line.take() {
-            line.close();
+        if let Some(pty) = self.pty.take() {
+            pty.close();
         }
     }
 
@@ -204,8 +209,8 @@ impl Terminal {
         let status = self.child.wait().expect("a child can be waited for");
         self.status = Some(status);
         self.sweep();
-        if let Some(line) = &self.line
-            && matches!(line.output().wait::<()>(PATIENCE, |_| None), Err(Unmet::TooLate))
+        if let Some(pty) = &self.pty
+            && matches!(pty.output().wait::<()>(PATIENCE, |_| None), Err(WaitError::TooLate))
         {
             self.fail("it has ended, but something keeps its terminal open");
         }
@@ -218,7 +223,7 @@ impl Terminal {
     /// If it is not. The message says what has changed.
     pub fn assert_restored(&self) {
         let mut left = self.screen().altered();
-        if !self.line().cooked().expect("a terminal can be asked for its modes") {
+        if !self.pty().cooked().expect("a terminal can be asked for its modes") {
             left.push("the kernel does not echo and edit what is typed");
         }
         if !left.is_empty() {
@@ -229,8 +234,12 @@ impl Terminal {
     /// Types `count` characters, one after another, and measures each as [`Terminal::echo_time`] does.
     pub fn echo_times(&self, count: usize) -> Vec<Duration> {
         // Adjacent letters differ, so the screen cannot show the previous letter in place of the new one.
-        let first = usize::from(before_cursor(&self.screen().shown) == "a");
-        (first..first + count).map(|number| self.echo_time(char::from(b'a' + (number % 26) as u8))).collect()
+        let first = if before_cursor(&self.screen().shown) == "a" { 1 } else { 0 };
+        let mut times = Vec::with_capacity(count);
+        for letter in ('a'..='z').cycle().skip(first).take(count) {
+            times.push(self.echo_time(letter));
+        }
+        times
     }
 
     /// Types a character, and measures the time until the last byte has come of a frame that shows it left of the
@@ -239,7 +248,7 @@ impl Terminal {
     /// Before that, another character must be left of the cursor. And the character must stay where it is typed: if the
     /// line has no room for it, the line must scroll.
     pub fn echo_time(&self, letter: char) -> Duration {
-        let output = self.line().output();
+        let output = self.pty().output();
         let mut buffer = [0; 4];
         let letter = &*letter.encode_utf8(&mut buffer);
         let start = Instant::now();
@@ -247,25 +256,28 @@ impl Terminal {
         let shown = output.wait(PATIENCE, |state| {
             (before_cursor(state.emulator.shown()) == letter).then(|| state.came.saturating_duration_since(start))
         });
-        shown.unwrap_or_else(|unmet| self.unmet(&format!("{letter:?} left of the cursor"), unmet))
+        shown.unwrap_or_else(|error| self.fail_wait(&format!("{letter:?} left of the cursor"), error))
     }
 
     /// Fails the test. The message shows the screen.
     pub fn fail(&self, why: &str) -> ! {
-        let report = self.line.as_ref().map_or_else(String::new, |line| line.output().report());
+        let report = match &self.pty {
+            Some(pty) => pty.output().report(),
+            None => String::new(),
+        };
         panic!("{} on a terminal: {why}\n{:?}{report}", self.launch.label(), self.launch.command());
     }
 
-    fn unmet<T>(&self, what: &str, unmet: Unmet) -> T {
-        match unmet {
-            Unmet::TooLate => self.fail(&format!("waited {PATIENCE:?} in vain for {what}")),
-            Unmet::Ended => self.fail(&format!("it ended, and never came: {what}")),
-            Unmet::Broken(why) => self.fail(&why),
+    fn fail_wait<T>(&self, what: &str, error: WaitError) -> T {
+        match error {
+            WaitError::TooLate => self.fail(&format!("waited {PATIENCE:?} in vain for {what}")),
+            WaitError::Ended => self.fail(&format!("it ended, and never came: {what}")),
+            WaitError::Broken(why) => self.fail(&why),
         }
     }
 
-    fn line(&self) -> &Line {
-        self.line.as_ref().expect("the window has not been closed")
+    fn pty(&self) -> &PtyConnection {
+        self.pty.as_ref().expect("the window has not been closed")
     }
 
     fn sweep(&self) {

@@ -19,7 +19,7 @@ use rustix::{
     termios::{LocalModes, tcgetattr},
 };
 
-use crate::{log::Unmet, screen::emulator::Emulator, slow_motion::SlowMotion};
+use crate::{log::WaitError, screen::emulator::Emulator, slow_motion::SlowMotion};
 
 /// More than any test makes a program draw. A program that draws more is broken.
 const MOST_BYTES: usize = 256 << 20;
@@ -29,7 +29,7 @@ const SHOWN_BYTES: usize = 1_500;
 const END_OF_FRAME: &[u8] = b"\x1b[?2026l";
 
 /// The terminal's end of the connection, with the thread that reads it.
-pub(crate) struct Line {
+pub(crate) struct PtyConnection {
     pty: Arc<Pty>,
     output: Arc<Output>,
     reader: JoinHandle<()>,
@@ -37,7 +37,7 @@ pub(crate) struct Line {
     stop: PipeWriter,
 }
 
-impl Line {
+impl PtyConnection {
     /// Runs the program at the other end, as the leader of a session whose terminal this is.
     pub(crate) fn spawn(command: Command, size: (u16, u16)) -> io::Result<(Child, Self)> {
         let (pty, program_end) = open().map_err(io::Error::other)?;
@@ -48,9 +48,11 @@ impl Line {
         // program does.
         let child = pty_process::blocking::Command::from(command).spawn(program_end).map_err(io::Error::other)?;
         let (stopped, stop) = io::pipe()?;
-        let (pty, output) = (Arc::new(pty), Arc::new(Output::new(size)));
+        let pty = Arc::new(pty);
+        let output = Arc::new(Output::new(size));
         let reader = {
-            let (pty, output) = (Arc::clone(&pty), Arc::clone(&output));
+            let pty = Arc::clone(&pty);
+            let output = Arc::clone(&output);
             thread::spawn(move || read(&pty, &stopped, &output))
         };
         Ok((child, Self { pty, output, reader, stop }))
@@ -79,7 +81,7 @@ impl Line {
     /// Closes this end, as if the window were closed.
     pub(crate) fn close(self) {
         drop(self.stop);
-        // The reader panics only if the parser does, and `End` has already recorded that.
+        // The reader panics only if the parser does, and `EndOfOutputGuard` has already recorded that.
         let _ = self.reader.join();
     }
 }
@@ -119,7 +121,7 @@ fn wait_for(ends: &mut [PollFd<'_>], within: Option<Duration>) {
 }
 
 fn read(pty: &Pty, stopped: &PipeReader, output: &Output) {
-    let _end = End(output);
+    let _end = EndOfOutputGuard(output);
     let mut buffer = vec![0; 1 << 16];
     let mut line = pty;
     let mut slow_motion = SlowMotion::from_env();
@@ -169,11 +171,11 @@ fn end_of_frame_or_line(bytes: &[u8]) -> Option<usize> {
 
 /// Everything that has come from the program.
 pub(crate) struct Output {
-    state: Mutex<State>,
+    state: Mutex<TerminalState>,
     changed: Condvar,
 }
 
-pub(crate) struct State {
+pub(crate) struct TerminalState {
     pub(crate) emulator: Emulator,
     pub(crate) raw: Vec<u8>,
     /// When the last output came. Parsing also takes time, which must not be counted as the program's.
@@ -184,12 +186,13 @@ pub(crate) struct State {
 
 impl Output {
     fn new(size: (u16, u16)) -> Self {
-        let (emulator, came) = (Emulator::new(size), Instant::now());
-        let state = State { emulator, raw: Vec::new(), came, ended: false, broken: None };
+        let emulator = Emulator::new(size);
+        let came = Instant::now();
+        let state = TerminalState { emulator, raw: Vec::new(), came, ended: false, broken: None };
         Self { state: Mutex::new(state), changed: Condvar::new() }
     }
 
-    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
+    pub(crate) fn state(&self) -> MutexGuard<'_, TerminalState> {
         // A test that panicked while it held the lock has not damaged the terminal.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -209,24 +212,27 @@ impl Output {
 
     /// Waits until `found` returns something. It is called again whenever the program has written something, except
     /// while the program has declared a frame unfinished.
-    pub(crate) fn wait<T>(&self, within: Duration, mut found: impl FnMut(&State) -> Option<T>) -> Result<T, Unmet> {
+    pub(crate) fn wait<T>(
+        &self,
+        within: Duration,
+        mut found: impl FnMut(&TerminalState) -> Option<T>,
+    ) -> Result<T, WaitError> {
         let deadline = Instant::now() + within;
         let mut state = self.state();
         loop {
             if let Some(broken) = &state.broken {
-                return Err(Unmet::Broken(broken.clone()));
+                return Err(WaitError::Broken(broken.clone()));
             }
-            if (state.ended || !state.emulator.held())
-                && let Some(found) = found(&state)
-            {
+            let is_frame_complete = state.ended || !state.emulator.held();
+            if is_frame_complete && let Some(found) = found(&state) {
                 return Ok(found);
             }
             if state.ended {
-                return Err(Unmet::Ended);
+                return Err(WaitError::Ended);
             }
             let left = deadline.saturating_duration_since(Instant::now());
             if left.is_zero() {
-                return Err(Unmet::TooLate);
+                return Err(WaitError::TooLate);
             }
             state = self.changed.wait_timeout(state, left).unwrap_or_else(PoisonError::into_inner).0;
         }
@@ -242,9 +248,9 @@ impl Output {
 }
 
 /// Marks the output as ended when it is dropped, even if the reader panics.
-struct End<'a>(&'a Output);
+struct EndOfOutputGuard<'a>(&'a Output);
 
-impl Drop for End<'_> {
+impl Drop for EndOfOutputGuard<'_> {
     fn drop(&mut self) {
         let mut state = self.0.state();
         if thread::panicking() {

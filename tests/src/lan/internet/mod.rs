@@ -14,7 +14,8 @@ use super::{Lan, SlowLink};
 use crate::Machine;
 
 const BACKBONE: &str = "198.51.100";
-/// Each site without a NAT has 16 addresses of this network.
+const ADDRESSES_PER_SITE: usize = 16;
+/// The network of the sites without a NAT.
 const PUBLIC: &str = "203.0.113";
 /// All sites behind a NAT have the same subnet and gateway, as real ones often do.
 const PRIVATE: &str = "192.168.1";
@@ -59,14 +60,16 @@ impl Internet {
     }
 
     fn unwired(sites: &[(Nat, usize)]) -> Self {
-        let hosts = sites.iter().map(|site| site.1).sum();
+        let hosts = sites.iter().map(|&(_, hosts)| hosts).sum();
         assert!(hosts <= MOST && sites.len() <= MOST, "there are addresses for {MOST} sites and hosts");
         let lan = Lan::new(hosts + sites.len() + 1);
-        Self { _link: None, lan, sites: sites.iter().map(|site| site.0).collect(), hosts }
+        Self { _link: None, lan, sites: sites.iter().map(|&(nat, _)| nat).collect(), hosts }
     }
 
     fn wire(self, sites: &[(Nat, usize)]) -> Self {
-        (self.hosts..=self.server()).for_each(|machine| self.join_backbone(machine));
+        for machine in self.hosts..=self.server() {
+            self.join_backbone(machine);
+        }
         let mut hosts = 0..self.hosts;
         for (site, &(nat, count)) in sites.iter().enumerate() {
             let router = self.router(site);
@@ -74,9 +77,13 @@ impl Internet {
             self.lan.ip(router, &format!("addr add {}/{} dev eth1", self.gateway(site), self.prefix(site)));
             self.lan.forward(router);
             self.lan.nft(router, &nat.rules(&outside(router), (0..self.hosts).map(|host| self.inside(host, site))));
-            hosts.by_ref().take(count).for_each(|host| self.go(host, site));
+            for host in hosts.by_ref().take(count) {
+                self.go(host, site);
+            }
         }
-        (0..self.hosts).for_each(|host| self.wait_online(host));
+        for host in 0..self.hosts {
+            self.wait_online(host);
+        }
         self
     }
 
@@ -86,7 +93,11 @@ impl Internet {
         commands += "route replace blackhole default";
         for (site, nat) in self.sites.iter().enumerate() {
             if *nat == Nat::Public && self.router(site) != machine {
-                commands += &format!("\nroute add {PUBLIC}.{}/28 via {}", 16 * site, outside(self.router(site)));
+                commands += &format!(
+                    "\nroute add {PUBLIC}.{}/28 via {}",
+                    ADDRESSES_PER_SITE * site,
+                    outside(self.router(site))
+                );
             }
         }
         self.lan.ip(machine, &commands);
@@ -115,7 +126,9 @@ impl Internet {
     /// Carries a host to a site, where it gets another address.
     pub fn go(&self, host: usize, site: usize) {
         self.lan.plug(host, site);
-        let (address, prefix, gateway) = (self.inside(host, site), self.prefix(site), self.gateway(site));
+        let address = self.inside(host, site);
+        let prefix = self.prefix(site);
+        let gateway = self.gateway(site);
         self.lan.ip(host, &format!("addr add {address}/{prefix} dev eth0\nroute add default via {gateway}"));
     }
 
@@ -131,11 +144,15 @@ impl Internet {
 
     fn inside(&self, host: usize, site: usize) -> String {
         let network = if self.sites[site] == Nat::Public { PUBLIC } else { PRIVATE };
-        format!("{network}.{}", 16 * site + 2 + host)
+        format!("{network}.{}", ADDRESSES_PER_SITE * site + 2 + host)
     }
 
     fn gateway(&self, site: usize) -> String {
-        if self.sites[site] == Nat::Public { format!("{PUBLIC}.{}", 16 * site + 1) } else { format!("{PRIVATE}.1") }
+        if self.sites[site] == Nat::Public {
+            format!("{PUBLIC}.{}", ADDRESSES_PER_SITE * site + 1)
+        } else {
+            format!("{PRIVATE}.1")
+        }
     }
 
     fn prefix(&self, site: usize) -> u8 {

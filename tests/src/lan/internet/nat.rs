@@ -37,6 +37,10 @@ impl Nat {
             Self::Changing => hosts.zip(0..).flat_map(change).collect(),
             Self::Symmetric => vec!["masquerade fully-random".to_owned()],
         };
-        rules.iter().fold(format!("{FIREWALL}\n"), |all, rule| format!("{all}add rule ip router out oif eth0 {rule}\n"))
+        let mut script = format!("{FIREWALL}\n");
+        for rule in rules {
+            script += &format!("add rule ip router out oif eth0 {rule}\n");
+        }
+        script
     }
 }

@@ -1,4 +1,4 @@
-//! What plain UDP sockets can do through the routers. The program is held to that.
+//! Hole punching with plain UDP sockets. Wherever they get through the routers, the program must get through, too.
 
 use std::{
     net::{SocketAddr, UdpSocket},
@@ -24,15 +24,19 @@ impl Internet {
         let sockets = [one, other].map(|host| self.socket(host));
         let mut targets = [self.seen_as(&sockets[1]), self.seen_as(&sockets[0])];
         let mut has_heard = [false; 2];
-        (0..ROUNDS).any(|_| {
+        for _ in 0..ROUNDS {
             for (side, socket) in sockets.iter().enumerate() {
                 socket.send_to(&[0], targets[side]).expect("the host has a route");
                 if let Ok((_, from)) = socket.recv_from(&mut [0]) {
-                    (targets[side], has_heard[side]) = (from, true);
+                    targets[side] = from;
+                    has_heard[side] = true;
                 }
             }
-            has_heard == [true; 2]
-        })
+            if has_heard == [true; 2] {
+                return true;
+            }
+        }
+        false
     }
 
     fn socket(&self, machine: usize) -> UdpSocket {
@@ -43,7 +47,8 @@ impl Internet {
 
     /// Returns the address at which a new socket of the server sees this one.
     fn seen_as(&self, socket: &UdpSocket) -> SocketAddr {
-        let (server, start) = (self.socket(self.server()), Instant::now());
+        let server = self.socket(self.server());
+        let start = Instant::now();
         let port = server.local_addr().expect("it is bound").port();
         loop {
             // Sending may fail until the links are up.

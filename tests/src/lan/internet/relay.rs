@@ -55,7 +55,8 @@ impl Relay {
 impl Chat {
     /// Waits until `/peers` shows the other chat with this route: `direct` or `relayed`.
     pub fn wait_route(&self, other: &Self, route: &str) {
-        let (author, start) = (other.author(), Instant::now());
+        let author = other.author();
+        let start = Instant::now();
         let is_wanted = |peer: &serde_json::Value| peer["author"] == author && peer["route"] == route;
         while !self.ask("/peers", "peers")["peers"].as_array().expect("a list").iter().any(is_wanted) {
             if start.elapsed() > PATIENCE {
