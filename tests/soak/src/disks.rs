@@ -51,9 +51,10 @@ impl Lost {
 ///
 /// # Errors
 /// If there is not. The run would fail half-way.
-pub(crate) fn see_that_there_is_space(place: &Path, hosts: usize, messages: u64) -> Result<()> {
+pub(crate) fn ensure_free_space(place: &Path, hosts: usize, messages: u64) -> Result<()> {
     let disk = rustix::fs::statvfs(place).with_context(|| format!("{} cannot be looked at", place.display()))?;
-    let (free, needed) = (disk.f_bavail * disk.f_frsize, hosts as u64 * (messages * BYTES + PROFILE));
+    let free = disk.f_bavail * disk.f_frsize;
+    let needed = hosts as u64 * (messages * BYTES + PROFILE);
     anyhow::ensure!(
         needed <= free,
         "{} has {} MiB left, and {hosts} hosts with {messages} messages each need {}: name another place in TMPDIR",
@@ -103,8 +104,8 @@ mod tests {
     #[test]
     fn a_run_that_the_disk_has_no_space_for_does_not_begin() {
         let place = std::env::temp_dir();
-        assert!(see_that_there_is_space(&place, 2, 10).is_ok());
-        let refused = see_that_there_is_space(&place, 200, 1 << 40).unwrap_err().to_string();
+        assert!(ensure_free_space(&place, 2, 10).is_ok());
+        let refused = ensure_free_space(&place, 200, 1 << 40).unwrap_err().to_string();
         assert!(refused.contains("TMPDIR"), "{refused}");
     }
 }

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use crate::{
     args::Args,
     ledger::Latency,
-    plan::{Kind, steady},
-    run::Outcome,
+    plan::{FaultKind, steady},
+    run::{SoakResults, TimeSpan},
     sample::Sample,
 };
 
@@ -15,24 +15,36 @@ const GOSSIP: f64 = 12.;
 /// How much memory a held message may take, in bytes: its place in the index (58 bytes, see BENCHMARKS.md), and as much
 /// again for what the allocator does not give back.
 pub(crate) const BYTES_A_MESSAGE: u64 = 116;
-/// How much the rest of the memory may grow from the second quarter to the last: by this part of it, and this many
-/// bytes.
-const MEMORY: (f64, u64) = (0.10, 8 << 20);
+/// How much the rest of the memory may grow.
+const MEMORY: GrowthLimit = GrowthLimit { share: 0.10, extra: 8 << 20 };
 /// The same for descriptors. A hostile client adds some if it is there when a sample is taken.
-const DESCRIPTORS: (f64, u64) = (0.10, 16);
+const DESCRIPTORS: GrowthLimit = GrowthLimit { share: 0.10, extra: 16 };
 /// How long a storm must be to show what grows, in seconds. At first, everything grows.
 const LONG_ENOUGH: f64 = 600.;
 
+/// How much a value may grow from the second quarter to the last: by a share of itself, and a fixed amount more.
+struct GrowthLimit {
+    share: f64,
+    extra: u64,
+}
+
+/// How often one kind of fault was played, and for how long in all.
+#[derive(Debug, Default)]
+pub(crate) struct FaultTotal {
+    pub(crate) count: usize,
+    pub(crate) seconds: f64,
+}
+
 /// Whether a demand is met.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum RequirementStatus {
     Holds,
     Fails,
     /// The run was too short, or ended too early. If the run was meant to show it, this counts as a failure.
     Unknown,
 }
 
-impl Verdict {
+impl RequirementStatus {
     fn of(holds: bool) -> Self {
         if holds { Self::Holds } else { Self::Fails }
     }
@@ -40,11 +52,11 @@ impl Verdict {
 
 /// Something that is demanded of the hosts.
 #[derive(Clone, Debug)]
-pub(crate) struct Bar {
+pub(crate) struct Requirement {
     pub(crate) name: &'static str,
     pub(crate) wanted: String,
     pub(crate) found: String,
-    pub(crate) verdict: Verdict,
+    pub(crate) status: RequirementStatus,
 }
 
 /// The median and the worst values of something.
@@ -95,36 +107,37 @@ pub(crate) struct Figures {
     /// take.
     pub(crate) slope: f64,
     pub(crate) descriptors: Quarters,
-    pub(crate) faults: BTreeMap<Kind, (usize, f64)>,
+    pub(crate) faults: BTreeMap<FaultKind, FaultTotal>,
     /// How many messages were acknowledged per second in the storm.
     pub(crate) rate: f64,
     /// Gossip messages for each delivered message in the storm, where a frame may hold many messages.
     pub(crate) storm_gossip: f64,
     pub(crate) busy: Spread,
     pub(crate) disk: Spread,
-    pub(crate) bars: Vec<Bar>,
+    pub(crate) requirements: Vec<Requirement>,
     /// Whether the run was meant to be long enough to show everything, or was.
     full: bool,
 }
 
 impl Figures {
-    pub(crate) fn of(args: &Args, outcome: &Outcome) -> Self {
-        let storm = outcome.storm;
-        let seconds = storm.1 - storm.0;
-        let in_storm: Vec<&Sample> = outcome.samples.iter().filter(|s| s.at >= storm.0 && s.at < storm.1).collect();
+    pub(crate) fn of(args: &Args, results: &SoakResults) -> Self {
+        let storm = results.storm;
+        let seconds = storm.seconds();
+        let in_storm: Vec<&Sample> = results.samples.iter().filter(|sample| storm.contains(sample.at)).collect();
         let quarters = |value: fn(&Sample) -> Option<f64>| quarters(&in_storm, storm, steady(args.hosts), value);
         let latency = |chosen: fn(&&Latency) -> bool| {
-            Spread::of(outcome.latencies.iter().filter(chosen).map(|latency| latency.seconds))
+            Spread::of(results.latencies.iter().filter(chosen).map(|latency| latency.seconds))
         };
-        let mut faults = BTreeMap::<Kind, (usize, f64)>::new();
-        for played in &outcome.played {
-            let (count, sum) = faults.entry(played.kind).or_default();
-            *count += 1;
-            *sum += played.ended - played.began;
+        let mut faults = BTreeMap::<FaultKind, FaultTotal>::new();
+        for played in &results.played {
+            let total = faults.entry(played.kind).or_default();
+            total.count += 1;
+            total.seconds += played.ended - played.began;
         }
-        let course = || outcome.course.iter().filter(|total| total.at >= storm.0 && total.at < storm.1);
-        let (first, last) =
-            (course().next().copied().unwrap_or_default(), course().next_back().copied().unwrap_or_default());
+
+        let course = || results.course.iter().filter(|total| storm.contains(total.at));
+        let first = course().next().copied().unwrap_or_default();
+        let last = course().next_back().copied().unwrap_or_default();
         let said = last.acknowledged - first.acknowledged;
         let delivered = said * (args.hosts as u64 - 1);
         let mut figures = Self {
@@ -141,90 +154,94 @@ impl Figures {
             storm_gossip: (last.gossip - first.gossip) as f64 / delivered.max(1) as f64,
             busy: Spread::of(course().map(|total| total.busy)),
             disk: Spread::of(course().map(|total| total.disk)),
-            bars: Vec::new(),
+            requirements: Vec::new(),
             full: seconds >= LONG_ENOUGH || args.minutes * 60. >= LONG_ENOUGH,
         };
-        figures.bars = figures.bars(args, outcome, seconds >= LONG_ENOUGH);
+        figures.requirements = figures.requirements(args, results, seconds >= LONG_ENOUGH);
         figures
     }
 
     /// Returns whether all demands are known to be met. A run that was too short to show something need not show it.
     pub(crate) fn hold(&self) -> bool {
-        self.bars.iter().all(|bar| match bar.verdict {
-            Verdict::Holds => true,
-            Verdict::Unknown => !self.full,
-            Verdict::Fails => false,
+        self.requirements.iter().all(|requirement| match requirement.status {
+            RequirementStatus::Holds => true,
+            RequirementStatus::Unknown => !self.full,
+            RequirementStatus::Fails => false,
         })
     }
 
-    fn bars(&self, args: &Args, outcome: &Outcome, long_enough: bool) -> Vec<Bar> {
-        let bar = |name, wanted: &str, found: String, verdict| Bar { name, wanted: wanted.to_owned(), found, verdict };
-        let known = |holds: Option<bool>| holds.map_or(Verdict::Unknown, Verdict::of);
-        let flat = |quarters: &Quarters, (part, some): (f64, u64)| {
+    fn requirements(&self, args: &Args, results: &SoakResults, long_enough: bool) -> Vec<Requirement> {
+        let requirement =
+            |name, wanted: &str, found: String, status| Requirement { name, wanted: wanted.to_owned(), found, status };
+        let known = |holds: Option<bool>| holds.map_or(RequirementStatus::Unknown, RequirementStatus::of);
+        let flat = |quarters: &Quarters, limit: GrowthLimit| {
+            if !long_enough {
+                return None;
+            }
             let [Some(_), Some(early), Some(_), Some(late)] = quarters.steady else { return None };
-            long_enough.then_some(late <= early * (1. + part) + some as f64)
+            Some(late <= early * (1. + limit.share) + limit.extra as f64)
         };
         let early_and_late = |quarters: &Quarters, show: fn(f64) -> String| {
             [1, 3]
                 .map(|quarter: usize| quarters.steady[quarter].map_or("not measured".to_owned(), show))
                 .join(", then ")
         };
-        let lost = outcome.lost.as_ref();
-        let same = outcome.fingerprints.len() == outcome.rooms.len();
-        let compared = same || !outcome.differing.is_empty();
-        let ratio = outcome.calm.map(|calm| calm.ratio());
+        let lost = results.lost.as_ref();
+        let same = results.fingerprints.len() == results.rooms.len();
+        let compared = same || !results.differing.is_empty();
+        let ratio = results.calm.map(|calm| calm.ratio());
         vec![
-            bar(
+            requirement(
                 "messages",
                 &format!("{} acknowledged", args.messages),
-                outcome.acknowledged.to_string(),
-                Verdict::of(outcome.acknowledged >= args.messages),
+                results.acknowledged.to_string(),
+                RequirementStatus::of(results.acknowledged >= args.messages),
             ),
-            bar(
+            requirement(
                 "lost",
                 "none of what was acknowledged, on any host's disk",
                 lost.map_or("not looked for".to_owned(), |lost| lost.missing.to_string()),
                 known(lost.map(|lost| lost.missing == 0)),
             ),
-            bar(
+            requirement(
                 "one history",
                 "the same fingerprint on all hosts, in every room",
-                format!("in {} of {} rooms", outcome.fingerprints.len(), outcome.rooms.len()),
-                known(compared.then_some(same)),
+                format!("in {} of {} rooms", results.fingerprints.len(), results.rooms.len()),
+                if compared { RequirementStatus::of(same) } else { RequirementStatus::Unknown },
             ),
-            bar(
+            requirement(
                 "memory",
                 "flat: besides what messages held cost, no more in the last quarter than in the second and 10 % and 8 MiB",
                 early_and_late(&self.net_rss, |bytes| format!("{:.0} MiB", mib(bytes))),
                 known(flat(&self.net_rss, MEMORY)),
             ),
-            bar(
+            requirement(
                 "descriptors",
                 "flat: no more in the last quarter than in the second and 10 % and 16",
                 early_and_late(&self.descriptors, |descriptors| format!("{descriptors:.0}")),
                 known(flat(&self.descriptors, DESCRIPTORS)),
             ),
-            bar(
+            requirement(
                 "gossip on the quiet mesh",
                 "at most 12 messages a delivered message",
                 ratio.map_or("not measured".to_owned(), |ratio| format!("{ratio:.2}")),
                 known(ratio.map(|ratio| ratio <= GOSSIP)),
             ),
-            bar(
+            requirement(
                 "crashes",
                 "no program ends by itself, no room crashes, nothing panics",
-                outcome.crashes.len().to_string(),
-                Verdict::of(outcome.crashes.is_empty()),
+                results.crashes.len().to_string(),
+                RequirementStatus::of(results.crashes.is_empty()),
             ),
-            bar(
+            requirement(
                 "the run itself",
                 "played to its end as it was planned",
-                if outcome.interrupted {
+                if results.interrupted {
                     "interrupted".to_owned()
                 } else {
-                    format!("{} things went wrong", outcome.troubles.len())
+                    format!("{} things went wrong", results.troubles.len())
                 },
-                Verdict::of(outcome.troubles.is_empty() && !outcome.interrupted),
+                RequirementStatus::of(results.troubles.is_empty() && !results.interrupted),
             ),
         ]
     }
@@ -238,18 +255,14 @@ fn net(rss: u64, held: u64) -> f64 {
     rss.saturating_sub(held * BYTES_A_MESSAGE) as f64
 }
 
-fn quarters(
-    samples: &[&Sample],
-    (began, ended): (f64, f64),
-    steady: usize,
-    value: impl Fn(&Sample) -> Option<f64>,
-) -> Quarters {
+fn quarters(samples: &[&Sample], storm: TimeSpan, steady: usize, value: impl Fn(&Sample) -> Option<f64>) -> Quarters {
     let median = |quarter: usize, hosts: usize| {
-        let length = (ended - began) / 4.;
-        let from = began + length * quarter as f64;
-        let within = samples.iter().filter(|s| s.at >= from && s.at < from + length && s.host < hosts);
+        let length = storm.seconds() / 4.;
+        let from = storm.start + length * quarter as f64;
+        let within =
+            samples.iter().filter(|sample| sample.at >= from && sample.at < from + length && sample.host < hosts);
         let spread = Spread::of(within.filter_map(|sample| value(sample)));
-        (spread.count > 0).then_some(spread.p50)
+        if spread.count > 0 { Some(spread.p50) } else { None }
     };
     let of = |hosts| [0, 1, 2, 3].map(|quarter| median(quarter, hosts));
     Quarters { steady: of(steady), all: of(usize::MAX) }
@@ -257,19 +270,19 @@ fn quarters(
 
 /// Returns the slope of the line that fits best through the rest of the memory from the second quarter on, in bytes an
 /// hour.
-fn slope(samples: &[&Sample], (began, ended): (f64, f64), steady: usize) -> f64 {
-    let from = began + (ended - began) / 4.;
+fn slope(samples: &[&Sample], storm: TimeSpan, steady: usize) -> f64 {
+    let from = storm.start + storm.seconds() / 4.;
     let points: Vec<(f64, f64)> = samples
         .iter()
         .filter(|sample| sample.at >= from && sample.host < steady)
         .filter_map(|sample| Some((sample.at / 3600., net(sample.usage?.rss, sample.held))))
         .collect();
     let count = points.len().max(1) as f64;
-    let (x, y) = points.iter().fold((0., 0.), |(x, y), point| (x + point.0 / count, y + point.1 / count));
-    let (above, below) = points
-        .iter()
-        .fold((0., 0.), |(above, below), point| (above + (point.0 - x) * (point.1 - y), below + (point.0 - x).powi(2)));
-    if below > 0. { above / below } else { 0. }
+    let mean_hours: f64 = points.iter().map(|(hours, _)| hours / count).sum();
+    let mean_bytes: f64 = points.iter().map(|(_, bytes)| bytes / count).sum();
+    let covariance: f64 = points.iter().map(|(hours, bytes)| (hours - mean_hours) * (bytes - mean_bytes)).sum();
+    let variance: f64 = points.iter().map(|(hours, _)| (hours - mean_hours).powi(2)).sum();
+    if variance > 0. { covariance / variance } else { 0. }
 }
 
 #[cfg(test)]
@@ -277,10 +290,10 @@ mod tests {
     use clap::Parser;
 
     use super::*;
-    use crate::{disks::Lost, proc::Usage, run::Calm};
+    use crate::{disks::Lost, proc::Usage, run::GossipCost};
 
     /// Returns a run of an hour in which nothing is wrong, except that memory grows by `growth` bytes a second.
-    fn outcome(growth: u64) -> Outcome {
+    fn results(growth: u64) -> SoakResults {
         let sample = |second: u64, host| Sample {
             at: second as f64,
             host,
@@ -294,48 +307,54 @@ mod tests {
             lag: 3,
             well: true,
         };
-        Outcome {
+        SoakResults {
             rooms: vec!["r".to_owned()],
             samples: (0..720).flat_map(|five| [0, 1].map(|host| sample(five * 5, host))).collect(),
             acknowledged: 1_000_000,
-            storm: (0., 3600.),
-            calm: Some(Calm { said: 10, delivered: 240, gossip: 2000 }),
+            storm: TimeSpan { start: 0., end: 3600. },
+            calm: Some(GossipCost { said: 10, delivered: 240, gossip: 2000 }),
             fingerprints: BTreeMap::from([("r".to_owned(), (9, "00".to_owned()))]),
             lost: Some(Lost::default()),
-            ..Outcome::default()
+            ..SoakResults::default()
         }
     }
 
-    /// Returns which demands have this verdict in a run that was to last `minutes`, and whether everything holds.
-    fn judged(outcome: &Outcome, minutes: &str, verdict: Verdict) -> (Vec<&'static str>, bool) {
+    /// Returns which demands have this status in a run that was to last `minutes`, and whether everything holds.
+    fn judged(results: &SoakResults, minutes: &str, status: RequirementStatus) -> (Vec<&'static str>, bool) {
         let args = Args::parse_from(["soak", "--hosts", "2", "--minutes", minutes]);
-        let figures = Figures::of(&args, outcome);
-        (figures.bars.iter().filter(|bar| bar.verdict == verdict).map(|bar| bar.name).collect(), figures.hold())
+        let figures = Figures::of(&args, results);
+        let names = figures
+            .requirements
+            .iter()
+            .filter(|requirement| requirement.status == status)
+            .map(|requirement| requirement.name)
+            .collect();
+        (names, figures.hold())
     }
 
-    fn failing(outcome: &Outcome) -> Vec<&'static str> {
-        let (failing, hold) = judged(outcome, "60", Verdict::Fails);
+    fn failing(results: &SoakResults) -> Vec<&'static str> {
+        let (failing, hold) = judged(results, "60", RequirementStatus::Fails);
         assert_eq!(hold, failing.is_empty());
         failing
     }
 
     #[test]
     fn only_growth_beyond_message_cost_is_a_leak() {
-        assert_eq!(failing(&outcome(0)), [""; 0]);
-        assert_eq!(failing(&outcome(10_000)), ["memory"]);
+        assert_eq!(failing(&results(0)), [""; 0]);
+        assert_eq!(failing(&results(10_000)), ["memory"]);
         let args = Args::parse_from(["soak", "--hosts", "2"]);
-        let slope = Figures::of(&args, &outcome(10_000)).slope;
+        let slope = Figures::of(&args, &results(10_000)).slope;
         assert!((slope / 36e6 - 1.).abs() < 0.01, "{slope}");
     }
 
     #[test]
     fn each_bar_can_fail() {
-        let mut wrong = outcome(0);
+        let mut wrong = results(0);
         wrong.acknowledged = 999_999;
         wrong.lost = Some(Lost { missing: 1, ..Lost::default() });
         wrong.fingerprints.clear();
         wrong.differing.push("r".to_owned());
-        wrong.calm = Some(Calm { said: 10, delivered: 240, gossip: 2881 });
+        wrong.calm = Some(GossipCost { said: 10, delivered: 240, gossip: 2881 });
         wrong.crashes.push("x".to_owned());
         wrong.troubles.push("x".to_owned());
         for sample in &mut wrong.samples {
@@ -350,30 +369,32 @@ mod tests {
 
     #[test]
     fn a_short_run_says_nothing_of_growth() {
-        let mut short = outcome(1 << 20);
-        short.storm = (0., 100.);
-        assert_eq!(judged(&short, "1", Verdict::Fails), (vec![], true));
-        assert_eq!(judged(&short, "1", Verdict::Unknown).0, ["memory", "descriptors"]);
-        assert!(!judged(&short, "60", Verdict::Fails).1, "an hour was to show it");
+        let mut short = results(1 << 20);
+        short.storm = TimeSpan { start: 0., end: 100. };
+        assert_eq!(judged(&short, "1", RequirementStatus::Fails), (vec![], true));
+        let (unknown, _) = judged(&short, "1", RequirementStatus::Unknown);
+        assert_eq!(unknown, ["memory", "descriptors"]);
+        let (_, holds) = judged(&short, "60", RequirementStatus::Fails);
+        assert!(!holds, "an hour was to show it");
     }
 
     #[test]
     fn unmeasured_bar_fails_a_full_run() {
-        let unknown = |outcome: &Outcome, minutes: &str| judged(outcome, minutes, Verdict::Unknown);
-        assert_eq!(unknown(&outcome(0), "60"), (vec![], true));
-        let mut unmeasured = outcome(0);
+        let unknown = |results: &SoakResults, minutes: &str| judged(results, minutes, RequirementStatus::Unknown);
+        assert_eq!(unknown(&results(0), "60"), (vec![], true));
+        let mut unmeasured = results(0);
         unmeasured.calm = None;
         assert_eq!(unknown(&unmeasured, "60"), (vec!["gossip on the quiet mesh"], false));
-        let mut unseen = outcome(0);
+        let mut unseen = results(0);
         unseen.lost = None;
         unseen.fingerprints.clear();
         assert_eq!(unknown(&unseen, "60"), (vec!["lost", "one history"], false));
         for from in [0., 900., 1800., 2700.] {
-            let mut unsampled = outcome(0);
+            let mut unsampled = results(0);
             unsampled.samples.retain(|sample| !(from..from + 900.).contains(&sample.at));
             assert_eq!(unknown(&unsampled, "60"), (vec!["memory", "descriptors"], false));
         }
-        unmeasured.storm = (0., 100.);
+        unmeasured.storm = TimeSpan { start: 0., end: 100. };
         assert_eq!(unknown(&unmeasured, "1"), (vec!["memory", "descriptors", "gossip on the quiet mesh"], true));
     }
 

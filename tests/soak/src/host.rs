@@ -22,7 +22,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::{
     ledger::Ledger,
-    output::{self, Line},
+    output::{self, OutputLine},
     proc::{self, Usage},
 };
 
@@ -35,7 +35,7 @@ const STDERR: usize = 40;
 /// How many characters of each line are kept.
 const STDERR_LINE: usize = 500;
 /// How often to check whether a process has ended.
-const LOOK: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// What a host's programs have reported.
 #[derive(Debug, Default)]
@@ -86,6 +86,21 @@ impl HostStatus {
         sum
     }
 
+    fn reset_for_new_process(&mut self) {
+        self.address = None;
+        self.open.clear();
+        self.fingerprints.clear();
+        self.posted = 0;
+        self.settled = 0;
+        self.asked = 0;
+        self.answered = 0;
+        self.lag = None;
+        self.started = Some(Instant::now());
+        for (name, count) in std::mem::take(&mut self.counters) {
+            *self.counters_before.entry(name).or_default() += count;
+        }
+    }
+
     fn note_stderr(&mut self, line: &str) {
         let line: String = line.chars().take(STDERR_LINE).collect();
         // A panic counts even if something has caught it.
@@ -100,7 +115,7 @@ impl HostStatus {
 }
 
 /// One process.
-struct Run {
+struct Process {
     child: Child,
     input: SyncSender<Vec<u8>>,
     threads: Vec<JoinHandle<()>>,
@@ -116,7 +131,7 @@ pub(crate) struct Host {
     rooms: Arc<[String]>,
     ledger: Arc<Ledger>,
     status: Arc<Mutex<HostStatus>>,
-    run: Mutex<Option<Run>>,
+    run: Mutex<Option<Process>>,
 }
 
 impl Host {
@@ -137,7 +152,7 @@ impl Host {
         self.status.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn run(&self) -> MutexGuard<'_, Option<Run>> {
+    fn run(&self) -> MutexGuard<'_, Option<Process>> {
         self.run.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -150,39 +165,29 @@ impl Host {
             None => self.launch.clone(),
         };
         let mut child = launch.command().spawn().context("the program does not start")?;
-        {
-            let mut status = self.status();
-            status.address = None;
-            status.open.clear();
-            status.fingerprints.clear();
-            (status.posted, status.settled) = (0, 0);
-            (status.asked, status.answered) = (0, 0);
-            status.lag = None;
-            status.started = Some(Instant::now());
-            for (name, count) in std::mem::take(&mut status.counters) {
-                *status.counters_before.entry(name).or_default() += count;
-            }
-        }
-        let (stdin, stdout, stderr) = (child.stdin.take(), child.stdout.take(), child.stderr.take());
+        self.status().reset_for_new_process();
+
         let (input, lines) = sync_channel(WAITING);
         let mut threads = Vec::new();
-        threads.extend(stdin.map(|stdin| thread::spawn(move || write(stdin, &lines))));
-        threads.extend(stdout.map(|stdout| {
-            let (status, ledger, rooms, host) =
-                (self.status.clone(), self.ledger.clone(), self.rooms.clone(), self.number);
-            thread::spawn(move || {
-                read(stdout, |line| note(line, host, &rooms, &ledger, &status));
-            })
-        }));
-        threads.extend(stderr.map(|stderr| {
+        if let Some(stdin) = child.stdin.take() {
+            threads.push(thread::spawn(move || write(stdin, &lines)));
+        }
+        if let Some(stdout) = child.stdout.take() {
+            let status = self.status.clone();
+            let ledger = self.ledger.clone();
+            let rooms = self.rooms.clone();
+            let host = self.number;
+            threads.push(thread::spawn(move || read(stdout, |line| note(line, host, &rooms, &ledger, &status))));
+        }
+        if let Some(stderr) = child.stderr.take() {
             let status = self.status.clone();
             let keep = move |line: &[u8]| {
                 let line = String::from_utf8_lossy(line);
                 status.lock().unwrap_or_else(PoisonError::into_inner).note_stderr(&line);
             };
-            thread::spawn(move || read(stderr, keep))
-        }));
-        *run = Some(Run { child, input, threads, faked: launch.faked(), current: 0 });
+            threads.push(thread::spawn(move || read(stderr, keep)));
+        }
+        *run = Some(Process { child, input, threads, faked: launch.faked(), current: 0 });
         Ok(())
     }
 
@@ -212,10 +217,13 @@ impl Host {
 
     /// Says lines in a room. Returns false if the program cannot take them now.
     pub(crate) fn post<'a>(&self, room: usize, lines: impl IntoIterator<Item = &'a str>) -> bool {
-        let (mut text, mut count) = (String::new(), 0);
+        let mut text = String::new();
+        let mut count = 0;
         for line in lines {
             // A second slash keeps the line from being taken for a command.
-            text.push_str(if line.starts_with('/') { "/" } else { "" });
+            if line.starts_with('/') {
+                text.push('/');
+            }
             text.push_str(line);
             text.push('\n');
             count += 1;
@@ -242,7 +250,9 @@ impl Host {
 
     /// Types commands. Returns false if the program cannot take them now.
     fn command(&self, commands: &str) -> bool {
-        self.run().as_ref().is_some_and(|run| run.input.try_send(commands.as_bytes().to_vec()).is_ok())
+        let run = self.run();
+        let Some(run) = run.as_ref() else { return false };
+        run.input.try_send(commands.as_bytes().to_vec()).is_ok()
     }
 
     /// Asks how many messages the program holds and what its network has counted, unless it still owes an answer.
@@ -264,9 +274,10 @@ impl Host {
     pub(crate) fn ask_fingerprints(&self) {
         self.status().fingerprints.clear();
         let rooms = self.rooms.iter().map(|room| format!("/join {room}\n/fingerprint\n")).collect::<String>();
-        if let Some(run) = self.run().as_mut()
-            && run.input.try_send(rooms.into_bytes()).is_ok()
-        {
+        let mut run = self.run();
+        let Some(run) = run.as_mut() else { return };
+        let sent = run.input.try_send(rooms.into_bytes());
+        if sent.is_ok() {
             run.current = self.rooms.len() - 1;
         }
     }
@@ -295,7 +306,7 @@ impl Host {
             // The process may have ended by itself.
             let _ = run.child.kill();
             let _ = run.child.wait();
-            self.bury(run);
+            self.clean_up(run);
         }
     }
 
@@ -308,7 +319,7 @@ impl Host {
                 anyhow::ensure!(how.starts_with("exit status: 0"), "asked to end, it ended with {how}");
                 return Ok(());
             }
-            thread::sleep(LOOK);
+            thread::sleep(POLL_INTERVAL);
         }
         self.kill();
         anyhow::bail!("it does not end within {within:?}")
@@ -320,13 +331,13 @@ impl Host {
         let status = place.as_mut()?.child.try_wait().ok().flatten()?;
         let run = place.take()?;
         drop(place);
-        self.bury(run);
+        self.clean_up(run);
         let host = self.status();
         let last: Vec<_> = host.stderr.iter().map(String::as_str).collect();
         Some(format!("{status}; {}", last.join(" | ")))
     }
 
-    fn bury(&self, run: Run) {
+    fn clean_up(&self, run: Process) {
         let pid = run.child.id();
         drop(run.input);
         for thread in run.threads {
@@ -358,7 +369,7 @@ fn note(line: &[u8], host: usize, rooms: &[String], ledger: &Ledger, status: &Mu
     let room_of = |name: &str| rooms.iter().position(|room| room == name);
     let locked = || status.lock().unwrap_or_else(PoisonError::into_inner);
     match output::read(line) {
-        Line::Message { room, id, own, text } => {
+        OutputLine::Message { room, id, own, text } => {
             if let Some(room) = room_of(room) {
                 ledger.record(host, room, id, own, &text);
             }
@@ -366,16 +377,18 @@ fn note(line: &[u8], host: usize, rooms: &[String], ledger: &Ledger, status: &Mu
                 locked().settled += 1;
             }
         }
-        Line::Ready { address } => locked().address = address,
-        Line::Room { room, state } => {
+        OutputLine::Ready { address } => locked().address = address,
+        OutputLine::Room { room, state } => {
             let mut status = locked();
             match (room_of(room), state) {
-                (Some(room), "open") => _ = status.open.insert(room),
+                (Some(room), "open") => {
+                    status.open.insert(room);
+                }
                 (Some(_), "restarted" | "failed") => status.crashes.push(format!("room {room}: {state}")),
                 _ => {}
             }
         }
-        Line::Rooms(counts) => {
+        OutputLine::Rooms(counts) => {
             let union = ledger.union();
             let mut status = locked();
             for (room, held) in counts {
@@ -386,23 +399,25 @@ fn note(line: &[u8], host: usize, rooms: &[String], ledger: &Ledger, status: &Mu
             status.lag = Some(lacking(&union, &status.held));
             status.answered = status.asked;
         }
-        Line::Counters(counters) => {
+        OutputLine::Counters(counters) => {
             let mut status = locked();
             status.counters = counters;
             status.counted += 1;
         }
-        Line::Fingerprint { room, messages, fingerprint } => {
+        OutputLine::Fingerprint { room, messages, fingerprint } => {
             if let Some(room) = room_of(&room) {
                 locked().fingerprints.insert(room, (messages, fingerprint));
             }
         }
-        Line::Error { code, message } => {
+        OutputLine::Error { code, message } => {
             let mut status = locked();
-            status.settled += u64::from(message.contains("was not sent"));
+            if message.contains("was not sent") {
+                status.settled += 1;
+            }
             *status.errors.entry(code).or_default() += 1;
         }
-        Line::Other => {}
-        Line::Broken => {
+        OutputLine::Other => {}
+        OutputLine::Broken => {
             let line = String::from_utf8_lossy(line);
             locked().crashes.push(format!("no event: {}", line.chars().take(STDERR_LINE).collect::<String>()));
         }
@@ -413,7 +428,11 @@ fn note(line: &[u8], host: usize, rooms: &[String], ledger: &Ledger, status: &Mu
 fn read(stream: impl Read, mut keep: impl FnMut(&[u8])) {
     let mut stream = BufReader::with_capacity(1 << 16, stream);
     let mut line = Vec::new();
-    while matches!(stream.read_until(b'\n', &mut line), Ok(1..)) && line.pop() == Some(b'\n') {
+    while let Ok(1..) = stream.read_until(b'\n', &mut line) {
+        let last_byte = line.pop();
+        if last_byte != Some(b'\n') {
+            break;
+        }
         keep(&line);
         line.clear();
     }

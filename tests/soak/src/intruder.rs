@@ -100,7 +100,8 @@ async fn sends_garbage(node: SocketAddr, room: &str) -> std::io::Result<()> {
     let name = RoomName::parse(room).map_err(std::io::Error::other)?;
     let member = Member::of(node, RoomId::of(&name)).await?;
     let mut gossip = member.gossip().await?;
-    let (room, topic) = (member.room(), member.topic());
+    let room = member.room();
+    let topic = member.topic();
     let mut number = 0_u64;
     loop {
         number += 1;

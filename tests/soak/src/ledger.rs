@@ -14,7 +14,7 @@ pub(crate) type Id = [u8; 32];
 
 /// A message that some host has reported.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Entry {
+pub(crate) struct ReportedMessage {
     pub(crate) room: u8,
     /// Whether its author has reported that it is on disk.
     pub(crate) acknowledged: bool,
@@ -38,8 +38,8 @@ struct Probe {
 }
 
 #[derive(Debug, Default)]
-struct Inner {
-    entries: HashMap<Id, Entry>,
+struct Observations {
+    entries: HashMap<Id, ReportedMessage>,
     /// How many messages there are in each room.
     union: Vec<u64>,
     acknowledged: u64,
@@ -52,17 +52,20 @@ struct Inner {
 #[derive(Debug)]
 pub(crate) struct Ledger {
     began: Instant,
-    inner: Mutex<Inner>,
+    observations: Mutex<Observations>,
 }
 
 impl Ledger {
     pub(crate) fn new(rooms: usize) -> Self {
-        Self { began: Instant::now(), inner: Mutex::new(Inner { union: vec![0; rooms], ..Inner::default() }) }
+        Self {
+            began: Instant::now(),
+            observations: Mutex::new(Observations { union: vec![0; rooms], ..Observations::default() }),
+        }
     }
 
-    fn inner(&self) -> MutexGuard<'_, Inner> {
+    fn observations(&self) -> MutexGuard<'_, Observations> {
         // Numbers and sets are consistent even if a thread has panicked.
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
+        self.observations.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns the seconds since the beginning.
@@ -73,23 +76,27 @@ impl Ledger {
     /// Records that a host has shown a message. If it is the host's `own` one, it is on disk there.
     pub(crate) fn record(&self, host: usize, room: usize, id: Id, own: bool, text: &str) {
         let now = self.now();
-        let mut inner = self.inner();
-        let inner = &mut *inner;
-        let entry = inner.entries.entry(id).or_insert_with(|| {
-            if let Some(count) = inner.union.get_mut(room) {
+        let mut observations = self.observations();
+        let observations = &mut *observations;
+        let entry = observations.entries.entry(id).or_insert_with(|| {
+            if let Some(count) = observations.union.get_mut(room) {
                 *count += 1;
             }
-            Entry { room: room as u8, acknowledged: false }
+            ReportedMessage { room: room as u8, acknowledged: false }
         });
         if own {
-            inner.acknowledged += u64::from(!entry.acknowledged);
+            if !entry.acknowledged {
+                observations.acknowledged += 1;
+            }
             entry.acknowledged = true;
             return;
         }
-        if let Some(probe) = text.strip_prefix(PROBE).and_then(|number| inner.probes.get(number.parse::<usize>().ok()?))
+        if let Some(number) = text.strip_prefix(PROBE)
+            && let Ok(number) = number.parse::<usize>()
+            && let Some(probe) = observations.probes.get(number)
         {
             let undisturbed = probe.well.get(host).copied().unwrap_or_default();
-            inner.latencies.push(Latency { at: probe.at, seconds: now - probe.at, undisturbed });
+            observations.latencies.push(Latency { at: probe.at, seconds: now - probe.at, undisturbed });
         }
     }
 
@@ -99,29 +106,29 @@ impl Ledger {
             well.fill(false);
         }
         let at = self.now();
-        let mut inner = self.inner();
-        inner.probes.push(Probe { at, well });
-        format!("{PROBE}{}", inner.probes.len() - 1)
+        let mut observations = self.observations();
+        observations.probes.push(Probe { at, well });
+        format!("{PROBE}{}", observations.probes.len() - 1)
     }
 
     /// Returns how many messages there are in each room.
     pub(crate) fn union(&self) -> Vec<u64> {
-        self.inner().union.clone()
+        self.observations().union.clone()
     }
 
     /// Returns how many messages have been acknowledged.
     pub(crate) fn acknowledged(&self) -> u64 {
-        self.inner().acknowledged
+        self.observations().acknowledged
     }
 
     /// Returns all latencies after the first `since` ones.
     pub(crate) fn latencies(&self, since: usize) -> Vec<Latency> {
-        self.inner().latencies.get(since..).unwrap_or_default().to_vec()
+        self.observations().latencies.get(since..).unwrap_or_default().to_vec()
     }
 
     /// Returns the acknowledged messages, which must not be lost, with their rooms.
     pub(crate) fn acknowledged_ids(&self) -> Vec<(Id, u8)> {
-        self.inner()
+        self.observations()
             .entries
             .iter()
             .filter(|(_, entry)| entry.acknowledged)

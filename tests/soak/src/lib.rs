@@ -59,15 +59,15 @@ pub fn main() -> ExitCode {
 fn soak(args: &Args) -> Result<bool> {
     skip::namespaces_available().map_err(anyhow::Error::msg)?;
     std::fs::create_dir_all(&args.out).with_context(|| format!("{} cannot be made", args.out.display()))?;
-    disks::see_that_there_is_space(&std::env::temp_dir(), args.hosts, args.messages)?;
+    disks::ensure_free_space(&std::env::temp_dir(), args.hosts, args.messages)?;
     let stop = Arc::new(AtomicBool::new(false));
     listen_for_signals(&stop)?;
     eprintln!("soak: {}", binary::distchat().display());
-    let outcome = run::run(args, &args.out, &stop)?;
-    let figures = Figures::of(args, &outcome);
-    report::write(&args.out, args, &outcome, &figures)?;
-    for bar in &figures.bars {
-        eprintln!("soak: {:?}: {}: {}", bar.verdict, bar.name, bar.found);
+    let results = run::run(args, &args.out, &stop)?;
+    let figures = Figures::of(args, &results);
+    report::write(&args.out, args, &results, &figures)?;
+    for requirement in &figures.requirements {
+        eprintln!("soak: {:?}: {}: {}", requirement.status, requirement.name, requirement.found);
     }
     eprintln!("soak: {}", args.out.join("report.md").display());
     Ok(figures.hold())
@@ -77,10 +77,12 @@ fn soak(args: &Args) -> Result<bool> {
 fn listen_for_signals(stop: &Arc<AtomicBool>) -> Result<()> {
     let stop = Arc::clone(stop);
     let runtime = Builder::new_current_thread().enable_all().build()?;
-    let (mut interrupt, mut terminate) = {
-        let _inside = runtime.enter();
-        (tokio::signal::unix::signal(SignalKind::interrupt())?, tokio::signal::unix::signal(SignalKind::terminate())?)
-    };
+    // A signal handler can only be registered inside a runtime.
+    let inside = runtime.enter();
+    let mut interrupt = tokio::signal::unix::signal(SignalKind::interrupt())?;
+    let mut terminate = tokio::signal::unix::signal(SignalKind::terminate())?;
+    drop(inside);
+
     thread::Builder::new().name("signals".to_owned()).spawn(move || {
         runtime.block_on(async {
             loop {

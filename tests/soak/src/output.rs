@@ -9,7 +9,7 @@ use crate::ledger::Id;
 
 /// What a line says.
 #[derive(Debug, PartialEq)]
-pub(crate) enum Line<'a> {
+pub(crate) enum OutputLine<'a> {
     Ready {
         address: Option<SocketAddr>,
     },
@@ -86,48 +86,52 @@ struct Error {
 }
 
 /// Reads a line.
-pub(crate) fn read(line: &[u8]) -> Line<'_> {
-    let Ok(event) = serde_json::from_slice::<Event<'_>>(line) else { return Line::Broken };
+pub(crate) fn read(line: &[u8]) -> OutputLine<'_> {
+    let Ok(event) = serde_json::from_slice::<Event<'_>>(line) else { return OutputLine::Broken };
     match event.event {
-        "message" => message(&event).unwrap_or(Line::Broken),
+        "message" => message(&event).unwrap_or(OutputLine::Broken),
         "room" => match (event.room, event.state) {
-            (Some(room), Some(state)) => Line::Room { room, state },
-            _ => Line::Broken,
+            (Some(room), Some(state)) => OutputLine::Room { room, state },
+            _ => OutputLine::Broken,
         },
-        "ready" => parsed(line, |ready: Ready| Line::Ready { address: tcp(&ready.listen) }),
+        "ready" => parsed(line, |ready: Ready| OutputLine::Ready { address: tcp(&ready.listen) }),
         "rooms" => parsed(line, |Rooms { rooms }| {
-            Line::Rooms(rooms.into_iter().map(|RoomRow { room, messages }| (room, messages)).collect())
+            OutputLine::Rooms(rooms.into_iter().map(|RoomRow { room, messages }| (room, messages)).collect())
         }),
         "counters" => parsed(line, |mut all: BTreeMap<String, serde_json::Value>| {
             all.remove("event");
-            Line::Counters(all.into_iter().filter_map(|(name, count)| Some((name, count.as_u64()?))).collect())
+            OutputLine::Counters(all.into_iter().filter_map(|(name, count)| Some((name, count.as_u64()?))).collect())
         }),
-        "fingerprint" => parsed(line, |Fingerprint { room, messages, fingerprint }| Line::Fingerprint {
+        "fingerprint" => parsed(line, |Fingerprint { room, messages, fingerprint }| OutputLine::Fingerprint {
             room,
             messages,
             fingerprint,
         }),
-        "error" => parsed(line, |Error { code, message }| Line::Error { code, message }),
-        _ => Line::Other,
+        "error" => parsed(line, |Error { code, message }| OutputLine::Error { code, message }),
+        _ => OutputLine::Other,
     }
 }
 
-fn parsed<'a, T: for<'b> Deserialize<'b>>(line: &[u8], make: impl FnOnce(T) -> Line<'a>) -> Line<'a> {
-    serde_json::from_slice(line).map_or(Line::Broken, make)
+fn parsed<'a, T: for<'b> Deserialize<'b>>(line: &[u8], make: impl FnOnce(T) -> OutputLine<'a>) -> OutputLine<'a> {
+    serde_json::from_slice(line).map_or(OutputLine::Broken, make)
 }
 
-fn message<'a>(event: &Event<'a>) -> Option<Line<'a>> {
+fn message<'a>(event: &Event<'a>) -> Option<OutputLine<'a>> {
     let id = HEXLOWER_PERMISSIVE.decode(event.id?.as_bytes()).ok()?.try_into().ok()?;
-    Some(Line::Message { room: event.room?, id, own: event.own, text: event.text.clone()? })
+    Some(OutputLine::Message { room: event.room?, id, own: event.own, text: event.text.clone()? })
 }
 
 /// Returns the address at which other hosts reach the program by TCP.
 fn tcp(listen: &[String]) -> Option<SocketAddr> {
     let address = |address: &String| {
         let mut parts = address.split('/').skip(1);
-        let (family, ip, protocol, port) = (parts.next()?, parts.next()?, parts.next()?, parts.next()?);
+        let family = parts.next()?;
+        let ip = parts.next()?;
+        let protocol = parts.next()?;
+        let port = parts.next()?;
         let address: SocketAddr = format!("{ip}:{port}").parse().ok()?;
-        (family == "ip4" && protocol == "tcp" && !address.ip().is_loopback()).then_some(address)
+        let is_reachable = family == "ip4" && protocol == "tcp" && !address.ip().is_loopback();
+        if is_reachable { Some(address) } else { None }
     };
     listen.iter().find_map(address)
 }
@@ -144,26 +148,26 @@ mod tests {
         );
         assert_eq!(
             read(message.as_bytes()),
-            Line::Message { room: "r", id: [10; 32], own: true, text: "a \"b\"".into() }
+            OutputLine::Message { room: "r", id: [10; 32], own: true, text: "a \"b\"".into() }
         );
         let ready =
             br#"{"event":"ready","author":"07","listen":["/ip4/127.0.0.1/tcp/1/p2p/x","/ip4/10.77.0.1/udp/2/quic-v1",
             "/ip4/10.77.0.1/tcp/3/p2p/x"]}"#;
-        assert_eq!(read(ready), Line::Ready { address: "10.77.0.1:3".parse().ok() });
+        assert_eq!(read(ready), OutputLine::Ready { address: "10.77.0.1:3".parse().ok() });
         assert_eq!(
             read(br#"{"event":"room","room":"r","messages":1,"fingerprint":"00","state":"open"}"#),
-            Line::Room { room: "r", state: "open" }
+            OutputLine::Room { room: "r", state: "open" }
         );
         assert_eq!(
             read(br#"{"event":"rooms","rooms":[{"room":"r","messages":9,"peers":2,"state":"open"}]}"#),
-            Line::Rooms(vec![("r".to_owned(), 9)])
+            OutputLine::Rooms(vec![("r".to_owned(), 9)])
         );
         assert_eq!(
             read(br#"{"event":"counters","gossip_received":5,"busy":0}"#),
-            Line::Counters(BTreeMap::from([("busy".to_owned(), 0), ("gossip_received".to_owned(), 5)]))
+            OutputLine::Counters(BTreeMap::from([("busy".to_owned(), 0), ("gossip_received".to_owned(), 5)]))
         );
-        assert_eq!(read(br#"{"event":"peer","peer_id":"x","state":"connected"}"#), Line::Other);
-        assert_eq!(read(b"thread 'main' panicked"), Line::Broken);
-        assert_eq!(read(br#"{"event":"message","room":"r"}"#), Line::Broken);
+        assert_eq!(read(br#"{"event":"peer","peer_id":"x","state":"connected"}"#), OutputLine::Other);
+        assert_eq!(read(b"thread 'main' panicked"), OutputLine::Broken);
+        assert_eq!(read(br#"{"event":"message","room":"r"}"#), OutputLine::Broken);
     }
 }

@@ -2,10 +2,15 @@
 
 use std::fmt::Write as _;
 
+use crate::run::TimeSpan;
+
 const WIDTH: f64 = 920.;
 const HEIGHT: f64 = 330.;
-/// The space between the edge and the frame: left, right, top, bottom.
-const MARGIN: (f64, f64, f64, f64) = (76., 20., 62., 44.);
+// The space between the edge and the frame.
+const MARGIN_LEFT: f64 = 76.;
+const MARGIN_RIGHT: f64 = 20.;
+const MARGIN_TOP: f64 = 62.;
+const MARGIN_BOTTOM: f64 = 44.;
 const INK: &str = "#24292f";
 const FAINT: &str = "#6e7781";
 const GRID: &str = "#e4e8ec";
@@ -20,7 +25,7 @@ macro_rules! draw {
 /// How values are mapped to heights.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Scale {
-    Even,
+    Linear,
     /// Values below 1 are shown as 1.
     Logarithmic,
 }
@@ -31,7 +36,15 @@ pub(crate) enum Shape {
     /// A line through points, interrupted where there are none for a long time.
     Line { points: Vec<(f64, f64)>, width: f64 },
     /// The area between two values at each time.
-    Band(Vec<(f64, f64, f64)>),
+    Band(Vec<BandPoint>),
+}
+
+/// The edges of a band at one time.
+#[derive(Clone, Debug)]
+pub(crate) struct BandPoint {
+    pub(crate) time: f64,
+    pub(crate) low: f64,
+    pub(crate) high: f64,
 }
 
 /// A shape and what it stands for. If several have the same name, the legend has it once.
@@ -49,7 +62,7 @@ pub(crate) struct Plot {
     /// The unit of the values.
     pub(crate) unit: &'static str,
     pub(crate) scale: Scale,
-    pub(crate) span: (f64, f64),
+    pub(crate) span: TimeSpan,
     /// Times to mark with a vertical line and a word.
     pub(crate) marks: Vec<(f64, &'static str)>,
     pub(crate) series: Vec<Series>,
@@ -57,23 +70,23 @@ pub(crate) struct Plot {
 
 /// Maps times and values to positions.
 struct Frame {
-    span: (f64, f64),
+    span: TimeSpan,
     top: f64,
     scale: Scale,
 }
 
 impl Frame {
     fn x(&self, time: f64) -> f64 {
-        let part = (time - self.span.0) / (self.span.1 - self.span.0).max(f64::EPSILON);
-        MARGIN.0 + part.clamp(0., 1.) * (WIDTH - MARGIN.0 - MARGIN.1)
+        let part = (time - self.span.start) / self.span.seconds().max(f64::EPSILON);
+        MARGIN_LEFT + part.clamp(0., 1.) * (WIDTH - MARGIN_LEFT - MARGIN_RIGHT)
     }
 
     fn y(&self, value: f64) -> f64 {
         let part = match self.scale {
-            Scale::Even => value / self.top,
+            Scale::Linear => value / self.top,
             Scale::Logarithmic => (value.max(LEAST) / LEAST).log10() / (self.top / LEAST).log10(),
         };
-        HEIGHT - MARGIN.3 - part.clamp(0., 1.) * (HEIGHT - MARGIN.2 - MARGIN.3)
+        HEIGHT - MARGIN_BOTTOM - part.clamp(0., 1.) * (HEIGHT - MARGIN_TOP - MARGIN_BOTTOM)
     }
 }
 
@@ -88,7 +101,7 @@ impl Plot {
         );
         draw!(svg, r#"<title>{}</title>"#, self.title);
         draw!(svg, r##"<rect width="100%" height="100%" fill="#ffffff"/>"##);
-        draw!(svg, r#"<text x="{}" y="22" font-size="15" font-weight="bold">{}</text>"#, MARGIN.0, self.title);
+        draw!(svg, r#"<text x="{}" y="22" font-size="15" font-weight="bold">{}</text>"#, MARGIN_LEFT, self.title);
         self.legend(&mut svg);
         self.axes(&mut svg, &frame);
         for series in &self.series {
@@ -101,25 +114,25 @@ impl Plot {
 
     fn frame(&self) -> Frame {
         let values = self.series.iter().flat_map(|series| match &series.shape {
-            Shape::Line { points, .. } => points.iter().map(|point| point.1).collect::<Vec<_>>(),
-            Shape::Band(points) => points.iter().map(|point| point.2).collect(),
+            Shape::Line { points, .. } => points.iter().map(|&(_, value)| value).collect::<Vec<_>>(),
+            Shape::Band(points) => points.iter().map(|point| point.high).collect(),
         });
         let most = values.fold(0., f64::max);
         let top = match self.scale {
-            Scale::Even => (most / step(most)).ceil().max(1.) * step(most),
+            Scale::Linear => (most / step(most)).ceil().max(1.) * step(most),
             Scale::Logarithmic => 10_f64.powf((most.max(10. * LEAST) / LEAST).log10().ceil()) * LEAST,
         };
         Frame { span: self.span, top, scale: self.scale }
     }
 
     fn legend(&self, svg: &mut String) {
-        let mut x = MARGIN.0;
-        let mut told: Vec<&str> = Vec::new();
+        let mut x = MARGIN_LEFT;
+        let mut listed: Vec<&str> = Vec::new();
         for series in &self.series {
-            if told.contains(&series.name) {
+            if listed.contains(&series.name) {
                 continue;
             }
-            told.push(series.name);
+            listed.push(series.name);
             draw!(svg, r#"<rect x="{x:.0}" y="37" width="14" height="8" rx="2" fill="{}"/>"#, series.colour);
             draw!(svg, r#"<text x="{:.0}" y="45" fill="{FAINT}">{}</text>"#, x + 19., series.name);
             x += 40. + 6.6 * series.name.len() as f64;
@@ -127,41 +140,53 @@ impl Plot {
     }
 
     fn axes(&self, svg: &mut String, frame: &Frame) {
-        let (left, right, bottom) = (MARGIN.0, WIDTH - MARGIN.1, HEIGHT - MARGIN.3);
+        let left = MARGIN_LEFT;
+        let right = WIDTH - MARGIN_RIGHT;
+        let bottom = HEIGHT - MARGIN_BOTTOM;
         for value in ticks(frame) {
             let y = frame.y(value);
             draw!(svg, r#"<path d="M{left} {y:.1}H{right}" stroke="{GRID}"/>"#);
-            let (x, y, text) = (left - 8., y + 4., short(value));
+            let x = left - 8.;
+            let y = y + 4.;
+            let text = short(value);
             draw!(svg, r#"<text x="{x}" y="{y:.1}" text-anchor="end" fill="{FAINT}">{text}</text>"#);
         }
-        let middle = (MARGIN.2 + bottom) / 2.;
+        let middle = (MARGIN_TOP + bottom) / 2.;
         draw!(
             svg,
             r#"<text transform="translate(20 {middle}) rotate(-90)" text-anchor="middle" fill="{FAINT}">{}</text>"#,
             self.unit
         );
-        let (seconds, unit) = if self.span.1 - self.span.0 > 300. { (60., "minutes") } else { (1., "seconds") };
-        let every = step((self.span.1 - self.span.0) / seconds) * seconds;
-        let mut time = (self.span.0 / every).ceil() * every;
-        while time <= self.span.1 {
+
+        let in_minutes = self.span.seconds() > 300.;
+        let seconds = if in_minutes { 60. } else { 1. };
+        let unit = if in_minutes { "minutes" } else { "seconds" };
+        let every = step(self.span.seconds() / seconds) * seconds;
+        let mut time = (self.span.start / every).ceil() * every;
+        while time <= self.span.end {
             let x = frame.x(time);
             draw!(svg, r#"<path d="M{x:.1} {bottom}v5" stroke="{FAINT}"/>"#);
-            let (y, text) = (bottom + 18., short(time / seconds));
+            let y = bottom + 18.;
+            let text = short(time / seconds);
             draw!(svg, r#"<text x="{x:.1}" y="{y}" text-anchor="middle" fill="{FAINT}">{text}</text>"#);
             time += every;
         }
-        let (x, y) = ((left + right) / 2., HEIGHT - 9.);
+        let x = (left + right) / 2.;
+        let y = HEIGHT - 9.;
         draw!(svg, r#"<text x="{x}" y="{y}" text-anchor="middle" fill="{FAINT}">{unit} since the start</text>"#);
-        draw!(svg, r#"<path d="M{left} {}V{bottom}H{right}" fill="none" stroke="{FAINT}"/>"#, MARGIN.2);
+        draw!(svg, r#"<path d="M{left} {}V{bottom}H{right}" fill="none" stroke="{FAINT}"/>"#, MARGIN_TOP);
     }
 
     fn draw_marks(&self, svg: &mut String, frame: &Frame) {
         for (time, word) in &self.marks {
             let x = frame.x(*time);
-            let (top, bottom) = (MARGIN.2, HEIGHT - MARGIN.3);
+            let top = MARGIN_TOP;
+            let bottom = HEIGHT - MARGIN_BOTTOM;
             draw!(svg, r#"<path d="M{x:.1} {top}V{bottom}" stroke="{FAINT}" stroke-dasharray="3 3"/>"#);
             // Keep the word inside the frame, even at its right end.
-            let (anchor, x) = if x > WIDTH - 140. { ("end", x - 4.) } else { ("start", x + 4.) };
+            let is_near_right_end = x > WIDTH - 140.;
+            let anchor = if is_near_right_end { "end" } else { "start" };
+            let x = if is_near_right_end { x - 4. } else { x + 4. };
             draw!(
                 svg,
                 r#"<text x="{x:.1}" y="{}" text-anchor="{anchor}" font-size="11" fill="{FAINT}">{word}</text>"#,
@@ -190,10 +215,10 @@ impl Series {
                 );
             }
             Shape::Band(points) if !points.is_empty() => {
-                let there = points.iter().map(|(time, low, _)| (time, low));
-                let back = points.iter().rev().map(|(time, _, high)| (time, high));
-                let corner = |(time, value): (&f64, &f64)| format!("{:.1} {:.1}", frame.x(*time), frame.y(*value));
-                let path = there.chain(back).map(corner).collect::<Vec<_>>().join("L");
+                let corner = |time: f64, value: f64| format!("{:.1} {:.1}", frame.x(time), frame.y(value));
+                let lower_edge = points.iter().map(|point| corner(point.time, point.low));
+                let upper_edge = points.iter().rev().map(|point| corner(point.time, point.high));
+                let path = lower_edge.chain(upper_edge).collect::<Vec<_>>().join("L");
                 draw!(svg, r#"<path d="M{path}z" fill="{colour}"/>"#);
             }
             Shape::Band(_) => {}
@@ -224,7 +249,7 @@ fn step(most: f64) -> f64 {
 
 fn ticks(frame: &Frame) -> Vec<f64> {
     match frame.scale {
-        Scale::Even => {
+        Scale::Linear => {
             let step = step(frame.top);
             (0..=(frame.top / step).round() as u32).map(|number| f64::from(number) * step).collect()
         }
@@ -255,14 +280,21 @@ mod tests {
 
     fn plot(scale: Scale, points: Vec<(f64, f64)>) -> Plot {
         let series = vec![Series { name: "a", colour: "#000000", shape: Shape::Line { points, width: 2. } }];
-        Plot { title: "t".to_owned(), unit: "MiB", scale, span: (0., 100.), marks: vec![(50., "half")], series }
+        Plot {
+            title: "t".to_owned(),
+            unit: "MiB",
+            scale,
+            span: TimeSpan { start: 0., end: 100. },
+            marks: vec![(50., "half")],
+            series,
+        }
     }
 
     #[test]
     fn points_are_where_they_belong_and_gaps_are_gaps() {
         let mut points: Vec<(f64, f64)> = (0..=4).map(|time| (f64::from(time), 0.)).collect();
         points.push((100., 40.));
-        let svg = plot(Scale::Even, points).svg();
+        let svg = plot(Scale::Linear, points).svg();
         // The frame's lower left corner, and its upper right one after a gap.
         assert!(svg.contains("M76.0 286.0L84.2 286.0"), "{svg}");
         assert!(svg.contains("M900.0 62.0\""), "{svg}");
@@ -279,7 +311,7 @@ mod tests {
 
     #[test]
     fn empty_plot_is_valid_svg() {
-        for scale in [Scale::Even, Scale::Logarithmic] {
+        for scale in [Scale::Linear, Scale::Logarithmic] {
             let svg = plot(scale, Vec::new()).svg();
             assert!(svg.ends_with("</svg>\n") && !svg.contains("NaN") && !svg.contains("inf"), "{svg}");
         }

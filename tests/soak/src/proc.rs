@@ -17,32 +17,38 @@ pub(crate) struct Usage {
 pub(crate) fn usage(pid: u32) -> Option<Usage> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     // The process's name, in parentheses, may contain anything.
-    let fields: Vec<&str> = stat.rsplit_once(')')?.1.split_whitespace().collect();
+    let (_, after_name) = stat.rsplit_once(')')?;
+    let fields: Vec<&str> = after_name.split_whitespace().collect();
     let number = |field: usize| fields.get(field)?.parse::<u64>().ok();
     // The first field here is the state, which `man proc` counts as the third.
-    let (user, system, pages) = (number(11)?, number(12)?, number(21)?);
+    let user = number(11)?;
+    let system = number(12)?;
+    let pages = number(21)?;
     let descriptors = fs::read_dir(format!("/proc/{pid}/fd")).ok()?.count() as u64;
     let page = rustix::param::page_size() as u64;
     // If a process has ended and has not been waited for, only its name is left.
-    (pages > 0).then_some(Usage { rss: pages * page, descriptors, cpu: seconds(user + system) })
+    if pages == 0 {
+        return None;
+    }
+    Some(Usage { rss: pages * page, descriptors, cpu: seconds(user + system) })
 }
 
 /// How the processors' time was spent since the machine started, in seconds: all of it, idle, and waiting for disks.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Machine {
+pub(crate) struct CpuTimes {
     pub(crate) all: f64,
     pub(crate) idle: f64,
     pub(crate) disk: f64,
 }
 
 /// Returns how the time was spent so far.
-pub(crate) fn machine() -> Machine {
+pub(crate) fn machine() -> CpuTimes {
     let stat = fs::read_to_string("/proc/stat").unwrap_or_default();
     let first = stat.lines().next().unwrap_or_default();
     let times: Vec<f64> =
         first.split_whitespace().skip(1).take(8).filter_map(|time| time.parse().ok()).map(seconds).collect();
     let time = |at: usize| times.get(at).copied().unwrap_or_default();
-    Machine { all: times.iter().sum(), idle: time(3), disk: time(4) }
+    CpuTimes { all: times.iter().sum(), idle: time(3), disk: time(4) }
 }
 
 fn seconds(ticks: u64) -> f64 {

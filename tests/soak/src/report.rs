@@ -6,10 +6,10 @@ use anyhow::{Context, Result};
 
 use crate::{
     args::Args,
-    figures::{BYTES_A_MESSAGE, Figures, Quarters, Spread, Verdict, mib, quantile},
-    plan::{Kind, steady},
-    plot::{Plot, Scale, Series, Shape},
-    run::Outcome,
+    figures::{BYTES_A_MESSAGE, FaultTotal, Figures, Quarters, RequirementStatus, Spread, mib, quantile},
+    plan::{FaultKind, steady},
+    plot::{BandPoint, Plot, Scale, Series, Shape},
+    run::{SoakResults, TimeSpan},
 };
 
 /// How many points a line has at most if it summarises others.
@@ -31,40 +31,40 @@ macro_rules! add_line {
 ///
 /// # Errors
 /// If they cannot be written.
-pub(crate) fn write(directory: &Path, args: &Args, outcome: &Outcome, figures: &Figures) -> Result<()> {
+pub(crate) fn write(directory: &Path, args: &Args, results: &SoakResults, figures: &Figures) -> Result<()> {
     let write = |name: &str, text: &str| {
         let path = directory.join(name);
         fs::write(&path, text).with_context(|| format!("{} cannot be written", path.display()))
     };
-    for (name, plot) in plots(args, outcome) {
+    for (name, plot) in plots(args, results) {
         write(&format!("{name}.svg"), &plot.svg())?;
     }
-    write("report.md", &page(args, outcome, figures))
+    write("report.md", &page(args, results, figures))
 }
 
-fn page(args: &Args, outcome: &Outcome, figures: &Figures) -> String {
+fn page(args: &Args, results: &SoakResults, figures: &Figures) -> String {
     let mut page = String::new();
-    let verdict = if figures.hold() { "Everything holds." } else { "Not everything holds." };
-    add_line!(page, "# Soak: {} hosts, {} minutes, {} messages\n", args.hosts, args.minutes, outcome.acknowledged);
-    add_line!(page, "**{verdict}**\n");
+    let status = if figures.hold() { "Everything holds." } else { "Not everything holds." };
+    add_line!(page, "# Soak: {} hosts, {} minutes, {} messages\n", args.hosts, args.minutes, results.acknowledged);
+    add_line!(page, "**{status}**\n");
     add_line!(page, "| What | Asked for | Found | |\n| --- | --- | --- | --- |");
-    for bar in &figures.bars {
-        let verdict = match bar.verdict {
-            Verdict::Holds => "holds",
-            Verdict::Fails => "**fails**",
-            Verdict::Unknown => "not known",
+    for requirement in &figures.requirements {
+        let status = match requirement.status {
+            RequirementStatus::Holds => "holds",
+            RequirementStatus::Fails => "**fails**",
+            RequirementStatus::Unknown => "not known",
         };
-        add_line!(page, "| {} | {} | {} | {verdict} |", bar.name, bar.wanted, bar.found);
+        add_line!(page, "| {} | {} | {} | {status} |", requirement.name, requirement.wanted, requirement.found);
     }
-    course(&mut page, args, outcome, figures);
+    course(&mut page, args, results, figures);
     faults(&mut page, figures);
     growth(&mut page, args, figures);
     for (name, title) in [("memory", "Memory"), ("latency", "Latency"), ("lag", "Lag"), ("rate", "Messages")] {
         add_line!(page, "\n![{title} over time]({name}.svg)");
     }
-    counted(&mut page, "What the networks counted, all hosts and processes together", &outcome.counters);
-    counted(&mut page, "What the programs warned of, by code", &outcome.errors);
-    findings(&mut page, outcome);
+    counted(&mut page, "What the networks counted, all hosts and processes together", &results.counters);
+    counted(&mut page, "What the programs warned of, by code", &results.errors);
+    findings(&mut page, results);
     add_line!(
         page,
         "\nRaw: `samples.csv` (each host), `totals.csv`, `latencies.csv` (each probe and host), `faults.jsonl`. Made by\n\
@@ -80,15 +80,15 @@ fn page(args: &Args, outcome: &Outcome, figures: &Figures) -> String {
     page
 }
 
-fn course(page: &mut String, args: &Args, outcome: &Outcome, figures: &Figures) {
+fn course(page: &mut String, args: &Args, results: &SoakResults, figures: &Figures) {
     let seconds = |spread: &Spread| {
         let Spread { count, p50, p99, max } = spread;
         format!("p50 {}, p99 {}, longest {}; {count} measured", time(*p50), time(*p99), time(*max))
     };
     let messages = |spread: &Spread| format!("p50 {:.0}, p99 {:.0}, most {:.0}", spread.p50, spread.p99, spread.max);
-    let restarts = |kind| figures.faults.get(&kind).map_or(0, |(count, _)| *count);
-    let minutes = (outcome.storm.1 - outcome.storm.0) / 60.;
-    let calm = outcome.calm.map_or("not measured".to_owned(), |calm| {
+    let restarts = |kind| figures.faults.get(&kind).map_or(0, |total| total.count);
+    let minutes = results.storm.seconds() / 60.;
+    let calm = results.calm.map_or("not measured".to_owned(), |calm| {
         format!(
             "{:.2}: {} frames for {} messages delivered {} times",
             calm.ratio(),
@@ -105,8 +105,12 @@ fn course(page: &mut String, args: &Args, outcome: &Outcome, figures: &Figures) 
         figures.rate,
         args.seed
     );
-    add_line!(page, "| processes started | {} |", args.hosts + restarts(Kind::Kill) + 2 * restarts(Kind::Clock));
-    let healed = outcome.healed.map_or("never".to_owned(), |seconds| format!("{} later", time(seconds)));
+    add_line!(
+        page,
+        "| processes started | {} |",
+        args.hosts + restarts(FaultKind::Kill) + 2 * restarts(FaultKind::Clock)
+    );
+    let healed = results.healed.map_or("never".to_owned(), |seconds| format!("{} later", time(seconds)));
     add_line!(page, "| when the storm was over, all held the same | {healed} |");
     add_line!(page, "| said here, seen there; neither near a fault | {} |", seconds(&figures.undisturbed));
     add_line!(page, "| the same, whatever happened | {} |", seconds(&figures.latency));
@@ -117,10 +121,10 @@ fn course(page: &mut String, args: &Args, outcome: &Outcome, figures: &Figures) 
     let share = |spread: &Spread| format!("p50 {:.0} %, most {:.0} %", spread.p50 * 100., spread.max * 100.);
     add_line!(page, "| processors of this machine busy | {} |", share(&figures.busy));
     add_line!(page, "| and idle, waiting for disks | {} |", share(&figures.disk));
-    if let Some(lost) = &outcome.lost {
+    if let Some(lost) = &results.lost {
         add_line!(page, "| profiles on disk in the end | {:.0} MiB in all |", mib(lost.bytes as f64));
     }
-    for (room, (messages, fingerprint)) in &outcome.fingerprints {
+    for (room, (messages, fingerprint)) in &results.fingerprints {
         add_line!(
             page,
             "| room {room} | {messages} messages, fingerprint `{}…` |",
@@ -131,10 +135,10 @@ fn course(page: &mut String, args: &Args, outcome: &Outcome, figures: &Figures) 
 
 fn faults(page: &mut String, figures: &Figures) {
     add_line!(page, "\n| Fault | Times | Mean length |\n| --- | --- | --- |");
-    for (kind, (count, sum)) in &figures.faults {
-        add_line!(page, "| {} | {count} | {} |", kind.name(), time(sum / *count as f64));
+    for (kind, FaultTotal { count, seconds }) in &figures.faults {
+        add_line!(page, "| {} | {count} | {} |", kind.name(), time(seconds / *count as f64));
     }
-    let all: usize = figures.faults.values().map(|(count, _)| count).sum();
+    let all: usize = figures.faults.values().map(|total| total.count).sum();
     add_line!(page, "| in all | {all} | |");
 }
 
@@ -174,13 +178,13 @@ fn counted(page: &mut String, title: &str, counts: &BTreeMap<String, u64>) {
     }
 }
 
-fn findings(page: &mut String, outcome: &Outcome) {
-    let lost = outcome.lost.as_ref().map(|lost| lost.named.as_slice()).unwrap_or_default();
+fn findings(page: &mut String, results: &SoakResults) {
+    let lost = results.lost.as_ref().map(|lost| lost.named.as_slice()).unwrap_or_default();
     let lists = [
         ("Lost", lost),
-        ("Different histories", &outcome.differing),
-        ("Crashes", &outcome.crashes),
-        ("What went wrong with the run itself", &outcome.troubles),
+        ("Different histories", &results.differing),
+        ("Crashes", &results.crashes),
+        ("What went wrong with the run itself", &results.troubles),
     ];
     for (title, list) in lists.into_iter().filter(|(_, list)| !list.is_empty()) {
         add_line!(page, "\n## {title}\n");
@@ -204,25 +208,25 @@ fn time(seconds: f64) -> String {
     }
 }
 
-fn plots(args: &Args, outcome: &Outcome) -> [(&'static str, Plot); 4] {
-    let end = outcome.course.last().map_or(1., |total| total.at.max(1.));
+fn plots(args: &Args, results: &SoakResults) -> [(&'static str, Plot); 4] {
+    let end = results.course.last().map_or(1., |total| total.at.max(1.));
     let plot = |title: &str, unit, scale, series| Plot {
         title: title.to_owned(),
         unit,
         scale,
-        span: (0., end),
-        marks: if outcome.storm.1 > outcome.storm.0 {
-            vec![(outcome.storm.1, "the storm is over")]
+        span: TimeSpan { start: 0., end },
+        marks: if results.storm.end > results.storm.start {
+            vec![(results.storm.end, "the storm is over")]
         } else {
             Vec::new()
         },
         series,
     };
     [
-        ("memory", plot("Memory of each host", "MiB", Scale::Even, memory(args, outcome))),
+        ("memory", plot("Memory of each host", "MiB", Scale::Linear, memory(args, results))),
         (
             "latency",
-            plot("From saying to seeing, other host", "milliseconds", Scale::Logarithmic, latency(outcome, end)),
+            plot("From saying to seeing, other host", "milliseconds", Scale::Logarithmic, latency(results, end)),
         ),
         (
             "lag",
@@ -230,10 +234,10 @@ fn plots(args: &Args, outcome: &Outcome) -> [(&'static str, Plot); 4] {
                 "How many messages hosts lack of all that there are (none: 1)",
                 "messages",
                 Scale::Logarithmic,
-                lag(outcome),
+                lag(results),
             ),
         ),
-        ("rate", plot("Messages acknowledged", "messages a second", Scale::Even, rate(outcome))),
+        ("rate", plot("Messages acknowledged", "messages a second", Scale::Linear, rate(results))),
     ]
 }
 
@@ -241,10 +245,10 @@ fn line(name: &'static str, colour: &'static str, width: f64, points: Vec<(f64, 
     Series { name, colour, shape: Shape::Line { points, width } }
 }
 
-fn memory(args: &Args, outcome: &Outcome) -> Vec<Series> {
+fn memory(args: &Args, results: &SoakResults) -> Vec<Series> {
     let mut moments = BTreeMap::<u64, Vec<f64>>::new();
     let mut steady_hosts = BTreeMap::<usize, Vec<(f64, f64)>>::new();
-    for sample in &outcome.samples {
+    for sample in &results.samples {
         let Some(usage) = sample.usage else { continue };
         let rss = mib(usage.rss as f64);
         moments.entry((sample.at * 10.) as u64).or_default().push(rss);
@@ -252,11 +256,12 @@ fn memory(args: &Args, outcome: &Outcome) -> Vec<Series> {
             steady_hosts.entry(sample.host).or_default().push((sample.at, rss));
         }
     }
-    let (mut band, mut middle) = (Vec::new(), Vec::new());
+    let mut band = Vec::new();
+    let mut middle = Vec::new();
     for (at, mut all) in moments {
         all.sort_by(f64::total_cmp);
         let at = at as f64 / 10.;
-        band.push((at, quantile(&all, 0.), quantile(&all, 1.)));
+        band.push(BandPoint { time: at, low: quantile(&all, 0.), high: quantile(&all, 1.) });
         middle.push((at, quantile(&all, 0.5)));
     }
     let mut series = vec![Series { name: "least to most of all hosts", colour: AREA, shape: Shape::Band(band) }];
@@ -265,61 +270,70 @@ fn memory(args: &Args, outcome: &Outcome) -> Vec<Series> {
     series
 }
 
-fn latency(outcome: &Outcome, end: f64) -> Vec<Series> {
+/// Values, grouped by the number of their interval of time.
+type Buckets = BTreeMap<u64, Vec<f64>>;
+
+/// Returns a point for each bucket: its time, and this quantile of its values.
+fn quantiles(buckets: &Buckets, part: f64, time_of: impl Fn(u64) -> f64) -> Vec<(f64, f64)> {
+    let mut points = Vec::new();
+    for (bucket, values) in buckets {
+        let mut sorted = values.clone();
+        sorted.sort_by(f64::total_cmp);
+        points.push((time_of(*bucket), quantile(&sorted, part)));
+    }
+    points
+}
+
+fn latency(results: &SoakResults, end: f64) -> Vec<Series> {
     let length = (end / POINTS as f64).max(1.);
-    let mut buckets = BTreeMap::<u64, [Vec<f64>; 2]>::new();
-    for latency in &outcome.latencies {
-        let bucket = buckets.entry((latency.at / length) as u64).or_default();
-        bucket[0].push(latency.seconds * 1000.);
+    let mut all = Buckets::new();
+    let mut undisturbed = Buckets::new();
+    for latency in &results.latencies {
+        let bucket = (latency.at / length) as u64;
+        let milliseconds = latency.seconds * 1000.;
+        all.entry(bucket).or_default().push(milliseconds);
         if latency.undisturbed {
-            bucket[1].push(latency.seconds * 1000.);
+            undisturbed.entry(bucket).or_default().push(milliseconds);
         }
     }
-    let mut of = |which: usize, part: f64| -> Vec<(f64, f64)> {
-        let points = buckets.iter_mut().filter_map(|(bucket, values)| {
-            let values = &mut values[which];
-            values.sort_by(f64::total_cmp);
-            (!values.is_empty()).then(|| ((*bucket as f64 + 0.5) * length, quantile(values, part)))
-        });
-        points.collect()
-    };
+
+    let time_of = |bucket: u64| (bucket as f64 + 0.5) * length;
     vec![
-        line("p99 of all, faults included", THIRD, 1., of(0, 0.99)),
-        line("p99 where no fault is near", WORSE, 1.5, of(1, 0.99)),
-        line("p50 where no fault is near", MAIN, 2., of(1, 0.5)),
+        line("p99 of all, faults included", THIRD, 1., quantiles(&all, 0.99, time_of)),
+        line("p99 where no fault is near", WORSE, 1.5, quantiles(&undisturbed, 0.99, time_of)),
+        line("p50 where no fault is near", MAIN, 2., quantiles(&undisturbed, 0.5, time_of)),
     ]
 }
 
-fn lag(outcome: &Outcome) -> Vec<Series> {
-    let mut moments = BTreeMap::<u64, [Vec<f64>; 2]>::new();
-    for sample in &outcome.samples {
-        let moment = moments.entry((sample.at * 10.) as u64).or_default();
-        moment[0].push(sample.lag as f64);
+fn lag(results: &SoakResults) -> Vec<Series> {
+    let mut all = Buckets::new();
+    let mut undisturbed = Buckets::new();
+    for sample in &results.samples {
+        let tenths = (sample.at * 10.) as u64;
+        all.entry(tenths).or_default().push(sample.lag as f64);
         if sample.well {
-            moment[1].push(sample.lag as f64);
+            undisturbed.entry(tenths).or_default().push(sample.lag as f64);
         }
     }
-    let of = |which: usize, part: f64| -> Vec<(f64, f64)> {
-        let points = moments.iter().filter_map(|(at, values)| {
-            let mut values = values[which].clone();
-            values.sort_by(f64::total_cmp);
-            (!values.is_empty()).then(|| (*at as f64 / 10., quantile(&values, part)))
-        });
-        points.collect()
-    };
+
+    let time_of = |tenths: u64| tenths as f64 / 10.;
     vec![
-        line("furthest behind, faults included", THIRD, 1., of(0, 1.)),
-        line("furthest behind where no fault is near", WORSE, 1.5, of(1, 1.)),
-        line("median of all hosts", MAIN, 2., of(0, 0.5)),
+        line("furthest behind, faults included", THIRD, 1., quantiles(&all, 1., time_of)),
+        line("furthest behind where no fault is near", WORSE, 1.5, quantiles(&undisturbed, 1., time_of)),
+        line("median of all hosts", MAIN, 2., quantiles(&all, 0.5, time_of)),
     ]
 }
 
-fn rate(outcome: &Outcome) -> Vec<Series> {
-    let every = outcome.course.len().div_ceil(POINTS).max(1);
-    let course: Vec<_> = outcome.course.iter().step_by(every).collect();
-    let rate = course.windows(2).filter_map(|pair| {
+fn rate(results: &SoakResults) -> Vec<Series> {
+    let every = results.course.len().div_ceil(POINTS).max(1);
+    let course: Vec<_> = results.course.iter().step_by(every).collect();
+    let mut points = Vec::new();
+    for pair in course.windows(2) {
         let seconds = pair[1].at - pair[0].at;
-        (seconds > 0.).then(|| (pair[1].at, (pair[1].acknowledged - pair[0].acknowledged) as f64 / seconds))
-    });
-    vec![line("messages a second, all hosts together", MAIN, 1.5, rate.collect())]
+        if seconds > 0. {
+            let messages = pair[1].acknowledged - pair[0].acknowledged;
+            points.push((pair[1].at, messages as f64 / seconds));
+        }
+    }
+    vec![line("messages a second, all hosts together", MAIN, 1.5, points)]
 }

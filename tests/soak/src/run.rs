@@ -22,9 +22,9 @@ use crate::{
     disks::Lost,
     host::{Host, lacking},
     ledger::{Latency, Ledger},
-    plan::{Conditions, Plan},
+    plan::{Conditions, StormPlan},
     sample::{Recorder, Sample, Total, counters, write_faults},
-    storm::{Played, Storm, guarded},
+    storm::{PlayedFault, Storm, guarded},
     talk::Talk,
 };
 
@@ -33,38 +33,55 @@ const TICK: Duration = Duration::from_millis(20);
 /// How often a probe is said, which is a message whose delivery is timed.
 const PROBE: Duration = Duration::from_secs(1);
 /// How often to check that all processes are running.
-const LIVES: Duration = Duration::from_secs(1);
+const HEALTH_CHECK: Duration = Duration::from_secs(1);
 /// How long all hosts may take to start and to connect.
-const MEETING: Duration = Duration::from_secs(300);
+const MEETING_TIMEOUT: Duration = Duration::from_secs(300);
 /// How long a process may take to open its rooms, including the time for which it is stopped.
-const OPENING: Duration = Duration::from_secs(240);
+const OPENING_TIMEOUT: Duration = Duration::from_secs(240);
 /// How long histories may differ after the storm.
-const SETTLING: Duration = Duration::from_secs(600);
+const SETTLING_TIMEOUT: Duration = Duration::from_secs(600);
 /// How much longer than planned the storm may last if the machine is too slow to say everything in time.
 const OVERTIME: f64 = 1.25;
 /// How long an answer may take.
-const ANSWER: Duration = Duration::from_secs(60);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a program may take to end.
-const ENDING: Duration = Duration::from_secs(120);
+const ENDING_TIMEOUT: Duration = Duration::from_secs(120);
 /// How often a line is said on the quiet mesh, each time on another host.
 const QUIET: Duration = Duration::from_millis(200);
 /// How long a node takes at most to count what it has received.
 const COUNTED: Duration = Duration::from_secs(3);
 /// How often to ask the hosts how much they hold while waiting for them to hold the same.
-const ASKED: Duration = Duration::from_millis(250);
+const ASK_INTERVAL: Duration = Duration::from_millis(250);
 /// How often to print how the run is going.
 const PROGRESS: Duration = Duration::from_secs(15);
 
+/// A part of the run, in seconds since the run's beginning.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct TimeSpan {
+    pub(crate) start: f64,
+    pub(crate) end: f64,
+}
+
+impl TimeSpan {
+    pub(crate) fn seconds(self) -> f64 {
+        self.end - self.start
+    }
+
+    pub(crate) fn contains(self, time: f64) -> bool {
+        (self.start..self.end).contains(&time)
+    }
+}
+
 /// What messages cost on the quiet mesh.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Calm {
+pub(crate) struct GossipCost {
     /// Messages said, each of which was delivered to all other hosts.
     pub(crate) said: u64,
     pub(crate) delivered: u64,
     pub(crate) gossip: u64,
 }
 
-impl Calm {
+impl GossipCost {
     /// Returns how many gossip messages there were for each delivered message.
     pub(crate) fn ratio(&self) -> f64 {
         self.gossip as f64 / self.delivered.max(1) as f64
@@ -73,12 +90,12 @@ impl Calm {
 
 /// The results of a run.
 #[derive(Debug, Default)]
-pub(crate) struct Outcome {
+pub(crate) struct SoakResults {
     pub(crate) rooms: Vec<String>,
     pub(crate) samples: Vec<Sample>,
     pub(crate) course: Vec<Total>,
     pub(crate) latencies: Vec<Latency>,
-    pub(crate) played: Vec<Played>,
+    pub(crate) played: Vec<PlayedFault>,
     /// What the harness failed to do.
     pub(crate) troubles: Vec<String>,
     /// Programs that ended by themselves, rooms that crashed, panics.
@@ -86,11 +103,11 @@ pub(crate) struct Outcome {
     pub(crate) errors: BTreeMap<String, u64>,
     pub(crate) counters: BTreeMap<String, u64>,
     pub(crate) acknowledged: u64,
-    /// When the storm began and ended, in seconds since the beginning.
-    pub(crate) storm: (f64, f64),
+    /// The time in which faults were played.
+    pub(crate) storm: TimeSpan,
     /// How many seconds after the storm all hosts held the same.
     pub(crate) healed: Option<f64>,
-    pub(crate) calm: Option<Calm>,
+    pub(crate) calm: Option<GossipCost>,
     /// The fingerprint of each room in which all hosts have the same one.
     pub(crate) fingerprints: BTreeMap<String, (u64, String)>,
     /// The other rooms, with the hosts' fingerprints.
@@ -115,7 +132,7 @@ struct Run<'a> {
 struct Due {
     sample: Instant,
     probe: Instant,
-    lives: Instant,
+    health_check: Instant,
     progress: Instant,
 }
 
@@ -123,7 +140,7 @@ struct Due {
 ///
 /// # Errors
 /// If the run cannot begin: no namespaces, no place to write to.
-pub(crate) fn run(args: &Args, directory: &Path, stop: &AtomicBool) -> Result<Outcome> {
+pub(crate) fn run(args: &Args, directory: &Path, stop: &AtomicBool) -> Result<SoakResults> {
     let rooms: Arc<[String]> = (0..args.rooms).map(room_name).collect();
     let recorder = Recorder::new(directory)?;
     let ledger = Arc::new(Ledger::new(rooms.len()));
@@ -132,50 +149,50 @@ pub(crate) fn run(args: &Args, directory: &Path, stop: &AtomicBool) -> Result<Ou
     let hosts = (0..args.hosts).map(|host| Host::new(host, lan.host(host), &rooms, &ledger)).collect();
     let storm = Arc::new(Storm::new(lan, hosts, Arc::clone(&rooms), Arc::clone(&ledger)));
     let now = Instant::now();
-    let due = Due { sample: now, probe: now, lives: now, progress: now + PROGRESS };
+    let due = Due { sample: now, probe: now, health_check: now, progress: now + PROGRESS };
     let talk = Talk::new(args.seed, rooms.len());
     let mut run = Run { args, stop, ledger, storm, recorder, talk, crashes: Vec::new(), due };
-    let mut outcome = Outcome { rooms: rooms.to_vec(), ..Outcome::default() };
-    if let Err(error) = run.through(&mut outcome) {
+    let mut results = SoakResults { rooms: rooms.to_vec(), ..SoakResults::default() };
+    if let Err(error) = run.run_phases(&mut results) {
         run.storm.trouble(format!("{error:#}"));
     }
-    run.finish(outcome, directory)
+    run.finish(results, directory)
 }
 
 impl Run<'_> {
-    fn through(&mut self, outcome: &mut Outcome) -> Result<()> {
+    fn run_phases(&mut self, results: &mut SoakResults) -> Result<()> {
         self.meet()?;
-        outcome.storm.0 = self.ledger.now();
-        let raged = self.storm();
-        outcome.storm.1 = self.ledger.now();
-        raged?;
-        outcome.healed = self.settle()?;
-        outcome.calm = self.calm()?;
+        results.storm.start = self.ledger.now();
+        let storm_result = self.storm();
+        results.storm.end = self.ledger.now();
+        storm_result?;
+        results.healed = self.settle()?;
+        results.calm = self.calm()?;
         self.settle()?;
-        self.compare(outcome)?;
-        outcome.lost = Some(self.check_disks()?);
+        self.compare(results)?;
+        results.lost = Some(self.check_disks()?);
         Ok(())
     }
 
-    fn stopped(&self) -> Result<()> {
+    fn fail_if_interrupted(&self) -> Result<()> {
         anyhow::ensure!(!self.stop.load(Ordering::Relaxed), "interrupted");
         Ok(())
     }
 
     /// Does what must be done all the time, whatever else is happening.
     fn tick(&mut self) -> Result<()> {
-        self.stopped()?;
+        self.fail_if_interrupted()?;
         let now = Instant::now();
         if now >= self.due.sample {
             self.recorder.take(&self.storm, &self.ledger)?;
             self.due.sample = now + Duration::from_secs_f64(self.args.sample);
         }
-        if now >= self.due.lives {
-            self.see_that_all_live();
-            self.due.lives = now + LIVES;
+        if now >= self.due.health_check {
+            self.restart_failed_hosts();
+            self.due.health_check = now + HEALTH_CHECK;
         }
         if now >= self.due.progress {
-            self.tell();
+            self.print_progress();
             self.due.progress = now + PROGRESS;
         }
         thread::sleep(TICK);
@@ -183,12 +200,14 @@ impl Run<'_> {
     }
 
     /// Restarts processes that have ended by themselves or do not get ready. Each of them is a finding.
-    fn see_that_all_live(&mut self) {
+    fn restart_failed_hosts(&mut self) {
         for host in &self.storm.hosts {
-            let slow = || host.starting_for().filter(|time| *time > OPENING);
+            let is_overdue = || host.starting_for().is_some_and(|time| time > OPENING_TIMEOUT);
             let finding = match host.ended() {
                 Some(how) => format!("host {} ended by itself: {how}", host.number),
-                None if slow().is_some() => format!("host {} did not open its rooms within {OPENING:?}", host.number),
+                None if is_overdue() => {
+                    format!("host {} did not open its rooms within {OPENING_TIMEOUT:?}", host.number)
+                }
                 None => continue,
             };
             eprintln!("soak: {finding}");
@@ -200,7 +219,7 @@ impl Run<'_> {
         }
     }
 
-    fn tell(&self) {
+    fn print_progress(&self) {
         let union = self.ledger.union();
         let up = self.storm.hosts.iter().filter(|host| host.is_up()).count();
         let lag = self.storm.hosts.iter().map(|host| lacking(&union, &host.status().held)).max().unwrap_or_default();
@@ -232,33 +251,39 @@ impl Run<'_> {
         for host in &self.storm.hosts {
             host.start(None).with_context(|| format!("host {}", host.number))?;
         }
-        anyhow::ensure!(self.until(MEETING, |run| run.storm.hosts.iter().all(Host::is_up))?, "not all hosts start");
+        let all_started = self.until(MEETING_TIMEOUT, |run| run.storm.hosts.iter().all(Host::is_up))?;
+        anyhow::ensure!(all_started, "not all hosts start");
+
         for room in 0..self.args.rooms {
             self.storm.hosts[room % self.args.hosts].post(room, ["hello"]);
         }
         let rooms = self.args.rooms as u64;
-        let said = self.until(ANSWER, |run| run.ledger.acknowledged() == rooms)?;
-        anyhow::ensure!(said && self.until_level(MEETING)?, "the hosts do not meet");
+        let said = self.until(ANSWER_TIMEOUT, |run| run.ledger.acknowledged() == rooms)?;
+        anyhow::ensure!(said, "the hosts do not meet");
+        let converged = self.until_converged(MEETING_TIMEOUT)?;
+        anyhow::ensure!(converged, "the hosts do not meet");
         eprintln!("soak: {:.0} s, all hosts have met", self.ledger.now());
         Ok(())
     }
 
     /// Ticks until all hosts hold the same, including everything that anybody has reported. Returns whether they do in
     /// time.
-    fn until_level(&mut self, within: Duration) -> Result<bool> {
+    fn until_converged(&mut self, within: Duration) -> Result<bool> {
         let mut asked = Instant::now();
         self.until(within, |run| {
-            if asked.elapsed() > ASKED {
-                run.storm.hosts.iter().for_each(Host::ask);
+            if asked.elapsed() > ASK_INTERVAL {
+                for host in &run.storm.hosts {
+                    host.ask();
+                }
                 asked = Instant::now();
             }
-            run.is_level()
+            run.is_converged()
         })
     }
 
     /// Returns whether all hosts hold the same, by their last reports. They may hold more than was reported, if an
     /// author was killed before it could report its messages.
-    fn is_level(&self) -> bool {
+    fn is_converged(&self) -> bool {
         let hosts = &self.storm.hosts;
         let held = hosts[0].status().held.clone();
         lacking(&self.ledger.union(), &held) == 0
@@ -274,15 +299,17 @@ impl Run<'_> {
         }
         let conditions =
             Conditions { hosts: self.args.hosts, storm: seconds, every: self.args.fault_every, clocks: clocks.is_ok() };
-        let plan = Arc::new(Plan::draw(self.args.seed, &conditions));
-        let raging = FaultThread::start(&self.storm, &plan);
-        let (began, already) = (self.ledger.now(), self.ledger.acknowledged());
+        let plan = Arc::new(StormPlan::draw(self.args.seed, &conditions));
+        let fault_thread = FaultThread::start(&self.storm, &plan);
+        let began = self.ledger.now();
+        let already = self.ledger.acknowledged();
         // The messages that are said later, on the quiet mesh, count as well. But there are only a few.
         let wanted = self.args.messages.saturating_sub(already);
         loop {
             let time = self.ledger.now() - began;
             let said = self.ledger.acknowledged() - already;
-            if (time >= seconds && said >= wanted) || time >= seconds * OVERTIME {
+            let is_done = time >= seconds && said >= wanted;
+            if is_done || time >= seconds * OVERTIME {
                 break;
             }
             let due = (plan.said_by(time) * wanted as f64) as u64;
@@ -290,7 +317,7 @@ impl Run<'_> {
             self.probe();
             self.tick()?;
         }
-        raging.end();
+        fault_thread.end();
         Ok(())
     }
 
@@ -305,12 +332,15 @@ impl Run<'_> {
     /// Waits until all hosts hold the same. Returns how many seconds that took.
     fn settle(&mut self) -> Result<Option<f64>> {
         let began = Instant::now();
-        let level = self.until_level(SETTLING)?;
-        Ok(level.then(|| began.elapsed().as_secs_f64()))
+        let converged = self.until_converged(SETTLING_TIMEOUT)?;
+        if !converged {
+            return Ok(None);
+        }
+        Ok(Some(began.elapsed().as_secs_f64()))
     }
 
     /// Measures what a message costs while nothing is wrong and few hosts talk.
-    fn calm(&mut self) -> Result<Option<Calm>> {
+    fn calm(&mut self) -> Result<Option<GossipCost>> {
         let Some(before) = self.gossip_received()? else { return Ok(None) };
         let union: u64 = self.ledger.union().iter().sum();
         let end = Instant::now() + Duration::from_secs_f64((self.args.minutes * 3.).clamp(5., 120.));
@@ -323,13 +353,13 @@ impl Run<'_> {
             self.probe();
             self.tick()?;
         }
-        if !self.until_level(SETTLING)? {
+        if !self.until_converged(SETTLING_TIMEOUT)? {
             return Ok(None);
         }
         let Some(after) = self.gossip_received()? else { return Ok(None) };
         let said = self.ledger.union().iter().sum::<u64>() - union;
         let delivered = said * (self.args.hosts as u64 - 1);
-        Ok(Some(Calm { said, delivered, gossip: after - before }))
+        Ok(Some(GossipCost { said, delivered, gossip: after - before }))
     }
 
     /// Returns how many gossip messages all hosts have received, once each has reported it again.
@@ -337,30 +367,39 @@ impl Run<'_> {
         let counted = Instant::now() + COUNTED;
         self.until(2 * COUNTED, |_| Instant::now() > counted)?;
         let before: Vec<u64> = self.storm.hosts.iter().map(|host| host.status().counted).collect();
-        let anew = |run: &Self| {
-            run.storm.hosts.iter().zip(&before).all(|(host, before)| {
+        let poll_hosts = |run: &Self| {
+            for (host, before) in run.storm.hosts.iter().zip(&before) {
                 host.ask();
                 // The first answer may be to an earlier question.
-                host.status().counted > before + 1
-            })
+                let has_answered = host.status().counted > before + 1;
+                if !has_answered {
+                    return false;
+                }
+            }
+            true
         };
-        let answered = self.until(ANSWER, anew)?;
-        Ok(answered.then(|| counters(&self.storm.hosts).get("gossip_received").copied().unwrap_or_default()))
+        let answered = self.until(ANSWER_TIMEOUT, poll_hosts)?;
+        if !answered {
+            return Ok(None);
+        }
+        Ok(Some(counters(&self.storm.hosts).get("gossip_received").copied().unwrap_or_default()))
     }
 
     /// Compares the fingerprints of all hosts.
-    fn compare(&mut self, outcome: &mut Outcome) -> Result<()> {
-        self.storm.hosts.iter().for_each(Host::ask_fingerprints);
+    fn compare(&mut self, results: &mut SoakResults) -> Result<()> {
+        for host in &self.storm.hosts {
+            host.ask_fingerprints();
+        }
         let rooms = self.args.rooms;
-        self.until(ANSWER, |run| run.storm.hosts.iter().all(|host| host.status().fingerprints.len() == rooms))?;
-        for (room, name) in outcome.rooms.iter().enumerate() {
-            let told: Vec<_> =
+        self.until(ANSWER_TIMEOUT, |run| run.storm.hosts.iter().all(|host| host.status().fingerprints.len() == rooms))?;
+        for (room, name) in results.rooms.iter().enumerate() {
+            let reported: Vec<_> =
                 self.storm.hosts.iter().map(|host| host.status().fingerprints.get(&room).cloned()).collect();
-            match &told[0] {
-                Some(first) if told.iter().all(|one| one.as_ref() == Some(first)) => {
-                    outcome.fingerprints.insert(name.clone(), first.clone());
+            match &reported[0] {
+                Some(first) if reported.iter().all(|one| one.as_ref() == Some(first)) => {
+                    results.fingerprints.insert(name.clone(), first.clone());
                 }
-                _ => outcome.differing.push(format!("{name}: {told:?}")),
+                _ => results.differing.push(format!("{name}: {reported:?}")),
             }
         }
         Ok(())
@@ -372,7 +411,7 @@ impl Run<'_> {
         thread::scope(|scope| {
             for host in &self.storm.hosts {
                 scope.spawn(|| {
-                    if let Err(error) = host.stop(ENDING) {
+                    if let Err(error) = host.stop(ENDING_TIMEOUT) {
                         self.storm.trouble(format!("host {}: {error:#}", host.number));
                     }
                 });
@@ -381,7 +420,7 @@ impl Run<'_> {
         let acknowledged = self.ledger.acknowledged_ids();
         let mut lost = Lost::default();
         for host in &self.storm.hosts {
-            self.stopped()?;
+            self.fail_if_interrupted()?;
             let rooms: Vec<_> = (0..self.args.rooms).map(room_name).collect();
             lost.check(host.number, &host.launch.profile_dir(), &rooms, &acknowledged)?;
         }
@@ -389,25 +428,29 @@ impl Run<'_> {
     }
 
     /// Ends everything that still runs, and collects the results.
-    fn finish(self, mut outcome: Outcome, directory: &Path) -> Result<Outcome> {
-        self.storm.hosts.iter().for_each(Host::kill);
+    fn finish(self, mut results: SoakResults, directory: &Path) -> Result<SoakResults> {
+        for host in &self.storm.hosts {
+            host.kill();
+        }
         let (played, troubles) = self.storm.record();
         write_faults(directory, &played)?;
-        outcome.crashes = self.crashes;
+        results.crashes = self.crashes;
         for host in &self.storm.hosts {
-            let told = host.status();
-            outcome.crashes.extend(told.crashes.iter().map(|crash| format!("host {}: {crash}", host.number)));
-            for (code, count) in &told.errors {
-                *outcome.errors.entry(code.clone()).or_default() += count;
+            let reported = host.status();
+            results.crashes.extend(reported.crashes.iter().map(|crash| format!("host {}: {crash}", host.number)));
+            for (code, count) in &reported.errors {
+                *results.errors.entry(code.clone()).or_default() += count;
             }
         }
-        outcome.counters = counters(&self.storm.hosts);
-        outcome.acknowledged = self.ledger.acknowledged();
-        outcome.latencies = self.ledger.latencies(0);
-        outcome.interrupted = self.stop.load(Ordering::Relaxed);
-        (outcome.samples, outcome.course) = (self.recorder.all, self.recorder.course);
-        (outcome.played, outcome.troubles) = (played, troubles);
-        Ok(outcome)
+        results.counters = counters(&self.storm.hosts);
+        results.acknowledged = self.ledger.acknowledged();
+        results.latencies = self.ledger.latencies(0);
+        results.interrupted = self.stop.load(Ordering::Relaxed);
+        results.samples = self.recorder.all;
+        results.course = self.recorder.course;
+        results.played = played;
+        results.troubles = troubles;
+        Ok(results)
     }
 }
 
@@ -422,9 +465,11 @@ struct FaultThread {
 }
 
 impl FaultThread {
-    fn start(storm: &Arc<Storm>, plan: &Arc<Plan>) -> Self {
+    fn start(storm: &Arc<Storm>, plan: &Arc<StormPlan>) -> Self {
         let over = Arc::new(AtomicBool::new(false));
-        let (storm, plan, stop) = (Arc::clone(storm), Arc::clone(plan), Arc::clone(&over));
+        let storm = Arc::clone(storm);
+        let plan = Arc::clone(plan);
+        let stop = Arc::clone(&over);
         let thread = thread::spawn(move || storm.play_faults(&plan.faults, &stop));
         Self { over, thread: Some(thread) }
     }

@@ -12,8 +12,8 @@ use anyhow::{Context, Result};
 use crate::{
     host::{Host, lacking},
     ledger::{Latency, Ledger},
-    proc::{self, Machine, Usage},
-    storm::{Played, Storm},
+    proc::{self, CpuTimes, Usage},
+    storm::{PlayedFault, Storm},
 };
 
 /// A host at one moment.
@@ -51,7 +51,7 @@ pub(crate) struct Recorder {
     totals: BufWriter<File>,
     latencies: BufWriter<File>,
     written_latencies: usize,
-    before: Machine,
+    before: CpuTimes,
     pub(crate) all: Vec<Sample>,
     pub(crate) course: Vec<Total>,
 }
@@ -83,7 +83,9 @@ impl Recorder {
     /// # Errors
     /// If the sample cannot be written.
     pub(crate) fn take(&mut self, storm: &Storm, ledger: &Ledger) -> Result<()> {
-        let (at, union, well) = (ledger.now(), ledger.union(), storm.well());
+        let at = ledger.now();
+        let union = ledger.union();
+        let well = storm.well();
         let mut gossip = 0;
         for (host, well) in storm.hosts.iter().zip(well) {
             let sample = Sample { well, ..sample(host, at, &union) };
@@ -96,7 +98,8 @@ impl Recorder {
         }
         let now = proc::machine();
         let all = (now.all - self.before.all).max(0.01);
-        let (idle, disk) = (now.idle - self.before.idle, now.disk - self.before.disk);
+        let idle = now.idle - self.before.idle;
+        let disk = now.disk - self.before.disk;
         self.before = now;
         let acknowledged = ledger.acknowledged();
         let total = Total { at, acknowledged, gossip, busy: 1. - (idle + disk) / all, disk: disk / all };
@@ -119,18 +122,19 @@ impl Recorder {
 }
 
 fn sample(host: &Host, at: f64, union: &[u64]) -> Sample {
-    let (pid, usage) = (host.pid().unwrap_or_default(), host.usage());
-    let mut told = host.status();
+    let pid = host.pid().unwrap_or_default();
+    let usage = host.usage();
+    let mut status = host.status();
     // If a host has not answered, use its last answer, and add what has been said since.
-    let lag = told.lag.take().unwrap_or_else(|| lacking(union, &told.held));
-    Sample { at, host: host.number, pid, usage, held: told.held.iter().sum(), lag, well: false }
+    let lag = status.lag.take().unwrap_or_else(|| lacking(union, &status.held));
+    Sample { at, host: host.number, pid, usage, held: status.held.iter().sum(), lag, well: false }
 }
 
 /// Writes the faults that were played, one JSON object per line.
 ///
 /// # Errors
 /// If they cannot be written.
-pub(crate) fn write_faults(directory: &Path, played: &[Played]) -> Result<()> {
+pub(crate) fn write_faults(directory: &Path, played: &[PlayedFault]) -> Result<()> {
     let mut file = BufWriter::new(File::create(directory.join("faults.jsonl"))?);
     for fault in played {
         serde_json::to_writer(&mut file, fault)?;
