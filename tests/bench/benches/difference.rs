@@ -26,13 +26,18 @@ const ROUNDS: usize = 5;
 
 fn main() {
     let messages = history(&lines(MANY), |speaker| Cheap(speaker as u64));
-    let all: BTreeSet<usize> = BTreeSet::new();
-    row(&messages, "two equal replicas", "100 B each way, 1 round trip, 50 us", [&all, &all]);
-    row(&messages, "one missing in the middle", "1,600 B, 4 round trips, 1 ms", [&BTreeSet::from([MANY / 2]), &all]);
+    let nothing: BTreeSet<usize> = BTreeSet::new();
+    row(&messages, "two equal replicas", "100 B each way, 1 round trip, 50 us", [&nothing, &nothing]);
+    row(
+        &messages,
+        "one missing in the middle",
+        "1,600 B, 4 round trips, 1 ms",
+        [&BTreeSet::from([MANY / 2]), &nothing],
+    );
     let tail: BTreeSet<usize> = (MANY - 10..MANY).collect();
-    row(&messages, "a tail of 10 missing", "300 B, 1 round trip", [&tail, &all]);
+    row(&messages, "a tail of 10 missing", "300 B, 1 round trip", [&tail, &nothing]);
     let scattered: BTreeSet<usize> = sample(&mut StdRng::seed_from_u64(3), MANY, SOME).into_iter().collect();
-    row(&messages, "10,000 scattered missing", "2 MB", [&scattered, &all]);
+    row(&messages, "10,000 scattered missing", "2 MB", [&scattered, &nothing]);
 
     // After a partition, both sides have written equally much, under the same clock.
     let interleaved: [BTreeSet<usize>; 2] =
@@ -49,12 +54,12 @@ fn row(messages: &[Message], name: &str, reach: &str, lacks: [&BTreeSet<usize>; 
     };
     let sides = lacks.map(held);
     let kept: [Snapshot; 2] = [0, 1].map(|side: usize| snapshot(&room(sides[side].iter().cloned())));
-    let costs: Vec<Cost> = (0..ROUNDS)
-        .map(|_| {
-            let [a, b] = &kept;
-            reconcile([restored(a.clone()), restored(b.clone())], messages)
-        })
-        .collect();
+    let [asker, answerer] = &kept;
+    let mut costs: Vec<Cost> = Vec::new();
+    for _ in 0..ROUNDS {
+        costs.push(reconcile([restored(asker.clone()), restored(answerer.clone())], messages));
+    }
+
     let cost = &costs[0];
     let mut times: Vec<Duration> = costs.iter().map(|cost| cost.cpu).collect();
     println!("{name}");
@@ -72,6 +77,15 @@ fn row(messages: &[Message], name: &str, reach: &str, lacks: [&BTreeSet<usize>; 
     negentropy(&sides);
 }
 
+/// What one reconciliation by negentropy has sent, in bytes, and how many ids it has found on each side.
+struct NegentropyCost {
+    asked: usize,
+    answered: usize,
+    round_trips: usize,
+    have: usize,
+    need: usize,
+}
+
 fn negentropy(sides: &[Vec<Message>; 2]) {
     let [a, b] = [0, 1].map(|side: usize| {
         let mut storage = NegentropyStorageVector::with_capacity(sides[side].len());
@@ -82,13 +96,16 @@ fn negentropy(sides: &[Vec<Message>; 2]) {
         storage
     });
     let mut times = Vec::new();
-    let mut told = None;
+    let mut cost = None;
     for _ in 0..ROUNDS {
         let (spent, found) = time(|| {
             let mut asker = Negentropy::borrowed(&a, 0).unwrap();
             let mut answerer = Negentropy::borrowed(&b, 0).unwrap();
-            let (mut have, mut need) = (Vec::new(), Vec::new());
-            let (mut asked, mut answered, mut round_trips) = (0, 0, 0);
+            let mut have = Vec::new();
+            let mut need = Vec::new();
+            let mut asked = 0;
+            let mut answered = 0;
+            let mut round_trips = 0;
             let mut question = Some(asker.initiate().unwrap());
             while let Some(bytes) = question {
                 asked += bytes.len();
@@ -97,12 +114,12 @@ fn negentropy(sides: &[Vec<Message>; 2]) {
                 round_trips += 1;
                 question = asker.reconcile_with_ids(&answer, &mut have, &mut need).unwrap();
             }
-            (asked, answered, round_trips, have.len(), need.len())
+            NegentropyCost { asked, answered, round_trips, have: have.len(), need: need.len() }
         });
         times.push(spent);
-        told = Some(found);
+        cost = Some(found);
     }
-    let Some((asked, answered, round_trips, have, need)) = told else { return };
+    let Some(NegentropyCost { asked, answered, round_trips, have, need }) = cost else { return };
     println!(
         "  negentropy  {:>11} B asked {:>11} B answered;                 {:>11} B; {round_trips} round trips; {:?}; then to send {have}, to fetch {need}",
         thousands(asked as f64),

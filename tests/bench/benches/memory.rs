@@ -23,12 +23,12 @@ const MANY: usize = 1_000_000;
 fn main() {
     for count in [LINES, MANY] {
         let messages = history(&lines(count), |speaker| Cheap(speaker as u64));
-        let (merged, held) = grown(|| room(messages.iter().cloned()));
+        let (merged, held) = measure_allocation(|| room(messages.iter().cloned()));
         held.fingerprint();
         print("a room, merged in order", count, merged);
         let snapshot = snapshot(&held);
-        let (backwards, other) = grown(|| {
-            let mut room = distchat_bench::history::empty(std::sync::Arc::new(distchat_bench::history::Yes));
+        let (backwards, other) = measure_allocation(|| {
+            let mut room = distchat_bench::history::empty(std::sync::Arc::new(distchat_bench::history::AcceptAll));
             for page in messages.rchunks(3_500) {
                 room.merge(page.to_vec());
             }
@@ -37,10 +37,10 @@ fn main() {
         other.fingerprint();
         print("a room, merged newest first", count, backwards);
         let keys = snapshot.keys.clone();
-        let (bytes, index) = grown(|| keys.iter().copied().collect::<Index>());
+        let (bytes, index) = measure_allocation(|| keys.iter().copied().collect::<Index>());
         index.root();
         print("its index alone, from its keys in order", count, bytes);
-        let (bytes, index) = grown(|| {
+        let (bytes, index) = measure_allocation(|| {
             let mut keys = keys.clone();
             keys.sort_unstable_by_key(|key| key.id);
             keys.into_iter().collect::<Index>()
@@ -49,19 +49,16 @@ fn main() {
         print("its index alone, from its keys in no order", count, bytes);
         // The room takes over the memory that the snapshot holds.
         let before = ALLOCATED.current_usage();
-        let peak_before = {
-            ALLOCATED.reset_peak_usage();
-            before
-        };
+        ALLOCATED.reset_peak_usage();
         let restored = restored(snapshot);
-        let peak = ALLOCATED.peak_usage() - peak_before;
+        let peak = ALLOCATED.peak_usage() - before;
         println!(
             "  opening it from its snapshot takes {:.1} bytes a message more at its peak",
             peak as f64 / count as f64
         );
         drop(restored);
     }
-    let (bytes, _doc) = grown(|| {
+    let (bytes, _doc) = measure_allocation(|| {
         use yrs::{Array, Doc, Transact};
         let doc = Doc::new();
         let array = doc.get_or_insert_array("lines");
@@ -73,7 +70,7 @@ fn main() {
     print("yrs, with text", LINES, bytes);
 }
 
-fn grown<T>(make: impl FnOnce() -> T) -> (usize, T) {
+fn measure_allocation<T>(make: impl FnOnce() -> T) -> (usize, T) {
     let before = ALLOCATED.current_usage();
     let made = make();
     (ALLOCATED.current_usage().saturating_sub(before), made)

@@ -14,7 +14,7 @@ use std::{hint::black_box, sync::Arc, time::Duration};
 
 use criterion::{BatchSize, Criterion, Throughput};
 use distchat_bench::{
-    history::{Cheap, Yes, empty, history},
+    history::{AcceptAll, Cheap, empty, history},
     lines::{Line, lines},
 };
 use distchat_crdt::Message;
@@ -39,7 +39,7 @@ fn main() {
     group.throughput(Throughput::Elements(LINES as u64));
     group.bench_function("distchat, bytes, one at a time", |b| {
         b.iter(|| {
-            let mut room = empty(Arc::new(Yes));
+            let mut room = empty(Arc::new(AcceptAll));
             for message in &messages {
                 black_box(room.merge(vec![Message::decode(message.bytes()).unwrap()]));
             }
@@ -50,7 +50,7 @@ fn main() {
         messages.chunks(PAGE).map(|page| page.iter().flat_map(Message::bytes).copied().collect()).collect();
     group.bench_function("distchat, pages, merged one at a time", |b| {
         b.iter(|| {
-            let mut room = empty(Arc::new(Yes));
+            let mut room = empty(Arc::new(AcceptAll));
             for message in pages.iter().flat_map(|page| Message::decode_all(page).unwrap()) {
                 black_box(room.merge(vec![message]));
             }
@@ -61,7 +61,7 @@ fn main() {
         b.iter_batched(
             || messages.clone(),
             |messages| {
-                let mut room = empty(Arc::new(Yes));
+                let mut room = empty(Arc::new(AcceptAll));
                 for message in messages {
                     black_box(room.merge(vec![message]));
                 }
@@ -89,14 +89,13 @@ fn yrs_updates(lines: &[Line]) -> Vec<Vec<u8>> {
     use yrs::{Array, Doc, ReadTxn, Transact};
     let doc = Doc::new();
     let array = doc.get_or_insert_array("lines");
-    lines
-        .iter()
-        .map(|line| {
-            let before = doc.transact().state_vector();
-            array.push_back(&mut doc.transact_mut(), said(line));
-            doc.transact().encode_diff_v1(&before)
-        })
-        .collect()
+    let mut updates = Vec::new();
+    for line in lines {
+        let before = doc.transact().state_vector();
+        array.push_back(&mut doc.transact_mut(), said(line));
+        updates.push(doc.transact().encode_diff_v1(&before));
+    }
+    updates
 }
 
 fn yrs_merge(updates: &[Vec<u8>]) {
@@ -113,15 +112,14 @@ fn loro_updates(lines: &[Line]) -> Vec<Vec<u8>> {
     use loro::{ExportMode, LoroDoc};
     let doc = LoroDoc::new();
     let list = doc.get_list("lines");
-    lines
-        .iter()
-        .map(|line| {
-            let before = doc.oplog_vv();
-            list.push(said(line)).unwrap();
-            doc.commit();
-            doc.export(ExportMode::updates(&before)).unwrap()
-        })
-        .collect()
+    let mut updates = Vec::new();
+    for line in lines {
+        let before = doc.oplog_vv();
+        list.push(said(line)).unwrap();
+        doc.commit();
+        updates.push(doc.export(ExportMode::updates(&before)).unwrap());
+    }
+    updates
 }
 
 fn loro_merge(updates: &[Vec<u8>]) {

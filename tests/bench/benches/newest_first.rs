@@ -13,7 +13,7 @@ use std::{hint::black_box, sync::Arc};
 use distchat_bench::{
     history::{empty, history},
     lines::lines,
-    table::{side_by_side, time},
+    table::{duration_of, side_by_side},
 };
 use distchat_crdt::{Keypair, Message, Zip215};
 use sha2::{Digest, Sha256};
@@ -30,50 +30,50 @@ fn main() {
     let mut rest = &messages[..];
     while !rest.is_empty() {
         let mut bytes = 0;
-        let fits = rest.iter().rev().take_while(|message| {
+        let mut fitting = 0;
+        for message in rest.iter().rev() {
             bytes += message.bytes().len();
-            bytes <= PAGE
-        });
-        let (before, page) = rest.split_at(rest.len() - fits.count());
+            if bytes > PAGE {
+                break;
+            }
+            fitting += 1;
+        }
+        let (before, page) = rest.split_at(rest.len() - fitting);
         pages.push(page.iter().flat_map(Message::bytes).copied().collect());
         rest = before;
     }
     let verifier = Arc::new(Zip215::new([9; 32]));
     let mut whole = || {
-        time(|| {
+        duration_of(|| {
             let mut room = empty(verifier.clone());
             for page in &pages {
                 black_box(room.merge(Message::decode_all(page).unwrap()));
             }
             assert_eq!((room.index().len(), room.missing()), (LINES as u64, 0));
         })
-        .0
     };
     let mut decode = || {
-        time(|| {
+        duration_of(|| {
             for page in &pages {
                 black_box(Message::decode_all(page).unwrap());
             }
         })
-        .0
     };
     let mut merge = || {
         let pages: Vec<Vec<Message>> = pages.iter().map(|page| Message::decode_all(page).unwrap()).collect();
-        time(|| {
+        duration_of(|| {
             let mut room = empty(verifier.clone());
             for page in pages {
                 black_box(room.merge(page));
             }
         })
-        .0
     };
     let mut hash = || {
-        time(|| {
+        duration_of(|| {
             for message in &messages {
                 black_box(Sha256::digest(message.bytes()));
             }
         })
-        .0
     };
     side_by_side(
         "newest first, in pages of a mebibyte",

@@ -11,7 +11,7 @@ use std::{hint::black_box, sync::Arc, time::Duration};
 
 use criterion::{BatchSize, Criterion, Throughput};
 use distchat_bench::{
-    history::{Cheap, Yes, history, restored, room, room_id, snapshot},
+    history::{AcceptAll, Cheap, history, restored, room, room_id, snapshot},
     lines::lines,
 };
 use distchat_crdt::{Room, Signer, index::Index};
@@ -30,7 +30,7 @@ fn main() {
     group.bench_function("restore", |b| {
         b.iter_batched(
             || kept.clone(),
-            |kept| Room::restore(room_id(), Cheap(0).author(), Arc::new(Yes), kept),
+            |kept| Room::restore(room_id(), Cheap(0).author(), Arc::new(AcceptAll), kept),
             BatchSize::PerIteration,
         );
     });
@@ -40,9 +40,9 @@ fn main() {
     group.bench_function("index, key by key", |b| {
         b.iter(|| {
             let mut index: Index = Index::default();
-            kept.keys.iter().for_each(|key| {
+            for key in &kept.keys {
                 black_box(index.insert(*key));
-            });
+            }
             index
         });
     });

@@ -14,7 +14,7 @@ use std::{hint::black_box, sync::Arc};
 use distchat_bench::{
     history::{empty, unvouched},
     lines::{Line, lines},
-    table::{side_by_side, time},
+    table::{duration_of, side_by_side},
 };
 use distchat_crdt::{Keypair, Message, Zip215};
 use ed25519_zebra::{VerificationKeyBytes, batch};
@@ -42,34 +42,35 @@ fn measure(lines: &[Line], authors: usize) {
         let signed: Vec<Vec<(VerificationKeyBytes, ed25519_zebra::Signature, Vec<u8>)>> = batches
             .iter()
             .map(|batch| {
-                batch.iter().map(|m| (m.author().0.into(), m.signature().0.into(), m.signed_bytes())).collect()
+                batch
+                    .iter()
+                    .map(|message| (message.author().0.into(), message.signature().0.into(), message.signed_bytes()))
+                    .collect()
             })
             .collect();
         let verifier = Arc::new(Zip215::new([9; 32]));
         let mut decoded = || {
             let batches: Vec<Vec<Message>> = batches.iter().map(|batch| batch.to_vec()).collect();
-            time(|| {
+            duration_of(|| {
                 let mut room = empty(verifier.clone());
                 for batch in batches {
                     black_box(room.merge(batch));
                 }
                 assert_eq!(room.index().len(), LINES as u64);
             })
-            .0
         };
         let mut bytes = || {
-            time(|| {
+            duration_of(|| {
                 let mut room = empty(verifier.clone());
                 for page in &pages {
                     black_box(room.merge(Message::decode_all(page).unwrap()));
                 }
                 assert_eq!(room.index().len(), LINES as u64);
             })
-            .0
         };
         let mut rng = StdRng::seed_from_u64(1);
         let mut alone = || {
-            time(|| {
+            duration_of(|| {
                 for batch in &signed {
                     let mut verifier = batch::Verifier::new();
                     for (key, signature, bytes) in batch {
@@ -78,7 +79,6 @@ fn measure(lines: &[Line], authors: usize) {
                     assert!(verifier.verify(&mut rng).is_ok());
                 }
             })
-            .0
         };
         side_by_side(
             &format!("{authors} authors, signatures in batches of {size}"),

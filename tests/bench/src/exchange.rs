@@ -57,12 +57,20 @@ struct Event {
     input: Input,
 }
 
+/// A request that has not been answered yet.
+struct OpenRequest {
+    asker: usize,
+    /// The asker's id for the request.
+    id: u64,
+    /// The length of the chain of requests that ends with this one.
+    depth: usize,
+}
+
 /// Two nodes that meet. The first one asks, and the second one only answers.
 struct Exchange<'a> {
     sides: [Side; 2],
     queue: VecDeque<Event>,
-    /// For each ticket: the side that asked, its id for the request, and the length of the chain.
-    tickets: BTreeMap<u64, (usize, u64, usize)>,
+    tickets: BTreeMap<u64, OpenRequest>,
     next: u64,
     now: Duration,
     archive: &'a [Message],
@@ -75,15 +83,15 @@ struct Exchange<'a> {
 /// # Panics
 /// If that never happens, or a frame cannot be encoded and decoded.
 pub fn reconcile(rooms: [Room; 2], archive: &[Message]) -> Cost {
-    let mut handle = 0;
-    let sides = rooms.map(|room| {
-        handle += 1;
+    let side = |room: Room, handle: u32| {
         let signer = Arc::new(Cheap(u64::MAX - u64::from(handle)));
         let me = Peer::new(&[handle as u8; 38]);
         let config = ReplicaConfig { me: me.clone(), handle, signer, seed: [handle as u8; 32], said: Vec::new() };
         let replica = Replica::new(room, config, now(Duration::ZERO));
         Side { replica, peer: me }
-    });
+    };
+    let [asker, answerer] = rooms;
+    let sides = [side(asker, 1), side(answerer, 2)];
     let mut exchange = Exchange {
         sides,
         queue: VecDeque::new(),
@@ -162,7 +170,7 @@ impl Exchange<'_> {
                 }
                 self.next += 1;
                 let ticket = self.next;
-                self.tickets.insert(ticket, (from, id, depth + 1));
+                self.tickets.insert(ticket, OpenRequest { asker: from, id, depth: depth + 1 });
                 let peer = self.sides[from].peer.clone();
                 self.queue.push_back(Event { to, depth: depth + 1, input: Input::Asked { peer, ticket, request } });
             }
@@ -172,7 +180,7 @@ impl Exchange<'_> {
                     self.cost.answered += bytes;
                     self.cost.messages += messages_in(&response);
                 }
-                let Some((asker, id, mut depth)) = self.tickets.remove(&ticket) else { return };
+                let Some(OpenRequest { asker, id, mut depth }) = self.tickets.remove(&ticket) else { return };
                 if matches!(response, Response::Entered(_)) {
                     depth = 0;
                 }
@@ -182,13 +190,16 @@ impl Exchange<'_> {
             }
             Output::Read { id, keys, max_bytes } => {
                 let mut left = max_bytes;
-                let body = |key: &Key| {
+                let mut bodies = Vec::new();
+                for key in &keys {
                     let at = self.archive.binary_search_by_key(key, Message::key).expect("a message that there is");
                     let bytes = self.archive[at].bytes();
-                    left = left.checked_sub(bytes.len())?;
-                    Some((*key, bytes.to_vec()))
-                };
-                let bodies = keys.iter().map_while(body).collect();
+                    if bytes.len() > left {
+                        break;
+                    }
+                    left -= bytes.len();
+                    bodies.push((*key, bytes.to_vec()));
+                }
                 self.queue.push_back(Event { to: from, depth, input: Input::Read { id, bodies } });
             }
             Output::Commit { number, .. } => {

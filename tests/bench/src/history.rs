@@ -36,9 +36,9 @@ impl Signer for Cheap {
 
 /// Accepts every signature, so that only everything else is measured.
 #[derive(Debug)]
-pub struct Yes;
+pub struct AcceptAll;
 
-impl Verifier for Yes {
+impl Verifier for AcceptAll {
     fn verify(&self, _: &AuthorId, _: &[u8], _: &Signature) -> bool {
         true
     }
@@ -88,7 +88,7 @@ fn written<S: Signer>(lines: &[Line], signer: impl Fn(usize) -> S, continuing: b
         }
         let new = || Author { signer: signer(line.speaker), newest: None };
         let author = authors[line.speaker].get_or_insert_with(new);
-        let own = author.newest.filter(|_| continuing);
+        let own = if continuing { author.newest } else { None };
         let prev = own.map(|(key, _)| key);
         let draft = Draft {
             room: room_id(),
@@ -113,7 +113,7 @@ pub fn empty(verifier: Arc<dyn Verifier>) -> Room {
 
 /// Returns a room that holds exactly these messages.
 pub fn room(messages: impl IntoIterator<Item = Message>) -> Room {
-    let mut room = empty(Arc::new(Yes));
+    let mut room = empty(Arc::new(AcceptAll));
     let mut batch = Vec::new();
     for message in messages {
         batch.push(message);
@@ -140,7 +140,7 @@ pub fn snapshot(room: &Room) -> Snapshot {
 
 /// Restores a room from what a store keeps, and computes its hashes.
 pub fn restored(snapshot: Snapshot) -> Room {
-    let room = Room::restore(room_id(), Cheap(u64::MAX).author(), Arc::new(Yes), snapshot);
+    let room = Room::restore(room_id(), Cheap(u64::MAX).author(), Arc::new(AcceptAll), snapshot);
     room.fingerprint();
     room
 }

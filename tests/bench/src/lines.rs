@@ -56,10 +56,13 @@ fn read(path: &Path) -> Vec<Line> {
         for line in String::from_utf8_lossy(&text).lines() {
             let said = line.split_once("] <").and_then(|(_, said)| said.split_once("> "));
             let Some((nick, text)) = said else { continue };
-            let speaker = speakers.iter().position(|known| known == nick).unwrap_or_else(|| {
-                speakers.push(nick.to_owned());
-                speakers.len() - 1
-            });
+            let speaker = match speakers.iter().position(|known| known == nick) {
+                Some(speaker) => speaker,
+                None => {
+                    speakers.push(nick.to_owned());
+                    speakers.len() - 1
+                }
+            };
             lines.push(Line { speaker, text: text.to_owned() });
         }
     }
@@ -69,19 +72,20 @@ fn read(path: &Path) -> Vec<Line> {
 fn made_up(count: usize) -> Vec<Line> {
     let mut rng = StdRng::seed_from_u64(4);
     let mut speaker = 0;
-    (0..count)
-        .map(|_| {
-            if !rng.random_bool(AGAIN) {
-                // Few people say much, and many say little. By Zipf's law, the n-th of them speaks 1/n as often as the
-                // first.
-                let rank = (SPEAKERS as f64).powf(rng.random::<f64>());
-                speaker = rank as usize - 1;
-            }
-            let place = rng.random::<f64>() * (LENGTHS.len() - 1) as f64;
-            let (low, high) = (LENGTHS[place as usize], LENGTHS[(place as usize + 1).min(LENGTHS.len() - 1)]);
-            let length = (low + (high - low) * place.fract()) as usize;
-            let text = (0..length).map(|_| char::from(b"etaoin shrdlu"[rng.random_range(0..13)])).collect();
-            Line { speaker, text }
-        })
-        .collect()
+    let mut lines = Vec::with_capacity(count);
+    for _ in 0..count {
+        if !rng.random_bool(AGAIN) {
+            // Few people say much, and many say little. By Zipf's law, the n-th of them speaks 1/n as often as the
+            // first.
+            let rank = (SPEAKERS as f64).powf(rng.random::<f64>());
+            speaker = rank as usize - 1;
+        }
+        let place = rng.random::<f64>() * (LENGTHS.len() - 1) as f64;
+        let low = LENGTHS[place as usize];
+        let high = LENGTHS[(place as usize + 1).min(LENGTHS.len() - 1)];
+        let length = (low + (high - low) * place.fract()) as usize;
+        let text = (0..length).map(|_| char::from(b"etaoin shrdlu"[rng.random_range(0..13)])).collect();
+        lines.push(Line { speaker, text });
+    }
+    lines
 }

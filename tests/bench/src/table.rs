@@ -31,6 +31,12 @@ pub fn time<T>(run: impl FnOnce() -> T) -> (Duration, T) {
     (start.elapsed(), result)
 }
 
+/// Like [`time`], for work without a result.
+pub fn duration_of(run: impl FnOnce()) -> Duration {
+    let (duration, ()) = time(run);
+    duration
+}
+
 /// Returns the median.
 pub fn median(times: &mut [Duration]) -> Duration {
     times.sort_unstable();

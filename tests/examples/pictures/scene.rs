@@ -151,7 +151,10 @@ fn write(directory: &Path, name: &str, screen: &Screen, palette: &Palette) -> io
 
 pub(crate) fn draw() -> io::Result<()> {
     clock::available().map_err(io::Error::other)?;
-    let directory = std::env::args_os().nth(1).map_or_else(|| workspace().join("docs/pictures"), PathBuf::from);
+    let directory = match std::env::args_os().nth(1) {
+        Some(directory) => PathBuf::from(directory),
+        None => workspace().join("docs/pictures"),
+    };
     fs::create_dir_all(&directory)?;
     let [dark, light] = play();
     write(&directory, "chat-dark.svg", &dark, &Palette::DARK)?;

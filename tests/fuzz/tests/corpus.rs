@@ -34,7 +34,9 @@ replayed!(
 #[test]
 fn team_greeting_is_encoded_as_the_protocol_says() {
     let protocol = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../PROTOCOL.md")).unwrap();
-    let (vector, _) = protocol.split_once("\nteam-greeting =").unwrap().1.split_once("```").unwrap();
-    let bytes = HEXLOWER.decode(String::from_iter(vector.split_whitespace()).as_bytes()).unwrap();
+    let (_, rest) = protocol.split_once("\nteam-greeting =").unwrap();
+    let (vector, _) = rest.split_once("```").unwrap();
+    let hex: String = vector.split_whitespace().collect();
+    let bytes = HEXLOWER.decode(hex.as_bytes()).unwrap();
     assert_eq!(distchat_fuzz::rewritten_greeting(&bytes), Some(bytes));
 }

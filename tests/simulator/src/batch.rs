@@ -78,7 +78,8 @@ impl Batch {
         self.runs += 1;
         self.hits.add(&report.hits);
         if report.healed_in > self.slowest {
-            (self.slowest, self.slowest_seed) = (report.healed_in, seed);
+            self.slowest = report.healed_in;
+            self.slowest_seed = seed;
         }
         self.healing += report.healed_in;
         self.hellos = self.hellos.max(report.hellos);

@@ -14,14 +14,19 @@ use distchat_lab::world::{
 /// Returns whether all correct replicas hold the same, and have it on disk.
 pub(crate) fn all_equal(world: &World) -> bool {
     let mut first: Option<Fingerprint> = None;
-    world.correct().all(|host| {
+    for host in world.correct() {
         let Some(room) = host.room() else { return false };
         let root = room.fingerprint();
-        host.disk.backlog() == 0 && *first.get_or_insert(root) == root
-    })
+        let expected = *first.get_or_insert(root);
+        if host.disk.backlog() != 0 || root != expected {
+            return false;
+        }
+    }
+    true
 }
 
-/// Checks that each fingerprint depends only on the keys. The next arrival may hide that it does not.
+/// Checks that each fingerprint depends only on the keys. This runs before the repair, because a later message may hide
+/// a wrong fingerprint.
 pub(crate) fn fingerprints(world: &World) -> Result<(), String> {
     for host in world.correct() {
         let Some(index) = host.room().map(Room::index) else { continue };
@@ -45,7 +50,7 @@ pub(crate) fn state(world: &World) -> String {
 
 /// The parts of a room's state on which replicas must agree.
 #[derive(PartialEq)]
-struct View<'a> {
+struct ReplicaView<'a> {
     transcript: &'a BTreeMap<Key, Vec<u8>>,
     fingerprint: Fingerprint,
     heads: Vec<Key>,
@@ -53,8 +58,8 @@ struct View<'a> {
     authors: Vec<(distchat_crdt::AuthorId, AuthorLog)>,
 }
 
-fn view<'a>(host: &'a Host, room: &Room) -> View<'a> {
-    View {
+fn view<'a>(host: &'a Host, room: &Room) -> ReplicaView<'a> {
+    ReplicaView {
         transcript: &host.disk.durable.bodies,
         fingerprint: room.fingerprint(),
         heads: room.heads().iter().copied().collect(),
@@ -69,7 +74,7 @@ pub(crate) fn at_the_end(world: &mut World) -> Result<(), String> {
     let correct: Vec<&Host> = world.correct().collect();
     let Some(first) = correct.first() else { return Ok(()) };
     let rooms: Vec<&Room> = correct.iter().filter_map(|host| host.room()).collect();
-    let views: Vec<View<'_>> = correct.iter().zip(&rooms).map(|(host, room)| view(host, room)).collect();
+    let views: Vec<ReplicaView<'_>> = correct.iter().zip(&rooms).map(|(host, room)| view(host, room)).collect();
     for (host, other) in correct.iter().zip(&views).skip(1) {
         let differs = |what: &str| Err(format!("{} and {} differ in their {what}", first.name(), host.name()));
         if views[0].transcript != other.transcript {
@@ -85,6 +90,7 @@ pub(crate) fn at_the_end(world: &mut World) -> Result<(), String> {
             return differs("authors' logs");
         }
     }
+
     let transcript = views[0].transcript;
     if let Some(lost) = world.ledger.acknowledged.iter().find(|key| !transcript.contains_key(key)) {
         return Err(format!("{lost:?} was acknowledged and is gone"));
@@ -100,6 +106,7 @@ pub(crate) fn at_the_end(world: &mut World) -> Result<(), String> {
             return Err(format!("{message:?} is in the transcript, and its author never said it"));
         }
     }
+
     // However the state came about, merging all messages at once must result in the same one.
     let mut anew = Room::new(room_id(), first.author.author(), Arc::new(Cheap));
     let unauthentic = anew.merge(messages).unauthentic;
@@ -107,11 +114,17 @@ pub(crate) fn at_the_end(world: &mut World) -> Result<(), String> {
     if !whole || anew.heads().iter().copied().collect::<Vec<_>>() != views[0].heads {
         return Err(format!("merged at once the messages give another room: {unauthentic} were not accepted"));
     }
+
     let forked: Vec<usize> = correct
         .iter()
         .filter(|host| views[0].authors.iter().any(|(author, log)| *author == host.author.author() && log.is_forked()))
         .map(|host| host.number)
         .collect();
+    account_for_forks(world, &forked)
+}
+
+/// Counts the hosts whose logs have forked. Only a restored disk, a wrong clock or a liar may cause a fork.
+fn account_for_forks(world: &mut World, forked: &[usize]) -> Result<(), String> {
     let clocks_right = world.hits.of(Fault::ClockSet) == 0
         && world.hosts.iter().all(|host| host.liar.is_none() && host.ahead_ms(world.now).abs() < 60_000);
     let innocent = forked.iter().find(|host| clocks_right && !world.hosts[**host].restored);

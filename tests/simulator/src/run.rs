@@ -14,7 +14,7 @@ const MAX_HELLOS: u64 = 6 * 50;
 /// How often the fingerprints are checked before the repair.
 const SAMPLES: u32 = 8;
 /// How often to check whether they are equal.
-const GLANCE: Duration = Duration::from_millis(250);
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// How long they must stay equal.
 const REST: Duration = Duration::from_secs(2);
 
@@ -80,36 +80,48 @@ fn play(world: &mut World) -> Result<Report, String> {
     }
     repair(world);
     world.count_hellos();
-    let (healed_in, most) = loop {
-        if world.now >= world.plan.repair + HEALING {
-            return Err(format!("not equal {HEALING:?} after the repair: {}", check::state(world)));
-        }
-        world.run_until(world.now + GLANCE)?;
-        if check::all_equal(world) {
-            let healed_in = world.now - world.plan.repair;
-            let most = world.correct().map(|host| hellos_since(host, &world.hellos)).max().unwrap_or(0);
-            world.run_until(world.now + REST)?;
-            // A liar may have sent only now what it wrote before.
-            if check::all_equal(world) {
-                if most > MAX_HELLOS {
-                    return Err(format!("equal after {healed_in:?}, but a replica said {most} hellos"));
-                }
-                break (healed_in, most);
-            }
-        }
-    };
+    let healing = heal(world)?;
     if world.hosts.iter().all(|host| host.liar.is_none()) {
         come_to_rest(world)?;
     }
     check::at_the_end(world)?;
     Ok(Report {
         hits: world.hits.clone(),
-        healed_in,
-        hellos: most,
+        healed_in: healing.time,
+        hellos: healing.most_hellos,
         liar_bytes: world.costs.values().copied().max().unwrap_or(0),
         messages: world.correct().filter_map(Host::room).map(|room| room.index().len()).max().unwrap_or(0) as usize,
         steps: world.steps,
     })
+}
+
+/// What it took until all correct replicas were equal after the repair.
+struct HealingCost {
+    time: Duration,
+    most_hellos: u64,
+}
+
+/// Runs until all correct replicas are equal, and stay so.
+fn heal(world: &mut World) -> Result<HealingCost, String> {
+    while world.now < world.plan.repair + HEALING {
+        world.run_until(world.now + CHECK_INTERVAL)?;
+        if !check::all_equal(world) {
+            continue;
+        }
+        let time = world.now - world.plan.repair;
+        let most_hellos = world.correct().map(|host| hellos_since(host, &world.hellos)).max().unwrap_or(0);
+
+        // A liar may send only now what it wrote before.
+        world.run_until(world.now + REST)?;
+        if !check::all_equal(world) {
+            continue;
+        }
+        if most_hellos > MAX_HELLOS {
+            return Err(format!("equal after {time:?}, but a replica said {most_hellos} hellos"));
+        }
+        return Ok(HealingCost { time, most_hellos });
+    }
+    Err(format!("not equal {HEALING:?} after the repair: {}", check::state(world)))
 }
 
 /// Without liars, equal replicas soon have nothing left to do.
@@ -124,7 +136,7 @@ fn come_to_rest(world: &mut World) -> Result<(), String> {
         match busy {
             None => return Ok(()),
             Some(host) if world.now >= end => return Err(format!("{host} finds no rest")),
-            Some(_) => world.run_until(world.now + GLANCE)?,
+            Some(_) => world.run_until(world.now + CHECK_INTERVAL)?,
         }
     }
 }

@@ -13,7 +13,7 @@ use crate::{Action, HostPlan, Link, Plan, Trace, Weather, check};
 
 const SECOND: Duration = Duration::from_secs(1);
 /// How often a run is looked at.
-const GLANCE: Duration = Duration::from_millis(10);
+const CHECK_INTERVAL: Duration = Duration::from_millis(10);
 /// The length of a message's text.
 const TEXT: usize = 60;
 /// How many messages are said at once while a history is written.
@@ -37,7 +37,9 @@ pub struct CatchUp {
 pub fn catch_up(link: Link, joiners: usize, messages: usize) -> Result<CatchUp, String> {
     let mut plan = quiet(0, 1 + joiners, (1..=joiners).map(|joiner| (0, joiner)).collect());
     plan.links = BTreeMap::from([(0, link)]);
-    plan.hosts.iter_mut().skip(1).for_each(|joiner| joiner.present = false);
+    for joiner in plan.hosts.iter_mut().skip(1) {
+        joiner.present = false;
+    }
     let mut world = World::new(plan, Trace::silent());
     world.begin();
     for _ in 0..messages.div_ceil(BATCH) {
@@ -45,36 +47,39 @@ pub fn catch_up(link: Link, joiners: usize, messages: usize) -> Result<CatchUp, 
         world.run_until(world.now + SECOND * 60)?;
     }
     let ideal = link.time_for(world.ledger.bytes * joiners);
-    (1..=joiners).for_each(|joiner| world.act(Action::Join(joiner)));
+    for joiner in 1..=joiners {
+        world.act(Action::Join(joiner));
+    }
     while world.network.bytes() == 0 {
-        world.run_until(world.now + GLANCE)?;
+        world.run_until(world.now + CHECK_INTERVAL)?;
     }
     let start = world.now;
-    let mut live = Live { next: start + SECOND * 3, under_way: None, longest: Duration::ZERO };
+    let mut live = LatencyProbe { next: start + SECOND * 3, under_way: None, longest: Duration::ZERO };
     while !check::all_equal(&world) {
         if world.now - start > ideal * 10 + SECOND * 60 {
             return Err(format!("not equal after {:?}: {}", world.now - start, check::state(&world)));
         }
         live.watch(&mut world);
-        world.run_until(world.now + GLANCE)?;
+        world.run_until(world.now + CHECK_INTERVAL)?;
     }
     let time = world.now - start;
     Ok(CatchUp { time, share: ideal.div_duration_f64(time), live: live.longest })
 }
 
 /// Says a message on host 0 now and then, and times its way to all others.
-struct Live {
+struct LatencyProbe {
     next: Duration,
     under_way: Option<(Key, Duration)>,
     longest: Duration,
 }
 
-impl Live {
+impl LatencyProbe {
     fn watch(&mut self, world: &mut World) {
         if let Some((key, said)) = self.under_way {
             self.longest = self.longest.max(world.now - said);
             if world.hosts.iter().all(|host| host.disk.durable.bodies.contains_key(&key)) {
-                (self.under_way, self.next) = (None, world.now + SECOND * 10);
+                self.under_way = None;
+                self.next = world.now + SECOND * 10;
             }
         } else if world.now >= self.next {
             world.act(Action::Say(0, 1, TEXT));
@@ -107,17 +112,27 @@ pub struct Crowd {
 /// If a promise was broken, or they are not equal after ten minutes.
 pub fn crowd(seed: u64, replicas: usize, dials: usize, writers: usize) -> Result<Crowd, String> {
     let mut random = Random::new(seed, 0);
-    let pairs = (0..replicas * dials).map(|n| (n % replicas, random.below(replicas)));
-    let edges: BTreeSet<_> = pairs.filter(|(a, b)| a != b).map(|(a, b)| (a.min(b), a.max(b))).collect();
+    let mut edges = BTreeSet::new();
+    for _ in 0..dials {
+        for from in 0..replicas {
+            let to = random.below(replicas);
+            if from != to {
+                edges.insert((from.min(to), from.max(to)));
+            }
+        }
+    }
+
     let mut world = World::new(quiet(seed, replicas, edges), Trace::silent());
     world.begin();
-    (0..writers).for_each(|writer| world.act(Action::Say(writer, 1, TEXT)));
+    for writer in 0..writers {
+        world.act(Action::Say(writer, 1, TEXT));
+    }
     let complete = |host: &Host| host.disk.durable.bodies.len() == writers;
     while !world.hosts.iter().all(complete) {
         if world.now > SECOND * 600 {
             return Err(format!("seed {seed}: not equal after {:?}", world.now));
         }
-        world.run_until(world.now + GLANCE * 10)?;
+        world.run_until(world.now + CHECK_INTERVAL * 10)?;
     }
     check::at_the_end(&mut world)?;
     let processes = world.hosts.iter().filter_map(|host| host.process.as_ref());

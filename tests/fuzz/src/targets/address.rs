@@ -5,7 +5,12 @@ use distchat_client::address::{local, remote};
 /// An address that is accepted is printed in a form that is accepted as the same address.
 pub(super) fn run(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else { return };
-    for address in [remote(text), local(text)].into_iter().flatten().filter(|_| !text.starts_with('/')) {
+    let parsed = [remote(text), local(text)];
+    // For a multiaddress, it is enough that parsing does not panic.
+    if text.starts_with('/') {
+        return;
+    }
+    for address in parsed.into_iter().flatten() {
         assert_eq!(remote(&address.to_string()), Ok(address));
     }
 }

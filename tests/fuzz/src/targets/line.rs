@@ -7,7 +7,8 @@ use distchat_node::RoomName;
 
 /// Each line must mean something, or be refused with a reason.
 pub(super) fn run(bytes: &[u8]) {
-    let (mut splitter, mut found) = (Splitter::default(), Vec::new());
+    let mut splitter = Splitter::default();
+    let mut found = Vec::new();
     // The input comes in pieces, which need not end where lines do.
     for piece in bytes.chunks(7) {
         splitter.feed(piece, &mut found);
@@ -25,6 +26,10 @@ pub(super) fn run(bytes: &[u8]) {
         if let Ok(name) = RoomName::parse(&line) {
             assert_eq!(RoomName::parse(name.as_str()), Ok(name), "a name is its own normal form");
         }
-        let _ = (units::seconds(&line), units::size(&line), units::lifetime(&line), units::Moment::parse(&line));
+        // It is enough that these parsers do not panic.
+        let _ = units::seconds(&line);
+        let _ = units::size(&line);
+        let _ = units::lifetime(&line);
+        let _ = units::Moment::parse(&line);
     }
 }

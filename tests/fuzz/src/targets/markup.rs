@@ -8,8 +8,13 @@ pub(super) fn run(bytes: &[u8]) {
     let Some(blocks) = parse(&text) else { return };
     let spans = || blocks.iter().flat_map(|block| &block.spans);
     assert!(blocks.len() + spans().count() <= MAX_PARTS);
-    let texts = blocks.iter().flat_map(|block| [&block.label].into_iter().chain(block.spans.iter().map(|it| &it.text)));
-    let kept: String = texts.map(String::as_str).collect();
+    let mut kept = String::new();
+    for block in &blocks {
+        kept.push_str(&block.label);
+        for span in &block.spans {
+            kept.push_str(&span.text);
+        }
+    }
     let is_marker = |c: char| "*_~`>-• \n\t".contains(c);
     assert_eq!(kept.replace(is_marker, ""), text.replace(is_marker, ""));
     for link in spans().filter(|span| span.styles.contains(&SpanStyle::Link)).map(|span| span.text.to_lowercase()) {

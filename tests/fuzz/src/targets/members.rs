@@ -26,6 +26,8 @@ pub(super) fn run(bytes: &[u8]) {
         let Some(record) = Record::verify(&RoomId([7; 32]), &Credulous, signed.clone()) else { continue };
         assert!(record.addresses.len() <= wire::MAX_ADDRESSES && record.signed == *signed);
         // Addresses are printed in logs and lists.
-        record.addresses.iter().for_each(|address| drop(address.to_string()));
+        for address in &record.addresses {
+            drop(address.to_string());
+        }
     }
 }

@@ -36,7 +36,9 @@ impl<'a> Choices<'a> {
 
     /// Takes a string of bytes, whose length is in front of it.
     fn bytes(&mut self) -> &'a [u8] {
-        let length = usize::from(self.byte()) | usize::from(self.byte() & 3) << 8;
+        let low = usize::from(self.byte());
+        let high = usize::from(self.byte() & 3);
+        let length = (high << 8) | low;
         let (taken, rest) = self.0.split_at(length.min(self.0.len()));
         self.0 = rest;
         taken
@@ -74,7 +76,8 @@ impl World {
             let keys = Keypair::from_seed([n; 32]);
             let peer = Peer::new(&[n; 38]);
             let room = Room::new(RoomId([7; 32]), keys.author(), Arc::new(Zip215::new([9; 32])));
-            let (me, seed) = (peer.clone(), [n; 32]);
+            let me = peer.clone();
+            let seed = [n; 32];
             let config = ReplicaConfig { me, handle: u32::from(n), signer: Arc::new(keys), seed, said: Vec::new() };
             let replica = Replica::new(room, config, Now { mono: now, wall_ms: WALL_MS });
             Host { replica, peer, disk: BTreeMap::new(), inbox: VecDeque::new(), asked: BTreeMap::new() }
@@ -158,7 +161,10 @@ impl World {
     /// Lets time pass until a replica has something to do by itself, but not beyond the limit.
     fn wait(&mut self, limit: Duration) {
         let next = self.hosts.iter().filter_map(|host| host.replica.next_deadline()).min();
-        self.now = next.map_or(limit, |next| next.max(self.now).min(limit));
+        self.now = match next {
+            Some(next) => next.max(self.now).min(limit),
+            None => limit,
+        };
         for at in 0..2 {
             if self.hosts[at].replica.next_deadline().is_some_and(|next| next <= self.now) {
                 self.input(at, Input::Tick);
@@ -167,26 +173,37 @@ impl World {
     }
 
     fn step(&mut self, choices: &mut Choices<'_>) {
+        // From its lowest bit, the byte has one bit for the host, four for the action, and three for an amount.
         let choice = choices.byte();
         let at = usize::from(choice & 1);
-        match choice >> 1 & 15 {
+        let action = (choice >> 1) & 15;
+        let amount = usize::from(choice >> 5);
+        match action {
             0..=4 => {
                 if let Some(packet) = self.hosts[at].inbox.pop_front() {
                     self.deliver(at, packet);
                 }
             }
+            // The next packet is lost.
             5 => drop(self.hosts[at].inbox.pop_front()),
-            6 => self.hosts[at].inbox.rotate_left(usize::from(!self.hosts[at].inbox.is_empty())),
+            // All other packets overtake the next one.
+            6 => {
+                let inbox = &mut self.hosts[at].inbox;
+                if !inbox.is_empty() {
+                    inbox.rotate_left(1);
+                }
+            }
             7 | 8 => {
-                if let Some(packet) = self.hosts[at].inbox.pop_front().and_then(|packet| alter(packet, choices)) {
+                let Some(packet) = self.hosts[at].inbox.pop_front() else { return };
+                if let Some(packet) = alter(packet, choices) {
                     self.deliver(at, packet);
                 }
             }
             9 => {
-                let said = vec![(kind::TEXT, choices.bytes().to_vec()); usize::from(choice >> 5) + 1];
+                let said = vec![(kind::TEXT, choices.bytes().to_vec()); amount + 1];
                 self.input(at, Input::Say { ticket: 0, said });
             }
-            10 => self.wait(self.now + Duration::from_millis(1 << (choice >> 5 << 1))),
+            10 => self.wait(self.now + Duration::from_millis(1 << (2 * amount))),
             11 => self.connect(!self.connected),
             12 => {
                 if let Ok(request) = decode(choices.bytes()) {
@@ -195,11 +212,11 @@ impl World {
             }
             13 => self.deliver(at, Packet::Frame(choices.bytes().to_vec())),
             14 => {
-                let of = self.hosts[at].disk.keys().copied().take(usize::from(choice >> 5)).collect();
+                let of = self.hosts[at].disk.keys().copied().take(amount).collect();
                 self.input(at, Input::WatchReceipts { of });
             }
             _ => {
-                let messages = self.hosts[1 - at].disk.values().take(usize::from(choice >> 5)).cloned();
+                let messages = self.hosts[1 - at].disk.values().take(amount).cloned();
                 let messages = messages.chain([choices.bytes().to_vec()]).collect();
                 self.input(at, Input::Import { ticket: 0, messages });
             }
@@ -248,7 +265,8 @@ fn alter(packet: Packet, choices: &mut Choices<'_>) -> Option<Packet> {
 }
 
 pub(super) fn run(bytes: &[u8]) {
-    let (mut world, mut choices) = (World::new(), Choices(bytes));
+    let mut world = World::new();
+    let mut choices = Choices(bytes);
     world.connect(true);
     for at in 0..2 {
         world.input(at, Input::Say { ticket: 0, said: vec![(kind::TEXT, vec![b'0' + at as u8])] });

@@ -18,7 +18,8 @@ pub(super) fn founded() -> Roster {
 /// The input is a sequence of CBOR byte strings. Two replicas that take these entries end with the same team, and one owner.
 pub(super) fn run(mut bytes: &[u8]) {
     let mut replicas = [founded(), founded()];
-    for blob in std::iter::from_fn(|| ciborium::from_reader::<Blob<MAX_ENTRY>, _>(&mut bytes).ok()).take(STEPS) {
+    for _ in 0..STEPS {
+        let Ok(blob) = ciborium::from_reader::<Blob<MAX_ENTRY>, _>(&mut bytes) else { break };
         let Some(entry) = Entry::decode(&blob) else { continue };
         assert_eq!(entry.bytes(), &blob[..], "an entry has one encoding");
         let [choice, ..] = entry.time_ms().to_le_bytes();
@@ -28,7 +29,8 @@ pub(super) fn run(mut bytes: &[u8]) {
         } else {
             assert!(roster.get(&entry.id()).is_none());
             // The fuzzer cannot sign, so one of four authors does. Their entry may be rejected, too.
-            roster.append(&Keypair::from_seed([1 + choice / 2 % 4; 32]), entry.time_ms(), entry.action()).ok();
+            let author = Keypair::from_seed([1 + choice / 2 % 4; 32]);
+            let _ = roster.append(&author, entry.time_ms(), entry.action());
         }
         if choice & 8 != 0 {
             exchange(&mut replicas);

@@ -24,11 +24,18 @@ pub(super) fn run(bytes: &[u8]) {
 /// Tags may only complete a black flag, and a variation selector may only follow a letter.
 fn acts_in(text: &str) -> bool {
     let mut before = ' ';
-    text.chars().any(|c| match (std::mem::replace(&mut before, c), c) {
-        ('🏴' | '\u{e0030}'..='\u{e007a}', '\u{e0030}'..='\u{e007f}') => false,
-        (letter, '\u{e0100}'..='\u{e01ef}') => !letter.is_alphabetic(),
-        _ => acts(c),
-    })
+    for c in text.chars() {
+        let is_forbidden = match (before, c) {
+            ('🏴' | '\u{e0030}'..='\u{e007a}', '\u{e0030}'..='\u{e007f}') => false,
+            (letter, '\u{e0100}'..='\u{e01ef}') => !letter.is_alphabetic(),
+            _ => acts(c),
+        };
+        if is_forbidden {
+            return true;
+        }
+        before = c;
+    }
+    false
 }
 
 /// Returns whether a terminal must never get this character from others: control characters of both kinds, invisible
