@@ -67,7 +67,7 @@ pub(super) struct Site {
 }
 
 impl Site {
-    /// Each listener knows only its own, so a proxy that points at the wrong one gets nothing.
+    /// Each listener knows only its own URL, so a proxy that points at the wrong listener gets nothing.
     fn public_url(&self) -> Option<&PublicUrl> {
         match self.audience {
             Audience::Owner => self.web.phones.url.as_ref(),
@@ -78,12 +78,13 @@ impl Site {
     /// Returns `None` for a request of another site, or to one.
     fn route(&self, headers: &HeaderMap, local: SocketAddr) -> Option<Route> {
         let host = text(headers, header::HOST)?;
-        let (route, own) = match self.public_url().filter(|url| url.is_host(host)) {
-            Some(url) => (Route::Proxy, url.to_string()),
-            None if is_own_host(host, self.audience, local) => (Route::Direct, format!("http://{host}")),
-            None => return None,
-        };
-        is_from(headers, &own).then_some(route)
+        if let Some(url) = self.public_url()
+            && url.is_host(host)
+        {
+            return is_from(headers, &url.to_string()).then_some(Route::Proxy);
+        }
+        let is_direct = is_own_host(host, self.audience, local) && is_from(headers, &format!("http://{host}"));
+        is_direct.then_some(Route::Direct)
     }
 
     /// Browsers send a cookie to all ports of a host, so each profile has names of its own.
@@ -92,10 +93,14 @@ impl Site {
     }
 
     pub(super) fn logged_in(&self, secret: &Credential) -> Response {
-        // A guest keeps one for each room.
-        let room = self.web.guests().filter(|_| self.audience == Audience::Guests).map(|guests| guests.room.clone());
-        let suffix = room.map(|room| format!("-{:x}", BuildHasherDefault::<DefaultHasher>::new().hash_one(room)));
-        let name = self.cookie_name() + &suffix.unwrap_or_default();
+        let mut name = self.cookie_name();
+        // A guest keeps one cookie for each room.
+        if let Some(guests) = self.web.guests()
+            && self.audience == Audience::Guests
+        {
+            let room_hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(&guests.room);
+            name = format!("{name}-{room_hash:x}");
+        }
         let cookie = format!("{name}={}; Max-Age=31536000; Path=/; HttpOnly; SameSite=Strict", secret.expose());
         (StatusCode::NO_CONTENT, [(header::SET_COOKIE, cookie)]).into_response()
     }
@@ -124,20 +129,27 @@ impl User {
     }
 
     pub(super) fn audience(&self) -> Audience {
-        self.guest().map_or(Audience::Owner, |_| Audience::Guests)
+        match self {
+            Self::Owner | Self::Phone(_) => Audience::Owner,
+            Self::Guest(_) => Audience::Guests,
+        }
     }
 
     pub(super) fn guest_id(&self) -> Option<GuestId> {
-        self.guest().map(|guest| guest.saved.id)
+        self.guest().map(|guest| guest.identity.id)
     }
 
     pub(super) fn author(&self, web: &Web) -> AuthorId {
-        self.guest().map_or(web.node.author(), |guest| guest.saved.author)
+        match self.guest() {
+            Some(guest) => guest.identity.author,
+            None => web.node.author(),
+        }
     }
 
     /// Returns the room that a route names. Calls are checked by their declarations.
     pub(super) fn room(&self, web: &Web, name: &RoomName) -> Result<Room, Problem> {
-        if self.guest().is_none_or(|guest| guest.saved.room == *name) { Ok(web.room(name)) } else { Err(forbidden()) }
+        let may_enter = self.guest().is_none_or(|guest| guest.identity.room == *name);
+        if may_enter { Ok(web.room(name)) } else { Err(forbidden()) }
     }
 }
 
@@ -153,17 +165,25 @@ impl FromRequestParts<Site> for User {
         // Other programs on this host set cookies, too, and theirs may hold any bytes.
         let headers = parts.headers.get_all(header::COOKIE).into_iter();
         let cookies = headers.flat_map(|header| header.as_bytes().split(|byte| *byte == b';'));
-        let own = cookies
-            .filter_map(|cookie| Some(str::from_utf8(cookie).ok()?.trim().strip_prefix(&name)?.split_once('=')?.1));
+        let cookie_secrets = cookies.filter_map(|cookie| cookie_value(cookie, &name));
         let bearer = text(&parts.headers, header::AUTHORIZATION).and_then(|value| value.strip_prefix("Bearer "));
-        let (web, is_direct) = (&site.web, parts.extensions.get() == Some(&Route::Direct));
-        let user = own.chain(bearer).find_map(|secret| match site.audience {
+
+        let web = &site.web;
+        let is_direct = parts.extensions.get() == Some(&Route::Direct);
+        let user = cookie_secrets.chain(bearer).find_map(|secret| match site.audience {
             Audience::Owner if is_direct => web.saved.read(|saved| saved.token.is(secret)).then_some(Self::Owner),
             Audience::Owner => web.phones.with_cookie(&web.saved, secret).map(Self::Phone),
             Audience::Guests => web.guests()?.with_cookie(secret).map(Self::Guest),
         });
         user.ok_or_else(|| Problem::new("unauthorized", "this browser is not signed in: reload the page"))
     }
+}
+
+/// Returns the value of a cookie, if its name begins with `prefix`.
+fn cookie_value<'a>(cookie: &'a [u8], prefix: &str) -> Option<&'a str> {
+    let cookie = str::from_utf8(cookie).ok()?.trim();
+    let (_, value) = cookie.strip_prefix(prefix)?.split_once('=')?;
+    Some(value)
 }
 
 /// Refuses requests of other sites, and adds the [`HEADERS`].
@@ -182,12 +202,16 @@ pub(super) async fn guard(
                    a proxy needs --public-url or --guest-public-url, and the port that belongs to it";
         Problem::new("forbidden", why).into_response()
     };
-    if let Some(cookie) = response.headers_mut().get_mut(header::SET_COOKIE).filter(|_| route == Some(Route::Proxy))
+
+    if route == Some(Route::Proxy)
+        && let Some(cookie) = response.headers_mut().get_mut(header::SET_COOKIE)
         && let Ok(secure) = HeaderValue::from_bytes(&[cookie.as_bytes(), b"; Secure"].concat())
     {
         *cookie = secure;
     }
-    response.headers_mut().extend(HeaderValue::from_str(&ASSETS.version).map(|version| (ASSETS_VERSION, version)));
+    if let Ok(version) = HeaderValue::from_str(&ASSETS.version) {
+        response.headers_mut().insert(ASSETS_VERSION, version);
+    }
     with_headers(response)
 }
 
@@ -217,11 +241,13 @@ fn with_headers(mut response: Response) -> Response {
     response
 }
 
-/// A name is refused, because any site can make its own point here. The port may be that of a tunnel.
+/// A domain name is refused, because any site can point its name at this address (DNS rebinding). The port is not
+/// compared, because it may be that of a tunnel.
 fn is_own_host(host: &str, audience: Audience, local: SocketAddr) -> bool {
     let (name, _) = split_port(host);
-    name.trim_matches(['[', ']']).parse::<IpAddr>() == Ok(local.ip().to_canonical())
-        || (audience == Audience::Owner && name == "localhost")
+    let is_local_address = name.trim_matches(['[', ']']).parse::<IpAddr>() == Ok(local.ip().to_canonical());
+    let is_owner_on_localhost = audience == Audience::Owner && name == "localhost";
+    is_local_address || is_owner_on_localhost
 }
 
 fn text(headers: &HeaderMap, name: HeaderName) -> Option<&str> {

@@ -110,7 +110,7 @@ pub(super) async fn waiting(node: &Client) -> Result<Vec<Waiting>, Problem> {
         });
     }
     for contact in private::requests(node).await? {
-        let namesake = (!contact.namesakes.is_empty()).then(|| nick(&contact).to_owned());
+        let namesake = if contact.namesakes.is_empty() { None } else { Some(nick(&contact).to_owned()) };
         waiting.push(Waiting {
             room: contact.room,
             author: contact.author,
@@ -142,7 +142,10 @@ pub(super) async fn of_page(web: &Web, user: &User, room: Option<&RoomName>) -> 
 async fn outdated(web: &Web) -> Option<Alert> {
     let service = web.service.clone()?;
     let stop = if service.is_background() { "Choose Quit in Settings" } else { "Press Ctrl-C in its terminal" };
-    service.is_outdated().await.then(|| Alert {
+    if !service.is_outdated().await {
+        return None;
+    }
+    Some(Alert {
         room: None,
         title: "update",
         summary: format!(
@@ -161,7 +164,8 @@ async fn relay_trouble(node: &Client, room: &RoomName) -> Option<alert::Alert> {
     let summary = match &relay.problem {
         Some(_) if via::mailbox::is_connected(&relay) => "has a problem with its relay",
         Some(_) => "cannot reach its relay, so people on other networks may not get your messages yet",
-        None => relay.clock_offset_ms.map(|_| "has a relay whose clock differs from this computer's")?,
+        None if relay.clock_offset_ms.is_some() => "has a relay whose clock differs from this computer's",
+        None => return None,
     };
     Some(alert::Alert::notice(alert::RELAY, room, format!("{room} {summary}"), via::report::state(&relay)))
 }

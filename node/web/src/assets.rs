@@ -163,14 +163,17 @@ fn bundle(sources: Sources, folder: &str) -> Assets {
     let version = format!("{:016x}", hasher.finish());
     let mut contents = BTreeMap::<_, Vec<u8>>::new();
     for (name, bytes) in sources {
-        contents.entry(if name.ends_with(".css") { "style.css" } else { name }).or_default().extend(*bytes);
+        let served_name = if name.ends_with(".css") { "style.css" } else { *name };
+        contents.entry(served_name).or_default().extend(*bytes);
     }
+
     // Without preloads, each level of imports waits for the one before.
     let preload = |name: &String| format!(r#"<link rel="modulepreload" href="{{assets}}/{name}">"#);
     let main = format!("{folder}main.js");
-    let first = imported_by(sources, &main);
-    let preloads: String = first.iter().map(preload).collect();
-    let is_lazy = |name: &&str| name.ends_with(".js") && *name != main && !first.iter().any(|each| each == name);
+    let preloaded = imported_by(sources, &main);
+    let preloads: String = preloaded.iter().map(preload).collect();
+    let is_preloaded = |name: &str| preloaded.iter().any(|module| module == name);
+    let is_lazy = |name: &&str| name.ends_with(".js") && *name != main && !is_preloaded(name);
     let lazy: Vec<&str> = contents.keys().copied().filter(is_lazy).collect();
     let index = text_of(sources, &format!("{folder}index.html"))
         .replace("{preloads}", &preloads)
@@ -182,7 +185,10 @@ fn bundle(sources: Sources, folder: &str) -> Assets {
 }
 
 fn text_of(sources: Sources, name: &str) -> &'static str {
-    sources.iter().find(|(each, _)| *each == name).and_then(|(_, bytes)| str::from_utf8(bytes).ok()).unwrap_or_default()
+    match sources.iter().find(|(source_name, _)| *source_name == name) {
+        Some((_, bytes)) => str::from_utf8(bytes).unwrap_or_default(),
+        None => "",
+    }
 }
 
 /// Returns the modules that one needs before it runs. What it loads with `import()` is not among them.
@@ -190,27 +196,44 @@ fn imported_by(sources: Sources, entry: &str) -> Vec<String> {
     let mut modules = vec![entry.to_owned()];
     let mut done = 0;
     while let Some(module) = modules.get(done).cloned() {
-        for path in
-            text_of(sources, &module).lines().filter_map(|line| line.strip_suffix("\";")?.split_once(" from \""))
-        {
-            let mut parts: Vec<&str> = module.split('/').collect();
-            parts.pop();
-            for part in path.1.split('/').filter(|part| *part != ".") {
-                match part {
-                    ".." => parts.truncate(parts.len().saturating_sub(1)),
-                    name => parts.push(name),
-                }
+        for path in text_of(sources, &module).lines().filter_map(import_path) {
+            let imported = resolve_import(&module, path);
+            if !modules.contains(&imported) {
+                modules.push(imported);
             }
-            modules.extend(Some(parts.join("/")).filter(|name| !modules.contains(name)));
         }
         done += 1;
     }
     modules.split_off(1)
 }
 
+/// Returns the path in a line such as `import { h } from "./dom.js";`.
+fn import_path(line: &str) -> Option<&str> {
+    let (_, path) = line.strip_suffix("\";")?.split_once(" from \"")?;
+    Some(path)
+}
+
+fn resolve_import(importer: &str, relative_path: &str) -> String {
+    let mut segments: Vec<&str> = importer.split('/').collect();
+    segments.pop();
+    for segment in relative_path.split('/') {
+        match segment {
+            "." => {}
+            ".." => {
+                segments.pop();
+            }
+            name => segments.push(name),
+        }
+    }
+    segments.join("/")
+}
+
+/// Returns `None` if compression saves nothing.
 fn compress(plain: &[u8]) -> Option<Vec<u8>> {
     let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
-    encoder.write_all(plain).and(encoder.finish()).ok().filter(|gzip| gzip.len() < plain.len())
+    encoder.write_all(plain).ok()?;
+    let gzip = encoder.finish().ok()?;
+    if gzip.len() < plain.len() { Some(gzip) } else { None }
 }
 
 pub(super) async fn serve(uri: Uri, request: HeaderMap) -> Response {
@@ -236,17 +259,23 @@ impl Assets {
         let lifetime = if versioned.is_some() { "max-age=31536000, immutable" } else { "no-store" };
         let headers =
             [(header::CONTENT_TYPE, media_type), (header::CACHE_CONTROL, lifetime), (header::VARY, "accept-encoding")];
-        match asset.gzip.clone().filter(|_| accepts_gzip(request)) {
-            Some(gzip) => (headers, [(header::CONTENT_ENCODING, "gzip")], gzip).into_response(),
-            None => (headers, asset.plain.clone()).into_response(),
+        match &asset.gzip {
+            Some(gzip) if accepts_gzip(request) => {
+                (headers, [(header::CONTENT_ENCODING, "gzip")], gzip.clone()).into_response()
+            }
+            _ => (headers, asset.plain.clone()).into_response(),
         }
     }
 }
 
 fn accepts_gzip(request: &HeaderMap) -> bool {
     let codings = request.get(header::ACCEPT_ENCODING).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    let weighted = codings.split(',').map(|coding| coding.split_once(';').unwrap_or((coding, "")));
-    weighted.filter(|(name, _)| name.trim() == "gzip").any(|(_, weight)| {
-        weight.trim().strip_prefix("q=").is_none_or(|weight| weight.parse::<f32>().is_ok_and(|weight| weight > 0.0))
+    codings.split(',').any(|coding| {
+        let (name, parameter) = coding.split_once(';').unwrap_or((coding, ""));
+        let is_accepted = match parameter.trim().strip_prefix("q=") {
+            Some(weight) => weight.parse::<f32>().is_ok_and(|weight| weight > 0.0),
+            None => true,
+        };
+        name.trim() == "gzip" && is_accepted
     })
 }

@@ -45,13 +45,15 @@ pub(super) struct Caller {
     pub(super) user: User,
     /// Counts the calls of the page, in the order in which it has made them.
     pub(super) call_number: u64,
-    pub(super) screen: mpsc::Sender<screen::Request>,
+    pub(super) screen: mpsc::Sender<screen::ScreenRequest>,
 }
 
 impl Caller {
     /// Returns the result as JSON.
     pub(super) async fn perform(&self, mut request: Value) -> Result<String, Problem> {
-        self.user.guest().map_or(Ok(()), |guest| guest.admit_call())?;
+        if let Some(guest) = self.user.guest() {
+            guest.admit_call()?;
+        }
         decode_keys(&mut request);
         if let Some(operation) = Operation::find(TABLES, verb_of(&request)) {
             self.authorize(operation.page, &request)?;
@@ -60,11 +62,12 @@ impl Caller {
         let operation = Operation::find(rpc::TABLES, verb_of(&request));
         let operation = operation.ok_or_else(|| Problem::unknown_verb(verb_of(&request)))?;
         self.authorize(operation.page, &request)?;
+        // This only checks the arguments.
         operation.call(&request)?;
         self.web.node.forward(operation.effect, &request).await
     }
 
-    pub(super) async fn tell_screen(&self, request: screen::Request) {
+    pub(super) async fn tell_screen(&self, request: screen::ScreenRequest) {
         // This fails only if the page has gone.
         let _ = self.screen.send(request).await;
     }
@@ -74,7 +77,7 @@ impl Caller {
         match (access, self.user.guest()) {
             (PageAccess::Nobody, _) => Err(Problem::new("forbidden", "the page cannot do that")),
             (_, None) => Ok(()),
-            (PageAccess::Guests, Some(guest)) if room.as_ref() == Some(&guest.saved.room) => Ok(()),
+            (PageAccess::Guests, Some(guest)) if room.as_ref() == Some(&guest.identity.room) => Ok(()),
             (_, Some(_)) => Err(forbidden()),
         }
     }
@@ -82,9 +85,10 @@ impl Caller {
 
 /// Gives the keys in a request the form that operations and posts have for them.
 fn decode_keys(request: &mut Value) {
-    for (name, value) in request.as_object_mut().into_iter().flatten() {
+    let Some(fields) = request.as_object_mut() else { return };
+    for (name, value) in fields {
         match HexKey::deserialize(&*value) {
-            Ok(HexKey(key)) if KEY_FIELDS.contains(&&**name) => *value = serde_json::json!(key),
+            Ok(HexKey(key)) if KEY_FIELDS.contains(&name.as_str()) => *value = serde_json::json!(key),
             _ => decode_keys(value),
         }
     }

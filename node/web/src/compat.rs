@@ -44,8 +44,10 @@ operations! {
             Draft::Delete { to } => Post::Retraction { to },
         });
         let _turn = POSTING.lock().await;
-        if let (Some(since), Post::Text { text } | Post::Reply { text, .. } | Post::Action { text }) = (again, &post) {
-            let lines = self.web.room(&room).lines(Page::After(since.0, LOOK_BACK)).await?;
+        if let Some(HexKey(since)) = again
+            && let Post::Text { text } | Post::Reply { text, .. } | Post::Action { text } = &post
+        {
+            let lines = self.web.room(&room).lines(Page::After(since, LOOK_BACK)).await?;
             let author = self.user.author(&self.web);
             if let Some(stored) = lines.iter().find(|line| line.author == author && line.body.text() == text) {
                 return Ok(Some(HexKey(stored.key)));
@@ -53,9 +55,12 @@ operations! {
         }
         if let Some(guest) = self.user.guest() {
             guest.admit_post()?;
-            return Ok(Some(HexKey(self.web.room(&room).post_as(guest.saved.id, post, None).await?)));
+            let key = self.web.room(&room).post_as(guest.identity.id, post, None).await?;
+            return Ok(Some(HexKey(key)));
         }
-        Ok(self.run(self.context_without_questions(Some(room)), Command::Post(post), None).await?.posted)
+        let context = self.context_without_questions(Some(room));
+        let output = self.run(context, Command::Post(post), None).await?;
+        Ok(output.posted)
     }
 
     #[operation("command", Once, page = Owner)]
@@ -85,7 +90,8 @@ operations! {
     #[operation("unread", Read, page = Owner)]
     fn unread(&self, room: RoomName, after: Option<Key>) -> Vec<Line> {
         let lines = self.web.room(&room).lines(Page::After(after.unwrap_or(Key::MIN), PAGE)).await?;
-        Ok(lines.iter().filter(|line| !line.own && !line.future).map(|line| Line::new(line, self.user.audience())).collect())
+        let unread = lines.iter().filter(|line| !line.own && !line.future);
+        Ok(unread.map(|line| Line::new(line, self.user.audience())).collect())
     }
 }
 

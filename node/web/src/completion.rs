@@ -47,7 +47,7 @@ operations! {
     fn emoji(&self, room: Option<RoomName>) -> Vec<EmojiGroup> {
         let _ = room;
         let group = |(title, group)| {
-            let emoji = of(group).map(|it| (it.as_str(), it.name(), it.shortcodes().collect()));
+            let emoji = of(group).map(|emoji| (emoji.as_str(), emoji.name(), emoji.shortcodes().collect()));
             EmojiGroup { title, emoji: emoji.collect() }
         };
         Ok(Vec::from(GROUPS.map(group)))

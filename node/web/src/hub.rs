@@ -1,7 +1,7 @@
 //! Forwards the node's updates to the pages. A push is encoded once for all owner's pages, and once for all guests.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 use axum::extract::ws::Utf8Bytes;
@@ -148,66 +148,110 @@ impl Hub {
 
 /// Runs until the node has ended for good.
 pub(super) async fn run(web: &Web, mut events: Events) {
-    // The rooms whose next reload only follows from a mute. Guests must not notice that.
-    let mut muting = BTreeSet::new();
+    let mut batch = UpdateBatch::default();
     load_settings(web).await;
     while let Some(first) = events.next().await {
         let waiting = std::iter::from_fn(|| tokio::task::unconstrained(events.next()).now_or_never().flatten());
-        let mut has_missed = false;
-        let mut rooms = BTreeMap::<RoomName, Vec<Change>>::new();
         for notification in std::iter::once(first).chain(waiting.take(UPDATES)) {
-            if let Notification::Update(Update::State(change)) = &notification {
-                web.hub.settings().apply(change);
-            }
             match notification {
-                Notification::Update(Update::State(StateChange::Muted { room, .. })) => {
-                    web.hub.push(Audience::Owner, &Push::Reload { room: Some(room.clone()) });
-                    muting.extend(web.node.capabilities().mutes.then_some(room));
-                }
-                Notification::Update(Update::State(StateChange::Lifetime { .. } | StateChange::Forgotten(_))) => {
-                    load_settings(web).await;
-                }
-                Notification::Update(Update::Team { team, event }) => {
-                    let event = event.filter(|event| event.by.author != web.node.author());
-                    let news = event.map(|event| super::lines::escaped(&format!("{team}: {event}")));
-                    web.hub.push(Audience::Owner, &Push::Teams { news });
-                }
-                Notification::Update(Update::Presence { room, typing }) => {
-                    audiences(web, &room).for_each(|to| web.hub.push(to, &presence::typing(&room, &typing, to)));
-                }
-                Notification::Update(Update::Line { room, change: Change::Reload }) if muting.remove(&room) => {}
-                Notification::Update(Update::Event(Event::Named { room, author, from, .. })) => {
-                    let named = Push::Named { room: room.clone(), author, from: HexKey(from) };
-                    audiences(web, &room).for_each(|audience| web.hub.push(audience, &named));
-                }
-                Notification::Update(Update::Line { room, change }) => rooms.entry(room).or_default().push(change),
-                Notification::Update(Update::Replaced { room, .. }) => {
-                    web.hub.push(Audience::Owner, &Push::Inbox);
-                    rooms.entry(room).or_default().push(Change::Reload)
-                }
-                Notification::Back | Notification::Update(Update::Event(Event::Lagged { .. })) => {
-                    muting.clear();
-                    has_missed = true;
-                    rooms.extend(web.node.rooms().into_iter().map(|info| (info.name, vec![Change::Reload])));
-                }
+                Notification::Update(update) => batch.handle(web, update).await,
+                Notification::Back => batch.reload_everything(web),
                 Notification::Gone => web.hub.notice("DistributedChat has stopped in the background; reconnecting"),
-                Notification::Update(Update::Event(Event::Room { room, state: RoomState::Left, .. })) => {
-                    if web.guests().is_some_and(|guests| guests.room == room) {
-                        web.hosting.end().await;
-                        web.hub.notice(&format!("guests can no longer enter {room}, because you have left it"));
-                    }
-                    web.hub.push(Audience::Owner, &Push::Left { room });
-                }
-                Notification::Update(update) => forward(&web.hub, update),
             }
         }
-        for (room, changes) in rooms.iter().filter(|_| web.hub.pushes.receiver_count() > 0) {
-            audiences(web, room).for_each(|audience| web.hub.push(audience, &changed_lines(room, changes, audience)));
+        batch.flush(web).await;
+        tokio::time::sleep(GATHER).await;
+    }
+}
+
+/// Gathers the changes of lines, so that pages get one push for each room. Other updates are pushed at once.
+#[derive(Default)]
+struct UpdateBatch {
+    changes: BTreeMap<RoomName, Vec<Change>>,
+    has_missed_updates: bool,
+    /// The rooms whose next reload only follows from a mute, which guests must not notice. It may come after a flush.
+    muting: BTreeSet<RoomName>,
+}
+
+impl UpdateBatch {
+    async fn handle(&mut self, web: &Web, update: Update) {
+        if let Update::State(change) = &update {
+            web.hub.settings().apply(change);
         }
-        if has_missed {
+        match update {
+            Update::State(StateChange::Muted { room, .. }) => {
+                web.hub.push(Audience::Owner, &Push::Reload { room: Some(room.clone()) });
+                if web.node.capabilities().mutes {
+                    self.muting.insert(room);
+                }
+            }
+            Update::State(StateChange::Lifetime { .. } | StateChange::Forgotten(_)) => load_settings(web).await,
+            Update::Team { team, event } => {
+                let event = event.filter(|event| event.by.author != web.node.author());
+                let news = event.map(|event| escaped(&format!("{team}: {event}")));
+                web.hub.push(Audience::Owner, &Push::Teams { news });
+            }
+            Update::Presence { room, typing } => {
+                for audience in audiences(web, &room) {
+                    web.hub.push(audience, &presence::typing(&room, &typing, audience));
+                }
+            }
+            Update::Line { room, change: Change::Reload } => {
+                let follows_from_mute = self.muting.remove(&room);
+                if !follows_from_mute {
+                    self.add(room, Change::Reload);
+                }
+            }
+            Update::Line { room, change } => self.add(room, change),
+            Update::Replaced { room, .. } => {
+                web.hub.push(Audience::Owner, &Push::Inbox);
+                self.add(room, Change::Reload);
+            }
+            Update::Event(Event::Named { room, author, from, .. }) => {
+                let named = Push::Named { room: room.clone(), author, from: HexKey(from) };
+                for audience in audiences(web, &room) {
+                    web.hub.push(audience, &named);
+                }
+            }
+            Update::Event(Event::Lagged { .. }) => self.reload_everything(web),
+            Update::Event(Event::Room { room, state: RoomState::Left, .. }) => {
+                if has_guests(web, &room) {
+                    web.hosting.end().await;
+                    web.hub.notice(&format!("guests can no longer enter {room}, because you have left it"));
+                }
+                web.hub.push(Audience::Owner, &Push::Left { room });
+            }
+            update => forward(&web.hub, update),
+        }
+    }
+
+    fn add(&mut self, room: RoomName, change: Change) {
+        self.changes.entry(room).or_default().push(change);
+    }
+
+    fn reload_everything(&mut self, web: &Web) {
+        self.muting.clear();
+        self.has_missed_updates = true;
+        for info in web.node.rooms() {
+            self.changes.insert(info.name, vec![Change::Reload]);
+        }
+    }
+
+    async fn flush(&mut self, web: &Web) {
+        for (room, changes) in &self.changes {
+            let is_any_page_open = web.hub.pushes.receiver_count() > 0;
+            if is_any_page_open {
+                for audience in audiences(web, room) {
+                    web.hub.push(audience, &changed_lines(room, changes, audience));
+                }
+            }
+        }
+        self.changes.clear();
+
+        if self.has_missed_updates {
+            self.has_missed_updates = false;
             load_settings(web).await;
         }
-        tokio::time::sleep(GATHER).await;
     }
 }
 
@@ -219,17 +263,26 @@ async fn load_settings(web: &Web) {
 }
 
 fn audiences(web: &Web, room: &RoomName) -> impl Iterator<Item = Audience> + use<> {
-    let has_guests = web.guests().is_some_and(|guests| guests.room == *room);
-    std::iter::once(Audience::Owner).chain(has_guests.then_some(Audience::Guests))
+    let audiences: &'static [Audience] =
+        if has_guests(web, room) { &[Audience::Owner, Audience::Guests] } else { &[Audience::Owner] };
+    audiences.iter().copied()
+}
+
+fn has_guests(web: &Web, room: &RoomName) -> bool {
+    web.guests().is_some_and(|guests| guests.room == *room)
 }
 
 fn changed_lines(room: &RoomName, changes: &[Change], audience: Audience) -> Push {
-    let (mut added, mut changed) = (Vec::new(), Vec::new());
-    let shown = |line: &Arc<distchat_node::Line>| (!line.future).then(|| Line::new(line, audience));
+    if changes.len() > LINES {
+        return Push::Reload { room: Some(room.clone()) };
+    }
+    let mut added = Vec::new();
+    let mut changed = Vec::new();
     for change in changes {
         match change {
-            Change::Added(line) if changes.len() <= LINES => added.extend(shown(line)),
-            Change::Changed(line) if changes.len() <= LINES => changed.extend(shown(line)),
+            Change::Added(line) | Change::Changed(line) if line.future => {}
+            Change::Added(line) => added.push(Line::new(line, audience)),
+            Change::Changed(line) => changed.push(Line::new(line, audience)),
             _ => return Push::Reload { room: Some(room.clone()) },
         }
     }

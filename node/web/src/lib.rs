@@ -56,7 +56,7 @@ use self::remote::hosting::Hosting;
 pub use self::remote::phones::CODE_MINUTES;
 use self::remote::phones::Phones;
 use self::remote::ports;
-use self::saved::{Credential, Saved};
+use self::saved::{Credential, WebStore};
 
 #[derive(Clone, Debug)]
 pub struct Options {
@@ -73,7 +73,7 @@ pub struct Options {
 /// What all connections share.
 struct Web {
     node: Client,
-    saved: Saved,
+    saved: WebStore,
     service: Option<Service>,
     tickets: Tickets,
     hub: Hub,
@@ -109,15 +109,27 @@ pub struct Server {
 
 impl Server {
     pub async fn bind(node: Client, options: Options) -> Result<Self, Problem> {
-        let saved = Saved::load(node.directory()).await?;
-        let (roster, solitude) = (Roster::load(node.directory(), &saved).await?, Solitude::begin().into());
+        let saved = WebStore::load(node.directory()).await?;
+        let roster = Roster::load(node.directory(), &saved).await?;
+        let solitude = Mutex::new(Solitude::begin());
         blocking(|| Ok(LazyLock::force(&assets::ASSETS))).await?;
         let address = options.port.map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
         let (owner, moved) = ports::bind(&saved, Audience::Owner, address, options.public_url.is_some()).await?;
-        let (hosting, phones) = (Hosting::new(&options), Phones::new(options.public_url));
-        let (service, ends_hosting) = (options.service, hosting.ended.clone().drop_guard());
-        let (hub, tickets, uploads) = Default::default();
-        let web = Arc::new(Web { node, saved, service, tickets, hub, hosting, phones, roster, solitude, uploads });
+
+        let hosting = Hosting::new(&options);
+        let ends_hosting = hosting.ended.clone().drop_guard();
+        let web = Arc::new(Web {
+            node,
+            saved,
+            service: options.service,
+            tickets: Tickets::default(),
+            hub: Hub::default(),
+            hosting,
+            phones: Phones::new(options.public_url),
+            roster,
+            solitude,
+            uploads: files::Uploads::default(),
+        });
         if let Some(room) = options.guests {
             web.hosting.begin(&web, room).await?;
         }

@@ -18,6 +18,9 @@ use super::guests::MAX_UPLOAD;
 pub(super) const PAGE: usize = 100;
 /// How many matches are marked in a hit, of which the page shows only a part.
 const MARKS: usize = 32;
+/// The lengths to which a reaction and a quote are cut.
+const REACTION_LENGTH: usize = 12;
+const QUOTE_LENGTH: usize = 200;
 
 /// A key in hex, which sorts like the key. JavaScript's numbers cannot hold its time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -141,25 +144,53 @@ impl Excerpt {
     }
 }
 
+impl Quote {
+    fn new(quote: &distchat_node::Quote, audience: Audience) -> Self {
+        let key = HexKey(quote.key);
+        let author = quote.line.as_ref().map(|line| line.author);
+        let start = |text: &str| visible_start(text.lines().next().unwrap_or_default(), QUOTE_LENGTH);
+        match &quote.line {
+            Some(line) if !is_muted(line, audience) => Self {
+                key,
+                author,
+                nick: Some(escaped(&line.nick)),
+                text: Some(start(&line.body.to_string())),
+                bot: Bot::of(line, || start(&line.display_text())),
+            },
+            _ => Self { key, author, nick: None, text: None, bot: None },
+        }
+    }
+}
+
+impl File {
+    fn new(FileStatus { file, state, .. }: &FileStatus) -> Self {
+        Self {
+            name: escaped(&file.name),
+            size: file.size,
+            r#type: file.media_type.clone(),
+            caption: escaped(&file.caption),
+            status: state.clone(),
+        }
+    }
+}
+
+fn is_muted(line: &distchat_node::Line, audience: Audience) -> bool {
+    line.muted && audience == Audience::Owner
+}
+
 impl Line {
     /// A guest is not told whom the host has muted, what concerns the host, nor who has the host's lines.
     pub(super) fn new(line: &distchat_node::Line, audience: Audience) -> Self {
-        let is_muted = |line: &distchat_node::Line| line.muted && audience == Audience::Owner;
         let mut reactions = line.reactions.clone();
-        reactions.iter_mut().for_each(|group| group.emoji = visible_start(&group.emoji, 12));
+        for group in &mut reactions {
+            group.emoji = visible_start(&group.emoji, REACTION_LENGTH);
+        }
         let mut mentions = line.mentions.clone();
-        mentions.iter_mut().for_each(|mention| mention.text = escaped(&mention.text));
-        let quote = |distchat_node::Quote { key, line, .. }: &distchat_node::Quote| {
-            let start = |text: &str| visible_start(text.lines().next().unwrap_or_default(), 200);
-            let shown = line.as_ref().filter(|line| !is_muted(line));
-            let (nick, text) = shown.map(|line| (escaped(&line.nick), start(&line.body.to_string()))).unzip();
-            let bot = shown.and_then(|line| Bot::of(line, || start(&line.display_text())));
-            Quote { key: HexKey(*key), author: line.as_ref().map(|line| line.author), nick, text, bot }
-        };
-        let file = |FileStatus { file, state, .. }: &FileStatus| {
-            let (name, caption) = (escaped(&file.name), escaped(&file.caption));
-            File { name, size: file.size, r#type: file.media_type.clone(), caption, status: state.clone() }
-        };
+        for mention in &mut mentions {
+            mention.text = escaped(&mention.text);
+        }
+
+        let is_owner = audience == Audience::Owner;
         let has_content = line.body.file().is_none_or(|status| status.state == FileState::Held);
         Self {
             excerpt: Excerpt::new(line),
@@ -172,17 +203,17 @@ impl Line {
             exposed: line.exposed,
             after_removal: line.after_removal,
             earlier: line.earlier.clone(),
-            muted: is_muted(line),
+            muted: is_muted(line, audience),
             delay: line.delay.map(|delay| delay.as_secs()),
             mentions,
-            concern: line.concern.filter(|_| audience == Audience::Owner),
+            concern: if is_owner { line.concern } else { None },
             thread: line.thread.map(HexKey),
-            replies: Some(line.replies).filter(|count| *count > 0),
-            reply: line.quote.as_ref().map(quote),
-            file: line.body.file().map(file),
+            replies: if line.replies > 0 { Some(line.replies) } else { None },
+            reply: line.quote.as_ref().map(|quote| Quote::new(quote, audience)),
+            file: line.body.file().map(File::new),
             reactions,
-            delivery: line.delivery.filter(|_| audience == Audience::Owner),
-            settled: if audience == Audience::Owner { line.is_settled() } else { has_content },
+            delivery: if is_owner { line.delivery } else { None },
+            settled: if is_owner { line.is_settled() } else { has_content },
         }
     }
 }
@@ -221,9 +252,13 @@ impl Hit {
     }
 
     fn marking(self, words: &str) -> Self {
-        let text = self.line.bot.as_ref().map_or(&self.line.text, |bot| &bot.text);
-        let place = |bytes| text.get(..bytes).unwrap_or_default().encode_utf16().count();
-        let matches = matches(words, text).into_iter().take(MARKS).map(|it| (place(it.start), place(it.end)));
+        let text = match &self.line.bot {
+            Some(bot) => &bot.text,
+            None => &self.line.text,
+        };
+        let utf16_offset = |bytes| text.get(..bytes).unwrap_or_default().encode_utf16().count();
+        let ranges = matches(words, text).into_iter().take(MARKS);
+        let matches = ranges.map(|range| (utf16_offset(range.start), utf16_offset(range.end)));
         Self { matches: matches.collect(), ..self }
     }
 }

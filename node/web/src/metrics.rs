@@ -21,14 +21,20 @@ impl Families {
     pub(super) fn add(&mut self, name: &str, kind: &str, samples: Vec<(String, u64)>) {
         // Writing to a string cannot fail.
         let _ = writeln!(self.text, "# TYPE distchat_{name} {kind}");
-        samples.iter().for_each(|(labels, value)| _ = writeln!(self.text, "distchat_{name}{labels} {value}"));
+        for (labels, value) in samples {
+            let _ = writeln!(self.text, "distchat_{name}{labels} {value}");
+        }
     }
 
     /// Adds each field of a struct: as a counter, unless it is among `gauges`.
     pub fn add_fields(&mut self, prefix: &str, fields: &impl Serialize, gauges: &[&str]) {
         for (name, value) in json!(fields).as_object().into_iter().flatten() {
-            let (suffix, kind) = if gauges.contains(&&**name) { ("", "gauge") } else { ("_total", "counter") };
-            self.add(&format!("{prefix}{name}{suffix}"), kind, vec![(String::new(), value.as_u64().unwrap_or(0))]);
+            let samples = vec![(String::new(), value.as_u64().unwrap_or(0))];
+            if gauges.contains(&name.as_str()) {
+                self.add(&format!("{prefix}{name}"), "gauge", samples);
+            } else {
+                self.add(&format!("{prefix}{name}_total"), "counter", samples);
+            }
         }
     }
 }

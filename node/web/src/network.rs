@@ -59,7 +59,9 @@ operations! {
 
     #[operation("network", Read, page = Owner)]
     fn network(&self, room: RoomName) -> Network {
-        let (web, name, room) = (&self.web, &room, self.web.room(&room));
+        let web = &self.web;
+        let name = &room;
+        let room = web.room(name);
         let info = web.node.room_info(name).ok_or_else(|| RoomError::Left(name.clone()))?;
         // A room that has failed names nobody, and is still shown.
         let members = room.members(MEMBERS).await.unwrap_or_default();
@@ -68,20 +70,27 @@ operations! {
         let receipts = room.receipts(newest).await.unwrap_or_default();
         let has_newest = |author| receipts.iter().flatten().any(|receipt| receipt.on.contains(&author));
         let far = web.node.far_peers().await.unwrap_or_default();
-        let relay = via::mailbox::of(&web.node, name).await.first().map(|relay| escaped(&via::report::state(relay)));
+        let relays = via::mailbox::of(&web.node, name).await;
+        let relay = relays.first().map(|relay| escaped(&via::report::state(relay)));
+
         let peer = |peer: PeerInfo| {
             let member = members.iter().find(|member| Some(member.author) == peer.author);
-            let state = match web.hub.synced_at(peer.peer_id, name) {
-                _ if !peer.rooms.contains(name) => PeerState::Elsewhere,
-                Some(fingerprint) if fingerprint == info.fingerprint => PeerState::Equal,
-                _ if peer.author.is_some_and(has_newest) => PeerState::Current,
-                _ => PeerState::Unconfirmed,
+            let state = if !peer.rooms.contains(name) {
+                PeerState::Elsewhere
+            } else if web.hub.synced_at(peer.peer_id, name) == Some(info.fingerprint) {
+                PeerState::Equal
+            } else if peer.author.is_some_and(has_newest) {
+                PeerState::Current
+            } else {
+                PeerState::Unconfirmed
             };
             let nick = member.map(|member| escaped(&member.nick));
-            let (route, far) = (route::name(&peer, &far), route::describe(&peer, &far));
+            let route = route::name(&peer, &far);
+            let far = route::describe(&peer, &far);
             Peer { id: peer.peer_id.to_string(), nick, address: peer.address, state, route, far }
         };
-        let (peers, statistics) = (web.node.peers().into_iter().map(peer).collect(), room.statistics().await?);
+        let peers = web.node.peers().into_iter().map(peer).collect();
+        let statistics = room.statistics().await?;
         Ok(Network { peers, statistics, messages: info.messages, fingerprint: info.fingerprint, state: info.state, relay })
     }
 }
@@ -96,25 +105,26 @@ pub(super) async fn metrics(
     families.add("peers", "gauge", vec![(String::new(), web.node.peers().len() as u64)]);
     let mut rooms = Vec::new();
     for info in web.node.rooms().into_iter().filter(|info| !info.name.is_alias()) {
-        let (label, so_far) = (format!("{{room={}}}", json!(info.name)), web.room(&info.name).statistics().await?);
-        rooms.push((
-            label,
-            [info.messages, info.peers as u64, so_far.by_gossip, so_far.by_anti_entropy, so_far.restarts],
-        ));
+        let labels = format!("{{room={}}}", json!(info.name));
+        let statistics = web.room(&info.name).statistics().await?;
+        rooms.push(RoomMetrics { labels, messages: info.messages, peers: info.peers as u64, statistics });
     }
-    let of_rooms = [
-        ("room_messages", "gauge"),
-        ("room_peers", "gauge"),
-        ("room_by_gossip_total", "counter"),
-        ("room_by_anti_entropy_total", "counter"),
-        ("room_restarts_total", "counter"),
-    ];
-    for (at, (name, kind)) in of_rooms.into_iter().enumerate() {
-        families.add(
-            name,
-            kind,
-            rooms.iter().filter_map(|(label, values)| Some((label.clone(), *values.get(at)?))).collect(),
-        );
-    }
+
+    families.add("room_messages", "gauge", samples(&rooms, |room| room.messages));
+    families.add("room_peers", "gauge", samples(&rooms, |room| room.peers));
+    families.add("room_by_gossip_total", "counter", samples(&rooms, |room| room.statistics.by_gossip));
+    families.add("room_by_anti_entropy_total", "counter", samples(&rooms, |room| room.statistics.by_anti_entropy));
+    families.add("room_restarts_total", "counter", samples(&rooms, |room| room.statistics.restarts));
     Ok(families.text)
+}
+
+struct RoomMetrics {
+    labels: String,
+    messages: u64,
+    peers: u64,
+    statistics: Statistics,
+}
+
+fn samples(rooms: &[RoomMetrics], value: impl Fn(&RoomMetrics) -> u64) -> Vec<(String, u64)> {
+    rooms.iter().map(|room| (room.labels.clone(), value(room))).collect()
 }

@@ -35,7 +35,7 @@ pub(super) async fn attend(web: &Web, user: &User, place: impl Sized, page: impl
 }
 
 async fn report(web: &Web, guest: &Guest) {
-    let reported = web.node.set_guest_online(guest.saved.room.clone(), guest.saved.id, guest.is_online());
+    let reported = web.node.set_guest_online(guest.identity.room.clone(), guest.identity.id, guest.is_online());
     // The room may be closed, or the node of an older release. The guest can chat all the same.
     if let Err(problem) = reported.await {
         tracing::debug!(%problem, "other front ends do not learn whether a guest is online");

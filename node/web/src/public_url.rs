@@ -26,7 +26,12 @@ impl PublicUrl {
 }
 
 pub(super) fn split_port(host: &str) -> (&str, Option<u16>) {
-    host.rsplit_once(':').and_then(|(name, port)| Some((name, Some(port.parse().ok()?)))).unwrap_or((host, None))
+    if let Some((name, port)) = host.rsplit_once(':')
+        && let Ok(port) = port.parse::<u16>()
+    {
+        return (name, Some(port));
+    }
+    (host, None)
 }
 
 impl FromStr for PublicUrl {
@@ -41,17 +46,25 @@ impl FromStr for PublicUrl {
         }
         let (name, port) = split_port(host);
         let v6 = name.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')?.parse::<Ipv6Addr>().ok());
-        let ip = v6.map(IpAddr::from).or(name.parse::<Ipv4Addr>().ok().map(IpAddr::from));
+        let ip = match v6 {
+            Some(v6) => Some(IpAddr::from(v6)),
+            None => name.parse::<Ipv4Addr>().ok().map(IpAddr::from),
+        };
         let is_label = |label: &str| {
             !label.is_empty() && label.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
         };
-        if port == Some(0) || ip.is_none() && !name.split('.').all(is_label) {
+        let is_valid_name = ip.is_some() || name.split('.').all(is_label);
+        if port == Some(0) || !is_valid_name {
             return Err("it must be https://NAME or https://NAME:PORT, with a name in ASCII (xn--… for others)");
         }
         if name == "localhost" || ip.is_some_and(|ip| ip.is_loopback() || ip.is_unspecified()) {
             return Err("it must be the name under which other devices reach the proxy");
         }
-        Ok(Self { name: v6.map_or(name.to_owned(), |ip| format!("[{ip}]")), port: port.unwrap_or(HTTPS_PORT) })
+        let name = match v6 {
+            Some(v6) => format!("[{v6}]"),
+            None => name.to_owned(),
+        };
+        Ok(Self { name, port: port.unwrap_or(HTTPS_PORT) })
     }
 }
 

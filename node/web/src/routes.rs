@@ -36,7 +36,10 @@ pub(super) fn router(web: Arc<Web>, audience: Audience) -> Router {
 
 /// Tells a page why its WebSocket would be refused, which a browser does not.
 async fn session(user: User) -> Result<StatusCode, Problem> {
-    user.guest().map(|guest| guest.open_page()).transpose().map(|_| StatusCode::NO_CONTENT)
+    if let Some(guest) = user.guest() {
+        let _place = guest.open_page()?;
+    }
+    Ok(StatusCode::NO_CONTENT)
 }
 
 #[derive(Deserialize)]
@@ -50,10 +53,15 @@ async fn login(
     Query(Login { token }): Query<Login>,
 ) -> Result<Response, Problem> {
     if route == Route::Proxy {
-        return Ok(site.logged_in(&site.web.phones.sign_in(&site.web.saved, &token).await?));
+        let secret = site.web.phones.sign_in(&site.web.saved, &token).await?;
+        return Ok(site.logged_in(&secret));
     }
     let own = site.web.saved.read(|saved| saved.token.clone());
-    if own.is(&token) || site.web.tickets.redeem(&token) {
+    if own.is(&token) {
+        return Ok(site.logged_in(&own));
+    }
+    let was_valid_ticket = site.web.tickets.redeem(&token);
+    if was_valid_ticket {
         return Ok(site.logged_in(&own));
     }
     Err(Problem::new(
@@ -71,7 +79,9 @@ struct Join {
 async fn join(State(site): State<Site>, Query(Join { code, name }): Query<Join>) -> Result<Response, Problem> {
     let guests = site.web.guests().ok_or_else(access::forbidden)?;
     // A task of its own finishes writing `web.json` even if the browser goes away.
-    let joining =
-        tokio::spawn(async move { Ok(site.logged_in(&Box::pin(guests.join(&site.web, &code, &name)).await?)) });
+    let joining = tokio::spawn(async move {
+        let cookie = Box::pin(guests.join(&site.web, &code, &name)).await?;
+        Ok(site.logged_in(&cookie))
+    });
     joining.await.map_err(|error| Problem::new("crashed", error.to_string()))?
 }

@@ -46,7 +46,7 @@ pub(super) struct Content {
     pub(super) guests: Vec<SavedGuest>,
 }
 
-pub(super) struct Saved {
+pub(super) struct WebStore {
     /// `None` for a profile in memory.
     path: Option<PathBuf>,
     content: Mutex<Content>,
@@ -55,11 +55,12 @@ pub(super) struct Saved {
     _lock: Option<File>,
 }
 
-impl Saved {
+impl WebStore {
     pub(super) async fn load(profile: Option<&Path>) -> Result<Self, Problem> {
         let path = profile.map(|profile| profile.join(FILE));
         let from = path.clone();
-        let (lock, read) = blocking(move || from.map(|path| open(&path)).transpose()).await?.unzip();
+        let opened = blocking(move || from.as_deref().map(open).transpose()).await?;
+        let (lock, stored) = opened.unzip();
         let new = || Content {
             token: Credential::random(),
             phone_token: None,
@@ -70,7 +71,8 @@ impl Saved {
             given_ports: None,
             guests: Vec::new(),
         };
-        Ok(Self { path, content: read.flatten().unwrap_or_else(new).into(), writing: Default::default(), _lock: lock })
+        let content = stored.flatten().unwrap_or_else(new);
+        Ok(Self { path, content: Mutex::new(content), writing: Default::default(), _lock: lock })
     }
 
     pub(super) fn read<T>(&self, look: impl FnOnce(&Content) -> T) -> T {
@@ -82,8 +84,14 @@ impl Saved {
         let _writing = self.writing.lock().await;
         let mut changed = self.read(Content::clone);
         let result = change(&mut changed);
-        let (path, content) = (self.path.clone(), changed.clone());
-        blocking(move || path.map_or(Ok(()), |path| write(&path, &content).map_err(unusable(&path)))).await?;
+
+        let path = self.path.clone();
+        let content = changed.clone();
+        let save = move || match path {
+            Some(path) => write(&path, &content).map_err(unusable(&path)),
+            None => Ok(()),
+        };
+        blocking(save).await?;
         *lock(&self.content) = changed;
         Ok(result)
     }
@@ -93,13 +101,17 @@ impl Saved {
 fn open(path: &Path) -> Result<(File, Option<Content>), Problem> {
     let lock_path = path.with_file_name(LOCK);
     let lock = owner_only::file().write(true).open(&lock_path).map_err(unusable(&lock_path))?;
-    let (locked, content) = (lock.try_lock(), read(path).map_err(unusable(path))?);
+    let locked = lock.try_lock();
+    let content = read(path).map_err(unusable(path))?;
     match locked {
         Ok(()) => Ok((lock, content)),
         Err(TryLockError::Error(error)) => Err(unusable(&lock_path)(error)),
         Err(TryLockError::WouldBlock) => {
-            let at = content.and_then(|content| Some(format!(" at {}", owner_url(content.ports[0]?, &content.token))));
-            let why = format!("another `distchat web` serves this profile{}", at.unwrap_or_default());
+            let at = match content {
+                Some(Content { ports: [Some(port), _], token, .. }) => format!(" at {}", owner_url(port, &token)),
+                _ => String::new(),
+            };
+            let why = format!("another `distchat web` serves this profile{at}");
             Err(Problem::new("web-in-use", format!("{why} (end it to start with other options)")))
         }
     }
@@ -116,7 +128,8 @@ fn write(path: &Path, content: &Content) -> std::io::Result<()> {
     let mut file = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(path))?;
     file.write_all(&serde_json::to_vec(content)?)?;
     file.as_file().sync_all()?;
-    Ok(file.persist(path).map(drop)?)
+    file.persist(path)?;
+    Ok(())
 }
 
 fn unusable(path: &Path) -> impl FnOnce(std::io::Error) -> Problem + '_ {

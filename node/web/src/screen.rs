@@ -28,7 +28,7 @@ const GATHER: Duration = Duration::from_millis(15);
 const MAX_UNREAD: u64 = 99;
 
 /// What a page's call asks of its screen.
-pub(super) enum Request {
+pub(super) enum ScreenRequest {
     Show { call_number: u64, room: Option<RoomName>, is_visible: bool },
     Count(RoomName),
 }
@@ -39,7 +39,7 @@ operations! {
     /// Says which room the page shows, and whether anybody can see it. Everything about that room is then pushed again.
     #[operation("show", Idempotent, page = Guests)]
     fn show(&self, room: Option<RoomName>, visible: bool) {
-        self.tell_screen(Request::Show { call_number: self.call_number, room, is_visible: visible }).await;
+        self.tell_screen(ScreenRequest::Show { call_number: self.call_number, room, is_visible: visible }).await;
         Ok(())
     }
 }
@@ -103,15 +103,15 @@ impl Screen {
         }
     }
 
-    pub(super) async fn take(&mut self, request: Request) {
+    pub(super) async fn take(&mut self, request: ScreenRequest) {
         match request {
             // Calls run in tasks of their own, so an older one may arrive later.
-            Request::Show { call_number, .. } if call_number < self.newest_show_call => {}
-            Request::Show { call_number, room, is_visible } => {
+            ScreenRequest::Show { call_number, .. } if call_number < self.newest_show_call => {}
+            ScreenRequest::Show { call_number, room, is_visible } => {
                 self.newest_show_call = call_number;
                 self.show(room, is_visible).await;
             }
-            Request::Count(room) => match &mut self.owner {
+            ScreenRequest::Count(room) => match &mut self.owner {
                 Some(owner) => owner.count(room),
                 None => {
                     self.early_rooms.insert(room);

@@ -73,8 +73,9 @@ operations! {
         }
         let unread = node.unread(room.clone()).await?;
         let state = node.profile_state().await?;
-        self.tell_screen(screen::Request::Count(room.clone())).await;
-        let (read, marked) = (state.read(&room).map(HexKey), state.unread_from(&room).map(HexKey));
+        self.tell_screen(screen::ScreenRequest::Count(room.clone())).await;
+        let read = state.read(&room).map(HexKey);
+        let marked = state.unread_from(&room).map(HexKey);
         Ok(Position { read, unread: unread.lines, mentions: unread.mentions, marked })
     }
 

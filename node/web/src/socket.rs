@@ -88,7 +88,10 @@ pub(super) async fn upgrade(
     user: User,
     upgrade: WebSocketUpgrade,
 ) -> Result<Response, Problem> {
-    let place = user.guest().map(|guest| guest.open_page()).transpose()?;
+    let place = match user.guest() {
+        Some(guest) => Some(guest.open_page()?),
+        None => None,
+    };
     let upgrade = upgrade.max_message_size(MAX_CALL).max_frame_size(MAX_CALL).read_buffer_size(4096);
     Ok(upgrade.on_upgrade(async move |socket| {
         presence::attend(&site.web, &user, place, Box::pin(serve(&site.web, &user, socket))).await;
@@ -96,10 +99,18 @@ pub(super) async fn upgrade(
 }
 
 async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
-    let (mut pushes, mut open) = (web.hub.subscribe(), FuturesUnordered::<JoinHandle<String>>::new());
-    let (mut looks, mut known, mut sent) = (tokio::time::interval(LOOK), Utf8Bytes::default(), Instant::now());
+    let mut pushes = web.hub.subscribe();
+    let mut open = FuturesUnordered::<JoinHandle<String>>::new();
+
+    let mut looks = tokio::time::interval(LOOK);
     looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let (is_guest, mut heard, mut pinged) = (user.guest().is_some(), Instant::now(), Instant::now());
+    let mut last_state = Utf8Bytes::default();
+    let mut state_sent = Instant::now();
+
+    let is_guest = user.guest().is_some();
+    let mut heard = Instant::now();
+    let mut pinged = Instant::now();
+
     let mut screen = Screen::new(web.clone(), user.clone());
     let (to_screen, mut screen_requests) = mpsc::channel(OPEN_CALLS);
     let mut polled = Instant::now();
@@ -133,11 +144,12 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
                     }
                     continue;
                 }
-                if state == known && sent.elapsed() < HEARTBEAT {
+                if state == last_state && state_sent.elapsed() < HEARTBEAT {
                     continue;
                 }
-                (known, sent) = (state, Instant::now());
-                known.clone()
+                last_state = state.clone();
+                state_sent = Instant::now();
+                state
             }
             Some(answer) = open.next() => match answer {
                 Ok(answer) => answer.into(),
@@ -178,28 +190,37 @@ async fn serve(web: &Arc<Web>, user: &User, mut socket: WebSocket) {
     }
 }
 
-/// Returns whether the page, which was last `heard` then, is still there.
+/// Returns whether the page is still there. `heard` is when it last sent anything.
 async fn send(socket: &mut WebSocket, message: Message, heard: Instant) -> bool {
     let until = (Instant::now() + PATIENCE).min(heard + SILENCE);
-    Instant::now() < until && matches!(timeout_at(until, socket.send(message)).await, Ok(Ok(())))
+    if Instant::now() >= until {
+        return false;
+    }
+    let sent = timeout_at(until, socket.send(message)).await;
+    matches!(sent, Ok(Ok(())))
 }
 
 fn state(web: &Web, user: &User) -> State {
     let rooms = match user.guest() {
-        Some(guest) => web.node.room_info(&guest.saved.room).into_iter().collect(),
+        Some(guest) => web.node.room_info(&guest.identity.room).into_iter().collect(),
         None => web.node.rooms(),
     };
-    let (hosts, me) = (web.guests().is_some(), user.author(web));
-    let room = |RoomInfo { name, peers, sync, state, nick, .. }| {
-        let notify =
-            if user.guest().is_none() { web.hub.settings().notify_level(&name) } else { NotifyLevel::default() };
-        let nick = user.guest().map(|guest| guest.name()).or(nick).as_deref().map(escaped);
-        let lifetime = web.hub.settings().lifetime(&name).map(|lifetime| lifetime.to_string());
-        Room { kind: RoomKind::of(&name), lifetime, name, peers, sync, state, nick, notify }
+    let is_guest = user.guest().is_some();
+    let hosts = web.guests().is_some();
+    let rooms = rooms.into_iter().map(|info| listed_room(web, user, info)).collect();
+    let typing_off = !is_guest && web.hub.settings().typing_off;
+    State { me: user.author(web), guest: is_guest, hosts, typing_off, old_node: !web.node.capabilities().inbox, rooms }
+}
+
+fn listed_room(web: &Web, user: &User, info: RoomInfo) -> Room {
+    let RoomInfo { name, peers, sync, state, nick, .. } = info;
+    let notify = if user.guest().is_none() { web.hub.settings().notify_level(&name) } else { NotifyLevel::default() };
+    let nick = match user.guest() {
+        Some(guest) => Some(escaped(&guest.name())),
+        None => nick.as_deref().map(escaped),
     };
-    let rooms = rooms.into_iter().map(room).collect();
-    let typing_off = user.guest().is_none() && web.hub.settings().typing_off;
-    State { me, guest: user.guest().is_some(), hosts, typing_off, old_node: !web.node.capabilities().inbox, rooms }
+    let lifetime = web.hub.settings().lifetime(&name).map(|lifetime| lifetime.to_string());
+    Room { kind: RoomKind::of(&name), lifetime, name, peers, sync, state, nick, notify }
 }
 
 async fn answer(caller: Caller, text: Utf8Bytes) -> String {

@@ -31,12 +31,18 @@ pub(super) struct Hint {
 
 impl Hint {
     pub(super) async fn of(node: &Client, room: &RoomName, solitude: &Mutex<Solitude>) -> Option<Self> {
-        // This must also see the times at which there is company.
+        // This comes before any return, because `Solitude` must also see the times at which the node has peers.
         let is_long = lock(solitude).is_long(node);
-        let doctor = (is_long && !mailbox::is_served(node).await).then_some(nearby::DOCTOR);
-        node.room_info(room).filter(|info| info.peers == 0)?;
+        let needs_doctor = is_long && !mailbox::is_served(node).await;
+        let doctor = needs_doctor.then_some(nearby::DOCTOR);
+        if node.room_info(room)?.peers > 0 {
+            return None;
+        }
         let rooms = if node.peers().is_empty() { Vec::new() } else { listed(nearby::rooms(node, room).await) };
-        (doctor.is_some() || !rooms.is_empty()).then_some(Self { rooms, doctor })
+        if doctor.is_none() && rooms.is_empty() {
+            return None;
+        }
+        Some(Self { rooms, doctor })
     }
 }
 

@@ -23,7 +23,7 @@ pub(super) struct Desktop {
 }
 
 impl Caller {
-    /// A phone gets none, because it could not start the program again.
+    /// Fails for a phone, because a phone could not start the program again.
     pub(super) fn service(&self) -> Result<&Service, Problem> {
         if !matches!(self.user, User::Owner) {
             return Err(Problem::new("forbidden", "do that on the computer that runs DistributedChat"));
@@ -37,8 +37,9 @@ impl Caller {
         if room.delivered().await? {
             return Ok(false);
         }
-        let own = room.lines(Page::Newest(RECENT)).await?.iter().filter(|line| line.own).map(|line| line.key).collect();
-        let lines = room.lines(Page::These(own)).await?;
+        let recent = room.lines(Page::Newest(RECENT)).await?;
+        let own_keys = recent.into_iter().filter(|line| line.own).map(|line| line.key).collect();
+        let lines = room.lines(Page::These(own_keys)).await?;
         Ok(lines.iter().any(|line| matches!(line.delivery, Some(Delivery::Stored { on: 0, .. }))))
     }
 }

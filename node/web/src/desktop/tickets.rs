@@ -16,21 +16,30 @@ const KEPT: usize = 8;
 const LIFETIME: Duration = Duration::from_secs(600);
 
 #[derive(Default)]
-pub(crate) struct Tickets(Mutex<VecDeque<(Credential, Instant)>>);
+pub(crate) struct Tickets {
+    open: Mutex<VecDeque<Ticket>>,
+}
+
+struct Ticket {
+    secret: Credential,
+    issued: Instant,
+}
 
 impl Tickets {
     pub(crate) fn issue(&self) -> Credential {
-        let (ticket, mut open) = (Credential::random(), lock(&self.0));
-        open.push_front((ticket.clone(), Instant::now()));
+        let ticket = Credential::random();
+        let mut open = lock(&self.open);
+        open.push_front(Ticket { secret: ticket.clone(), issued: Instant::now() });
         open.truncate(KEPT);
         ticket
     }
 
     /// Uses up a ticket, and returns whether it was valid.
     pub(crate) fn redeem(&self, given: &str) -> bool {
-        let mut open = lock(&self.0);
-        let at = open.iter().position(|(ticket, _)| ticket.is(given));
-        at.and_then(|at| open.remove(at)).is_some_and(|(_, issued)| issued.elapsed() < LIFETIME)
+        let mut open = lock(&self.open);
+        let Some(index) = open.iter().position(|ticket| ticket.secret.is(given)) else { return false };
+        let redeemed = open.remove(index);
+        redeemed.is_some_and(|ticket| ticket.issued.elapsed() < LIFETIME)
     }
 }
 

@@ -16,7 +16,7 @@ use crate::access::{Site, User};
 use crate::lines::HexKey;
 
 #[derive(Deserialize)]
-pub(crate) struct Wanted {
+pub(crate) struct DownloadQuery {
     room: RoomName,
     key: HexKey,
     /// Set by a player. It would guess the type of any answer, and follow a playlist, so it gets only proven media.
@@ -27,7 +27,7 @@ pub(crate) struct Wanted {
 pub(crate) async fn download(
     State(site): State<Site>,
     user: User,
-    Query(Wanted { room, key, play }): Query<Wanted>,
+    Query(DownloadQuery { room, key, play }): Query<DownloadQuery>,
     request: HeaderMap,
 ) -> Result<Response, Problem> {
     let room = user.room(&site.web, &room)?;
@@ -35,40 +35,52 @@ pub(crate) async fn download(
     if status.state != FileState::Held {
         return Err(FileError::NotHeld.into());
     }
-    let (size, first) = (status.file.size, room.read_file(key.0, 0).await?.0);
-    let (media_type, how) = match (raster_type(&first), playable_type(&first)) {
-        (_, None) if play => {
-            return Ok((StatusCode::UNSUPPORTED_MEDIA_TYPE, "this file is neither audio nor video").into_response());
-        }
-        (Some(image), _) => (image, "inline"),
-        (_, Some(playable)) => (playable, if play { "inline" } else { "attachment" }),
-        (None, None) => ("application/octet-stream", "attachment"),
-    };
+
+    let first = room.read_file(key.0, 0).await?.0;
+    let image_type = raster_type(&first);
+    let player_type = playable_type(&first);
+    if play && player_type.is_none() {
+        return Ok((StatusCode::UNSUPPORTED_MEDIA_TYPE, "this file is neither audio nor video").into_response());
+    }
+    let media_type = image_type.or(player_type).unwrap_or("application/octet-stream");
+    let disposition = if play || image_type.is_some() { "inline" } else { "attachment" };
+
     // The content of a message never changes.
     let tag = format!("\"{}\"", String::from(key));
-    let asked = request.get(header::RANGE).filter(|_| request.get(header::IF_RANGE).is_none_or(|known| *known == tag));
-    let part = asked.and_then(|asked| byte_range(asked.to_str().ok()?, size));
+    let size = status.file.size;
+    let part = requested_range(&request, &tag, size);
     if part.as_ref().is_some_and(Range::is_empty) {
         let whole = [(header::CONTENT_RANGE, format!("bytes */{size}"))];
         return Ok((StatusCode::RANGE_NOT_SATISFIABLE, whole).into_response());
     }
     let code = if part.is_some() { StatusCode::PARTIAL_CONTENT } else { StatusCode::OK };
-    let place =
+    let content_range =
         part.as_ref().map(|part| [(header::CONTENT_RANGE, format!("bytes {}-{}/{size}", part.start, part.end - 1))]);
     let range = part.unwrap_or(0..size);
+
     let name: String = status.file.name.bytes().map(|byte| format!("%{byte:02X}")).collect();
     let caching =
         if site.web.hub.settings().lifetime(room.name()).is_some() { "no-store" } else { "private, max-age=600" };
     let headers = [
         (header::CONTENT_TYPE, media_type.to_owned()),
         (header::CONTENT_LENGTH, (range.end - range.start).to_string()),
-        (header::CONTENT_DISPOSITION, format!("{how}; filename*=UTF-8''{name}")),
+        (header::CONTENT_DISPOSITION, format!("{disposition}; filename*=UTF-8''{name}")),
         (header::CONTENT_SECURITY_POLICY, "sandbox; default-src 'none'; style-src 'unsafe-inline'".to_owned()),
         (header::CACHE_CONTROL, caching.to_owned()),
         (header::ACCEPT_RANGES, "bytes".to_owned()),
         (header::ETAG, tag),
     ];
-    Ok((code, place, headers, content(room, key.0, range, first)).into_response())
+    Ok((code, content_range, headers, content(room, key.0, range, first)).into_response())
+}
+
+/// Returns `None` if the whole file is to be sent.
+fn requested_range(request: &HeaderMap, etag: &str, size: u64) -> Option<Range<u64>> {
+    let is_for_other_content = request.get(header::IF_RANGE).is_some_and(|known| known.as_bytes() != etag.as_bytes());
+    if is_for_other_content {
+        return None;
+    }
+    let range = request.get(header::RANGE)?.to_str().ok()?;
+    byte_range(range, size)
 }
 
 /// Streams a range of a file, whose first bytes have been read already.
@@ -81,8 +93,12 @@ fn content(room: Room, key: Key, range: Range<u64>, first: Vec<u8>) -> Body {
             None => room.read_file(key, left.start).await?.0,
         };
         bytes.truncate(usize::try_from(left.end - left.start).unwrap_or(usize::MAX));
-        let left = left.start + bytes.len() as u64..left.end;
-        Ok::<_, Problem>((!bytes.is_empty()).then_some((bytes, (room, left, None))))
+        if bytes.is_empty() {
+            return Ok(None);
+        }
+        let next_start = left.start + bytes.len() as u64;
+        let next_state = (room, next_start..left.end, None);
+        Ok::<_, Problem>(Some((bytes, next_state)))
     }))
 }
 
@@ -93,8 +109,10 @@ fn byte_range(header: &str, size: u64) -> Option<Range<u64>> {
         ("", suffix) => Some(size.saturating_sub(suffix.parse().ok()?)..size),
         (first, "") => Some(first.parse().ok()?..size),
         (first, last) => {
-            let (first, last): (u64, u64) = (first.parse().ok()?, last.parse().ok()?);
-            (first <= last).then(|| first..size.min(last.saturating_add(1)))
+            let first: u64 = first.parse().ok()?;
+            let last: u64 = last.parse().ok()?;
+            let end = size.min(last.saturating_add(1));
+            if first <= last { Some(first..end) } else { None }
         }
     }
 }

@@ -29,7 +29,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 const REMEMBERED: usize = 4096;
 
 #[derive(Deserialize)]
-pub(super) struct Offered {
+pub(super) struct UploadQuery {
     room: RoomName,
     name: String,
     #[serde(default)]
@@ -46,21 +46,28 @@ pub(super) struct Offered {
     partner: Option<AuthorId>,
 }
 
-/// The newest uploads by author and token. A cell is set once its file is shared.
+/// The newest uploads that have a token.
 #[derive(Default)]
-pub(super) struct Uploads(Mutex<VecDeque<(UploadId, Arc<OnceCell<()>>)>>);
+pub(super) struct Uploads {
+    recent: Mutex<VecDeque<RecentUpload>>,
+}
 
-type UploadId = (AuthorId, u64);
+struct RecentUpload {
+    author: AuthorId,
+    token: u64,
+    shared: Arc<OnceCell<()>>,
+}
 
 impl Uploads {
-    fn cell(&self, id: UploadId) -> Arc<OnceCell<()>> {
-        let mut uploads = lock(&self.0);
-        if let Some((_, cell)) = uploads.iter().find(|(each, _)| *each == id) {
-            return Arc::clone(cell);
+    /// Returns the cell that is set once the upload's file is shared.
+    fn cell(&self, author: AuthorId, token: u64) -> Arc<OnceCell<()>> {
+        let mut uploads = lock(&self.recent);
+        if let Some(upload) = uploads.iter().find(|upload| upload.author == author && upload.token == token) {
+            return Arc::clone(&upload.shared);
         }
         let cell = Arc::<OnceCell<()>>::default();
         uploads.truncate(REMEMBERED - 1);
-        uploads.push_front((id, Arc::clone(&cell)));
+        uploads.push_front(RecentUpload { author, token, shared: Arc::clone(&cell) });
         cell
     }
 }
@@ -68,7 +75,7 @@ impl Uploads {
 pub(super) async fn upload(
     State(site): State<Site>,
     user: User,
-    Query(Offered { room, name, caption, remove_position, check_position, token, partner }): Query<Offered>,
+    Query(UploadQuery { room, name, caption, remove_position, check_position, token, partner }): Query<UploadQuery>,
     headers: HeaderMap,
     body: Body,
 ) -> Result<StatusCode, Problem> {
@@ -83,34 +90,49 @@ pub(super) async fn upload(
         guest.admit_post()?;
     } else {
         check_partner(&site.web, room.name(), partner).await?;
-        let (profile, name) = (site.web.node.directory().map(ToOwned::to_owned), name.clone());
+        let profile = site.web.node.directory().map(ToOwned::to_owned);
+        let name = name.clone();
         blocking(move || secrets::check_upload(profile.as_deref(), &name, size)).await?;
     }
-    let shared = token.map(|token| site.web.uploads.cell((user.author(&site.web), token))).unwrap_or_default();
+
+    let shared = match token {
+        Some(token) => site.web.uploads.cell(user.author(&site.web), token),
+        None => Arc::default(),
+    };
     // A task of its own ends the upload even if the browser goes away.
     let sharing = tokio::spawn(async move {
         let unchecked = Problem::new("position-unchecked", unchecked_warning(&name));
         let upload = room.begin_upload(name, caption, size).await?;
-        let filter = (remove_position || user.guest().is_some()).then(PositionFilter::default);
-        let received = Box::pin(receive(&room, upload, body, size, filter)).await;
-        let received =
-            received.and_then(|is_unchecked| if is_unchecked && check_position { Err(unchecked) } else { Ok(()) });
-        if received.is_err() || user.dismissal().is_cancelled() {
-            room.client().drop_upload(upload).await?;
-            return received.and(Err(FileError::Cancelled.into()));
-        }
-        if user.guest().is_none() {
-            distchat_client::profile::take_login_name(&room).await?;
-        }
-        let mut is_repeat = true;
-        let share = || {
-            is_repeat = false;
-            Box::pin(async { room.client().share_upload(upload, user.guest_id()).await.map(drop) })
+        let must_filter = remove_position || user.guest().is_some();
+        let filter = must_filter.then(PositionFilter::default);
+        let failure: Option<Problem> = match Box::pin(receive(&room, upload, body, size, filter)).await {
+            Err(problem) => Some(problem),
+            Ok(is_unchecked) if is_unchecked && check_position => Some(unchecked),
+            Ok(_) if user.dismissal().is_cancelled() => Some(FileError::Cancelled.into()),
+            Ok(_) => None,
         };
-        shared.get_or_try_init(share).await?;
-        if is_repeat { room.client().drop_upload(upload).await } else { Ok(()) }
+        if let Some(problem) = failure {
+            room.client().drop_upload(upload).await?;
+            return Err(problem);
+        }
+        share_once(&room, &user, upload, &shared).await
     });
-    sharing.await.map_err(|error| Problem::new("crashed", error.to_string()))?.map(|()| StatusCode::NO_CONTENT)
+    sharing.await.map_err(|error| Problem::new("crashed", error.to_string()))??;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Shares a complete upload, or drops it if another attempt has set `shared`.
+async fn share_once(room: &Room, user: &User, upload: u32, shared: &OnceCell<()>) -> Result<(), Problem> {
+    if user.guest().is_none() {
+        distchat_client::profile::take_login_name(room).await?;
+    }
+    let mut is_repeat = true;
+    let share = || {
+        is_repeat = false;
+        Box::pin(async { room.client().share_upload(upload, user.guest_id()).await.map(drop) })
+    };
+    shared.get_or_try_init(share).await?;
+    if is_repeat { room.client().drop_upload(upload).await } else { Ok(()) }
 }
 
 /// Returns whether the filter may have left a position.
@@ -121,17 +143,22 @@ async fn receive(
     size: u64,
     mut filter: Option<PositionFilter>,
 ) -> Result<bool, Problem> {
-    let (mut body, mut part, mut left) = (body.into_data_stream(), Vec::new(), size);
+    let mut body = body.into_data_stream();
+    let mut part = Vec::new();
+    let mut left = size;
     let mut is_first = true;
     while left > 0 {
-        let bytes = tokio::time::timeout(PATIENCE, body.next()).await.ok().flatten().and_then(Result::ok);
-        let bytes = bytes.ok_or_else(|| Problem::new("interrupted", "the upload was interrupted"))?;
+        let Ok(Some(Ok(bytes))) = tokio::time::timeout(PATIENCE, body.next()).await else {
+            return Err(Problem::new("interrupted", "the upload was interrupted"));
+        };
         left = left.saturating_sub(bytes.len() as u64);
         match filter.take() {
             Some(mut moved) => {
                 (filter, part) = blocking(move || {
                     part.extend(moved.push(&bytes));
-                    part.extend(if left == 0 { moved.finish() } else { Vec::new() });
+                    if left == 0 {
+                        part.extend(moved.finish());
+                    }
                     Ok((Some(moved), part))
                 })
                 .await?;
@@ -139,11 +166,13 @@ async fn receive(
             None => part.extend_from_slice(&bytes),
         }
         while part.len() >= UPLOAD_PART || (left == 0 && !part.is_empty()) {
-            if std::mem::take(&mut is_first) {
+            if is_first {
+                is_first = false;
                 secrets::check_start("this file", &part)?;
             }
             let rest = part.split_off(part.len().min(UPLOAD_PART));
-            room.client().write_upload(upload, Bytes(std::mem::replace(&mut part, rest))).await?;
+            room.client().write_upload(upload, Bytes(part)).await?;
+            part = rest;
         }
     }
     Ok(filter.is_some_and(|filter| filter.findings().is_unchecked))

@@ -4,17 +4,27 @@ use distchat_node::RoomName;
 
 use crate::saved::{Content, Credential};
 
-/// Makes the room's code the current one. Returns whether that may have been shown for another room.
+/// Makes the room's code the current one. Returns whether that code may have been shown for another room.
 pub(crate) fn select(saved: &mut Content, room: &RoomName) -> bool {
-    // The 0.5 preview had one code for all rooms. The guests who joined with it tell which it was shown for.
-    let joined = saved.guests.first().map(|guest| &guest.room);
-    let only = joined.filter(|first| saved.guests.iter().all(|guest| guest.room == **first));
-    let before = saved.code_room.replace(room.clone()).or(only.cloned());
-    if before.is_none() && joined.is_none() {
+    let previous_room = room_of_current_code(saved);
+    saved.code_room = Some(room.clone());
+    if let Some(previous_room) = previous_room {
+        saved.other_codes.insert(previous_room, saved.code.clone());
+    } else if saved.guests.is_empty() {
+        // The room takes over the current code, which can have been shown only if guests had a port before.
         let [_, guest_port] = saved.ports;
         return guest_port.is_some();
     }
-    saved.other_codes.extend(before.map(|before| (before, saved.code.clone())));
     saved.code = saved.other_codes.remove(room).unwrap_or_else(Credential::random);
     false
+}
+
+fn room_of_current_code(saved: &Content) -> Option<RoomName> {
+    if let Some(room) = &saved.code_room {
+        return Some(room.clone());
+    }
+    // The 0.5 preview had one code for all rooms. The guests who joined with it tell which room it was shown for.
+    let room = &saved.guests.first()?.room;
+    let is_only_room = saved.guests.iter().all(|guest| guest.room == *room);
+    if is_only_room { Some(room.clone()) } else { None }
 }

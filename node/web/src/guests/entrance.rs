@@ -30,8 +30,9 @@ pub(crate) async fn preview(
 
 /// A route, not a call: it ends the guest's WebSockets, so these could not bring the answer.
 pub(crate) async fn sign_out(State(Site { web, .. }): State<Site>, user: User) -> Result<StatusCode, Problem> {
-    let author = user.guest().ok_or_else(forbidden)?.saved.author;
+    let author = user.guest().ok_or_else(forbidden)?.identity.author;
     // A task of its own completes this even if the browser goes away.
     let leaving = tokio::spawn(async move { served(&web)?.remove(&web, author).await });
-    leaving.await.map_err(|error| Problem::new("crashed", error.to_string()))?.map(|()| StatusCode::NO_CONTENT)
+    leaving.await.map_err(|error| Problem::new("crashed", error.to_string()))??;
+    Ok(StatusCode::NO_CONTENT)
 }

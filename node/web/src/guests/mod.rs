@@ -6,7 +6,7 @@ mod moderation;
 pub(super) mod roster;
 mod search;
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -20,7 +20,7 @@ use self::roster::Identity;
 use super::calls::Caller;
 use super::lines::escaped;
 use super::public_url::PublicUrl;
-use super::saved::{Credential, Saved, SavedGuest};
+use super::saved::{Credential, SavedGuest, WebStore};
 use super::{Web, lock, qr_code};
 
 pub(super) const MODERATION: &[Operation<Caller>] = moderation::OPERATIONS;
@@ -33,31 +33,37 @@ const MAX_PAGES: usize = 4;
 const MAX_NAME: usize = 24;
 /// The size of the files that a guest may share or have fetched.
 pub(super) const MAX_UPLOAD: u64 = 25_000_000;
-/// For posts and uploads, and for all calls: one in this time, and so many at once.
-const POSTS: (Duration, u32) = (Duration::from_secs(1), 20);
-const CALLS: (Duration, u32) = (Duration::from_millis(20), 200);
+/// For posts and uploads.
+const POSTS: RateLimit = RateLimit { interval: Duration::from_secs(1), burst: 20 };
+const CALLS: RateLimit = RateLimit { interval: Duration::from_millis(20), burst: 200 };
+
+/// Allows one action per `interval` on average, and `burst` actions at once.
+#[derive(Clone, Copy)]
+struct RateLimit {
+    interval: Duration,
+    burst: u32,
+}
 
 pub(super) struct Guest {
-    pub(super) saved: Identity,
+    pub(super) identity: Identity,
     cookie: Credential,
     name: Mutex<String>,
     pub(super) removed: CancellationToken,
     pages: Arc<Semaphore>,
-    /// When the guest's posts, and calls, are paid off.
+    /// When the guest's whole burst of posts, and of calls, is available again.
     posts: Mutex<Instant>,
     calls: Mutex<Instant>,
 }
 
 impl Guest {
     fn new(saved: SavedGuest) -> Arc<Self> {
-        let (pages, now) = (Semaphore::new(MAX_PAGES).into(), Instant::now());
-        let (saved, cookie, name) = (Identity::of(&saved), saved.cookie, saved.name.into());
+        let now = Instant::now();
         Arc::new(Self {
-            saved,
-            cookie,
-            name,
+            identity: Identity::of(&saved),
+            cookie: saved.cookie,
+            name: Mutex::new(saved.name),
             removed: CancellationToken::new(),
-            pages,
+            pages: Arc::new(Semaphore::new(MAX_PAGES)),
             posts: now.into(),
             calls: now.into(),
         })
@@ -70,14 +76,19 @@ impl Guest {
 
     /// Returns the new nick, with the mark.
     pub(super) async fn rename(&self, web: &Web, name: &str) -> Result<String, Problem> {
-        let (name, guests) = (check_name(name)?, served(web)?);
+        let name = check_name(name)?;
+        let guests = served(web)?;
         let _changing = guests.changing.lock().await;
         let nick = GuestId::nick(name);
-        web.room(&self.saved.room).post_as(self.saved.id, Post::Nick { nick: nick.clone() }, None).await?;
-        let is_this = |guest: &&mut SavedGuest| guest.author == self.saved.author;
-        web.saved
-            .change(|saved| saved.guests.iter_mut().filter(is_this).for_each(|guest| guest.name = name.into()))
-            .await?;
+        web.room(&self.identity.room).post_as(self.identity.id, Post::Nick { nick: nick.clone() }, None).await?;
+        let saving = web.saved.change(|saved| {
+            for guest in &mut saved.guests {
+                if guest.author == self.identity.author {
+                    guest.name = name.into();
+                }
+            }
+        });
+        saving.await?;
         *lock(&self.name) = name.into();
         Ok(nick)
     }
@@ -102,18 +113,22 @@ impl Guest {
 
 /// Returns a name without the mark, which a guest may have typed as they see it.
 fn check_name(name: &str) -> Result<&str, Problem> {
-    let name =
-        check_nick(name.trim().trim_end_matches(GUEST_MARK)).ok().filter(|name| name.chars().count() <= MAX_NAME);
-    name.ok_or_else(|| Problem::new("bad-nick", format!("a name has 1 to {MAX_NAME} characters")))
+    let unmarked = name.trim().trim_end_matches(GUEST_MARK);
+    match check_nick(unmarked) {
+        Ok(name) if name.chars().count() <= MAX_NAME => Ok(name),
+        _ => Err(Problem::new("bad-nick", format!("a name has 1 to {MAX_NAME} characters"))),
+    }
 }
 
-fn admit(paid_off: &Mutex<Instant>, (cost, burst): (Duration, u32), why: &str) -> Result<(), Problem> {
-    let (mut paid_off, now) = (lock(paid_off), Instant::now());
-    let next = now.max(*paid_off) + cost;
-    if next > now + cost * burst {
+/// Takes one token from a token bucket, which is kept as the time at which it is full again.
+fn admit(full_at: &Mutex<Instant>, limit: RateLimit, why: &str) -> Result<(), Problem> {
+    let mut full_at = lock(full_at);
+    let now = Instant::now();
+    let next = now.max(*full_at) + limit.interval;
+    if next > now + limit.interval * limit.burst {
         return Err(Problem::new("rate-limit", why));
     }
-    *paid_off = next;
+    *full_at = next;
     Ok(())
 }
 
@@ -127,7 +142,7 @@ pub(super) struct Guests {
 }
 
 impl Guests {
-    pub(super) fn new(room: RoomName, address: SocketAddr, public_url: Option<PublicUrl>, saved: &Saved) -> Self {
+    pub(super) fn new(room: RoomName, address: SocketAddr, public_url: Option<PublicUrl>, saved: &WebStore) -> Self {
         let before = saved.read(|saved| saved.guests.clone()).into_iter().filter(|guest| guest.room == room);
         Self {
             all: Mutex::new(before.map(Guest::new).collect()),
@@ -147,14 +162,18 @@ impl Guests {
     }
 
     /// Returns the URL at which guests join. The machine's address may have changed since the last call.
-    pub(super) async fn url(&self, saved: &Saved) -> String {
+    pub(super) async fn url(&self, saved: &WebStore) -> String {
         let mut address = self.address;
         if address.ip().is_unspecified() {
-            address
-                .set_ip(tokio::task::spawn_blocking(lan_address).await.ok().flatten().unwrap_or([127, 0, 0, 1].into()));
+            let lan_ip = tokio::task::spawn_blocking(lan_address).await.unwrap_or_default();
+            address.set_ip(lan_ip.unwrap_or(Ipv4Addr::LOCALHOST.into()));
         }
-        let origin = self.public_url.as_ref().map_or_else(|| format!("http://{address}"), ToString::to_string);
-        format!("{origin}/?code={}", saved.read(|saved| saved.code.clone()).expose())
+        let origin = match &self.public_url {
+            Some(url) => url.to_string(),
+            None => format!("http://{address}"),
+        };
+        let code = saved.read(|saved| saved.code.clone());
+        format!("{origin}/?code={}", code.expose())
     }
 
     /// Checks that somebody with this code can join.
@@ -174,12 +193,13 @@ impl Guests {
         let _changing = self.changing.lock().await;
         self.check_entry(web, code)?;
         let name = check_name(name)?;
-        let (room, id) = (web.room(&self.room), GuestId(rand::random()));
+
+        let id = GuestId(rand::random());
         let author = web.node.guest_author(id).await?;
         let guest =
             SavedGuest { id, author, room: self.room.clone(), name: name.to_owned(), cookie: Credential::random() };
         web.roster.add(vec![Identity::of(&guest)]).await?;
-        room.post_as(id, Post::Nick { nick: GuestId::nick(name) }, None).await?;
+        web.room(&self.room).post_as(id, Post::Nick { nick: GuestId::nick(name) }, None).await?;
         web.saved.change(|saved| saved.guests.push(guest.clone())).await?;
         lock(&self.all).push(Guest::new(guest.clone()));
         Ok(guest.cookie)
@@ -188,7 +208,9 @@ impl Guests {
     /// Ends a guest's cookie and pages, and frees their place. They stay in the roster.
     async fn remove(&self, web: &Web, author: AuthorId) -> Result<(), Problem> {
         web.saved.change(|saved| saved.guests.retain(|guest| guest.author != author)).await?;
-        lock(&self.all).extract_if(.., |guest| guest.saved.author == author).for_each(|guest| guest.removed.cancel());
+        for guest in lock(&self.all).extract_if(.., |guest| guest.identity.author == author) {
+            guest.removed.cancel();
+        }
         Ok(())
     }
 }
@@ -201,7 +223,7 @@ fn served(web: &Web) -> Result<Arc<Guests>, Problem> {
 /// Returns the guests who have a page open.
 pub(super) fn present(web: &Web) -> Vec<AuthorId> {
     let all = served(web).map(|guests| guests.all()).unwrap_or_default();
-    all.iter().filter(|guest| guest.is_online()).map(|guest| guest.saved.author).collect()
+    all.iter().filter(|guest| guest.is_online()).map(|guest| guest.identity.author).collect()
 }
 
 /// What the host sees.
@@ -232,10 +254,13 @@ operations! {
     #[operation("guests", Read, page = Owner)]
     fn list_guests(&self) -> GuestList {
         let listed = |guest: Arc<Guest>| {
-            ListedGuest { author: guest.saved.author, name: escaped(&guest.name()), online: guest.is_online() }
+            ListedGuest { author: guest.identity.author, name: escaped(&guest.name()), online: guest.is_online() }
         };
-        let (host, url) = (self.guests()?, self.guests()?.url(&self.web.saved).await);
-        Ok(GuestList { room: host.room.clone(), qr: qr_code(&url), url, guests: host.all().into_iter().map(listed).collect() })
+        let served = self.guests()?;
+        let url = served.url(&self.web.saved).await;
+        let qr = qr_code(&url);
+        let guests = served.all().into_iter().map(listed).collect();
+        Ok(GuestList { room: served.room.clone(), url, qr, guests })
     }
 
     #[operation("remove-guest", Idempotent, page = Owner)]
@@ -251,12 +276,20 @@ operations! {
 
 /// Returns the IPv4 address that guests most likely reach: that of the default route, unless it is a tunnel's. Blocks.
 fn lan_address() -> Option<IpAddr> {
+    let routed = default_route_address();
+    let interfaces = if_addrs::get_if_addrs().ok()?;
+    let candidates = interfaces.into_iter().filter(|interface| interface.ip().is_ipv4() && !interface.is_loopback());
+    let best = candidates.min_by_key(|interface| {
+        let is_routed = routed == Some(interface.ip());
+        // The drawbacks, the worst first.
+        (interface.is_p2p(), !is_routed, !interface.is_oper_up(), interface.is_link_local())
+    })?;
+    Some(best.ip())
+}
+
+fn default_route_address() -> Option<IpAddr> {
+    let socket = UdpSocket::bind("0.0.0.0:0").ok()?;
     // Connecting a UDP socket sends nothing. The address is reserved for documentation.
-    let routed =
-        std::net::UdpSocket::bind("0.0.0.0:0").and_then(|udp| udp.connect("192.0.2.1:9").and(udp.local_addr()));
-    let interfaces = if_addrs::get_if_addrs().ok()?.into_iter().filter(|one| one.ip().is_ipv4() && !one.is_loopback());
-    let is_routed = |ip| routed.as_ref().is_ok_and(|routed| routed.ip() == ip);
-    interfaces
-        .min_by_key(|one| (one.is_p2p(), !is_routed(one.ip()), !one.is_oper_up(), one.is_link_local()))
-        .map(|one| one.ip())
+    socket.connect("192.0.2.1:9").ok()?;
+    Some(socket.local_addr().ok()?.ip())
 }

@@ -45,17 +45,19 @@ operations! {
         let room = self.web.room(&guest.room);
         let _deleting = DELETING.lock().await;
         let Traces { touched, pinned } = Traces::of(author, &room).await?;
-        for keys in Vec::from_iter(touched).rchunks(PAGE) {
-            for line in room.lines(Page::These(keys.to_vec())).await?.iter().rev().filter(|line| !line.body.is_deleted()) {
-                let (to, is_theirs) = (line.key, line.author == author);
+        let touched: Vec<Key> = touched.into_iter().collect();
+        for keys in touched.rchunks(PAGE) {
+            let lines = room.lines(Page::These(keys.to_vec())).await?;
+            for line in lines.iter().rev().filter(|line| !line.body.is_deleted()) {
+                let to = line.key;
                 let has_reacted = line.reactions.iter().any(|group| group.authors.contains(&author));
-                let posts = [
-                    has_reacted.then(|| Post::Reaction { to, emoji: String::new() }),
-                    (line.pinned && pinned.contains(&to) && !is_theirs).then_some(Post::Pin { to, pinned: false }),
-                    is_theirs.then_some(Post::Retraction { to }),
-                ];
-                for post in posts.into_iter().flatten() {
-                    room.post_as(guest.id, post, None).await?;
+                if has_reacted {
+                    room.post_as(guest.id, Post::Reaction { to, emoji: String::new() }, None).await?;
+                }
+                if line.author == author {
+                    room.post_as(guest.id, Post::Retraction { to }, None).await?;
+                } else if line.pinned && pinned.contains(&to) {
+                    room.post_as(guest.id, Post::Pin { to, pinned: false }, None).await?;
                 }
             }
         }
@@ -83,17 +85,25 @@ struct Traces {
 impl Traces {
     /// Reads the room backwards, as far as the author's first message.
     async fn of(author: AuthorId, room: &Room) -> Result<Self, Problem> {
-        let (mut traces, mut has_later_pin, mut before) = (Self::default(), BTreeSet::new(), None);
+        let mut traces = Self::default();
+        let mut has_later_pin = BTreeSet::new();
+        let mut before = None;
         loop {
             let page = room.export(before).await?;
             for bytes in &page.messages {
                 let message = Message::decode(&bytes.0).map_err(|error| Problem::new("damaged", error.to_string()))?;
                 let is_annotation = [kind::REACTION, PIN].contains(&message.kind());
-                let target = message.body().first_chunk().filter(|_| is_annotation).map(Key::from_bytes);
-                let last_pin_of = target.filter(|line| message.kind() == PIN && has_later_pin.insert(*line));
+                let target = if is_annotation { message.body().first_chunk().map(Key::from_bytes) } else { None };
+                if message.kind() == PIN
+                    && let Some(line) = target
+                {
+                    let is_last_pin = has_later_pin.insert(line);
+                    if is_last_pin && message.author() == author {
+                        traces.pinned.insert(line);
+                    }
+                }
                 if message.author() == author {
                     traces.touched.insert(target.unwrap_or(message.key()));
-                    traces.pinned.extend(last_pin_of);
                     if message.seq() == 0 {
                         return Ok(traces);
                     }

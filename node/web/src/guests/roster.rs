@@ -16,7 +16,7 @@ use distchat_node::{AuthorId, GuestId, RoomName};
 use serde::{Deserialize, Serialize};
 
 use crate::lock;
-use crate::saved::{Saved, SavedGuest};
+use crate::saved::{SavedGuest, WebStore};
 
 const FILE: &str = "guests.jsonl";
 
@@ -41,13 +41,19 @@ pub(crate) struct Roster {
 }
 
 impl Roster {
-    /// Reads the roster, and adds the guests whom a release has admitted.
-    pub(crate) async fn load(profile: Option<&Path>, saved: &Saved) -> Result<Self, Problem> {
+    /// Reads the roster, and adds the guests whom an older release has saved only in `web.json`.
+    pub(crate) async fn load(profile: Option<&Path>, saved: &WebStore) -> Result<Self, Problem> {
         let path = profile.map(|profile| profile.join(FILE));
         let from = path.clone();
-        let known = blocking(move || from.map(|path| read(&path).map_err(unusable(&path))).transpose()).await?;
-        let roster = Self { path, known: known.unwrap_or_default().into() };
-        roster.add(saved.read(|saved| saved.guests.iter().map(Identity::of).collect())).await?;
+        let load = move || match from {
+            Some(path) => read(&path).map_err(unusable(&path)),
+            None => Ok(BTreeMap::new()),
+        };
+        let known = blocking(load).await?;
+        let roster = Self { path, known: Mutex::new(known) };
+
+        let current_guests = saved.read(|saved| saved.guests.iter().map(Identity::of).collect());
+        roster.add(current_guests).await?;
         Ok(roster)
     }
 
@@ -58,7 +64,9 @@ impl Roster {
     /// Returns once they are on disk.
     pub(super) async fn add(&self, mut guests: Vec<Identity>) -> Result<(), Problem> {
         guests.retain(|guest| self.find(guest.author).is_none());
-        if let Some(path) = self.path.clone().filter(|_| !guests.is_empty()) {
+        if !guests.is_empty()
+            && let Some(path) = self.path.clone()
+        {
             let guests = guests.clone();
             blocking(move || append(&path, &guests).map_err(unusable(&path))).await?;
         }
@@ -75,7 +83,9 @@ fn read(path: &Path) -> std::io::Result<BTreeMap<AuthorId, Identity>> {
     let mut known = BTreeMap::new();
     for line in bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()) {
         match serde_json::from_slice::<Identity>(line) {
-            Ok(guest) => drop(known.insert(guest.author, guest)),
+            Ok(guest) => {
+                known.insert(guest.author, guest);
+            }
             Err(error) => tracing::warn!(path = %path.display(), %error, "a damaged line is skipped"),
         }
     }

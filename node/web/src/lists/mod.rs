@@ -39,7 +39,7 @@ operations! {
         let shown = |distchat_node::InboxItem { room, line, unread, .. }| {
             InboxItem { room, line: Line::new(&line, self.user.audience()), unread }
         };
-        let items = Vec::from_iter(self.web.node.inbox(PAGE, skip).await?.into_iter().map(shown));
+        let items: Vec<InboxItem> = self.web.node.inbox(PAGE, skip).await?.into_iter().map(shown).collect();
         Ok(InboxPage { more: items.len() == PAGE, items })
     }
 
@@ -53,7 +53,8 @@ operations! {
     fn thread(&self, room: RoomName, key: Key, before: Option<Key>) -> Thread {
         let distchat_node::Thread { key, root, replies, earlier, truncated, .. } =
             self.web.room(&room).thread(key, before, PAGE).await?;
-        let (root, replies) = (self.shown(root.as_slice()).pop(), self.shown(&replies));
+        let root = self.shown(root.as_slice()).pop();
+        let replies = self.shown(&replies);
         Ok(Thread { key: HexKey(key), root, replies, earlier, truncated })
     }
 
@@ -66,7 +67,8 @@ operations! {
     #[operation("shared-files", Read, page = Guests)]
     fn shared_files(&self, room: RoomName, before: Option<Key>) -> Lines {
         let files = self.web.room(&room).file_page(before, PAGE).await?;
-        let mut lines = self.read(&room, Page::These(files.iter().map(|it| it.file.key).collect())).await?;
+        let keys = files.iter().map(|status| status.file.key).collect();
+        let mut lines = self.read(&room, Page::These(keys)).await?;
         lines.sort_by_key(|line| std::cmp::Reverse(line.excerpt.key.0));
         Ok(Lines { lines, more: files.len() == PAGE })
     }

@@ -26,6 +26,20 @@ struct DeviceRow {
     clone: Option<(String, String)>,
 }
 
+impl DeviceRow {
+    fn new(device: &Device) -> Self {
+        let clone = match device.id {
+            Some(id) if device.kind == DeviceKind::Clone => {
+                let warning = escaped(&format!("{}; {}.", device.clone_warning(), device.clone_remedy()));
+                Some((warning, format!("/devices accept {id}")))
+            }
+            _ => None,
+        };
+        let id = device.id.map(|id| id.to_string());
+        Self { text: escaped(&row(device, &Clock::local())), id, clone }
+    }
+}
+
 #[derive(Serialize)]
 pub(crate) struct LinkCode {
     code: String,
@@ -37,22 +51,21 @@ operations! {
 
     #[operation("device-list", Read, page = Owner)]
     fn device_list(&self) -> Devices {
-        let shown = |device: &Device| {
-            let warning = escaped(&format!("{}; {}.", device.clone_warning(), device.clone_remedy()));
-            let clone = device.id.filter(|_| device.kind == DeviceKind::Clone);
-            let clone = clone.map(|id| (warning, format!("/devices accept {id}")));
-            let id = device.id.map(|id| id.to_string());
-            DeviceRow { text: escaped(&row(device, &Clock::local())), id, clone }
+        let rows = self.web.node.devices().await?.iter().map(DeviceRow::new).collect();
+        let state = self.web.node.link_state().await?;
+        let asking = match &state {
+            Some(LinkState::Asking { name, host }) => Some(escaped(&asking(name, host))),
+            _ => None,
         };
-        let (rows, state) = (self.web.node.devices().await?.iter().map(shown).collect(), self.web.node.link_state().await?);
-        let asking = if let Some(LinkState::Asking { name, host }) = &state { Some(escaped(&asking(name, host))) } else { None };
         Ok(Devices { rows, is_open: state == Some(LinkState::Open), asking })
     }
 
     #[operation("link-code", Once, page = Owner)]
     fn link_code(&self) -> LinkCode {
         let mut how = format!("{}.", how_to_link());
-        how.get_mut(..1).into_iter().for_each(str::make_ascii_uppercase);
+        if let Some(first_letter) = how.get_mut(..1) {
+            first_letter.make_ascii_uppercase();
+        }
         Ok(LinkCode { code: self.web.node.offer_link().await?.expose().clone(), how })
     }
 }

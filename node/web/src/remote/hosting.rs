@@ -26,12 +26,17 @@ pub(crate) struct Hosting {
     pub url: Option<PublicUrl>,
     address: Option<SocketAddr>,
     at_start: Option<RoomName>,
-    /// The guests, and what the host should know about how they were let in.
-    current: Mutex<Option<(Arc<Guests>, Vec<String>)>>,
+    current: Mutex<Option<HostedRoom>>,
     /// Locked while guests are let in or out.
     listener: tokio::sync::Mutex<Option<JoinHandle<Option<()>>>>,
     /// Cancelled when the server ends.
     pub ended: CancellationToken,
+}
+
+struct HostedRoom {
+    guests: Arc<Guests>,
+    /// What the host should know about how the guests were let in.
+    notices: Vec<String>,
 }
 
 impl Hosting {
@@ -47,11 +52,11 @@ impl Hosting {
     }
 
     pub(crate) fn guests(&self) -> Option<Arc<Guests>> {
-        lock(&self.current).as_ref().map(|(guests, _)| guests.clone())
+        lock(&self.current).as_ref().map(|hosted| hosted.guests.clone())
     }
 
     pub(crate) fn notices(&self) -> Vec<String> {
-        lock(&self.current).as_ref().map(|(_, notices)| notices.clone()).unwrap_or_default()
+        lock(&self.current).as_ref().map(|hosted| hosted.notices.clone()).unwrap_or_default()
     }
 
     pub(crate) async fn begin(&self, web: &Arc<Web>, room: RoomName) -> Result<(), Problem> {
@@ -63,18 +68,21 @@ impl Hosting {
         // This looks at the port of the last run, which binding replaces.
         let has_older_code = web.saved.change(|saved| code::select(saved, &room)).await?;
         let (listener, moved) = ports::bind(&web.saved, Audience::Guests, self.address, self.url.is_some()).await?;
-        let mut notices = Vec::from_iter(moved);
+
+        let mut notices: Vec<String> = moved.into_iter().collect();
         if has_older_code {
             let hint = "if it was shown for another room, make a new one under Settings › Guests";
             notices.push(format!("the guests' code is from a version that did not note its room: {hint}"));
         }
-        if let places @ ..ENOUGH_PLACES = Audience::Guests.places() {
+        let places = Audience::Guests.places();
+        if places < ENOUGH_PLACES {
             notices.push(format!("fewer than {places} guests can be connected at once: raise `ulimit -n` for more"));
         }
-        // Its QR code may still be in the terminal, where guests look for theirs.
+
+        // The QR code for the owner's phone may still be in the terminal, where guests look for theirs.
         web.phones.void_code();
         let guests = Guests::new(room, listener.address, self.url.clone(), &web.saved);
-        *lock(&self.current) = Some((guests.into(), notices));
+        *lock(&self.current) = Some(HostedRoom { guests: Arc::new(guests), notices });
         let serving = listener.serve(routes::router(web.clone(), Audience::Guests), Audience::Guests.places());
         *task = Some(tokio::spawn(self.ended.clone().run_until_cancelled_owned(serving)));
         Ok(())
@@ -85,12 +93,16 @@ impl Hosting {
         let mut task = self.listener.lock().await;
         if let Some(task) = task.take() {
             task.abort();
-            if let Some(error) = task.await.err().filter(|error| error.is_panic()) {
+            if let Err(error) = task.await
+                && error.is_panic()
+            {
                 tracing::error!(%error, "the guests' listener has crashed");
             }
         }
-        let before = lock(&self.current).take();
-        before.iter().flat_map(|(guests, _)| guests.all()).for_each(|guest| guest.removed.cancel());
+        let Some(hosted) = lock(&self.current).take() else { return };
+        for guest in hosted.guests.all() {
+            guest.removed.cancel();
+        }
     }
 }
 

@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::calls::Caller;
 use crate::public_url::PublicUrl;
-use crate::saved::{Credential, Saved};
+use crate::saved::{Credential, WebStore};
 use crate::{lock, qr_code};
 
 pub const CODE_MINUTES: u64 = 5;
@@ -22,9 +22,21 @@ const DIGITS: &[u8; 32] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 
 pub(crate) struct Phones {
     pub url: Option<PublicUrl>,
-    /// The code, and when it was made. A monotonic clock would stand still while the computer sleeps.
-    code: Mutex<Option<(Credential, SystemTime)>>,
+    code: Mutex<Option<IssuedCode>>,
     signed_out: Mutex<CancellationToken>,
+}
+
+struct IssuedCode {
+    secret: Credential,
+    /// A monotonic clock would stand still while the computer sleeps.
+    made: SystemTime,
+}
+
+impl IssuedCode {
+    fn accepts(&self, given: &str) -> bool {
+        let lifetime = Duration::from_secs(60 * CODE_MINUTES);
+        self.secret.is(&normalized(given)) && self.made.elapsed().is_ok_and(|age| age < lifetime)
+    }
 }
 
 #[derive(Serialize)]
@@ -49,10 +61,9 @@ impl Phones {
 
     /// Makes a code in place of the last one.
     pub(crate) fn new_code(&self) -> Option<PhoneCode> {
-        let group = |()| rand::random::<[u8; 4]>().map(|byte| char::from(DIGITS[usize::from(byte) % DIGITS.len()]));
-        let code = [(); 3].map(group).map(String::from_iter).join("-");
+        let code = [random_group(), random_group(), random_group()].join("-");
         let url = format!("{}/?token={code}", self.url.as_ref()?);
-        *lock(&self.code) = Some((normalized(&code).into(), SystemTime::now()));
+        *lock(&self.code) = Some(IssuedCode { secret: normalized(&code).into(), made: SystemTime::now() });
         Some(PhoneCode { code, qr: qr_code(&url), url, minutes: CODE_MINUTES })
     }
 
@@ -61,24 +72,29 @@ impl Phones {
     }
 
     /// Uses the code up, and returns the phones' secret.
-    pub(crate) async fn sign_in(&self, saved: &Saved, code: &str) -> Result<Credential, Problem> {
+    pub(crate) async fn sign_in(&self, saved: &WebStore, code: &str) -> Result<Credential, Problem> {
         let why = "this code is wrong, used or expired: get a new one on your computer, under Settings › Phone";
-        lock(&self.code).take_if(|own| is_valid(own, code)).ok_or_else(|| Problem::new("unauthorized", why))?;
+        let redeemed = lock(&self.code).take_if(|issued| issued.accepts(code));
+        if redeemed.is_none() {
+            return Err(Problem::new("unauthorized", why));
+        }
         saved.change(|saved| saved.phone_token.get_or_insert_with(Credential::random).clone()).await
     }
 
     /// If this is the phones' secret, returns what is cancelled when they are signed out.
-    pub(crate) fn with_cookie(&self, saved: &Saved, cookie: &str) -> Option<CancellationToken> {
+    pub(crate) fn with_cookie(&self, saved: &WebStore, cookie: &str) -> Option<CancellationToken> {
         let signed_out = lock(&self.signed_out).clone();
-        saved.read(|saved| saved.phone_token.as_ref().is_some_and(|token| token.is(cookie))).then_some(signed_out)
+        let is_valid = saved.read(|saved| saved.phone_token.as_ref().is_some_and(|token| token.is(cookie)));
+        is_valid.then_some(signed_out)
     }
 }
 
-fn is_valid((own, made): &(Credential, SystemTime), given: &str) -> bool {
-    own.is(&normalized(given)) && made.elapsed().is_ok_and(|age| age < Duration::from_secs(60 * CODE_MINUTES))
+fn random_group() -> String {
+    let bytes: [u8; 4] = rand::random();
+    bytes.into_iter().map(|byte| char::from(DIGITS[usize::from(byte) % DIGITS.len()])).collect()
 }
 
-/// Forgives what happens when a code is typed.
+/// Ignores case and separators in a typed code, and reads letters that look like digits as those digits.
 fn normalized(code: &str) -> String {
     let digits: String = code.chars().filter(char::is_ascii_alphanumeric).collect();
     digits.to_ascii_uppercase().replace('O', "0").replace(['I', 'L'], "1")
@@ -90,7 +106,10 @@ operations! {
     #[operation("phone", Read, page = Owner)]
     fn phone(&self, code: Option<String>) -> PhoneStatus {
         let phones = &self.web.phones;
-        let is_valid = lock(&phones.code).as_ref().zip(code).is_some_and(|(own, code)| is_valid(own, &code));
+        let is_valid = match (lock(&phones.code).as_ref(), code) {
+            (Some(issued), Some(code)) => issued.accepts(&code),
+            _ => false,
+        };
         Ok(PhoneStatus { url: phones.url.as_ref().map(ToString::to_string), is_valid })
     }
 

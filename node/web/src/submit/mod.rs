@@ -94,9 +94,11 @@ operations! {
                 Ok(chosen.command)
             }
         };
-        // A target that is chosen again may be another line.
+
+        // A command that leaves its target open might choose another line the second time.
         let is_exact = matches!(&command, Ok(Command::Post(post)) if target::open_target(&mut post.clone()).is_none());
-        if again && !(is_exact && token.is_some() && self.web.node.capabilities().tokens) {
+        let is_safe_to_repeat = || is_exact && token.is_some() && self.web.node.capabilities().tokens;
+        if again && !is_safe_to_repeat() {
             let why = "the connection was lost before this was confirmed: check whether it was done";
             return Err(Problem::new("unconfirmed", why));
         }
@@ -170,16 +172,18 @@ impl Caller {
         reply: Option<Reply>,
     ) -> Result<Output, Problem> {
         if let Some(guest) = self.user.guest() {
-            check_for_guest(&command).and_then(|()| guest.admit_post())?;
+            check_for_guest(&command)?;
+            guest.admit_post()?;
             // The shared commands would rename the host, and search all of the host's rooms.
             match command {
                 Command::Nick(name) => {
-                    let notice = format!("your name is now {}", escaped(&guest.rename(&self.web, &name).await?));
+                    let nick = guest.rename(&self.web, &name).await?;
+                    let notice = format!("your name is now {}", escaped(&nick));
                     return Ok(Output { notices: vec![notice], ..Output::default() });
                 }
                 Command::Search(words) => {
-                    let hits = self.search_room(guest.saved.room.clone(), words).await?;
-                    let notices = Vec::from_iter(hits.is_empty().then(|| "nothing was found".to_owned()));
+                    let hits = self.search_room(guest.identity.room.clone(), words).await?;
+                    let notices = if hits.is_empty() { vec!["nothing was found".to_owned()] } else { Vec::new() };
                     return Ok(Output { hits, notices, ..Output::default() });
                 }
                 _ => {}
@@ -215,7 +219,8 @@ impl Caller {
 /// Refuses what was meant for one key if the conversation's alias has moved to another.
 pub(super) async fn check_partner(web: &Web, room: &RoomName, partner: Option<AuthorId>) -> Result<(), Problem> {
     let Some(partner) = partner else { return Ok(()) };
-    if web.node.contacts().await?.iter().any(|it| it.room == *room && it.author == partner) {
+    let contacts = web.node.contacts().await?;
+    if contacts.iter().any(|contact| contact.room == *room && contact.author == partner) {
         return Ok(());
     }
     let why = format!("not sent: you wrote this for {}'s previous key; check it, and send it again", room.label());

@@ -54,29 +54,33 @@ struct TeamEvent {
 impl From<distchat_node::Team> for Team {
     fn from(team: distchat_node::Team) -> Self {
         let nick = |person: &_| escaped(&name(person));
-        let members = team.members.iter().map(|it| TeamMember {
-            author: it.person.author,
-            nick: nick(&it.person),
-            role: role(it.role),
-            online: it.online,
-            unaware: it.is_unaware,
+        let members = team.members.iter().map(|member| TeamMember {
+            author: member.person.author,
+            nick: nick(&member.person),
+            role: role(member.role),
+            online: member.online,
+            unaware: member.is_unaware,
         });
-        let invitations = team.invitations.iter().map(|it| TeamInvitation {
-            id: it.id,
-            by: nick(&it.by),
-            to: it.to.as_ref().map(nick),
-            expires_ms: it.expires_ms,
+        let invitations = team.invitations.iter().map(|invitation| TeamInvitation {
+            id: invitation.id,
+            by: nick(&invitation.by),
+            to: invitation.to.as_ref().map(nick),
+            expires_ms: invitation.expires_ms,
         });
         Self {
-            role: team.role.filter(|_| team.standing == TeamStanding::Member).map(role),
+            role: if team.standing == TeamStanding::Member { team.role.map(role) } else { None },
             standing: standing(&team),
             joining: matches!(team.standing, TeamStanding::Joining | TeamStanding::Refused(_)),
             behind: team.standing == TeamStanding::Behind,
             members: members.collect(),
             invitations: invitations.collect(),
             relay: team.relay.as_deref().map(escaped),
-            log: team.log.iter().map(|it| TeamEvent { time_ms: it.time_ms, text: escaped(&it.to_string()) }).collect(),
-            alerts: team.alerts.iter().map(|it| escaped(&it.to_string())).collect(),
+            log: team
+                .log
+                .iter()
+                .map(|event| TeamEvent { time_ms: event.time_ms, text: escaped(&event.to_string()) })
+                .collect(),
+            alerts: team.alerts.iter().map(|alert| escaped(&alert.to_string())).collect(),
             name: team.name,
             rooms: team.rooms,
             archived: team.archived,

@@ -10,17 +10,25 @@ use distchat_client::rpc::{self, Operation, PageAccess};
 
 use super::{assets, calls, compat};
 
-/// Returns the verb, the access and the signature of each operation.
-fn declared<Host>(tables: &[&[Operation<Host>]]) -> Vec<(&'static str, PageAccess, &'static str)> {
-    tables.iter().copied().flatten().map(|operation| (operation.verb, operation.page, operation.signature)).collect()
+struct Declaration {
+    verb: &'static str,
+    access: PageAccess,
+    signature: &'static str,
+}
+
+fn declared<Host>(tables: &[&[Operation<Host>]]) -> Vec<Declaration> {
+    let operations = tables.iter().copied().flatten();
+    operations
+        .map(|operation| Declaration { verb: operation.verb, access: operation.page, signature: operation.signature })
+        .collect()
 }
 
 #[test]
 fn page_types_follow_the_declarations() {
     // The page's own operations hide those of the node.
     let all = declared(rpc::TABLES).into_iter().chain(declared(calls::TABLES));
-    let mut operations: BTreeMap<_, _> =
-        all.filter(|(_, access, _)| *access != PageAccess::Nobody).map(|(verb, _, source)| (verb, source)).collect();
+    let for_page = all.filter(|operation| operation.access != PageAccess::Nobody);
+    let mut operations: BTreeMap<_, _> = for_page.map(|operation| (operation.verb, operation.signature)).collect();
     operations.retain(|verb, _| Operation::find(&[compat::OPERATIONS], verb).is_none());
     let web = Path::new(env!("CARGO_MANIFEST_DIR"));
     let path = web.join("page/types.d.ts");
@@ -44,8 +52,8 @@ fn every_file_of_the_page_is_served() {
 #[test]
 fn guests_have_only_these_operations_and_each_names_a_room() {
     let all = declared(rpc::TABLES).into_iter().chain(declared(calls::TABLES));
-    let for_guests: Vec<_> = all.filter(|(_, access, _)| *access == PageAccess::Guests).collect();
-    let verbs: Vec<_> = for_guests.iter().map(|(verb, ..)| *verb).collect();
+    let for_guests: Vec<_> = all.filter(|operation| operation.access == PageAccess::Guests).collect();
+    let verbs: Vec<_> = for_guests.iter().map(|operation| operation.verb).collect();
     assert_eq!(
         verbs,
         [
@@ -67,7 +75,7 @@ fn guests_have_only_these_operations_and_each_names_a_room() {
             "post"
         ]
     );
-    for (verb, _, signature) in for_guests {
+    for Declaration { verb, signature, .. } in for_guests {
         assert!(signature.replace([' ', '\n'], "").contains("(room:"), "{verb} must act in the room that is checked");
     }
 }

@@ -54,7 +54,8 @@ pub(super) fn generate(web: &Path, operations: &BTreeMap<&str, &str>) -> String 
 
 fn sources(web: &Path) -> BTreeMap<String, Item> {
     let mut sources = BTreeMap::new();
-    let paths = FOLDERS.iter().flat_map(|folder| fs::read_dir(web.join(folder)).unwrap()).map(|it| it.unwrap().path());
+    let entries = FOLDERS.iter().flat_map(|folder| fs::read_dir(web.join(folder)).unwrap());
+    let paths = entries.map(|entry| entry.unwrap().path());
     for path in paths.filter(|path| path.extension().is_some_and(|extension| extension == "rs")) {
         for item in syn::parse_file(&fs::read_to_string(path).unwrap()).unwrap().items {
             if let Item::Struct(syn::ItemStruct { ident, .. }) | Item::Enum(syn::ItemEnum { ident, .. }) = &item {
@@ -93,7 +94,8 @@ impl Generator {
         let mut arguments = Vec::new();
         for argument in &signature.inputs {
             let FnArg::Typed(argument) = argument else { continue };
-            let (Pat::Ident(name), of) = (&*argument.pat, self.type_of(&argument.ty)) else { continue };
+            let of = self.type_of(&argument.ty);
+            let Pat::Ident(name) = &*argument.pat else { continue };
             let is_optional = of.ends_with("| null") || serde_options(&argument.attrs).contains_key("default");
             arguments.push(format!("{}{}: {of}", name.ident, if is_optional { "?" } else { "" }));
         }
@@ -106,7 +108,11 @@ impl Generator {
         let last = match of {
             Type::Reference(reference) => return self.type_of(&reference.elem),
             Type::Tuple(tuple) => {
-                return format!("[{}]", Vec::from_iter(tuple.elems.iter().map(|of| self.type_of(of))).join(", "));
+                let mut elements = Vec::new();
+                for element in &tuple.elems {
+                    elements.push(self.type_of(element));
+                }
+                return format!("[{}]", elements.join(", "));
             }
             Type::Path(path) => path.path.segments.last().unwrap(),
             _ => panic!("this generator does not know a type of this form"),
@@ -140,37 +146,44 @@ impl Generator {
             _ => panic!("{name} is not defined in {FOLDERS:?}"),
         };
         let options = serde_options(&item.attrs);
-        let variants = item.variants.iter().map(|variant| {
-            let name = match (serde_options(&variant.attrs).remove("rename"), options.get("rename_all").map(|it| &**it))
-            {
+        let rename_all = options.get("rename_all").map(String::as_str);
+        let mut variants = Vec::new();
+        for variant in &item.variants {
+            let rename = serde_options(&variant.attrs).remove("rename");
+            let name = match (rename, rename_all) {
                 (Some(name), _) => name,
                 (None, None) => variant.ident.to_string(),
                 (None, Some("snake_case")) => snake_case(&variant.ident.to_string()),
                 (None, Some(case)) => panic!("this generator does not know {case}"),
             };
-            match (options.get("tag"), &variant.fields) {
+            let definition = match (options.get("tag"), &variant.fields) {
                 (Some(tag), fields) => self.fields(fields, Some(format!("{tag}: \"{name}\""))),
                 (None, fields) if options.contains_key("untagged") => self.fields(fields, None),
                 (None, Fields::Unit) => format!("\"{name}\""),
                 (None, fields) => format!("{{ {name}: {} }}", self.fields(fields, None)),
-            }
-        });
-        Vec::from_iter(variants).join(" | ")
+            };
+            variants.push(definition);
+        }
+        variants.join(" | ")
     }
 
     fn fields(&mut self, fields: &Fields, tag: Option<String>) -> String {
-        let (mut own, mut parts) = (Vec::from_iter(tag), Vec::new());
+        let mut own: Vec<String> = tag.into_iter().collect();
+        let mut parts = Vec::new();
         for field in fields {
-            let (options, of) = (serde_options(&field.attrs), self.type_of(&field.ty));
-            match field.ident.as_ref().filter(|_| !options.contains_key("flatten")) {
-                Some(name) => {
+            let options = serde_options(&field.attrs);
+            let of = self.type_of(&field.ty);
+            match &field.ident {
+                Some(name) if !options.contains_key("flatten") => {
                     let mark = if options.contains_key("skip_serializing_if") { "?" } else { "" };
                     own.push(format!("{}{mark}: {of}", name.to_string().trim_start_matches("r#")));
                 }
-                None => parts.push(of),
+                _ => parts.push(of),
             }
         }
-        parts.extend((!own.is_empty()).then(|| object(&own)));
+        if !own.is_empty() {
+            parts.push(object(&own));
+        }
         parts.join(" & ")
     }
 }
