@@ -20,7 +20,11 @@ export function catchBack() {
 window.addEventListener("popstate", ({ state }) => {
   // A link to a message is a step forwards.
   if (state === "overlay" || location.hash) return;
-  const closed = [...closers].filter((close) => close());
+  let hasClosedAny = false;
+  for (const close of closers) {
+    const wasOpen = close();
+    if (wasOpen) hasClosedAny = true;
+  }
   // The entry was left over, so the user wants to leave.
-  if (closed.length === 0) history.back();
+  if (!hasClosedAny) history.back();
 });

@@ -76,8 +76,10 @@ export class Chat {
     });
     this.#outbox = new Outbox(state.me, this.#partners, {
       mayStore: (room, text) => this.drafts.mayStore(room, text),
-      giveBack: (room, text, thread) =>
-        thread ? this.drafts.giveBack(room, text, thread) : this.#composer.giveBack(room, text),
+      giveBack: (room, text, thread) => {
+        if (thread) this.drafts.giveBack(room, text, thread);
+        else this.#composer.giveBack(room, text);
+      },
       done: ({ room, input, thread }, output) => {
         if (output.entered && !thread) this.#composer.carryOver(room ?? "", output.entered);
         const [typedCommand = ""] = "line" in input ? input.line.split(" ") : [];
@@ -85,7 +87,10 @@ export class Chat {
       },
     });
     for (const id of ["to-newest", "mark-read"])
-      byId(id).addEventListener("click", () => (this.#readToEnd(), focusInput()));
+      byId(id).addEventListener("click", () => {
+        this.#readToEnd();
+        focusInput();
+      });
     byId("to-unread").addEventListener("click", () => {
       this.positions.marked.delete(this.room);
       this.#transcript?.jumpToUnread();
@@ -162,8 +167,10 @@ export class Chat {
     if (!key || room !== this.room) void this.#noteSeen();
     makeWayFor(room);
     const position = room ? this.positions.update(room) : null;
-    if (room !== this.room) void position?.then(() => this.positions.marked.delete(room));
-    if (room !== this.room) this.#clearMembers();
+    if (room !== this.room) {
+      void position?.then(() => this.positions.marked.delete(room));
+      this.#clearMembers();
+    }
     this.room = room;
     for (const memory of [this.#tab, this.#remembered]) memory.set("room", room);
     this.#transcript?.close();
@@ -215,7 +222,7 @@ export class Chat {
   async #showWaiting() {
     await this.#partners.refresh();
     await this.inbox.loadWaiting();
-    update(byId("inbox"), this.inbox.waiting, () => this.inbox.waiting.map((each) => renderWaiting(this, each)));
+    update(byId("inbox"), this.inbox.waiting, () => this.inbox.waiting.map((waiting) => renderWaiting(this, waiting)));
   }
 
   /** @param {Push} push */
@@ -224,38 +231,80 @@ export class Chat {
     this.inbox.receive(push);
     updatePanel(push);
     void notifyOfPush(this, push);
-    if (push.push === "state") {
-      const [before, { old_node, rooms }] = [this.#info(this.room), this.state];
-      this.state = push;
-      const [info, isOtherNode] = [this.#info(this.room), old_node !== push.old_node];
-      if (info && !before) this.#follow();
-      // What is highlighted depends on the user's name.
-      if (isOtherNode || (info && info.nick !== before?.nick)) this.#transcript?.reload();
-      if (isOtherNode || rooms.length !== push.rooms.length) void this.inbox.reload();
-      this.#showState();
-    } else if (push.push === "teams") {
-      if (push.news) toast(push.news);
-      this.#loadTeams();
-    } else if (push.push === "lines") this.#receiveLines(push);
-    else if (push.push === "about" && push.room === this.room) this.#showAbout(push.about);
-    else if (push.push === "alerts") showAlerts(push.alerts, this.room, this.command);
-    else if (push.push === "counted") this.#takeCount(push);
-    else if (push.push === "notice") toast(push.text, true);
-    else if (push.push === "inbox") void this.#showWaiting().catch(tryLater);
-    else if (push.push === "position") this.positions.stale.add(push.room);
-    else if (push.push === "left" && push.room === this.room) void this.#leave(push.room);
-    else if (push.push === "reload") {
-      for (const { name } of push.room ? [{ name: push.room }] : this.state.rooms) this.positions.stale.add(name);
-      if (!push.room) this.#transcript?.resume();
-      else if (push.room === this.room) this.#transcript?.reload();
-      if (!push.room) this.#loadTeams();
-      // After a lost connection, the program does not know what this page shows.
-      if (!push.room) this.#follow();
-      if ((push.room ?? this.room) === this.room) this.#dropCopies();
-      if (!push.room && !this.state.guest) this.receive({ push: "inbox" });
+    switch (push.push) {
+      case "state":
+        this.#receiveState(push);
+        break;
+      case "teams":
+        if (push.news) toast(push.news);
+        this.#loadTeams();
+        break;
+      case "lines":
+        this.#receiveLines(push);
+        break;
+      case "about":
+        if (push.room === this.room) this.#showAbout(push.about);
+        break;
+      case "alerts":
+        showAlerts(push.alerts, this.room, this.command);
+        break;
+      case "counted":
+        this.#takeCount(push);
+        break;
+      case "notice":
+        toast(push.text, true);
+        break;
+      case "inbox":
+        void this.#showWaiting().catch(tryLater);
+        break;
+      case "position":
+        this.positions.stale.add(push.room);
+        break;
+      case "left":
+        if (push.room === this.room) void this.#leave(push.room);
+        break;
+      case "reload":
+        if (push.room) this.#reloadRoom(push.room);
+        else this.#reloadEverything();
+        break;
     }
     // The timers of a tab in the background may wait for a minute.
     if (document.hidden) void this.#recount();
+  }
+
+  /** @param {State} state */
+  #receiveState(state) {
+    const before = this.#info(this.room);
+    const isOtherNode = this.state.old_node !== state.old_node;
+    const hasOtherRooms = this.state.rooms.length !== state.rooms.length;
+    this.state = state;
+
+    const info = this.#info(this.room);
+    if (info && !before) this.#follow();
+    // What is highlighted depends on the user's name.
+    const isRenamed = info && info.nick !== before?.nick;
+    if (isOtherNode || isRenamed) this.#transcript?.reload();
+    if (isOtherNode || hasOtherRooms) void this.inbox.reload();
+    this.#showState();
+  }
+
+  /** @param {string} room */
+  #reloadRoom(room) {
+    this.positions.stale.add(room);
+    if (room !== this.room) return;
+    this.#transcript?.reload();
+    this.#dropCopies();
+  }
+
+  /** @returns {void} */
+  #reloadEverything() {
+    for (const { name } of this.state.rooms) this.positions.stale.add(name);
+    this.#transcript?.resume();
+    this.#loadTeams();
+    // After a lost connection, the program does not know what this page shows.
+    this.#follow();
+    this.#dropCopies();
+    if (!this.state.guest) this.receive({ push: "inbox" });
   }
 
   /** What has been deleted, or has expired, must not stay outside the transcript. */
@@ -268,7 +317,10 @@ export class Chat {
   async #leave(room) {
     // A conversation may only have got another alias.
     if (this.#partners.authorOf(room)) await this.#partners.refresh().catch(tryLater);
-    if (room === this.room) (this.open(""), toast(`You have left ${roomLabel(room)}.`));
+    if (room === this.room) {
+      this.open("");
+      toast(`You have left ${roomLabel(room)}.`);
+    }
   }
 
   /** @param {string} name */
@@ -304,12 +356,18 @@ export class Chat {
       showAuthor: this.showPerson,
       isGuest: this.state.guest,
       post: (post) => this.#outbox.add(room, { post }),
-      compose: (kind, line) => (makeWayFor(room), this.#composer.begin(kind, line)),
+      compose: (kind, line) => {
+        makeWayFor(room);
+        this.#composer.begin(kind, line);
+      },
       pickEmoji: async (line) =>
         (await import("./composer/picker.js")).pickEmoji(room, "React", (emoji) => toggleReaction(line, emoji, reader)),
       askToDelete: (line) =>
         confirm("Delete this message?", effect, "Delete", () => reader.post({ do: "delete", to: line.key })),
-      jump: (key) => (makeWayFor(room), this.#transcript?.jump(key)),
+      jump: (key) => {
+        makeWayFor(room);
+        this.#transcript?.jump(key);
+      },
     };
     return reader;
   }
@@ -318,7 +376,8 @@ export class Chat {
   #receiveLines(push) {
     const { room, kind, added } = push;
     if (room === this.room) this.#transcript?.receive(push);
-    const [reader, read] = [this.reader(room), this.positions.known.get(room)?.read ?? ""];
+    const reader = this.reader(room);
+    const read = this.positions.known.get(room)?.read ?? "";
     const news = added.filter(
       (line) => !isBy(line, this.state.me) && !line.muted && (line.key > read || line.delay !== null),
     );
@@ -338,10 +397,10 @@ export class Chat {
     showOwnName(this.state, info);
     showRooms(this);
     const unread = this.positions.known.get(this.room)?.unread ?? 0;
-    byId("kept-unread").hidden = !unread || !(this.positions.marked.has(this.room) || this.#transcript?.hasSkipped);
-    byId("kept-count").textContent = byId("kept-unread").hidden
-      ? ""
-      : `${shownCount(unread)} new ${unread === 1 ? "message" : "messages"}`;
+    const staysUnread = unread > 0 && (this.positions.marked.has(this.room) || this.#transcript?.hasSkipped);
+    const noun = unread === 1 ? "message" : "messages";
+    byId("kept-unread").hidden = !staysUnread;
+    byId("kept-count").textContent = staysUnread ? `${shownCount(unread)} new ${noun}` : "";
     showTeamBanners(this.room, this.openTeam);
   }
 
@@ -382,7 +441,8 @@ export class Chat {
 
   /** No push reports the progress of a fetch, or a receipt. */
   async #refreshVisible() {
-    const [{ room }, transcript] = [this, this.#transcript];
+    const { room } = this;
+    const transcript = this.#transcript;
     const keys = [...this.visible, ...linesInPanel()].filter((line) => !line.settled).map((line) => line.key);
     if (!keys.length) return;
     const lines = { added: [], changed: await call("refresh", { room, keys }) };

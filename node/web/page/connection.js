@@ -7,6 +7,9 @@ import { followVersion } from "./update.js";
 
 /** The program sends its state at least every 5 s. */
 const SILENCE_MS = 15_000;
+/** The pause before reconnecting doubles with each failure, between these limits. */
+const MIN_PAUSE_MS = 125;
+const MAX_PAUSE_MS = 3000;
 
 export class Problem extends Error {
   /**
@@ -37,7 +40,8 @@ let lastId = 0;
 export function call(verb, parameters) {
   return new Promise((resolve, reject) => {
     if (!socket) throw disconnected();
-    open.set(++lastId, { resolve, reject });
+    lastId++;
+    open.set(lastId, { resolve, reject });
     socket.send(JSON.stringify({ id: lastId, do: verb, ...parameters }));
   });
 }
@@ -57,10 +61,17 @@ export function tryLater(error) {
  * @type {(onPush: (push: Push) => void, onLink: (isUp: boolean) => void) => Promise<string>}
  */
 export async function stayConnected(onPush, onLink) {
-  for (let pause = 250, isBack = true; ; pause = Math.min(2 * pause, 3000)) {
-    if (isBack && (await connect(onPush, onLink))) pause = 125;
+  let pause = 2 * MIN_PAUSE_MS;
+  let isBack = true;
+  while (true) {
+    if (isBack) {
+      const hasWorked = await connect(onPush, onLink);
+      if (hasWorked) pause = MIN_PAUSE_MS;
+    }
     onLink(false);
     await sleep(pause);
+    pause = Math.min(2 * pause, MAX_PAUSE_MS);
+
     const session = await askForSession();
     if (session?.status === 401)
       return "You are no longer signed in here. Open DistributedChat again, or as a guest, ask the host for a new link.";
@@ -100,7 +111,8 @@ function connect(onPush, onLink) {
     own.onmessage = ({ data }) => {
       clearTimeout(watchdog);
       watchdog = setTimeout(end, SILENCE_MS);
-      const [message, isFirst] = [JSON.parse(data), socket !== own];
+      const message = JSON.parse(data);
+      const isFirst = socket !== own;
       socket = own;
       if (message.push) onPush(message);
       else if (message.problem)

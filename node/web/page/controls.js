@@ -28,10 +28,11 @@ function openNextUnread(chat, step) {
  * @type {(chat: Chat, line: string) => (() => unknown) | undefined}
  */
 export function viewFor(chat, line) {
-  const [command, words] = [line.toLowerCase(), /^\/search\s+(.+)$/is.exec(line)?.[1]];
+  const command = line.toLowerCase();
+  const words = /^\/search\s+(.+)$/is.exec(line)?.[1];
   const { visible, me, state } = chat;
-  const answered = visible.findLast((each) => each.thread || each.replies) ?? visible.at(-1);
-  const received = visible.findLast((each) => !isBy(each, me));
+  const answered = visible.findLast((shown) => shown.thread || shown.replies) ?? visible.at(-1);
+  const received = visible.findLast((shown) => !isBy(shown, me));
   if (words) return () => search(chat, words);
   if (command === "/inbox" && !state.guest) return () => showInbox(chat);
   if (command === "/pins" && chat.room) return async () => (await roomLists()).showPins(chat);

@@ -8,16 +8,27 @@ import { withoutCommand } from "./words.js";
 /** @import { Child } from "./dom.js" */
 /** @import { Question } from "./types.js" */
 
+const REFRESH_MS = 500;
+
 const dialog = /** @type {HTMLDialogElement} */ (byId("dialog"));
 let current = new AbortController();
-dialog.addEventListener("close", () => dialog.open || current.abort());
-closeOnBack(() => dialog.open && (dialog.close(), true));
+dialog.addEventListener("close", () => {
+  if (!dialog.open) current.abort();
+});
+closeOnBack(() => {
+  if (!dialog.open) return false;
+  dialog.close();
+  return true;
+});
 
 /** @type {(title: string, ...content: Child[]) => {close: () => void, closed: AbortSignal}} */
 export function openDialog(title, ...content) {
   current.abort();
-  const own = (current = new AbortController());
-  const close = () => void (own === current && dialog.close());
+  const own = new AbortController();
+  current = own;
+  const close = () => {
+    if (own === current) dialog.close();
+  };
   const heading = h(
     "header",
     {},
@@ -40,7 +51,11 @@ export function openDialog(title, ...content) {
  */
 export async function whileOpen(closed, refresh) {
   await attempt(refresh);
-  for (await sleep(500); !closed.aborted; await sleep(500)) await refresh().catch(tryLater);
+  await sleep(REFRESH_MS);
+  while (!closed.aborted) {
+    await refresh().catch(tryLater);
+    await sleep(REFRESH_MS);
+  }
 }
 
 /**
@@ -54,7 +69,10 @@ export function ask(title, label, choices, ...more) {
   const submit = (event) => {
     event.preventDefault();
     const choice = choices[/** @type {SubmitEvent} */ (event).submitter?.textContent ?? ""];
-    void attempt(async () => (await choice?.(input.value.trim()), close()));
+    void attempt(async () => {
+      await choice?.(input.value.trim());
+      close();
+    });
   };
   const form = h(
     "form",
@@ -68,7 +86,11 @@ export function ask(title, label, choices, ...more) {
 
 /** @type {(title: string, explanation: Child, label: string, action: () => unknown) => AbortSignal} */
 export function confirm(title, explanation, label, action) {
-  const yes = button(label, async () => (await action(), close()), { class: "primary" });
+  const accept = async () => {
+    await action();
+    close();
+  };
+  const yes = button(label, accept, { class: "primary" });
   const { close, closed } = openDialog(
     title,
     h("div", {}, explanation),
@@ -98,7 +120,16 @@ export function choose({ title, text, answers }) {
       title.replace(/^./, (first) => first.toUpperCase()),
       explanation,
       button("Cancel", () => close(), { class: "primary" }),
-      ...answers.map((answer) => button(withoutCommand(answer), () => (resolve(answer), close()), { class: "answer" })),
+      ...answers.map((answer) =>
+        button(
+          withoutCommand(answer),
+          () => {
+            resolve(answer);
+            close();
+          },
+          { class: "answer" },
+        ),
+      ),
     );
     closed.addEventListener("abort", () => resolve(null));
   });

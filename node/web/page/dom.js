@@ -55,12 +55,15 @@ export function update(element, data, build) {
   const json = JSON.stringify(data);
   if (shown.get(element) === json) return;
   shown.set(element, json);
-  const focused = [...element.querySelectorAll("button")].findIndex((each) => each === document.activeElement);
+  const focused = [...element.querySelectorAll("button")].findIndex((control) => control === document.activeElement);
   const id = document.activeElement?.getAttribute("data-id");
   element.replaceChildren(...build());
   const buttons = [...element.querySelectorAll("button")];
+  if (focused < 0) return;
   // In a list whose order changes, the same place may be another person's button.
-  (buttons.find((each) => focused >= 0 && id && each.dataset.id === id) ?? buttons[focused])?.focus();
+  const withSameId = id ? buttons.find((control) => control.dataset.id === id) : undefined;
+  const successor = withSameId ?? buttons[focused];
+  successor?.focus();
 }
 
 /** @type {(text: string, isError?: boolean) => void} */
@@ -70,7 +73,8 @@ export function toast(text, isError = false) {
     document.querySelector("#panel:not([hidden]) .messages") ??
     byId("toasts");
   const element = h("p", { class: isError ? "card error" : "card", click: () => element.remove() }, text);
-  toasts.replaceChildren(...[...toasts.children].filter((each) => each.textContent !== text).slice(-2), element);
+  const others = [...toasts.children].filter((other) => other.textContent !== text);
+  toasts.replaceChildren(...others.slice(-2), element);
   setTimeout(() => element.remove(), 8000);
 }
 
@@ -143,10 +147,14 @@ export const isAttended = () => !document.hidden && (document.hasFocus() || matc
  * @type {(options: Intl.DateTimeFormatOptions) => (time: number) => string}
  */
 export function timeFormat(options) {
-  let [zone, formatter] = [new Date().getTimezoneOffset(), new Intl.DateTimeFormat(undefined, options)];
+  let zone = new Date().getTimezoneOffset();
+  let formatter = new Intl.DateTimeFormat(undefined, options);
   return (time) => {
     const current = new Date().getTimezoneOffset();
-    if (current !== zone) [zone, formatter] = [current, new Intl.DateTimeFormat(undefined, options)];
+    if (current !== zone) {
+      zone = current;
+      formatter = new Intl.DateTimeFormat(undefined, options);
+    }
     return formatter.format(time);
   };
 }
@@ -161,13 +169,16 @@ export function focusInput(input = byId("text")) {
  * @type {(pause: number, work: () => Promise<unknown>) => () => Promise<void>}
  */
 export function throttled(pause, work) {
-  let [isDue, isRunning] = [false, false];
+  let isDue = false;
+  let isRunning = false;
   return async () => {
     isDue = true;
     if (isRunning) return;
-    for (isRunning = true; isDue; await sleep(pause)) {
+    isRunning = true;
+    while (isDue) {
       isDue = false;
       await attempt(work);
+      await sleep(pause);
     }
     isRunning = false;
   };

@@ -42,7 +42,10 @@ export function followLinks(chat) {
   window.addEventListener("hashchange", follow);
   document.addEventListener("click", (event) => {
     const key = event.target instanceof Element && linkedKey(event.target.closest("a")?.href ?? "");
-    if (key) (event.preventDefault(), void attempt(() => goTo(chat, key)));
+    if (key) {
+      event.preventDefault();
+      void attempt(() => goTo(chat, key));
+    }
   });
   follow();
 }

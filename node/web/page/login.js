@@ -40,7 +40,8 @@ const post = (route, parameters) => fetch(`${route}?${new URLSearchParams(parame
 function join(code, { room, host }) {
   return new Promise((resolve) => {
     const name = h("input", { id: "name", required: true, maxlength: 24, dir: "auto", autocomplete: "nickname" });
-    const [error, send] = [h("p", { class: "error", role: "alert" }), h("button", { class: "primary" }, "Join")];
+    const error = h("p", { class: "error", role: "alert" });
+    const send = h("button", { class: "primary" }, "Join");
     /** @type {(event: Event) => Promise<void>} */
     const submit = async (event) => {
       event.preventDefault();
@@ -75,20 +76,25 @@ function join(code, { room, host }) {
  */
 export async function logIn() {
   const given = new URLSearchParams(location.search);
-  const [token, code] = [given.get("token"), given.get("code")];
+  const token = given.get("token");
+  const code = given.get("code");
   const login = token ? await post("login", { token }) : null;
   let session = await fetch("session");
   if (session.status === 401 && code) {
     const place = await fetch(`join?${new URLSearchParams({ code })}`);
-    if (!place.ok) return (showRefusal(place.status === 404 ? ADVICE : await place.text()), false);
+    if (!place.ok) {
+      showRefusal(place.status === 404 ? ADVICE : await place.text());
+      return false;
+    }
     await join(code, await place.json());
     session = await fetch("session");
   }
   if (!session.ok) {
     const notIn = location.protocol === "https:" ? "This device is not signed in." : ADVICE;
     const advice = given.has("signed-out") ? "You have signed out. To join again, scan the host's code." : notIn;
-    const refusal = login?.status === 401 ? login : session.status === 401 ? null : session;
-    showRefusal(refusal ? await refusal.text() : advice);
+    if (login?.status === 401) showRefusal(await login.text());
+    else if (session.status === 401) showRefusal(advice);
+    else showRefusal(await session.text());
     return false;
   }
   // The secret must not end up in a bookmark or a screenshot.

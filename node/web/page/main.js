@@ -18,7 +18,8 @@ import { cacheLazyModules } from "./update.js";
 /** @type {(state: State) => Chat} */
 function begin(state) {
   document.body.classList.toggle("is-guest", state.guest);
-  [byId("app").hidden, byId("guest-note").hidden] = [false, !state.guest];
+  byId("app").hidden = false;
+  byId("guest-note").hidden = !state.guest;
   byId("unencrypted").hidden = location.protocol === "https:";
   const chat = new Chat(state);
 
@@ -46,10 +47,13 @@ async function main() {
     (isUp) => {
       byId("offline").hidden = isUp;
       document.body.classList.toggle("is-offline", !isUp);
-      if (!isUp) showOnline(null);
-      if (isUp) chat?.receive(wasUp ? { push: "reload", room: null } : { push: "inbox" });
-      if (isUp) void cacheLazyModules();
-      wasUp ||= isUp;
+      if (isUp) {
+        chat?.receive(wasUp ? { push: "reload", room: null } : { push: "inbox" });
+        void cacheLazyModules();
+        wasUp = true;
+      } else {
+        showOnline(null);
+      }
     },
   );
   showRefusal(refusal);

@@ -10,15 +10,23 @@ const MARGIN = 8;
 
 /** @type {(title: string, anchor: Element, items: (Item | false)[], note?: Child) => void} */
 export function openMenu(title, anchor, items, note) {
-  const [dialog, { left, top, bottom }] = [byId("dialog"), anchor.getBoundingClientRect()];
+  const dialog = byId("dialog");
+  const { left, top, bottom } = anchor.getBoundingClientRect();
   const buttons = items
     .filter((item) => item !== false)
     .map(([label, action, isChosen], at) =>
-      button(label, () => (close(), action()), {
-        class: "entry",
-        autofocus: at === 0,
-        "aria-pressed": isChosen?.toString(),
-      }),
+      button(
+        label,
+        () => {
+          close();
+          return action();
+        },
+        {
+          class: "entry",
+          autofocus: at === 0,
+          "aria-pressed": isChosen?.toString(),
+        },
+      ),
     );
   const { close, closed: signal } = openDialog(title, note, h("div", {}, ...buttons));
   dialog.classList.add("menu");
@@ -26,18 +34,22 @@ export function openMenu(title, anchor, items, note) {
 
   const { offsetWidth: width, offsetHeight: height } = dialog;
   dialog.style.setProperty("--left", `${Math.max(MARGIN, Math.min(left, innerWidth - width - MARGIN))}px`);
-  dialog.style.setProperty(
-    "--top",
-    `${Math.max(MARGIN, bottom + height + MARGIN < innerHeight ? bottom : top - height)}px`,
-  );
+  const fitsBelow = bottom + height + MARGIN < innerHeight;
+  const menuTop = fitsBelow ? bottom : top - height;
+  dialog.style.setProperty("--top", `${Math.max(MARGIN, menuTop)}px`);
 
   /** @param {KeyboardEvent} event */
   const move = (event) => {
     const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
     if (!step) return;
     event.preventDefault();
-    buttons.at((buttons.findIndex((each) => each === document.activeElement) + step) % buttons.length)?.focus();
+    const focused = buttons.findIndex((entry) => entry === document.activeElement);
+    buttons.at((focused + step) % buttons.length)?.focus();
   };
   dialog.addEventListener("keydown", move, { signal });
-  dialog.addEventListener("click", ({ target }) => target === dialog && close(), { signal });
+  /** @param {MouseEvent} event */
+  const closeOnBackdrop = ({ target }) => {
+    if (target === dialog) close();
+  };
+  dialog.addEventListener("click", closeOnBackdrop, { signal });
 }

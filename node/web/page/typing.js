@@ -17,6 +17,13 @@ const STALE_MS = 3 * RENEWAL_MS;
  */
 const isMessage = (text) => text.trim() !== "" && (!text.startsWith("/") || text.startsWith("//"));
 
+/** @type {(names: Node[]) => import("./dom.js").Child[]} */
+function whoIs(names) {
+  if (names.length === 1) return [names[0], " is"];
+  if (names.length === 2) return [names[0], " and ", names[1], " are"];
+  return ["Several people are"];
+}
+
 export class Typing {
   #input = /** @type {HTMLTextAreaElement} */ (byId("text"));
   #state;
@@ -45,7 +52,9 @@ export class Typing {
     });
     // Sending empties the input without an `input` event. These arrive here after the composer has handled them.
     for (const type of ["input", "keydown", "click", "submit"])
-      document.addEventListener(type, () => isMessage(this.#input.value) || this.#stop());
+      document.addEventListener(type, () => {
+        if (!isMessage(this.#input.value)) this.#stop();
+      });
   }
 
   /** @param {string} room */
@@ -105,7 +114,10 @@ export class Typing {
   /** @type {(room: string, authors: string[]) => void} */
   #list(room, authors) {
     clearTimeout(this.#others.get(room)?.timer);
-    const expire = () => (this.#list(room, []), this.#show());
+    const expire = () => {
+      this.#list(room, []);
+      this.#show();
+    };
     if (authors.length) this.#others.set(room, { authors, timer: window.setTimeout(expire, STALE_MS) });
     else this.#others.delete(room);
   }
@@ -115,9 +127,8 @@ export class Typing {
     const authors = this.isOff ? [] : (this.#others.get(this.#room)?.authors ?? []);
     const names = authors.filter((author) => author !== this.#state.me).map((author) => this.#nameOf(author));
     update(byId("typing"), names, () => {
-      const [one, other] = names.map((name) => h("bdi", {}, name));
-      if (!one) return [];
-      const words = !other ? [one, " is"] : names.length === 2 ? [one, " and ", other, " are"] : ["Several people are"];
+      if (names.length === 0) return [];
+      const words = whoIs(names.map((name) => h("bdi", {}, name)));
       const dots = h("span", { class: "dots", "aria-hidden": "true" }, h("i"), h("i"), h("i"));
       return [dots, h("span", { class: "who" }, ...words, " typing")];
     });
@@ -125,7 +136,7 @@ export class Typing {
 
   /** @param {string} author */
   #nameOf(author) {
-    const member = this.#members.find((each) => each.author === author);
+    const member = this.#members.find((member) => member.author === author);
     if (!member || member.unknown) return "Somebody";
     return member.ambiguous ? `${member.nick} ${author.slice(0, 8)}` : member.nick;
   }

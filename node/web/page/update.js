@@ -47,7 +47,10 @@ export async function cacheLazyModules() {
   await sleep(2000);
   const names = byId("lazy").getAttribute("content")?.split(" ") ?? [];
   try {
-    for (const name of names) await (await fetch(new URL(name, import.meta.url))).blob();
+    for (const name of names) {
+      const response = await fetch(new URL(name, import.meta.url));
+      await response.blob();
+    }
   } catch {
     // The next connection tries again.
   }

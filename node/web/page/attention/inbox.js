@@ -51,8 +51,8 @@ export class Inbox extends EventTarget {
         : push.push === "position" && push.room === room;
     // A reply begins to concern the user when the line that it answers arrives.
     const hasNew = push.push === "lines" && push.changed.some((line) => line.concern);
-    if (hasNew || ["inbox", "inbox_items", "reload", "left"].includes(push.push) || this.items.some(isAffected))
-      void this.reload();
+    const mayChangeList = ["inbox", "inbox_items", "reload", "left"].includes(push.push);
+    if (hasNew || mayChangeList || this.items.some(isAffected)) void this.reload();
   }
 
   /**
@@ -75,7 +75,8 @@ export class Inbox extends EventTarget {
       items.push(...page.items);
       hasMore = page.more;
     }
-    [this.items, this.hasMore] = [items, hasMore];
+    this.items = items;
+    this.hasMore = hasMore;
     this.#changed();
   }
 

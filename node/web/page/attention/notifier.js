@@ -9,8 +9,10 @@ import { canNotify, notify } from "./notify.js";
 /** @import { Chat } from "../chat.js" */
 /** @import { Line, Push } from "../types.js" */
 
-/** A line of this age waits so long for its notification. The terminal has the same times. */
-const [OLD_MS, POSITION_MS] = [5000, 5000];
+/** A line older than this may have been read on another device. The terminal has the same two times. */
+const OLD_MS = 5000;
+/** How long the notification of such a line waits for that device's reading position. */
+const POSITION_MS = 5000;
 /** How long a line may take to reach the screen. */
 const DRAWING_MS = 400;
 
@@ -32,7 +34,7 @@ const claim = (key) => void call("notified", { key }).catch(tryLater);
  */
 async function staysUnread(chat, room, line) {
   await sleep(POSITION_MS);
-  const item = chat.inbox.items.find((each) => each.line.key === line.key);
+  const item = chat.inbox.items.find((item) => item.line.key === line.key);
   if (item) return item.unread;
   const { read, unread } = (await chat.positions.update(room)) ?? {};
   return line.key > (read ?? "") || (line.delay !== null && !!unread);
@@ -40,8 +42,13 @@ async function staysUnread(chat, room, line) {
 
 /** @type {(chat: Chat, room: string, line: Line) => Promise<void>} */
 async function tell(chat, room, line) {
-  const [{ key, time }, author] = [line, sourceOf(line)];
-  if (!chat.state.guest && Date.now() - time > OLD_MS && !(await staysUnread(chat, room, line))) return;
+  const { key, time } = line;
+  const author = sourceOf(line);
+  const mayBeReadElsewhere = !chat.state.guest && Date.now() - time > OLD_MS;
+  if (mayBeReadElsewhere) {
+    const isUnread = await staysUnread(chat, room, line);
+    if (!isUnread) return;
+  }
   notify({
     author,
     tag: `${room} ${author}`,
@@ -57,7 +64,8 @@ async function tell(chat, room, line) {
  */
 export function notifyOfLines(chat, room, lines) {
   if (room === chat.room && isAttended()) return;
-  for (const line of new Map(lines.map((line) => [sourceOf(line), line])).values()) void tell(chat, room, line);
+  const newestBySource = new Map(lines.map((line) => [sourceOf(line), line]));
+  for (const line of newestBySource.values()) void tell(chat, room, line);
 }
 
 /** @type {(chat: Chat, push: Push) => Promise<void>} */

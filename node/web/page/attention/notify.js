@@ -35,8 +35,12 @@ export function prepareNotifications() {
   // Safari plays only through a context that has begun at a click or a key.
   let isUnlocked = false;
   const unlock = () => {
-    if (hasSound() && !isUnlocked)
-      void (audio ??= new AudioContext()).resume().then(() => ((isUnlocked = true), rest()));
+    if (!hasSound() || isUnlocked) return;
+    audio ??= new AudioContext();
+    void audio.resume().then(() => {
+      isUnlocked = true;
+      rest();
+    });
   };
   for (const type of ["click", "change"]) document.addEventListener(type, unlock, { capture: true });
 }
@@ -48,13 +52,16 @@ function rest() {
 
 function chime() {
   if (!hasSound()) return;
-  const context = (audio ??= new AudioContext());
+  audio ??= new AudioContext();
+  const context = audio;
   const asked = performance.now();
   void context.resume().then(() => {
     rest();
     // The browser holds it back until the user has touched the page, and then it is out of date.
     if (performance.now() - asked > 2000) return;
-    const [tone, volume, now] = [context.createOscillator(), context.createGain(), context.currentTime];
+    const tone = context.createOscillator();
+    const volume = context.createGain();
+    const now = context.currentTime;
     tone.frequency.setValueAtTime(660, now).setValueAtTime(880, now + 0.09);
     volume.gain.setValueAtTime(0.12, now).exponentialRampToValueAtTime(0.001, now + 0.4);
     tone.connect(volume).connect(context.destination);
@@ -64,14 +71,17 @@ function chime() {
 }
 
 /**
- * Returns whether the system has taken it. That has its own sound, and knows when the user must not be disturbed.
+ * Returns whether the system has taken the notification. The system has its own sound, and a do-not-disturb mode.
  * @type {(notice: Notice) => boolean}
  */
 function showNotification({ title, body, tag, open }) {
   if (!canNotify()) return false;
   try {
     const options = { body: body.slice(0, 200), tag, silent: !hasSound() || null };
-    new Notification(title, options).onclick = () => (window.focus(), open());
+    new Notification(title, options).onclick = () => {
+      window.focus();
+      return open();
+    };
   } catch {
     isRefused = true;
   }
@@ -85,5 +95,6 @@ export function notify(notice) {
   if (recent.filter(({ author }) => author === notice.author).length >= BURST) return;
   const hasJustSounded = recent.some(({ at }) => now - at < 50);
   recent.push({ author: notice.author, at: now });
-  if (!showNotification(notice) && !hasJustSounded) chime();
+  const wasShown = showNotification(notice);
+  if (!wasShown && !hasJustSounded) chime();
 }

@@ -33,15 +33,21 @@ export class Positions {
    * @type {(room: string, seen?: string) => Promise<Position | undefined>}
    */
   async update(room, seen = "") {
-    // The browser has one only from the 0.5 preview. The node takes it over.
+    // Only the 0.5 preview has stored a position in the browser. The node takes it over.
     const stored = this.remembered.get(`read ${room}`);
     this.stale.delete(room);
-    const position = await call("position", { room, up_to: (seen > stored ? seen : stored) || null }).catch(tryLater);
+    const furthest = seen > stored ? seen : stored;
+    const position = await call("position", { room, up_to: furthest || null }).catch(tryLater);
     const before = this.known.get(room);
-    if (position?.marked && (!before?.marked || position.marked < before.marked)) this.marked.add(room);
-    else if (before?.marked && position && !position.marked) this.marked.delete(room);
-    if (position) (this.known.set(room, position), this.remembered.set(`read ${room}`, ""));
-    return this.known.get(room);
+    if (!position) return before;
+
+    const hasNewMark = position.marked && (!before?.marked || position.marked < before.marked);
+    const hasLostMark = before?.marked && !position.marked;
+    if (hasNewMark) this.marked.add(room);
+    else if (hasLostMark) this.marked.delete(room);
+    this.known.set(room, position);
+    this.remembered.set(`read ${room}`, "");
+    return position;
   }
 
   /**
@@ -74,7 +80,7 @@ export class Positions {
   }
 }
 
-/** A guest's, for their one room. The browser keeps and counts them, so that a full hall does not ask for each line. */
+/** A guest's position in their one room. The browser keeps it and counts, so that guests make no call for each line. */
 export class GuestPositions extends Positions {
   #me;
   /** @type {Set<string>} The keys of the newest unread lines. */
@@ -93,7 +99,9 @@ export class GuestPositions extends Positions {
   async update(room, seen = "") {
     if (seen > this.remembered.get(`read ${room}`)) this.remembered.set(`read ${room}`, seen);
     const after = this.remembered.get(`read ${room}`);
-    if ((this.stale.delete(room) || !this.known.has(room)) && after) {
+    const wasStale = this.stale.delete(room);
+    const needsCount = wasStale || !this.known.has(room);
+    if (needsCount && after) {
       this.#unread.clear();
       const { lines = [] } = (await call("lines", { room, after }).catch(tryLater)) ?? {};
       for (const line of lines) if (!isBy(line, this.#me) && !line.deleted) this.#unread.add(line.key);

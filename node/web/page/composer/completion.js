@@ -46,7 +46,8 @@ async function offerNames(typed, room) {
     label: nick,
     detail: [ambiguous && author.slice(0, 8), !online && "away"].filter(Boolean).join(" · "),
   }));
-  for (const [label, detail] of room.startsWith("dm/") ? [] : Object.entries(GROUPS))
+  const groups = room.startsWith("dm/") ? [] : Object.entries(GROUPS);
+  for (const [label, detail] of groups)
     if (label.startsWith(`@${folded(start)}`)) options.push({ text: `${label} `, label, detail });
   return { typed, options, isComplete: isComplete || typed.toLowerCase() in GROUPS };
 }
@@ -84,12 +85,16 @@ export class Completion {
     // The input keeps the focus, and a phone its keyboard.
     this.#list.addEventListener("mousedown", (event) => event.preventDefault());
     input.addEventListener("blur", () => this.close());
-    for (const moved of ["keyup", "click"]) input.addEventListener(moved, () => this.#isCurrent() || this.close());
+    for (const moved of ["keyup", "click"])
+      input.addEventListener(moved, () => {
+        if (!this.#isCurrent()) this.close();
+      });
   }
 
   /** @type {(room: string, takesCommands: boolean) => Promise<void>} */
   async update(room, takesCommands) {
-    const before = (this.#before = this.#beforeCaret());
+    const before = this.#beforeCaret();
+    this.#before = before;
     // While the answer is on its way, the options are those of another text.
     this.#offer = null;
     const offered = await offer(before, room, takesCommands)?.catch(tryLater);
@@ -165,7 +170,9 @@ export class Completion {
 
   /** @param {number} at */
   #take(at) {
-    const [typed, option, caret] = [this.#offer?.typed, this.#offer?.options[at], this.#input.selectionStart];
+    const typed = this.#offer?.typed;
+    const option = this.#offer?.options[at];
+    const caret = this.#input.selectionStart;
     if (!typed || !option || !this.#isCurrent()) return;
     const end = this.#input.value[caret] === " " ? caret + 1 : caret;
     this.#input.setRangeText(option.text, caret - typed.length, end, "end");

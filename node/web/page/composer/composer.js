@@ -22,7 +22,8 @@ export const isComposing = (event) => event.isComposing || event.keyCode === 229
 /** @type {(event: KeyboardEvent, input: HTMLTextAreaElement) => boolean} */
 export function isSendKey({ key, ctrlKey, metaKey, shiftKey }, { value, selectionStart }) {
   const isInFence = value.slice(0, selectionStart).split("```").length % 2 === 0;
-  return key === "Enter" && (ctrlKey || metaKey || !(shiftKey || touchScreen.matches || isInFence));
+  const wantsNewLine = shiftKey || touchScreen.matches || isInFence;
+  return key === "Enter" && (ctrlKey || metaKey || !wantsNewLine);
 }
 
 export class Composer {
@@ -44,7 +45,10 @@ export class Composer {
    */
   constructor(drafts, actions) {
     this.#drafts = drafts;
-    this.#input.addEventListener("input", () => (this.#changed(), void attempt(() => this.#complete())));
+    this.#input.addEventListener("input", () => {
+      this.#changed();
+      void attempt(() => this.#complete());
+    });
     this.#input.addEventListener("keydown", (event) => {
       if (isComposing(event)) return;
       const last = event.key === "ArrowUp" && !event.altKey && !this.#input.value && actions.lastOwn();
@@ -56,9 +60,14 @@ export class Composer {
       else return;
       event.preventDefault();
     });
-    byId("composer").addEventListener("submit", (event) => (event.preventDefault(), this.#submit(actions.send)));
+    byId("composer").addEventListener("submit", (event) => {
+      event.preventDefault();
+      this.#submit(actions.send);
+    });
     // After an edit the draft returns, which the second half of a double tap must not send.
-    byId("send").addEventListener("click", (event) => event.detail > 1 && this.#isRestored && event.preventDefault());
+    byId("send").addEventListener("click", (event) => {
+      if (event.detail > 1 && this.#isRestored) event.preventDefault();
+    });
     // The input keeps the focus, and a phone its keyboard.
     byId("send").addEventListener("mousedown", (event) => event.preventDefault());
     byId("insert-emoji").addEventListener("click", () => void attempt(() => this.#insertEmoji()));
@@ -139,7 +148,8 @@ export class Composer {
 
   async #complete() {
     // A browser may not try a module again that it has failed to load.
-    if (!this.#completion && !(/[@＠:/]/.test(this.#input.value) && isConnected())) return;
+    const shouldLoad = /[@＠:/]/.test(this.#input.value) && isConnected();
+    if (!this.#completion && !shouldLoad) return;
     const { Completion } = await import("./completion.js");
     this.#completion ??= new Completion(this.#input, "completions");
     await this.#completion.update(this.#room, this.#context?.kind !== "edit");
@@ -184,7 +194,8 @@ export class Composer {
 
   /** @param {(input: Input) => void} send */
   #submit(send) {
-    const [text, context] = [this.#input.value.trimEnd(), this.#context];
+    const text = this.#input.value.trimEnd();
+    const context = this.#context;
     const input = context ? readTyped(context.kind, context.line.key, text) : { line: text };
     if (!text || !input) return;
     this.#set("");

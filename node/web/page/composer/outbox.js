@@ -19,7 +19,10 @@ const MAX_DRAFTED = 1000;
 const UNCERTAIN = ["disconnected", "closed", "attach", "node-gone"];
 
 /** @type {(item: Item) => string} */
-const textOf = ({ input }) => ("line" in input ? input.line : "text" in input.post ? asTyped(input.post.text) : "");
+function textOf({ input }) {
+  if ("line" in input) return input.line;
+  return "text" in input.post ? asTyped(input.post.text) : "";
+}
 
 /**
  * Converts an item that a page of the 0.5 preview has stored.
@@ -91,7 +94,8 @@ export class Partners {
     this.#known = current;
     this.#remembered.set("partners", JSON.stringify(current));
     for (const { room, author } of before) {
-      const [holder, alias] = [this.authorOf(room), this.#aliasOf(author)];
+      const holder = this.authorOf(room);
+      const alias = this.#aliasOf(author);
       if (!alias || alias === room) continue;
       if (holder)
         toast(
@@ -127,7 +131,9 @@ export class Outbox {
     this.#chat = chat;
     this.#browser = new Remembered(me);
     this.#items = storedItems(this.#remembered, "outbox");
-    window.addEventListener("beforeunload", (event) => this.#items.length > 0 && event.preventDefault());
+    window.addEventListener("beforeunload", (event) => {
+      if (this.#items.length > 0) event.preventDefault();
+    });
     window.addEventListener("pagehide", () => this.#saveUnsent());
     window.addEventListener("pageshow", () => this.#restoreUnsent());
     this.#restoreUnsent();
@@ -223,12 +229,12 @@ export class Outbox {
     const holdsBack = !isDone || output.entered || output.left;
     // A post about a line is meant for that line's room, wherever the user goes.
     const isTyped = (/** @type {Item} */ { input }) => "line" in input || !("to" in input.post);
-    const isBehind = (/** @type {Item} */ each) => holdsBack && each.room === item.room && isTyped(each);
-    const held = this.#items.filter((each) => (each === item ? !isDone : isBehind(each)));
-    this.#items = this.#items.filter((each) => each !== item && !held.includes(each));
+    const isBehind = (/** @type {Item} */ queued) => holdsBack && queued.room === item.room && isTyped(queued);
+    const held = this.#items.filter((queued) => (queued === item ? !isDone : isBehind(queued)));
+    this.#items = this.#items.filter((queued) => queued !== item && !held.includes(queued));
     this.#changed();
     const room = this.#partners.listed(item.room ?? "", item.partner);
-    for (const each of held.reverse()) this.#chat.giveBack(room, textOf(each), each.thread);
+    for (const queued of held.reverse()) this.#chat.giveBack(room, textOf(queued), queued.thread);
     if (output) this.#chat.done(item, output);
   }
 }

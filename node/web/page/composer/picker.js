@@ -21,18 +21,18 @@ const recent = () => [...new Set([...settings.get("emoji").split(" ").filter(Boo
  * @type {(container: HTMLElement, buttons: HTMLElement[]) => void}
  */
 function fillGrid(container, buttons) {
-  buttons.forEach((each, at) => (each.tabIndex = at === 0 ? 0 : -1));
+  buttons.forEach((cell, at) => (cell.tabIndex = at === 0 ? 0 : -1));
   container.replaceChildren(...buttons);
   container.scrollTop = 0;
   container.onkeydown = (event) => {
-    const columns = buttons.filter((each) => each.offsetTop === buttons[0]?.offsetTop).length;
+    const columns = buttons.filter((cell) => cell.offsetTop === buttons[0]?.offsetTop).length;
     const step = { ArrowLeft: -1, ArrowRight: 1, ArrowUp: -columns, ArrowDown: columns }[event.key];
     if (!step) return;
     event.preventDefault();
     const from = /** @type {HTMLElement} */ (event.target);
     const to = buttons[buttons.indexOf(from) + step];
     if (!to) return;
-    buttons.forEach((each) => (each.tabIndex = each === to ? 0 : -1));
+    buttons.forEach((cell) => (cell.tabIndex = cell === to ? 0 : -1));
     to.focus();
   };
 }
@@ -59,7 +59,8 @@ export async function pickEmoji(room, title, picked) {
             .map(({ emoji: [emoji] }) => emoji)
             .slice(0, MAX_FOUND);
     const shown = query ? found() : (chosen?.emoji.map(([emoji]) => emoji) ?? recent());
-    heading.textContent = query ? `${shown.length || "None"} found` : (chosen?.title ?? "Recent");
+    if (query) heading.textContent = `${shown.length || "None"} found`;
+    else heading.textContent = chosen?.title ?? "Recent";
     for (const tab of tabs.children)
       tab.setAttribute("aria-pressed", String(tab.getAttribute("title") === heading.textContent));
     fillGrid(
@@ -97,7 +98,15 @@ export async function pickEmoji(room, title, picked) {
     );
     /** @type {(sign: string, title: string, group?: EmojiGroup) => HTMLElement} */
     const tab = (sign, title, group) =>
-      button(sign, () => (([chosen, search.value] = [group, ""]), show()), { title, "aria-label": title });
+      button(
+        sign,
+        () => {
+          chosen = group;
+          search.value = "";
+          show();
+        },
+        { title, "aria-label": title },
+      );
     fillGrid(tabs, [tab("🕘", "Recent"), ...groups.map((group) => tab(group.emoji[0]?.[0] ?? "", group.title, group))]);
     const hadFocus = grid.contains(document.activeElement);
     show();

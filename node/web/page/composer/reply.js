@@ -19,7 +19,10 @@ export function replyForm(chat, thread, replied, signal) {
     input.style.height = "auto";
     if (input.value) input.style.height = `${input.scrollHeight}px`;
   };
-  const changed = () => (drafts.keep(room, input.value, thread), resize());
+  const changed = () => {
+    drafts.keep(room, input.value, thread);
+    resize();
+  };
   const restore = () => {
     if (input.value !== drafts.get(room, thread)) input.value = drafts.get(room, thread);
     resize();
@@ -40,13 +43,22 @@ export function replyForm(chat, thread, replied, signal) {
   const form = h("form", { class: "composer", submit }, h("div", { class: "row" }, input, sender));
   const completion = new Completion(input, "thread-completions");
   drafts.addEventListener("returned", restore, { signal });
+  /** @param {StorageEvent} event */
+  const followOtherTab = ({ key }) => {
+    if (key?.endsWith(thread)) restore();
+  };
   // Another tab has changed or sent this draft.
-  window.addEventListener("storage", ({ key }) => key?.endsWith(thread) && restore(), { signal });
-  input.addEventListener("input", () => (changed(), void attempt(() => completion.update(room, true))));
+  window.addEventListener("storage", followOtherTab, { signal });
+  input.addEventListener("input", () => {
+    changed();
+    void attempt(() => completion.update(room, true));
+  });
   input.addEventListener("keydown", (event) => {
     if (isComposing(event)) return;
-    if (completion.press(event)) (event.preventDefault(), event.stopPropagation());
-    else if (isSendKey(event, input)) submit(event);
+    if (completion.press(event)) {
+      event.preventDefault();
+      event.stopPropagation();
+    } else if (isSendKey(event, input)) submit(event);
   });
   return { form, input, restore };
 }

@@ -15,11 +15,19 @@ let groups;
 let people;
 
 /** @type {(room: string) => Promise<CommandHelp[]>} */
-export const commandsIn = async (room) => (commands ??= await call("commands", { room: room || null }));
+export async function commandsIn(room) {
+  commands ??= await call("commands", { room: room || null });
+  return commands;
+}
 
 /** @type {(room: string) => Promise<EmojiGroup[]>} */
-export const emojiIn = (room) =>
-  (groups ??= call("emoji", { room: room || null }).catch((error) => ((groups = undefined), Promise.reject(error))));
+export function emojiIn(room) {
+  groups ??= call("emoji", { room: room || null }).catch((error) => {
+    groups = undefined;
+    throw error;
+  });
+  return groups;
+}
 
 /** @type {(room: string) => Promise<Member[]>} */
 export async function membersOf(room) {

@@ -27,7 +27,10 @@ const observer = new IntersectionObserver((entries) => {
     clearTimeout(watch.timer);
     if (!target.isConnected) observer.unobserve(target);
     else if (isIntersecting)
-      watch.timer = setTimeout(() => (observer.unobserve(target), target.isConnected && watch.action()), DWELL_MS);
+      watch.timer = setTimeout(() => {
+        observer.unobserve(target);
+        if (target.isConnected) watch.action();
+      }, DWELL_MS);
   }
 });
 
@@ -100,9 +103,11 @@ export function renderPlayer({ kind, href, name, size }, footer, fallback) {
  * @type {(line: HTMLElement, drawn: HTMLElement) => boolean}
  */
 export function redrawAroundMedia(line, drawn) {
-  const [kept, spare] = [line, drawn].map((each) => each.querySelector(":scope > .media"));
+  const kept = line.querySelector(":scope > .media");
+  const spare = drawn.querySelector(":scope > .media");
   if (!kept || !spare) return false;
-  const [parts, hadFocus] = [[...drawn.children], line.contains(document.activeElement)];
+  const parts = [...drawn.children];
+  const hadFocus = line.contains(document.activeElement);
   for (const part of [...line.children]) if (part !== kept) part.remove();
   kept.before(...parts.slice(0, parts.indexOf(spare)));
   kept.after(...parts.slice(parts.indexOf(spare) + 1));

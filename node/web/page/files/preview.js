@@ -20,7 +20,8 @@ function renderThumbnail(file, closed) {
   const thumbnail = h("div", { class: "thumbnail", "aria-hidden": "true" }, extension);
   const kind = kindOf(file.name, file.type);
   if (kind !== "image" && kind !== "video") return thumbnail;
-  const [src, error] = [URL.createObjectURL(file), () => thumbnail.replaceChildren(extension)];
+  const src = URL.createObjectURL(file);
+  const error = () => thumbnail.replaceChildren(extension);
   closed.addEventListener("abort", () => URL.revokeObjectURL(src));
   thumbnail.replaceChildren(
     kind === "image"
@@ -64,11 +65,19 @@ class Preview {
     this.#warning = audienceWarning(reader);
     // The program does so for a guest in any case.
     this.#removesPosition.disabled = reader.isGuest;
-    const change = () => (this.add([...(picker.files ?? [])]), (picker.value = ""));
+    const change = () => {
+      this.add([...(picker.files ?? [])]);
+      picker.value = "";
+    };
     const picker = h("input", { type: "file", multiple: true, hidden: true, change });
+    /** @param {Event} event */
+    const submit = (event) => {
+      event.preventDefault();
+      void attempt(() => this.#share());
+    };
     const form = h(
       "form",
-      { class: "stack", submit: (event) => (event.preventDefault(), void attempt(() => this.#share())) },
+      { class: "stack", submit },
       this.#list,
       document.querySelector("#thread, #context[data-kind=reply]:not([hidden])") &&
         h("p", { class: "banner" }, "Files go to the room, not to the thread: a file cannot be a reply."),
@@ -98,7 +107,7 @@ class Preview {
   add(files) {
     const large = files.filter((file) => this.#reader.isGuest && file.size > MAX_OF_GUEST);
     for (const file of files) {
-      if (large.includes(file) || [...this.#files.keys()].some((each) => isSame(each, file))) continue;
+      if (large.includes(file) || [...this.#files.keys()].some((listed) => isSame(listed, file))) continue;
       const item = h(
         "li",
         {},
@@ -128,7 +137,7 @@ class Preview {
   }
 
   /**
-   * The answers have buttons of their own, so that a second Enter is none.
+   * The answers have buttons of their own, so that pressing Enter twice does not answer the question.
    * @param {UncheckedPosition} refusal
    */
   #ask({ file, message }) {
@@ -138,8 +147,14 @@ class Preview {
       h(
         "div",
         { class: "buttons" },
-        button("Skip this file", () => (this.#remove(file), this.#share())),
-        button("Share anyway", () => (this.#agreed.add(file), this.#share())),
+        button("Skip this file", () => {
+          this.#remove(file);
+          return this.#share();
+        }),
+        button("Share anyway", () => {
+          this.#agreed.add(file);
+          return this.#share();
+        }),
       ),
     );
     this.#question.hidden = false;
@@ -153,7 +168,9 @@ class Preview {
 
   async #share() {
     if (this.#isSharing) return;
-    [this.#isSharing, this.#progress.hidden, this.#question.hidden] = [true, false, true];
+    this.#isSharing = true;
+    this.#progress.hidden = false;
+    this.#question.hidden = true;
     try {
       if (await this.#warning.hasNews()) return;
       // This loop also sees what is added or removed meanwhile.
@@ -162,7 +179,8 @@ class Preview {
       if (!(error instanceof UncheckedPosition)) throw error;
       this.#ask(error);
     } finally {
-      [this.#isSharing, this.#progress.hidden] = [false, true];
+      this.#isSharing = false;
+      this.#progress.hidden = true;
     }
   }
 
@@ -175,11 +193,13 @@ class Preview {
       remove_position: String(this.#removesPosition.checked),
       check_position: String(isFromCamera(file) && !this.#agreed.has(file)),
     };
-    [item.className, this.#caption.readOnly] = ["sharing", true];
+    item.className = "sharing";
+    this.#caption.readOnly = true;
     try {
       await upload(file, query, this.#progress, this.#dialog.closed);
     } finally {
-      [item.className, this.#caption.readOnly] = ["", false];
+      item.className = "";
+      this.#caption.readOnly = false;
     }
     // Only the first file has the caption.
     this.#caption.value = "";

@@ -54,7 +54,8 @@ class VoiceNote {
    */
   constructor(stream, reader) {
     const [mimeType, extension = "weba"] = FORMATS.find(([type = ""]) => MediaRecorder.isTypeSupported(type)) ?? [];
-    const [name, began] = [nameNow(extension), performance.now()];
+    const name = nameNow(extension);
+    const began = performance.now();
     this.#room = reader().room;
     this.#destination = destination(reader());
     this.#warning = audienceWarning(reader());
@@ -66,7 +67,10 @@ class VoiceNote {
     this.#file = new Promise((resolve) => {
       this.#recorder.onstop = () => resolve(new File(parts, name, { type: parts[0]?.type }));
     });
-    void this.#file.then((file) => (this.#stop(), this.#offer(file)));
+    void this.#file.then((file) => {
+      this.#stop();
+      this.#offer(file);
+    });
     this.#recorder.start();
     this.#timer = setInterval(() => {
       const seconds = Math.floor((performance.now() - began) / 1000);
@@ -94,7 +98,12 @@ class VoiceNote {
     const { signal } = this.#ended;
     byId("composer").before(bar);
     signal.addEventListener("abort", () => bar.remove());
-    addEventListener("beforeunload", (event) => (event.preventDefault(), (event.returnValue = true)), { signal });
+    /** @param {BeforeUnloadEvent} event */
+    const askBeforeLeaving = (event) => {
+      event.preventDefault();
+      event.returnValue = true;
+    };
+    addEventListener("beforeunload", askBeforeLeaving, { signal });
     this.#stopButton.focus();
     void attempt(this.#warning.hasNews);
   }
@@ -108,7 +117,11 @@ class VoiceNote {
   /** @param {File} file */
   #offer(file) {
     if (this.#ended.signal.aborted) return;
-    if (file.size === 0) return (this.#end(), toast("Nothing was recorded.", true));
+    if (file.size === 0) {
+      this.#end();
+      toast("Nothing was recorded.", true);
+      return;
+    }
     const src = URL.createObjectURL(file);
     this.#ended.signal.addEventListener("abort", () => URL.revokeObjectURL(src));
     const player = createPlayer("audio", src, "Your recording");
@@ -126,7 +139,9 @@ class VoiceNote {
     this.#progress.hidden = false;
     try {
       const file = await this.#file;
-      if (file.size === 0 || (await this.#warning.hasNews())) return;
+      if (file.size === 0) return;
+      const hasNewWarning = await this.#warning.hasNews();
+      if (hasNewWarning) return;
       await upload(file, this.#destination, this.#progress, this.#ended.signal);
       this.#end();
     } finally {

@@ -70,8 +70,10 @@ export const destination = ({ room, partner }) => ({ room, ...(partner && { part
 export function audienceWarning({ room, kind }) {
   const banner = h("p", { class: "banner", role: "alert", hidden: true });
   const hasNews = async () => {
-    const [before, text] = [banner.textContent, kind !== "public" ? await movesOf(room) : ""];
-    [banner.textContent, banner.hidden] = [text, !text];
+    const before = banner.textContent;
+    const text = kind !== "public" ? await movesOf(room) : "";
+    banner.textContent = text;
+    banner.hidden = !text;
     return text !== "" && text !== before;
   };
   return { banner, hasNews };

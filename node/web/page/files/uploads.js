@@ -11,7 +11,8 @@ import { whyReadOnly } from "../teams/list.js";
  * @type {(clipboard: DataTransfer) => File[]}
  */
 function pastedFiles(clipboard) {
-  const [files, html] = [[...clipboard.files], clipboard.getData("text/html")];
+  const files = [...clipboard.files];
+  const html = clipboard.getData("text/html");
   // GNOME's file manager puts a heading before the names.
   const text = clipboard.getData("text/plain").replace(/^(x-special\/\S+\s+)?(copy|cut)\s+(?=file:)/, "");
   const isDocument = /<table\b/i.test(html) || (html !== "" && !/<img\b/i.test(html));
@@ -19,7 +20,9 @@ function pastedFiles(clipboard) {
   const namesFile = (line) =>
     /^((https?|blob|data):\S+|file:.+)$/i.test(line) ||
     files.some(({ name }) =>
-      [name, name.replace(/\.\w+$/, "")].some((each) => each.normalize() === line.normalize().split(/[/\\]/).at(-1)),
+      [name, name.replace(/\.\w+$/, "")].some(
+        (spelling) => spelling.normalize() === line.normalize().split(/[/\\]/).at(-1),
+      ),
     );
   const lines = text.split(/[\r\n]/).map((line) => line.trim());
   return lines.filter(Boolean).every((line) => !isDocument && namesFile(line)) ? files : [];
@@ -39,13 +42,17 @@ function offerRecording(reader) {
   if (!navigator.mediaDevices || !window.MediaRecorder) return;
   const d = "M9 6a3 3 0 0 1 6 0v5a3 3 0 0 1-6 0zM5.5 11a6.5 6.5 0 0 0 13 0M12 17.5V21";
   const icon = svg("svg", { viewBox: "0 0 24 24", "aria-hidden": "true" }, svg("path", { d }));
-  const record = async () => (inRoom(reader), (await import("./recorder.js")).record(reader));
+  const record = async () => {
+    inRoom(reader);
+    return (await import("./recorder.js")).record(reader);
+  };
   byId("text").after(button(icon, record, { id: "record", class: "icon", "aria-label": "Record a voice note" }));
 }
 
 /** @type {(reader: () => Reader) => void} */
 export function acceptFiles(reader) {
-  const [picker, chat] = [/** @type {HTMLInputElement} */ (byId("picker")), byId("chat")];
+  const picker = /** @type {HTMLInputElement} */ (byId("picker"));
+  const chat = byId("chat");
   /** @type {(event: Event, files: File[]) => void} */
   const take = (event, files) => {
     if (files.length === 0) return;
@@ -56,7 +63,10 @@ export function acceptFiles(reader) {
     });
   };
   byId("attach").addEventListener("click", () => picker.click());
-  picker.addEventListener("change", (event) => (take(event, [...(picker.files ?? [])]), (picker.value = "")));
+  picker.addEventListener("change", (event) => {
+    take(event, [...(picker.files ?? [])]);
+    picker.value = "";
+  });
   document.addEventListener("paste", (event) => {
     const isInOtherDialog = document.querySelector("dialog[open]")?.querySelector(".previews") === null;
     if (event.clipboardData && !isInOtherDialog) take(event, pastedFiles(event.clipboardData));
@@ -67,9 +77,9 @@ export function acceptFiles(reader) {
     chat.classList.add("dropping");
   });
   document.addEventListener("dragleave", () => chat.classList.remove("dropping"));
-  document.addEventListener(
-    "drop",
-    (event) => (chat.classList.remove("dropping"), take(event, [...(event.dataTransfer?.files ?? [])])),
-  );
+  document.addEventListener("drop", (event) => {
+    chat.classList.remove("dropping");
+    take(event, [...(event.dataTransfer?.files ?? [])]);
+  });
   offerRecording(reader);
 }

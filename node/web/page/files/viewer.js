@@ -19,7 +19,8 @@ function onSwipe(element, turn) {
   element.addEventListener("touchend", ({ changedTouches }) => {
     const end = changedTouches[0];
     if (!start || !end) return;
-    const [across, down] = [end.clientX - start.clientX, end.clientY - start.clientY];
+    const across = end.clientX - start.clientX;
+    const down = end.clientY - start.clientY;
     if (Math.abs(across) > Math.max(SWIPE, Math.abs(down))) turn(across < 0 ? 1 : -1);
   });
 }
@@ -33,7 +34,8 @@ export function view(first) {
   if (at < 0) return;
   const stage = h("div", { class: "stage", tabindex: -1, autofocus: true });
   const place = h("small", { role: "status" });
-  const [original, download] = [h("a", { target: "_blank" }, "Full size"), h("a", { download: true }, "Download")];
+  const original = h("a", { target: "_blank" }, "Full size");
+  const download = h("a", { download: true }, "Download");
   const previous = button("‹", () => turn(-1), { class: "icon", "aria-label": "Previous image" });
   const next = button("›", () => turn(1), { class: "icon", "aria-label": "Next image" });
   const steps = h("div", { class: "between", hidden: pictures.length === 1 }, previous, place, next);

@@ -9,15 +9,17 @@ import { openPanel } from "./panel.js";
 
 /** @import { Chat } from "../chat.js" */
 /** @import { Excerpt, Line } from "../types.js" */
-/** @typedef {{room: string, line: Excerpt & Partial<Line>, matches?: [number, number][]}} Entry */
-/** @typedef {{hits: Entry[], more?: boolean, indexing?: boolean}} Page */
+/** @typedef {{room: string, line: Excerpt & Partial<Line>, matches?: [number, number][]}} ListedHit */
+/** @typedef {{hits: ListedHit[], more?: boolean, indexing?: boolean}} HitPage */
 
 const when = timeFormat({ month: "short", day: "numeric", hour: "numeric", minute: "2-digit" });
 const date = timeFormat({ dateStyle: "medium" });
-/** How much of a text is shown, and how much of that before the first match. */
-const [LENGTH, LEAD] = [300, 80];
+/** How many characters of a text are shown. */
+const LENGTH = 300;
+/** How many of them stand before the first match. */
+const LEAD = 80;
 
-/** @type {(entry: Entry) => (Node | string)[]} */
+/** @type {(entry: ListedHit) => (Node | string)[]} */
 function excerpt({ line, matches = [] }) {
   const text = textOf(line);
   const boundary = (/** @type {number} */ at) => (/[\udc00-\udfff]/.test(text[at] ?? "") ? at - 1 : at);
@@ -32,7 +34,7 @@ function excerpt({ line, matches = [] }) {
   return [...parts, ...markup(text.slice(at, limit), null, line.mentions), text.length > limit ? "…" : ""];
 }
 
-/** @type {(entry: Entry, go: () => unknown, place: string | false) => HTMLElement} */
+/** @type {(entry: ListedHit, go: () => unknown, place: string | false) => HTMLElement} */
 export function renderHit(entry, go, place) {
   const { line } = entry;
   const format = new Date(line.time).getFullYear() === new Date().getFullYear() ? when : date;
@@ -48,19 +50,28 @@ export const emptyList = (title, advice) =>
 /**
  * @param {Chat} chat
  * @param {{title: string, room?: string, empty: HTMLElement, takes?: (line: Line) => boolean}} list
- * @param {(before?: string) => Promise<Page>} load
+ * @param {(before?: string) => Promise<HitPage>} load
  */
 export async function showHits(chat, { title, room, empty, takes }, load) {
   const list = h("div", { class: "list" });
-  let [pages, turn] = [[await load()], 0];
+  let pages = [await load()];
+  let turn = 0;
   const hits = () => pages.flatMap((page) => page.hits);
 
-  /** @type {(kept: Page[], count: number) => Promise<void>} */
+  /** @type {(kept: HitPage[], count: number) => Promise<void>} */
   const extend = async ([...kept], count) => {
-    const own = ++turn;
-    while (kept.length < count && (!kept.length || kept.at(-1)?.more))
-      kept.push(await load(kept.at(-1)?.hits.at(-1)?.line.key));
-    if (own === turn) ((pages = kept), draw());
+    turn++;
+    const own = turn;
+    while (kept.length < count) {
+      const lastPage = kept.at(-1);
+      if (lastPage && !lastPage.more) break;
+      const oldestKey = lastPage?.hits.at(-1)?.line.key;
+      kept.push(await load(oldestKey));
+    }
+    if (own === turn) {
+      pages = kept;
+      draw();
+    }
   };
   const draw = () =>
     update(list, pages, () => {

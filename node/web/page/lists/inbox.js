@@ -24,7 +24,10 @@ const REASONS = {
 function renderItem(chat, item) {
   const { room, line, unread } = item;
   const toggle = () => call("inbox-mark", { room, key: line.key, unread: !unread });
-  const go = () => (chat.open(room, line.key), unread && toggle());
+  const go = async () => {
+    chat.open(room, line.key);
+    if (unread) await toggle();
+  };
   const label = unread ? "Mark as read" : "Mark as unread";
   return h(
     "li",
@@ -36,16 +39,21 @@ function renderItem(chat, item) {
 
 /** @param {Chat} chat */
 export function showInbox(chat) {
-  const [{ inbox }, list] = [chat, h("div", { class: "list" })];
+  const { inbox } = chat;
+  const list = h("div", { class: "list" });
   /** @type {(title: string, unread: boolean, ...tools: Node[]) => Node[]} */
   const section = (title, unread, ...tools) => {
     const rows = inbox.items.filter((item) => item.unread === unread).map((item) => renderItem(chat, item));
     return rows.length ? [h("div", { class: "between" }, h("h3", {}, title), ...tools), h("ul", {}, ...rows)] : [];
   };
+  const showOlder = () => {
+    inbox.pages++;
+    return inbox.reload();
+  };
   const draw = () =>
     update(list, [inbox.items, inbox.waiting, inbox.hasMore, chat.hasInbox, canAskToNotify()], () => {
       const rows = [
-        ...inbox.waiting.map((each) => renderWaiting(chat, each)),
+        ...inbox.waiting.map((waiting) => renderWaiting(chat, waiting)),
         ...section(
           "Unread",
           true,
@@ -53,8 +61,7 @@ export function showInbox(chat) {
         ),
         ...section("Read", false),
       ];
-      if (inbox.hasMore)
-        rows.push(button("Show older ones", () => (inbox.pages++, inbox.reload()), { class: "older" }));
+      if (inbox.hasMore) rows.push(button("Show older ones", showOlder, { class: "older" }));
       if (!chat.hasInbox)
         rows.push(
           emptyList("An older version of DistributedChat is still running.", "Restart it to see your mentions here."),

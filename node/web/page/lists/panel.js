@@ -32,7 +32,8 @@ export function closePanel() {
   if (!current) return false;
   const hadFocus = panel.contains(document.activeElement);
   current.closing.abort();
-  [current, panel.hidden] = [undefined, true];
+  current = undefined;
+  panel.hidden = true;
   panel.replaceChildren();
   byId("app").classList.remove("has-panel");
   if (hadFocus) focusInput();
@@ -74,7 +75,10 @@ export function borrow(ids, signal) {
   const place = h("div", { class: "borrowed" });
   for (const part of ids.map(byId)) {
     const home = new Comment();
-    const move = () => (narrow.matches ? place.append(part) : home.after(part));
+    const move = () => {
+      if (narrow.matches) place.append(part);
+      else home.after(part);
+    };
     part.before(home);
     narrow.addEventListener("change", move, { signal });
     signal.addEventListener("abort", () => home.replaceWith(part));
@@ -88,7 +92,8 @@ export function borrow(ids, signal) {
  * @param {string} room
  */
 export function makeWayFor(room) {
-  if (coversChat() || (current?.view.room ?? room) !== room) closePanel();
+  const isOfOtherRoom = current?.view.room !== undefined && current.view.room !== room;
+  if (coversChat() || isOfOtherRoom) closePanel();
 }
 
 /** @param {Push} push */
@@ -100,4 +105,6 @@ export function updatePanel(push) {
 }
 
 closeOnBack(closePanel);
-panel.addEventListener("keydown", ({ key, isComposing }) => key === "Escape" && !isComposing && closePanel());
+panel.addEventListener("keydown", ({ key, isComposing }) => {
+  if (key === "Escape" && !isComposing) closePanel();
+});

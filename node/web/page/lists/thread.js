@@ -34,7 +34,9 @@ class ThreadView {
    * @param {Thread} thread
    */
   constructor(chat, thread) {
-    const [{ room }, { key }, viewport] = [chat, thread, this.#viewport];
+    const { room } = chat;
+    const { key } = thread;
+    const viewport = this.#viewport;
     const reader = Object.assign(chat.reader(), { thread: key });
     this.#reader = reader;
     this.#thread = thread;
@@ -58,7 +60,9 @@ class ThreadView {
     this.#log.addEventListener("load", () => viewport.resized(), { capture: true });
     const followAccess = () => {
       const why = whyReadOnly(room);
-      [readOnly.textContent, readOnly.hidden, form.hidden] = [why, !why, !!why];
+      readOnly.textContent = why;
+      readOnly.hidden = !why;
+      form.hidden = !!why;
     };
     followTeams(followAccess, signal);
     followAccess();
@@ -68,14 +72,22 @@ class ThreadView {
 
   /** Reads again at least the replies that are shown. */
   async #load(wantsEarlier = false) {
-    const [{ room }, { key, earlier }, turn] = [this.#reader, this.#thread, ++this.#turn];
+    this.#turn++;
+    const turn = this.#turn;
+    const { room } = this.#reader;
+    const { key, earlier } = this.#thread;
+    const maxUnloaded = wantsEarlier ? Math.max(0, earlier - 1) : earlier;
     const thread = await call("thread", { room, key });
-    while (thread.earlier > Math.max(0, earlier - Number(wantsEarlier))) {
+    while (thread.earlier > maxUnloaded) {
       const page = await call("thread", { room, key, before: thread.replies[0]?.key });
       if (!page.replies.length) break;
-      [thread.replies, thread.earlier] = [[...page.replies, ...thread.replies], page.earlier];
+      thread.replies = [...page.replies, ...thread.replies];
+      thread.earlier = page.earlier;
     }
-    if (turn === this.#turn) ((this.#thread = thread), this.#draw());
+    if (turn === this.#turn) {
+      this.#thread = thread;
+      this.#draw();
+    }
   }
 
   /** @type {(line: Line, known: Row | undefined) => Row} */
@@ -83,9 +95,11 @@ class ThreadView {
     const json = JSON.stringify(line);
     if (known?.json === json) return known;
     const element = renderLine(line, this.#reader);
-    return known && redrawAroundMedia(known.element, element)
-      ? Object.assign(known, { line, json })
-      : { line, json, element };
+    if (known) {
+      const wasRedrawn = redrawAroundMedia(known.element, element);
+      if (wasRedrawn) return Object.assign(known, { line, json });
+    }
+    return { line, json, element };
   }
 
   #draw() {
@@ -101,9 +115,9 @@ class ThreadView {
       elements.splice(1, 0, this.#rule, this.#earlier);
       // An element that stays in its place keeps the focus, and plays on.
       for (const child of [...this.#log.children]) if (!elements.includes(child)) child.remove();
-      elements.forEach(
-        (element, at) => element.isConnected || this.#log.insertBefore(element, this.#log.children[at] ?? null),
-      );
+      for (const [at, element] of elements.entries()) {
+        if (!element.isConnected) this.#log.insertBefore(element, this.#log.children[at] ?? null);
+      }
     });
     this.#selection.refresh();
     if (focused && !focused.element.isConnected)

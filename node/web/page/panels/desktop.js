@@ -42,7 +42,10 @@ export class DesktopSection {
   #switch = h("input", {
     type: "checkbox",
     role: "switch",
-    click: (event) => (event.preventDefault(), void this.#set(this.#switch.checked)),
+    click: (event) => {
+      event.preventDefault();
+      void this.#set(this.#switch.checked);
+    },
   });
   #problem = h("p", { class: "error", role: "alert", hidden: true });
   #quit = h("p", { class: "between" }, "It keeps running when you close this page", button("Quit", askToQuit));
@@ -83,7 +86,8 @@ export class DesktopSection {
   /** @param {boolean} on */
   async #set(on) {
     if (this.#isBusy) return;
-    [this.#isBusy, this.#failure] = [true, ""];
+    this.#isBusy = true;
+    this.#failure = "";
     try {
       await call("start-at-login", { on });
       this.#switch.checked = on;
@@ -97,6 +101,7 @@ export class DesktopSection {
 
   /** @param {string | null} problem */
   #tell(problem) {
-    [this.#problem.textContent, this.#problem.hidden] = [problem, !problem];
+    this.#problem.textContent = problem;
+    this.#problem.hidden = !problem;
   }
 }

@@ -10,18 +10,24 @@ import { button, h, update } from "../dom.js";
 /** @type {(device: DeviceRow, command: Command) => HTMLElement} */
 function row({ text, id, clone }, command) {
   const [warning = ""] = clone ?? [];
-  const accept = () => id && command({ do: "accept_copy", device: id });
+  const accept = async () => {
+    if (id) await command({ do: "accept_copy", device: id });
+  };
   const review = () => confirm("A copy of your profile", warning, "It is mine", accept);
   return h("li", {}, h("bdi", {}, text), " ", clone && button("Review", review));
 }
 
 /** @type {(command: Command) => Promise<void>} */
 export async function showDevices(command) {
-  const [list, link] = [h("ul", {}), h("div", { class: "stack", role: "status" })];
+  const list = h("ul", {});
+  const link = h("div", { class: "stack", role: "status" });
   /** @type {LinkCode | null} */
   let offered = null;
   /** @type {(allow: boolean) => Promise<void>} */
-  const answer = async (allow) => (await call("answer-link", { allow }), refresh());
+  const answer = async (allow) => {
+    await call("answer-link", { allow });
+    return refresh();
+  };
   /** @type {(devices: Devices) => Node[]} */
   const linking = ({ is_open, asking }) => {
     if (asking !== null) {
@@ -30,7 +36,12 @@ export async function showDevices(command) {
       return [h("p", {}, h("bdi", {}, asking)), h("div", { class: "buttons" }, refuse, allow)];
     }
     if (is_open && offered) return [h("pre", {}, offered.code), h("p", {}, offered.how)];
-    return [button("Link another device", async () => ((offered = await call("link-code")), refresh()))];
+    return [
+      button("Link another device", async () => {
+        offered = await call("link-code");
+        return refresh();
+      }),
+    ];
   };
   /** @type {() => Promise<void>} */
   const refresh = async () => {

@@ -5,20 +5,38 @@ import { byId } from "../dom.js";
 
 /** @param {string} id */
 export function makeDrawer(id) {
-  const [panel, opener] = [byId(id), byId(`show-${id}`)];
+  const panel = byId(id);
+  const opener = byId(`show-${id}`);
   const isOpen = () => panel.classList.contains("open");
-  const set = (/** @type {boolean} */ opens) =>
-    opener.setAttribute("aria-expanded", String(panel.classList.toggle("open", opens)));
-  const close = () => isOpen() && (set(false), opener.focus(), true);
+  const set = (/** @type {boolean} */ opens) => {
+    panel.classList.toggle("open", opens);
+    opener.setAttribute("aria-expanded", String(opens));
+  };
+  const close = () => {
+    if (!isOpen()) return false;
+    set(false);
+    opener.focus();
+    return true;
+  };
   /** @type {(event: Event) => void} */
   const clicked = (event) => {
-    if (event.target === opener && !isOpen()) return (set(true), catchBack(), panel.querySelector("button")?.focus());
+    if (event.target === opener && !isOpen()) {
+      set(true);
+      catchBack();
+      panel.querySelector("button")?.focus();
+      return;
+    }
     // A tap on the dimmed chat is not meant for what lies under it.
     const isBeside = isOpen() && opener.offsetParent && !panel.contains(/** @type {Node} */ (event.target));
-    if (isBeside) (event.preventDefault(), event.stopPropagation());
+    if (isBeside) {
+      event.preventDefault();
+      event.stopPropagation();
+    }
     set(false);
   };
   document.addEventListener("click", clicked, { capture: true });
-  document.addEventListener("keydown", ({ key }) => key === "Escape" && close());
+  document.addEventListener("keydown", ({ key }) => {
+    if (key === "Escape") close();
+  });
   closeOnBack(close);
 }

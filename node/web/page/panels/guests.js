@@ -25,7 +25,8 @@ const exposure = ({ is_encrypted: isEncrypted }) =>
 function offer(status, current) {
   if (!status.choices.length) return [h("p", {}, "Guests can be let only into a public room. Join one first.")];
   const options = status.choices.map(({ room }) => h("option", { value: room, selected: room === current }, room));
-  const [rooms, facts] = [h("select", { change: () => explain() }, ...options), h("ul", { class: "facts" })];
+  const rooms = h("select", { change: () => explain() }, ...options);
+  const facts = h("ul", { class: "facts" });
   const explain = () => {
     const earlier = status.choices[rooms.selectedIndex]?.guests;
     const where = status.is_encrypted ? "who can reach your guest address and" : "on this network";

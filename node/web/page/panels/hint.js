@@ -14,7 +14,11 @@ const dismissed = new Set();
 /** @type {(room: string, hint: Hint | null, command: Command) => void} */
 export function showHint(room, hint, command) {
   const shown = dismissed.has(room) ? null : hint;
-  const dismiss = () => (dismissed.add(room), showHint(room, null, command), byId("log").focus());
+  const dismiss = () => {
+    dismissed.add(room);
+    showHint(room, null, command);
+    byId("log").focus();
+  };
   update(byId("hint"), [room, shown], () => {
     if (!shown) return [];
     const text = (shown.doctor ?? "nobody else is here").replace(/^./, (first) => first.toUpperCase());

@@ -17,7 +17,10 @@ const REACH =
 /** @type {(hook: Hook, reopen: () => Promise<void>) => HTMLElement} */
 function card({ room, name, url, problem }, reopen) {
   const title = `${name} in ${roomLabel(room)}`;
-  const copy = async () => (await navigator.clipboard.writeText(url), toast("Copied."));
+  const copy = async () => {
+    await navigator.clipboard.writeText(url);
+    toast("Copied.");
+  };
   const remove = () =>
     confirm(`Remove ${title}?`, "Its URL stops working for good. Its messages stay.", "Remove", async () => {
       await call("hook-remove", { room, name });
@@ -39,7 +42,8 @@ function card({ room, name, url, problem }, reopen) {
 
 /** @type {(rooms: Room[], current: string) => Promise<void>} */
 export async function showHooks(rooms, current) {
-  const [list, name] = [h("div", { class: "stack" }), textInput({ required: true })];
+  const list = h("div", { class: "stack" });
+  const name = textInput({ required: true });
   const room = h(
     "select",
     { required: true },

@@ -60,5 +60,8 @@ export async function showJoin(room, command, joinTeam) {
     nearby.hidden = rooms.length === 0;
     update(nearby, rooms, () => [h("h3", {}, "Others on this network are in"), h("ul", {}, ...rooms.map(entry))]);
   };
-  for (; nearby.closest("dialog[open]"); await sleep(REFRESH_MS)) await refresh().catch(tryLater);
+  while (nearby.closest("dialog[open]")) {
+    await refresh().catch(tryLater);
+    await sleep(REFRESH_MS);
+  }
 }

@@ -11,11 +11,18 @@ import { COPIES_STAY } from "../words.js";
  */
 function confirmDeletion(title, text, action, ...more) {
   const remove = async () => {
-    [yes.disabled, yes.textContent, no.textContent] = [true, "Deleting…", "Hide"];
-    await action().finally(() => ([yes.disabled, yes.textContent, no.textContent] = [false, "Delete", "Cancel"]));
+    yes.disabled = true;
+    yes.textContent = "Deleting…";
+    no.textContent = "Hide";
+    await action().finally(() => {
+      yes.disabled = false;
+      yes.textContent = "Delete";
+      no.textContent = "Cancel";
+    });
     close();
   };
-  const [yes, no] = [button("Delete", remove, { class: "primary" }), button("Cancel", () => close())];
+  const yes = button("Delete", remove, { class: "primary" });
+  const no = button("Cancel", () => close());
   const { close } = openDialog(
     title,
     h("p", {}, text),

@@ -20,8 +20,10 @@ const MAX_LABELS = 16;
 function graph({ peers }, isArriving) {
   const nodes = peers.map(({ nick, id, address, state, route, far }, at) => {
     const angle = (2 * Math.PI * at) / peers.length - 0.45;
-    const [x, y] = [190 * Math.cos(angle), 95 * Math.sin(angle)];
-    const [name, isLabelled] = [nick ?? id.slice(-6), peers.length <= MAX_LABELS];
+    const x = 190 * Math.cos(angle);
+    const y = 95 * Math.sin(angle);
+    const name = nick ?? id.slice(-6);
+    const isLabelled = peers.length <= MAX_LABELS;
     return svg(
       "g",
       { class: `${state} ${route}` },
@@ -66,7 +68,8 @@ export function showNetwork(room) {
   let messages = null;
   void whileOpen(closed, async () => {
     const network = await call("network", { room });
-    const [isArriving, hasFailed] = [network.messages > before, network.state === "failed"];
+    const isArriving = network.messages > before;
+    const hasFailed = network.state === "failed";
     // Counting reads the whole room, so only a change repeats it. An older node cannot count.
     if (network.messages !== before || messages === null) messages = await call("message-count", { room });
     before = network.messages;

@@ -27,7 +27,10 @@ const shown = ({ code, qr, minutes }) => [
     "div",
     { class: "buttons centred" },
     h("strong", { class: "phone-code" }, code),
-    button("Copy", async () => (await navigator.clipboard.writeText(code), toast("The code is copied."))),
+    button("Copy", async () => {
+      await navigator.clipboard.writeText(code);
+      toast("The code is copied.");
+    }),
   ),
   h(
     "p",

@@ -71,14 +71,27 @@ const ownerSections = ({ room, rooms, command }, blocked) => [
   ),
 ];
 
+/** @returns {string} */
+function notificationStatus() {
+  if (canNotify()) return "On";
+  const isSupported = isSecureContext && "Notification" in window;
+  return isSupported ? "Blocked: allow them in the browser’s site settings" : "Not available here";
+}
+
 /** @param {Chat} chat */
 export async function showSettings(chat) {
-  const [content, { typing }, reader] = [h("div", { class: "stack settings" }), chat, chat.reader()];
+  const content = h("div", { class: "stack settings" });
+  const { typing } = chat;
+  const reader = chat.reader();
   /** @type {Partner[]} */
   let blocked = [];
   const desktop = new DesktopSection();
   /** @type {(label: string, change: () => unknown) => HTMLElement} */
-  const switcher = (label, change) => button(label, async () => (await change(), draw()));
+  const switcher = (label, change) =>
+    button(label, async () => {
+      await change();
+      draw();
+    });
   const draw = () =>
     update(content, [reader.nick, blocked, hasSound(), canNotify(), canAskToNotify(), typing.isOff], () => [
       section(
@@ -104,15 +117,7 @@ export async function showSettings(chat) {
           "In this browser",
           canAskToNotify()
             ? switcher("Turn on notifications", () => Notification.requestPermission())
-            : h(
-                "span",
-                { class: "dim" },
-                canNotify()
-                  ? "On"
-                  : isSecureContext && "Notification" in window
-                    ? "Blocked: allow them in the browser’s site settings"
-                    : "Not available here",
-              ),
+            : h("span", { class: "dim" }, notificationStatus()),
         ),
         row("Sound", switcher(`Turn the sound ${hasSound() ? "off" : "on"}`, switchSound)),
       ),

@@ -17,7 +17,8 @@ export function listedRooms({ rooms, room: current, positions }) {
   const listed = rooms.filter(({ name }) => name === current || !isTeamHistory(name));
   const entries = listed.map(({ name, kind, notify }) => {
     const { unread = 0, mentions = 0 } = positions.known.get(name) ?? {};
-    const [isSilent, section] = [notify === "none", teamNameOf(name) ? -1 : Object.keys(SECTIONS).indexOf(kind)];
+    const isSilent = notify === "none";
+    const section = teamNameOf(name) ? -1 : Object.keys(SECTIONS).indexOf(kind);
     return { name, kind, section, isSilent, mentions, count: isSilent ? mentions : unread };
   });
   return entries.sort((a, b) => a.section - b.section || a.name.localeCompare(b.name));
@@ -33,14 +34,20 @@ export const badge = ({ count, mentions }) =>
     h("span", { class: "unseen" }, " unread"),
   );
 
+/** @type {(team: import("../types.js").Team) => string} */
+function teamLabel({ role, joining }) {
+  if (role) return "Team ›";
+  return joining ? "Not joined yet ›" : "Read-only ›";
+}
+
 /** @param {Chat} chat */
 export function showRooms(chat) {
-  const [{ rooms, room: current, positions, openTeam }, entries] = [chat, listedRooms(chat)];
+  const { rooms, room: current, positions, openTeam } = chat;
+  const entries = listedRooms(chat);
   const archived = teams.flatMap((team) => team.archived);
   // A room may be listed before its team.
   const labels = new Map(rooms.flatMap(({ name }) => teamNameOf(name) ?? []).map((team) => [team, "Team ›"]));
-  for (const { name, role, joining } of teams)
-    labels.set(name, role ? "Team ›" : joining ? "Not joined yet ›" : "Read-only ›");
+  for (const team of teams) labels.set(team.name, teamLabel(team));
   const entry = (/** @type {typeof entries[0]} */ { name, count, mentions, isSilent }) => {
     const attributes = {
       class: count ? "entry unread" : "entry",
@@ -66,13 +73,15 @@ export function showRooms(chat) {
   update(byId("rooms"), [entries, current, [...labels], archived], () => [
     ...[...labels.keys()].sort().flatMap(group),
     ...Object.entries(SECTIONS).flatMap(([kind, title]) => {
-      const items = entries.filter((each) => each.kind === kind && !teamNameOf(each.name)).map(entry);
+      const items = entries.filter((room) => room.kind === kind && !teamNameOf(room.name)).map(entry);
       return items.length ? [h("h2", {}, title), h("ul", {}, ...items)] : [];
     }),
   ]);
 
   const total = entries.reduce((sum, { count }) => sum + count, 0);
-  document.title = `${total ? `(${shownCount(total)}) ` : ""}${current && `${roomLabel(current)} · `}DistributedChat`;
+  const countPrefix = total ? `(${shownCount(total)}) ` : "";
+  const roomPrefix = current ? `${roomLabel(current)} · ` : "";
+  document.title = `${countPrefix}${roomPrefix}DistributedChat`;
   const here = positions.known.get(current)?.unread ?? 0;
   const hasOthers = entries.some(({ name, count }) => count > 0 && name !== current);
   byId("next-unread").hidden = !hasOthers;

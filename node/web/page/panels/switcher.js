@@ -7,7 +7,7 @@ import { knownPeople } from "../people/known.js";
 import { roomLabel } from "../words.js";
 import { badge, listedRooms } from "./sidebar.js";
 
-/** @typedef {{name: string, label?: string, detail?: import("../dom.js").Child, go: () => unknown}} Place */
+/** @typedef {{name: string, label?: string, detail?: import("../dom.js").Child, go: () => unknown}} Destination */
 
 /** So many fit without scrolling. */
 const SHOWN = 10;
@@ -15,14 +15,16 @@ const SHOWN = 10;
 /** @type {(name: string, wanted: string) => number} */
 function rank(name, wanted) {
   const parts = [name, name.slice(name.indexOf("/") + 1)].map(folded);
-  return parts.includes(wanted) ? 0 : parts.some((part) => part.startsWith(wanted)) ? 1 : 2;
+  if (parts.includes(wanted)) return 0;
+  if (parts.some((part) => part.startsWith(wanted))) return 1;
+  return 2;
 }
 
 /** @param {import("../chat.js").Chat} chat */
 export async function showSwitcher(chat) {
   const urgency = (/** @type {{name: string, count: number, mentions: number}} */ { name, count, mentions }) =>
     name === chat.room ? -1 : Math.sign(count) + Math.sign(mentions);
-  /** @type {Place[]} */
+  /** @type {Destination[]} */
   const places = listedRooms(chat)
     .sort((a, b) => urgency(b) - urgency(a))
     .map((room) => ({
@@ -44,8 +46,13 @@ export async function showSwitcher(chat) {
   });
   const list = h("ul", { id: "places", role: "listbox", "aria-label": "Matches" });
   const none = h("p", { class: "dim", role: "status" });
-  let [found, active] = [places, 0];
-  const go = (/** @type {Place | undefined} */ place) => place && (close(), void attempt(place.go));
+  let found = places;
+  let active = 0;
+  const go = (/** @type {Destination | undefined} */ place) => {
+    if (!place) return;
+    close();
+    void attempt(place.go);
+  };
   const draw = () => {
     const wanted = folded(input.value.trim().replace(/^[#@]/, ""));
     found = places
@@ -73,12 +80,17 @@ export async function showSwitcher(chat) {
     input.setAttribute("aria-expanded", String(!list.hidden));
     input.setAttribute("aria-activedescendant", list.children[active]?.id ?? "");
   };
-  input.addEventListener("input", () => ((active = 0), draw()));
+  input.addEventListener("input", () => {
+    active = 0;
+    draw();
+  });
   input.addEventListener("keydown", (event) => {
     const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
     if (isComposing(event) || !found.length) return;
-    if (step) ((active = (active + step + found.length) % found.length), draw());
-    else if (event.key === "Enter") go(found[active]);
+    if (step) {
+      active = (active + step + found.length) % found.length;
+      draw();
+    } else if (event.key === "Enter") go(found[active]);
     else return;
     event.preventDefault();
   });

@@ -30,9 +30,14 @@ export async function showInvite({ room, rooms, me, command }) {
     close();
     await command(authors.length ? { do: "invite", authors } : { do: "invite_by_name", name }, room);
   };
+  /** @param {Event} event */
+  const submit = (event) => {
+    event.preventDefault();
+    void attempt(invite);
+  };
   const form = h(
     "form",
-    { class: "stack", submit: (event) => (event.preventDefault(), void attempt(invite)) },
+    { class: "stack", submit },
     h("label", {}, "Find people by name or key", typed),
     h("div", { class: "choices" }, ...rows.map((row) => row.element)),
     h(

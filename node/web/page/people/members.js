@@ -10,10 +10,12 @@ import { roomLabel } from "../words.js";
 
 /** @type {(chat: Chat, members: Member[]) => void} */
 export function showMembers(chat, members) {
-  const [{ room, kind, me, isGuest }, { openTeam }] = [chat.reader(), chat];
+  const { room, kind, me, isGuest } = chat.reader();
+  const { openTeam } = chat;
   const command = (/** @type {Button} */ pressed) => attempt(() => chat.command(pressed, room));
   const team = teamNameOf(room);
-  const [isInTeam, canWrite] = [!!findTeam(team)?.role, !whyReadOnly(room)];
+  const isInTeam = !!findTeam(team)?.role;
+  const canWrite = !whyReadOnly(room);
   const entry = (/** @type {Member} */ { author, nick, ambiguous, unknown, online, muted }) => {
     const placeholder = author === me ? "You" : "Somebody";
     const parts = [

@@ -10,8 +10,10 @@ import { block } from "./waiting.js";
 export async function showPerson(chat, { author, nick }, anchor) {
   const { room, kind } = chat.reader();
   const [{ members }, partners] = await Promise.all([call("about", { room }), call("partners")]);
-  const isThem = (/** @type {{author: string}} */ each) => each.author === author;
-  const [member, contact, team] = [members.find(isThem), partners.find(isThem), findTeam(teamNameOf(room))];
+  const isThem = (/** @type {{author: string}} */ person) => person.author === author;
+  const member = members.find(isThem);
+  const contact = partners.find(isThem);
+  const team = findTeam(teamNameOf(room));
   const role = team?.members.find(isThem)?.role;
   const outranks = !!team && !!role && (team.role === "owner" || (isAdmin(team) && role === "member"));
   const hasKey = !member?.guest;

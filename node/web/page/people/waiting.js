@@ -31,10 +31,8 @@ export function renderWaiting(chat, { room, author, label, moved, id, namesake, 
     chat.open(room);
     return command({ do: "accept", invitation: null }, room);
   };
-  const what =
-    label === null
-      ? ["wants to talk to you."]
-      : [team ? "invites you to the team " : "invites you to ", h("bdi", {}, label), "."];
+  const invites = team ? "invites you to the team " : "invites you to ";
+  const what = label === null ? ["wants to talk to you."] : [invites, h("bdi", {}, label), "."];
   const buttons = [
     button("Accept", accept, { class: "primary" }),
     id !== null && button("Decline", () => command({ do: "decline", invitation: id })),

@@ -42,7 +42,10 @@ export function showTeamBanners(room, openTeam) {
     .filter(({ text }) => !dismissed.has(text));
   update(byId("team-alerts"), [room, alerts], () =>
     alerts.map(({ name, text }) => {
-      const dismiss = () => (dismissed.add(text), showTeamBanners(room, openTeam));
+      const dismiss = () => {
+        dismissed.add(text);
+        showTeamBanners(room, openTeam);
+      };
       return banner(
         dismiss,
         h("bdi", {}, text),

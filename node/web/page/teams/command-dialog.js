@@ -65,11 +65,15 @@ export class CommandDialog {
       const output = await press(button, null, (question) => this.#ask(question));
       await loadTeams().catch(tryLater);
       // A user who has closed the dialog may be typing in another room by now.
-      if (output?.entered && this.isOpen) (this.close(), this.chat.open(output.entered));
+      if (output?.entered && this.isOpen) {
+        this.close();
+        this.chat.open(output.entered);
+      }
       this.tell(output?.notices ?? []);
       return output;
     } catch (error) {
-      this.tell([messageOf(error)], !(error instanceof Problem && error.code === "team-waiting"));
+      const isOnlyWaiting = error instanceof Problem && error.code === "team-waiting";
+      this.tell([messageOf(error)], !isOnlyWaiting);
       return null;
     } finally {
       this.#setBusy(false);

@@ -43,7 +43,14 @@ export async function showTeam(chat, name, wanted = "Members") {
     const titles = tabsOf(team);
     const current = titles.includes(wanted) ? wanted : titles[0];
     const chooser = (/** @type {string} */ title) =>
-      button(title, () => ((wanted = title), redraw()), { "aria-current": title === current && "true" });
+      button(
+        title,
+        () => {
+          wanted = title;
+          redraw();
+        },
+        { "aria-current": title === current && "true" },
+      );
     update(head, [team.standing, team.alerts, titles, current], () => [
       h(
         "p",

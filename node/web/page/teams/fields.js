@@ -18,7 +18,13 @@ export const options = (choices) => choices.map(([value, text]) => h("option", {
 export const form = (label, action, ...fields) =>
   h(
     "form",
-    { class: "stack", submit: (event) => (event.preventDefault(), void attempt(action)) },
+    {
+      class: "stack",
+      submit: (event) => {
+        event.preventDefault();
+        void attempt(action);
+      },
+    },
     ...fields,
     h("div", {}, h("button", { class: "primary" }, label)),
   );
@@ -32,7 +38,8 @@ export const row = (about, ...buttons) =>
  * @type {(label: string, prefix?: string) => {element: HTMLElement, name: () => string}}
  */
 export function nameField(label, prefix = "") {
-  const [input, preview] = [textInput({ required: true }), h("small")];
+  const input = textInput({ required: true });
+  const preview = h("small");
   const name = () => {
     const typed = input.value.trim().toLowerCase();
     const words = typed.slice(typed.startsWith(prefix) ? prefix.length : 0).match(/[\p{L}\p{N}][\p{L}\p{M}\p{N}]*/gu);

@@ -29,7 +29,11 @@ function sendingForm(dialog, name) {
     title: "One name without spaces, or a key",
   });
   const other = h("label", {}, "Their name or key", typed);
-  const adjust = () => (other.hidden = typed.disabled = picked.value !== "");
+  const adjust = () => {
+    const hasPicked = picked.value !== "";
+    typed.disabled = hasPicked;
+    other.hidden = hasPicked;
+  };
   /** @type {HTMLSelectElement} */
   const picked = h("select", { change: adjust });
   const send = async () => {
@@ -42,7 +46,8 @@ function sendingForm(dialog, name) {
   /** @type {Promise<Map<string, string>> | undefined} */
   let known;
   const show = async (/** @type {Team} */ { members }) => {
-    const people = [...(await (known ??= knownPeople(dialog.chat.rooms)))]
+    known ??= knownPeople(dialog.chat.rooms);
+    const people = [...(await known)]
       .filter(([author]) => members.every((member) => member.author !== author))
       .sort(([, a], [, b]) => a.localeCompare(b));
     const before = picked.value;
@@ -57,7 +62,10 @@ function sendingForm(dialog, name) {
 
 /** @type {Tab} */
 export function invitationsTab(dialog, name) {
-  const [made, open, whoCan, sending] = [h("div", { hidden: true }), h("div"), h("p"), sendingForm(dialog, name)];
+  const made = h("div", { hidden: true });
+  const open = h("div");
+  const whoCan = h("p");
+  const sending = sendingForm(dialog, name);
   const create = async () => {
     const output = await dialog.run({ do: "invite_to_team", team: name, name: null });
     if (!output?.invitation) return;
@@ -89,7 +97,8 @@ export function invitationsTab(dialog, name) {
   );
   const show = (/** @type {Team} */ team) => {
     const { invitations, members } = team;
-    [controls.hidden, whoCan.hidden] = [!isAdmin(team), isAdmin(team)];
+    controls.hidden = !isAdmin(team);
+    whoCan.hidden = isAdmin(team);
     const admins = members.filter(isAdmin).map(({ nick }) => nick);
     whoCan.textContent = `Only admins can invite people. Ask ${admins.join(" or ")}.`;
     if (isAdmin(team)) sending.show(team);

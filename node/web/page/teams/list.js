@@ -7,14 +7,17 @@ import { call } from "../connection.js";
 /** @type {Team[]} */
 export let teams = [];
 const changes = new EventTarget();
-let [asked, answered] = [0, 0];
+let asked = 0;
+let answered = 0;
 
 export async function loadTeams() {
-  const number = ++asked;
+  asked++;
+  const number = asked;
   const listed = await call("team-list");
   // Answers can overtake each other.
   if (number < answered) return;
-  [teams, answered] = [listed, number];
+  teams = listed;
+  answered = number;
   changes.dispatchEvent(new Event("change"));
 }
 

@@ -13,9 +13,11 @@ const dateTime = timeFormat({ dateStyle: "medium", timeStyle: "short" });
 export function membersTab(dialog, name) {
   /** @type {(member: TeamMember, team: Team) => HTMLElement} */
   const entry = ({ author, nick, role, online, unaware }, team) => {
-    const [isOwn, owns] = [author === dialog.chat.me, team.role === "owner"];
+    const isOwn = author === dialog.chat.me;
+    const owns = team.role === "owner";
     const hasNamesake = team.members.some((other) => other.nick === nick && other.author !== author);
-    const facts = [hasNamesake && author.slice(0, 8), role, isOwn ? "you" : online ? "online" : "away"];
+    const presence = online ? "online" : "away";
+    const facts = [hasNamesake && author.slice(0, 8), role, isOwn ? "you" : presence];
     const about = [
       h("span", { class: online || isOwn ? "dot online" : "dot" }),
       h("bdi", {}, nick),
@@ -43,7 +45,7 @@ export function membersTab(dialog, name) {
   const element = h("ul");
   return {
     element,
-    show: (team) => update(element, [team.role, team.members], () => team.members.map((each) => entry(each, team))),
+    show: (team) => update(element, [team.role, team.members], () => team.members.map((member) => entry(member, team))),
   };
 }
 

@@ -10,7 +10,7 @@ import { isAdmin } from "./list.js";
 
 /** @type {Tab} */
 export function roomsTab(dialog, name) {
-  const isOpen = (/** @type {string} */ room) => dialog.chat.rooms.some((each) => each.name === room);
+  const isOpen = (/** @type {string} */ room) => dialog.chat.rooms.some((listed) => listed.name === room);
   /** @type {(room: string, team: Team) => HTMLElement} */
   const entry = (room, team) => {
     const isArchived = team.archived.includes(room);
@@ -23,8 +23,10 @@ export function roomsTab(dialog, name) {
       isAdmin(team) && action(isArchived ? "Unarchive" : "Archive", { do: "archive", room, archived: !isArchived }),
     );
   };
-  const [room, history] = [nameField("The room’s name", `${name}/`), historyField(dialog.chat.rooms, name)];
-  const [list, keep] = [h("ul"), h("select", {}, ...options(Object.entries(LIFETIMES)))];
+  const room = nameField("The room’s name", `${name}/`);
+  const history = historyField(dialog.chat.rooms, name);
+  const list = h("ul");
+  const keep = h("select", {}, ...options(Object.entries(LIFETIMES)));
   const creation = form(
     "Create the room",
     () => dialog.run({ do: "create_team_room", name: room.name(), from: history.room(), keep: keep.value || null }),
@@ -36,7 +38,7 @@ export function roomsTab(dialog, name) {
   const show = (/** @type {Team} */ team) => {
     const { role, rooms, archived } = team;
     creation.hidden = !role;
-    update(list, [role, rooms, archived, rooms.map(isOpen)], () => rooms.map((each) => entry(each, team)));
+    update(list, [role, rooms, archived, rooms.map(isOpen)], () => rooms.map((listed) => entry(listed, team)));
   };
   return { element: h("div", { class: "stack" }, list, creation), show };
 }

@@ -9,7 +9,8 @@ import { isAdmin } from "./list.js";
 
 /** @type {Tab} */
 export function settingsTab(dialog, name) {
-  const [state, leaving] = [h("div", { class: "between" }), h("div")];
+  const state = h("div", { class: "between" });
+  const leaving = h("div");
   const field = relayField("Relay address", true);
   const scope = h("small", {}, "This applies to your computer only. An admin sets the relay for everybody.");
   const set = async () => {

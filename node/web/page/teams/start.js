@@ -39,11 +39,15 @@ export function showStart(chat) {
   const dialog = joiningDialog(chat, "Join or create a team");
   const invitation = textInput({ required: true });
   // The program would take any other text for a person's name.
-  const join = () =>
-    hasSecret(invitation.value)
-      ? dialog.run({ do: "accept", invitation: invitation.value.trim() }, JOINING)
-      : dialog.tell(["This is not an invitation. Ask an admin of the team for one, and paste all of it."], true);
-  const [team, history] = [nameField("The team’s name"), historyField(chat.rooms)];
+  const join = async () => {
+    if (hasSecret(invitation.value)) {
+      await dialog.run({ do: "accept", invitation: invitation.value.trim() }, JOINING);
+    } else {
+      dialog.tell(["This is not an invitation. Ask an admin of the team for one, and paste all of it."], true);
+    }
+  };
+  const team = nameField("The team’s name");
+  const history = historyField(chat.rooms);
   const relay = relayField("Relay address (optional, to chat over the internet)", false);
   const create = () =>
     dialog.run({ do: "create_team", name: team.name(), from: history.room(), relay: relay.address() || null });

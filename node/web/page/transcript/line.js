@@ -31,6 +31,10 @@ import { renderReactions } from "./reactions.js";
  * @property {(key: string) => void} jump
  */
 
+const MINUTE_SECONDS = 60;
+const HOUR_SECONDS = 60 * MINUTE_SECONDS;
+const DAY_SECONDS = 24 * HOUR_SECONDS;
+
 const clock = timeFormat({ timeStyle: "short" });
 
 /**
@@ -57,10 +61,11 @@ export function coloured(element, author) {
 export function isFor(line, { me, nick, hasInbox }) {
   const { file, reply, concern, mentions: called = [] } = line;
   if (hasInbox) return !!concern;
+  if (isBy(line, me)) return false;
   const isCalled = called.some(({ authors }) => authors.length === 0 || authors.includes(me));
-  return (
-    !isBy(line, me) && (isCalled || (!!reply && isBy(reply, me)) || mentions(file ? file.caption : textOf(line), nick))
-  );
+  const isReplyToMe = !!reply && isBy(reply, me);
+  const text = file ? file.caption : textOf(line);
+  return isCalled || isReplyToMe || mentions(text, nick);
 }
 
 /** @type {(count: number) => string} */
@@ -111,10 +116,13 @@ export function renderLine(line, reader) {
     "data-key": key,
   };
   const element = coloured(h("article", attributes, ...content), author);
-  // The keyboard reaches this through the toolbar.
-  for (const part of reader.isGuest || author === reader.me ? [] : element.querySelectorAll(".avatar, .head .nick")) {
-    part.classList.add("person");
-    part.addEventListener("click", () => reader.showAuthor(line, part));
+  // The keyboard reaches this menu through the toolbar.
+  const hasAuthorMenu = !reader.isGuest && author !== reader.me;
+  if (hasAuthorMenu) {
+    for (const part of element.querySelectorAll(".avatar, .head .nick")) {
+      part.classList.add("person");
+      part.addEventListener("click", () => reader.showAuthor(line, part));
+    }
   }
   if (mayBeLong(text) && !reader.thread) element.querySelector(".text")?.classList.add("long");
   element.classList.toggle("has-receipt", !!line.delivery);
@@ -140,7 +148,8 @@ function renderDelivery(delivery) {
 
 /** @type {(line: Line) => string} */
 const lateness = ({ delay }) => {
-  if (!delay || delay < 60) return "";
-  const [seconds, unit] = delay < 7200 ? [60, "min"] : delay < 172_800 ? [3600, "hours"] : [86_400, "days"];
-  return ` · arrived ${Math.round(delay / seconds)} ${unit} late`;
+  if (!delay || delay < MINUTE_SECONDS) return "";
+  if (delay < 2 * HOUR_SECONDS) return ` · arrived ${Math.round(delay / MINUTE_SECONDS)} min late`;
+  if (delay < 2 * DAY_SECONDS) return ` · arrived ${Math.round(delay / HOUR_SECONDS)} hours late`;
+  return ` · arrived ${Math.round(delay / DAY_SECONDS)} days late`;
 };

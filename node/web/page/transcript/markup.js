@@ -62,7 +62,7 @@ const renderBlocks = (blocks, last) =>
     if (kind === "code") return run.map(renderCode);
     // The break makes an empty line visible, and adds nothing to another.
     if (kind === "text") return [...spans.map(renderSpan), run[0] === last ? "" : "\n"];
-    // Safari takes a list without markers of its own for none, unless it has this role.
+    // Without this role, Safari does not announce a list whose markers are turned off.
     return [h(kind === "number" ? "ol" : "ul", { role: "list" }, ...run.map(renderItem))];
   });
 
@@ -85,7 +85,7 @@ function markMentions(parent, names, pattern) {
 export function markup(text, blocks, mentioned = []) {
   const nodes = blocks ? renderQuotes(blocks) : [text];
   if (!text.includes("@")) return nodes;
-  const names = mentioned.map((each) => each.text).sort((a, b) => b.length - a.length);
+  const names = mentioned.map((mention) => mention.text).sort((a, b) => b.length - a.length);
   const choices = [...names.map(literal), `@(?:${LETTER})+`].join("|");
   const parent = h("div", {}, ...nodes);
   markMentions(parent, names, new RegExp(`(^|(?!${LETTER})[^])(${choices})(?!${LETTER})`, "u"));

@@ -8,7 +8,7 @@ import { button, h } from "../dom.js";
 
 /** @type {(line: Line, emoji: string, reader: Reader) => void} */
 export function toggleReaction(line, emoji, reader) {
-  const isOwn = line.reactions.some((each) => each.emoji === emoji && each.authors.includes(reader.me));
+  const isOwn = line.reactions.some((reaction) => reaction.emoji === emoji && reaction.authors.includes(reader.me));
   reader.post({ do: "react", to: line.key, emoji: isOwn ? "" : emoji });
 }
 
@@ -16,10 +16,14 @@ export function toggleReaction(line, emoji, reader) {
 export function renderReactions(line, reader) {
   const reaction = (/** @type {Line["reactions"][0]} */ { emoji, authors }) => {
     const name = async () => {
-      element.title = (await (await import("./reactors.js")).namesOf(authors, reader)).join(", ");
+      const { namesOf } = await import("./reactors.js");
+      const names = await namesOf(authors, reader);
+      element.title = names.join(", ");
     };
     // Without a connection there is no tooltip. The button behind the reactions would say why.
-    const addTooltip = () => void (isConnected() && name().catch(() => element.removeAttribute("title")));
+    const addTooltip = () => {
+      if (isConnected()) void name().catch(() => element.removeAttribute("title"));
+    };
     const element = button(`${emoji} ${authors.length}`, () => toggleReaction(line, emoji, reader), {
       "aria-pressed": String(authors.includes(reader.me)),
       mouseenter: addTooltip,

@@ -11,7 +11,8 @@ import { h } from "../dom.js";
 export async function namesOf(authors, { room, me }) {
   const members = new Map((await membersOf(room)).map((member) => [member.author, member]));
   return authors.map((author) => {
-    const [member, digits] = [members.get(author), author.slice(0, 8)];
+    const member = members.get(author);
+    const digits = author.slice(0, 8);
     if (!member) return digits;
     return [member.nick, member.ambiguous && digits, author === me && "(you)"].filter(Boolean).join(" ");
   });

@@ -28,16 +28,33 @@ export class Selection {
     const on = (type, listener) => log.addEventListener(type, listener, { signal });
     const byKeyboard = () => this.#rowOf(log.querySelector(":focus-visible"));
     on("pointerdown", ({ pointerType }) => (pointer = pointerType));
-    on("pointerover", ({ pointerType, target }) => pointerType === "mouse" && this.#select(this.#rowOf(target)));
-    on("pointerleave", ({ pointerType }) => pointerType === "mouse" && this.#select(byKeyboard()));
+    on("pointerover", ({ pointerType, target }) => {
+      if (pointerType === "mouse") this.#select(this.#rowOf(target));
+    });
+    on("pointerleave", ({ pointerType }) => {
+      if (pointerType === "mouse") this.#select(byKeyboard());
+    });
     on("focusin", () => this.#select(byKeyboard() ?? this.#current?.row));
-    on("keydown", (event) => ((pointer = "mouse"), this.#move(event, viewport.visible.at(-1))));
+    on("keydown", (event) => {
+      pointer = "mouse";
+      this.#move(event, viewport.visible.at(-1));
+    });
     // Only now: a toolbar that appeared when the finger came down would get this click.
-    on("click", (event) => pointer !== "mouse" && this.#tapped(event));
+    on("click", (event) => {
+      if (pointer !== "mouse") this.#tapped(event);
+    });
     /** @type {(event: Event) => void} */
-    const left = ({ target }) => void (log.contains(/** @type {Node} */ (target)) || this.#select(undefined));
+    const left = ({ target }) => {
+      if (!log.contains(/** @type {Node} */ (target))) this.#select(undefined);
+    };
     document.addEventListener("pointerdown", left, { signal });
-    document.addEventListener("keyup", (event) => event.key === "Tab" && left(event), { signal });
+    document.addEventListener(
+      "keyup",
+      (event) => {
+        if (event.key === "Tab") left(event);
+      },
+      { signal },
+    );
   }
 
   /** Moves the toolbar to the line's new element, if it was drawn again. */
@@ -46,7 +63,7 @@ export class Selection {
     if (!row || toolbar?.isConnected) return;
     this.#current = undefined;
     this.#select(
-      this.#rows().find((each) => each.line.key === row.line.key),
+      this.#rows().find((candidate) => candidate.line.key === row.line.key),
       tap,
     );
   }
@@ -71,7 +88,8 @@ export class Selection {
     if (tap === undefined) return;
     toolbar.classList.add("touch");
     const above = tap - FINGER - toolbar.offsetHeight;
-    toolbar.style.top = `${element.offsetTop + above >= this.#log.scrollTop ? above : tap + FINGER}px`;
+    const fitsAbove = element.offsetTop + above >= this.#log.scrollTop;
+    toolbar.style.top = `${fitsAbove ? above : tap + FINGER}px`;
   }
 
   /** @param {MouseEvent} event */

@@ -18,7 +18,7 @@ const ownGuests = new Map();
 /** @type {(toolbar: HTMLElement, line: Line, room: string) => Promise<void>} */
 async function offerDeletion(toolbar, line, room) {
   const { author } = line;
-  ownGuests.set(author, ownGuests.get(author) ?? (await call("is-own-guest", { author })));
+  if (!ownGuests.has(author)) ownGuests.set(author, await call("is-own-guest", { author }));
   const ask = async () => (await import("../panels/moderation.js")).askToDeleteOne(room, line);
   if (ownGuests.get(author)) toolbar.lastChild?.before(button("Delete", ask));
 }

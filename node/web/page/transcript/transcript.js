@@ -16,15 +16,19 @@ import { Viewport } from "./viewport.js";
 /** @import { Reader } from "./line.js" */
 /** @import { Row } from "./viewport.js" */
 /** @typedef {{added: Line[], changed: Line[]}} NewLines */
+/** @typedef {{line: string} | "unread" | "newest" | null} LoadTarget With null, the reader stays in place. */
 
 const FIRST_KEY = "0".repeat(80);
 const MAX_ROWS = 300;
-/** Who has never read a room of more lines is not sent to its beginning. */
+/** A room that was never read opens at its end if it has more lines than this. */
 const LONG_HISTORY = 1000;
 /** How near to an end of the window more is loaded, in pixels. */
 const NEAR = 900;
 /** How long new lines gather, so that typing stays fluid in a busy room. */
 const GATHER_MS = 50;
+const RETRY_MS = 1000;
+/** With more pushes waiting, the window is loaded again instead. */
+const MAX_PUSHES = 200;
 /** Lines of one author within this time share a heading. */
 const GROUP_MS = 300_000;
 const day = timeFormat({ dateStyle: "full" });
@@ -54,7 +58,7 @@ export class Transcript {
   #read = "";
   /** The key of the line under the rule "New". */
   #firstNew = "";
-  /** @type {{line: string} | "unread" | "newest" | null} Where the next load goes, if not to the present place. */
+  /** @type {LoadTarget} Where the next load goes. */
   #target = null;
   #closed = new AbortController();
 
@@ -103,18 +107,22 @@ export class Transcript {
     if (read > this.#read) this.#read = read;
     if (this.#hasJumped && (this.#target || this.hasSkipped)) return undefined;
     this.#hasJumped = false;
-    const seen = this.#isWatched()
-      ? (this.isAtEnd ? this.#rows.at(-1) : this.#viewport.lastWhole)?.line.key
-      : undefined;
+    if (!this.#isWatched()) return undefined;
+    const lastSeenRow = this.isAtEnd ? this.#rows.at(-1) : this.#viewport.lastWhole;
+    const seen = lastSeenRow?.line.key;
     if (seen && seen > this.#read) this.#read = seen;
     return seen;
   }
 
   /** Whether a jump has left unread lines above the screen. */
   get hasSkipped() {
-    const [first, top] = [this.#rows[0]?.line.key, this.visible[0]?.key];
+    const first = this.#rows[0]?.line.key;
+    const top = this.visible[0]?.key;
     if (!this.#hasJumped || !this.#read || !first || !top) return false;
-    return (!this.#hasStart && first > this.#read) || (this.#firstUnread(this.#lines()) ?? top) < top;
+    const hasUnreadBeforeWindow = !this.#hasStart && first > this.#read;
+    if (hasUnreadBeforeWindow) return true;
+    const firstUnread = this.#firstUnread(this.#lines());
+    return firstUnread !== undefined && firstUnread < top;
   }
 
   /**
@@ -136,7 +144,7 @@ export class Transcript {
   /** @param {NewLines} push */
   receive(push) {
     this.#pushes.push(push);
-    if (this.#pushes.length > 200) this.reload();
+    if (this.#pushes.length > MAX_PUSHES) this.reload();
     this.#schedule(GATHER_MS);
   }
 
@@ -178,10 +186,15 @@ export class Transcript {
       this.#timer = 0;
       if (this.#isBusy) return;
       this.#isBusy = true;
-      const again = await this.#step().catch((error) => (tryLater(error), (this.#isStale = true), 1000));
+      const nextDelay = await this.#step().catch((error) => {
+        tryLater(error);
+        this.#isStale = true;
+        return RETRY_MS;
+      });
       this.#isBusy = false;
-      if (!this.#closed.signal.aborted && (again || this.#isStale || this.#pushes.length))
-        this.#schedule(again || GATHER_MS);
+      if (this.#closed.signal.aborted) return;
+      if (nextDelay) this.#schedule(nextDelay);
+      else if (this.#isStale || this.#pushes.length) this.#schedule(GATHER_MS);
     }, delay);
   }
 
@@ -194,8 +207,11 @@ export class Transcript {
     if (this.#isStale) await this.#loadAnew();
     this.#applyPushes();
     const { above, below, isFollowing } = this.#viewport;
-    const [first, last] = [this.#rows[0]?.line.key, this.#rows.at(-1)?.line.key];
-    if (!this.#hasStart && above < NEAR && this.#rows.length < MAX_ROWS + (isFollowing ? 0 : 1)) {
+    const first = this.#rows[0]?.line.key;
+    const last = this.#rows.at(-1)?.line.key;
+    // A full window makes room by dropping its newest rows, which must stay while the reader follows them.
+    const canTakeOlder = isFollowing ? this.#rows.length < MAX_ROWS : this.#rows.length <= MAX_ROWS;
+    if (!this.#hasStart && above < NEAR && canTakeOlder) {
       const { lines, more } = await this.#load({ before: first });
       this.#hasStart = !more;
       this.#show([...lines, ...this.#lines()]);
@@ -216,24 +232,46 @@ export class Transcript {
     return this.#rows.map((row) => row.line);
   }
 
-  async #loadAnew() {
-    const { isFollowing } = this.#viewport;
+  /** @returns {LoadTarget} */
+  #nextTarget() {
+    if (this.#target) return this.#target;
+    if (!this.#viewport.isFollowing) return null;
     const isAway = !this.#isWatched() && this.#read > FIRST_KEY;
-    const target = this.#target ?? (isFollowing ? (isAway ? "unread" : "newest") : null);
+    return isAway ? "unread" : "newest";
+  }
+
+  /**
+   * Returns the key around which lines are loaded. Without one, the newest lines are.
+   * @type {(target: LoadTarget) => string | undefined}
+   */
+  #keyOf(target) {
+    if (target === "unread") return this.#read;
+    if (target === "newest") return undefined;
+    return target ? target.line : this.visible[0]?.key;
+  }
+
+  async #loadAnew() {
+    const target = this.#nextTarget();
     const wanted = typeof target === "object" ? target?.line : undefined;
-    const around = target === "unread" ? this.#read : target === "newest" ? "" : (wanted ?? this.visible[0]?.key);
+    const around = this.#keyOf(target);
     this.#isStale = false;
     const older = await this.#load({ before: around || undefined });
     const newer = around ? await this.#load({ after: older.lines.at(-1)?.key ?? FIRST_KEY }) : null;
     // A failure keeps the target, and so does a jump in the meantime.
-    if (this.#target !== target && this.#target !== null) return void (this.#isStale = true);
+    const hasNewTarget = this.#target !== target && this.#target !== null;
+    if (hasNewTarget) {
+      this.#isStale = true;
+      return;
+    }
+
     this.#target = null;
-    [this.#hasStart, this.#hasEnd] = [!older.more, !newer?.more];
+    this.#hasStart = !older.more;
+    this.#hasEnd = !newer?.more;
     if (target) this.#viewport.isFollowing = !wanted;
     const lines = [...older.lines, ...(newer?.lines ?? [])];
     if (target && !around && !this.#isWatched()) this.#read = lines.at(-1)?.key ?? this.#read;
     this.#show(lines, target === "unread" && !!around);
-    const row = this.#rows.find((each) => each.line.key === wanted);
+    const row = this.#rows.find((row) => row.line.key === wanted);
     if (row) this.#showFound(row);
     else if (wanted) this.#scrolled();
   }
@@ -251,10 +289,12 @@ export class Transcript {
   #applyPushes() {
     if (this.#pushes.length === 0) return;
     const lines = new Map(this.#lines().map((line) => [line.key, line]));
-    const [first = "", last = ""] = [this.#rows[0]?.line.key, this.#rows.at(-1)?.line.key];
+    const first = this.#rows[0]?.line.key ?? "";
+    const last = this.#rows.at(-1)?.line.key ?? "";
     for (const { added, changed } of this.#pushes.splice(0)) {
       for (const line of added) {
-        if ((this.#hasStart || line.key >= first) && (this.#hasEnd || line.key <= last)) lines.set(line.key, line);
+        const isInWindow = (this.#hasStart || line.key >= first) && (this.#hasEnd || line.key <= last);
+        if (isInWindow) lines.set(line.key, line);
       }
       for (const line of changed) if (lines.has(line.key)) lines.set(line.key, line);
     }
@@ -293,8 +333,12 @@ export class Transcript {
     const json = known?.line === line ? known.json : JSON.stringify([line, isFor(line, this.#reader)]);
     if (known?.json === json) return known;
     const element = renderLine(line, this.#reader);
-    if (!known || !redrawAroundMedia(known.element, element)) return { line, json, element };
-    this.#folding.restore(Object.assign(known, { line, json }));
+    if (!known) return { line, json, element };
+    const wasRedrawn = redrawAroundMedia(known.element, element);
+    if (!wasRedrawn) return { line, json, element };
+    known.line = line;
+    known.json = json;
+    this.#folding.restore(known);
     this.#folding.measure(known);
     return known;
   }
@@ -303,13 +347,15 @@ export class Transcript {
   #firstUnread(lines) {
     const counts = (/** @type {Line} */ line) => !isBy(line, this.#reader.me) && !line.muted && !line.deleted;
     const first = lines.find((line) => line.key > this.#read && counts(line));
-    return (first ?? (this.#hasEnd ? undefined : lines.at(-1)))?.key;
+    if (first) return first.key;
+    return this.#hasEnd ? undefined : lines.at(-1)?.key;
   }
 
   /** @type {(rows: Row[], firstNew: string) => void} */
   #replace(rows, firstNew) {
     const focused = this.#rows.find((row) => row.element.contains(document.activeElement));
-    const [kept, had] = [new Set(rows), new Map(this.#rows.map((row, at) => [row, this.#rows[at - 1]]))];
+    const kept = new Set(rows);
+    const oldPredecessors = new Map(this.#rows.map((row, at) => [row, this.#rows[at - 1]]));
     const ruled = [this.#firstNew, firstNew];
     this.#firstNew = firstNew;
     for (const { element } of this.#rows.filter((row) => !kept.has(row))) {
@@ -318,18 +364,20 @@ export class Transcript {
     }
     rows.forEach((row, at) => {
       const before = rows[at - 1];
-      if (!had.has(row)) {
+      if (!oldPredecessors.has(row)) {
         if (before) before.element.after(row.element);
         else this.#log.prepend(row.element);
         this.#folding.restore(row);
         // Other rows change their height only with the width of the whole.
         if (row.line.file || row.line.muted || mayBeLong(row.line.text)) this.#sizes.observe(row.element);
       }
-      if (!before || had.get(row) !== before || ruled.includes(row.line.key)) this.#separate(row, before?.line);
+      if (!before || oldPredecessors.get(row) !== before || ruled.includes(row.line.key))
+        this.#separate(row, before?.line);
     });
     this.#rows = rows;
+    const prefix = this.#reader.kind === "direct" ? "your messages with " : "";
     this.#log.dataset.start = this.#hasStart
-      ? `This is the beginning of ${this.#reader.kind === "direct" ? "your messages with " : ""}${roomLabel(this.#reader.room)}.`
+      ? `This is the beginning of ${prefix}${roomLabel(this.#reader.room)}.`
       : "";
     this.#selection.refresh();
     if (focused && !kept.has(focused))
@@ -355,7 +403,8 @@ export class Transcript {
    * @type {(element: HTMLElement, change: () => void) => void}
    */
   #keepTop(element, change) {
-    const [distance, height] = [element.offsetTop - this.#viewport.above, element.offsetHeight];
+    const distance = element.offsetTop - this.#viewport.above;
+    const height = element.offsetHeight;
     change();
     this.#viewport.show(element, this.#hasEnd, element.offsetHeight < height ? Math.max(0, distance) : distance);
     this.#showWayBack();

@@ -5,6 +5,8 @@
 
 /** How much of the line before stays visible above one that is put at the top, in pixels. */
 const CONTEXT = 64;
+/** Within this many pixels of the end, the reader counts as being there. */
+const END_TOLERANCE = 8;
 
 export class Viewport {
   /** Whether the end stays in view. */
@@ -33,10 +35,12 @@ export class Viewport {
   }
 
   get visible() {
-    const [{ scrollTop, clientHeight }, rows] = [this.#log, this.#rows()];
+    const { scrollTop, clientHeight } = this.#log;
+    const rows = this.#rows();
     /** @type {(isPast: (element: HTMLElement) => boolean) => number} Finds the first row by bisection. */
     const first = (isPast) => {
-      let [low, high] = [0, rows.length];
+      let low = 0;
+      let high = rows.length;
       while (low < high) {
         const middle = (low + high) >> 1;
         if (isPast(/** @type {Row} */ (rows[middle]).element)) high = middle;
@@ -64,7 +68,7 @@ export class Viewport {
   scrolled(hasEnd) {
     // Growing content also leaves the end behind, but only the reader scrolls up.
     // Following without the end is a jump that has yet to load it, and no scrolling cancels that.
-    if (this.below < 8) this.isFollowing ||= hasEnd;
+    if (this.below < END_TOLERANCE) this.isFollowing ||= hasEnd;
     else if (this.hasLeft && hasEnd) this.isFollowing = false;
     if (this.isFollowing) this.#lastTop = this.#log.scrollTop;
     else this.resized();
@@ -97,7 +101,7 @@ export class Viewport {
    */
   show(element, hasEnd, distance = CONTEXT) {
     this.#log.scrollTop = element.offsetTop - distance;
-    this.isFollowing = hasEnd && this.below < 8;
+    this.isFollowing = hasEnd && this.below < END_TOLERANCE;
     this.#moveBy(0);
   }
 
