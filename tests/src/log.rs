@@ -11,7 +11,7 @@ use std::{
 
 use serde_json::Value;
 
-use crate::slow_motion::SlowMotion;
+use crate::slow_motion::Turnstile;
 
 /// More than any test makes a program write. A program that writes more is broken.
 const MOST_EVENTS: usize = 2_000_000;
@@ -52,6 +52,7 @@ pub(crate) struct Log {
     name: String,
     captured: Mutex<Captured>,
     changed: Condvar,
+    turnstile: Turnstile,
 }
 
 /// Why a wait has failed.
@@ -63,7 +64,12 @@ pub(crate) enum WaitError {
 
 impl Log {
     pub(crate) fn new(name: &str) -> Arc<Self> {
-        Arc::new(Self { name: name.to_owned(), captured: Mutex::default(), changed: Condvar::new() })
+        Arc::new(Self {
+            name: name.to_owned(),
+            captured: Mutex::default(),
+            changed: Condvar::new(),
+            turnstile: Turnstile::default(),
+        })
     }
 
     fn captured(&self) -> MutexGuard<'_, Captured> {
@@ -106,14 +112,18 @@ impl Log {
         thread::spawn(move || {
             let mut stream = BufReader::with_capacity(1 << 16, stream);
             let mut line = Vec::new();
-            let mut slow_motion = SlowMotion::from_env();
+            let mut buffer_read_at = None;
             while let Ok(1..) = stream.read_until(b'\n', &mut line) {
                 // The last line of a killed program may be incomplete. It is dropped, because it proves nothing.
                 let last_byte = line.pop();
                 if last_byte != Some(b'\n') {
                     break;
                 }
-                slow_motion.pause();
+                let read_at = *buffer_read_at.get_or_insert_with(Instant::now);
+                log.turnstile.pass(read_at);
+                if stream.buffer().is_empty() {
+                    buffer_read_at = None;
+                }
                 keep(&mut log.captured(), String::from_utf8_lossy(&line).into_owned());
                 log.changed.notify_all();
                 line.clear();
@@ -193,6 +203,7 @@ impl Log {
             if left.is_zero() {
                 return Err(WaitError::TooLate);
             }
+            self.turnstile.open();
             captured = self.changed.wait_timeout(captured, left).unwrap_or_else(PoisonError::into_inner).0;
         }
     }

@@ -1,36 +1,56 @@
 //! Slow motion, which finds races in tests. `DISTCHAT_SLOW_MOTION=1` turns it on.
 //!
 //! A test usually sees several frames or lines of a program at once. If it waits for the first and then relies on the
-//! second, it fails only on a busy machine. In slow motion it sees them one by one, and fails nearly every time.
+//! second, it fails only on a busy machine. In slow motion, output is held back until the test waits for more, so such
+//! a test fails nearly every time.
 
-use std::{env, thread, time::Duration};
+use std::{
+    env,
+    sync::{Condvar, LazyLock, Mutex, PoisonError},
+    thread,
+    time::{Duration, Instant},
+};
 
-/// Long enough for a waiting test to wake up and go on.
-const PAUSE: Duration = Duration::from_millis(40);
-/// After so many pauses a stream runs at full speed, so that tests with long histories still end.
-const MOST_PAUSES: u32 = 300;
+/// After this time, output is passed on even if the test does not wait for it.
+const LONGEST_HOLD: Duration = Duration::from_millis(300);
+/// Long enough for a program to draw a frame.
+const TYPING_PAUSE: Duration = Duration::from_millis(80);
 
-/// Slows down one stream from or to a program.
-pub(crate) struct SlowMotion {
-    pauses_left: u32,
+pub(crate) fn is_on() -> bool {
+    static IS_ON: LazyLock<bool> = LazyLock::new(|| env::var_os("DISTCHAT_SLOW_MOTION").is_some());
+    *IS_ON
 }
 
-impl SlowMotion {
-    pub(crate) fn from_env() -> Self {
-        let is_on = env::var_os("DISTCHAT_SLOW_MOTION").is_some();
-        let pauses_left = if is_on { MOST_PAUSES } else { 0 };
-        Self { pauses_left }
+/// Lets a program draw typed text in its input line before it gets the next key.
+pub(crate) fn pause_after_typing() {
+    if is_on() {
+        thread::sleep(TYPING_PAUSE);
+    }
+}
+
+/// Lets a program's output through to the test, one frame or line at a time.
+#[derive(Default)]
+pub(crate) struct Turnstile {
+    is_open: Mutex<bool>,
+    opened: Condvar,
+}
+
+impl Turnstile {
+    /// Called by a test that has seen all output so far, and waits for more.
+    pub(crate) fn open(&self) {
+        *self.is_open.lock().unwrap_or_else(PoisonError::into_inner) = true;
+        self.opened.notify_all();
     }
 
-    pub(crate) fn is_on(&self) -> bool {
-        self.pauses_left > 0
-    }
-
-    /// Waits a moment, if slow motion is on.
-    pub(crate) fn pause(&mut self) {
-        if self.is_on() {
-            self.pauses_left -= 1;
-            thread::sleep(PAUSE);
+    /// Waits until the test may see the next frame or line of the output that was read at `read_at`.
+    pub(crate) fn pass(&self, read_at: Instant) {
+        if !is_on() {
+            return;
         }
+        let time_left = LONGEST_HOLD.saturating_sub(read_at.elapsed());
+        let is_open = self.is_open.lock().unwrap_or_else(PoisonError::into_inner);
+        let waited = self.opened.wait_timeout_while(is_open, time_left, |is_open| !*is_open);
+        let (mut is_open, _timeout) = waited.unwrap_or_else(PoisonError::into_inner);
+        *is_open = false;
     }
 }

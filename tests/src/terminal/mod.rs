@@ -11,9 +11,7 @@ use std::{
 use rustix::process::{Pid, kill_process};
 
 use self::pty::PtyConnection;
-use crate::{
-    Key, Launch, Mouse, PATIENCE, Screen, clock, keys, log::WaitError, screen::before_cursor, slow_motion::SlowMotion,
-};
+use crate::{Key, Launch, Mouse, PATIENCE, Screen, clock, keys, log::WaitError, screen::before_cursor, slow_motion};
 
 pub use rustix::process::Signal;
 
@@ -113,8 +111,7 @@ impl Terminal {
     pub fn type_text(&self, text: &str) {
         assert!(!text.contains(char::is_control), "not a text to type: {text:?}");
         self.send_bytes(text.as_bytes());
-        // The program then draws the text in its input before it gets the next key.
-        SlowMotion::from_env().pause();
+        slow_motion::pause_after_typing();
     }
 
     /// Presses a key. After an Escape, wait for its effect: the program would take it and what follows at once for one

@@ -19,7 +19,11 @@ use rustix::{
     termios::{LocalModes, tcgetattr},
 };
 
-use crate::{log::WaitError, screen::emulator::Emulator, slow_motion::SlowMotion};
+use crate::{
+    log::WaitError,
+    screen::emulator::Emulator,
+    slow_motion::{self, Turnstile},
+};
 
 /// More than any test makes a program draw. A program that draws more is broken.
 const MOST_BYTES: usize = 256 << 20;
@@ -124,7 +128,6 @@ fn read(pty: &Pty, stopped: &PipeReader, output: &Output) {
     let _end = EndOfOutputGuard(output);
     let mut buffer = vec![0; 1 << 16];
     let mut line = pty;
-    let mut slow_motion = SlowMotion::from_env();
     loop {
         let mut ends = [PollFd::new(pty, PollFlags::IN), PollFd::new(stopped, PollFlags::IN)];
         wait_for(&mut ends, None);
@@ -135,7 +138,7 @@ fn read(pty: &Pty, stopped: &PipeReader, output: &Output) {
             Ok(0) => return,
             Ok(count) => {
                 let came = Instant::now();
-                let answers = show(&buffer[..count], came, output, &mut slow_motion);
+                let answers = show(&buffer[..count], came, output);
                 if let Err(why) = write(pty, &answers, crate::PATIENCE) {
                     output.state().broken = Some(why);
                 }
@@ -148,17 +151,20 @@ fn read(pty: &Pty, stopped: &PipeReader, output: &Output) {
 }
 
 /// Puts a program's output on the screen, and returns the terminal's answers.
-fn show(mut bytes: &[u8], came: Instant, output: &Output, slow_motion: &mut SlowMotion) -> Vec<u8> {
+fn show(mut bytes: &[u8], came: Instant, output: &Output) -> Vec<u8> {
     let mut answers = Vec::new();
-    while slow_motion.is_on()
+    while slow_motion::is_on()
         && let Some(end) = end_of_frame_or_line(bytes)
     {
         let (first, rest) = bytes.split_at(end);
+        output.turnstile.pass(came);
         answers.extend(output.feed(first, came));
-        slow_motion.pause();
         bytes = rest;
     }
-    answers.extend(output.feed(bytes, came));
+    if !bytes.is_empty() {
+        output.turnstile.pass(came);
+        answers.extend(output.feed(bytes, came));
+    }
     answers
 }
 
@@ -173,6 +179,7 @@ fn end_of_frame_or_line(bytes: &[u8]) -> Option<usize> {
 pub(crate) struct Output {
     state: Mutex<TerminalState>,
     changed: Condvar,
+    turnstile: Turnstile,
 }
 
 pub(crate) struct TerminalState {
@@ -189,7 +196,7 @@ impl Output {
         let emulator = Emulator::new(size);
         let came = Instant::now();
         let state = TerminalState { emulator, raw: Vec::new(), came, ended: false, broken: None };
-        Self { state: Mutex::new(state), changed: Condvar::new() }
+        Self { state: Mutex::new(state), changed: Condvar::new(), turnstile: Turnstile::default() }
     }
 
     pub(crate) fn state(&self) -> MutexGuard<'_, TerminalState> {
@@ -234,6 +241,7 @@ impl Output {
             if left.is_zero() {
                 return Err(WaitError::TooLate);
             }
+            self.turnstile.open();
             state = self.changed.wait_timeout(state, left).unwrap_or_else(PoisonError::into_inner).0;
         }
     }
