@@ -133,7 +133,9 @@ fn next_hellos(replica: &mut Replica, start: Now) -> Vec<SentHello> {
     for _ in 0..100 {
         let mono = replica.next_deadline().unwrap();
         let now = Now { mono, wall_ms: start.wall_ms + (mono - start.mono).as_millis() as u64 };
-        let [Output::Ask { peer, id, .. }] = &replica.handle(now, Input::Tick)[..] else { panic!("not one hello") };
+        let [Output::Ask { peer, id, .. }] = &replica.handle(now, Input::Tick)[..] else {
+            unreachable!("a round sends exactly one hello")
+        };
         let equal = Response::Hello(Greeting { clock: now.wall_ms, rooms: List::cut(vec![RoomGreeting::Equal(0)]) });
         replica.handle(now, Input::Answered { peer: peer.clone(), id: *id, response: Some(equal) });
         hellos.push(SentHello { at: mono, to: peer.clone() });

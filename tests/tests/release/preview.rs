@@ -4,7 +4,7 @@
 use std::{fs, path::PathBuf};
 
 use distchat_tests::{Key, Launch, Machine, binary::workspace};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::{
     archive::unpack,

@@ -137,11 +137,6 @@ fn newest_file_path(launch: &Launch, room: &str) -> String {
     format!("/file?room={room}&key={hex}")
 }
 
-/// Returns a text as a JavaScript literal.
-fn js(text: &str) -> String {
-    Value::from(text).to_string()
-}
-
 /// Writes a file beside the profile, and returns its path.
 fn file(launch: &Launch, name: &str, content: &[u8]) -> PathBuf {
     let path = launch.profile_dir().with_extension("out").join(name);

@@ -33,7 +33,7 @@ use libp2p::{
 use tracing::debug;
 
 use super::{
-    FromHandler, GossipTicket, Gossipsub,
+    GossipTicket, Gossipsub,
     author_limits::AuthorLimits,
     forwarding::Forwarding,
     gossip_topic, gossipsub,

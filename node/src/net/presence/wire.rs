@@ -56,6 +56,13 @@ impl Guest {
         self.0
     }
 
+    /// Returns a forgery: the same signature under another author.
+    #[cfg(test)]
+    pub(crate) fn with_author(self, author: AuthorId) -> Self {
+        let Self(_, signature) = self;
+        Self(author, signature)
+    }
+
     pub(crate) fn is_of(&self, verifier: &dyn Verifier, room: &RoomId, host: &PeerId) -> bool {
         let Self(author, signature) = self;
         verifier.verify(author, &signed(room, host), signature)

@@ -52,8 +52,7 @@ fn guest_is_valid_only_from_its_host_in_its_room() {
     assert_eq!(guest().author(), Keypair::from_seed([1; 32]).author());
     assert!(guest().is_of(&verifier, &ROOM, &peer(2)));
     assert!(!guest().is_of(&verifier, &ROOM, &peer(3)) && !guest().is_of(&verifier, &RoomId([8; 32]), &peer(2)));
-    let mut forged = guest();
-    forged.0 = ANN;
+    let forged = guest().with_author(ANN);
     assert!(!forged.is_of(&verifier, &ROOM, &peer(2)));
 }
 
