@@ -25,8 +25,10 @@ fn slow_link_catches_up_without_waste_while_people_chat() {
     bob.wait_text(&lines[MESSAGES * 3 / 4]);
     ann.say("live");
     bob.wait_for("the live message", PATIENCE, |event| is_message(event, "live"));
-    assert!(bob.reported().len() < MESSAGES / 2, "it overtakes the history");
     bob.wait_text(&lines[0]);
+    let events = bob.events();
+    let position_of = |text: &str| events.iter().position(|event| is_message(event, text));
+    assert!(position_of("live") < position_of(&lines[0]), "the live message overtakes the history");
     // Her name is older than her first line, so it may come later.
     crate::common::ask_until(&bob, "/fingerprint", "fingerprint", |answer| answer["missing"] == 0);
     assert_eq!(bob.fingerprint(), ann.fingerprint());
