@@ -16,7 +16,7 @@ use std::{
 
 use anyhow::{Error, Result, ensure};
 use clap::Parser;
-use distchat_simulator::{Batch, Fault, Link, Plan, Trace, run, scenario};
+use distchat_simulator::{Batch, Fault, RunPlan, SimLink, Trace, run, scenario};
 
 /// Runs replicas under every fault at once, and demands that they keep all promises.
 #[derive(Parser)]
@@ -62,7 +62,7 @@ fn main() -> ExitCode {
 }
 
 fn one(seed: u64, trace: bool) -> Result<()> {
-    let plan = Plan::draw(seed);
+    let plan = RunPlan::draw(seed);
     if trace {
         println!(
             "seed {seed}: {} hosts, of whom {} lie; {:?}",
@@ -81,7 +81,7 @@ fn links() -> Result<()> {
     println!("| kbit/s | round trip | joiners | messages | time | share of the link | slowest live message |");
     for (kilobits, messages) in [(64, 3000), (1000, 30_000), (10_000, 300_000), (100_000, 1_000_000)] {
         for (round_trip, joiners) in [(0, 1), (300, 1), (0, 10), (300, 10)] {
-            let link = Link { bits_per_second: kilobits * 1000, round_trip: Duration::from_millis(round_trip) };
+            let link = SimLink { bits_per_second: kilobits * 1000, round_trip: Duration::from_millis(round_trip) };
             let messages = if joiners > 1 { messages / 3 } else { messages };
             let run = scenario::catch_up(link, joiners, messages).map_err(Error::msg)?;
             let time = run.time;

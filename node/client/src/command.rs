@@ -46,7 +46,7 @@ pub enum Command {
         id: Option<String>,
     },
     /// Hand what was posted over to the others, and say how far it has come.
-    Deliver(Delivery),
+    Deliver(DeliveryWait),
 
     Lines(Page),
     /// Read a stored room, which need not be open. With `sync`, it catches up first.
@@ -89,15 +89,15 @@ pub enum Command {
     Connect(Multiaddr),
     Addresses,
     ForgetAddress(Multiaddr),
-    Home(homes::Action),
+    Home(homes::HomeAction),
     /// Go to a [new room](homes::new_room) for the people on this network.
     NewRoomHere,
 
-    Private(private::Action),
-    Team(Box<team::Action>),
-    Device(devices::Action),
-    File(files::Action),
-    Hook(hooks::Action),
+    Private(private::PrivateAction),
+    Team(Box<team::TeamAction>),
+    Device(devices::DeviceAction),
+    File(files::FileAction),
+    Hook(hooks::HookAction),
     Agreed(Agreed),
 
     Help,
@@ -109,7 +109,7 @@ pub enum Command {
 /// The step behind a question, with the people and rooms that the question has named. It does not catch up or ask again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Agreed {
-    Team(Box<team::Action>),
+    Team(Box<team::TeamAction>),
     /// Replace the private room by one with these members.
     Removal(Roll),
     Move {
@@ -123,7 +123,7 @@ pub enum Agreed {
 /// What is shown of a stored room.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Listing {
-    History(History),
+    History(HistorySelection),
     Pins,
     Files {
         newest: usize,
@@ -134,7 +134,7 @@ pub enum Listing {
 
 /// Which messages of a room are shown.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct History {
+pub struct HistorySelection {
     pub newest: Option<usize>,
     pub since: Option<Moment>,
     pub until: Option<Moment>,
@@ -144,7 +144,7 @@ pub struct History {
 
 /// What a script waits for after its posts.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Delivery {
+pub struct DeliveryWait {
     /// The last post. A receipt for it covers all earlier ones of the same author.
     pub last: Option<Key>,
     /// Whether the profile did not have the room before.
@@ -154,14 +154,14 @@ pub struct Delivery {
     pub timeout: Duration,
 }
 
-impl From<private::Action> for Command {
-    fn from(action: private::Action) -> Self {
+impl From<private::PrivateAction> for Command {
+    fn from(action: private::PrivateAction) -> Self {
         Self::Private(action)
     }
 }
 
-impl From<team::Action> for Command {
-    fn from(action: team::Action) -> Self {
+impl From<team::TeamAction> for Command {
+    fn from(action: team::TeamAction) -> Self {
         Self::Team(action.into())
     }
 }
@@ -172,9 +172,11 @@ impl Command {
         match self {
             Self::Post(Post::Retraction { .. } | Post::Reaction { .. }) => false,
             Self::Post(_)
-            | Self::Private(private::Action::Invite(_) | private::Action::Remove { confirmed: true, .. })
+            | Self::Private(
+                private::PrivateAction::Invite(_) | private::PrivateAction::Remove { confirmed: true, .. },
+            )
             | Self::Agreed(Agreed::Removal(_))
-            | Self::File(files::Action::Share(_)) => true,
+            | Self::File(files::FileAction::Share(_)) => true,
             _ => false,
         }
     }
@@ -185,10 +187,10 @@ impl Command {
             self,
             Self::Post(_)
                 | Self::Leave(None)
-                | Self::Home(homes::Action::Add { .. } | homes::Action::Admit(_))
-                | Self::File(files::Action::Share(_))
-                | Self::Private(private::Action::Invite(Some(_)))
-                | Self::Private(private::Action::Via(None, Via::Set(_) | Via::Answer { .. }))
+                | Self::Home(homes::HomeAction::Add { .. } | homes::HomeAction::Admit(_))
+                | Self::File(files::FileAction::Share(_))
+                | Self::Private(private::PrivateAction::Invite(Some(_)))
+                | Self::Private(private::PrivateAction::Via(None, Via::Set(_) | Via::Answer { .. }))
         );
         changes_room || self.makes_successor()
     }
@@ -197,8 +199,8 @@ impl Command {
     pub fn makes_successor(&self) -> bool {
         matches!(
             self,
-            Self::Private(private::Action::Remove { confirmed: true, .. })
-                | Self::Private(private::Action::Move(Moving { confirmed: true, .. }))
+            Self::Private(private::PrivateAction::Remove { confirmed: true, .. })
+                | Self::Private(private::PrivateAction::Move(Moving { confirmed: true, .. }))
                 | Self::Agreed(Agreed::Removal(_) | Agreed::Move { .. })
         )
     }
@@ -209,7 +211,9 @@ impl Command {
             Self::Agreed(Agreed::Removal(roll) | Agreed::Move { roll, .. }) => {
                 roll.members.iter().map(|member| member.author.to_string()).collect()
             }
-            Self::Private(private::Action::Move(Moving { with: Some(keys), confirmed: true, .. })) => keys.clone(),
+            Self::Private(private::PrivateAction::Move(Moving { with: Some(keys), confirmed: true, .. })) => {
+                keys.clone()
+            }
             _ => Vec::new(),
         }
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use distchat_node::{AuthorId, FingerprintInfo, LineCount, Member, RoomName};
 
-use super::private::report::Private;
+use super::private::report::PrivateReport;
 use super::report::Report;
 use super::rpc::Client;
 
@@ -31,10 +31,10 @@ pub(crate) async fn recount(node: &Client, report: &Report) -> Option<Report> {
             let info = FingerprintInfo { messages: in_room(node, room).await?, ..*info };
             Some(Report::Fingerprint { room: room.clone(), info })
         }
-        Report::Private(Private::Moving { room, members }) => {
+        Report::Private(PrivateReport::Moving { room, members }) => {
             let mut members = members.clone();
             of_members(node, room, &mut members).await;
-            Some(Report::Private(Private::Moving { room: room.clone(), members }))
+            Some(Report::Private(PrivateReport::Moving { room: room.clone(), members }))
         }
         Report::Usage(rooms) => {
             let mut rooms = rooms.clone();

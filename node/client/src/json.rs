@@ -10,7 +10,7 @@ use serde::Serialize;
 use super::clock;
 use super::files::report::FileReport;
 use super::report::{self, BackupReport, OutputLine, Report, Row};
-use super::rpc::{Judged, Wrong};
+use super::rpc::{HistoryProblem, VerifiedRoom};
 use super::slash::{COMMANDS, Slash};
 use super::text::{notice, route};
 use crate::escape;
@@ -116,9 +116,9 @@ enum Object<'a> {
         rooms: Vec<ImportedObject<'a>>,
     },
     Store {
-        problems: &'a [Wrong],
+        problems: &'a [HistoryProblem],
     },
-    Verified(&'a Judged),
+    Verified(&'a VerifiedRoom),
     Id {
         author: AuthorId,
         profile: &'a str,
@@ -395,7 +395,7 @@ pub(crate) fn render(report: &Report) -> Vec<OutputLine> {
         }
         Report::Addresses(addresses) => Object::Addresses { addresses },
         Report::Counters(counters) => Object::Counters(counters),
-        Report::Inbox(report::Inbox { items, invitations, requests }) => {
+        Report::Inbox(report::InboxReport { items, invitations, requests }) => {
             let messages = items.iter().map(|item| InboxObject {
                 message: message(&item.room, &item.line),
                 concern: item.line.concern,

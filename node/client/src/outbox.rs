@@ -12,7 +12,7 @@ use futures::future::BoxFuture;
 use futures::stream::FuturesOrdered;
 use futures::{FutureExt, StreamExt};
 
-use super::execute::{self, Context, Outcome};
+use super::execute::{self, ExecutionContext, Outcome};
 use super::files::transfers::Transfers;
 use super::policy::Policy;
 use super::profile;
@@ -196,7 +196,7 @@ impl Outbox {
                 return self.start_command(from, std::future::ready(outcome));
             }
         }
-        let mut context = Context::new(self.node.clone(), from.clone(), self.policy);
+        let mut context = ExecutionContext::new(self.node.clone(), from.clone(), self.policy);
         context.nick.clone_from(&self.nick);
         self.start_command(from, execute::execute(context, command));
     }

@@ -8,8 +8,8 @@ use crate::text::Wording;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Policy {
     pub asking: Asking,
-    pub waiting: Waiting,
-    pub reader: Reader,
+    pub waiting: WaitPolicy,
+    pub reader: ResultReader,
 }
 
 /// How the user can answer a question.
@@ -40,7 +40,7 @@ pub enum Stdin {
 
 /// How long a command waits for other computers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Waiting {
+pub enum WaitPolicy {
     /// The program runs on and finishes the rest later, while typed lines wait behind the command.
     Briefly,
     /// The program ends with the command. If it runs the node, it catches up first and hands its messages over afterwards.
@@ -49,7 +49,7 @@ pub enum Waiting {
 
 /// Who reads the results.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reader {
+pub enum ResultReader {
     People(Wording),
     /// It gets JSON.
     Program,
@@ -58,7 +58,7 @@ pub enum Reader {
 impl Policy {
     /// For the full-screen chat.
     pub const CHAT: Self =
-        Self { asking: Asking::InPopup, waiting: Waiting::Briefly, reader: Reader::People(Wording::Plain) };
+        Self { asking: Asking::InPopup, waiting: WaitPolicy::Briefly, reader: ResultReader::People(Wording::Plain) };
     /// For the web page.
     pub const PAGE: Self = Self { asking: Asking::WithButtons, ..Self::CHAT };
 
@@ -78,7 +78,7 @@ impl Policy {
     }
 
     pub(crate) fn is_for_people(self) -> bool {
-        self.reader != Reader::Program
+        self.reader != ResultReader::Program
     }
 
     pub(crate) fn has_buttons(self) -> bool {

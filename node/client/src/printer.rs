@@ -2,19 +2,19 @@
 
 use super::clock::Clock;
 use super::json;
-use super::policy::Reader;
+use super::policy::ResultReader;
 use super::report::{OutputLine, Report};
 use super::text::{TextView, Wording};
 use crate::stdio::diagnostics::Diagnostics;
-use crate::stdio::output::Output;
+use crate::stdio::output::SessionOutput;
 
 /// How reports are formatted.
-pub enum View {
+pub enum OutputFormat {
     Json { all_events: bool },
     Text(Box<TextView>),
 }
 
-impl View {
+impl OutputFormat {
     /// Returns a view for people, in their time zone.
     pub fn text(is_chat: bool) -> Self {
         let mut view = TextView::new(Clock::local());
@@ -25,26 +25,26 @@ impl View {
 
 /// The program's output.
 pub struct Printer {
-    pub stdout: Output,
-    view: View,
+    pub stdout: SessionOutput,
+    view: OutputFormat,
     diagnostics: Diagnostics,
 }
 
 impl Printer {
     /// Writes data to `stdout`, and notices to `diagnostics`.
-    pub fn to(stdout: Output, view: View, diagnostics: Diagnostics) -> Self {
+    pub fn to(stdout: SessionOutput, view: OutputFormat, diagnostics: Diagnostics) -> Self {
         Self { stdout, view, diagnostics }
     }
 
     /// Tells the user something.
     pub fn say(&mut self, report: &Report) {
         let lines = match &mut self.view {
-            View::Json { all_events: false } => json::render(report),
-            View::Json { all_events: true } => match json::optional(report) {
+            OutputFormat::Json { all_events: false } => json::render(report),
+            OutputFormat::Json { all_events: true } => match json::optional(report) {
                 Some(line) => vec![line],
                 None => json::render(report),
             },
-            View::Text(view) => view.render(report),
+            OutputFormat::Text(view) => view.render(report),
         };
         self.push(lines);
     }
@@ -60,26 +60,26 @@ impl Printer {
 
     /// Whether [`Printer::tick`] has to be called about once a second.
     pub fn needs_tick(&self) -> bool {
-        matches!(&self.view, View::Text(view) if view.needs_tick())
+        matches!(&self.view, OutputFormat::Text(view) if view.needs_tick())
     }
 
     /// Shows what has become due.
     pub fn tick(&mut self, now_millis: u64) {
-        if let View::Text(view) = &mut self.view {
+        if let OutputFormat::Text(view) = &mut self.view {
             let lines = view.tick(now_millis);
             self.push(lines);
         }
     }
 
-    pub fn reader(&self) -> Reader {
+    pub fn reader(&self) -> ResultReader {
         match &self.view {
-            View::Text(view) => Reader::People(view.wording),
-            View::Json { .. } => Reader::Program,
+            OutputFormat::Text(view) => ResultReader::People(view.wording),
+            OutputFormat::Json { .. } => ResultReader::Program,
         }
     }
 
     /// Whether a person reads the output, who is told more than a program.
     pub fn is_text(&self) -> bool {
-        matches!(self.view, View::Text(_))
+        matches!(self.view, OutputFormat::Text(_))
     }
 }

@@ -17,11 +17,11 @@ use super::clock;
 use super::devices::report::DeviceReport;
 use super::files::report::FileReport;
 use super::homes::report::HomeReport;
-use super::private::report::Private;
+use super::private::report::PrivateReport;
 use super::private::secret;
 use super::private::via::report::RelayReport;
 use super::question::Question;
-use super::rpc::{Judged, Problem, Wrong};
+use super::rpc::{HistoryProblem, Problem, VerifiedRoom};
 use crate::escape::visible_start;
 
 /// Something to tell the user.
@@ -38,7 +38,7 @@ pub enum Report {
     /// A line was edited or deleted.
     Revised { room: RoomName, revision: Revision },
     /// Something about a private room or a conversation.
-    Private(Private),
+    Private(PrivateReport),
     /// Something about home networks.
     Home(HomeReport),
     /// Something about a webhook.
@@ -68,9 +68,9 @@ pub enum Report {
     /// A profile was made from a backup.
     Restored { backup: BackupReport, author: AuthorId, directory: PathBuf },
     /// Problems of the database itself.
-    Damaged { problems: Vec<Wrong> },
+    Damaged { problems: Vec<HistoryProblem> },
     /// The result of verifying a room.
-    Judged(Judged),
+    Judged(VerifiedRoom),
     /// Lines of a room that the user has asked for.
     Lines { room: RoomName, page: Page, lines: Vec<Line> },
     /// A room's fingerprint.
@@ -90,7 +90,7 @@ pub enum Report {
     /// A search waits until so many messages are indexed.
     Indexing { done: u64, of: u64 },
     /// What concerns the user.
-    Inbox(Inbox),
+    Inbox(InboxReport),
     /// All messages of the inbox were marked as read.
     InboxRead,
     /// A line with its replies.
@@ -121,7 +121,7 @@ pub enum Report {
 
 /// What concerns the user, in all rooms.
 #[derive(Clone, Debug, Default)]
-pub struct Inbox {
+pub struct InboxReport {
     /// The unread ones first.
     pub items: Vec<InboxItem>,
     pub invitations: Vec<Invitation>,
@@ -171,14 +171,14 @@ impl Report {
             Update::Event(event) => Self::Event(event),
             Update::Line { room, change: Change::Added(line) } => Self::Added { room, line },
             Update::Revised { room, revision } => Self::Revised { room, revision },
-            Update::Request(contact) => Self::Private(Private::Request(contact)),
-            Update::Invited(invitation) => Self::Private(Private::Invited(invitation)),
-            Update::Moved(moved) => Self::Private(Private::MovedOn(moved)),
-            Update::RelayProposed(proposal) => Self::Private(Private::Relay(RelayReport::Proposed(proposal))),
+            Update::Request(contact) => Self::Private(PrivateReport::Request(contact)),
+            Update::Invited(invitation) => Self::Private(PrivateReport::Invited(invitation)),
+            Update::Moved(moved) => Self::Private(PrivateReport::MovedOn(moved)),
+            Update::RelayProposed(proposal) => Self::Private(PrivateReport::Relay(RelayReport::Proposed(proposal))),
             Update::Team { team, event } => Self::Team(super::team::TeamReport::Event { team, event: *event? }.into()),
             Update::Held(peer) => Self::Home(HomeReport::Held(peer)),
-            Update::Carried { room, keys } => Self::Private(Private::Carried { room, keys }),
-            Update::Replaced { room, old } => Self::Private(Private::Replaced { room, old }),
+            Update::Carried { room, keys } => Self::Private(PrivateReport::Carried { room, keys }),
+            Update::Replaced { room, old } => Self::Private(PrivateReport::Replaced { room, old }),
             Update::Shared { room, file } => Self::File(FileReport::Arrived { room, file: *file }.into()),
             Update::Transfer { room, status } => Self::File(FileReport::Transfer { room, status: *status }.into()),
             _ => return None,

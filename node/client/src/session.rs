@@ -21,7 +21,7 @@ const DIRECT: Duration = Duration::from_millis(1500);
 
 /// The options that all chats have.
 #[derive(Clone, Debug)]
-pub struct Options {
+pub struct SessionOptions {
     pub rooms: Vec<RoomName>,
     /// Whether the user has named the rooms for this run.
     pub rooms_are_given: bool,
@@ -39,7 +39,7 @@ pub struct Options {
     pub second_window: Option<String>,
 }
 
-impl Options {
+impl SessionOptions {
     /// Returns the rooms in which a person begins: those given, or else those joined, or else the default ones.
     pub fn first_rooms(&self, state: &ProfileState) -> Vec<RoomName> {
         if self.rooms_are_given || state.joined.is_empty() { self.rooms.clone() } else { state.joined.clone() }

@@ -9,7 +9,7 @@ use super::{
     command::{Command, TARGET},
     devices, emoji, files, homes,
     private::{
-        Action,
+        PrivateAction,
         invitees::Invitees,
         moving::Moving,
         secret,
@@ -44,7 +44,7 @@ pub const COMMANDS: &[Slash] = &[
         let is_invitation =
             via::invitation::names_relay(text) || via::invitation::to_team(text) != Ok(None) || room(text)?.is_secret();
         if is_invitation {
-            return Ok(Command::Private(Action::Accept(Some(arg.text.to_owned().into()))));
+            return Ok(Command::Private(PrivateAction::Accept(Some(arg.text.to_owned().into()))));
         }
         Ok(Command::Join(room(text)?))
     }),
@@ -95,18 +95,18 @@ pub const COMMANDS: &[Slash] = &[
         let (who, text) = arg.given("a name or a key")?.split_once(char::is_whitespace).unwrap_or((arg.text, ""));
         let to = RoomName::direct(who).map_err(|error| error.to_string())?;
         let text = text.trim_start().to_owned();
-        Ok(if text.is_empty() { Command::Join(to) } else { Command::Private(Action::Message { to, text }) })
+        Ok(if text.is_empty() { Command::Join(to) } else { Command::Private(PrivateAction::Message { to, text }) })
     }),
     slash("/share PATH", "share files or a folder; a caption may follow", |arg| {
-        Ok(Command::File(files::Action::Share(arg.given("a path")?.into())))
+        Ok(Command::File(files::FileAction::Share(arg.given("a path")?.into())))
     }),
     slash("/get [NAME]", "save files: these, --all, the selected or newest", |arg| {
-        Ok(Command::File(files::Action::Get(arg.optional().map(Into::into))))
+        Ok(Command::File(files::FileAction::Get(arg.optional().map(Into::into))))
     }),
     slash("/cancel [NAME]", "stop a download, or all transfers in this room", |arg| {
-        Ok(Command::File(files::Action::Cancel(arg.optional().map(Into::into))))
+        Ok(Command::File(files::FileAction::Cancel(arg.optional().map(Into::into))))
     }),
-    slash("/files", "list the files of the room", |arg| arg.none(Command::File(files::Action::List))),
+    slash("/files", "list the files of the room", |arg| arg.none(Command::File(files::FileAction::List))),
     slash("/topic [TEXT]", "show or set the room's topic; `/topic -` removes it", |arg| match arg.text {
         "" => Ok(Command::Topic),
         "-" => Ok(Command::Post(Post::Topic { text: String::new() })),
@@ -123,21 +123,21 @@ pub const COMMANDS: &[Slash] = &[
         Ok(Command::Unmute(arg.given("a name or a key")?.into()))
     }),
     slash("/team [COMMAND]", "list teams; or create, room, invite, remove, members", |arg| {
-        super::team::Action::parse(arg.text).map(|action| Command::Team(action.into()))
+        super::team::TeamAction::parse(arg.text).map(|action| Command::Team(action.into()))
     }),
     slash("/private LABEL", "make a private room; add --keep 7d, --via ADDRESS", |arg| {
         let (rest, relay) = without_relay(arg.given("a label")?)?;
         let (label, lifetime) = label_and_lifetime(&rest)?;
-        Ok(Command::Private(Action::Create(room(label)?, lifetime, relay)))
+        Ok(Command::Private(PrivateAction::Create(room(label)?, lifetime, relay)))
     }),
     slash("/invite [WHO...]", "invite to this private room, or show the invitation", |arg| {
-        Ok(Command::Private(Action::Invite(arg.optional().map(|text| Invitees::Typed(text.into())))))
+        Ok(Command::Private(PrivateAction::Invite(arg.optional().map(|text| Invitees::Typed(text.into())))))
     }),
     slash("/accept [WHO]", "accept an invitation or a request; or paste one", |arg| {
-        Ok(Command::Private(Action::Accept(arg.optional().map(|text| text.to_owned().into()))))
+        Ok(Command::Private(PrivateAction::Accept(arg.optional().map(|text| text.to_owned().into()))))
     }),
     slash("/decline [WHO]", "decline an invitation; its room's label may follow", |arg| {
-        Ok(Command::Private(Action::Decline(arg.optional().map(|text| text.to_owned().into()))))
+        Ok(Command::Private(PrivateAction::Decline(arg.optional().map(|text| text.to_owned().into()))))
     }),
     slash("/remove WHO", "remove somebody: shows who stays; add `yes` to do it", |arg| {
         let mut who: Vec<String> = arg.given("a name or a key")?.split_whitespace().map(Into::into).collect();
@@ -145,30 +145,30 @@ pub const COMMANDS: &[Slash] = &[
         if confirmed {
             who.pop();
         }
-        Ok(Command::Private(Action::Remove { who, confirmed }))
+        Ok(Command::Private(PrivateAction::Remove { who, confirmed }))
     }),
     slash("/move LABEL", "move to a new private room; add with or without WHO", |arg| {
-        Moving::parse(arg.given("a label")?).map(|moving| Command::Private(Action::Move(moving)))
+        Moving::parse(arg.given("a label")?).map(|moving| Command::Private(PrivateAction::Move(moving)))
     }),
     slash("/via [ADDRESS]", "show or set this private room's relay; or yes, no, off", |arg| {
         let (first, rest) = arg.text.split_once(char::is_whitespace).unwrap_or((arg.text, ""));
         let (named, text) = if first.starts_with("p/") { (Some(room(first)?), rest) } else { (None, arg.text) };
-        Ok(Command::Private(Action::Via(named, Via::parse(text)?)))
+        Ok(Command::Private(PrivateAction::Via(named, Via::parse(text)?)))
     }),
     slash("/dismiss", "stay in this room, though others moved to a new one", |arg| {
-        arg.none(Command::Private(Action::Dismiss))
+        arg.none(Command::Private(PrivateAction::Dismiss))
     }),
     slash("/here [new|list|drop]", "trust this network, or open a new room for it", |arg| {
         if arg.text.eq_ignore_ascii_case("new") {
             return Ok(Command::NewRoomHere);
         }
-        homes::Action::parse(arg.text).map(Command::Home)
+        homes::HomeAction::parse(arg.text).map(Command::Home)
     }),
     slash("/admit WHO", "let in somebody who is waiting for your approval", |arg| {
-        Ok(Command::Home(homes::Action::Admit(arg.given("a name or a key")?.into())))
+        Ok(Command::Home(homes::HomeAction::Admit(arg.given("a name or a key")?.into())))
     }),
     slash("/contacts", "list your contacts, requests and invitations", |arg| {
-        arg.none(Command::Private(Action::Contacts))
+        arg.none(Command::Private(PrivateAction::Contacts))
     }),
     slash("/verify WHO", "show a code to compare in person; then add yes or no", |arg| {
         let (who, trust) = match arg.given("a name or a key")?.rsplit_once(' ') {
@@ -176,23 +176,23 @@ pub const COMMANDS: &[Slash] = &[
             Some((who, "no")) => (who, Some(Trust::Mismatch)),
             _ => (arg.text, None),
         };
-        Ok(Command::Private(Action::Verify(who.into(), trust)))
+        Ok(Command::Private(PrivateAction::Verify(who.into(), trust)))
     }),
     slash("/rebind NAME KEY", "use the new key of somebody who reinstalled", |arg| {
         let (name, key) = arg.given("a name")?.rsplit_once(char::is_whitespace).ok_or("the new key is missing")?;
-        Ok(Command::Private(Action::Rebind { name: name.trim().into(), key: key.into() }))
+        Ok(Command::Private(PrivateAction::Rebind { name: name.trim().into(), key: key.into() }))
     }),
     slash("/block WHO", "refuse somebody's direct messages", |arg| {
-        Ok(Command::Private(Action::Block(arg.given("a name or a key")?.into())))
+        Ok(Command::Private(PrivateAction::Block(arg.given("a name or a key")?.into())))
     }),
     slash("/unblock WHO", "allow somebody's direct messages again", |arg| {
-        Ok(Command::Private(Action::Unblock(arg.given("a name or a key")?.into())))
+        Ok(Command::Private(PrivateAction::Unblock(arg.given("a name or a key")?.into())))
     }),
     slash("/devices", "list your devices, and copies of this profile", |arg| {
-        devices::Action::parse(arg.text).map(Command::Device)
+        devices::DeviceAction::parse(arg.text).map(Command::Device)
     }),
     slash("/link [yes|no]", "link another device of yours; then answer yes or no", |arg| {
-        devices::Action::parse_link(arg.text).map(Command::Device)
+        devices::DeviceAction::parse_link(arg.text).map(Command::Device)
     }),
     slash("/retire", "what to do if a device is lost", |_| {
         let how = "To go ahead, stop everything that uses this profile, and run `distchat retire`.";
@@ -349,7 +349,7 @@ fn label_and_lifetime(text: &str) -> Result<(&str, Option<Lifetime>), String> {
 
 /// A typed line.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Typed {
+pub enum ParsedLine {
     /// An empty line.
     Nothing,
     /// A message to the current room.
@@ -360,7 +360,7 @@ pub enum Typed {
     Wrong(Problem),
 }
 
-impl Typed {
+impl ParsedLine {
     /// Returns what the line does, if anything.
     pub fn command(self) -> Result<Option<Command>, Problem> {
         match self {
@@ -374,29 +374,29 @@ impl Typed {
 
 /// Parses a line of the full-screen chat, where `// comment` is meant as written. A script that doubles the slash of
 /// `/ text` sends the same, so line mode cannot make this exception.
-pub fn read_typed(line: String) -> Typed {
+pub fn read_typed(line: String) -> ParsedLine {
     let is_comment = line.starts_with("//") && line.trim_start_matches('/').starts_with([' ', '\t', '!']);
-    if is_comment { Typed::Text(line) } else { read(line) }
+    if is_comment { ParsedLine::Text(line) } else { read(line) }
 }
 
 /// Parses a line. One that starts with a slash is a command, unless it looks like a path. Two slashes stand for one.
-pub fn read(line: String) -> Typed {
+pub fn read(line: String) -> ParsedLine {
     let Some(rest) = line.strip_prefix('/') else {
-        return if line.is_empty() { Typed::Nothing } else { Typed::Text(line) };
+        return if line.is_empty() { ParsedLine::Nothing } else { ParsedLine::Text(line) };
     };
     if rest.starts_with('/') {
-        return Typed::Text(rest.to_owned());
+        return ParsedLine::Text(rest.to_owned());
     }
     let rest = &*spaced(rest);
     let word = rest.split(char::is_whitespace).next().unwrap_or_default();
     let is_path = word.contains(|c: char| !c.is_ascii_alphabetic() && c != '?');
     let is_slash_before_text = word.is_empty() && !rest.trim().is_empty();
     if is_path || is_slash_before_text {
-        return Typed::Text(line);
+        return ParsedLine::Text(line);
     }
     match parse(rest) {
-        Ok(command) => Typed::Command(command),
-        Err(problem) => Typed::Wrong(problem),
+        Ok(command) => ParsedLine::Command(command),
+        Err(problem) => ParsedLine::Wrong(problem),
     }
 }
 
@@ -448,7 +448,7 @@ pub fn with_emoji(mut post: Post) -> Post {
 /// Returns the line that a user types for a post.
 pub fn line(post: &Post) -> String {
     match post {
-        Post::Text { text } if text.starts_with('/') && read_typed(text.clone()) != Typed::Text(text.clone()) => {
+        Post::Text { text } if text.starts_with('/') && read_typed(text.clone()) != ParsedLine::Text(text.clone()) => {
             format!("/{text}")
         }
         Post::Text { text } => text.clone(),
@@ -473,9 +473,9 @@ mod tests {
 
     #[test]
     fn lines_are_messages_unless_they_start_with_a_slash() {
-        let text = |text: &str| Typed::Text(text.to_owned());
+        let text = |text: &str| ParsedLine::Text(text.to_owned());
         for (line, expect) in [
-            ("", Typed::Nothing),
+            ("", ParsedLine::Nothing),
             ("hello", text("hello")),
             (" ", text(" ")),
             (" /join x", text(" /join x")),
@@ -488,7 +488,7 @@ mod tests {
             ("/// comment", text("/// comment")),
             ("/* comment */", text("/* comment */")),
             ("/ is full", text("/ is full")),
-            ("/quit", Typed::Command(Command::Quit)),
+            ("/quit", ParsedLine::Command(Command::Quit)),
         ] {
             assert_eq!(read_typed(line.to_owned()), expect, "{line:?}");
         }
@@ -515,8 +515,11 @@ mod tests {
             ("topic whales and ships", Command::Post(Post::Topic { text: "whales and ships".into() })),
             ("search two words", Command::Search("two words".to_owned())),
             ("who", Command::Who),
-            ("private team —keep 7 days", Command::Private(Action::Create(room("team"), "7d".parse().ok(), None))),
-            ("private --keep=1w team", Command::Private(Action::Create(room("team"), "7d".parse().ok(), None))),
+            (
+                "private team —keep 7 days",
+                Command::Private(PrivateAction::Create(room("team"), "7d".parse().ok(), None)),
+            ),
+            ("private --keep=1w team", Command::Private(PrivateAction::Create(room("team"), "7d".parse().ok(), None))),
             ("typing", Command::Typing(None)),
             ("typing OFF", Command::Typing(Some(false))),
             ("mute", Command::Mute(None)),
@@ -539,7 +542,7 @@ mod tests {
             ("quit", Command::Quit),
         ] {
             if let Command::Post(post) = &expect {
-                assert_eq!(read(super::line(post)), Typed::Command(expect.clone()), "it can be typed again");
+                assert_eq!(read(super::line(post)), ParsedLine::Command(expect.clone()), "it can be typed again");
             }
             assert_eq!(parse(line), Ok(expect), "{line:?}");
         }

@@ -21,7 +21,7 @@ use distchat_node::{
 use self::fold::{FutureLines, RecentlyShown, name};
 use super::clock::{self, Clock};
 use super::report::{self, BackupReport, OutputLine, Report, Row};
-use super::rpc::Judged;
+use super::rpc::VerifiedRoom;
 use super::slash::COMMANDS;
 use crate::escape::visible;
 
@@ -255,7 +255,7 @@ impl TextView {
         lines
     }
 
-    fn verification(&self, judged: &Judged, lines: &mut Vec<OutputLine>) {
+    fn verification(&self, judged: &VerifiedRoom, lines: &mut Vec<OutputLine>) {
         let plain = if judged.problems.is_empty() { "all messages are intact" } else { "problems were found" };
         let released = format!("{} of {} valid", judged.fine, Wording::Released.messages(judged.messages));
         let verdict = self.wording.pick(plain, &released);

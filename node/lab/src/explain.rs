@@ -9,7 +9,7 @@ use super::play::recording::{Payload, Post};
 use super::play::replicas::ORIGIN_MS;
 use super::play::{LATENCY_MS, history};
 use super::script::NAMES;
-use super::world::Packet;
+use super::world::SimPacket;
 
 /// How many messages or branches of a packet are named.
 const NAMED: usize = 3;
@@ -29,9 +29,9 @@ pub(super) enum PacketKind {
 
 pub(super) fn packet(payload: &Payload, posts: &[Post]) -> (PacketKind, String) {
     match payload {
-        Payload::Real(_, Packet::Frame(frame)) => (PacketKind::Gossip, format!("New: {}.", messages(&frame.bytes))),
-        Payload::Real(_, Packet::Request { request, .. }) => describe_request(request),
-        Payload::Real(_, Packet::Response { response, .. }) => describe_response(response),
+        Payload::Real(_, SimPacket::Frame(frame)) => (PacketKind::Gossip, format!("New: {}.", messages(&frame.bytes))),
+        Payload::Real(_, SimPacket::Request { request, .. }) => describe_request(request),
+        Payload::Real(_, SimPacket::Response { response, .. }) => describe_response(response),
         Payload::Cast(post) => (PacketKind::Cast, format!("Append “{}”.", posts[*post].text)),
         Payload::GetList => (PacketKind::Copy, "Send me your whole list.".to_owned()),
         Payload::List(list) => (PacketKind::Copy, format!("Here is my list of {}.", list.earlier + list.posts.len())),
@@ -51,12 +51,12 @@ pub(super) fn carried_posts(payload: &Payload, posts: &[Post]) -> Vec<usize> {
     }
 }
 
-fn carried_messages(packet: &Packet) -> Option<Vec<Message>> {
+fn carried_messages(packet: &SimPacket) -> Option<Vec<Message>> {
     match packet {
-        Packet::Frame(frame) => Message::decode_all(&frame.bytes).ok(),
-        Packet::Request { request: Request::Offer(offer), .. } => Message::decode_all(&offer.messages).ok(),
-        Packet::Response { response: Response::Page(page), .. } => Message::decode_all(&page.messages).ok(),
-        Packet::Response { response: Response::Hello(greeting), .. } => {
+        SimPacket::Frame(frame) => Message::decode_all(&frame.bytes).ok(),
+        SimPacket::Request { request: Request::Offer(offer), .. } => Message::decode_all(&offer.messages).ok(),
+        SimPacket::Response { response: Response::Page(page), .. } => Message::decode_all(&page.messages).ok(),
+        SimPacket::Response { response: Response::Hello(greeting), .. } => {
             // The lab has only one room.
             let RoomGreeting::Differs(difference) = greeting.rooms.first()? else { return None };
             Message::decode_all(&difference.tail.as_ref()?.messages).ok()
@@ -72,9 +72,9 @@ fn index_of(message: &Message, posts: &[Post]) -> Option<usize> {
 /// Returns a packet's size without the transport's framing. The original design is charged only for its texts.
 pub(super) fn bytes(payload: &Payload, posts: &[Post]) -> usize {
     match payload {
-        Payload::Real(_, Packet::Frame(frame)) => frame.bytes.len(),
-        Payload::Real(_, Packet::Request { request, .. }) => encoded_len(request),
-        Payload::Real(_, Packet::Response { response, .. }) => encoded_len(response),
+        Payload::Real(_, SimPacket::Frame(frame)) => frame.bytes.len(),
+        Payload::Real(_, SimPacket::Request { request, .. }) => encoded_len(request),
+        Payload::Real(_, SimPacket::Response { response, .. }) => encoded_len(response),
         Payload::Cast(post) => posts[*post].text.len(),
         Payload::GetList => "get_messages".len(),
         Payload::List(list) => {
@@ -162,8 +162,10 @@ fn messages(bytes: &[u8]) -> String {
 /// Returns the branch that a packet of a descent is about, and how many messages of the long history lie under it.
 pub(super) fn branch(payload: &Payload) -> Option<(String, usize)> {
     let prefix = match payload {
-        Payload::Real(_, Packet::Request { request: Request::Nodes(nodes), .. }) => &nodes.items.first()?.branch.prefix,
-        Payload::Real(_, Packet::Response { response: Response::Nodes(nodes), .. }) => {
+        Payload::Real(_, SimPacket::Request { request: Request::Nodes(nodes), .. }) => {
+            &nodes.items.first()?.branch.prefix
+        }
+        Payload::Real(_, SimPacket::Response { response: Response::Nodes(nodes), .. }) => {
             let (Summary::Keys(prefix, _) | Summary::Branch(prefix, _)) = nodes.summaries.first()?;
             prefix
         }

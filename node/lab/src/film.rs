@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::explain;
 use super::lessons::{LESSONS, Lesson, SANDBOX, SEED};
-use super::play::checker::{Agreement, Verdict};
+use super::play::checker::{Agreement, CheckerVerdict};
 use super::play::recording::{Changes, Conditions, Node, NodeState, Post, Recording};
 use super::play::{history, play};
 use super::script::{Design, NAMES, Script};
@@ -110,7 +110,7 @@ fn conditions(conditions: &Conditions) -> Value {
     })
 }
 
-fn verdict(verdict: &Verdict) -> Value {
+fn verdict(verdict: &CheckerVerdict) -> Value {
     let agreement = match verdict.agreement {
         Agreement::Agreed => "agreed",
         Agreement::InFlight => "in-flight",

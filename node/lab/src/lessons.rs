@@ -1,6 +1,6 @@
 //! The lessons. The page shows the verdict of a real run; the expected verdicts here serve only to check the lessons.
 
-use super::play::checker::{Agreement, Verdict};
+use super::play::checker::{Agreement, CheckerVerdict};
 use super::script::{Design, Script};
 
 pub(crate) const SEED: u32 = 1;
@@ -9,8 +9,8 @@ pub struct Lesson {
     pub id: &'static str,
     pub title: &'static str,
     pub story: &'static str,
-    pub(crate) crdt: Claim,
-    pub(crate) original: Claim,
+    pub(crate) crdt: LessonClaim,
+    pub(crate) original: LessonClaim,
     pub(crate) exercise: &'static str,
     /// Paths in the repository.
     pub code: &'static [&'static str],
@@ -20,9 +20,9 @@ pub struct Lesson {
 }
 
 /// What a lesson says about one design, and the checker's last verdict if that is true.
-pub struct Claim {
+pub struct LessonClaim {
     pub text: &'static str,
-    pub verdict: Verdict,
+    pub verdict: CheckerVerdict,
 }
 
 impl Lesson {
@@ -30,7 +30,7 @@ impl Lesson {
         Script::parse(&format!("{} {} {SEED}\n{}", self.id, design.name(), self.actions.join("\n")))
     }
 
-    pub fn expected(&self, design: Design) -> Verdict {
+    pub fn expected(&self, design: Design) -> CheckerVerdict {
         match design {
             Design::Crdt => self.crdt.verdict,
             Design::Original => self.original.verdict,
@@ -38,11 +38,12 @@ impl Lesson {
     }
 }
 
-const FINE: Verdict = Verdict { agreement: Agreement::Agreed, lost: 0, forged: 0, misordered: 0, violations: 0 };
-const DIVERGED: Verdict = Verdict { agreement: Agreement::Diverged, ..FINE };
+const FINE: CheckerVerdict =
+    CheckerVerdict { agreement: Agreement::Agreed, lost: 0, forged: 0, misordered: 0, violations: 0 };
+const DIVERGED: CheckerVerdict = CheckerVerdict { agreement: Agreement::Diverged, ..FINE };
 
-const fn claim(verdict: Verdict, text: &'static str) -> Claim {
-    Claim { text, verdict }
+const fn claim(verdict: CheckerVerdict, text: &'static str) -> LessonClaim {
+    LessonClaim { text, verdict }
 }
 
 pub(crate) static SANDBOX: Lesson = Lesson {
@@ -114,7 +115,7 @@ pub static LESSONS: [Lesson; 7] = [
              node, and no node needs to be the primary.",
         ),
         original: claim(
-            Verdict { lost: 1, ..FINE },
+            CheckerVerdict { lost: 1, ..FINE },
             "A starting node copies the first node's list, however stale. In the end all agree, because all have \
              lost Ben's message.",
         ),
@@ -142,7 +143,7 @@ pub static LESSONS: [Lesson; 7] = [
              may not survive, but she was never told that it was safe.",
         ),
         original: claim(
-            Verdict { lost: 2, ..FINE },
+            CheckerVerdict { lost: 2, ..FINE },
             "The crash does no harm: Ben copies Ana's list. But lists are only in memory, so the power cut takes \
              messages that their authors saw as sent.",
         ),
@@ -219,7 +220,7 @@ pub static LESSONS: [Lesson; 7] = [
              cannot sign as Ana, and her text has a hash that Ana's chain does not name.",
         ),
         original: claim(
-            Verdict { forged: 1, ..FINE },
+            CheckerVerdict { forged: 1, ..FINE },
             "It trusts every node of the cluster, and a name is only text. All agree on something that \
              Ana never said.",
         ),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crossterm::event::Event;
-use distchat_client::memory::{Kept, Memory};
+use distchat_client::memory::{Memory, MemoryWriter};
 use distchat_client::notify::desktop::{Desktop, Notify};
 use distchat_client::outbox::{Finished, Outbox};
 use distchat_client::policy::Policy;
@@ -19,14 +19,14 @@ use futures::{FutureExt, StreamExt};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, MissedTickBehavior};
 
-use super::Options;
-use super::app::done::Done;
+use super::TuiOptions;
+use super::app::done::EffectResult;
 use super::app::{App, Effect, IoRequest, draw};
 use super::effects;
 use super::log::LogFile;
 use super::terminal::keyboard::{Keyboard, TerminalInput};
 use super::terminal::screen::Screen;
-use super::theme::{Ground, Theme};
+use super::theme::{Theme, ThemeChoice};
 
 /// How long events are handled before anything else gets its turn. If more come than the chat can handle, the library
 /// reports them as missed, and the window is loaded again.
@@ -70,11 +70,11 @@ pub(super) struct Chat {
     logs: Logs,
     /// What was last written to disk.
     memory: Memory,
-    kept: Kept,
-    options: Options,
+    kept: MemoryWriter,
+    options: TuiOptions,
     desktop: Desktop,
     outbox: Outbox,
-    pending: FuturesUnordered<BoxFuture<'static, Option<Done>>>,
+    pending: FuturesUnordered<BoxFuture<'static, Option<EffectResult>>>,
     leaving: Option<BoxFuture<'static, ()>>,
     /// The only thing that the screen shows until a key is pressed.
     bare: Option<Vec<String>>,
@@ -100,7 +100,7 @@ impl Chat {
         keys: Keyboard,
         signals: Signals,
         logs: Logs,
-        options: Options,
+        options: TuiOptions,
     ) -> Self {
         let now = Instant::now();
         let mut outbox = Outbox::new(node.clone(), Policy::CHAT);
@@ -110,7 +110,7 @@ impl Chat {
         Self {
             events: node.events().await,
             view: View::new(node.clone()),
-            kept: Kept::new(app.memory.clone()),
+            kept: MemoryWriter::new(app.memory.clone()),
             memory: app.memory.clone(),
             outbox,
             node,
@@ -150,7 +150,7 @@ impl Chat {
         let mut ticks = tokio::time::interval(Duration::from_secs(1));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut goes_on = Ok(true);
-        if self.options.theme == Ground::Auto {
+        if self.options.theme == ThemeChoice::Auto {
             goes_on = self.screen.ask_for_background().map(|()| true);
         }
         while let Ok(true) = goes_on {
@@ -197,7 +197,7 @@ impl Chat {
                 Some(first) => self.take_events(first),
                 None => return Ok(false),
             },
-            change = self.view.changed() => self.app.done(Done::View(change)),
+            change = self.view.changed() => self.app.done(EffectResult::View(change)),
             _ = ticks.tick() => self.tick(),
             Some(Some(line)) = OptionFuture::from(log) => match &mut self.logs.file {
                 Some(log) => log.write(&line),
@@ -281,7 +281,7 @@ impl Chat {
         }
     }
 
-    fn answer(&self, request: IoRequest) -> BoxFuture<'static, Option<Done>> {
+    fn answer(&self, request: IoRequest) -> BoxFuture<'static, Option<EffectResult>> {
         effects::answer(self.node.clone(), self.app.current.clone(), request).boxed()
     }
 
@@ -306,13 +306,13 @@ impl Chat {
         self.app.set_status(current.into_iter().collect(), self.app.peers, now);
     }
 
-    fn take(&mut self, done: Option<Done>) {
+    fn take(&mut self, done: Option<EffectResult>) {
         let Some(done) = done else { return };
-        if let Done::Ran { .. } | Done::Erased(_) = done {
+        if let EffectResult::Ran { .. } | EffectResult::Erased(_) = done {
             // The room may have changed, and another chat of the profile may be started soon.
             self.remember_due = Instant::now();
         }
-        if let Done::Ran { outcome, .. } = &done {
+        if let EffectResult::Ran { outcome, .. } = &done {
             self.view.refresh();
             if !self.outbox.has_command() {
                 self.app.last_command_done(outcome);
@@ -325,7 +325,7 @@ impl Chat {
         match input {
             TerminalInput::Event(event) => return self.event(event),
             TerminalInput::Resized => return self.resized(),
-            TerminalInput::Background(ground) if self.options.theme == Ground::Auto => {
+            TerminalInput::Background(ground) if self.options.theme == ThemeChoice::Auto => {
                 self.app.theme = Theme::new(ground)
             }
             TerminalInput::Background(_) => {}
@@ -377,7 +377,7 @@ impl Chat {
                 Effect::Count(room) => self.view.count(room),
                 Effect::Post { room, post } if self.outbox.is_full() => {
                     let why = "earlier messages are still being written to disk; try again soon".to_owned();
-                    self.app.done(Done::NotPosted { room, post, why });
+                    self.app.done(EffectResult::NotPosted { room, post, why });
                 }
                 Effect::Post { room, post } => self.outbox.post(0, room, post),
                 Effect::Command(command) => self.outbox.command(self.app.current.clone(), command),
@@ -418,7 +418,7 @@ impl Chat {
                 // The node is told at once: the desktop may be slow, and a daemon would then notify, too.
                 self.pending.push(self.answer(IoRequest::Notified(key)));
                 let shown = self.desktop.clone().show(title, text);
-                self.pending.push(shown.map(|shown| shown.err().map(Done::Failed)).boxed());
+                self.pending.push(shown.map(|shown| shown.err().map(EffectResult::Failed)).boxed());
             }
         }
         Ok(())
@@ -428,7 +428,7 @@ impl Chat {
         let Some(directory) = self.node.directory().map(ToOwned::to_owned) else { return };
         let kept = self.kept.clone();
         let erased = tokio::task::spawn_blocking(move || kept.erased(&directory));
-        self.pending.push(erased.map(|lines| lines.ok().map(Done::Erased)).boxed());
+        self.pending.push(erased.map(|lines| lines.ok().map(EffectResult::Erased)).boxed());
     }
 
     /// Carries out what was typed, stops the node, and restores the terminal.
@@ -474,7 +474,7 @@ impl Chat {
     }
 
     /// Writes the chat's memory to disk if it has changed.
-    fn remember(&mut self) -> Option<BoxFuture<'static, Option<Done>>> {
+    fn remember(&mut self) -> Option<BoxFuture<'static, Option<EffectResult>>> {
         let directory = self.node.directory()?.to_owned();
         let memory = self.app.memory();
         if *memory == self.memory && !self.kept.is_behind() {
@@ -485,17 +485,17 @@ impl Chat {
         self.memory.clone_from(&memory);
         let kept = self.kept.clone();
         let written = tokio::task::spawn_blocking(move || kept.write(&memory, &directory));
-        Some(written.map(|written| written.ok()?.err().map(Done::Failed)).boxed())
+        Some(written.map(|written| written.ok()?.err().map(EffectResult::Failed)).boxed())
     }
 }
 
 /// Returns what the chat must know of a post or command. A stored post comes back as an event.
-fn done(finished: Finished) -> Option<Done> {
+fn done(finished: Finished) -> Option<EffectResult> {
     match finished {
         Finished::Post { room, post, result, .. } => {
-            result.err().map(|why| Done::NotPosted { room, post, why: why.message })
+            result.err().map(|why| EffectResult::NotPosted { room, post, why: why.message })
         }
-        Finished::Transfer(reports) => Some(Done::Transfer(reports)),
-        Finished::Command { from, outcome } => Some(Done::Ran { from, outcome }),
+        Finished::Transfer(reports) => Some(EffectResult::Transfer(reports)),
+        Finished::Command { from, outcome } => Some(EffectResult::Ran { from, outcome }),
     }
 }

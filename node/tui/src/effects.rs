@@ -7,7 +7,7 @@ use distchat_client::{nearby, search, session};
 use distchat_node::{Key, Page, RoomError, RoomName, Thread};
 
 use super::app::IoRequest;
-use super::app::done::Done;
+use super::app::done::EffectResult;
 use super::lists;
 use super::room::Fetched;
 use super::transcript::{Load, Loaded};
@@ -18,11 +18,11 @@ const MAX_MEMBERS: usize = 1_000;
 const MAX_FUTURE: usize = 200;
 
 /// Returns the answer, if there is anything to tell. `current` is the room on the screen.
-pub(super) async fn answer(node: Client, current: Option<RoomName>, request: IoRequest) -> Option<Done> {
-    let failed = |problem: Problem| Done::Failed(problem.message);
+pub(super) async fn answer(node: Client, current: Option<RoomName>, request: IoRequest) -> Option<EffectResult> {
+    let failed = |problem: Problem| EffectResult::Failed(problem.message);
     Some(match request {
         IoRequest::Load { room, number, load, horizon } => {
-            Done::Loaded { result: lines(&node, &room, load, horizon).await, room, number }
+            EffectResult::Loaded { result: lines(&node, &room, load, horizon).await, room, number }
         }
         IoRequest::SavePosition { room, position } => {
             // A position is only a convenience, so a failure is not worth a notice.
@@ -30,9 +30,9 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: IoR
             if let Err(problem) = &result {
                 tracing::debug!(%problem, "a reading position is not saved");
             }
-            Done::PositionReported { room, is_saved: result.is_ok() }
+            EffectResult::PositionReported { room, is_saved: result.is_ok() }
         }
-        IoRequest::LoadState => node.profile_state().await.map_or_else(failed, Done::State),
+        IoRequest::LoadState => node.profile_state().await.map_or_else(failed, EffectResult::State),
         IoRequest::ChangeState(change) => node.change_state(change).await.err().map(failed)?,
         IoRequest::MarkUnread { position, mark } => {
             let moved = match position {
@@ -50,7 +50,7 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: IoR
             return None;
         }
         IoRequest::KeepHeld(room) => node.keep_held(room).await.err().map(failed)?,
-        IoRequest::Open(room) => Done::Opened(listed(session::open(node, vec![room], None, true).await)),
+        IoRequest::Open(room) => EffectResult::Opened(listed(session::open(node, vec![room], None, true).await)),
         IoRequest::OpenAgain(rooms) => {
             let mut problems = Vec::new();
             for room in rooms {
@@ -58,42 +58,46 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: IoR
                     problems.push(problem.message);
                 }
             }
-            Done::Back(problems)
+            EffectResult::Back(problems)
         }
         IoRequest::Members(name) => {
             let members = node.room(&name)?.members(MAX_MEMBERS).await.ok()?;
-            Done::Fetched(name, Fetched::Members(members))
+            EffectResult::Fetched(name, Fetched::Members(members))
         }
-        IoRequest::Nearby(name) => Done::Fetched(name.clone(), Fetched::Nearby(nearby::rooms(&node, &name).await)),
-        IoRequest::Relays(name) => Done::Fetched(name, Fetched::Relays(node.relays().await.unwrap_or_default())),
+        IoRequest::Nearby(name) => {
+            EffectResult::Fetched(name.clone(), Fetched::Nearby(nearby::rooms(&node, &name).await))
+        }
+        IoRequest::Relays(name) => {
+            EffectResult::Fetched(name, Fetched::Relays(node.relays().await.unwrap_or_default()))
+        }
         IoRequest::Unsettled { room, keys } => {
             let lines = node.room(&room)?.lines(Page::These(keys)).await.ok()?;
-            Done::Fetched(room, Fetched::Unsettled(lines))
+            EffectResult::Fetched(room, Fetched::Unsettled(lines))
         }
         IoRequest::TopicAndFuture { room: name, horizon } => {
             let room = node.room(&name)?;
             let future = room.lines(Page::After(horizon, MAX_FUTURE)).await.ok()?;
-            Done::Fetched(name, Fetched::TopicAndFuture(room.topic().await.ok()?, future))
+            EffectResult::Fetched(name, Fetched::TopicAndFuture(room.topic().await.ok()?, future))
         }
         IoRequest::CompletePath { before, from } => {
             let typed = before.get(from..)?.to_owned();
             let paths = tokio::task::spawn_blocking(move || paths::complete(&typed)).await.ok()?;
-            Done::Paths { before, from, paths }
+            EffectResult::Paths { before, from, paths }
         }
-        IoRequest::Contacts => Done::Contacts(node.contacts().await.ok()?),
+        IoRequest::Contacts => EffectResult::Contacts(node.contacts().await.ok()?),
         IoRequest::Search(words) => {
             let results = search::page(&node, current.as_ref(), &words, None).await;
-            results.map_or_else(failed, |results| Done::Found { words, results })
+            results.map_or_else(failed, |results| EffectResult::Found { words, results })
         }
         IoRequest::List(source) => {
-            Done::Listed { result: lists::fetch(&node, current.as_ref(), &source).await, source }
+            EffectResult::Listed { result: lists::fetch(&node, current.as_ref(), &source).await, source }
         }
         IoRequest::Thread { room, key, number, load } => {
-            Done::Thread { result: thread(&node, &room, key, load).await.into(), room, key, number, load }
+            EffectResult::Thread { result: thread(&node, &room, key, load).await.into(), room, key, number, load }
         }
-        IoRequest::Inbox(at_most) => Done::Inbox(inbox::list(&node, at_most).await),
+        IoRequest::Inbox(at_most) => EffectResult::Inbox(inbox::list(&node, at_most).await),
         IoRequest::MarkInInbox { room, key, unread } => {
-            Done::MarkedInInbox(node.mark_in_inbox(room, key, unread).await)
+            EffectResult::MarkedInInbox(node.mark_in_inbox(room, key, unread).await)
         }
         IoRequest::Seen { room, keys } => {
             let problem = node.mark_seen(room, keys).await.err()?;

@@ -35,12 +35,12 @@ use self::driver::{Chat, Logs};
 use self::log::LogFile;
 use self::terminal::keyboard::Keyboard;
 use self::terminal::screen::Screen;
-use self::theme::{Ground, Theme};
+use self::theme::{Theme, ThemeChoice};
 
 /// The options of the chat.
-pub struct Options {
-    pub session: session::Options,
-    pub theme: Ground,
+pub struct TuiOptions {
+    pub session: session::SessionOptions,
+    pub theme: ThemeChoice,
     pub mouse: bool,
     pub notify: Notify,
 }
@@ -48,7 +48,7 @@ pub struct Options {
 /// Runs the chat until its user leaves.
 pub async fn run(
     node: Client,
-    mut options: Options,
+    mut options: TuiOptions,
     signals: Signals,
     logs: Option<mpsc::Receiver<String>>,
 ) -> Result<(), Failure> {
@@ -56,7 +56,7 @@ pub async fn run(
         |error| Failure::unexpected(format!("the terminal cannot be used: {error}; for plain lines, add `| cat`"));
     let plain = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
     if plain {
-        options.theme = Ground::None;
+        options.theme = ThemeChoice::None;
     }
     let mut app = App::new(node.author(), Theme::new(options.theme), Clock::local(), clock::now_millis());
     app.login = distchat_client::profile::login_name();

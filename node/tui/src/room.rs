@@ -10,7 +10,7 @@ use distchat_node::{
 };
 
 use super::app::{Effect, IoRequest};
-use super::transcript::names::Names;
+use super::transcript::names::MemberNames;
 use super::transcript::notes::{Note, Notes};
 use super::transcript::{Loaded, Transcript};
 
@@ -65,7 +65,7 @@ pub(super) struct RoomView {
     /// The room's state in the library, as of the last update.
     pub(super) info: Option<RoomInfo>,
     pub(super) transcript: Transcript,
-    pub(super) names: Names,
+    pub(super) names: MemberNames,
     /// Whether the names have to be fetched again, because somebody came, left, or has another name.
     pub(super) names_stale: bool,
     pub(super) notes: Notes,
@@ -112,7 +112,7 @@ impl RoomView {
             name,
             info: None,
             transcript: Transcript::new(),
-            names: Names::default(),
+            names: MemberNames::default(),
             names_stale: true,
             notes: Notes::default(),
             nearby: Vec::new(),
@@ -222,7 +222,7 @@ impl RoomView {
     pub(super) fn take(&mut self, fetched: Fetched, now: u64) {
         match fetched {
             Fetched::Members(members) => {
-                let before = std::mem::replace(&mut self.names, Names::new(members));
+                let before = std::mem::replace(&mut self.names, MemberNames::new(members));
                 if !before.members().is_empty() {
                     for note in Note::changes(&before, &self.names) {
                         self.note(note, now);

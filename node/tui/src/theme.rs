@@ -5,7 +5,7 @@ use ratatui::style::{Color, Modifier, Style};
 
 /// Which colours to use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub enum Ground {
+pub enum ThemeChoice {
     /// As the terminal says, or else readable on any background.
     Auto,
     /// For a dark background.
@@ -48,12 +48,12 @@ const ON_EITHER: [u8; 10] = [162, 29, 27, 98, 30, 64, 131, 63, 31, 132];
 
 impl Theme {
     /// [`Ground::Auto`] gives the colours for a background that is not known.
-    pub(super) fn new(ground: Ground) -> Self {
+    pub(super) fn new(ground: ThemeChoice) -> Self {
         let plain = Style::new();
         let colour = |dark, light, either| match ground {
-            Ground::Dark => Color::Indexed(dark),
-            Ground::Light => Color::Indexed(light),
-            Ground::Auto | Ground::None => Color::Indexed(either),
+            ThemeChoice::Dark => Color::Indexed(dark),
+            ThemeChoice::Light => Color::Indexed(light),
+            ThemeChoice::Auto | ThemeChoice::None => Color::Indexed(either),
         };
         let coloured = |dark, light, either| plain.fg(colour(dark, light, either));
         let none = Self {
@@ -73,11 +73,11 @@ impl Theme {
             strong: plain.add_modifier(Modifier::BOLD),
         };
         let (nicks, selected): (&[u8], _) = match ground {
-            Ground::None => return none,
-            Ground::Dark => (&ON_DARK, plain.bg(Color::Indexed(237))),
-            Ground::Light => (&ON_LIGHT, plain.bg(Color::Indexed(253))),
+            ThemeChoice::None => return none,
+            ThemeChoice::Dark => (&ON_DARK, plain.bg(Color::Indexed(237))),
+            ThemeChoice::Light => (&ON_LIGHT, plain.bg(Color::Indexed(253))),
             // No background suits a text whose colour is not known.
-            Ground::Auto => (&ON_EITHER, none.selected),
+            ThemeChoice::Auto => (&ON_EITHER, none.selected),
         };
         Self {
             nicks,
@@ -136,10 +136,10 @@ mod tests {
     #[test]
     fn every_colour_is_readable_on_its_background() {
         for (ground, background, least) in [
-            (Ground::Dark, BLACK, 4.5),
-            (Ground::Light, WHITE, 4.5),
-            (Ground::Auto, BLACK, 4.0),
-            (Ground::Auto, WHITE, 4.0),
+            (ThemeChoice::Dark, BLACK, 4.5),
+            (ThemeChoice::Light, WHITE, 4.5),
+            (ThemeChoice::Auto, BLACK, 4.0),
+            (ThemeChoice::Auto, WHITE, 4.0),
         ] {
             let theme = Theme::new(ground);
             let marks = [theme.unread, theme.mention, theme.warning, theme.error, theme.good];

@@ -1,10 +1,10 @@
 //! The calls that only a page of the 0.5 preview makes. It may still be open, or have left posts in the browser.
 
 use distchat_client::command::Command;
-use distchat_client::execute::Context;
+use distchat_client::execute::ExecutionContext;
 use distchat_client::policy::Asking;
 use distchat_client::rpc::{Problem, operations};
-use distchat_client::slash::{self, Typed};
+use distchat_client::slash::{self, ParsedLine};
 use distchat_node::{Delivery, Key, Page, Post, RoomName};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -65,7 +65,7 @@ operations! {
 
     #[operation("command", Once, page = Owner)]
     fn command(&self, room: Option<RoomName>, line: String) -> Output {
-        if matches!(slash::read_typed(line.clone()), Typed::Text(_) | Typed::Nothing) {
+        if matches!(slash::read_typed(line.clone()), ParsedLine::Text(_) | ParsedLine::Nothing) {
             return Err(Problem::new("usage", "the page has no such command"));
         }
         let output = self.run(self.context_without_questions(room), read(line)?, None).await?;
@@ -96,7 +96,7 @@ operations! {
 }
 
 impl Caller {
-    fn context_without_questions(&self, room: Option<RoomName>) -> Context {
+    fn context_without_questions(&self, room: Option<RoomName>) -> ExecutionContext {
         let mut context = self.context(room);
         context.policy.asking = Asking::Never;
         context

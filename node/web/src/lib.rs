@@ -49,7 +49,7 @@ use tokio_util::sync::DropGuard;
 use self::access::Audience;
 use self::desktop::tickets::Tickets;
 use self::guests::Guests;
-use self::guests::roster::Roster;
+use self::guests::roster::GuestRoster;
 use self::hub::Hub;
 pub use self::public_url::PublicUrl;
 use self::remote::hosting::Hosting;
@@ -59,7 +59,7 @@ use self::remote::ports;
 use self::saved::{Credential, WebStore};
 
 #[derive(Clone, Debug)]
-pub struct Options {
+pub struct WebOptions {
     pub port: Option<u16>,
     pub public_url: Option<PublicUrl>,
     /// The room into which guests are let from the start.
@@ -79,7 +79,7 @@ struct Web {
     hub: Hub,
     hosting: Hosting,
     phones: Phones,
-    roster: Roster,
+    roster: GuestRoster,
     solitude: Mutex<Solitude>,
     uploads: files::Uploads,
 }
@@ -108,9 +108,9 @@ pub struct Server {
 }
 
 impl Server {
-    pub async fn bind(node: Client, options: Options) -> Result<Self, Problem> {
+    pub async fn bind(node: Client, options: WebOptions) -> Result<Self, Problem> {
         let saved = WebStore::load(node.directory()).await?;
-        let roster = Roster::load(node.directory(), &saved).await?;
+        let roster = GuestRoster::load(node.directory(), &saved).await?;
         let solitude = Mutex::new(Solitude::begin());
         blocking(|| Ok(LazyLock::force(&assets::ASSETS))).await?;
         let address = options.port.map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));

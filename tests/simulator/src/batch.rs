@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use crate::{Failure, Fault, Hits, Plan, Report, Trace, run};
+use crate::{Failure, Fault, Hits, Report, RunPlan, Trace, run};
 
 /// The results of many runs.
 #[derive(Clone, Debug, Default)]
@@ -52,7 +52,7 @@ impl Batch {
                         if seed >= seeds.end {
                             break;
                         }
-                        match run(Plan::draw(seed), Trace::silent()) {
+                        match run(RunPlan::draw(seed), Trace::silent()) {
                             Ok(report) => batch.lock().unwrap_or_else(PoisonError::into_inner).add(seed, &report),
                             Err(failure) => {
                                 next.store(seeds.end, Ordering::Relaxed);

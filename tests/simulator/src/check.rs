@@ -8,7 +8,7 @@ use distchat_lab::world::{
     World,
     cheap::Cheap,
     faults::Fault,
-    host::{Host, room_id},
+    host::{SimHost, room_id},
 };
 
 /// Returns whether all correct replicas hold the same, and have it on disk.
@@ -58,7 +58,7 @@ struct ReplicaView<'a> {
     authors: Vec<(distchat_crdt::AuthorId, AuthorLog)>,
 }
 
-fn view<'a>(host: &'a Host, room: &Room) -> ReplicaView<'a> {
+fn view<'a>(host: &'a SimHost, room: &Room) -> ReplicaView<'a> {
     ReplicaView {
         transcript: &host.disk.durable.bodies,
         fingerprint: room.fingerprint(),
@@ -71,7 +71,7 @@ fn view<'a>(host: &'a Host, room: &Room) -> ReplicaView<'a> {
 
 /// Checks what must hold once all replicas are equal.
 pub(crate) fn at_the_end(world: &mut World) -> Result<(), String> {
-    let correct: Vec<&Host> = world.correct().collect();
+    let correct: Vec<&SimHost> = world.correct().collect();
     let Some(first) = correct.first() else { return Ok(()) };
     let rooms: Vec<&Room> = correct.iter().filter_map(|host| host.room()).collect();
     let views: Vec<ReplicaView<'_>> = correct.iter().zip(&rooms).map(|(host, room)| view(host, room)).collect();

@@ -1,6 +1,6 @@
 //! Many replicas of a room in one thread, in virtual time, under every fault at once.
 //!
-//! A run is drawn from its seed ([`Plan`]), so a run that fails can be repeated as often as necessary. It uses the
+//! A run is drawn from its seed ([`RunPlan`]), so a run that fails can be repeated as often as necessary. It uses the
 //! replicas that nodes run ([`distchat_crdt::sync::Replica`] over [`distchat_crdt::Room`]), and restarts them by the
 //! policy of the node's supervisor ([`distchat_node::restart`]). Everything around them is simulated: network, disks,
 //! clocks, power, people, and peers that lie.
@@ -25,8 +25,8 @@ pub mod scenario;
 pub use batch::Batch;
 pub use distchat_lab::world::{
     faults::{Fault, Hits},
-    link::Link,
-    plan::{Action, HostPlan, Plan, Weather},
+    link::SimLink,
+    plan::{HostPlan, NetworkFaults, PlannedAction, RunPlan},
     trace::Trace,
 };
 pub use run::{Failure, Report, run};

@@ -2,9 +2,9 @@
 
 use std::{fmt, time::Duration};
 
-use distchat_lab::world::{Event, World, hellos, host::Host};
+use distchat_lab::world::{SimEvent, World, hellos, host::SimHost};
 
-use crate::{Fault, Hits, Plan, Trace, check};
+use crate::{Fault, Hits, RunPlan, Trace, check};
 
 /// How long after the repair all replicas must be equal at the latest.
 pub(crate) const HEALING: Duration = Duration::from_secs(120);
@@ -65,7 +65,7 @@ impl std::error::Error for Failure {}
 ///
 /// # Errors
 /// If a promise was broken.
-pub fn run(plan: Plan, trace: Trace) -> Result<Report, Failure> {
+pub fn run(plan: RunPlan, trace: Trace) -> Result<Report, Failure> {
     let mut world = World::new(plan, trace);
     let result = play(&mut world);
     let fail = |what| Failure { seed: world.plan.seed, at: world.now, what };
@@ -90,7 +90,7 @@ fn play(world: &mut World) -> Result<Report, String> {
         healed_in: healing.time,
         hellos: healing.most_hellos,
         liar_bytes: world.costs.values().copied().max().unwrap_or(0),
-        messages: world.correct().filter_map(Host::room).map(|room| room.index().len()).max().unwrap_or(0) as usize,
+        messages: world.correct().filter_map(SimHost::room).map(|room| room.index().len()).max().unwrap_or(0) as usize,
         steps: world.steps,
     })
 }
@@ -127,12 +127,12 @@ fn heal(world: &mut World) -> Result<HealingCost, String> {
 /// Without liars, equal replicas soon have nothing left to do.
 fn come_to_rest(world: &mut World) -> Result<(), String> {
     let end = world.now + HEALING;
-    let busy = |host: &&Host| {
+    let busy = |host: &&SimHost| {
         let replica = host.process.as_ref().and_then(|process| process.replica.as_ref());
         !replica.is_some_and(|replica| replica.is_settled())
     };
     loop {
-        let busy = world.correct().find(busy).map(Host::name);
+        let busy = world.correct().find(busy).map(SimHost::name);
         match busy {
             None => return Ok(()),
             Some(host) if world.now >= end => return Err(format!("{host} finds no rest")),
@@ -174,10 +174,10 @@ fn repair(world: &mut World) {
         }
     }
     for (a, b) in world.plan.edges.clone() {
-        world.at(world.now, Event::TryConnect(a, b));
+        world.at(world.now, SimEvent::TryConnect(a, b));
     }
 }
 
-fn hellos_since(host: &Host, before: &[u64]) -> u64 {
+fn hellos_since(host: &SimHost, before: &[u64]) -> u64 {
     hellos(host).saturating_sub(before.get(host.number).copied().unwrap_or(0))
 }

@@ -7,9 +7,9 @@ use std::{
 
 use distchat_crdt::Key;
 
-use distchat_lab::world::{World, hellos, host::Host, random::Random};
+use distchat_lab::world::{World, hellos, host::SimHost, random::Random};
 
-use crate::{Action, HostPlan, Link, Plan, Trace, Weather, check};
+use crate::{HostPlan, NetworkFaults, PlannedAction, RunPlan, SimLink, Trace, check};
 
 const SECOND: Duration = Duration::from_secs(1);
 /// How often a run is looked at.
@@ -34,7 +34,7 @@ pub struct CatchUp {
 ///
 /// # Errors
 /// If a promise was broken, for example by charging an honest peer, or the link was used to less than a tenth.
-pub fn catch_up(link: Link, joiners: usize, messages: usize) -> Result<CatchUp, String> {
+pub fn catch_up(link: SimLink, joiners: usize, messages: usize) -> Result<CatchUp, String> {
     let mut plan = quiet(0, 1 + joiners, (1..=joiners).map(|joiner| (0, joiner)).collect());
     plan.links = BTreeMap::from([(0, link)]);
     for joiner in plan.hosts.iter_mut().skip(1) {
@@ -43,12 +43,12 @@ pub fn catch_up(link: Link, joiners: usize, messages: usize) -> Result<CatchUp, 
     let mut world = World::new(plan, Trace::silent());
     world.begin();
     for _ in 0..messages.div_ceil(BATCH) {
-        world.act(Action::Say(0, BATCH, TEXT));
+        world.act(PlannedAction::Say(0, BATCH, TEXT));
         world.run_until(world.now + SECOND * 60)?;
     }
     let ideal = link.time_for(world.ledger.bytes * joiners);
     for joiner in 1..=joiners {
-        world.act(Action::Join(joiner));
+        world.act(PlannedAction::Join(joiner));
     }
     while world.network.bytes() == 0 {
         world.run_until(world.now + CHECK_INTERVAL)?;
@@ -82,7 +82,7 @@ impl LatencyProbe {
                 self.next = world.now + SECOND * 10;
             }
         } else if world.now >= self.next {
-            world.act(Action::Say(0, 1, TEXT));
+            world.act(PlannedAction::Say(0, 1, TEXT));
             self.under_way = world.ledger.signed.last().map(|key| (*key, world.now));
         }
     }
@@ -125,9 +125,9 @@ pub fn crowd(seed: u64, replicas: usize, dials: usize, writers: usize) -> Result
     let mut world = World::new(quiet(seed, replicas, edges), Trace::silent());
     world.begin();
     for writer in 0..writers {
-        world.act(Action::Say(writer, 1, TEXT));
+        world.act(PlannedAction::Say(writer, 1, TEXT));
     }
-    let complete = |host: &Host| host.disk.durable.bodies.len() == writers;
+    let complete = |host: &SimHost| host.disk.durable.bodies.len() == writers;
     while !world.hosts.iter().all(complete) {
         if world.now > SECOND * 600 {
             return Err(format!("seed {seed}: not equal after {:?}", world.now));
@@ -147,13 +147,13 @@ pub fn crowd(seed: u64, replicas: usize, dials: usize, writers: usize) -> Result
 }
 
 /// A plan in which nothing goes wrong and nobody does anything.
-fn quiet(seed: u64, hosts: usize, edges: BTreeSet<(usize, usize)>) -> Plan {
+fn quiet(seed: u64, hosts: usize, edges: BTreeSet<(usize, usize)>) -> RunPlan {
     let host = HostPlan { present: true, clock_ms: 0, drift: 0, disk: Duration::from_millis(1), liar: false };
-    Plan {
+    RunPlan {
         seed,
         hosts: vec![host; hosts],
         edges,
-        weather: Weather { latency: Duration::from_millis(1), ..Weather::FAIR },
+        weather: NetworkFaults { latency: Duration::from_millis(1), ..NetworkFaults::FAIR },
         links: BTreeMap::new(),
         actions: Vec::new(),
         repair: Duration::MAX,

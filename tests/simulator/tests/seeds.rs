@@ -4,7 +4,7 @@
 use std::{thread::available_parallelism, time::Duration};
 
 use distchat_simulator::{
-    Batch, Link,
+    Batch, SimLink,
     scenario::{catch_up, crowd},
 };
 
@@ -25,7 +25,7 @@ fn history(bits_per_second: u64, seconds: u64) -> usize {
 fn slow_link_catches_up_at_its_rate() {
     for (bits_per_second, joiners) in [(64_000, 1), (64_000, 10), (1_000_000, 1), (1_000_000, 10), (10_000_000, 10)] {
         for round_trip in [0, 50, 300].map(Duration::from_millis) {
-            let link = Link { bits_per_second, round_trip };
+            let link = SimLink { bits_per_second, round_trip };
             let run = catch_up(link, joiners, history(bits_per_second, 60 / joiners as u64).max(1000)).unwrap();
             assert!(run.share >= 0.85, "{link:?}, {joiners} joiners: {run:?}");
             if (bits_per_second, joiners) == (1_000_000, 1) {
@@ -45,7 +45,7 @@ fn a_thousand_replicas_with_few_connections_converge() {
 #[test]
 fn short_history_passes_a_crowded_slow_link_once() {
     for messages in [100, 300, 500] {
-        let run = catch_up(Link { bits_per_second: 64_000, round_trip: Duration::ZERO }, 10, messages).unwrap();
+        let run = catch_up(SimLink { bits_per_second: 64_000, round_trip: Duration::ZERO }, 10, messages).unwrap();
         assert!(run.share >= 0.8, "{messages} messages: {run:?}");
     }
 }

@@ -20,7 +20,7 @@ use distchat_client::rpc::{Client, Problem};
 use distchat_client::units::{seconds, size};
 use distchat_client::{address, session};
 use distchat_node::{Multiaddr, RoomName};
-use distchat_tui::theme::Ground;
+use distchat_tui::theme::ThemeChoice;
 use tracing_subscriber::EnvFilter;
 
 use super::commands::Verb;
@@ -151,7 +151,7 @@ pub(crate) struct Args {
 
     /// Colours for a dark or a light terminal; `auto` asks the terminal
     #[arg(long, value_name = "THEME", default_value = "auto")]
-    pub(crate) theme: Ground,
+    pub(crate) theme: ThemeChoice,
 
     /// How to notify you of new messages; if this is not set, `daemon` and `web` show desktop notifications
     #[arg(long, value_name = "HOW", default_value = "off")]
@@ -185,7 +185,7 @@ pub(crate) struct Args {
 
 /// Why the program does not go on with the options.
 #[derive(Debug)]
-pub(crate) enum Refusal {
+pub(crate) enum EarlyExit {
     /// `--help` or `--version` was given, and this is the answer.
     Asked(String),
     /// What is wrong, in one line.
@@ -212,34 +212,34 @@ pub(crate) fn command() -> clap::Command {
 }
 
 /// Parses a command line, which begins with the program's name.
-pub(crate) fn parse(line: &[OsString]) -> Result<ArgMatches, Refusal> {
+pub(crate) fn parse(line: &[OsString]) -> Result<ArgMatches, EarlyExit> {
     let parsed = command().try_get_matches_from(line).or_else(|error| match error.kind() {
         ErrorKind::DisplayHelp => help::with_pages(command()).try_get_matches_from(line),
         _ => Err(error),
     });
     parsed.map_err(|error| match error.kind() {
-        ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => Refusal::Asked(error.to_string()),
-        _ => Refusal::Wrong(hints::explain(command(), line, &error).unwrap_or_else(|| in_one_line(&error))),
+        ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => EarlyExit::Asked(error.to_string()),
+        _ => EarlyExit::Wrong(hints::explain(command(), line, &error).unwrap_or_else(|| in_one_line(&error))),
     })
 }
 
 /// Refuses `--room` with a command that does not open a room by that option: `send --room general dinner` would send to a
 /// room called `dinner`. Pass only what was typed: in the environment and in the file, the option is meant for the chat.
-pub(crate) fn check_room(typed: &ArgMatches) -> Result<(), Refusal> {
+pub(crate) fn check_room(typed: &ArgMatches) -> Result<(), EarlyExit> {
     let is_typed = typed.value_source("rooms") == Some(ValueSource::CommandLine);
     if is_typed
         && let Some(room) = typed.get_one::<RoomName>("rooms")
         && let Some((name, command)) = typed.subcommand()
         && matches!(command.try_contains_id("target"), Ok(true))
     {
-        return Err(Refusal::Wrong(format!("the room comes first, without --room: distchat {name} {room} ...")));
+        return Err(EarlyExit::Wrong(format!("the room comes first, without --room: distchat {name} {room} ...")));
     }
     Ok(())
 }
 
 /// Returns the options that were parsed.
-pub(crate) fn of(matches: &ArgMatches) -> Result<Args, Refusal> {
-    let mut args = Args::from_arg_matches(matches).map_err(|error| Refusal::Wrong(in_one_line(&error)))?;
+pub(crate) fn of(matches: &ArgMatches) -> Result<Args, EarlyExit> {
+    let mut args = Args::from_arg_matches(matches).map_err(|error| EarlyExit::Wrong(in_one_line(&error)))?;
     let mut seen = std::collections::HashSet::new();
     for room in std::mem::take(&mut args.rooms) {
         let is_new = seen.insert(room.clone());
@@ -324,8 +324,8 @@ impl Args {
     }
 
     /// Returns how this program notifies in the background. A chat shows desktop notifications itself.
-    pub(super) fn notifications(&self) -> notify::Options {
-        notify::Options {
+    pub(super) fn notifications(&self) -> notify::NotifyOptions {
+        notify::NotifyOptions {
             desktop: self.verb.is_some() && (!self.notify_is_given || self.notify == Notify::Desktop),
             expects_desktop: self.notify_is_given,
             command: self.notify_command.clone(),
@@ -334,7 +334,7 @@ impl Args {
     }
 
     /// Returns the options of a chat on this node.
-    pub(super) fn session(&self, node: &Client) -> session::Options {
+    pub(super) fn session(&self, node: &Client) -> session::SessionOptions {
         let given = [
             ("--listen", !self.listen.is_empty()),
             ("--no-mdns", self.no_mdns),
@@ -348,7 +348,7 @@ impl Args {
         let other = if self.name == "bob" { "ana" } else { "bob" };
         let second_window =
             format!("this is a second window of the same person{but}; `--name {other}` starts a second person");
-        session::Options {
+        session::SessionOptions {
             rooms: self.rooms.clone(),
             rooms_are_given: self.rooms_are_given,
             nick: nick.map(|nick| nick.trim().to_owned()),
@@ -365,7 +365,7 @@ impl Args {
 mod tests {
     use super::*;
 
-    fn parsed(line: &[&str]) -> Result<Args, Refusal> {
+    fn parsed(line: &[&str]) -> Result<Args, EarlyExit> {
         let line: Vec<OsString> = std::iter::once(&"distchat").chain(line).map(OsString::from).collect();
         of(&parse(&line)?)
     }
@@ -373,7 +373,7 @@ mod tests {
     #[track_caller]
     fn refused(line: &[&str], expect: &str) {
         match parsed(line) {
-            Err(Refusal::Wrong(reason)) => {
+            Err(EarlyExit::Wrong(reason)) => {
                 assert!(reason.contains(expect), "{line:?}: {reason:?} lacks {expect:?}");
                 assert!(!reason.contains('\n') && !reason.starts_with("error"), "{reason:?}");
             }
@@ -470,9 +470,9 @@ mod tests {
     #[test]
     fn help_is_not_an_error() {
         for flag in ["--help", "-h", "--version", "-V"] {
-            assert!(matches!(parsed(&[flag]), Err(Refusal::Asked(_))), "{flag}");
+            assert!(matches!(parsed(&[flag]), Err(EarlyExit::Asked(_))), "{flag}");
         }
-        let Err(Refusal::Asked(help)) = parsed(&["--help"]) else { panic!("no help") };
+        let Err(EarlyExit::Asked(help)) = parsed(&["--help"]) else { panic!("no help") };
         for word in [
             "--room",
             "Exit codes:",

@@ -19,19 +19,19 @@ use std::process::ExitCode;
 use distchat_client::escape::visible;
 use distchat_client::exit::Failure;
 use distchat_client::notify;
-use distchat_client::printer::{Printer, View};
+use distchat_client::printer::{OutputFormat, Printer};
 use distchat_client::private::secret;
 use distchat_client::rpc::{Client, Events, FrontEnd, Notification};
 use distchat_client::stdio::diagnostics::Diagnostics;
 use distchat_client::stdio::input::{ENDLESS, Stdin};
-use distchat_client::stdio::output::{self, Output};
+use distchat_client::stdio::output::{self, SessionOutput};
 use distchat_client::system::open_files;
 use distchat_client::system::signals::Signals;
 use distchat_node::{AUTO_FETCH, Builder, Config, Event, HomeGuard, Update};
 use tokio::sync::mpsc;
 
 use self::args::Args;
-use self::commands::{Context, Job, Verb, service};
+use self::commands::{BackupJob, Context, Verb, service};
 use crate::lines::Session;
 
 /// The program's user interface.
@@ -80,8 +80,8 @@ pub(crate) fn main() -> ExitCode {
 fn try_main() -> Result<(), Failure> {
     let settings = match settings::load(std::env::args_os(), &|name| std::env::var_os(name), settings::read) {
         Ok(settings) => settings,
-        Err(args::Refusal::Asked(text)) => return output::print(&text),
-        Err(args::Refusal::Wrong(reason)) => return Err(Failure::usage(reason)),
+        Err(args::EarlyExit::Asked(text)) => return output::print(&text),
+        Err(args::EarlyExit::Wrong(reason)) => return Err(Failure::usage(reason)),
     };
     if settings.args.verb == Some(Verb::Config) {
         return output::print(&settings.show());
@@ -150,8 +150,9 @@ async fn start(
             () = signals.recv() => verb.interrupted(),
         };
     }
-    let printer =
-        || Output::start().map(|stdout| Printer::to(stdout, view(args), diagnostics.clone())).map_err(no_threads);
+    let printer = || {
+        SessionOutput::start().map(|stdout| Printer::to(stdout, view(args), diagnostics.clone())).map_err(no_threads)
+    };
     let control = service::Control::new(args, &diagnostics);
     match args.verb.clone() {
         Some(Verb::Relay(relay)) => return Box::pin(relay.run(&config(args), args.json, signals, &diagnostics)).await,
@@ -163,11 +164,11 @@ async fn start(
         }
         Some(Verb::Backup(backup)) => {
             let command = async |job, reports: &mut _| backup.run(job, &control, reports).await;
-            return Box::pin(Job::run(config(args), printer()?, signals, command)).await;
+            return Box::pin(BackupJob::run(config(args), printer()?, signals, command)).await;
         }
         Some(Verb::Restore(restore)) => {
             let command = async |job, reports: &mut _| Box::pin(restore.run(job, &control, reports)).await;
-            return Box::pin(Job::run(config(args), printer()?, signals, command)).await;
+            return Box::pin(BackupJob::run(config(args), printer()?, signals, command)).await;
         }
         _ => {}
     }
@@ -204,7 +205,7 @@ async fn start_with_node(
     };
     let failure = match client {
         Ok(Ok((client, args))) if mode == Mode::Terminal => {
-            let options = distchat_tui::Options {
+            let options = distchat_tui::TuiOptions {
                 session: args.session(&client),
                 theme: args.theme,
                 mouse: !args.no_mouse,
@@ -226,8 +227,8 @@ async fn start_with_node(
     Err(failure)
 }
 
-fn view(args: &Args) -> View {
-    if args.json { View::Json { all_events: args.all_events } } else { View::text(args.verb.is_none()) }
+fn view(args: &Args) -> OutputFormat {
+    if args.json { OutputFormat::Json { all_events: args.all_events } } else { OutputFormat::text(args.verb.is_none()) }
 }
 
 /// Uses the node that runs for this profile, or starts one. A daemon always starts its own.
@@ -274,11 +275,11 @@ async fn started<T>(client: &Client, stream: std::io::Result<T>) -> Result<T, Fa
 async fn serve(
     client: Client,
     args: &Args,
-    view: View,
+    view: OutputFormat,
     mut signals: Signals,
     diagnostics: Diagnostics,
 ) -> Result<(), Failure> {
-    let printer = Printer::to(started(&client, Output::start()).await?, view, diagnostics.clone());
+    let printer = Printer::to(started(&client, SessionOutput::start()).await?, view, diagnostics.clone());
     let Some(verb) = args.verb.clone() else {
         let stdin = started(&client, Stdin::start(ENDLESS)).await?;
         let options = args.session(&client);

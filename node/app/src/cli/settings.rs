@@ -24,7 +24,7 @@ use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command};
 
 use self::file::ConfigFile;
-use super::args::{self, Args, Refusal};
+use super::args::{self, Args, EarlyExit};
 use super::home;
 
 pub(crate) use self::file::read;
@@ -80,13 +80,13 @@ pub(crate) fn load(
     line: impl IntoIterator<Item = OsString>,
     env: Env<'_>,
     read: impl Fn(&Path) -> io::Result<Vec<u8>>,
-) -> Result<Settings, Refusal> {
+) -> Result<Settings, EarlyExit> {
     let mut line: Vec<OsString> = line.into_iter().collect();
     let flags = args::parse(&line)?;
     args::check_room(&flags)?;
     let command = args::command();
-    let (file, entries) = file::find(named_file(&flags, env), env, read).map_err(Refusal::Wrong)?;
-    check::file(&command, file.path.as_deref(), &entries).map_err(Refusal::Wrong)?;
+    let (file, entries) = file::find(named_file(&flags, env), env, read).map_err(EarlyExit::Wrong)?;
+    check::file(&command, file.path.as_deref(), &entries).map_err(EarlyExit::Wrong)?;
 
     let mut sources = HashMap::new();
     let mut added = Vec::new();
@@ -95,7 +95,7 @@ pub(crate) fn load(
             sources.insert(key, SettingSource::Flag);
             continue;
         }
-        let mut values = from_env(&command, env, key, arg).map_err(Refusal::Wrong)?;
+        let mut values = from_env(&command, env, key, arg).map_err(EarlyExit::Wrong)?;
         if values.is_none() {
             let entry = entries.iter().find(|entry| entry.key == key);
             values =

@@ -15,7 +15,7 @@ const MAX_PACKET: usize = 9000;
 
 /// A received packet.
 #[derive(Debug)]
-pub(super) struct Packet {
+pub(super) struct ReceivedPacket {
     pub(super) interface: String,
     pub(super) from: IpAddr,
     pub(super) bytes: Vec<u8>,
@@ -76,7 +76,7 @@ impl Listeners {
     }
 
     /// Returns the next packet, or `None` if there is none before `until`.
-    pub(super) async fn next(&mut self, until: Instant) -> Option<Packet> {
+    pub(super) async fn next(&mut self, until: Instant) -> Option<ReceivedPacket> {
         loop {
             let next = tokio::select! {
                 Some(next) = self.waiting.next() => next,
@@ -84,7 +84,7 @@ impl Listeners {
             };
             match next {
                 (listener, Ok((from, bytes))) => {
-                    let packet = Packet { interface: listener.interface.clone(), from: from.ip(), bytes };
+                    let packet = ReceivedPacket { interface: listener.interface.clone(), from: from.ip(), bytes };
                     self.wait(listener);
                     return Some(packet);
                 }

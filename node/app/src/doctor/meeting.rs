@@ -22,7 +22,7 @@ use super::{
     interfaces::{answers_arp, leaves_by},
     listeners::{Listeners, one_each},
     listening::DiscoveredNode,
-    observed::{DialBack, Exchange, NoHelp, Peer},
+    observed::{DialBack, MulticastTest, NoHelp, ObservedPeer},
 };
 
 /// How many nodes are asked, and how many at the same time.
@@ -68,10 +68,10 @@ pub(super) async fn observe(
     found: BTreeMap<PeerId, DiscoveredNode>,
     given: &[Multiaddr],
     ports: Ports,
-) -> Vec<Peer> {
+) -> Vec<ObservedPeer> {
     let candidates = candidates(found, given);
     let meetings = candidates.into_iter().take(MAX_PEERS).map(|peer| meet(links, peer, ports));
-    let peers: Vec<Peer> = futures::stream::iter(meetings).buffered(AT_ONCE).collect().await;
+    let peers: Vec<ObservedPeer> = futures::stream::iter(meetings).buffered(AT_ONCE).collect().await;
 
     // A node may have been found by one address and given by another.
     let mut known = BTreeSet::new();
@@ -89,8 +89,8 @@ pub(super) async fn observe(
 }
 
 /// Returns the nodes to connect to, with their addresses.
-fn candidates(mut found: BTreeMap<PeerId, DiscoveredNode>, given: &[Multiaddr]) -> Vec<Peer> {
-    let candidate = |ip, found: Option<Option<String>>, addresses: Vec<Multiaddr>| Peer {
+fn candidates(mut found: BTreeMap<PeerId, DiscoveredNode>, given: &[Multiaddr]) -> Vec<ObservedPeer> {
+    let candidate = |ip, found: Option<Option<String>>, addresses: Vec<Multiaddr>| ObservedPeer {
         ip,
         by_fallback: found == Some(None),
         found_on: found.flatten(),
@@ -127,7 +127,7 @@ fn without_peer(address: &Multiaddr) -> Multiaddr {
     address.iter().take_while(|part| !matches!(part, Protocol::P2p(_))).collect()
 }
 
-async fn meet(links: &[Link], mut peer: Peer, ports: Ports) -> Peer {
+async fn meet(links: &[Link], mut peer: ObservedPeer, ports: Ports) -> ObservedPeer {
     peer.here = leaves_by(links, peer.ip);
     let link = links.iter().find(|link| Some(&link.name) == peer.here.as_ref() && link.holds(peer.ip));
     peer.on_link = link.is_some();
@@ -202,7 +202,7 @@ async fn is_open(address: &Multiaddr) -> Option<bool> {
     Some(timeout(DIAL_BACK_TIMEOUT, TcpStream::connect((ip, port))).await.is_ok_and(|connected| connected.is_ok()))
 }
 
-async fn ask(peer: &mut Peer, helper: &mut Prober, links: &[Link], link: Option<&Link>, ports: Ports) {
+async fn ask(peer: &mut ObservedPeer, helper: &mut Prober, links: &[Link], link: Option<&Link>, ports: Ports) {
     let who = who(helper).await;
     peer.clock_ahead_ms = who.as_ref().ok().map(|(_, ahead)| *ahead);
     let helps = who.is_ok();
@@ -251,7 +251,7 @@ async fn who(helper: &mut Prober) -> Result<(Who, i64), NoHelp> {
     Ok((who, ahead))
 }
 
-async fn exchange(helper: &mut Prober, links: &[Link], link: &Link) -> Result<Exchange, NoHelp> {
+async fn exchange(helper: &mut Prober, links: &[Link], link: &Link) -> Result<MulticastTest, NoHelp> {
     let ours = rand::random::<u64>();
     let theirs = rand::random::<u64>();
     let mut listeners = Listeners::open(&one_each(links));
@@ -275,7 +275,7 @@ async fn exchange(helper: &mut Prober, links: &[Link], link: &Link) -> Result<Ex
     let asking = answer(helper, Request::Multicast(ours, theirs));
     let (answer, called, ()) = futures::join!(asking, calling, listening);
     let Answer::Multicast(there) = answer? else { return Err(mismatched_answer()) };
-    Ok(Exchange {
+    Ok(MulticastTest {
         here: link.name.clone(),
         mute_here: called.err().map(|error| error.to_string()),
         echo_here,

@@ -26,7 +26,7 @@ pub(crate) struct Observed {
     pub(crate) callers: Vec<(IpAddr, String)>,
     /// Hosts of other subnets whose announcements arrive, each with the reflector that passes them on.
     pub(crate) reflected: BTreeMap<IpAddr, IpAddr>,
-    pub(crate) peers: Vec<Peer>,
+    pub(crate) peers: Vec<ObservedPeer>,
     pub(crate) files: Option<Files>,
     /// How many nodes of this user run on this machine, or why that is unknown.
     pub(crate) neighbours: Option<Result<usize, String>>,
@@ -101,7 +101,7 @@ pub(crate) struct MulticastCheck {
 
 /// Another node, or an address where one was expected.
 #[derive(Clone, Debug)]
-pub(crate) struct Peer {
+pub(crate) struct ObservedPeer {
     pub(crate) ip: IpAddr,
     /// The interface on which it was heard by mDNS over IPv4.
     pub(crate) found_on: Option<String>,
@@ -119,7 +119,7 @@ pub(crate) struct Peer {
     pub(crate) who: Option<Result<Who, NoHelp>>,
     /// How far its clock is ahead, in milliseconds.
     pub(crate) clock_ahead_ms: Option<i64>,
-    pub(crate) exchange: Option<Exchange>,
+    pub(crate) exchange: Option<MulticastTest>,
     pub(crate) backs: Vec<DialBack>,
     pub(crate) transfer: Option<Transfer>,
 }
@@ -137,7 +137,7 @@ pub(crate) enum NoHelp {
 
 /// A test of multicast between this machine and a peer, in both directions.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Exchange {
+pub(crate) struct MulticastTest {
     /// The interface of this machine that leads to the peer, used for sending.
     pub(crate) here: String,
     pub(crate) mute_here: Option<String>,
@@ -198,7 +198,7 @@ impl Observed {
     }
 
     /// Returns the VPN interface that leads to a peer.
-    pub(crate) fn vpn_to(&self, peer: &Peer) -> Option<&Interface> {
+    pub(crate) fn vpn_to(&self, peer: &ObservedPeer) -> Option<&Interface> {
         self.interface(peer.here.as_ref()?).filter(|interface| interface.kind == InterfaceKind::Vpn)
     }
 
@@ -222,7 +222,7 @@ impl InterfaceKind {
     }
 }
 
-impl Peer {
+impl ObservedPeer {
     /// Whether it was discovered in any way.
     pub(crate) fn is_found(&self) -> bool {
         self.found_on.is_some() || self.by_fallback

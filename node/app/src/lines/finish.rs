@@ -5,12 +5,12 @@ use std::time::Duration;
 use distchat_client::exit::Failure;
 use distchat_client::outbox::Outbox;
 use distchat_client::rpc::Notification;
-use distchat_client::stdio::output::Closed;
+use distchat_client::stdio::output::OutputClosed;
 use distchat_node::{Event, Update};
 use futures::FutureExt;
 use tokio::time::Instant;
 
-use super::{Session, Stop, maybe};
+use super::{Session, StopReason, maybe};
 
 /// How long the node may take to stop while nothing else happens.
 const NODE: Duration = Duration::from_secs(10);
@@ -21,18 +21,18 @@ const READER: Duration = Duration::from_secs(3);
 
 impl Session {
     /// Stops the node, and shows the remaining output.
-    pub(super) async fn finish(mut self, stop: Stop) -> Result<(), Failure> {
-        let hurried = matches!(stop, Stop::Asked);
-        let mut readable = !matches!(stop, Stop::Closed(_));
+    pub(super) async fn finish(mut self, stop: StopReason) -> Result<(), Failure> {
+        let hurried = matches!(stop, StopReason::Asked);
+        let mut readable = !matches!(stop, StopReason::Closed(_));
         let mut result = match stop {
             // The user has been told why.
-            Stop::Done => match self.dropped {
+            StopReason::Done => match self.dropped {
                 Some(code) => Err(Failure { message: String::new(), code }),
                 None => Ok(()),
             },
-            Stop::Asked => Ok(()),
-            Stop::Closed(closed) => closed.into_result(),
-            Stop::Failed(message) => Err(Failure::unexpected(message)),
+            StopReason::Asked => Ok(()),
+            StopReason::Closed(closed) => closed.into_result(),
+            StopReason::Failed(message) => Err(Failure::unexpected(message)),
         };
         // Do not wait for messages that are not yet acknowledged.
         self.outbox = Outbox::new(self.node.clone(), self.outbox.policy());
@@ -81,7 +81,7 @@ impl Session {
         }
         if readable {
             tokio::select! {
-                finished = self.printer.stdout.finish() => result = result.and(finished.or_else(Closed::into_result)),
+                finished = self.printer.stdout.finish() => result = result.and(finished.or_else(OutputClosed::into_result)),
                 () = self.signals.recv() => {}
                 () = tokio::time::sleep(READER), if hurried => {}
             }

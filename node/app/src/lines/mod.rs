@@ -16,16 +16,16 @@ use distchat_client::command::Command;
 use distchat_client::execute::Outcome;
 use distchat_client::exit::Failure;
 use distchat_client::outbox::{Finished, Outbox};
-use distchat_client::policy::{Asking, Policy, Waiting};
+use distchat_client::policy::{Asking, Policy, WaitPolicy};
 use distchat_client::printer::Printer;
-use distchat_client::private::report::Private;
+use distchat_client::private::report::PrivateReport;
 use distchat_client::question::{Question, switch, typed};
 use distchat_client::report::Report;
 use distchat_client::rpc::{Client, Events, Notification, Problem};
-use distchat_client::session::{self, Options};
+use distchat_client::session::{self, SessionOptions};
 use distchat_client::slash;
-use distchat_client::stdio::input::{Input, Stdin};
-use distchat_client::stdio::output::Closed;
+use distchat_client::stdio::input::{Stdin, StdinEvent};
+use distchat_client::stdio::output::OutputClosed;
 use distchat_client::system::signals::Signals;
 use distchat_client::{clock, nearby, profile};
 use distchat_node::{AuthorId, Change, Contact, Event, MAX_BODY, Post, ProfileState, RoomName, Update};
@@ -34,7 +34,7 @@ use futures::future::BoxFuture;
 use tokio::time::{Interval, MissedTickBehavior};
 use tokio_util::task::AbortOnDropHandle;
 
-use self::requests::Requests;
+use self::requests::LineRequests;
 
 /// How many events are formatted before anything else gets its turn.
 const BATCH: usize = 256;
@@ -60,10 +60,10 @@ pub(crate) struct Session {
     moved: BTreeMap<RoomName, String>,
     /// Whether updates pass [`Self::requests`].
     holds_requests: bool,
-    requests: Requests,
+    requests: LineRequests,
     /// The profile's state, for its mutes and nick. `None` for a script, which gets all messages.
     state: Option<ProfileState>,
-    options: Options,
+    options: SessionOptions,
     /// Whether to go on after the end of the input.
     stay: bool,
     /// How many lines were read, to say which one was wrong.
@@ -88,13 +88,13 @@ pub(crate) struct Session {
 }
 
 /// Why the loop has ended.
-enum Stop {
+enum StopReason {
     /// Everything is done.
     Done,
     /// A signal has asked the program to end, so it hurries.
     Asked,
     /// Nothing can be written any more.
-    Closed(Closed),
+    Closed(OutputClosed),
     /// It makes no sense to continue.
     Failed(String),
 }
@@ -157,18 +157,18 @@ impl Session {
         stdin: Stdin,
         printer: Printer,
         signals: Signals,
-        options: Options,
+        options: SessionOptions,
         stay: bool,
     ) -> Self {
         let mut ticks = tokio::time::interval(Duration::from_secs(1));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let is_typed = std::io::stdin().is_terminal();
         let asking = if is_typed { Asking::InLines } else { Asking::Never };
-        let policy = Policy { asking, waiting: Waiting::Briefly, reader: printer.reader() };
+        let policy = Policy { asking, waiting: WaitPolicy::Briefly, reader: printer.reader() };
         let mut outbox = Outbox::new(node.clone(), policy);
         outbox.transfers.is_typed = is_typed;
         outbox.transfers.download_dir.clone_from(&options.download_dir);
-        let requests = Requests::new(&node, &options.rooms).await;
+        let requests = LineRequests::new(&node, &options.rooms).await;
         let is_person = is_typed && printer.is_text();
         Self {
             is_typed,
@@ -253,7 +253,7 @@ impl Session {
         let read = slash::read(line.clone()).command();
         let room = self.current.clone();
         let command = read.as_ref().ok().and_then(Option::as_ref);
-        let input = if self.is_typed { switch::Input::Lines } else { switch::Input::Script };
+        let input = if self.is_typed { switch::LineOrigin::Lines } else { switch::LineOrigin::Script };
         let is_attempt = switch::is_attempt(&line, room.as_ref(), input);
         if self.is_typed
             && let Some(question) = typed::check(&line, command, room.as_ref())
@@ -333,18 +333,18 @@ impl Session {
     }
 
     /// Waits until something happens, and handles it. Returns why to stop, if it is time.
-    async fn step(&mut self) -> Option<Stop> {
+    async fn step(&mut self) -> Option<StopReason> {
         let ticking = self.printer.needs_tick() || !self.synced.is_empty() || self.requests.is_holding();
         let pending = self.printer.stdout.is_pending();
         let takes_input = self.takes_input();
         // A hint is about peers. The list of another process's node can change without an event.
         let may_hint = self.hint.is_some() && (self.node.attached_to().is_some() || !self.node.peers().is_empty());
         tokio::select! {
-            () = self.signals.recv() => return Some(Stop::Asked),
-            sent = self.printer.stdout.send(), if pending => return sent.err().map(Stop::Closed),
+            () = self.signals.recv() => return Some(StopReason::Asked),
+            sent = self.printer.stdout.send(), if pending => return sent.err().map(StopReason::Closed),
             event = self.events.next(), if !pending && !self.requests.is_full() => match event {
                 Some(first) => self.handle_events(first),
-                None => return Some(Stop::Failed("distchat has stopped unexpectedly".to_owned())),
+                None => return Some(StopReason::Failed("distchat has stopped unexpectedly".to_owned())),
             },
             contacts = maybe(&mut self.requests.contacts) => self.release(&contacts),
             Some(finished) = self.outbox.next() => return self.handle_finished(finished),
@@ -358,7 +358,7 @@ impl Session {
                 self.printer.tick(clock::now_millis());
                 self.count_missing();
             }
-            () = maybe(&mut self.leaving) => return Some(Stop::Done),
+            () = maybe(&mut self.leaving) => return Some(StopReason::Done),
         }
         None
     }
@@ -423,13 +423,13 @@ impl Session {
     /// Shows a report, and notes which rooms others have moved on from.
     fn say(&mut self, report: &Report) {
         match report {
-            Report::Private(private @ Private::MovedOn(moved)) => {
+            Report::Private(private @ PrivateReport::MovedOn(moved)) => {
                 let (_, warning) = private.text("/");
                 if let Some(warning) = warning {
                     self.moved.insert(moved.room.clone(), warning);
                 }
             }
-            Report::Private(Private::Replaced { room, .. } | Private::Dismissed(room)) => {
+            Report::Private(PrivateReport::Replaced { room, .. } | PrivateReport::Dismissed(room)) => {
                 self.moved.remove(room);
             }
             _ => {}
@@ -437,7 +437,7 @@ impl Session {
         self.printer.say(report);
     }
 
-    fn handle_finished(&mut self, mut finished: Finished) -> Option<Stop> {
+    fn handle_finished(&mut self, mut finished: Finished) -> Option<StopReason> {
         loop {
             match finished {
                 Finished::Command { outcome, .. } => return self.handle_outcome(outcome),
@@ -473,7 +473,7 @@ impl Session {
         }
     }
 
-    fn handle_outcome(&mut self, outcome: Outcome) -> Option<Stop> {
+    fn handle_outcome(&mut self, outcome: Outcome) -> Option<StopReason> {
         for room in outcome.entered.iter().chain(&outcome.written_to) {
             self.requests.want(room);
         }
@@ -510,7 +510,7 @@ impl Session {
             self.stay = false;
             self.ended = true;
         }
-        outcome.failure.map(Stop::Failed)
+        outcome.failure.map(StopReason::Failed)
     }
 
     /// Tells a person who has no name in a room how they will appear.
@@ -522,7 +522,7 @@ impl Session {
         }
     }
 
-    fn handle_inputs(&mut self, first: Option<Input>) {
+    fn handle_inputs(&mut self, first: Option<StdinEvent>) {
         self.handle_input(first);
         while self.takes_input() && !self.ended {
             let Some(next) = self.stdin.next().now_or_never() else { break };
@@ -530,29 +530,29 @@ impl Session {
         }
     }
 
-    fn handle_input(&mut self, input: Option<Input>) {
+    fn handle_input(&mut self, input: Option<StdinEvent>) {
         match input {
             None => self.ended = true,
             // After a request to leave, input is ignored.
-            Some(Input::Line(_) | Input::TooLong(_)) if self.ended => {}
-            Some(Input::Line(line)) => {
+            Some(StdinEvent::Line(_) | StdinEvent::TooLong(_)) if self.ended => {}
+            Some(StdinEvent::Line(line)) => {
                 self.lines += 1;
                 self.take_line(line);
             }
-            Some(Input::TooLong(length)) => {
+            Some(StdinEvent::TooLong(length)) => {
                 self.lines += 1;
                 self.too_long(length);
             }
-            Some(Input::Endless(limit)) => {
+            Some(StdinEvent::Endless(limit)) => {
                 let reason = format!("it has more than {limit} bytes, so the rest of the input is not read");
                 self.not_sent(self.lines + 1, "too-long".into(), &reason);
                 self.ended = true;
             }
-            Some(Input::Replaced) => {
+            Some(StdinEvent::Replaced) => {
                 let message = "the input is not valid UTF-8: invalid bytes were replaced by \u{fffd}".to_owned();
                 self.printer.say(&Report::Error { code: "not-utf8".into(), message });
             }
-            Some(Input::Broken(message)) => {
+            Some(StdinEvent::Broken(message)) => {
                 self.printer.say(&Report::Error { code: "input".into(), message });
                 self.ended = true;
             }

@@ -15,7 +15,7 @@ use futures::future::BoxFuture;
 const HELD: usize = 4096;
 
 #[derive(Default)]
-pub(super) struct Requests {
+pub(super) struct LineRequests {
     /// The conversations that are accepted, or that the user has entered.
     wanted: BTreeSet<RoomName>,
     /// The authors of the requests that the chat was started with. Their updates may still be on their way.
@@ -27,7 +27,7 @@ pub(super) struct Requests {
     pub(super) contacts: Option<BoxFuture<'static, Vec<Contact>>>,
 }
 
-impl Requests {
+impl LineRequests {
     pub(super) async fn new(node: &Client, rooms: &[RoomName]) -> Self {
         let wanted: BTreeSet<RoomName> = rooms.iter().filter(|room| room.is_conversation()).cloned().collect();
         let contacts = if wanted.is_empty() { Vec::new() } else { node.contacts().await.unwrap_or_default() };

@@ -19,7 +19,7 @@ Each private room must move to a new room, since the old key can read the old on
 again.";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Action {
+pub enum DeviceAction {
     List,
     /// Accept the clone whose id begins with these digits.
     Accept(String),
@@ -30,7 +30,7 @@ pub enum Action {
     Answer(bool),
 }
 
-impl Action {
+impl DeviceAction {
     /// Parses what follows `/devices`.
     pub fn parse(text: &str) -> Result<Self, String> {
         match text.to_lowercase().split_whitespace().collect::<Vec<_>>()[..] {
@@ -54,25 +54,25 @@ impl Action {
     }
 }
 
-pub async fn run(node: &Client, action: Action) -> Result<DeviceReport, Problem> {
+pub async fn run(node: &Client, action: DeviceAction) -> Result<DeviceReport, Problem> {
     Ok(match action {
-        Action::List => DeviceReport::List(node.devices().await?),
-        Action::Accept(digits) => {
+        DeviceAction::List => DeviceReport::List(node.devices().await?),
+        DeviceAction::Accept(digits) => {
             let (id, name) = find(node, &digits, &[DeviceKind::Clone]).await?.ok_or(DeviceError::NoSuchClone)?;
             node.accept_clone(id).await?;
             DeviceReport::Accepted { name }
         }
-        Action::Forget(digits) => {
+        DeviceAction::Forget(digits) => {
             let found = find(node, &digits, &[DeviceKind::Linked, DeviceKind::Clone]).await?;
             let (id, name) = found.ok_or(DeviceError::NoSuchDevice)?;
             node.forget_device(id).await?;
             DeviceReport::Forgotten { name }
         }
-        Action::Link => match node.link_state().await? {
+        DeviceAction::Link => match node.link_state().await? {
             Some(LinkState::Asking { name, host }) => DeviceReport::Asking { name, host },
             _ => DeviceReport::Code(node.offer_link().await?),
         },
-        Action::Answer(allow) => {
+        DeviceAction::Answer(allow) => {
             node.answer_link(allow).await?;
             DeviceReport::Answered(allow)
         }

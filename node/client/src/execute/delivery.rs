@@ -6,17 +6,17 @@ use tokio::time::{sleep, timeout};
 use super::run::Run;
 use super::waiting::POLL_INTERVAL;
 use super::warnings;
-use crate::command::Delivery;
+use crate::command::DeliveryWait;
 use crate::nearby::{self, SEEN};
-use crate::policy::Waiting;
-use crate::private::report::Private;
+use crate::policy::WaitPolicy;
+use crate::private::report::PrivateReport;
 use crate::private::via::mailbox;
 use crate::private::via::report::RelayReport;
 use crate::report::Report;
 use crate::rpc::{Client, Problem, Room};
 use crate::session::{self, Keeper};
 
-pub(super) async fn deliver(run: &mut Run, delivery: Delivery) -> Result<(), Problem> {
+pub(super) async fn deliver(run: &mut Run, delivery: DeliveryWait) -> Result<(), Problem> {
     let room = run.room()?;
     if delivery.receipts > 0 {
         return await_receipts(run, &room, &delivery).await;
@@ -34,7 +34,7 @@ pub(super) async fn deliver(run: &mut Run, delivery: Delivery) -> Result<(), Pro
     Ok(())
 }
 
-async fn await_receipts(run: &mut Run, room: &Room, delivery: &Delivery) -> Result<(), Problem> {
+async fn await_receipts(run: &mut Run, room: &Room, delivery: &DeliveryWait) -> Result<(), Problem> {
     let Some(last) = delivery.last else { return Ok(()) };
     let confirming = room.on_disks(last, delivery.receipts);
     let confirming = session::handing_over(room.client(), delivery.timeout, confirming);
@@ -64,8 +64,8 @@ async fn await_receipts(run: &mut Run, room: &Room, delivery: &Delivery) -> Resu
     }
 }
 
-/// Like [`Waiting::linger`], but a direct message that can reach a relay need only be carried.
-async fn linger(waiting: Waiting, room: &Room, last: Option<Key>) {
+/// Like [`WaitPolicy::linger`], but a direct message that can reach a relay need only be carried.
+async fn linger(waiting: WaitPolicy, room: &Room, last: Option<Key>) {
     let node = room.client();
     let name = room.name();
     if name.is_public() {
@@ -107,7 +107,7 @@ async fn deposit(run: &mut Run, room: &Room, last: Key) -> Result<bool, Problem>
     // It is not known which of several rooms has the envelope.
     if let Some(lacking) = relays.iter().find(|relay| !relay.is_deposited) {
         let state = RelayReport::State { room: lacking.room.clone(), relay: Some(lacking.clone().into()) };
-        run.tell(Report::Private(Private::Relay(state))).await;
+        run.tell(Report::Private(PrivateReport::Relay(state))).await;
         let when = if node_runs_on { "distchat keeps trying" } else { "it is sent when you next start distchat" };
         run.notice(format!("the relay does not have it yet; {when}")).await;
         return Ok(false);
@@ -117,7 +117,7 @@ async fn deposit(run: &mut Run, room: &Room, last: Key) -> Result<bool, Problem>
     }
     let Some(first) = relays.first() else { return Ok(false) };
     let deposited = RelayReport::Deposited { room: name.clone(), relay: first.relay.clone() };
-    run.tell(Report::Private(Private::Relay(deposited))).await;
+    run.tell(Report::Private(PrivateReport::Relay(deposited))).await;
     if let Some(message) = relays.iter().find_map(RoomRelay::clock_warning) {
         run.tell(Report::Error { code: "relay-clock".into(), message }).await;
     }
@@ -137,7 +137,8 @@ async fn locate_direct_message(run: &mut Run, room: &Room, last: Key) -> Result<
     }
     let room = room.name().clone();
     let keys = node.carried(room.clone()).await?;
-    let report = if keys.contains(&last) { Private::Carried { room, keys } } else { Private::Undelivered(room) };
+    let report =
+        if keys.contains(&last) { PrivateReport::Carried { room, keys } } else { PrivateReport::Undelivered(room) };
     run.tell(Report::Private(report)).await;
     Ok(())
 }

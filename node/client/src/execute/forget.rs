@@ -7,7 +7,7 @@ use super::run::Run;
 use crate::command::{Agreed, Command};
 use crate::counts;
 use crate::memory::erase;
-use crate::private::report::{self, Private};
+use crate::private::report::{self, PrivateReport};
 use crate::private::roll;
 use crate::question::{Consent, Question};
 use crate::report::Report;
@@ -59,7 +59,7 @@ pub(super) async fn person(run: &mut Run, who: String, confirmed: bool) -> Resul
 pub(super) async fn delete_messages(run: &mut Run, author: AuthorId) -> Result<(), Problem> {
     let room = run.current()?;
     let messages = run.node().thin_room(room.clone(), author).await?;
-    run.tell(Report::Private(Private::Thinned { room, author, messages })).await;
+    run.tell(Report::Private(PrivateReport::Thinned { room, author, messages })).await;
     Ok(())
 }
 

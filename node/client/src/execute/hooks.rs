@@ -1,14 +1,14 @@
 //! Making, listing and removing webhooks.
 
 use super::run::Run;
-use crate::hooks::{Action, Hook, HookReport};
+use crate::hooks::{Hook, HookAction, HookReport};
 use crate::report::Report;
 use crate::rpc::Problem;
 
-pub(super) async fn perform(run: &mut Run, action: Action) -> Result<(), Problem> {
+pub(super) async fn perform(run: &mut Run, action: HookAction) -> Result<(), Problem> {
     let node = run.node();
     match action {
-        Action::Add { target, bot } => {
+        HookAction::Add { target, bot } => {
             let hook = node.add_hook(target, bot.to_string()).await?;
             run.tell(Report::Hook(HookReport::Added(hook.clone()))).await;
             if hook.room.is_public() {
@@ -16,12 +16,12 @@ pub(super) async fn perform(run: &mut Run, action: Action) -> Result<(), Problem
             }
             explain(run, &hook).await;
         }
-        Action::List => list(run).await?,
-        Action::Remove { target, bot } => {
+        HookAction::List => list(run).await?,
+        HookAction::Remove { target, bot } => {
             let room = node.remove_hook(bot.clone(), target).await?;
             run.tell(Report::Hook(HookReport::Removed { room, name: bot })).await;
         }
-        Action::Listen { address } => {
+        HookAction::Listen { address } => {
             node.serve_hooks_on(address).await?;
             run.notice("the address is saved; tools need the URLs that have it".to_owned()).await;
             list(run).await?;

@@ -4,13 +4,13 @@ use distchat_node::{Key, Line, NotifyLevel, Page, Standing, StateChange, Thread}
 
 use super::run::Run;
 use super::target::LOOK_BACK;
-use crate::report::{Inbox, Report};
+use crate::report::{InboxReport, Report};
 use crate::rpc::{Client, Problem, Room};
 
 /// How many messages `/inbox` lists.
 pub const LISTED: usize = 100;
 
-pub async fn list(node: &Client, at_most: usize) -> Result<Inbox, Problem> {
+pub async fn list(node: &Client, at_most: usize) -> Result<InboxReport, Problem> {
     let mut items = Vec::new();
     while items.len() < at_most {
         let page = node.inbox(LISTED, items.len()).await?;
@@ -25,7 +25,7 @@ pub async fn list(node: &Client, at_most: usize) -> Result<Inbox, Problem> {
     requests.retain(|contact| {
         contact.standing == Standing::Request && invitations.iter().all(|sent| sent.via != contact.room)
     });
-    Ok(Inbox { items, invitations, requests })
+    Ok(InboxReport { items, invitations, requests })
 }
 
 pub(super) async fn show(run: &mut Run) -> Result<(), Problem> {

@@ -34,7 +34,7 @@ use crate::rpc::{Client, Problem};
 
 /// What a command starts from.
 #[derive(Clone)]
-pub struct Context {
+pub struct ExecutionContext {
     pub node: Client,
     /// The room that lines go to.
     pub current: Option<RoomName>,
@@ -49,7 +49,7 @@ pub struct Context {
     pub token: Option<PostToken>,
 }
 
-impl Context {
+impl ExecutionContext {
     pub fn new(node: Client, current: Option<RoomName>, policy: Policy) -> Self {
         Self { node, current, policy, nick: None, has_name: false, guest: None, token: None }
     }
@@ -74,7 +74,7 @@ pub struct Outcome {
     /// Why a direct message was not sent.
     pub unsent: Option<Problem>,
     /// What is to be done with a file. The outbox runs it beside what follows.
-    pub transfer: Option<files::Action>,
+    pub transfer: Option<files::FileAction>,
     /// Whether the profile did not have the room that a script writes to.
     pub is_new_room: bool,
     /// Why the room that was read may lack newer messages.
@@ -86,7 +86,7 @@ pub struct Outcome {
 }
 
 /// Carries out a command. All reports are part of the outcome, and so is an error.
-pub async fn execute(context: Context, command: Command) -> Outcome {
+pub async fn execute(context: ExecutionContext, command: Command) -> Outcome {
     let mut run = Run::new(context, None);
     let result = perform(&mut run, command).await;
     if let Err(problem) = result {
@@ -96,7 +96,11 @@ pub async fn execute(context: Context, command: Command) -> Outcome {
 }
 
 /// Carries out a command, and sends each report at once: the command may go on to wait, or have more than fits in memory.
-pub async fn stream(context: Context, command: Command, reports: mpsc::Sender<Report>) -> Result<Outcome, Problem> {
+pub async fn stream(
+    context: ExecutionContext,
+    command: Command,
+    reports: mpsc::Sender<Report>,
+) -> Result<Outcome, Problem> {
     let mut run = Run::new(context, Some(reports));
     perform(&mut run, command).await?;
     Ok(run.outcome)

@@ -109,16 +109,16 @@ pub(super) async fn forget(run: &mut Run, address: Multiaddr) -> Result<(), Prob
     Ok(())
 }
 
-pub(super) async fn home(run: &mut Run, mut action: homes::Action) -> Result<(), Problem> {
+pub(super) async fn home(run: &mut Run, mut action: homes::HomeAction) -> Result<(), Problem> {
     let node = run.node();
     if run.context.current.is_some() {
         let room = rooms::stored(run).await?;
         find_held_peers(run, &room, &action).await?;
-        let is_unconfirmed = action == homes::Action::Add { confirmed: false };
+        let is_unconfirmed = action == homes::HomeAction::Add { confirmed: false };
         if is_unconfirmed && run.policy().asks_in_doubt() {
             match alert::before_adding_home(&node, &room).await? {
                 Some(question) => return run.ask(question).await,
-                None => action = homes::Action::List,
+                None => action = homes::HomeAction::List,
             }
         }
     }
@@ -128,11 +128,11 @@ pub(super) async fn home(run: &mut Run, mut action: homes::Action) -> Result<(),
 }
 
 /// Only an open room holds anybody, and a new node has to find them first.
-async fn find_held_peers(run: &Run, room: &RoomName, action: &homes::Action) -> Result<(), Problem> {
+async fn find_held_peers(run: &Run, room: &RoomName, action: &homes::HomeAction) -> Result<(), Problem> {
     let node = run.node();
     let needs_held_peers = match action {
-        homes::Action::List => true,
-        homes::Action::Admit(who) => AuthorId::from_hex(who).is_none(),
+        homes::HomeAction::List => true,
+        homes::HomeAction::Admit(who) => AuthorId::from_hex(who).is_none(),
         _ => false,
     };
     if needs_held_peers && let Some(patience) = run.policy().waiting.for_own_node(&node) {

@@ -98,9 +98,9 @@ pub(super) async fn identity(run: &mut Run) -> Result<(), Problem> {
     Ok(())
 }
 
-pub(super) async fn devices(run: &mut Run, action: devices::Action) -> Result<(), Problem> {
+pub(super) async fn devices(run: &mut Run, action: devices::DeviceAction) -> Result<(), Problem> {
     let node = run.node();
-    if matches!(action, devices::Action::List | devices::Action::Forget(_)) {
+    if matches!(action, devices::DeviceAction::List | devices::DeviceAction::Forget(_)) {
         run.policy().waiting.find_peers(&node).await;
     }
     let report = devices::run(&node, action).await?;

@@ -11,10 +11,10 @@ use futures::future::{BoxFuture, join_all};
 use super::run::Run;
 use super::{people, posts, successors};
 use crate::private::invitees::{self, Invitees};
-use crate::private::report::Private;
+use crate::private::report::PrivateReport;
 use crate::private::via::report::RelayReport;
 use crate::private::via::{self, Via};
-use crate::private::{self, Action, invitations, roll, secret};
+use crate::private::{self, PrivateAction, invitations, roll, secret};
 use crate::question::{self, addressee, alert};
 use crate::report::Report;
 use crate::rpc::{Client, Problem};
@@ -24,23 +24,23 @@ use crate::{catch_up, team};
 /// For how long nothing may arrive while a newcomer fetches the rooms of a team.
 const STALLED: Duration = Duration::from_secs(6);
 
-pub(super) fn dispatch(run: &mut Run, action: Action) -> BoxFuture<'_, Result<(), Problem>> {
+pub(super) fn dispatch(run: &mut Run, action: PrivateAction) -> BoxFuture<'_, Result<(), Problem>> {
     match action {
-        Action::Create(label, lifetime, relay) => create(run, label, lifetime, relay).boxed(),
-        Action::Via(room, choice) => relay(run, room, choice).boxed(),
-        Action::Invite(who) => invite(run, who).boxed(),
-        Action::Accept(which) => accept(run, which).boxed(),
-        Action::Decline(which) => decline(run, which).boxed(),
-        Action::Remove { who, confirmed } => successors::remove(run, who, confirmed).boxed(),
-        Action::Move(moving) => successors::move_on(run, moving).boxed(),
-        Action::Dismiss => successors::dismiss(run).boxed(),
-        Action::Message { to, text } => posts::message(run, to, text).boxed(),
-        Action::Block(who) => set_blocked(run, who, true).boxed(),
-        Action::Unblock(who) => set_blocked(run, who, false).boxed(),
-        Action::Verify(who, None) => show_code(run, who).boxed(),
-        Action::Verify(who, Some(trust)) => set_trust(run, who, trust).boxed(),
-        Action::Rebind { name, key } => rebind(run, name, key).boxed(),
-        Action::Contacts => contacts(run).boxed(),
+        PrivateAction::Create(label, lifetime, relay) => create(run, label, lifetime, relay).boxed(),
+        PrivateAction::Via(room, choice) => relay(run, room, choice).boxed(),
+        PrivateAction::Invite(who) => invite(run, who).boxed(),
+        PrivateAction::Accept(which) => accept(run, which).boxed(),
+        PrivateAction::Decline(which) => decline(run, which).boxed(),
+        PrivateAction::Remove { who, confirmed } => successors::remove(run, who, confirmed).boxed(),
+        PrivateAction::Move(moving) => successors::move_on(run, moving).boxed(),
+        PrivateAction::Dismiss => successors::dismiss(run).boxed(),
+        PrivateAction::Message { to, text } => posts::message(run, to, text).boxed(),
+        PrivateAction::Block(who) => set_blocked(run, who, true).boxed(),
+        PrivateAction::Unblock(who) => set_blocked(run, who, false).boxed(),
+        PrivateAction::Verify(who, None) => show_code(run, who).boxed(),
+        PrivateAction::Verify(who, Some(trust)) => set_trust(run, who, trust).boxed(),
+        PrivateAction::Rebind { name, key } => rebind(run, name, key).boxed(),
+        PrivateAction::Contacts => contacts(run).boxed(),
     }
 }
 
@@ -55,7 +55,7 @@ pub(super) fn require_private(room: Option<&RoomName>) -> Result<RoomName, Probl
 }
 
 /// Tells what was done. Before that, it tries a relay that a room has got, and enters a room that was joined.
-pub(super) async fn conclude(run: &mut Run, mut reports: Vec<Private>) -> Result<(), Problem> {
+pub(super) async fn conclude(run: &mut Run, mut reports: Vec<PrivateReport>) -> Result<(), Problem> {
     let node = run.node();
     let policy = run.policy();
     let relay_state = via::try_new(&node, &reports, policy.waiting.for_relay()).await;
@@ -63,7 +63,7 @@ pub(super) async fn conclude(run: &mut Run, mut reports: Vec<Private>) -> Result
     let notices = private::after_joining(&node, &reports, policy.prefix()).await;
     let nick = run.context.nick.clone();
     for report in reports {
-        if let Private::Joined(room) = &report {
+        if let PrivateReport::Joined(room) = &report {
             run.enter(room, nick.as_deref()).await?;
         }
         run.tell(Report::Private(report)).await;
@@ -84,7 +84,7 @@ async fn create(
         (Some(lifetime), None) => node.create_forgetting(label, lifetime).await?,
         (lifetime, Some(relay)) => node.create_via(label, lifetime, *relay).await?,
     };
-    conclude(run, vec![Private::Joined(room)]).await
+    conclude(run, vec![PrivateReport::Joined(room)]).await
 }
 
 async fn relay(run: &mut Run, named: Option<RoomName>, choice: Via) -> Result<(), Problem> {
@@ -98,7 +98,7 @@ async fn relay(run: &mut Run, named: Option<RoomName>, choice: Via) -> Result<()
     let is_posted = matches!(choice, Via::Set(_));
     let mut reports = choice.run(&node, room).await?;
     if run.policy().has_buttons()
-        && let Some(Private::Relay(RelayReport::Proposed(proposal))) = reports.last()
+        && let Some(PrivateReport::Relay(RelayReport::Proposed(proposal))) = reports.last()
     {
         let question = question::choices::relay(proposal);
         reports.pop();
@@ -176,7 +176,7 @@ async fn accept(run: &mut Run, which: Option<Secret<String>>) -> Result<(), Prob
             if via::invitation::is_whole(text.expose()) {
                 people::name_before_meeting(run).await?;
             }
-            vec![Private::Joined(via::invitation::accept(&node, text).await?)]
+            vec![PrivateReport::Joined(via::invitation::accept(&node, text).await?)]
         }
         Some(text) if secret::has_token(text.expose()) => {
             let why = "this is only a relay's address: an invitation begins with the room's label and a `~`";
@@ -194,7 +194,7 @@ async fn accept(run: &mut Run, which: Option<Secret<String>>) -> Result<(), Prob
 }
 
 /// Accepts an invitation or a request that was sent to the user.
-async fn accept_received(run: &mut Run, which: Option<Secret<String>>) -> Result<Vec<Private>, Problem> {
+async fn accept_received(run: &mut Run, which: Option<Secret<String>>) -> Result<Vec<PrivateReport>, Problem> {
     let node = run.node();
     let waiting = run.policy().waiting;
     if let Some(patience) = waiting.for_own_node(&node) {
@@ -225,8 +225,8 @@ async fn fetch_from_devices(node: &Client, patience: Duration) {
     }
 }
 
-fn joined_team(report: &Private) -> Option<String> {
-    let Private::Joined(room) = report else { return None };
+fn joined_team(report: &PrivateReport) -> Option<String> {
+    let PrivateReport::Joined(room) = report else { return None };
     room.team().map(str::to_owned)
 }
 
@@ -250,7 +250,7 @@ async fn set_blocked(run: &mut Run, who: String, is_blocked: bool) -> Result<(),
     let node = run.node();
     let author = node.contact(who).await?.author;
     let contact = if is_blocked { node.block(author).await? } else { node.allow(author).await? };
-    run.tell(Report::Private(Private::Contact(contact))).await;
+    run.tell(Report::Private(PrivateReport::Contact(contact))).await;
     Ok(())
 }
 
@@ -263,7 +263,7 @@ async fn show_code(run: &mut Run, who: String) -> Result<(), Problem> {
     if run.policy().has_buttons() {
         return run.ask(question::choices::codes(&contact, &code)).await;
     }
-    run.tell(Report::Private(Private::Code { contact, code })).await;
+    run.tell(Report::Private(PrivateReport::Code { contact, code })).await;
     Ok(())
 }
 
@@ -271,14 +271,14 @@ async fn set_trust(run: &mut Run, who: String, trust: Trust) -> Result<(), Probl
     let node = run.node();
     let author = node.contact(who).await?.author;
     let contact = node.set_trust(author, trust).await?;
-    run.tell(Report::Private(Private::Contact(contact))).await;
+    run.tell(Report::Private(PrivateReport::Contact(contact))).await;
     Ok(())
 }
 
 async fn rebind(run: &mut Run, name: String, key: String) -> Result<(), Problem> {
     let report = private::rebind(&run.node(), name, key).await?;
     // The user stays in the conversation, under its new alias.
-    if let Private::Rebound { contact, was, .. } = &report
+    if let PrivateReport::Rebound { contact, was, .. } = &report
         && run.context.current.as_ref() == Some(was)
     {
         run.enter(&contact.room, None).await?;
@@ -292,9 +292,9 @@ async fn contacts(run: &mut Run) -> Result<(), Problem> {
     run.policy().waiting.fetch_mail(&node).await;
     let contacts = node.contacts().await?;
     let invitations = node.invitations().await?;
-    let mut reports = vec![Private::Contacts { contacts, invitations }];
+    let mut reports = vec![PrivateReport::Contacts { contacts, invitations }];
     for (contact, offered) in private::retired(&node).await {
-        reports.push(Private::Retired { contact, offered });
+        reports.push(PrivateReport::Retired { contact, offered });
     }
     reports.extend(roll::awaited(&node).await);
     run.tell_private(reports).await;

@@ -6,7 +6,7 @@ use distchat_node::{Found, Key, Line, Page, Query};
 
 use super::rooms;
 use super::run::Run;
-use crate::command::{History, Listing};
+use crate::command::{HistorySelection, Listing};
 use crate::report::Report;
 use crate::rpc::{MAX_FOUND, Problem, Room};
 use crate::slash::HISTORY;
@@ -72,7 +72,7 @@ async fn visit_in_sync(run: &mut Run) -> Result<Room, Problem> {
     Ok(room)
 }
 
-async fn print_history(run: &mut Run, room: Room, history: &History) -> Result<(), Problem> {
+async fn print_history(run: &mut Run, room: Room, history: &HistorySelection) -> Result<(), Problem> {
     let room = room.with_earlier(history.with_earlier || run.policy().is_for_people());
     let until = history.until.map(Moment::place);
     if let Some(since) = history.since {

@@ -3,9 +3,9 @@
 use distchat_node::RoomName;
 use tokio::sync::mpsc;
 
-use super::{Context, Outcome};
-use crate::policy::{Policy, Reader};
-use crate::private::report::Private;
+use super::{ExecutionContext, Outcome};
+use crate::policy::{Policy, ResultReader};
+use crate::private::report::PrivateReport;
 use crate::question::Question;
 use crate::report::Report;
 use crate::rpc::{Client, Problem, Room};
@@ -13,14 +13,14 @@ use crate::text::Wording;
 use crate::{counts, profile};
 
 pub(super) struct Run {
-    pub(super) context: Context,
+    pub(super) context: ExecutionContext,
     pub(super) outcome: Outcome,
     /// Takes the reports in place of the outcome.
     stream: Option<mpsc::Sender<Report>>,
 }
 
 impl Run {
-    pub(super) fn new(context: Context, stream: Option<mpsc::Sender<Report>>) -> Self {
+    pub(super) fn new(context: ExecutionContext, stream: Option<mpsc::Sender<Report>>) -> Self {
         let outcome = Outcome { current: context.current.clone(), ..Outcome::default() };
         Self { context, outcome, stream }
     }
@@ -82,7 +82,7 @@ impl Run {
         }
     }
 
-    pub(super) async fn tell_private(&mut self, reports: Vec<Private>) {
+    pub(super) async fn tell_private(&mut self, reports: Vec<PrivateReport>) {
         for report in reports {
             self.tell(Report::Private(report)).await;
         }
@@ -115,7 +115,7 @@ impl Run {
 
     /// People are told of lines where a program is told of messages of all kinds.
     async fn counted_for_reader(&self, mut report: Report) -> Report {
-        let Reader::People(wording) = self.policy().reader else { return report };
+        let ResultReader::People(wording) = self.policy().reader else { return report };
         Box::pin(counts::count_lines(&self.context.node, &mut report)).await;
         if wording == Wording::Released {
             return report;

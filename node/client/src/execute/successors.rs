@@ -8,7 +8,7 @@ use super::{people, rooms, warnings};
 use crate::command::Agreed;
 use crate::policy::Asking;
 use crate::private::moving::Moving;
-use crate::private::report::Private;
+use crate::private::report::PrivateReport;
 use crate::private::roll::Roll;
 use crate::report::Report;
 use crate::rpc::Problem;
@@ -38,7 +38,7 @@ pub(super) async fn remove(run: &mut Run, who: Vec<String>, confirmed: bool) -> 
         let question = question::successor::removal(&node, &room, &who, roll).await;
         return run.ask(question).await;
     }
-    run.tell_private(roll.reports(|members| Private::Remaining { room: room.clone(), members })).await;
+    run.tell_private(roll.reports(|members| PrivateReport::Remaining { room: room.clone(), members })).await;
     if run.policy().is_shell() {
         return run.ask(question::successor::invite_listed(&room, Agreed::Removal(roll))).await;
     }
@@ -68,7 +68,7 @@ pub(super) async fn move_on(run: &mut Run, moving: Moving) -> Result<(), Problem
         let question = question::successor::moving(&node, &room, label, roll).await;
         return run.ask(question).await;
     }
-    run.tell_private(roll.reports(|members| Private::Moving { room: room.clone(), members })).await;
+    run.tell_private(roll.reports(|members| PrivateReport::Moving { room: room.clone(), members })).await;
     if run.policy().asking == Asking::Never {
         return Ok(());
     }
@@ -83,9 +83,9 @@ pub(super) async fn move_with(run: &mut Run, label: RoomName, roll: Roll) -> Res
     let mut reports = Vec::new();
     // A private room's alias passes to its successor.
     if old.is_public() {
-        reports.push(Private::Joined(new.clone()));
+        reports.push(PrivateReport::Joined(new.clone()));
     }
-    reports.extend(roll.reports(|members| Private::Moved { room: new, members }));
+    reports.extend(roll.reports(|members| PrivateReport::Moved { room: new, members }));
     conclude(run, reports).await?;
     run.policy().waiting.linger(&node).await;
     Ok(())
@@ -97,7 +97,7 @@ pub(super) async fn dismiss(run: &mut Run) -> Result<(), Problem> {
     node.dismiss_moves(room.clone()).await?;
     let successions = node.successions().await.unwrap_or_default();
     let is_earlier_room = successions.iter().any(|succession| succession.earlier == room);
-    let report = if is_earlier_room { Private::Unawaited(room) } else { Private::Dismissed(room) };
+    let report = if is_earlier_room { PrivateReport::Unawaited(room) } else { PrivateReport::Dismissed(room) };
     run.tell(Report::Private(report)).await;
     Ok(())
 }

@@ -7,21 +7,21 @@ use super::run::Run;
 use super::waiting::ANSWER_OF_MEMBERS;
 use super::{people, private};
 use crate::policy::{Asking, Stdin};
-use crate::private::report::Private;
+use crate::private::report::PrivateReport;
 use crate::private::via;
 use crate::report::Report;
 use crate::rpc::Problem;
-use crate::team::{self, Action, Done, sync};
+use crate::team::{self, TeamAction, TeamOutcome, sync};
 use crate::{catch_up, question};
 
-pub(super) async fn prepare(run: &mut Run, mut action: Action) -> Result<(), Problem> {
+pub(super) async fn prepare(run: &mut Run, mut action: TeamAction) -> Result<(), Problem> {
     learn_news(run, &action).await?;
     let Some(question) = question::team::before(&run.node(), &mut action).await? else {
         return perform(run, action).await;
     };
     let asking = run.policy().asking;
     // Without a terminal, a shell asks only before a removal.
-    let is_removal = matches!(action, Action::Remove { .. });
+    let is_removal = matches!(action, TeamAction::Remove { .. });
     let goes_unasked = asking == Asking::InShell(Stdin::Redirected) && !is_removal;
     if action.is_confirmed() || goes_unasked {
         if run.policy().is_shell() {
@@ -37,13 +37,13 @@ pub(super) async fn prepare(run: &mut Run, mut action: Action) -> Result<(), Pro
 }
 
 /// Learns what the action depends on.
-async fn learn_news(run: &mut Run, action: &Action) -> Result<(), Problem> {
+async fn learn_news(run: &mut Run, action: &TeamAction) -> Result<(), Problem> {
     let node = run.node();
     let waiting = run.policy().waiting;
     let patience = waiting.for_members();
     // A chat follows its teams all the time. It waits only before a right is taken away, since it may have just started.
     let is_new_node = waiting.for_own_node(&node).is_some();
-    if *action == Action::List && is_new_node {
+    if *action == TeamAction::List && is_new_node {
         let teams = node.teams().await?;
         try_join_all(teams.iter().map(|team| sync::catch_up(&node, &team.name, patience))).await?;
     }
@@ -54,20 +54,22 @@ async fn learn_news(run: &mut Run, action: &Action) -> Result<(), Problem> {
         }
     }
     match action {
-        Action::Create { from: Some(source), .. } | Action::Room { from: Some(source), .. } if source.is_private() => {
+        TeamAction::Create { from: Some(source), .. } | TeamAction::Room { from: Some(source), .. }
+            if source.is_private() =>
+        {
             catch_up_source(run, source).await?;
         }
-        Action::Invite { who, .. } if !who.is_empty() => waiting.find_peers(&node).await,
+        TeamAction::Invite { who, .. } if !who.is_empty() => waiting.find_peers(&node).await,
         _ => {}
     }
     Ok(())
 }
 
-async fn catch_up_team(run: &Run, team: &str, action: &Action) -> Result<(), Problem> {
+async fn catch_up_team(run: &Run, team: &str, action: &TeamAction) -> Result<(), Problem> {
     let node = run.node();
     let waiting = run.policy().waiting;
     let has_answer = sync::catch_up(&node, team, waiting.for_members()).await?;
-    let ends_membership = matches!(action, Action::Remove { .. } | Action::Leave { .. });
+    let ends_membership = matches!(action, TeamAction::Remove { .. } | TeamAction::Leave { .. });
     if !has_answer || !ends_membership || node.attached_to().is_some() {
         return Ok(());
     }
@@ -91,22 +93,22 @@ async fn catch_up_source(run: &mut Run, source: &RoomName) -> Result<(), Problem
     Ok(())
 }
 
-pub(super) async fn perform(run: &mut Run, action: Action) -> Result<(), Problem> {
+pub(super) async fn perform(run: &mut Run, action: TeamAction) -> Result<(), Problem> {
     let node = run.node();
     let waiting = run.policy().waiting;
     if team::introduces_user(&node, &action).await {
         people::name_before_meeting(run).await?;
     }
     match Box::pin(team::run(&node, action.clone())).await? {
-        Done::Created(room) => private::conclude(run, vec![Private::Joined(room)]).await?,
-        Done::Reported(reports) => {
+        TeamOutcome::Created(room) => private::conclude(run, vec![PrivateReport::Joined(room)]).await?,
+        TeamOutcome::Reported(reports) => {
             for report in reports {
                 run.tell(Report::Team(report.into())).await;
             }
         }
     }
     // A chat gets the node's warning if the relay does not answer.
-    if let Action::Via { team, .. } = &action
+    if let TeamAction::Via { team, .. } = &action
         && run.policy().is_shell()
     {
         let relays = node.exchange_mail(Vec::new()).await?;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tokio::time::{sleep, timeout};
 
-use crate::policy::Waiting;
+use crate::policy::WaitPolicy;
 use crate::private::via::mailbox;
 use crate::rpc::Client;
 use crate::session::{self, Keeper};
@@ -20,7 +20,7 @@ pub(super) const ANSWER_OF_MEMBERS: Duration = Duration::from_secs(3);
 /// How long after the first peer the others are expected. They answer at about the same time.
 const FURTHER_PEERS: Duration = Duration::from_secs(1);
 
-impl Waiting {
+impl WaitPolicy {
     /// Returns how long to wait for others, if the node was started for this command and ends with it.
     pub(super) fn for_own_node(self, node: &Client) -> Option<Duration> {
         match self {

@@ -6,7 +6,7 @@ use distchat_node::{RoomName, TeamError, TeamStanding};
 
 use crate::homes::held_in;
 use crate::homes::report::HomeReport;
-use crate::private::report::Private;
+use crate::private::report::PrivateReport;
 use crate::private::via::report::RelayReport;
 use crate::private::{retired_reader, secret, via};
 use crate::question::switch;
@@ -130,16 +130,16 @@ pub async fn of_alerts(node: &Client, room: &RoomName) -> Vec<String> {
 }
 
 /// Returns the moves and the proposed relays of a private room.
-async fn undecided_in(node: &Client, room: &RoomName) -> Vec<Private> {
+async fn undecided_in(node: &Client, room: &RoomName) -> Vec<PrivateReport> {
     let mut undecided = Vec::new();
     for moved in node.moves().await.unwrap_or_default() {
         if moved.room == *room {
-            undecided.push(Private::MovedOn(moved.into()));
+            undecided.push(PrivateReport::MovedOn(moved.into()));
         }
     }
     for proposal in via::open_proposals(node).await {
         if proposal.room == *room {
-            undecided.push(Private::Relay(RelayReport::Proposed(proposal.into())));
+            undecided.push(PrivateReport::Relay(RelayReport::Proposed(proposal.into())));
         }
     }
     undecided

@@ -8,11 +8,11 @@ use std::time::Duration;
 use distchat_node::{AuthorId, FileError, FileState, Key, SharedFile};
 use tokio::time::Instant;
 
-use super::find::Wanted;
-use super::get::{self, Mode, SavedFile, Target};
+use super::find::RequestedFiles;
+use super::get::{self, Mode, SaveTarget, SavedFile};
 use super::pieces::NO_HOLDER;
 use super::report::FileReport;
-use super::{Progress, blocking, extract, part, some};
+use super::{TransferProgress, blocking, extract, join_first, part};
 use crate::report::Report;
 use crate::rpc::{Problem, Room};
 
@@ -39,7 +39,7 @@ pub struct Batch {
     files: VecDeque<SharedFile>,
     total: usize,
     is_several: bool,
-    target: Target,
+    target: SaveTarget,
     extracts: bool,
     /// The files that had no holder. They come last, and take turns.
     put_off: BTreeMap<Key, PutOff>,
@@ -55,10 +55,14 @@ struct PutOff {
 }
 
 impl Batch {
-    pub fn new(Wanted { mut files, is_several }: Wanted, target: Target, extracts: bool) -> Result<Self, Problem> {
+    pub fn new(
+        RequestedFiles { mut files, is_several }: RequestedFiles,
+        target: SaveTarget,
+        extracts: bool,
+    ) -> Result<Self, Problem> {
         let target = match target {
-            Target::File(path) if is_several || extracts => Target::Folder(path),
-            Target::Stdout if files.len() > 1 || extracts => {
+            SaveTarget::File(path) if is_several || extracts => SaveTarget::Folder(path),
+            SaveTarget::Stdout if files.len() > 1 || extracts => {
                 return Err(Problem::new("usage", "stdout takes one file as it is: give a folder with -o"));
             }
             target => target,
@@ -99,7 +103,7 @@ impl Batch {
         &mut self,
         room: &Room,
         file: &SharedFile,
-        progress: impl FnMut(Progress) -> Result<(), Problem>,
+        progress: impl FnMut(TransferProgress) -> Result<(), Problem>,
     ) -> Result<Vec<Report>, Problem> {
         let name = room.name().clone();
         let extracts = self.extracts && extract::stem(&file.name).is_some();
@@ -108,7 +112,7 @@ impl Batch {
             (false, true) => Mode::Once,
             (false, false) => Mode::Copy,
         };
-        if let (Target::Folder(folder), Mode::Once) = (&self.target, mode) {
+        if let (SaveTarget::Folder(folder), Mode::Once) = (&self.target, mode) {
             let folder = folder.clone();
             let copy = file.clone();
             if let Some(path) = blocking(move || Ok(present(&folder, &copy))).await? {
@@ -129,7 +133,7 @@ impl Batch {
         if !left_out.is_empty() {
             let why = "links that lead out of the folder or cannot be made here, special files, and sparse files; \
                        to get them, save the archive without --extract, and unpack it with tar";
-            reports.push(Report::Notice(format!("left out of {}: {} ({why})", file.name, some(left_out, NAMED))));
+            reports.push(Report::Notice(format!("left out of {}: {} ({why})", file.name, join_first(left_out, NAMED))));
         }
         if self.extracts && !extracts && !self.is_several {
             reports.push(Report::Notice(format!("{} is no .tar archive, so it is saved as it is", file.name)));
@@ -152,7 +156,7 @@ impl Batch {
         room: &Room,
         file: &SharedFile,
         mode: Mode,
-        mut progress: impl FnMut(Progress) -> Result<(), Problem>,
+        mut progress: impl FnMut(TransferProgress) -> Result<(), Problem>,
     ) -> Result<SavedFile, Problem> {
         let now = Instant::now();
         let asked = self.put_off.get(&file.key).map(|put_off| put_off.asked);
@@ -171,7 +175,7 @@ impl Batch {
         let others_wait = !self.files.is_empty();
         let progress = |step| match step {
             // The user is told once every file has had a turn.
-            Progress::NoHolder if others_wait => {
+            TransferProgress::NoHolder if others_wait => {
                 if asked.is_some() {
                     progress(step)?;
                 }

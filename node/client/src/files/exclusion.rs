@@ -16,7 +16,7 @@ pub(super) struct Exclusion {
 }
 
 /// The names of one file or folder.
-pub(super) struct Names<'a> {
+pub(super) struct PathNames<'a> {
     /// As the user has reached it.
     pub(super) path: &'a Path,
     /// Below the folder that is shared.
@@ -44,7 +44,7 @@ impl Exclusion {
         Self { typed: ".*".to_owned(), ends: readings(".*", ".*"), real: Vec::new() }
     }
 
-    pub(super) fn matches(&self, names: &Names<'_>) -> bool {
+    pub(super) fn matches(&self, names: &PathNames<'_>) -> bool {
         let path = slashed(names.path);
         let real = slashed(names.real);
         // As for rsync and git, `/sub` is at the top of the folder.

@@ -13,7 +13,7 @@ use bao_tree::blake3;
 use distchat_crdt::file::safe_name;
 use tar::{Entry, EntryType};
 
-use super::part::{self, Writer};
+use super::part::{self, FolderWriter};
 use super::untar;
 
 /// The folder within the part.
@@ -34,7 +34,7 @@ pub(super) fn stem(name: &str) -> Option<&str> {
 }
 
 /// Fails with [`ErrorKind::InvalidData`] if the archive is at fault.
-pub(super) fn unpack(mut content: impl Read, name: &str, part: &Writer) -> io::Result<Unpacked> {
+pub(super) fn unpack(mut content: impl Read, name: &str, part: &FolderWriter) -> io::Result<Unpacked> {
     let root = part.with(|part| fs::create_dir(part.join(ROOT)).map(|()| part.join(ROOT)))?;
     let mut tops = BTreeSet::new();
     let mut entries = Entries::default();
@@ -78,7 +78,7 @@ fn make_links(
     entries: BTreeMap<PathBuf, DeferredEntry>,
     root: &Path,
     has_one_top: bool,
-    part: &Writer,
+    part: &FolderWriter,
 ) -> io::Result<Vec<String>> {
     // A hard link must not reach its file through a symbolic one.
     let mut entries: Vec<_> = entries.into_iter().collect();
@@ -125,7 +125,7 @@ impl Entries {
         kind: EntryType,
         path: &Path,
         root: &Path,
-        part: &Writer,
+        part: &FolderWriter,
     ) -> io::Result<()> {
         let to = entry.link_name().map_err(malformed)?.unwrap_or_default().into_owned();
         // This is how tar stores a file that it was given twice.
@@ -162,7 +162,7 @@ impl Entries {
 }
 
 /// Writes a file. Returns whether it has its own name: it gets a number if the volume takes two names for the same.
-fn write(entry: &mut Entry<'_, impl Read>, path: &Path, part: &Writer) -> io::Result<bool> {
+fn write(entry: &mut Entry<'_, impl Read>, path: &Path, part: &FolderWriter) -> io::Result<bool> {
     let mode = entry.header().mode().unwrap_or(0o666);
     let time = entry.header().mtime();
     let path = Path::new(ROOT).join(path);

@@ -37,7 +37,7 @@ struct ListedFile {
 
 /// The files that a user has asked for.
 #[derive(Debug, Default)]
-pub struct Wanted {
+pub struct RequestedFiles {
     pub files: Vec<FileStatus>,
     /// Whether the words could have meant more than one.
     pub is_several: bool,
@@ -46,7 +46,7 @@ pub struct Wanted {
 /// The argument of `/get`.
 #[derive(Debug, Default)]
 pub(super) struct GetArguments {
-    pub(super) wanted: Wanted,
+    pub(super) wanted: RequestedFiles,
     pub(super) folder: Option<PathBuf>,
     pub(super) extracts: bool,
 }
@@ -68,8 +68,8 @@ pub async fn among<T: Send + 'static>(
 
 impl Listing {
     /// Finds what these words mean. Without any: the newest file, by others if there is one.
-    pub fn wanted(&self, words: &[String], all: bool) -> Result<Wanted, Problem> {
-        let mut wanted = Wanted { files: Vec::new(), is_several: all || words.len() > 1 };
+    pub fn wanted(&self, words: &[String], all: bool) -> Result<RequestedFiles, Problem> {
+        let mut wanted = RequestedFiles { files: Vec::new(), is_several: all || words.len() > 1 };
         if words.is_empty() {
             let files = since_move(self.all().collect());
             let newest = files.iter().copied().min_by_key(|status| status.file.author == self.own);
@@ -200,7 +200,7 @@ impl Listing {
         let but = if names.is_empty() {
             String::new()
         } else {
-            format!(", but it has {}", super::some(names.into_iter().collect(), SUGGESTED))
+            format!(", but it has {}", super::join_first(names.into_iter().collect(), SUGGESTED))
         };
         Problem::new("no-such-file", format!("{} has no file {word}{but}; `files` lists them", self.room))
     }

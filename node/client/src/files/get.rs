@@ -11,13 +11,13 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use super::part::{self, PartFolder};
-use super::pieces::{Piece, Pieces, Stop};
-use super::{Progress, blocking, extract, secrets};
+use super::pieces::{FilePiece, Pieces, SendFailure};
+use super::{TransferProgress, blocking, extract, secrets};
 use crate::rpc::{Problem, Room};
 
 /// Where a file is saved.
 #[derive(Clone, Debug)]
-pub enum Target {
+pub enum SaveTarget {
     /// Under its own name, with a number if that is taken.
     Folder(PathBuf),
     /// Under this name, which must be free.
@@ -45,7 +45,7 @@ pub(super) struct SavedFile {
     pub(super) left_out: Vec<String>,
 }
 
-impl Target {
+impl SaveTarget {
     /// What a user means by a path. Blocks.
     pub fn at(path: PathBuf) -> Result<Self, Problem> {
         match path.to_str() {
@@ -91,7 +91,7 @@ impl Target {
     /// Writes the content into the part, and then gives it its name. Blocks.
     fn write(
         &self,
-        part: &part::Writer,
+        part: &part::FolderWriter,
         mut content: PieceReader,
         file: &SharedFile,
         mode: Mode,
@@ -138,14 +138,14 @@ pub(super) fn is_copy(path: &Path, file: &SharedFile) -> bool {
 /// The content of a file, as it comes from the node. Reading blocks, and fails if the content is cut off. Only
 /// [`PieceReader::save_to`] takes the pieces in any order.
 struct PieceReader {
-    pieces: mpsc::Receiver<Piece>,
+    pieces: mpsc::Receiver<FilePiece>,
     piece: Cursor<Vec<u8>>,
     /// How many bytes are still to come.
     left: u64,
 }
 
 impl PieceReader {
-    fn next(&mut self) -> io::Result<Option<Piece>> {
+    fn next(&mut self) -> io::Result<Option<FilePiece>> {
         if self.left == 0 {
             return Ok(None);
         }
@@ -189,34 +189,34 @@ impl Read for PieceReader {
 pub(super) async fn get(
     room: &Room,
     file: &SharedFile,
-    target: &Target,
+    target: &SaveTarget,
     mode: Mode,
     patient_until: Instant,
-    progress: impl FnMut(Progress) -> Result<(), Problem>,
+    progress: impl FnMut(TransferProgress) -> Result<(), Problem>,
 ) -> Result<SavedFile, Problem> {
     // A folder that cannot be written to is an error before the fetch, which may take hours.
     target.check().await?;
     let mut pieces = Pieces::new(room, file, patient_until, progress);
-    let mut in_any_order = mode != Mode::Extract && !matches!(target, Target::Stdout);
+    let mut in_any_order = mode != Mode::Extract && !matches!(target, SaveTarget::Stdout);
     loop {
         pieces.fetch(in_any_order).await?;
         match save(&mut pieces, file, target, mode).await {
             Ok(saved) => return Ok(saved),
-            Err(Stop::Failed(problem)) => return Err(problem),
-            Err(Stop::Stalled) => in_any_order = false,
+            Err(SendFailure::Failed(problem)) => return Err(problem),
+            Err(SendFailure::Stalled) => in_any_order = false,
         }
     }
 }
 
 /// Writes the pieces as they come. If they stop, nothing stays in the target.
 async fn save(
-    pieces: &mut Pieces<'_, impl FnMut(Progress) -> Result<(), Problem>>,
+    pieces: &mut Pieces<'_, impl FnMut(TransferProgress) -> Result<(), Problem>>,
     file: &SharedFile,
-    target: &Target,
+    target: &SaveTarget,
     mode: Mode,
-) -> Result<SavedFile, Stop> {
+) -> Result<SavedFile, SendFailure> {
     // This task owns the folder, since the program may end without waiting for the thread that writes.
-    let part = in_target(target, Target::begin).await?;
+    let part = in_target(target, SaveTarget::begin).await?;
     let (sender, receiver) = mpsc::channel(2);
     let writer = part.as_ref().map(PartFolder::writer);
     let copy = file.clone();
@@ -229,7 +229,7 @@ async fn save(
         };
         written.map_err(|error| write_problem(error, &copy.name, &to, mode))
     });
-    let saved = tokio::try_join!(writing.map_err(Stop::Failed), Box::pin(pieces.send(sender)));
+    let saved = tokio::try_join!(writing.map_err(SendFailure::Failed), Box::pin(pieces.send(sender)));
     blocking(move || {
         if let Some(part) = &part {
             part.remove();
@@ -239,7 +239,7 @@ async fn save(
     .await?
 }
 
-fn write_problem(error: io::Error, name: &str, to: &Target, mode: Mode) -> Problem {
+fn write_problem(error: io::Error, name: &str, to: &SaveTarget, mode: Mode) -> Problem {
     let extracts = mode == Mode::Extract;
     match error.kind() {
         ErrorKind::InvalidData if extracts => Problem::new(
@@ -254,8 +254,8 @@ fn write_problem(error: io::Error, name: &str, to: &Target, mode: Mode) -> Probl
 }
 
 async fn in_target<T: Send + 'static>(
-    target: &Target,
-    work: impl FnOnce(&Target) -> io::Result<T> + Send + 'static,
+    target: &SaveTarget,
+    work: impl FnOnce(&SaveTarget) -> io::Result<T> + Send + 'static,
 ) -> Result<T, Problem> {
     let target = target.clone();
     blocking(move || work(&target).map_err(unwritable(target.path()))).await

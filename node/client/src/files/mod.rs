@@ -24,7 +24,7 @@ use std::collections::BTreeMap;
 
 use distchat_node::FileState;
 
-use self::plan::Plan;
+use self::plan::SharePlan;
 use self::report::FileReport;
 use super::rpc::{Problem, Room};
 
@@ -33,11 +33,11 @@ const MEMBERS: usize = 1_000;
 
 /// A command of the chat.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Action {
+pub enum FileAction {
     /// Paths as typed or dropped, and perhaps a caption.
     Share(String),
     /// A share that the user has confirmed.
-    Send(Plan),
+    Send(SharePlan),
     /// Fetch and save the files that this text names, or else the newest.
     Get(Option<String>),
     /// Stop the fetch of this file, or else all transfers in the room.
@@ -47,7 +47,7 @@ pub enum Action {
 
 /// How far a fetch has come.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Progress {
+pub enum TransferProgress {
     Fetching(FileState),
     /// No holder has been online for a while.
     NoHolder,
@@ -65,7 +65,7 @@ pub async fn list(room: &Room, newest: usize) -> Result<FileReport, Problem> {
 }
 
 /// Joins the first names, and counts the others.
-pub fn some(mut names: Vec<String>, most: usize) -> String {
+pub fn join_first(mut names: Vec<String>, most: usize) -> String {
     let more = names.len().saturating_sub(most);
     names.truncate(most);
     if more > 0 {

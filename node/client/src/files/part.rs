@@ -27,12 +27,12 @@ static REMOVING: Mutex<Vec<JoinHandle<()>>> = Mutex::new(Vec::new());
 
 /// Removes the folder when it is dropped.
 pub(super) struct PartFolder {
-    writer: Writer,
+    writer: FolderWriter,
 }
 
 /// Creates things in the folder, as long as that exists.
 #[derive(Clone)]
-pub(super) struct Writer {
+pub(super) struct FolderWriter {
     /// `None` once the folder is removed.
     folder: Arc<Mutex<Option<LockedFolder>>>,
 }
@@ -55,11 +55,11 @@ impl PartFolder {
             lock.write_all(b"\n")?;
         }
         let locked = LockedFolder { _lock: lock, folder };
-        let writer = Writer { folder: Arc::new(Mutex::new(Some(locked))) };
+        let writer = FolderWriter { folder: Arc::new(Mutex::new(Some(locked))) };
         Ok(Self { writer })
     }
 
-    pub(super) fn writer(&self) -> Writer {
+    pub(super) fn writer(&self) -> FolderWriter {
         self.writer.clone()
     }
 
@@ -112,7 +112,7 @@ pub fn wait_removed() {
     }
 }
 
-impl Writer {
+impl FolderWriter {
     fn remove(&self) {
         self.folder.lock().unwrap_or_else(PoisonError::into_inner).take();
     }

@@ -5,7 +5,7 @@ use std::path::{Component, Path, PathBuf};
 
 use super::exclusion::Exclusion;
 use super::pattern::{self, fold};
-use super::selection::{self, Filter};
+use super::selection::{self, ShareFilter};
 use crate::rpc::Problem;
 
 /// How many names are offered for a completion.
@@ -16,7 +16,7 @@ const COMPLETIONS: usize = 200;
 pub(super) struct ShareArguments {
     pub(super) paths: Vec<PathBuf>,
     pub(super) caption: String,
-    pub(super) filter: Filter,
+    pub(super) filter: ShareFilter,
     /// Whether a path came from a pattern.
     pub(super) has_pattern: bool,
     /// The other reading, if the caption begins with names of files: those, and what follows them.
@@ -132,7 +132,7 @@ fn matches_files(path: &Path) -> bool {
 }
 
 /// Reads the options with which a text begins, and returns the rest.
-fn options<'a>(mut text: &'a str, filter: &mut Filter) -> Result<&'a str, Problem> {
+fn options<'a>(mut text: &'a str, filter: &mut ShareFilter) -> Result<&'a str, Problem> {
     loop {
         let (option, after) = raw_word(text);
         text = match option.split_once('=').unwrap_or((&option, "")) {

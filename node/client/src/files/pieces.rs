@@ -11,7 +11,7 @@ use distchat_node::{CopyOnDisk, CopyReader, FileError, FileState, MAX_READ, Shar
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 
-use super::{Progress, blocking};
+use super::{TransferProgress, blocking};
 use crate::rpc::{Problem, Room};
 
 /// How often the fetch is looked at.
@@ -29,16 +29,16 @@ const PIECE: u64 = MAX_READ as u64;
 const ROUND: usize = 64;
 
 /// An offset, and the bytes that stand there.
-pub(super) type Piece = (u64, Vec<u8>);
+pub(super) type FilePiece = (u64, Vec<u8>);
 
 /// Why not all pieces were sent.
-pub(super) enum Stop {
+pub(super) enum SendFailure {
     /// The fetch waits, or has become slow.
     Stalled,
     Failed(Problem),
 }
 
-impl From<Problem> for Stop {
+impl From<Problem> for SendFailure {
     fn from(problem: Problem) -> Self {
         Self::Failed(problem)
     }
@@ -62,7 +62,7 @@ pub(super) struct Pieces<'a, P> {
     copy: Option<Arc<CopyReader>>,
 }
 
-impl<'a, P: FnMut(Progress) -> Result<(), Problem>> Pieces<'a, P> {
+impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
     pub(super) fn new(room: &'a Room, file: &'a SharedFile, patient_until: Instant, progress: P) -> Self {
         Self { room, file, patient_until, progress, fetch: FetchStage::Stalled, copy: None }
     }
@@ -81,7 +81,7 @@ impl<'a, P: FnMut(Progress) -> Result<(), Problem>> Pieces<'a, P> {
 
     /// Sends each piece once, after [`Self::fetch`]. The last one is sent only when the node holds all. Ends early if the
     /// receiver has failed, or has reached the end of an archive.
-    pub(super) async fn send(&mut self, to: mpsc::Sender<Piece>) -> Result<(), Stop> {
+    pub(super) async fn send(&mut self, to: mpsc::Sender<FilePiece>) -> Result<(), SendFailure> {
         let mut sent = BTreeSet::new();
         let until = Instant::now() + Duration::from_secs(6 * HEAD_START);
         while self.fetch != FetchStage::Held && !to.is_closed() {
@@ -89,8 +89,8 @@ impl<'a, P: FnMut(Progress) -> Result<(), Problem>> Pieces<'a, P> {
                 sleep(POLL_INTERVAL).await;
             }
             match self.follow_fetch().await? {
-                FetchStage::Stalled => return Err(Stop::Stalled),
-                FetchStage::GoesOn if Instant::now() > until => return Err(Stop::Stalled),
+                FetchStage::Stalled => return Err(SendFailure::Stalled),
+                FetchStage::GoesOn if Instant::now() > until => return Err(SendFailure::Stalled),
                 _ => {}
             }
         }
@@ -110,7 +110,7 @@ impl<'a, P: FnMut(Progress) -> Result<(), Problem>> Pieces<'a, P> {
             let bytes = self.read(offset).await?;
             done += bytes.len() as u64;
             place.send((offset, bytes));
-            (self.progress)(Progress::Saving(done))?;
+            (self.progress)(TransferProgress::Saving(done))?;
         }
         Ok(())
     }
@@ -136,18 +136,20 @@ impl<'a, P: FnMut(Progress) -> Result<(), Problem>> Pieces<'a, P> {
             FileState::Failed { code, message } => return Err(Problem { code: code.into(), message }),
             // The node may be another one by now.
             FileState::Remote => self.room.fetch_file(self.file.key).await?,
-            FileState::Waiting { .. } if Instant::now() > self.patient_until => (self.progress)(Progress::NoHolder)?,
+            FileState::Waiting { .. } if Instant::now() > self.patient_until => {
+                (self.progress)(TransferProgress::NoHolder)?
+            }
             FileState::Waiting { .. } => {}
             state => {
                 self.patient_until = Instant::now() + NO_HOLDER;
-                (self.progress)(Progress::Fetching(state))?;
+                (self.progress)(TransferProgress::Fetching(state))?;
             }
         }
         Ok(self.fetch)
     }
 
     /// Sends pieces that have arrived in the copy. Adds their offsets to `sent`, and returns how many they are.
-    async fn send_arrived(&mut self, to: &mpsc::Sender<Piece>, sent: &mut BTreeSet<u64>) -> usize {
+    async fn send_arrived(&mut self, to: &mpsc::Sender<FilePiece>, sent: &mut BTreeSet<u64>) -> usize {
         let held = self.open_copy().await.map(|copy| copy.held).unwrap_or_default();
         let whole = held.iter().flat_map(|range| range.start.div_ceil(PIECE)..range.end / PIECE);
         let is_due = |offset: &u64| offset + PIECE < self.file.size && !sent.contains(offset);

@@ -7,9 +7,9 @@ use distchat_node::ByteSize;
 
 use super::exclusion::Exclusion;
 use super::paths::{self, ShareArguments};
-use super::selection::Filter;
-use super::source::Source;
-use super::{Action, some};
+use super::selection::ShareFilter;
+use super::source::ShareSource;
+use super::{FileAction, join_first};
 use crate::command::Command;
 use crate::files::photo::unchecked_warning;
 use crate::question::{Question, audience};
@@ -24,10 +24,10 @@ const MEMBERS: usize = 1_000;
 
 /// What is to be shared.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Plan {
+pub struct SharePlan {
     paths: Vec<PathBuf>,
     pub(super) caption: String,
-    filter: Filter,
+    filter: ShareFilter,
     without_position: bool,
 }
 
@@ -40,7 +40,7 @@ pub(super) struct Warnings {
     has_hidden: bool,
 }
 
-impl Plan {
+impl SharePlan {
     /// Reads the argument of `/share`. If the user is asked first, the plan may go further than what they have clearly
     /// said. A person who cannot be asked is stopped instead, and a script is told. Blocks.
     pub(super) fn read(text: &str, asks: bool, is_typed: bool) -> Result<(Self, Warnings), Problem> {
@@ -52,7 +52,7 @@ impl Plan {
                 caption = rest;
             }
             Some((more, _)) if is_typed => {
-                let more = some(more.iter().map(|path| path.display().to_string()).collect(), LISTED);
+                let more = join_first(more.iter().map(|path| path.display().to_string()).collect(), LISTED);
                 let why = format!(
                     "nothing was shared, since this may be a file or a caption: {more}; put -- after the last file to share"
                 );
@@ -68,12 +68,12 @@ impl Plan {
         let paths = without_duplicates(paths);
         // A user who is asked can choose to share the readable files only.
         let skips_unreadable = filter.skips_unreadable || asks;
-        let (sources, notes) = Filter { skips_unreadable, ..filter.clone() }.select(&paths)?;
+        let (sources, notes) = ShareFilter { skips_unreadable, ..filter.clone() }.select(&paths)?;
         filter.check_used(&notes)?;
         filter.skips_unreadable |= !notes.unreadable.is_empty();
         if paths.len() > 1 || has_pattern {
             let size = ByteSize(sources.iter().map(|source| source.content_size).sum());
-            let names = some(sources.iter().map(|source| source.name.clone()).collect(), LISTED);
+            let names = join_first(sources.iter().map(|source| source.name.clone()).collect(), LISTED);
             warnings.lines.push(format!("{}, {size}: {names}", count(sources.len() as u64, "file")));
             if !caption.is_empty() {
                 warnings.lines.push(format!("the caption: {caption}"));
@@ -86,7 +86,7 @@ impl Plan {
     }
 
     /// Blocks.
-    pub(super) fn sources(&self) -> Result<Vec<Source>, Problem> {
+    pub(super) fn sources(&self) -> Result<Vec<ShareSource>, Problem> {
         let (sources, _) = self.filter.select(&self.paths)?;
         Ok(sources.into_iter().map(|source| source.without_position(self.without_position)).collect())
     }
@@ -94,7 +94,7 @@ impl Plan {
     pub(super) async fn question(self, warnings: Warnings, room: &Room) -> Result<Question, Problem> {
         let others = room.members(MEMBERS).await?.into_iter().filter(|member| !member.own);
         let readers = audience(room.name());
-        let now = some(others.map(|member| member.nick).collect(), NAMED);
+        let now = join_first(others.map(|member| member.nick).collect(), NAMED);
         let text = format!("{}\n\nIt goes to {readers}.\nOthers there so far: {now}", warnings.lines.join("\n"));
         let verb = if self.filter.skips_unreadable { "share the rest" } else { "share" };
         let mut answers = vec![(verb.to_owned(), self.clone())];
@@ -114,7 +114,7 @@ impl Plan {
 
         let mut question = Question::new("share", text).about(room.name());
         for (label, plan) in answers {
-            question = question.answer(label, Command::File(Action::Send(plan)));
+            question = question.answer(label, Command::File(FileAction::Send(plan)));
         }
         Ok(question)
     }
@@ -134,7 +134,7 @@ fn without_duplicates(paths: Vec<PathBuf>) -> Vec<PathBuf> {
 
 impl Warnings {
     /// Describes the folders, and the photos with a position. Blocks.
-    fn look_into(&mut self, sources: &[Source]) -> Result<(), Problem> {
+    fn look_into(&mut self, sources: &[ShareSource]) -> Result<(), Problem> {
         let mut photos = Vec::new();
         let mut unchecked = Vec::new();
         for source in sources {
@@ -146,7 +146,7 @@ impl Warnings {
                 let files = source.files.iter().map(|file| file.strip_prefix(at).unwrap_or(file).display().to_string());
                 let count = count(source.files.len() as u64, "file");
                 let size = ByteSize(source.content_size);
-                let files = some(files.collect(), NAMED);
+                let files = join_first(files.collect(), NAMED);
                 self.lines.push(format!("the folder {} has {count}, {size}: {files}", at.display()));
                 if positions > 0 {
                     self.lines.push(format!("photos in it with a GPS position: {positions}"));
@@ -159,11 +159,14 @@ impl Warnings {
         self.lines.extend(match &photos[..] {
             [] => None,
             [photo] => Some(format!("{photo} has a GPS position, which tells where it was taken")),
-            _ => Some(format!("these have a GPS position, which tells where they were taken: {}", some(photos, NAMED))),
+            _ => Some(format!(
+                "these have a GPS position, which tells where they were taken: {}",
+                join_first(photos, NAMED)
+            )),
         });
         self.is_unchecked = !unchecked.is_empty();
         if self.is_unchecked {
-            self.lines.push(unchecked_warning(&some(unchecked, NAMED)));
+            self.lines.push(unchecked_warning(&join_first(unchecked, NAMED)));
         }
         Ok(())
     }

@@ -5,10 +5,10 @@ use std::fs::{self, File, Metadata};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::exclusion::{self, Exclusion, Names};
+use super::exclusion::{self, Exclusion, PathNames};
 use super::pattern::{self, Pattern};
-use super::source::{Source, unreadable};
-use super::{secrets, some};
+use super::source::{ShareSource, unreadable};
+use super::{join_first, secrets};
 use crate::rpc::Problem;
 
 /// How many files are named in a notice.
@@ -16,7 +16,7 @@ const NAMED: usize = 8;
 
 /// What is left out.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Filter {
+pub struct ShareFilter {
     pub(super) excluded: Vec<Exclusion>,
     pub(super) skips_unreadable: bool,
 }
@@ -40,7 +40,7 @@ pub struct Notes {
     used: BTreeSet<String>,
 }
 
-impl Filter {
+impl ShareFilter {
     /// Blocks.
     pub fn new(excluded: &[String], skips_unreadable: bool) -> Result<Self, Problem> {
         let excluded = excluded.iter().map(|typed| Exclusion::new(typed)).collect::<Result<_, _>>()?;
@@ -48,21 +48,21 @@ impl Filter {
     }
 
     /// Returns [`WalkItem::Excluded`], if that is so.
-    fn exclusion(&self, names: &Names<'_>) -> Option<WalkItem> {
+    fn exclusion(&self, names: &PathNames<'_>) -> Option<WalkItem> {
         let matching = self.excluded.iter().filter(|exclusion| exclusion.matches(names));
         let by: Vec<String> = matching.map(|exclusion| exclusion.typed.clone()).collect();
         if by.is_empty() { None } else { Some(WalkItem::Excluded(by)) }
     }
 
     /// Looks at all paths before any is shared, so that a problem with one shares nothing.
-    pub fn select(&self, paths: &[PathBuf]) -> Result<(Vec<Source>, Notes), Problem> {
+    pub fn select(&self, paths: &[PathBuf]) -> Result<(Vec<ShareSource>, Notes), Problem> {
         let mut sources = Vec::new();
         let mut notes = Notes::default();
         for path in paths {
             // Of a single folder, the user means what is in it.
             let may_be_excluded = path.is_file() || paths.len() > 1 && path.is_dir() && path.file_name().is_some();
             let plain = path.components().as_path();
-            let names = Names { path: plain, within: plain, real: &exclusion::real(path) };
+            let names = PathNames { path: plain, within: plain, real: &exclusion::real(path) };
             if let Some(excluded) = self.exclusion(&names)
                 && may_be_excluded
             {
@@ -78,7 +78,7 @@ impl Filter {
                 }
                 notes.record(path, path, &WalkItem::Unreadable(error));
             } else {
-                sources.push(Source::at(path.clone(), self, &mut notes)?);
+                sources.push(ShareSource::at(path.clone(), self, &mut notes)?);
             }
         }
         if sources.is_empty() {
@@ -88,7 +88,7 @@ impl Filter {
             ));
         }
         if !self.skips_unreadable && !notes.unreadable.is_empty() {
-            let files = some(notes.unreadable, NAMED);
+            let files = join_first(notes.unreadable, NAMED);
             let why =
                 format!("nothing was shared, since this cannot be read: {files}; --skip-unreadable shares the rest");
             return Err(Problem::new("unreadable", why));
@@ -128,7 +128,7 @@ impl Filter {
         for path in paths {
             let within = path.strip_prefix(top).unwrap_or(&path);
             let name = path.file_name().unwrap_or_default();
-            if let Some(excluded) = self.exclusion(&Names { path: &path, within, real: &real.join(name) }) {
+            if let Some(excluded) = self.exclusion(&PathNames { path: &path, within, real: &real.join(name) }) {
                 visit(&path, excluded)?;
                 continue;
             }
@@ -180,14 +180,14 @@ impl Notes {
     pub fn notices(&self) -> Vec<String> {
         let mut notices = Vec::new();
         if !self.hidden.is_empty() {
-            let hidden = some(self.hidden.clone(), NAMED);
+            let hidden = join_first(self.hidden.clone(), NAMED);
             notices.push(format!("hidden files are included: {hidden}; --exclude '.*' leaves them out"));
         }
         if !self.excluded.is_empty() {
-            notices.push(format!("excluded: {}", some(self.excluded.clone(), NAMED)));
+            notices.push(format!("excluded: {}", join_first(self.excluded.clone(), NAMED)));
         }
         if !self.unreadable.is_empty() {
-            notices.push(format!("left out, since it cannot be read: {}", some(self.unreadable.clone(), NAMED)));
+            notices.push(format!("left out, since it cannot be read: {}", join_first(self.unreadable.clone(), NAMED)));
         }
         notices
     }

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::blocking;
-use super::source::Source;
+use super::source::ShareSource;
 use crate::rpc::{Bytes, Problem, Room, UPLOAD_PART};
 
 /// The pause between two questions to the peers whether they hold a file. It grows in steps.
@@ -28,7 +28,7 @@ pub struct Upload {
 /// `progress` is told how many bytes were read.
 pub async fn upload(
     room: &Room,
-    source: Source,
+    source: ShareSource,
     caption: String,
     stop: &CancellationToken,
     mut progress: impl FnMut(u64),

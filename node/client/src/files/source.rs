@@ -6,7 +6,7 @@ use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
 use super::secrets;
-use super::selection::{Filter, Notes, WalkItem};
+use super::selection::{Notes, ShareFilter, WalkItem};
 use crate::files::photo::{self, PositionFilter};
 use crate::rpc::Problem;
 
@@ -16,7 +16,7 @@ const PART: u64 = 256 << 10;
 const TAR_BLOCK: u64 = 512;
 
 #[derive(Clone, Debug, Default)]
-pub struct Source {
+pub struct ShareSource {
     pub name: String,
     /// `None` for stdin, a pipe or a disk. For a folder it is an estimate.
     pub size: Option<u64>,
@@ -27,7 +27,7 @@ pub struct Source {
     /// How many bytes these have.
     pub(super) content_size: u64,
     pub(super) is_folder: bool,
-    filter: Filter,
+    filter: ShareFilter,
     without_position: bool,
 }
 
@@ -41,7 +41,7 @@ pub struct Positions {
     pub archives: Vec<String>,
 }
 
-impl Source {
+impl ShareSource {
     pub fn stdin(name: String) -> Result<Self, Problem> {
         // On Linux, this leads to the file that the shell has opened.
         secrets::check_outside("/dev/stdin".as_ref())?;
@@ -49,7 +49,7 @@ impl Source {
     }
 
     /// Looks at a path outside of all profiles, and records what is left out of a folder.
-    pub(super) fn at(path: PathBuf, filter: &Filter, notes: &mut Notes) -> Result<Self, Problem> {
+    pub(super) fn at(path: PathBuf, filter: &ShareFilter, notes: &mut Notes) -> Result<Self, Problem> {
         let metadata = fs::metadata(&path).map_err(unreadable(&path))?;
         #[cfg(unix)]
         if std::os::unix::fs::FileTypeExt::is_char_device(&metadata.file_type()) {

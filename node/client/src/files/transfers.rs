@@ -11,10 +11,10 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use super::batch::Batch;
-use super::get::Target;
-use super::plan::Plan;
+use super::get::SaveTarget;
+use super::plan::SharePlan;
 use super::report::FileReport;
-use super::{Action, Progress, blocking, downloads, find, share};
+use super::{FileAction, TransferProgress, blocking, downloads, find, share};
 use crate::profile;
 use crate::report::Report;
 use crate::rpc::{Client, Problem, Room};
@@ -130,7 +130,7 @@ impl Transfers {
         }
     }
 
-    pub fn start(&mut self, node: &Client, room: Option<RoomName>, action: Action) {
+    pub fn start(&mut self, node: &Client, room: Option<RoomName>, action: FileAction) {
         if self.is_empty() {
             self.stops.clear();
         }
@@ -151,23 +151,23 @@ impl Transfers {
         }));
     }
 
-    fn job(&mut self, node: &Client, room: Option<RoomName>, action: &Action) -> Result<Job, Problem> {
+    fn job(&mut self, node: &Client, room: Option<RoomName>, action: &FileAction) -> Result<TransferJob, Problem> {
         let room = room.ok_or_else(Problem::no_room)?;
-        if self.running.len() >= MAX_TRANSFERS && !matches!(action, Action::Cancel(_)) {
+        if self.running.len() >= MAX_TRANSFERS && !matches!(action, FileAction::Cancel(_)) {
             let why = format!("{MAX_TRANSFERS} transfers run, which is the limit: /cancel stops them");
             return Err(Problem::new("too-many-transfers", why));
         }
-        if *action == Action::Cancel(None)
+        if *action == FileAction::Cancel(None)
             && let Some(stop) = self.stops.remove(&room)
         {
             stop.cancel();
         }
         let stop = self.stops.entry(room.clone()).or_default().child_token();
         self.shares.retain(|(_, stop)| !stop.is_cancelled());
-        if matches!(action, Action::Share(_) | Action::Send(_)) {
+        if matches!(action, FileAction::Share(_) | FileAction::Send(_)) {
             self.shares.push((room.clone(), stop.clone()));
         }
-        Ok(Job {
+        Ok(TransferJob {
             stop,
             asks: self.asks,
             is_typed: self.is_typed,
@@ -180,7 +180,7 @@ impl Transfers {
     }
 }
 
-struct Job {
+struct TransferJob {
     room: Room,
     news: mpsc::Sender<Report>,
     stop: CancellationToken,
@@ -191,15 +191,15 @@ struct Job {
     download_dir: Option<PathBuf>,
 }
 
-impl Job {
-    async fn run(self, action: Action, reports: &mut Vec<Report>) -> Result<(), Problem> {
+impl TransferJob {
+    async fn run(self, action: FileAction, reports: &mut Vec<Report>) -> Result<(), Problem> {
         let _ended = self.stop.drop_guard_ref();
         let report = match action {
-            Action::Share(text) => return self.share(text, reports).await,
-            Action::Send(plan) => return self.send(plan, reports).await,
-            Action::Get(text) => return self.get(text.unwrap_or_default()).await,
-            Action::Cancel(which) => self.cancel(which).await?,
-            Action::List => Report::File(super::list(&self.room, LISTED).await?.into()),
+            FileAction::Share(text) => return self.share(text, reports).await,
+            FileAction::Send(plan) => return self.send(plan, reports).await,
+            FileAction::Get(text) => return self.get(text.unwrap_or_default()).await,
+            FileAction::Cancel(which) => self.cancel(which).await?,
+            FileAction::List => Report::File(super::list(&self.room, LISTED).await?.into()),
         };
         reports.push(report);
         Ok(())
@@ -209,7 +209,7 @@ impl Job {
         let line = format!("/share {text}");
         let asks = self.asks;
         let is_typed = self.is_typed;
-        let (plan, warnings) = self.read_disk(move || Plan::read(&text, asks, is_typed)).await?;
+        let (plan, warnings) = self.read_disk(move || SharePlan::read(&text, asks, is_typed)).await?;
         if asks && !warnings.lines.is_empty() {
             let question = plan.question(warnings, &self.room).await?;
             reports.push(Report::Question(question.holding(line).into()));
@@ -234,7 +234,7 @@ impl Job {
         }
     }
 
-    async fn send(&self, plan: Plan, reports: &mut Vec<Report>) -> Result<(), Problem> {
+    async fn send(&self, plan: SharePlan, reports: &mut Vec<Report>) -> Result<(), Problem> {
         // Only the first file gets the caption.
         let mut caption = plan.caption.clone();
         for source in self.read_disk(move || plan.sources()).await? {
@@ -258,8 +258,8 @@ impl Job {
         let usual = self.download_dir.clone();
         let target = blocking(move || match typed.folder {
             // `./new.txt` is the new name of one file.
-            Some(path) if path.extension().is_some() => Target::at(path),
-            folder => Ok(Target::Folder(folder.or(usual).unwrap_or_else(downloads::folder))),
+            Some(path) if path.extension().is_some() => SaveTarget::at(path),
+            folder => Ok(SaveTarget::Folder(folder.or(usual).unwrap_or_else(downloads::folder))),
         })
         .await?;
         let mut batch = Batch::new(typed.wanted, target, typed.extracts)?;
@@ -277,11 +277,11 @@ impl Job {
         let mut untold =
             (!batch.is_told(&file)).then(|| Report::File(FileReport::NoHolder { room, file: file.clone() }.into()));
         let progress = |progress| match progress {
-            Progress::NoHolder if self.leaving.is_cancelled() => {
+            TransferProgress::NoHolder if self.leaving.is_cancelled() => {
                 let why = format!("nobody who has {} is online, so it is not saved; /get it later", file.name);
                 Err(Problem::new("no-holder", why))
             }
-            Progress::NoHolder => {
+            TransferProgress::NoHolder => {
                 if let Some(report) = untold.take()
                     && let Err(full) = self.news.try_send(report)
                 {

@@ -12,7 +12,7 @@ use super::private::MIN_KEY_DIGITS;
 use super::rpc::{Client, Problem};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Action {
+pub enum HomeAction {
     /// Make this network a home. A person is asked first, unless they have `confirmed`.
     Add {
         confirmed: bool,
@@ -26,7 +26,7 @@ pub enum Action {
     Guard(bool),
 }
 
-impl Action {
+impl HomeAction {
     /// Parses what follows `/here`.
     pub fn parse(text: &str) -> Result<Self, String> {
         let text = text.to_lowercase();
@@ -44,16 +44,16 @@ impl Action {
 }
 
 /// Carries out an action for the room `current`.
-pub async fn run(node: &Client, current: Option<&RoomName>, action: Action) -> Result<HomeReport, Problem> {
+pub async fn run(node: &Client, current: Option<&RoomName>, action: HomeAction) -> Result<HomeReport, Problem> {
     let room = || current.cloned().ok_or_else(Problem::no_room);
     Ok(match action {
-        Action::Guard(on) => {
+        HomeAction::Guard(on) => {
             node.set_home_guard(on).await?;
             HomeReport::Guard(on)
         }
-        Action::Add { .. } => HomeReport::Added(node.add_home(room()?).await?),
-        Action::List => list(node, room()?).await?,
-        Action::Drop(number) => {
+        HomeAction::Add { .. } => HomeReport::Added(node.add_home(room()?).await?),
+        HomeAction::List => list(node, room()?).await?,
+        HomeAction::Drop(number) => {
             let homes = node.homes(room()?).await?;
             let home = match number {
                 Some(number) => number.checked_sub(1).and_then(|at| homes.homes.get(at)),
@@ -63,7 +63,7 @@ pub async fn run(node: &Client, current: Option<&RoomName>, action: Action) -> R
             node.remove_home(room()?, home.clone()).await?;
             HomeReport::Dropped { room: homes.room, home }
         }
-        Action::Admit(who) => {
+        HomeAction::Admit(who) => {
             let room = room()?;
             let held = held_in(node, &room).await?;
             let author = find(&held, &who)?;

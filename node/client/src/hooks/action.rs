@@ -6,7 +6,7 @@ use clap::Subcommand;
 use distchat_node::{BotName, RoomName};
 
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
-pub enum Action {
+pub enum HookAction {
     /// Create a webhook, and print its URL
     ///
     /// The URL works while distchat is running. If the room already has a webhook of this name, prints its URL again.

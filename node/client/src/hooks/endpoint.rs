@@ -47,13 +47,13 @@ struct ServedHook {
     warned: BTreeMap<StatusCode, Instant>,
 }
 
-struct Refusal {
+struct HookRefusal {
     status: StatusCode,
     cause: String,
     retry_after: Option<u64>,
 }
 
-impl Refusal {
+impl HookRefusal {
     fn new(status: StatusCode, cause: impl ToString) -> Self {
         Self { status, cause: cause.to_string(), retry_after: None }
     }
@@ -107,34 +107,35 @@ impl Endpoint {
         (refusal.status, refusal.retry_after.map(|seconds| [(RETRY_AFTER, seconds)]), refusal.cause).into_response()
     }
 
-    async fn post(&self, node: &Node, token: &str, body: Body) -> Result<(), Refusal> {
+    async fn post(&self, node: &Node, token: &str, body: Body) -> Result<(), HookRefusal> {
         let body = tokio::time::timeout(BODY_TIMEOUT, receive(body)).await;
-        let body = body.map_err(|_| Refusal::new(StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time"))??;
+        let body =
+            body.map_err(|_| HookRefusal::new(StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time"))??;
         let hook = self.admit(token, body.len())?;
-        let text = payload::read(&body).map_err(|why| Refusal::new(StatusCode::BAD_REQUEST, why))?;
+        let text = payload::read(&body).map_err(|why| HookRefusal::new(StatusCode::BAD_REQUEST, why))?;
         if hook.target.shown(node).is_private() {
             // Another device may have removed somebody meanwhile.
             node.await_devices().await;
         }
         let room = self.room(node, &hook).await.map_err(|error| match error {
             HookError::Forgotten(_) | HookError::Left(_) | HookError::Room(RoomError::Paused { .. }) => {
-                Refusal::new(StatusCode::GONE, error)
+                HookRefusal::new(StatusCode::GONE, error)
             }
-            _ => Refusal::new(StatusCode::SERVICE_UNAVAILABLE, error),
+            _ => HookRefusal::new(StatusCode::SERVICE_UNAVAILABLE, error),
         })?;
         let max = if room.name().is_conversation() { MAX_DIRECT_BODY } else { MAX_BODY };
         match room.post_texts(&payload::split(&hook.name, &text, max), None).await {
             Ok(_) => Ok(()),
-            Err(error @ RoomError::TooLong { .. }) => Err(Refusal::new(StatusCode::PAYLOAD_TOO_LARGE, error)),
-            Err(error) => Err(Refusal::new(StatusCode::SERVICE_UNAVAILABLE, error)),
+            Err(error @ RoomError::TooLong { .. }) => Err(HookRefusal::new(StatusCode::PAYLOAD_TOO_LARGE, error)),
+            Err(error) => Err(HookRefusal::new(StatusCode::SERVICE_UNAVAILABLE, error)),
         }
     }
 
     /// Finds the hook with this token, and counts a post against its rate limit.
-    fn admit(&self, token: &str, bytes: usize) -> Result<SavedHook, Refusal> {
+    fn admit(&self, token: &str, bytes: usize) -> Result<SavedHook, HookRefusal> {
         match self.served().iter_mut().find(|served| served.hook.token.is(token)) {
             Some(served) => served.admit(bytes),
-            None => Err(Refusal::new(StatusCode::NOT_FOUND, HookError::Unknown)),
+            None => Err(HookRefusal::new(StatusCode::NOT_FOUND, HookError::Unknown)),
         }
     }
 
@@ -145,20 +146,20 @@ impl Endpoint {
 }
 
 impl ServedHook {
-    fn admit(&mut self, bytes: usize) -> Result<SavedHook, Refusal> {
+    fn admit(&mut self, bytes: usize) -> Result<SavedHook, HookRefusal> {
         let now = Instant::now();
         let posts = u32::try_from(1 + bytes / POST_BYTES).unwrap_or(BURST);
         let refilled_at = self.refilled_at.max(now) + INTERVAL * posts;
         if let Some(wait) = refilled_at.checked_duration_since(now + INTERVAL * BURST) {
-            let refusal = Refusal::new(StatusCode::TOO_MANY_REQUESTS, "too many posts in a short time");
-            return Err(Refusal { retry_after: Some(wait.as_secs() + 1), ..refusal });
+            let refusal = HookRefusal::new(StatusCode::TOO_MANY_REQUESTS, "too many posts in a short time");
+            return Err(HookRefusal { retry_after: Some(wait.as_secs() + 1), ..refusal });
         }
         self.refilled_at = refilled_at;
         Ok(self.hook.clone())
     }
 
     /// Many tools ignore the answer, so the user is told, too: once a minute.
-    fn warn(&mut self, Refusal { status, cause, .. }: &Refusal) {
+    fn warn(&mut self, HookRefusal { status, cause, .. }: &HookRefusal) {
         if self.warned.get(status).is_none_or(|last| last.elapsed() > Duration::from_secs(60)) {
             self.warned.insert(*status, Instant::now());
             tracing::warn!("the webhook {} has refused a post: {cause}", self.hook.name);
@@ -166,21 +167,24 @@ impl ServedHook {
     }
 }
 
-async fn receive(body: Body) -> Result<Vec<u8>, Refusal> {
+async fn receive(body: Body) -> Result<Vec<u8>, HookRefusal> {
     let mut chunks = body.into_data_stream();
     let mut bytes = Vec::new();
     let mut length = 0;
     while length < MAX_DRAINED
         && let Some(chunk) = chunks.next().await
     {
-        let chunk = chunk.map_err(|error| Refusal::new(StatusCode::BAD_REQUEST, error))?;
+        let chunk = chunk.map_err(|error| HookRefusal::new(StatusCode::BAD_REQUEST, error))?;
         length += chunk.len();
         if length <= MAX_PAYLOAD {
             bytes.extend_from_slice(&chunk);
         }
     }
     if length > MAX_PAYLOAD {
-        return Err(Refusal::new(StatusCode::PAYLOAD_TOO_LARGE, format!("a payload has at most {MAX_PAYLOAD} bytes")));
+        return Err(HookRefusal::new(
+            StatusCode::PAYLOAD_TOO_LARGE,
+            format!("a payload has at most {MAX_PAYLOAD} bytes"),
+        ));
     }
     Ok(bytes)
 }

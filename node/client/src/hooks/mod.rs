@@ -19,7 +19,7 @@ use tokio::sync::{Mutex, MutexGuard};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
-pub use self::action::Action;
+pub use self::action::HookAction;
 use self::endpoint::Endpoint;
 pub(crate) use self::endpoint::KeepOpen;
 pub(crate) use self::error::HookError;

@@ -74,7 +74,7 @@ impl Listener {
                 // A connection that was used within `GRACE` stays open, so the notification is repeated.
                 drop(tokio::time::timeout(GRACE / 4, places.acquire()).await);
             };
-            connections.spawn(answer(Connection::new(stream, place), router.clone(), scarce.clone(), stop.clone()));
+            connections.spawn(answer(HttpConnection::new(stream, place), router.clone(), scarce.clone(), stop.clone()));
             while let Some(ended) = connections.try_join_next() {
                 if let Err(error) = ended {
                     tracing::error!(%error, "an HTTP request has crashed");
@@ -85,7 +85,7 @@ impl Listener {
 }
 
 /// Answers the requests of a connection, until it ends or becomes a WebSocket.
-async fn answer(connection: Connection, router: Router, scarce: Arc<Notify>, stop: CancellationToken) {
+async fn answer(connection: HttpConnection, router: Router, scarce: Arc<Notify>, stop: CancellationToken) {
     let Ok(local) = connection.stream.local_addr() else { return };
     let routes = TowerToHyperService::new(router);
     let used = Mutex::new(Instant::now());
@@ -121,12 +121,12 @@ async fn answer(connection: Connection, router: Router, scarce: Arc<Notify>, sto
 pub struct Local(pub SocketAddr);
 
 /// Keeps its place also as a WebSocket.
-struct Connection {
+struct HttpConnection {
     stream: TcpStream,
     _place: OwnedSemaphorePermit,
 }
 
-impl Connection {
+impl HttpConnection {
     fn new(stream: TcpStream, place: OwnedSemaphorePermit) -> Self {
         // A phone that leaves the network closes nothing.
         let keepalive = socket2::TcpKeepalive::new().with_time(Duration::from_secs(60));
@@ -139,13 +139,13 @@ impl Connection {
     }
 }
 
-impl AsyncRead for Connection {
+impl AsyncRead for HttpConnection {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.stream).poll_read(cx, buffer)
     }
 }
 
-impl AsyncWrite for Connection {
+impl AsyncWrite for HttpConnection {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         Pin::new(&mut self.stream).poll_write(cx, bytes)
     }

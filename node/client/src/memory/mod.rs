@@ -39,12 +39,12 @@ pub struct Memory {
 /// What this chat has last written to the file, and whether the last attempt failed. What is missing is written the
 /// next time.
 #[derive(Clone, Debug)]
-pub struct Kept {
+pub struct MemoryWriter {
     last_written: Arc<Mutex<Memory>>,
     has_failed: Arc<AtomicBool>,
 }
 
-impl Kept {
+impl MemoryWriter {
     pub fn new(memory: Memory) -> Self {
         Self { last_written: Arc::new(Mutex::new(memory)), has_failed: Arc::default() }
     }
@@ -233,7 +233,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let typed =
             |lines: &[&str]| Memory { typed: lines.iter().map(ToString::to_string).collect(), ..Memory::default() };
-        let kept = Kept::new(Memory::default());
+        let kept = MemoryWriter::new(Memory::default());
         let blocked = directory.path().join(format!("{FILE}.tmp"));
         std::fs::create_dir(&blocked).unwrap();
         assert!(kept.write(&typed(&["one"]), directory.path()).unwrap_err().contains(FILE));

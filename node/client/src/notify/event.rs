@@ -11,7 +11,7 @@ use crate::text::with_bot;
 const MAX_TEXT: usize = 1000;
 
 #[derive(Debug)]
-pub(super) struct Event {
+pub(super) struct NotifyEvent {
     pub(super) room: RoomName,
     pub(super) key: Key,
     pub(super) time: u64,
@@ -26,7 +26,7 @@ pub(super) struct Event {
     text: String,
 }
 
-impl Event {
+impl NotifyEvent {
     pub(super) fn of(update: Update) -> Option<Self> {
         match update {
             Update::Notification { room, line } => {

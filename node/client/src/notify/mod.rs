@@ -12,7 +12,7 @@ use futures::stream::FuturesUnordered;
 use tokio::sync::{Mutex, Semaphore};
 
 use self::desktop::Desktop;
-use self::event::Event;
+use self::event::NotifyEvent;
 use self::throttle::Throttle;
 use super::clock::now_millis;
 use super::rpc::{Client, Events, Notification};
@@ -27,7 +27,7 @@ const MAX_WAITING: usize = 256;
 const MAX_RUNNING: usize = 4;
 
 #[derive(Clone, Debug)]
-pub struct Options {
+pub struct NotifyOptions {
     pub desktop: bool,
     /// Whether it is worth a warning if there is no desktop. A server has none.
     pub expects_desktop: bool,
@@ -38,14 +38,14 @@ pub struct Options {
 
 struct Notifier {
     node: Client,
-    options: Options,
+    options: NotifyOptions,
     desktop: Desktop,
     throttle: Mutex<Throttle>,
     running: Semaphore,
 }
 
 /// Notifies while a front end runs. The node's first reader gets its early warnings, so there must be one already.
-pub async fn beside<T>(node: Client, options: Options, mut front_end: impl Future<Output = T> + Unpin) -> T {
+pub async fn beside<T>(node: Client, options: NotifyOptions, mut front_end: impl Future<Output = T> + Unpin) -> T {
     if !options.desktop && options.command.is_none() {
         return front_end.await;
     }
@@ -73,7 +73,7 @@ impl Notifier {
                 notification = events.next() => notification,
             };
             match notification {
-                Some(Notification::Update(update)) => match Event::of(update) {
+                Some(Notification::Update(update)) => match NotifyEvent::of(update) {
                     Some(event) if waiting.len() < MAX_WAITING => waiting.push(self.notify(event)),
                     Some(_) => tracing::warn!("too many notifications wait, so one is left out: see the inbox"),
                     None => {}
@@ -93,7 +93,7 @@ impl Notifier {
         }
     }
 
-    async fn notify(&self, event: Event) {
+    async fn notify(&self, event: NotifyEvent) {
         let is_old = event.time + OLD_MS < now_millis();
         let delay = if is_old { FOR_DEVICES } else { FOR_WINDOWS };
         tokio::time::sleep(delay).await;
@@ -103,7 +103,7 @@ impl Notifier {
     }
 
     /// Whether the message has been read, deleted or silenced meanwhile. If the node cannot tell, it has not.
-    async fn is_settled(&self, Event { room, key, is_line, .. }: &Event) -> bool {
+    async fn is_settled(&self, NotifyEvent { room, key, is_line, .. }: &NotifyEvent) -> bool {
         if !is_line {
             return false;
         }
@@ -112,7 +112,7 @@ impl Notifier {
         lines.is_ok_and(|lines| !lines.iter().any(|line| line.notifies)) || open.is_unread(*key).await == Ok(false)
     }
 
-    async fn on_desktop(&self, event: &Event) {
+    async fn on_desktop(&self, event: &NotifyEvent) {
         if !self.options.desktop {
             return;
         }
@@ -131,7 +131,7 @@ impl Notifier {
         }
     }
 
-    async fn by_command(&self, event: &Event) {
+    async fn by_command(&self, event: &NotifyEvent) {
         let Some(line) = &self.options.command else { return };
         if self.node.claim_notification(event.key, Some(line.clone())).await.unwrap_or(true) {
             let _place = self.running.acquire().await;

@@ -2,12 +2,16 @@
 
 use distchat_node::{Contact, Invitation, PrivateError, RoomName, Secret, Standing};
 
-use super::report::Private;
+use super::report::PrivateReport;
 use super::{MIN_KEY_DIGITS, allow, is_key, requests};
 use crate::rpc::{Client, Problem};
 
 /// Accepts what `which` selects. Of one person's invitations, that is the newest.
-async fn accept(node: &Client, current: Option<&RoomName>, which: Option<&Secret<String>>) -> Result<Private, Problem> {
+async fn accept(
+    node: &Client,
+    current: Option<&RoomName>,
+    which: Option<&Secret<String>>,
+) -> Result<PrivateReport, Problem> {
     let (mut invitations, requests) = select(node, current, which).await?;
     // In a room that was moved, the user means its successor.
     let is_successor =
@@ -19,7 +23,7 @@ async fn accept(node: &Client, current: Option<&RoomName>, which: Option<&Secret
         (Some(newest), _) if invitations.iter().all(|other| other.via == newest.via) => {
             // Successors are accepted in their order, so that each takes over from the one before.
             let successor = invitations.iter().find(|other| other.label == newest.label && other.replaces.is_some());
-            node.accept_invitation(successor.unwrap_or(newest).key).await.map(Private::Joined)
+            node.accept_invitation(successor.unwrap_or(newest).key).await.map(PrivateReport::Joined)
         }
         (None, [request]) => allow(node, request.author).await,
         (None, []) if which.is_some() => {
@@ -41,7 +45,7 @@ pub(crate) async fn accept_several(
     node: &Client,
     current: Option<&RoomName>,
     which: Option<&Secret<String>>,
-) -> Result<Vec<Private>, Problem> {
+) -> Result<Vec<PrivateReport>, Problem> {
     let word = which.map_or("", |which| which.expose().trim());
     let joined = match accept_undisputed(node, |invitation| word == super::ALL || replaces(invitation, word)).await {
         Err(problem) if problem.code == "node-too-old" && word != super::ALL => Vec::new(),
@@ -54,7 +58,7 @@ pub(crate) async fn accept_several(
              lists all",
         )),
         ([], _) => Ok(vec![accept(node, current, which).await?]),
-        _ => Ok(joined.into_iter().map(Private::Joined).collect()),
+        _ => Ok(joined.into_iter().map(PrivateReport::Joined).collect()),
     }
 }
 
@@ -107,7 +111,7 @@ pub(crate) async fn decline(
     node: &Client,
     current: Option<&RoomName>,
     which: Option<&Secret<String>>,
-) -> Result<Private, Problem> {
+) -> Result<PrivateReport, Problem> {
     let (invitations, _) = select(node, current, which).await?;
     let Some(newest) = invitations.last() else {
         return Err(Problem::new("no-invitation", "there is no such invitation; `block WHO` refuses a request"));
@@ -123,7 +127,7 @@ pub(crate) async fn decline(
             declined => declined?,
         }
     }
-    Ok(Private::Declined(newest.clone().into()))
+    Ok(PrivateReport::Declined(newest.clone().into()))
 }
 
 /// Returns the invitations and requests that `which` means: an id, a room, a label, a person, or a person and a label. Without it,

@@ -2,7 +2,7 @@
 
 use distchat_node::{AuthorId, Person, PrivateError, RoomName};
 
-use super::report::{Private, person};
+use super::report::{PrivateReport, person};
 use super::{addressee, is_key, secret};
 use crate::rpc::{Client, Problem};
 
@@ -58,12 +58,16 @@ pub(crate) async fn resolve(node: &Client, invitees: Invitees) -> Result<Vec<Inv
     Ok(found)
 }
 
-pub(super) async fn invite(node: &Client, room: &RoomName, invitees: Vec<Invitee>) -> Result<Vec<Private>, Problem> {
+pub(super) async fn invite(
+    node: &Client,
+    room: &RoomName,
+    invitees: Vec<Invitee>,
+) -> Result<Vec<PrivateReport>, Problem> {
     let mut reports = Vec::new();
     for Invitee { name, author } in invitees {
         node.invite(room.clone(), author).await?;
         let to = addressee(node, &name, &mut reports).await?;
-        reports.push(Private::InvitationSent { room: room.clone(), to });
+        reports.push(PrivateReport::InvitationSent { room: room.clone(), to });
     }
     Ok(reports)
 }

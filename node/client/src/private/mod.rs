@@ -15,7 +15,7 @@ use distchat_node::{AuthorId, Contact, Invitation, Lifetime, RelayAddress, RoomN
 
 use self::invitees::{Invitee, Invitees};
 use self::moving::Moving;
-use self::report::Private;
+use self::report::PrivateReport;
 use self::via::{Via, report::RelayReport};
 use super::clock;
 pub use super::rpc::MEMBERS;
@@ -29,7 +29,7 @@ pub(crate) const MIN_KEY_DIGITS: usize = 8;
 const REMINDED_MS: u64 = 30 * 24 * 60 * 60 * 1000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Action {
+pub enum PrivateAction {
     Create(RoomName, Option<Lifetime>, Option<Box<RelayAddress>>),
     /// About the relay of this room, or else of the current one.
     Via(Option<RoomName>, Via),
@@ -64,7 +64,11 @@ pub enum Action {
 }
 
 /// Sends the invitation to these people, or else shows it.
-pub(crate) async fn invite(node: &Client, room: &RoomName, who: Option<Vec<Invitee>>) -> Result<Vec<Private>, Problem> {
+pub(crate) async fn invite(
+    node: &Client,
+    room: &RoomName,
+    who: Option<Vec<Invitee>>,
+) -> Result<Vec<PrivateReport>, Problem> {
     let mut reports = if let Some(who) = who {
         invitees::invite(node, room, who).await?
     } else {
@@ -75,27 +79,27 @@ pub(crate) async fn invite(node: &Client, room: &RoomName, who: Option<Vec<Invit
             text => text?,
         };
         let lifetime = secret::find(text.expose()).and_then(|found| found.room?.lifetime());
-        vec![Private::Invitation { room: room.clone(), text, lifetime }]
+        vec![PrivateReport::Invitation { room: room.clone(), text, lifetime }]
     };
     reports.extend(via::doubts(node, room).await);
     Ok(reports)
 }
 
 /// Finds a person, and warns if the user may mean somebody else.
-pub async fn addressee(node: &Client, who: &str, reports: &mut Vec<Private>) -> Result<Contact, Problem> {
+pub async fn addressee(node: &Client, who: &str, reports: &mut Vec<PrivateReport>) -> Result<Contact, Problem> {
     let contact = node.contact(who.to_owned()).await?;
     if !contact.namesakes.is_empty() || contact.trust == Trust::Mismatch {
         let name = who.trim().trim_start_matches('@').trim_start_matches("dm/").replace(' ', "-");
-        reports.push(Private::Doubt { contact: contact.clone(), name });
+        reports.push(PrivateReport::Doubt { contact: contact.clone(), name });
     }
     Ok(contact)
 }
 
-async fn allow(node: &Client, author: AuthorId) -> Result<Private, Problem> {
-    node.allow(author).await.map(Private::Contact)
+async fn allow(node: &Client, author: AuthorId) -> Result<PrivateReport, Problem> {
+    node.allow(author).await.map(PrivateReport::Contact)
 }
 
-pub(crate) async fn rebind(node: &Client, name: String, key: String) -> Result<Private, Problem> {
+pub(crate) async fn rebind(node: &Client, name: String, key: String) -> Result<PrivateReport, Problem> {
     let contacts = node.contacts().await?;
     let label = RoomName::direct(&name.replace(' ', "-")).ok();
     let old = contacts.iter().find(|contact| Some(&contact.room) == label.as_ref());
@@ -116,7 +120,7 @@ pub(crate) async fn rebind(node: &Client, name: String, key: String) -> Result<P
     let was = contacts.iter().find(|known| known.author == new.author).unwrap_or(&contact).room.clone();
     let is_old = |known: &Contact| known.author != new.author && old.is_some_and(|old| old.author == known.author);
     let old = node.contacts().await?.into_iter().find(is_old).map(|old| old.room);
-    Ok(Private::Rebound { contact, was, old })
+    Ok(PrivateReport::Rebound { contact, was, old })
 }
 
 /// Whether a text has enough digits to stand for a key.
@@ -125,16 +129,17 @@ fn is_key(text: &str) -> bool {
 }
 
 /// Returns what a user who has joined a room, or has invited to one, should know. `run` is what stands before a command's name.
-pub(crate) async fn after_joining(node: &Client, reports: &[Private], run: &str) -> Vec<String> {
+pub(crate) async fn after_joining(node: &Client, reports: &[PrivateReport], run: &str) -> Vec<String> {
     for report in reports {
-        if let Private::Invitation { room, .. } | Private::InvitationSent { room, .. } = report {
+        if let PrivateReport::Invitation { room, .. } | PrivateReport::InvitationSent { room, .. } = report {
             return match roll::earlier_messages(node, room).await {
                 Some(earlier) => vec![format!("a newcomer does not get {earlier}")],
                 None => Vec::new(),
             };
         }
     }
-    let joined = reports.iter().find_map(|report| if let Private::Joined(room) = report { Some(room) } else { None });
+    let joined =
+        reports.iter().find_map(|report| if let PrivateReport::Joined(room) = report { Some(room) } else { None });
     let Some(room) = joined else { return Vec::new() };
     let other_invitation = node.invitations().await.unwrap_or_default().into_iter().rfind(needs_reminder);
 
@@ -145,7 +150,7 @@ pub(crate) async fn after_joining(node: &Client, reports: &[Private], run: &str)
     }
     notices.extend(alias_warning(node, room).await);
     if let Some(invitation) = other_invitation
-        && let (_rows, Some(text)) = Private::Invited(invitation.into()).text(run)
+        && let (_rows, Some(text)) = PrivateReport::Invited(invitation.into()).text(run)
     {
         notices.push(format!("still waiting: {text}"));
     }
@@ -223,15 +228,15 @@ pub async fn requests(node: &Client) -> Result<Vec<Contact>, Problem> {
 }
 
 /// Returns the requests, moves, proposals and recent invitations that wait for the user. A node of release 0.4 has none.
-pub async fn waiting(node: &Client) -> Vec<Private> {
-    let requests = requests(node).await.unwrap_or_default().into_iter().map(Private::Request);
+pub async fn waiting(node: &Client) -> Vec<PrivateReport> {
+    let requests = requests(node).await.unwrap_or_default().into_iter().map(PrivateReport::Request);
     let invitations = node.invitations().await.unwrap_or_default().into_iter().filter(needs_reminder);
-    let moves = node.moves().await.unwrap_or_default().into_iter().map(|moved| Private::MovedOn(moved.into()));
+    let moves = node.moves().await.unwrap_or_default().into_iter().map(|moved| PrivateReport::MovedOn(moved.into()));
     let proposals = via::open_proposals(node).await.into_iter().map(|proposal| RelayReport::Proposed(proposal.into()));
     requests
         .chain(moves)
         .chain(roll::awaited(node).await)
-        .chain(proposals.map(Private::Relay))
-        .chain(invitations.map(|invitation| Private::Invited(invitation.into())))
+        .chain(proposals.map(PrivateReport::Relay))
+        .chain(invitations.map(|invitation| PrivateReport::Invited(invitation.into())))
         .collect()
 }

@@ -16,7 +16,7 @@ use crate::text::fold::name;
 const NAMED: usize = 30;
 
 #[derive(Clone, Debug)]
-pub enum Private {
+pub enum PrivateReport {
     Joined(RoomName),
     /// The only report with a secret.
     Invitation {
@@ -100,7 +100,7 @@ pub enum Private {
     Relay(RelayReport),
 }
 
-impl Private {
+impl PrivateReport {
     /// Returns the lines of data, escaped, and a notice, which is not. `run` is what stands before a command's name.
     pub fn text(&self, run: &str) -> (Vec<String>, Option<String>) {
         self.text_in(run, Wording::Plain)

@@ -3,7 +3,7 @@
 use distchat_node::{AuthorId, Exclusion, Member, PrivateError, RoomName};
 
 use super::MIN_KEY_DIGITS;
-use super::report::Private;
+use super::report::PrivateReport;
 use crate::rpc::{Client, MEMBERS, Problem};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -52,18 +52,18 @@ impl Roll {
         self.members.iter().map(|member| member.author).collect()
     }
 
-    pub(crate) fn exclusions(&self) -> Option<Private> {
-        (!self.excluded.is_empty()).then(|| Private::Excluded(self.excluded.clone()))
+    pub(crate) fn exclusions(&self) -> Option<PrivateReport> {
+        (!self.excluded.is_empty()).then(|| PrivateReport::Excluded(self.excluded.clone()))
     }
 
     /// Returns a report about the members, and then who is excluded.
-    pub fn reports(&self, report: impl FnOnce(Vec<Member>) -> Private) -> Vec<Private> {
+    pub fn reports(&self, report: impl FnOnce(Vec<Member>) -> PrivateReport) -> Vec<PrivateReport> {
         [report(self.members.clone())].into_iter().chain(self.exclusions()).collect()
     }
 
-    pub async fn replace(&self, node: &Client, room: RoomName) -> Result<Vec<Private>, Problem> {
+    pub async fn replace(&self, node: &Client, room: RoomName) -> Result<Vec<PrivateReport>, Problem> {
         let room = node.replace_private(room, self.authors()).await?;
-        Ok(self.reports(|members| Private::Moved { room, members }))
+        Ok(self.reports(|members| PrivateReport::Moved { room, members }))
     }
 }
 
@@ -110,9 +110,9 @@ pub async fn earlier_messages(node: &Client, room: &RoomName) -> Option<String> 
 }
 
 /// Returns a report for each earlier room with members who have not followed.
-pub(crate) async fn awaited(node: &Client) -> Vec<Private> {
+pub(crate) async fn awaited(node: &Client) -> Vec<PrivateReport> {
     let all = node.successions().await.unwrap_or_default();
-    all.into_iter().filter(|succession| !succession.awaited.is_empty()).map(Private::Awaited).collect()
+    all.into_iter().filter(|succession| !succession.awaited.is_empty()).map(PrivateReport::Awaited).collect()
 }
 
 /// Returns the one of these members who has this name or key.

@@ -7,7 +7,7 @@ use distchat_node::{AuthorId, RoomName};
 
 use super::Question;
 use crate::command::Command;
-use crate::private::Action;
+use crate::private::PrivateAction;
 use crate::private::invitees::{self, Invitees};
 use crate::private::report::person;
 use crate::rpc::Client;
@@ -35,7 +35,7 @@ pub async fn check(node: &Client, current: Option<&RoomName>, to: &RoomName, tex
                 "" => question.answer(format!("open your direct messages with {who}"), Command::Join(to)),
                 text => {
                     let start: String = text.chars().take(40).collect();
-                    let message = Action::Message { to, text: text.to_owned() };
+                    let message = PrivateAction::Message { to, text: text.to_owned() };
                     question.answer(format!("to {who}: {start}"), Command::Private(message))
                 }
             };
@@ -63,7 +63,7 @@ pub(crate) async fn check_invitees(node: &Client, room: &RoomName, text: &str) -
         "Nobody is known as {text}, but each word is a name. Whoever is invited can read all of {room}, for good.\n\
          Commas between the names leave no doubt."
     );
-    let invite = Command::Private(Action::Invite(Some(Invitees::Listed(keys))));
+    let invite = Command::Private(PrivateAction::Invite(Some(Invitees::Listed(keys))));
     Some(Question::new("invite", doubt).answer(label, invite).holding(format!("/invite {text}")))
 }
 

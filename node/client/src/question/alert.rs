@@ -16,7 +16,7 @@ use crate::nearby;
 use crate::private::report::{moved_on, moved_on_briefly, nick, person, retired};
 use crate::private::{self, via};
 use crate::rpc::{Client, Problem};
-use crate::slash::{self, Typed};
+use crate::slash::{self, ParsedLine};
 
 /// How many held peers or moves a question names.
 const NAMED: usize = 3;
@@ -54,7 +54,7 @@ impl Alert {
     pub fn question(&self) -> Question {
         let mut question = Question { room: self.room.clone(), ..Question::new(self.title, &*self.text) };
         for (label, line) in &self.answers {
-            if let Typed::Command(command) = slash::read(line.clone()) {
+            if let ParsedLine::Command(command) = slash::read(line.clone()) {
                 question = question.answer_first(label, command);
             }
         }
@@ -140,7 +140,7 @@ fn before_admitting(room: &RoomName, peers: &[HeldPeer]) -> Question {
     for peer in peers.iter().take(NAMED) {
         let author = peer.person.author;
         let label = format!("let in {} only (/admit {})", person(&peer.person), author.short());
-        question = question.answer(label, Command::Home(homes::Action::Admit(author.to_string())));
+        question = question.answer(label, Command::Home(homes::HomeAction::Admit(author.to_string())));
     }
     if is_any_here(peers) {
         question = offering_home(question, room).answer(NEW_ROOM, Command::NewRoomHere);
@@ -155,7 +155,7 @@ fn is_any_here(peers: &[HeldPeer]) -> bool {
 
 fn offering_home(question: Question, room: &RoomName) -> Question {
     let label = format!("trust everybody on this network in {room} (/here yes)");
-    question.answer(label, Command::Home(homes::Action::Add { confirmed: true }))
+    question.answer(label, Command::Home(homes::HomeAction::Add { confirmed: true }))
 }
 
 fn merging(room: &RoomName) -> String {

@@ -5,7 +5,7 @@ use distchat_node::{Contact, RelayProposal, Trust};
 use super::Question;
 use crate::command::Command;
 use crate::devices;
-use crate::private::Action;
+use crate::private::PrivateAction;
 use crate::private::via::{Via, report};
 
 /// Asks whether a contact has the same safety code.
@@ -13,7 +13,7 @@ pub(crate) fn codes(contact: &Contact, code: &str) -> Question {
     let name = contact.room.label();
     let key = contact.author;
     let text = format!("Meet or call {name} ({}), and compare this code with their screen:\n{code}", key.short());
-    let verdict = |trust| Command::Private(Action::Verify(key.to_string(), Some(trust)));
+    let verdict = |trust| Command::Private(PrivateAction::Verify(key.to_string(), Some(trust)));
     Question::new("verify", text)
         .answer("The codes match", verdict(Trust::Verified))
         .answer("The codes differ", verdict(Trust::Mismatch))
@@ -21,7 +21,7 @@ pub(crate) fn codes(contact: &Contact, code: &str) -> Question {
 
 /// Asks whether a device gets the user's key.
 pub(crate) fn link(name: &str, host: &str) -> Question {
-    let answer = |allow| Command::Device(devices::Action::Answer(allow));
+    let answer = |allow| Command::Device(devices::DeviceAction::Answer(allow));
     Question::new("new device", devices::report::asking(name, host))
         .answer("Refuse", answer(false))
         .answer(format!("Link {name}"), answer(true))
@@ -30,7 +30,7 @@ pub(crate) fn link(name: &str, host: &str) -> Question {
 /// Asks whether to follow a member to another relay.
 pub(crate) fn relay(proposal: &RelayProposal) -> Question {
     let text = format!("{}.\n{}.", report::proposed(proposal), report::consequence(proposal));
-    let answer = |yes| Command::Private(Action::Via(Some(proposal.room.clone()), Via::Answer { yes, id: None }));
+    let answer = |yes| Command::Private(PrivateAction::Via(Some(proposal.room.clone()), Via::Answer { yes, id: None }));
     // The page chooses an answer by its label, so it does not fit a relay that is proposed in the meantime.
     let follow = format!("Use {}", proposal.relay.as_deref().unwrap_or("no relay"));
     Question::new("relay", text).answer(follow, answer(true)).answer("Change nothing", answer(false))

@@ -5,7 +5,7 @@ use distchat_node::{Member, RoomName};
 use super::{Consent, Question};
 use crate::command::{Agreed, Command};
 use crate::counts;
-use crate::private::Action;
+use crate::private::PrivateAction;
 use crate::private::moving::Moving;
 use crate::private::report::member;
 use crate::private::roll::Roll;
@@ -34,7 +34,8 @@ pub(crate) async fn moving(node: &Client, room: &RoomName, label: RoomName, mut 
     );
     let keys = roll.members.iter().map(|member| member.author.to_string()).collect();
     let confirmed = Moving { label, with: Some(keys), without: Vec::new(), confirmed: true };
-    Question::new("move", text).answer("move, and invite these people", Command::Private(Action::Move(confirmed)))
+    Question::new("move", text)
+        .answer("move, and invite these people", Command::Private(PrivateAction::Move(confirmed)))
 }
 
 /// Asks whether to remove the people with these names or keys. `roll` has those who stay.

@@ -12,7 +12,7 @@ use crate::slash::{self, Slash};
 
 /// Where lines come from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Input {
+pub enum LineOrigin {
     Script,
     /// A person in line mode.
     Lines,
@@ -21,7 +21,7 @@ pub enum Input {
 }
 
 /// Whether a line, perhaps with a typo, is meant to enter a private room or a conversation other than the current one.
-pub fn is_attempt(line: &str, current: Option<&RoomName>, input: Input) -> bool {
+pub fn is_attempt(line: &str, current: Option<&RoomName>, input: LineOrigin) -> bool {
     let Some(rest) = line.strip_prefix('/').map(slash::spaced) else { return false };
     let mut words = rest.split_whitespace().map(str::to_lowercase);
     let name = format!("/{}", words.next().unwrap_or_default());
@@ -32,9 +32,11 @@ pub fn is_attempt(line: &str, current: Option<&RoomName>, input: Input) -> bool 
     match Slash::named(&name).map(Slash::name).or_else(meant) {
         Some("/private") => true,
         // A bot may accept everybody who writes, whether or not a request waits.
-        Some("/accept") => input != Input::Script || secret::is_meant(line),
-        Some("/remove") => input != Input::Script && words.next_back().is_some_and(|last| last == "yes"),
-        Some("/msg") => (input == Input::Screen || words.next().is_none()) && is_elsewhere(&format!("dm/{target}")),
+        Some("/accept") => input != LineOrigin::Script || secret::is_meant(line),
+        Some("/remove") => input != LineOrigin::Script && words.next_back().is_some_and(|last| last == "yes"),
+        Some("/msg") => {
+            (input == LineOrigin::Screen || words.next().is_none()) && is_elsewhere(&format!("dm/{target}"))
+        }
         // No public room has a slash in its name, or a space.
         Some("/join") if target.contains('/') => is_elsewhere(&target),
         Some("/join") if ["p", "dm"].contains(&&*target) => words.next().is_some(),
@@ -109,16 +111,16 @@ mod tests {
             "/accept",
             "/mgs bob",
         ] {
-            assert!(is_attempt(line, Some(&team), Input::Lines), "{line}");
+            assert!(is_attempt(line, Some(&team), LineOrigin::Lines), "{line}");
         }
         for line in
             ["/join p/taem", "/join p/tem", "/join p/teamm", "/join a b", "/msg bob hi", "/nick p/x", "join p/x"]
         {
-            assert!(!is_attempt(line, Some(&team), Input::Lines), "{line}");
+            assert!(!is_attempt(line, Some(&team), LineOrigin::Lines), "{line}");
         }
-        assert!(is_attempt("/msg bob hi", Some(&team), Input::Screen));
+        assert!(is_attempt("/msg bob hi", Some(&team), LineOrigin::Screen));
         for line in ["/accept", "/accept bob", "/accepts", "/remove eve yes"] {
-            assert!(is_attempt(line, None, Input::Lines) && !is_attempt(line, None, Input::Script), "{line}");
+            assert!(is_attempt(line, None, LineOrigin::Lines) && !is_attempt(line, None, LineOrigin::Script), "{line}");
         }
     }
 }

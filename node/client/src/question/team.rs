@@ -6,7 +6,7 @@ use super::{Consent, Question};
 use crate::command::{Agreed, Command};
 use crate::rpc::{Client, MEMBERS, Problem};
 use crate::team::report::{name, names};
-use crate::team::{Action, team_of};
+use crate::team::{TeamAction, team_of};
 
 /// What the user must know before a change.
 struct Warning {
@@ -18,17 +18,17 @@ struct Warning {
 /// Returns the question about an action, if it needs one. Fails if the user may not do it anyway.
 ///
 /// The action then names people by their keys, so that nobody who takes a name meanwhile is meant.
-pub(crate) async fn before(node: &Client, action: &mut Action) -> Result<Option<Question>, Problem> {
+pub(crate) async fn before(node: &Client, action: &mut TeamAction) -> Result<Option<Question>, Problem> {
     let warning = match action {
-        Action::Create { from: Some(source), .. } => Some(bringing(node, source, None).await?),
-        Action::Room { target, from: Some(source), .. } => {
+        TeamAction::Create { from: Some(source), .. } => Some(bringing(node, source, None).await?),
+        TeamAction::Room { target, from: Some(source), .. } => {
             let team = node.team(team_of(target)?).await?;
             Some(bringing(node, source, Some(&team)).await?)
         }
-        Action::Remove { team, who, .. } => Some(removing(node, team, who).await?),
-        Action::Owner { team, who, .. } => Some(handing_over(node, team, who).await?),
-        Action::Admin { team, who, off: true, .. } => demoting(node, team, who).await?,
-        Action::Leave { team, .. } => leaving(node, team).await?,
+        TeamAction::Remove { team, who, .. } => Some(removing(node, team, who).await?),
+        TeamAction::Owner { team, who, .. } => Some(handing_over(node, team, who).await?),
+        TeamAction::Admin { team, who, off: true, .. } => demoting(node, team, who).await?,
+        TeamAction::Leave { team, .. } => leaving(node, team).await?,
         _ => None,
     };
     let Some(Warning { text, change }) = warning else { return Ok(None) };

@@ -4,8 +4,8 @@ use distchat_node::{LinkCode, Post, RoomName};
 
 use super::{Question, audience};
 use crate::command::Command;
-use crate::private::{Action, secret};
-use crate::slash::{self, Typed};
+use crate::private::{PrivateAction, secret};
+use crate::slash::{self, ParsedLine};
 
 /// Returns the question about a line, if it needs one. `command` is what the line would do, unless it is invalid.
 pub fn check(line: &str, command: Option<&Command>, room: Option<&RoomName>) -> Option<Question> {
@@ -51,7 +51,7 @@ fn is_published(command: &Command) -> bool {
 fn invitation(line: &str, command: Option<&Command>) -> Option<Question> {
     // With these, the user has said where it is to go.
     if let Some(
-        Command::Private(Action::Accept(_) | Action::Message { .. } | Action::Via(..))
+        Command::Private(PrivateAction::Accept(_) | PrivateAction::Message { .. } | PrivateAction::Via(..))
         | Command::Team(_)
         | Command::Search(_)
         | Command::Leave(_),
@@ -63,7 +63,7 @@ fn invitation(line: &str, command: Option<&Command>) -> Option<Question> {
         let team = invitation.label;
         let text =
             format!("This is an invitation to the team {team}. The first person who uses it can read all its rooms.");
-        let accept = Command::Private(Action::Accept(Some(line.to_owned().into())));
+        let accept = Command::Private(PrivateAction::Accept(Some(line.to_owned().into())));
         return Some(Question::new("invitation", text).answer(format!("accept it, and join {team}"), accept));
     }
     let would_publish = command.is_some_and(is_published);
@@ -85,7 +85,7 @@ fn invitation(line: &str, command: Option<&Command>) -> Option<Question> {
          room, and /invite WHO gives it to one person."
     );
     // The whole line, since a relay may follow the secret.
-    let accept = Command::Private(Action::Accept(Some(line.to_owned().into())));
+    let accept = Command::Private(PrivateAction::Accept(Some(line.to_owned().into())));
     Some(Question::new("invitation", text).answer(format!("accept it, and join {room}"), accept))
 }
 
@@ -96,7 +96,7 @@ fn relay_address(line: &str, command: &Command) -> Option<Question> {
 }
 
 fn link_code(line: &str, command: &Command) -> Option<Question> {
-    let is_sent = is_published(command) || matches!(command, Command::Private(Action::Message { .. }));
+    let is_sent = is_published(command) || matches!(command, Command::Private(PrivateAction::Message { .. }));
     let text = "This is the code that links a device. Whoever has it can ask to be linked as you.\nGive it to `distchat \
          link` on the new device.";
     (is_sent && LinkCode::find(line).is_some()).then(|| Question::new("link code", text))
@@ -128,7 +128,7 @@ fn stray_command(command: &Command) -> Option<Question> {
 fn later_command(line: &str, command: &Command) -> Option<Question> {
     let title = line.lines().skip(1).find_map(private_command)?.title;
     let fate = match command {
-        Command::Private(Action::Message { to, .. }) => format!("go to {to}"),
+        Command::Private(PrivateAction::Message { to, .. }) => format!("go to {to}"),
         command if is_published(command) => "be posted in the room".to_owned(),
         _ => return None,
     };
@@ -138,7 +138,7 @@ fn later_command(line: &str, command: &Command) -> Option<Question> {
 
 /// In such a draft, the lines behind a `/msg` may be meant for the room.
 fn later_lines(command: &Command) -> Option<Question> {
-    let Command::Private(Action::Message { to, text }) = command else { return None };
+    let Command::Private(PrivateAction::Message { to, text }) = command else { return None };
     if !text.trim().contains('\n') {
         return None;
     }
@@ -159,9 +159,9 @@ struct PrivateCommand {
 }
 
 fn private_command(line: &str) -> Option<PrivateCommand> {
-    let Typed::Command(meant) = slash::read(line.trim_start().to_owned()) else { return None };
+    let ParsedLine::Command(meant) = slash::read(line.trim_start().to_owned()) else { return None };
     let (title, label) = match &meant {
-        Command::Private(Action::Message { .. }) => ("direct message", "send it as a direct message".to_owned()),
+        Command::Private(PrivateAction::Message { .. }) => ("direct message", "send it as a direct message".to_owned()),
         Command::Join(room) if room.is_alias() => ("another room", format!("go to {room}")),
         _ => return None,
     };

@@ -16,13 +16,13 @@ use tokio::task::JoinHandle;
 use super::Capabilities;
 use super::events::{Events, Subscribe};
 use super::holder::{self, FoundNode, OpenError};
-use super::operation::{Effect, Operation};
+use super::operation::{Operation, OperationEffect};
 use super::operations::{ClientSession, TABLES};
 use super::problem::Problem;
 use super::remote::{Greeted, PendingRequest, Remote};
 use super::room::Room;
-use super::server::Server;
-use super::wire::{FrontEnd, Request, State};
+use super::server::RpcServer;
+use super::wire::{FrontEnd, NodeSummary, RpcRequest};
 
 /// How long another process's node may take, at shutdown, to take up the last requests.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
@@ -41,7 +41,7 @@ struct ClientState {
     /// The process that runs the node, if it is another one.
     host: Option<u32>,
     location: watch::Sender<NodeLocation>,
-    server: Mutex<Option<Server>>,
+    server: Mutex<Option<RpcServer>>,
     /// The task that maintains the connection to another process's node.
     keeper: Mutex<Option<JoinHandle<()>>>,
     /// See [`Client::keep_events`].
@@ -96,7 +96,7 @@ impl Client {
     fn host(node: Node, front_end: FrontEnd, is_stand_in: bool) -> Self {
         let mut warnings = Vec::new();
         let shared = Arc::default();
-        let server = Server::start(&node, &shared, front_end, is_stand_in).unwrap_or_else(|error| {
+        let server = RpcServer::start(&node, &shared, front_end, is_stand_in).unwrap_or_else(|error| {
             warnings.push(format!("other programs cannot connect to this distchat: {error}"));
             None
         });
@@ -115,7 +115,7 @@ impl Client {
     }
 
     /// `server` is given if this process runs the node as a stand-in: see [`holder`].
-    fn attached(greeted: Greeted, server: Option<Server>, config: Builder, front_end: FrontEnd) -> Self {
+    fn attached(greeted: Greeted, server: Option<RpcServer>, config: Builder, front_end: FrontEnd) -> Self {
         let (remote, mut attached) = greeted.attach(server.is_some());
         attached.addresses.clone_from(&config.config().connect);
         let hello = Arc::clone(&remote.hello);
@@ -174,7 +174,7 @@ impl Client {
     }
 
     /// Looks up something that is known without a request.
-    fn read_state<T: Default>(&self, here: impl FnOnce(&Node) -> T, there: impl FnOnce(&State) -> T) -> T {
+    fn read_state<T: Default>(&self, here: impl FnOnce(&Node) -> T, there: impl FnOnce(&NodeSummary) -> T) -> T {
         match &*self.0.location.borrow() {
             NodeLocation::Here(session) => here(&session.node),
             NodeLocation::There(remote) => there(&remote.state.borrow()),
@@ -246,7 +246,7 @@ impl Client {
     pub(super) async fn call<T: DeserializeOwned>(
         &self,
         verb: &'static str,
-        effect: Effect,
+        effect: OperationEffect,
         arguments: impl Serialize,
     ) -> Result<T, Problem> {
         #[derive(Serialize)]
@@ -256,13 +256,13 @@ impl Client {
             arguments: T,
         }
         let json = serde_json::to_string(&Fields { r#do: verb, arguments }).map_err(Problem::invalid_request)?.into();
-        let answer = self.ask(Request { effect, verb: verb.into(), json, may_be_done: false }).await?;
+        let answer = self.ask(RpcRequest { effect, verb: verb.into(), json, may_be_done: false }).await?;
         decoded(&answer)
     }
 
     /// Passes on a valid request, and returns its result as JSON.
-    pub async fn forward(&self, effect: Effect, request: &Value) -> Result<String, Problem> {
-        self.ask(Request::new(effect, request)).await
+    pub async fn forward(&self, effect: OperationEffect, request: &Value) -> Result<String, Problem> {
+        self.ask(RpcRequest::new(effect, request)).await
     }
 
     /// Returns the capabilities of the node that is running now.
@@ -279,7 +279,7 @@ impl Client {
     }
 
     /// Sends a request to the node. Requests take effect in the order in which these futures are first polled.
-    fn ask(&self, request: Request) -> BoxFuture<'_, Result<String, Problem>> {
+    fn ask(&self, request: RpcRequest) -> BoxFuture<'_, Result<String, Problem>> {
         Box::pin(async move {
             let location = self.0.location.borrow().clone();
             match location {
@@ -373,7 +373,7 @@ impl Client {
 }
 
 /// Carries out a request that is JSON already.
-async fn perform(session: &ClientSession, request: &Request) -> Result<String, Problem> {
+async fn perform(session: &ClientSession, request: &RpcRequest) -> Result<String, Problem> {
     let fields = request.fields();
     let operation = Operation::find(TABLES, &request.verb).or_else(|| super::compat::released_operation(&fields));
     let operation = operation.ok_or_else(|| Problem::unknown_verb(&request.verb))?;

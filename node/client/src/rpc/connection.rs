@@ -21,10 +21,10 @@ use super::operation::{encode, verb_of};
 use super::operations::ClientSession;
 use super::operations::Shared;
 use super::problem::Problem;
-use super::requests::{self, Answered, Requests};
+use super::requests::{self, Answered, RunningRequests};
 use super::socket::Stream;
 use super::unaccepted;
-use super::wire::{FromNode, FrontEnd, GIVE_WAY, Hello, LEVEL, MAX_ANSWER, MAX_QUESTION, State, VERSION};
+use super::wire::{FromNode, FrontEnd, GIVE_WAY, Hello, LEVEL, MAX_ANSWER, MAX_QUESTION, NodeSummary, VERSION};
 
 /// How many unanswered requests a program may have.
 const MAX_IN_FLIGHT: usize = 256;
@@ -45,7 +45,7 @@ const WRITE_BUFFER: usize = 64 * 1024;
 
 /// The node, and what kind of program runs it.
 #[derive(Debug)]
-pub(super) struct Host {
+pub(super) struct RpcHost {
     pub(super) node: Node,
     pub(super) shared: Arc<Shared>,
     pub(super) front_end: FrontEnd,
@@ -57,7 +57,7 @@ pub(super) struct Host {
     gives_way: AtomicBool,
 }
 
-impl Host {
+impl RpcHost {
     pub(super) fn new(node: Node, shared: Arc<Shared>, front_end: FrontEnd, is_stand_in: bool) -> Self {
         Self {
             node,
@@ -98,15 +98,20 @@ impl Host {
 }
 
 /// Returns the node's current state.
-fn state(node: &Node) -> State {
-    State { peer_id: node.peer_id().to_string(), rooms: node.rooms(), peers: node.peers(), listen: node.listeners() }
+fn state(node: &Node) -> NodeSummary {
+    NodeSummary {
+        peer_id: node.peer_id().to_string(),
+        rooms: node.rooms(),
+        peers: node.peers(),
+        listen: node.listeners(),
+    }
 }
 
-struct Connection<'a> {
-    host: &'a Host,
+struct RpcConnection<'a> {
+    host: &'a RpcHost,
     lines: Framed<Stream, LinesCodec>,
-    open: Requests,
-    /// See [`Host::asking`].
+    open: RunningRequests,
+    /// See [`RpcHost::asking`].
     asking: Option<TaskTrackerToken>,
     /// Lines to write, in order: one batch at most.
     out: VecDeque<String>,
@@ -115,27 +120,27 @@ struct Connection<'a> {
     knows_teams: bool,
     /// Whether the node has ever had a team. Events may follow after the last one is forgotten.
     has_teams: bool,
-    known: State,
+    known: NodeSummary,
     state_sent: Instant,
     /// The number of the last request that was taken up.
     last: Option<u64>,
 }
 
 /// Serves a program until it disconnects or the node stops, and then completes its requests that change something.
-pub(super) async fn attend(stream: Stream, host: Arc<Host>) {
+pub(super) async fn attend(stream: Stream, host: Arc<RpcHost>) {
     let mut lines = Framed::new(stream, LinesCodec::new_with_max_length(MAX_QUESTION));
     lines.set_backpressure_boundary(WRITE_BUFFER);
-    let mut connection = Connection {
+    let mut connection = RpcConnection {
         host: &host,
         lines,
-        open: Requests::new(ClientSession::new(host.node.clone(), Arc::clone(&host.shared))),
+        open: RunningRequests::new(ClientSession::new(host.node.clone(), Arc::clone(&host.shared))),
         asking: Some(host.asking.token()),
         out: VecDeque::new(),
         events: None,
         watcher: Watcher::default(),
         knows_teams: false,
         has_teams: false,
-        known: State::default(),
+        known: NodeSummary::default(),
         state_sent: Instant::now(),
         last: None,
     };
@@ -143,13 +148,13 @@ pub(super) async fn attend(stream: Stream, host: Arc<Host>) {
     if let Err(error) = connection.run().await {
         tracing::debug!(%error, "somebody who was attached is gone");
     }
-    let Connection { open, lines, asking: _asking, .. } = connection;
+    let RpcConnection { open, lines, asking: _asking, .. } = connection;
     // The remaining requests need no socket, but this program keeps its place until they are complete.
     drop(lines);
     open.finish().await;
 }
 
-impl Connection<'_> {
+impl RpcConnection<'_> {
     async fn run(&mut self) -> Result<(), LinesCodecError> {
         let hello = serde_json::to_string(&self.host.hello()).map_err(std::io::Error::from)?;
         self.lines.send(hello).await?;

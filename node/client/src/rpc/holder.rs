@@ -11,11 +11,11 @@ use serde_json::json;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-use super::operation::Effect;
+use super::operation::OperationEffect;
 use super::problem::Problem;
 use super::remote::{self, Attached, PendingRequest};
-use super::server::Server;
-use super::wire::{FrontEnd, GIVE_WAY, Hello, Request};
+use super::server::RpcServer;
+use super::wire::{FrontEnd, GIVE_WAY, Hello, RpcRequest};
 
 /// How long to wait for a node that holds the profile but has no socket, because it is starting or stopping.
 const SOCKET_TIMEOUT: Duration = Duration::from_secs(10);
@@ -97,7 +97,9 @@ async fn ask_once(config: &Config, verb: &str) -> Option<(Arc<Hello>, Option<Res
     let directory = config.private_directory().await.ok()??;
     let (remote, attached) = remote::attach(directory).await.ok()??;
     let (reply, mut answer) = oneshot::channel();
-    remote.order(PendingRequest { request: Request::new(Effect::Idempotent, &json!({"do": verb})), reply }).await;
+    remote
+        .order(PendingRequest { request: RpcRequest::new(OperationEffect::Idempotent, &json!({"do": verb})), reply })
+        .await;
     let answer = tokio::select! {
         answer = &mut answer => answer.ok(),
         _ = tokio::time::timeout(ANSWER_TIMEOUT, Box::pin(attached.run())) => answer.try_recv().ok(),
@@ -111,7 +113,7 @@ pub(super) async fn keep(
     mut attached: Attached,
     config: Builder,
     front_end: FrontEnd,
-    serve: impl Fn(Server),
+    serve: impl Fn(RpcServer),
 ) -> Result<(), Problem> {
     while let Some(detached) = attached.run().await {
         attached = detached;
@@ -130,7 +132,7 @@ pub(super) async fn keep(
 async fn next_node(
     config: &Builder,
     front_end: FrontEnd,
-    serve: &impl Fn(Server),
+    serve: &impl Fn(RpcServer),
 ) -> Result<Box<remote::Greeted>, OpenError> {
     loop {
         let node = match attach_or_start(config).await? {
@@ -140,7 +142,7 @@ async fn next_node(
         for warning in node.warnings() {
             tracing::warn!("{warning}");
         }
-        match Server::start(&node, &Arc::default(), front_end, true) {
+        match RpcServer::start(&node, &Arc::default(), front_end, true) {
             Ok(Some(server)) => serve(server),
             Ok(None) => {}
             Err(error) => {

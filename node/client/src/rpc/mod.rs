@@ -37,11 +37,11 @@ pub use client::Client;
 pub use compat::capabilities::Capabilities;
 pub use events::{Events, Notification};
 pub use holder::{OpenError, running_node};
-pub use operation::{Call, Effect, Operation, PageAccess, encode, operations, verb_of};
+pub use operation::{Call, Operation, OperationEffect, PageAccess, encode, operations, verb_of};
 pub use operations::{Seen, TABLES, UPLOAD_PART};
 pub use problem::Problem;
 pub use room::Room;
-pub use verified::{Judged, Step, Wrong};
+pub use verified::{HistoryProblem, Step, VerifiedRoom};
 pub use wire::{FrontEnd, IMPORT_PAGE, MAX_FOUND};
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use super::problem::Problem;
 
 /// What an operation does to the node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Effect {
+pub enum OperationEffect {
     /// Nothing. It can be repeated, and cancelled when its client has gone.
     Read,
     /// It can be repeated when nobody knows whether it was carried out.
@@ -32,7 +32,7 @@ pub enum PageAccess {
 #[derive(Debug)]
 pub struct Operation<Host> {
     pub verb: &'static str,
-    pub effect: Effect,
+    pub effect: OperationEffect,
     /// The name of the result on the socket, if there is a result.
     pub answer: Option<&'static str>,
     pub page: PageAccess,
@@ -81,7 +81,7 @@ pub fn encode(result: &impl Serialize) -> Result<String, Problem> {
 /// }
 /// ```
 ///
-/// The attribute has the verb and the [`Effect`]. `answer` names the result on the socket, and defaults to the verb.
+/// The attribute has the verb and the [`OperationEffect`]. `answer` names the result on the socket, and defaults to the verb.
 /// `page` is the [`PageAccess`], and defaults to `Nobody`.
 ///
 /// Each function becomes an async method of the host, whose result is a `Result` with a [`Problem`]. `with stubs` adds
@@ -102,7 +102,7 @@ macro_rules! operations {
         pub(super) const OPERATIONS: &[$crate::rpc::Operation<$host>] = &[$(
             $crate::rpc::Operation {
                 verb: $verb,
-                effect: $crate::rpc::Effect::$effect,
+                effect: $crate::rpc::OperationEffect::$effect,
                 answer: operations!(@answer [$($answer)? $verb] $($result)?),
                 page: operations!(@page $($page)? Nobody),
                 parse: |request| Ok(Box::new(<$name as serde::Deserialize>::deserialize(request)?)),
@@ -146,7 +146,7 @@ macro_rules! operations {
                 Box::pin(async move {
                     match self.local_session() {
                         Some(session) => session.$name($($argument),*).await,
-                        None => self.call($verb, $crate::rpc::Effect::$effect, $name { $($argument),* }).await,
+                        None => self.call($verb, $crate::rpc::OperationEffect::$effect, $name { $($argument),* }).await,
                     }
                 })
             }

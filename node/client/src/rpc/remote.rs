@@ -14,10 +14,12 @@ use tokio_util::codec::{Framed, LinesCodec};
 
 use super::compat;
 use super::events::Notification;
-use super::operation::Effect;
+use super::operation::OperationEffect;
 use super::problem::Problem;
 use super::socket::{self, Stream};
-use super::wire::{AnyHello, FromNode, FrontEnd, Hello, MAX_ANSWER, MAX_QUESTION, RawAnswer, Request, State, VERSION};
+use super::wire::{
+    AnyHello, FromNode, FrontEnd, Hello, MAX_ANSWER, MAX_QUESTION, NodeSummary, RawAnswer, RpcRequest, VERSION,
+};
 
 /// How many requests may wait to be sent. Callers with further ones wait.
 const QUEUE: usize = 256;
@@ -35,7 +37,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// A request, and where its result goes.
 #[derive(Debug)]
 pub(super) struct PendingRequest {
-    pub(super) request: Request,
+    pub(super) request: RpcRequest,
     pub(super) reply: oneshot::Sender<Result<String, Problem>>,
 }
 
@@ -47,7 +49,7 @@ pub(super) struct Remote {
     level: watch::Receiver<u32>,
     orders: mpsc::Sender<PendingRequest>,
     turn: std::sync::Arc<tokio::sync::Mutex<()>>,
-    pub(super) state: watch::Receiver<State>,
+    pub(super) state: watch::Receiver<NodeSummary>,
     pub(super) notifications: broadcast::Sender<Notification>,
     /// The state that this client keeps in place of a released node, as last read. Empty with a later node.
     pub(super) profile: watch::Sender<ProfileState>,
@@ -67,7 +69,7 @@ impl Remote {
     }
 }
 
-type Lines = Framed<Stream, LinesCodec>;
+type RemoteLines = Framed<Stream, LinesCodec>;
 
 /// Connects to the node that uses `directory`. Returns `None` if there is none.
 pub(super) async fn attach(directory: PathBuf) -> Result<Option<(Remote, Attached)>, Problem> {
@@ -77,7 +79,7 @@ pub(super) async fn attach(directory: PathBuf) -> Result<Option<(Remote, Attache
 /// A connection on which the node has sent its first line.
 pub(super) struct Greeted {
     directory: PathBuf,
-    lines: Lines,
+    lines: RemoteLines,
     hello: Hello,
     /// Whether this program was there before the node, and so wants its events from the start.
     pub(super) from_start: bool,
@@ -174,17 +176,17 @@ pub(super) struct Attached {
     pub(super) addresses: Vec<Multiaddr>,
     profile: watch::Receiver<ProfileState>,
     orders: mpsc::Receiver<PendingRequest>,
-    state: watch::Sender<State>,
+    state: watch::Sender<NodeSummary>,
     notifications: broadcast::Sender<Notification>,
     unanswered: BTreeMap<u64, PendingRequest>,
     /// The requests that have opened this program's rooms, unless somebody has left these since. They are repeated on
     /// the next node.
-    opened: Vec<Request>,
+    opened: Vec<RpcRequest>,
     watching: bool,
     next_id: u64,
     /// Requests to be written, in order, with their numbers.
     unwritten: VecDeque<(u64, String)>,
-    lines: Option<Lines>,
+    lines: Option<RemoteLines>,
     /// Whether [`Notification::Gone`] was sent, and [`Notification::Back`] not yet.
     gone: bool,
     takeover: Option<Takeover>,
@@ -199,7 +201,7 @@ struct Takeover {
     /// The requests that the previous node did not answer, in order.
     held: Vec<PendingRequest>,
     /// The new node's latest state.
-    state: State,
+    state: NodeSummary,
 }
 
 impl Attached {
@@ -263,18 +265,18 @@ impl Attached {
     }
 
     /// Has the new node send its events and open the previous node's rooms.
-    fn begin_takeover(&mut self, state: State) {
+    fn begin_takeover(&mut self, state: NodeSummary) {
         // This loses nothing: unwritten requests are also in `unanswered`.
         self.unwritten.clear();
         let held = std::mem::take(&mut self.unanswered).into_values().collect();
         // `Watch` comes first. Then the state that lists a room arrives before the answer that the room is open.
         let mut requests = Vec::new();
         if self.watching {
-            requests.push(Request::new(Effect::Idempotent, &json!({"do": "watch"})));
+            requests.push(RpcRequest::new(OperationEffect::Idempotent, &json!({"do": "watch"})));
         }
         requests.extend_from_slice(&self.opened);
         for address in &self.addresses {
-            requests.push(Request::new(Effect::Idempotent, &json!({"do": "connect", "address": address})));
+            requests.push(RpcRequest::new(OperationEffect::Idempotent, &json!({"do": "connect", "address": address})));
         }
 
         let mut asked = BTreeSet::new();
@@ -320,7 +322,7 @@ impl Attached {
 
     /// Gives a request its number and queues it to be written. Refuses one that is too long: the node would disconnect
     /// because of it, and it would be sent again, for ever.
-    fn enqueue(&mut self, request: &Request) -> Result<u64, Problem> {
+    fn enqueue(&mut self, request: &RpcRequest) -> Result<u64, Problem> {
         if request.may_be_done && !super::Capabilities::of_level(*self.level.borrow()).tokens {
             return Err(node_gone());
         }
@@ -343,7 +345,7 @@ impl Attached {
 
     /// Writes and reads at the same time. If this side only read after writing, both sides could wait for ever for the
     /// other to read.
-    async fn attend(&mut self, lines: Lines) -> Ended {
+    async fn attend(&mut self, lines: RemoteLines) -> Ended {
         let (mut sink, mut stream) = lines.split::<String>();
         let mut bye = None;
         let mut unflushed = false;
@@ -398,7 +400,7 @@ impl Attached {
     }
 
     /// Notes what the next node must do first.
-    fn remember_for_next_node(&mut self, request: &Request) {
+    fn remember_for_next_node(&mut self, request: &RpcRequest) {
         match &*request.verb {
             "open" if !self.opened.contains(request) => self.opened.push(request.clone()),
             "watch" => self.watching = true,
@@ -413,7 +415,7 @@ impl Attached {
 
     /// Whether a room is open, as far as the node has said.
     fn is_open(&self, room: &RoomName) -> bool {
-        let lists = |state: &State| state.rooms.iter().any(|open| open.name == *room);
+        let lists = |state: &NodeSummary| state.rooms.iter().any(|open| open.name == *room);
         match &self.takeover {
             Some(takeover) => lists(&takeover.state),
             None => lists(&self.state.borrow()),
@@ -489,12 +491,12 @@ impl Attached {
                 Some(None) => false,
                 Some(Some(last)) => id <= last,
             };
-            if written(id) && may_be_taken_up && order.request.effect == Effect::Once {
+            if written(id) && may_be_taken_up && order.request.effect == OperationEffect::Once {
                 order.request.may_be_done = true;
             }
         }
 
-        let is_repeatable = |request: &Request| {
+        let is_repeatable = |request: &RpcRequest| {
             super::Capabilities::of_level(*self.level.borrow()).tokens && request.fields()["token"].is_string()
         };
         let uncertain =

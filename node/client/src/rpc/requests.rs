@@ -15,7 +15,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use tokio::task::{Id, JoinSet};
 
-use super::operation::{Call, Effect, Operation, verb_of};
+use super::operation::{Call, Operation, OperationEffect, verb_of};
 use super::operations::{ClientSession, TABLES};
 use super::{Problem, compat, unaccepted};
 
@@ -43,7 +43,7 @@ pub fn parse(request: &Value) -> Result<Parsed, Problem> {
 
 /// The requests in progress. The caller limits their number.
 #[derive(Debug)]
-pub(super) struct Requests {
+pub(super) struct RunningRequests {
     session: Arc<ClientSession>,
     /// Requests that change something.
     changing: RequestTasks,
@@ -59,7 +59,7 @@ struct RunningRequest {
     verb: &'static str,
 }
 
-impl Requests {
+impl RunningRequests {
     pub(super) fn new(session: ClientSession) -> Self {
         Self { session: Arc::new(session), changing: JoinSet::new(), reading: JoinSet::new(), running: HashMap::new() }
     }
@@ -75,7 +75,7 @@ impl Requests {
 
     /// Starts a request, after those taken up before it. Returns the answer if it is available immediately.
     pub(super) fn take_up(&mut self, id: u64, Parsed { operation, call, room }: Parsed) -> Option<Answered> {
-        let tasks = if operation.effect == Effect::Read { &mut self.reading } else { &mut self.changing };
+        let tasks = if operation.effect == OperationEffect::Read { &mut self.reading } else { &mut self.changing };
         let session = Arc::clone(&self.session);
         let performing = async move {
             let result = call.perform(&session).await?;

@@ -9,7 +9,7 @@ use tokio::sync::Semaphore;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio_util::sync::CancellationToken;
 
-use super::connection::{self, Host};
+use super::connection::{self, RpcHost};
 use super::operations::Shared;
 use super::socket::{Socket, Stream};
 use super::wire::{FrontEnd, Full, VERSION};
@@ -29,12 +29,12 @@ const PAUSE: Duration = Duration::from_millis(100);
 
 /// The socket of a running node, and the task that serves it.
 #[derive(Debug)]
-pub(super) struct Server {
+pub(super) struct RpcServer {
     stop: CancellationToken,
     task: JoinHandle<()>,
 }
 
-impl Server {
+impl RpcServer {
     /// Listens in the directory of the node's profile. Returns `None` for a profile in memory, which has no directory.
     pub(super) fn start(
         node: &Node,
@@ -44,7 +44,7 @@ impl Server {
     ) -> std::io::Result<Option<Self>> {
         let Some(directory) = node.directory() else { return Ok(None) };
         let socket = Socket::listen(directory)?;
-        let host = Host::new(node.clone(), Arc::clone(shared), front_end, is_stand_in);
+        let host = RpcHost::new(node.clone(), Arc::clone(shared), front_end, is_stand_in);
         Ok(Some(Self { stop: host.stop.clone(), task: tokio::spawn(serve(socket, host)) }))
     }
 
@@ -58,14 +58,14 @@ impl Server {
 }
 
 /// The webhooks go with the socket, so that they pass to whichever process runs the node.
-async fn serve(socket: Socket, host: Host) {
+async fn serve(socket: Socket, host: RpcHost) {
     let node = host.node.clone();
     let shared = Arc::clone(&host.shared);
     let stop = host.stop.clone();
     tokio::join!(host.asking.track_future(shared.hooks.serve(&node, &stop)), accept(socket, host, WAIT));
 }
 
-async fn accept(socket: Socket, host: Host, wait: Duration) {
+async fn accept(socket: Socket, host: RpcHost, wait: Duration) {
     let host = Arc::new(host);
     let places = Arc::new(Semaphore::new(MAX_ATTACHED));
     let mut attached = JoinSet::new();
@@ -101,7 +101,7 @@ async fn accept(socket: Socket, host: Host, wait: Duration) {
 }
 
 /// Serves an attached program once there is a place for it.
-async fn receive(stream: Stream, host: Arc<Host>, places: Arc<Semaphore>, wait: Duration) {
+async fn receive(stream: Stream, host: Arc<RpcHost>, places: Arc<Semaphore>, wait: Duration) {
     let place = tokio::select! {
         // The closed connection tells the program that the node is gone.
         () = host.stop.cancelled() => return,
@@ -142,7 +142,7 @@ mod tests {
     async fn excess_client_is_refused_until_a_place_is_free() {
         let directory = tempfile::tempdir().unwrap();
         let node = Node::start(Config { memory: true, offline: true, ..Config::default() }).await.unwrap();
-        let host = Host::new(node.clone(), Arc::default(), FrontEnd::Daemon, false);
+        let host = RpcHost::new(node.clone(), Arc::default(), FrontEnd::Daemon, false);
         let stop = host.stop.clone();
         let socket = Socket::listen(directory.path()).unwrap();
         let serving = tokio::spawn(accept(socket, host, Duration::from_millis(50)));

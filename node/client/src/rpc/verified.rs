@@ -9,31 +9,31 @@ use serde::{Deserialize, Serialize};
 pub enum Step {
     /// Problems of the database itself.
     Store {
-        problems: Vec<Wrong>,
+        problems: Vec<HistoryProblem>,
     },
     Progress {
         room: RoomName,
         done: u64,
         of: u64,
     },
-    Room(Judged),
+    Room(VerifiedRoom),
 }
 
 /// The result of verifying one room.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Judged {
+pub struct VerifiedRoom {
     pub room: RoomName,
     pub messages: u64,
     pub fine: u64,
     pub fingerprint: Fingerprint,
-    pub problems: Vec<Wrong>,
+    pub problems: Vec<HistoryProblem>,
     /// How many further problems are not listed.
     pub(crate) untold: u64,
 }
 
 /// A problem found in a history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Wrong {
+pub struct HistoryProblem {
     /// A code for programs.
     pub code: String,
     /// A text for people.
@@ -42,14 +42,14 @@ pub struct Wrong {
     pub id: Option<MessageId>,
 }
 
-impl From<distchat_node::Problem> for Wrong {
+impl From<distchat_node::Problem> for HistoryProblem {
     fn from(problem: distchat_node::Problem) -> Self {
         Self { code: problem.fault.code().to_owned(), message: problem.to_string(), id: problem.at.map(|key| key.id) }
     }
 }
 
-fn wrong(problems: Vec<distchat_node::Problem>) -> Vec<Wrong> {
-    problems.into_iter().map(Wrong::from).collect()
+fn wrong(problems: Vec<distchat_node::Problem>) -> Vec<HistoryProblem> {
+    problems.into_iter().map(HistoryProblem::from).collect()
 }
 
 impl From<Verified> for Step {
@@ -58,7 +58,7 @@ impl From<Verified> for Step {
             Verified::Store { problems } => Self::Store { problems: wrong(problems) },
             Verified::Progress { room, done, of } => Self::Progress { room, done, of },
             Verified::Room(RoomReport { room, messages, fine, fingerprint, problems, untold }) => {
-                Self::Room(Judged { room, messages, fine, fingerprint, problems: wrong(problems), untold })
+                Self::Room(VerifiedRoom { room, messages, fine, fingerprint, problems: wrong(problems), untold })
             }
         }
     }

@@ -21,24 +21,24 @@ pub(super) struct Visits {
 
 /// A program that can visit rooms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Visitor(u64);
+pub(super) struct RoomVisitor(u64);
 
 /// Who needs a room.
 #[derive(Debug, Default)]
 struct RoomUsers {
     /// Whether the room stays open until somebody leaves it.
     for_good: bool,
-    visitors: BTreeSet<Visitor>,
+    visitors: BTreeSet<RoomVisitor>,
 }
 
 impl Visits {
     /// Returns a new visitor.
-    pub(super) fn visitor(&self) -> Visitor {
-        Visitor(self.visitors.fetch_add(1, Ordering::Relaxed))
+    pub(super) fn visitor(&self) -> RoomVisitor {
+        RoomVisitor(self.visitors.fetch_add(1, Ordering::Relaxed))
     }
 
     /// Notes that a room is about to be opened: for a visit, or else for good.
-    pub(super) fn open(&self, room: &RoomName, visitor: Option<Visitor>) {
+    pub(super) fn open(&self, room: &RoomName, visitor: Option<RoomVisitor>) {
         let mut rooms = self.rooms();
         let needed = rooms.entry(room.clone()).or_default();
         match visitor {
@@ -67,7 +67,7 @@ impl Visits {
     }
 
     /// Ends a program's visits, and leaves the rooms that nobody else needs.
-    pub(super) async fn end(&self, visitor: Visitor, node: &Node) {
+    pub(super) async fn end(&self, visitor: RoomVisitor, node: &Node) {
         let leave = async |room: RoomName| node.close_room(&room).await;
         let leaving = {
             let mut rooms = self.rooms();

@@ -1,6 +1,6 @@
 //! What goes over the socket: lines of JSON.
 //!
-//! The side that accepts the connection sends a [`Hello`] first. Then the other side sends requests, one [`Request`] a
+//! The side that accepts the connection sends a [`Hello`] first. Then the other side sends requests, one [`RpcRequest`] a
 //! line. Each gets one answer, [`FromNode::Answer`] or [`FromNode::Problem`], which carries the request's number.
 //! Answers come in any order. After `watch`, the node's events and state changes are sent in between.
 //!
@@ -22,7 +22,7 @@ use serde_json::{Value, value::RawValue};
 
 use super::base64::Bytes;
 use super::compat::EncodedState;
-use super::operation::{Effect, verb_of};
+use super::operation::{OperationEffect, verb_of};
 use super::problem::Problem;
 
 /// The protocol's version. Increased by every change that an older version would not understand.
@@ -83,7 +83,7 @@ pub struct Hello {
     pub(super) profile: String,
     pub(super) directory: Option<PathBuf>,
     pub(super) warnings: Vec<String>,
-    pub(super) state: State,
+    pub(super) state: NodeSummary,
 }
 
 /// The first and only line that a program gets when all places are taken.
@@ -108,14 +108,14 @@ pub struct AnyHello {
 /// A summary of the node's current state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "EncodedState", into = "EncodedState")]
-pub struct State {
+pub struct NodeSummary {
     pub(super) peer_id: String,
     pub(super) rooms: Vec<RoomInfo>,
     pub(super) peers: Vec<PeerInfo>,
     pub(super) listen: Vec<Multiaddr>,
 }
 
-impl State {
+impl NodeSummary {
     /// Returns a copy without the fields that change as time passes.
     pub(super) fn timeless(&self) -> Self {
         let mut state = self.clone();
@@ -131,8 +131,8 @@ impl State {
 
 /// A request, without its number.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Request {
-    pub(super) effect: Effect,
+pub(super) struct RpcRequest {
+    pub(super) effect: OperationEffect,
     pub(super) verb: Cow<'static, str>,
     /// An object with the verb and the arguments. It stays text, because a tree of values would double a post's cost.
     pub(super) json: Arc<str>,
@@ -140,8 +140,8 @@ pub(super) struct Request {
     pub(super) may_be_done: bool,
 }
 
-impl Request {
-    pub(super) fn new(effect: Effect, fields: &Value) -> Self {
+impl RpcRequest {
+    pub(super) fn new(effect: OperationEffect, fields: &Value) -> Self {
         Self { effect, verb: verb_of(fields).to_owned().into(), json: fields.to_string().into(), may_be_done: false }
     }
 
@@ -191,7 +191,7 @@ pub enum FromNode {
         event: Event,
     },
     State {
-        state: State,
+        state: NodeSummary,
     },
     /// The node is shutting down, and this is the last request that it took up. It has not carried out later ones.
     /// Earlier ones that have no answer by now get none.

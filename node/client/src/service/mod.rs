@@ -30,7 +30,7 @@ use self::entry::LoginEntry;
 use self::folder::{Folder, Launch, RunOutcome, RunState};
 #[cfg(target_os = "macos")]
 use self::launchd as login;
-pub use self::page::Page;
+pub use self::page::ServedPage;
 pub use self::profiles::{Holder, Profile};
 #[cfg(windows)]
 use self::registry as login;
@@ -109,8 +109,8 @@ impl Service {
         self.folder.is_awaited()
     }
 
-    pub fn page(&self) -> Option<Page> {
-        Page::find(&self.profile())
+    pub fn page(&self) -> Option<ServedPage> {
+        ServedPage::find(&self.profile())
     }
 
     pub fn profile(&self) -> PathBuf {
@@ -245,7 +245,7 @@ impl Service {
     }
 
     /// Registers the program, and has the system start it. If it does not come up, all is put back.
-    pub fn install(&self) -> Result<Page, Failure> {
+    pub fn install(&self) -> Result<ServedPage, Failure> {
         let _turn = self.folder.turn()?;
         let running = self.folder.serving();
         let before = self.register()?;
@@ -282,7 +282,7 @@ impl Service {
     }
 
     /// Returns the page, and starts the program if nothing serves it.
-    pub fn start(&self) -> Result<Page, Failure> {
+    pub fn start(&self) -> Result<ServedPage, Failure> {
         let _turn = self.folder.turn()?;
         self.await_page(|| self.spawn(&self.own.options))
     }
@@ -312,7 +312,7 @@ impl Service {
         program::spawn(&self.own.program, &self.arguments(&["service", "run"], options), &self.folder.log())
     }
 
-    fn await_page(&self, start: impl Fn() -> Result<(), Problem>) -> Result<Page, Failure> {
+    fn await_page(&self, start: impl Fn() -> Result<(), Problem>) -> Result<ServedPage, Failure> {
         let began = Instant::now();
         let mut progress = Instant::now();
         let mut is_started = false;

@@ -20,13 +20,13 @@ struct WebFile {
     ports: [Option<u16>; 2],
 }
 
-pub struct Page {
+pub struct ServedPage {
     profile: PathBuf,
     address: SocketAddr,
     token: Credential,
 }
 
-impl Page {
+impl ServedPage {
     pub(super) fn find(profile: &Path) -> Option<Self> {
         // Without the lock, the port may be anybody's by now.
         if !folder::is_held(&profile.join("web.lock")) {

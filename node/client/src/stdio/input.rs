@@ -21,7 +21,7 @@ const QUEUE: usize = 2;
 
 /// Something from stdin.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Input {
+pub enum StdinEvent {
     /// A line, without its end.
     Line(String),
     /// A line too long to be a message; none of it was kept.
@@ -53,12 +53,12 @@ pub struct Splitter {
 
 impl Splitter {
     /// Takes more bytes, and appends the lines that they complete to `found`.
-    pub fn feed(&mut self, bytes: &[u8], found: &mut Vec<Input>) {
+    pub fn feed(&mut self, bytes: &[u8], found: &mut Vec<StdinEvent>) {
         let text = self.decoder.decode(bytes, false);
         self.split(&text, false, found);
     }
 
-    fn split(&mut self, text: &[u8], last: bool, found: &mut Vec<Input>) {
+    fn split(&mut self, text: &[u8], last: bool, found: &mut Vec<StdinEvent>) {
         let Some(separator) = self.separator else {
             self.start.extend_from_slice(text);
             let first = self.start.get(..=LONGEST).unwrap_or(&self.start);
@@ -94,11 +94,11 @@ impl Splitter {
     }
 
     /// Ends the current line.
-    fn finish(&mut self, found: &mut Vec<Input>) {
+    fn finish(&mut self, found: &mut Vec<StdinEvent>) {
         let length = std::mem::take(&mut self.length);
         let mut line = std::mem::take(&mut self.line);
         if length > LONGEST {
-            found.push(Input::TooLong(length));
+            found.push(StdinEvent::TooLong(length));
             return;
         }
         while line.ends_with(b"\r") {
@@ -113,16 +113,16 @@ impl Splitter {
             Err(error) => {
                 if !self.replaced {
                     self.replaced = true;
-                    found.push(Input::Replaced);
+                    found.push(StdinEvent::Replaced);
                 }
                 String::from_utf8_lossy(error.as_bytes()).into_owned()
             }
         };
-        found.push(Input::Line(line));
+        found.push(StdinEvent::Line(line));
     }
 
     /// Ends the input, perhaps within a line.
-    pub fn end(&mut self, found: &mut Vec<Input>) {
+    pub fn end(&mut self, found: &mut Vec<StdinEvent>) {
         let text = self.decoder.decode(&[], true);
         self.split(&text, true, found);
         if self.length > 0 {
@@ -132,7 +132,7 @@ impl Splitter {
 }
 
 /// Reads the stream until it ends, a line passes the limit, or nobody wants more.
-fn pump(mut stream: impl Read, limit: usize, lines: &mpsc::Sender<Vec<Input>>) {
+fn pump(mut stream: impl Read, limit: usize, lines: &mpsc::Sender<Vec<StdinEvent>>) {
     let mut splitter = Splitter::default();
     let mut found = Vec::new();
     let mut bytes = vec![0; CHUNK];
@@ -146,13 +146,13 @@ fn pump(mut stream: impl Read, limit: usize, lines: &mpsc::Sender<Vec<Input>>) {
                 splitter.feed(bytes.get(..read).unwrap_or_default(), &mut found);
                 let is_endless = splitter.length > limit;
                 if is_endless {
-                    found.push(Input::Endless(limit));
+                    found.push(StdinEvent::Endless(limit));
                 }
                 is_endless
             }
             Err(error) if error.kind() == ErrorKind::Interrupted => continue,
             Err(error) => {
-                found.push(Input::Broken(format!("stdin cannot be read: {error}")));
+                found.push(StdinEvent::Broken(format!("stdin cannot be read: {error}")));
                 true
             }
         };
@@ -182,7 +182,7 @@ pub fn wait_for_stdin(time: Option<std::time::Duration>) -> bool {
 }
 
 /// Stdin, which ends once nobody receives its lines. A read that went on would take the answer to a later question.
-struct WhileWanted<'a>(&'a mpsc::Sender<Vec<Input>>);
+struct WhileWanted<'a>(&'a mpsc::Sender<Vec<StdinEvent>>);
 
 impl Read for WhileWanted<'_> {
     fn read(&mut self, bytes: &mut [u8]) -> std::io::Result<usize> {
@@ -195,8 +195,8 @@ impl Read for WhileWanted<'_> {
 /// Stdin, read by a thread of its own rather than one of the runtime's: a read that never returns must not keep the
 /// program from ending.
 pub struct Stdin {
-    batches: mpsc::Receiver<Vec<Input>>,
-    batch: VecDeque<Input>,
+    batches: mpsc::Receiver<Vec<StdinEvent>>,
+    batch: VecDeque<StdinEvent>,
     ended: bool,
 }
 
@@ -211,7 +211,7 @@ impl Stdin {
     }
 
     /// Waits for the next input. Returns `None` once, at the end, and after that waits for ever. Cancel safe.
-    pub async fn next(&mut self) -> Option<Input> {
+    pub async fn next(&mut self) -> Option<StdinEvent> {
         if self.ended {
             return std::future::pending().await;
         }
@@ -229,13 +229,13 @@ impl Stdin {
 mod tests {
     use super::*;
 
-    fn line(text: &str) -> Input {
-        Input::Line(text.to_owned())
+    fn line(text: &str) -> StdinEvent {
+        StdinEvent::Line(text.to_owned())
     }
 
     /// Checks what the bytes give, whatever the size of the pieces in which they arrive.
     #[track_caller]
-    fn check(bytes: &[u8], expect: &[Input]) {
+    fn check(bytes: &[u8], expect: &[StdinEvent]) {
         for size in [1, 2, 3, 7, 4096, usize::MAX] {
             let mut splitter = Splitter::default();
             let mut found = Vec::new();
@@ -268,19 +268,19 @@ mod tests {
             }
         }
         check(b"a\rb\nc\n", &[line("a\rb"), line("c")]);
-        check(b"\xff\xfea\0\0\xd8", &[Input::Replaced, line("a\u{fffd}")]);
+        check(b"\xff\xfea\0\0\xd8", &[StdinEvent::Replaced, line("a\u{fffd}")]);
     }
 
     #[test]
     fn endless_line_ends_the_reading() {
         let (sender, mut lines) = mpsc::channel(1);
         pump(std::io::repeat(0), LONGEST, &sender);
-        assert_eq!(lines.try_recv().unwrap(), [Input::Endless(LONGEST)]);
+        assert_eq!(lines.try_recv().unwrap(), [StdinEvent::Endless(LONGEST)]);
     }
 
     #[test]
     fn invalid_utf8_is_replaced_with_one_warning() {
-        check(b"a\xffb\n\xc3\nok\n", &[Input::Replaced, line("a\u{fffd}b"), line("\u{fffd}"), line("ok")]);
+        check(b"a\xffb\n\xc3\nok\n", &[StdinEvent::Replaced, line("a\u{fffd}b"), line("\u{fffd}"), line("ok")]);
     }
 
     #[test]
@@ -289,7 +289,7 @@ mod tests {
         let most = vec![b'y'; LONGEST];
         let all = [&long[..], b"\n", &most, b"\nshort\n", &long].concat();
         let most = line(std::str::from_utf8(&most).unwrap());
-        check(&all, &[Input::TooLong(long.len()), most, line("short"), Input::TooLong(long.len())]);
+        check(&all, &[StdinEvent::TooLong(long.len()), most, line("short"), StdinEvent::TooLong(long.len())]);
     }
 
     #[test]

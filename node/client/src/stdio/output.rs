@@ -14,31 +14,31 @@ const QUEUE: usize = 16;
 
 /// Why there is no more output.
 #[derive(Debug)]
-pub enum Closed {
+pub enum OutputClosed {
     /// The reader has gone, as `head` does. Nothing is wrong with that.
     ByReader,
     /// Writing failed: the disk is full, say.
     Failed(std::io::Error),
 }
 
-impl Closed {
+impl OutputClosed {
     /// Returns what the end of the output means for a program that has done its work.
     pub fn into_result(self) -> Result<(), Failure> {
         if matches!(self, Self::ByReader) { Ok(()) } else { Err(self.into()) }
     }
 }
 
-impl From<std::io::Error> for Closed {
+impl From<std::io::Error> for OutputClosed {
     fn from(error: std::io::Error) -> Self {
         if error.kind() == ErrorKind::BrokenPipe { Self::ByReader } else { Self::Failed(error) }
     }
 }
 
-impl From<Closed> for Failure {
-    fn from(closed: Closed) -> Self {
+impl From<OutputClosed> for Failure {
+    fn from(closed: OutputClosed) -> Self {
         match closed {
-            Closed::ByReader => Self::unread(),
-            Closed::Failed(error) => Self::unexpected(format!("cannot write to stdout: {error}")),
+            OutputClosed::ByReader => Self::unread(),
+            OutputClosed::Failed(error) => Self::unexpected(format!("cannot write to stdout: {error}")),
         }
     }
 }
@@ -46,10 +46,13 @@ impl From<Closed> for Failure {
 /// Writes a text to stdout at once. It is no error if the reader has closed the pipe, as `head` does. Blocks.
 pub fn print(text: &str) -> Result<(), Failure> {
     let mut stdout = std::io::stdout().lock();
-    stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()).or_else(|error| Closed::from(error).into_result())
+    stdout
+        .write_all(text.as_bytes())
+        .and_then(|()| stdout.flush())
+        .or_else(|error| OutputClosed::from(error).into_result())
 }
 
-enum Item {
+enum OutputItem {
     Text(String),
     /// Answered once everything before it has been written.
     Flush(oneshot::Sender<()>),
@@ -57,7 +60,7 @@ enum Item {
 
 /// A stream with a thread that writes to it.
 pub struct Pipe {
-    items: mpsc::Sender<Item>,
+    items: mpsc::Sender<OutputItem>,
     failure: Option<oneshot::Receiver<std::io::Error>>,
 }
 
@@ -78,20 +81,20 @@ impl Pipe {
 
     /// Sends a text unless the queue is full. Returns whether it was sent.
     pub fn try_send(&self, text: String) -> bool {
-        self.items.try_send(Item::Text(text)).is_ok()
+        self.items.try_send(OutputItem::Text(text)).is_ok()
     }
 
-    async fn close_reason(&mut self) -> Closed {
+    async fn close_reason(&mut self) -> OutputClosed {
         match self.failure.take() {
-            Some(failure) => failure.await.map_or(Closed::ByReader, Closed::from),
-            None => Closed::ByReader,
+            Some(failure) => failure.await.map_or(OutputClosed::ByReader, OutputClosed::from),
+            None => OutputClosed::ByReader,
         }
     }
 
     /// Waits until everything sent so far has been written. Returns whether it was.
     pub async fn drained(&self) -> bool {
         let (sender, done) = oneshot::channel();
-        if self.items.send(Item::Flush(sender)).await.is_err() {
+        if self.items.send(OutputItem::Flush(sender)).await.is_err() {
             return false;
         }
         done.await.is_ok()
@@ -99,14 +102,14 @@ impl Pipe {
 }
 
 /// The thread's work: flushes once for all texts that have accumulated.
-fn write_all(mut stream: impl Write, mut queue: mpsc::Receiver<Item>) -> std::io::Result<()> {
+fn write_all(mut stream: impl Write, mut queue: mpsc::Receiver<OutputItem>) -> std::io::Result<()> {
     let mut waiting = Vec::new();
     while let Some(first) = queue.blocking_recv() {
         let mut next = Some(first);
         while let Some(item) = next {
             match item {
-                Item::Text(text) => stream.write_all(text.as_bytes())?,
-                Item::Flush(done) => waiting.push(done),
+                OutputItem::Text(text) => stream.write_all(text.as_bytes())?,
+                OutputItem::Flush(done) => waiting.push(done),
             }
             next = queue.try_recv().ok();
         }
@@ -156,12 +159,12 @@ pub fn is_unread() -> bool {
 }
 
 /// The session's stdout.
-pub struct Output {
+pub struct SessionOutput {
     pending: String,
     pipe: Pipe,
 }
 
-impl Output {
+impl SessionOutput {
     /// Starts its thread.
     pub fn start() -> std::io::Result<Self> {
         // Without this buffer, Rust's stdout would flush at every line.
@@ -191,16 +194,16 @@ impl Output {
     }
 
     /// Sends the pending text. Cancel safe: nothing is lost or sent twice.
-    pub async fn send(&mut self) -> Result<(), Closed> {
+    pub async fn send(&mut self) -> Result<(), OutputClosed> {
         if self.is_pending() {
             let Ok(permit) = self.pipe.items.reserve().await else { return Err(self.pipe.close_reason().await) };
-            permit.send(Item::Text(std::mem::take(&mut self.pending)));
+            permit.send(OutputItem::Text(std::mem::take(&mut self.pending)));
         }
         Ok(())
     }
 
     /// Sends the pending text, and waits until everything has been written.
-    pub async fn finish(&mut self) -> Result<(), Closed> {
+    pub async fn finish(&mut self) -> Result<(), OutputClosed> {
         self.send().await?;
         if self.pipe.drained().await { Ok(()) } else { Err(self.pipe.close_reason().await) }
     }
@@ -235,7 +238,7 @@ mod tests {
     #[tokio::test]
     async fn everything_is_written_in_order() {
         let store = Store::default();
-        let mut output = Output::to(store.clone()).unwrap();
+        let mut output = SessionOutput::to(store.clone()).unwrap();
         let mut expect = String::new();
         for i in 0..1000 {
             output.push(&i.to_string());
@@ -251,12 +254,12 @@ mod tests {
 
     #[tokio::test]
     async fn closed_reader_is_distinguished_from_a_failure() {
-        let mut left = Output::to(Store { error: Some(ErrorKind::BrokenPipe), ..Store::default() }).unwrap();
+        let mut left = SessionOutput::to(Store { error: Some(ErrorKind::BrokenPipe), ..Store::default() }).unwrap();
         left.push("x");
-        assert!(matches!(left.finish().await, Err(Closed::ByReader)));
-        assert!(matches!(left.finish().await, Err(Closed::ByReader)));
-        let mut full = Output::to(Store { error: Some(ErrorKind::StorageFull), ..Store::default() }).unwrap();
+        assert!(matches!(left.finish().await, Err(OutputClosed::ByReader)));
+        assert!(matches!(left.finish().await, Err(OutputClosed::ByReader)));
+        let mut full = SessionOutput::to(Store { error: Some(ErrorKind::StorageFull), ..Store::default() }).unwrap();
         full.push("x");
-        assert!(matches!(full.finish().await, Err(Closed::Failed(_))));
+        assert!(matches!(full.finish().await, Err(OutputClosed::Failed(_))));
     }
 }

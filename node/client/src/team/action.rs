@@ -7,7 +7,7 @@ use crate::private::secret;
 use crate::units;
 
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
-pub enum Action {
+pub enum TeamAction {
     /// List your teams and their rooms
     List,
     /// Create a team, with the room TEAM/general; you are its owner
@@ -137,7 +137,7 @@ pub enum Action {
 #[command(name = "/team", no_binary_name = true, disable_help_flag = true, disable_help_subcommand = true)]
 struct TeamCommandLine {
     #[command(subcommand)]
-    action: Option<Action>,
+    action: Option<TeamAction>,
 }
 
 /// Returns the first paragraph of clap's error in one line, with the list of commands.
@@ -150,7 +150,7 @@ fn explain(error: &clap::Error) -> String {
     secret::hide(&format!("{}; the commands are {}", cause.join(" "), commands.join(", ")))
 }
 
-impl Action {
+impl TeamAction {
     /// Reads what follows `/team`.
     pub fn parse(text: &str) -> Result<Self, String> {
         // Phones make a dash of two hyphens.

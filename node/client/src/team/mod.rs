@@ -8,14 +8,14 @@ pub mod sync;
 use distchat_crdt::team::Invitation;
 use distchat_node::{OpenInvitation, Person, RelayAddress, Role, RoomName, Secret, TeamChange, TeamError};
 
-pub use self::{action::Action, report::TeamReport};
+pub use self::{action::TeamAction, report::TeamReport};
 use super::{
     private::{MIN_KEY_DIGITS, via},
     rpc::{Client, Problem},
 };
 
 /// What an action has led to.
-pub enum Done {
+pub enum TeamOutcome {
     Created(RoomName),
     Reported(Vec<TeamReport>),
 }
@@ -28,51 +28,58 @@ fn address(text: &Secret<String>) -> Result<RelayAddress, Problem> {
     via::address(text.expose()).map(|address| *address).map_err(|why| Problem::new("bad-relay", why))
 }
 
-pub async fn run(node: &Client, action: Action) -> Result<Done, Problem> {
+pub async fn run(node: &Client, action: TeamAction) -> Result<TeamOutcome, Problem> {
     let change = async |team: String, change, text| {
         node.change_team(team.clone(), change).await.map(|()| TeamReport::Changed { team, text })
     };
     let report = match action {
-        Action::Create { team, via, from, .. } => {
+        TeamAction::Create { team, via, from, .. } => {
             name::check(&team)?;
-            return node.create_team(team, via.as_ref().map(address).transpose()?, from).await.map(Done::Created);
+            return node
+                .create_team(team, via.as_ref().map(address).transpose()?, from)
+                .await
+                .map(TeamOutcome::Created);
         }
-        Action::Room { target, keep, from, .. } => {
-            return node.create_team_room(target, keep, from).await.map(Done::Created);
+        TeamAction::Room { target, keep, from, .. } => {
+            return node.create_team_room(target, keep, from).await.map(TeamOutcome::Created);
         }
-        Action::List => TeamReport::List(node.teams().await?),
-        Action::Members { team } => TeamReport::Members(node.team(team).await?),
-        Action::Invitations { team } => TeamReport::Invitations(node.team(team).await?),
-        Action::Log { team } => TeamReport::Log(node.team(team).await?),
-        Action::Invite { team, who } if who.is_empty() => {
+        TeamAction::List => TeamReport::List(node.teams().await?),
+        TeamAction::Members { team } => TeamReport::Members(node.team(team).await?),
+        TeamAction::Invitations { team } => TeamReport::Invitations(node.team(team).await?),
+        TeamAction::Log { team } => TeamReport::Log(node.team(team).await?),
+        TeamAction::Invite { team, who } if who.is_empty() => {
             let text = node.invite_to_team(team.clone(), None).await?;
             let id = Invitation::read(text.expose()).map(|invitation| invitation.key());
             TeamReport::Invitation { team, id, text }
         }
-        Action::Invite { team, who } => return invite(node, team, &who).await.map(Done::Reported),
-        Action::Cancel { team, which } => return cancel(node, team, which.expose()).await.map(Done::Reported),
-        Action::Remove { team, who, .. } => return remove(node, team, who).await.map(Done::Reported),
-        Action::Admin { team, who, off, .. } => {
+        TeamAction::Invite { team, who } => return invite(node, team, &who).await.map(TeamOutcome::Reported),
+        TeamAction::Cancel { team, which } => {
+            return cancel(node, team, which.expose()).await.map(TeamOutcome::Reported);
+        }
+        TeamAction::Remove { team, who, .. } => return remove(node, team, who).await.map(TeamOutcome::Reported),
+        TeamAction::Admin { team, who, off, .. } => {
             let person = node.team_member(team.clone(), who).await?;
             let (role, what) = if off { (Role::Member, "an ordinary member") } else { (Role::Admin, "an admin") };
             let text = format!("{} is {what} of {team}", report::name(&person));
             change(team, TeamChange::Role(person.author, role), text).await?
         }
-        Action::Owner { team, who, .. } => {
+        TeamAction::Owner { team, who, .. } => {
             let person = node.team_member(team.clone(), who).await?;
             let text = format!("{} is the owner of {team}", report::name(&person));
             change(team, TeamChange::Role(person.author, Role::Owner), text).await?
         }
-        Action::Leave { team, .. } => change(team.clone(), TeamChange::Leave, format!("you have left {team}")).await?,
-        Action::Archive { target, off } => {
+        TeamAction::Leave { team, .. } => {
+            change(team.clone(), TeamChange::Leave, format!("you have left {team}")).await?
+        }
+        TeamAction::Archive { target, off } => {
             let text = format!(
                 "{target} is {}",
                 if off { "open again" } else { "archived: members can read it, but not write" }
             );
             change(team_of(&target)?, TeamChange::Archive(target, !off), text).await?
         }
-        Action::Via { team, address: None } => TeamReport::Relay(node.team(team).await?),
-        Action::Via { team, address: Some(text) } => {
+        TeamAction::Via { team, address: None } => TeamReport::Relay(node.team(team).await?),
+        TeamAction::Via { team, address: Some(text) } => {
             let is_off = matches!(text.expose().to_lowercase().as_str(), "off" | "none");
             let relay = if is_off { None } else { Some(address(&text)?) };
             let before = node.team(team.clone()).await?;
@@ -88,7 +95,7 @@ pub async fn run(node: &Client, action: Action) -> Result<Done, Problem> {
             change(team, TeamChange::Relay(relay), text).await?
         }
     };
-    Ok(Done::Reported(vec![report]))
+    Ok(TeamOutcome::Reported(vec![report]))
 }
 
 /// If one of the names is wrong, nobody is invited.
@@ -102,10 +109,10 @@ async fn invite(node: &Client, team: String, who: &[String]) -> Result<Vec<TeamR
 }
 
 /// Whether an action shows the user to new people. One with a wrong name in it does not, because it fails.
-pub(crate) async fn introduces_user(node: &Client, action: &Action) -> bool {
+pub(crate) async fn introduces_user(node: &Client, action: &TeamAction) -> bool {
     match action {
-        Action::Create { team, .. } => name::check(team).is_ok(),
-        Action::Invite { team, who } => find_invitees(node, team, who).await.is_ok(),
+        TeamAction::Create { team, .. } => name::check(team).is_ok(),
+        TeamAction::Invite { team, who } => find_invitees(node, team, who).await.is_ok(),
         _ => false,
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use distchat_node::{SyncState, Team, TeamEventKind, TeamStanding};
 use tokio::time::{Instant, sleep};
 
-use super::{Action, TeamReport, report::names};
+use super::{TeamAction, TeamReport, report::names};
 use crate::rpc::{Client, Problem};
 
 const POLL: Duration = Duration::from_millis(40);
@@ -67,7 +67,7 @@ pub async fn rooms(node: &Client, name: &str, patience: Duration) -> Result<bool
 }
 
 /// Gives the members time to get a change, and says what follows if they have not.
-pub async fn spread(node: &Client, action: &Action, patience: Duration) -> Result<Option<TeamReport>, Problem> {
+pub async fn spread(node: &Client, action: &TeamAction, patience: Duration) -> Result<Option<TeamReport>, Problem> {
     if !action.is_change() {
         return Ok(None);
     }
@@ -87,7 +87,7 @@ pub async fn spread(node: &Client, action: &Action, patience: Duration) -> Resul
     let team = wait(node, name, if is_heard { patience } else { Duration::ZERO }).await?;
     let unaware = names(team.members.iter().filter(|member| member.is_unaware).map(|member| &member.person));
     let text = match action {
-        Action::Remove { .. } if !unaware.is_empty() => {
+        TeamAction::Remove { .. } if !unaware.is_empty() => {
             let how = if team.is_in_sync || has_company(&team) {
                 "when they are online again"
             } else {
@@ -98,7 +98,7 @@ pub async fn spread(node: &Client, action: &Action, patience: Duration) -> Resul
                  write; they hear of it {how}"
             )
         }
-        Action::Invite { .. } if team.members.len() == 1 || !team.is_in_sync => {
+        TeamAction::Invite { .. } if team.members.len() == 1 || !team.is_in_sync => {
             "no other member knows of this invitation, so distchat must be running here when it is accepted".to_owned()
         }
         _ if team.is_in_sync || team.members.len() == 1 || has_company(&team) => return Ok(None),

@@ -4,13 +4,13 @@ use distchat_node::{Concern, Contact, InboxItem, Invitation, Line, NotifyLevel, 
 
 use super::{TextView, data, name, notice};
 use crate::escape::visible;
-use crate::report::{Inbox, OutputLine};
+use crate::report::{InboxReport, OutputLine};
 
 pub(crate) const EMPTY: &str = "your inbox is empty";
 pub const NO_ROOT: &str = "the first message is not available";
 pub const TRUNCATED: &str = "this thread is too long to show in full; the room has the other replies";
 
-pub(super) fn rows(view: &TextView, inbox: &Inbox) -> Vec<OutputLine> {
+pub(super) fn rows(view: &TextView, inbox: &InboxReport) -> Vec<OutputLine> {
     let waiting = inbox.invitations.iter().map(invitation).chain(inbox.requests.iter().map(request));
     let mut rows: Vec<OutputLine> = waiting.map(|text| data(&format!("● {text}: /accept"))).collect();
     for item @ InboxItem { room, line, .. } in &inbox.items {

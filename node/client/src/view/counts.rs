@@ -23,7 +23,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
 /// What is unread in a room.
 #[derive(Debug)]
-pub struct Count {
+pub struct UnreadCount {
     pub room: RoomName,
     pub unread: Unread,
     /// Whether the room has changed while it was counted. Another count follows then.
@@ -78,7 +78,7 @@ impl Counts {
     }
 
     /// Waits for the next count. Cancel safe.
-    pub(super) async fn next(&mut self) -> Count {
+    pub(super) async fn next(&mut self) -> UnreadCount {
         loop {
             if self.round.is_empty() {
                 self.begin_round().await;
@@ -89,7 +89,7 @@ impl Counts {
             }
             if let Some((room, unread)) = counted {
                 let is_outdated = self.queued.contains(&room);
-                return Count { room, unread, is_outdated };
+                return UnreadCount { room, unread, is_outdated };
             }
         }
     }

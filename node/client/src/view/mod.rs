@@ -8,8 +8,8 @@ mod watched;
 
 use distchat_node::{Change, Event, RoomName, Update};
 
-pub use self::counts::Count;
 use self::counts::Counts;
+pub use self::counts::UnreadCount;
 pub use self::watched::Watched;
 use crate::question::alert::{self, Alert};
 use crate::rpc::{Client, Notification};
@@ -26,7 +26,7 @@ pub struct View {
 /// A part of the view that is new.
 #[derive(Debug)]
 pub enum ViewChange {
-    Counted(Count),
+    Counted(UnreadCount),
     Alerts(Vec<Alert>),
 }
 

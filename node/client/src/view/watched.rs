@@ -8,17 +8,17 @@ pub struct Watched<T> {
     read: Box<dyn Fn() -> BoxFuture<'static, Option<T>> + Send>,
     reading: Option<PendingRead<T>>,
     /// Whether another read must begin, and whether its result is reported in any case.
-    due: Option<Reason>,
+    due: Option<ReadReason>,
     last: Option<T>,
 }
 
 struct PendingRead<T> {
-    reason: Reason,
+    reason: ReadReason,
     result: BoxFuture<'static, Option<T>>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Reason {
+enum ReadReason {
     Poll,
     Invalidated,
 }
@@ -31,17 +31,17 @@ impl<T: Clone + PartialEq> Watched<T> {
         Read: Future<Output = Option<T>> + Send + 'static,
     {
         let read = Box::new(move || read(source.clone()).boxed());
-        Self { read, reading: None, due: Some(Reason::Invalidated), last: None }
+        Self { read, reading: None, due: Some(ReadReason::Invalidated), last: None }
     }
 
     /// Has the value read, and reported if it has changed.
     pub fn poll(&mut self) {
-        self.due.get_or_insert(Reason::Poll);
+        self.due.get_or_insert(ReadReason::Poll);
     }
 
     /// Has the value read, and reported in any case.
     pub fn invalidate(&mut self) {
-        self.due = Some(Reason::Invalidated);
+        self.due = Some(ReadReason::Invalidated);
     }
 
     /// Waits until there is a value to report. Cancel safe.
@@ -54,7 +54,7 @@ impl<T: Clone + PartialEq> Watched<T> {
             }
             let Some(reading) = &mut self.reading else { return std::future::pending().await };
             let result = reading.result.as_mut().await;
-            let is_expected = reading.reason == Reason::Invalidated;
+            let is_expected = reading.reason == ReadReason::Invalidated;
             self.reading = None;
             if let Some(value) = result
                 && (is_expected || self.last.as_ref() != Some(&value))

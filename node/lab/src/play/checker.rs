@@ -20,7 +20,7 @@ pub enum Agreement {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Verdict {
+pub struct CheckerVerdict {
     pub agreement: Agreement,
     /// Acknowledged messages that are on no disk, in no memory and in no packet.
     pub lost: usize,
@@ -32,7 +32,7 @@ pub struct Verdict {
 }
 
 /// `is_overdue` says that the nodes have had all the time that they may take.
-pub(super) fn judge(model: &dyn Model, nodes: &[Node], recording: &Recording, is_overdue: bool) -> Verdict {
+pub(super) fn judge(model: &dyn Model, nodes: &[Node], recording: &Recording, is_overdue: bool) -> CheckerVerdict {
     let posts = &recording.posts;
     let transcripts: BTreeSet<&[usize]> = nodes.iter().map(|node| &*node.transcript.posts).collect();
     let mut shown: BTreeSet<usize> = BTreeSet::new();
@@ -65,7 +65,7 @@ pub(super) fn judge(model: &dyn Model, nodes: &[Node], recording: &Recording, is
     let is_lost =
         |post: &usize| posts[*post].acknowledged.is_some() && !shown.contains(post) && !model.carries(*post, recording);
     let lost_posts = (0..posts.len()).filter(is_lost).count();
-    Verdict {
+    CheckerVerdict {
         agreement: agreement(model, nodes, recording, is_overdue),
         lost: lost_posts + lost_history(model, nodes, recording),
         forged: shown.iter().filter(|post| posts[**post].forger.is_some()).count(),

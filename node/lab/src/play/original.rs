@@ -16,7 +16,7 @@ use crate::world::random::Random;
 const RETRANSMISSION_MS: u64 = 200;
 
 #[derive(Clone, Default)]
-enum Server {
+enum OriginalServer {
     #[default]
     Off,
     /// Posts wait in the mailbox until the list has come.
@@ -28,7 +28,7 @@ enum Server {
 }
 
 pub(super) struct Original {
-    servers: [Server; NAMES.len()],
+    servers: [OriginalServer; NAMES.len()],
     /// The time of arrival and the index of each flight that is under way.
     queue: BTreeSet<(u64, usize)>,
     random: Random,
@@ -38,7 +38,7 @@ impl Original {
     pub(super) fn new(script: &Script) -> Self {
         let server = |node: usize| {
             if node >= FIRST_NODES {
-                return Server::Off;
+                return OriginalServer::Off;
             }
             let earlier = if !script.lesson.has_history {
                 0
@@ -47,7 +47,7 @@ impl Original {
             } else {
                 history::LENGTH
             };
-            Server::Running(Transcript { earlier, posts: Vec::new() })
+            OriginalServer::Running(Transcript { earlier, posts: Vec::new() })
         };
         Self {
             servers: std::array::from_fn(server),
@@ -89,7 +89,7 @@ impl Original {
 
     /// Ends a server and its call for a list.
     fn stop(&mut self, node: usize, recording: &mut Recording) {
-        self.servers[node] = Server::Off;
+        self.servers[node] = OriginalServer::Off;
         self.lose(recording, |_, flight| match flight.payload {
             Payload::GetList => flight.from == node,
             Payload::List(_) => flight.to == node,
@@ -98,24 +98,24 @@ impl Original {
     }
 
     fn is_running(&self, node: usize) -> bool {
-        matches!(self.servers[node], Server::Running(_))
+        matches!(self.servers[node], OriginalServer::Running(_))
     }
 
     fn start(&mut self, node: usize, recording: &mut Recording) {
         if let Some(from) = (0..NAMES.len()).find(|other| recording.joins(node, *other) && self.is_running(*other)) {
             recording.tell(format!("{} starts, and asks for {}'s list", NAMES[node], NAMES[from]));
-            self.servers[node] = Server::Copying { from, mailbox: Vec::new() };
+            self.servers[node] = OriginalServer::Copying { from, mailbox: Vec::new() };
             self.send(node, from, Payload::GetList, 0, recording);
         } else {
             recording.tell(format!("{} starts alone, with an empty list", NAMES[node]));
-            self.servers[node] = Server::Running(Transcript::default());
+            self.servers[node] = OriginalServer::Running(Transcript::default());
         }
     }
 
     /// A call fails when its server or its link is gone, and the supervisor starts the caller again.
     fn fail_calls(&mut self, recording: &mut Recording) {
         for node in 0..NAMES.len() {
-            let Server::Copying { from, .. } = self.servers[node] else { continue };
+            let OriginalServer::Copying { from, .. } = self.servers[node] else { continue };
             let can_answer = recording.joins(node, from) && self.is_running(from);
             let has_answered = self.lists(recording).any(|(to, _)| to == node);
             if !can_answer && !has_answered {
@@ -129,9 +129,9 @@ impl Original {
         let Flight { from, to, ref payload, .. } = recording.flights[flight];
         match (payload.clone(), self.servers[to].clone()) {
             (Payload::Cast(post), _) => self.post(to, post, recording),
-            (Payload::GetList, Server::Running(list)) => self.send(to, from, Payload::List(list), 0, recording),
-            (Payload::List(list), Server::Copying { mailbox, .. }) => {
-                self.servers[to] = Server::Running(list);
+            (Payload::GetList, OriginalServer::Running(list)) => self.send(to, from, Payload::List(list), 0, recording),
+            (Payload::List(list), OriginalServer::Copying { mailbox, .. }) => {
+                self.servers[to] = OriginalServer::Running(list);
                 for post in mailbox {
                     self.post(to, post, recording);
                 }
@@ -158,9 +158,9 @@ impl Model for Original {
 
     fn node(&self, node: usize) -> Node {
         let (state, transcript) = match &self.servers[node] {
-            Server::Off => (NodeState::Off, Transcript::default()),
-            Server::Copying { .. } => (NodeState::Copying, Transcript::default()),
-            Server::Running(list) => (NodeState::Running, list.clone()),
+            OriginalServer::Off => (NodeState::Off, Transcript::default()),
+            OriginalServer::Copying { .. } => (NodeState::Copying, Transcript::default()),
+            OriginalServer::Running(list) => (NodeState::Running, list.clone()),
         };
         let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(&transcript);
         Node { state, transcript, fingerprint: (state == NodeState::Running).then(|| format!("{:08x}", hash >> 32)) }
@@ -169,9 +169,9 @@ impl Model for Original {
     /// Appends a post. Its sender also casts it.
     fn post(&mut self, node: usize, post: usize, recording: &mut Recording) {
         match &mut self.servers[node] {
-            Server::Off => return,
-            Server::Copying { mailbox, .. } => return mailbox.push(post),
-            Server::Running(list) => list.posts.push(post),
+            OriginalServer::Off => return,
+            OriginalServer::Copying { mailbox, .. } => return mailbox.push(post),
+            OriginalServer::Running(list) => list.posts.push(post),
         }
         let forger = recording.posts[post].forger;
         let sender = forger.unwrap_or(recording.posts[post].author);
@@ -183,7 +183,7 @@ impl Model for Original {
             recording.acknowledge(post);
         }
         for to in 0..NAMES.len() {
-            if recording.joins(node, to) && !matches!(self.servers[to], Server::Off) {
+            if recording.joins(node, to) && !matches!(self.servers[to], OriginalServer::Off) {
                 self.send(node, to, Payload::Cast(post), 0, recording);
             }
         }
@@ -218,7 +218,9 @@ impl Model for Original {
     }
 
     fn carries(&self, post: usize, recording: &Recording) -> bool {
-        self.servers.iter().any(|server| matches!(server, Server::Copying { mailbox, .. } if mailbox.contains(&post)))
+        self.servers
+            .iter()
+            .any(|server| matches!(server, OriginalServer::Copying { mailbox, .. } if mailbox.contains(&post)))
             || self.flights(recording).any(|flight| matches!(flight.payload, Payload::Cast(cast) if cast == post))
             || self.lists(recording).any(|(_, list)| list.posts.contains(&post))
     }
@@ -231,12 +233,13 @@ impl Model for Original {
     fn is_beyond_repair(&self, recording: &Recording) -> bool {
         let mut servers = self.servers.clone();
         for flight in self.flights(recording) {
-            if let (Payload::Cast(post), Server::Running(list)) = (&flight.payload, &mut servers[flight.to]) {
+            if let (Payload::Cast(post), OriginalServer::Running(list)) = (&flight.payload, &mut servers[flight.to]) {
                 list.posts.push(*post);
             }
         }
-        let mut lists =
-            servers.iter().filter_map(|server| if let Server::Running(list) = server { Some(list) } else { None });
+        let mut lists = servers
+            .iter()
+            .filter_map(|server| if let OriginalServer::Running(list) = server { Some(list) } else { None });
         lists.next().is_some_and(|first| lists.any(|list| list != first))
     }
 }

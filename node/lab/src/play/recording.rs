@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use distchat_crdt::Message;
 
-use super::checker::Verdict;
-use crate::world::Packet;
+use super::checker::CheckerVerdict;
+use crate::world::SimPacket;
 
 #[derive(Default)]
 pub struct Recording {
@@ -23,7 +23,7 @@ pub struct Recording {
     pub(crate) conditions: Conditions,
     pub(crate) past_conditions: Changes<Conditions>,
     pub nodes: Vec<Changes<Node>>,
-    pub(crate) verdicts: Changes<Verdict>,
+    pub(crate) verdicts: Changes<CheckerVerdict>,
 }
 
 /// The values of something, each with the time from which it held.
@@ -91,7 +91,7 @@ impl Flight {
 #[derive(Clone)]
 pub(crate) enum Payload {
     /// A replica's packet, and the world's number for it.
-    Real(u64, Packet),
+    Real(u64, SimPacket),
     /// The original design's packet for a new post.
     Cast(usize),
     GetList,
@@ -144,7 +144,7 @@ impl Recording {
     }
 
     /// Returns the checker's latest verdict.
-    pub fn verdict(&self) -> Verdict {
+    pub fn verdict(&self) -> CheckerVerdict {
         self.verdicts.last().map(|(_, verdict)| *verdict).unwrap_or_default()
     }
 }

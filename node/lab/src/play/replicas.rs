@@ -11,11 +11,11 @@ use super::recording::{Conditions, Flight, Node, NodeState, Payload, Recording, 
 use super::{LATENCY_MS, Model, history};
 use crate::script::{FIRST_NODES, NAMES, Script};
 use crate::world::forge::Unsigned;
-use crate::world::host::{Host, START_MS, room_id};
+use crate::world::host::{START_MS, SimHost, room_id};
 use crate::world::observe::{Note, Switches};
-use crate::world::plan::{Action, HostPlan, Plan, Weather};
+use crate::world::plan::{HostPlan, NetworkFaults, PlannedAction, RunPlan};
 use crate::world::trace::Trace;
-use crate::world::{Frame, World};
+use crate::world::{SimFrame, World};
 
 /// The nodes meet before the recording begins.
 const WARM_UP_MS: u64 = 15_000;
@@ -42,11 +42,11 @@ struct HostOutline {
 impl Replicas {
     pub(super) fn new(script: &Script, recording: &mut Recording) -> Self {
         let host = |n| HostPlan { present: n < FIRST_NODES, clock_ms: 0, drift: 0, disk: DISK, liar: false };
-        let plan = Plan {
+        let plan = RunPlan {
             seed: script.seed.into(),
             hosts: (0..NAMES.len()).map(host).collect(),
             edges: (0..NAMES.len()).flat_map(|b| (0..b).map(move |a| (a, b))).collect(),
-            weather: Weather { latency: Duration::from_millis(LATENCY_MS), ..Weather::FAIR },
+            weather: NetworkFaults { latency: Duration::from_millis(LATENCY_MS), ..NetworkFaults::FAIR },
             links: BTreeMap::new(),
             actions: Vec::new(),
             repair: Duration::MAX,
@@ -128,7 +128,7 @@ impl Replicas {
                 recording.tell("Nothing happens: this very message exists already".to_owned());
             }
             Ok(message) => {
-                let frame = Frame::new(message.bytes().to_vec());
+                let frame = SimFrame::new(message.bytes().to_vec());
                 self.forgeries.insert(frame.hash);
                 self.world.spread(host.process_id(), None, Arc::new(frame));
                 self.attach_to_last_post(message, recording);
@@ -138,7 +138,7 @@ impl Replicas {
     }
 
     fn outline(&self) -> Vec<HostOutline> {
-        let outline = |host: &Host| HostOutline {
+        let outline = |host: &SimHost| HostOutline {
             tasks: host.tasks,
             pending_writes: host.disk.backlog(),
             messages: host.disk.durable.bodies.len(),
@@ -152,7 +152,7 @@ impl Replicas {
         for (node, seconds) in conditions.clocks.iter().enumerate() {
             let change = seconds * 1000 - self.world.hosts[node].clock_ms;
             if change != 0 {
-                self.world.act(Action::SetClock(node, change));
+                self.world.act(PlannedAction::SetClock(node, change));
             }
         }
     }
@@ -171,7 +171,7 @@ fn millis(time: Duration) -> u64 {
     (time.as_nanos().div_ceil(1_000_000) as u64).saturating_sub(WARM_UP_MS)
 }
 
-fn state(host: &Host) -> NodeState {
+fn state(host: &SimHost) -> NodeState {
     match &host.process {
         None => NodeState::Off,
         Some(process) if process.failed => NodeState::Failed,
@@ -222,7 +222,11 @@ impl Model for Replicas {
 
     fn link(&mut self, a: usize, b: usize, recording: &mut Recording) {
         for (from, to) in [(a, b), (b, a)] {
-            self.world.act(if recording.joins(a, b) { Action::Mend(from, to) } else { Action::Cut(from, to) });
+            self.world.act(if recording.joins(a, b) {
+                PlannedAction::Mend(from, to)
+            } else {
+                PlannedAction::Cut(from, to)
+            });
             for flight in recording.under_way(from, to) {
                 self.drop_packet(flight, recording);
             }
@@ -237,7 +241,7 @@ impl Model for Replicas {
     }
 
     fn crash(&mut self, node: usize, recording: &mut Recording) {
-        self.world.act(Action::CrashTask(node));
+        self.world.act(PlannedAction::CrashTask(node));
         if state(&self.world.hosts[node]) == NodeState::Failed {
             recording.tell(format!("{}'s supervisor gives up: the task has crashed too often", NAMES[node]));
         }

@@ -6,12 +6,12 @@ use distchat_crdt::{Key, Timestamp, kind, sync::Input};
 use distchat_node::restart::{Decision, Intensity};
 
 use super::{
-    Call, Event, Frame, REQUEST_TIME, World,
+    Call, REQUEST_TIME, SimEvent, SimFrame, World,
     faults::Fault,
     host::{ProcessId, room_id},
     liar::Mischief,
     observe::Note,
-    plan::Action,
+    plan::PlannedAction,
 };
 
 /// How long a process takes at most to notice that a connection is lost.
@@ -26,41 +26,41 @@ const MANUAL_RESTART: Duration = Duration::from_secs(20);
 const MIN_HOSTS: usize = 2;
 
 impl World {
-    pub fn act(&mut self, action: Action) {
+    pub fn act(&mut self, action: PlannedAction) {
         match action {
-            Action::Say(host, lines, length) => self.say(host, lines, length),
-            Action::Cut(from, to) => {
+            PlannedAction::Say(host, lines, length) => self.say(host, lines, length),
+            PlannedAction::Cut(from, to) => {
                 self.network.cut(from, to);
                 for (at, other) in [(from, to), (to, from)] {
                     self.connection_lost(at, other);
                 }
             }
-            Action::Mend(from, to) => {
+            PlannedAction::Mend(from, to) => {
                 self.network.mend(from, to);
-                self.after(RECONNECT, Event::TryConnect(from.min(to), from.max(to)));
+                self.after(RECONNECT, SimEvent::TryConnect(from.min(to), from.max(to)));
             }
-            Action::MendAll => self.network.mend_all(),
-            Action::Crash(host, downtime) => self.crash(host, Some(downtime)),
-            Action::CrashTask(host) => self.crash_task(host),
-            Action::Copy(host) => {
+            PlannedAction::MendAll => self.network.mend_all(),
+            PlannedAction::Crash(host, downtime) => self.crash(host, Some(downtime)),
+            PlannedAction::CrashTask(host) => self.crash_task(host),
+            PlannedAction::Copy(host) => {
                 let copy = self.hosts[host].disk.durable.clone();
                 self.hosts[host].copies.push(copy);
             }
-            Action::Restore(host, downtime) => self.restore(host, downtime),
-            Action::Join(host) => self.join(host),
-            Action::Leave(host) => self.leave(host),
-            Action::LeaveRoom(host, time) => {
+            PlannedAction::Restore(host, downtime) => self.restore(host, downtime),
+            PlannedAction::Join(host) => self.join(host),
+            PlannedAction::Leave(host) => self.leave(host),
+            PlannedAction::LeaveRoom(host, time) => {
                 self.leave_room(host);
-                self.after(time, Event::TaskOn { at: self.hosts[host].process_id(), by_hand: true });
+                self.after(time, SimEvent::TaskOn { at: self.hosts[host].process_id(), by_hand: true });
             }
-            Action::SetClock(host, ahead_ms) => {
+            PlannedAction::SetClock(host, ahead_ms) => {
                 if self.hosts[host].process.is_some() {
                     self.hits.hit(Fault::ClockSet);
                     self.hosts[host].clock_ms += ahead_ms;
                     self.trace.tell(self.now, || format!("h{host}'s clock is set by {ahead_ms} ms"));
                 }
             }
-            Action::SlowDisk(host, time) => {
+            PlannedAction::SlowDisk(host, time) => {
                 self.hosts[host].slow_until = self.now + time;
                 self.trace.tell(self.now, || format!("h{host}'s disk is slow for {time:?}"));
             }
@@ -106,7 +106,7 @@ impl World {
             self.plan.edges.iter().copied().filter(|(a, b)| *a == host || *b == host).collect();
         for (a, b) in edges {
             let soon = self.random.time_up_to(Duration::from_secs(1));
-            self.after(soon, Event::TryConnect(a, b));
+            self.after(soon, SimEvent::TryConnect(a, b));
         }
     }
 
@@ -133,14 +133,14 @@ impl World {
         }
         self.leave_unanswered(host);
         if let Some(downtime) = downtime {
-            self.after(downtime, Event::PowerOn(host));
+            self.after(downtime, SimEvent::PowerOn(host));
         }
     }
 
     /// Hosts with an open request to this host learn some time later that no answer will come.
     fn leave_unanswered(&mut self, host: usize) {
         let open_calls = self.calls.values().filter(|call| call.answerer.host == host);
-        let timeouts: Vec<Event> = open_calls.map(Call::timeout).collect();
+        let timeouts: Vec<SimEvent> = open_calls.map(Call::timeout).collect();
         for timeout in timeouts {
             self.after(REQUEST_TIME, timeout);
         }
@@ -164,7 +164,7 @@ impl World {
                 // Commits on their way to the disk get there first.
                 let at = (now + pause).max(idle_at);
                 self.trace.tell(now, || format!("h{host}'s task crashes"));
-                self.at(at, Event::TaskOn { at: process_id, by_hand: false });
+                self.at(at, SimEvent::TaskOn { at: process_id, by_hand: false });
             }
             Decision::GiveUp => {
                 process.failed = true;
@@ -172,7 +172,7 @@ impl World {
                 self.hits.hit(Fault::GaveUp);
                 self.trace.tell(now, || format!("h{host}'s task has crashed too often and stays down"));
                 let wait = MANUAL_RESTART.mul_f64(self.random.share());
-                self.after(wait, Event::TaskOn { at: process_id, by_hand: true });
+                self.after(wait, SimEvent::TaskOn { at: process_id, by_hand: true });
             }
         }
         self.leave_unanswered(host);
@@ -185,7 +185,7 @@ impl World {
             return;
         }
         if idle_at > self.now {
-            return self.at(idle_at + Duration::from_micros(1), Event::TaskOn { at, by_hand });
+            return self.at(idle_at + Duration::from_micros(1), SimEvent::TaskOn { at, by_hand });
         }
         let seed = self.random.bytes();
         let host = &mut self.hosts[at.host];
@@ -210,7 +210,7 @@ impl World {
     pub fn restart_by_hand(&mut self, host: usize) {
         let process_id = self.hosts[host].process_id();
         if self.hosts[host].is_task_down() {
-            self.after(Duration::ZERO, Event::TaskOn { at: process_id, by_hand: true });
+            self.after(Duration::ZERO, SimEvent::TaskOn { at: process_id, by_hand: true });
         }
     }
 
@@ -229,7 +229,7 @@ impl World {
         self.write_off(host, &gone);
         self.hosts[host].disk.durable = copy;
         self.hosts[host].restored = true;
-        self.after(downtime, Event::PowerOn(host));
+        self.after(downtime, SimEvent::PowerOn(host));
     }
 
     fn leave(&mut self, host: usize) {
@@ -294,7 +294,7 @@ impl World {
                 Mischief::Halves(one, two) => (one, two),
             };
             self.ledger.bytes += one.len() + two.len();
-            let frames = [Arc::new(Frame::new(one)), Arc::new(Frame::new(two))];
+            let frames = [Arc::new(SimFrame::new(one)), Arc::new(SimFrame::new(two))];
             for (to, frame) in neighbours.iter().zip(frames.iter().cycle()) {
                 if !frame.bytes.is_empty() {
                     self.send_frame(me, *to, frame);
@@ -302,7 +302,7 @@ impl World {
             }
         }
         let wait = Duration::from_millis(self.random.between(500, 5000));
-        self.after(wait, Event::Mischief(host));
+        self.after(wait, SimEvent::Mischief(host));
     }
 
     /// Plans when `at` notices that its connection to `other` is gone. Each end notices it in its own time.
@@ -310,7 +310,7 @@ impl World {
         let at = self.hosts[at].process_id();
         let other = self.hosts[other].process_id();
         let wait = DETECTION.mul_f64(self.random.share());
-        self.after(wait, Event::Connected { at, other, up: false });
+        self.after(wait, SimEvent::Connected { at, other, up: false });
     }
 
     /// Connects two hosts if that is possible.
@@ -329,7 +329,7 @@ impl World {
                 self.connected(at, former, false);
             }
             let soon = Duration::from_millis(self.random.between(1, 30));
-            self.after(soon, Event::Connected { at, other, up: true });
+            self.after(soon, SimEvent::Connected { at, other, up: true });
         }
     }
 
@@ -380,6 +380,6 @@ impl World {
         process.connected.remove(&other.host);
         self.input(at.host, Input::PeerDown(other.peer()));
         self.connection_lost(other.host, at.host);
-        self.after(REDIAL, Event::TryConnect(at.host.min(other.host), at.host.max(other.host)));
+        self.after(REDIAL, SimEvent::TryConnect(at.host.min(other.host), at.host.max(other.host)));
     }
 }

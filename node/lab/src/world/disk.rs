@@ -63,7 +63,7 @@ pub struct Writing {
 
 /// A disk that writes commits in order, each of them completely, some time after it got them.
 #[derive(Debug, Default)]
-pub struct Disk {
+pub struct SimDisk {
     /// What is on the disk.
     pub durable: Durable,
     writing: VecDeque<Writing>,
@@ -71,7 +71,7 @@ pub struct Disk {
     busy_until: Duration,
 }
 
-impl Disk {
+impl SimDisk {
     /// Takes a commit. Returns when it will be on the disk.
     pub fn submit(&mut self, now: Duration, takes: Duration, writing: Writing) -> Duration {
         self.busy_until = self.busy_until.max(now) + takes;

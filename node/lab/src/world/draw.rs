@@ -5,14 +5,14 @@ use std::{
     time::Duration,
 };
 
-use super::link::Link;
-use super::plan::{Action, HostPlan, Plan, Weather};
+use super::link::SimLink;
+use super::plan::{HostPlan, NetworkFaults, PlannedAction, RunPlan};
 use super::random::Random;
 
 const HOUR_MS: u64 = 3_600_000;
 const SECOND: Duration = Duration::from_secs(1);
 
-impl Plan {
+impl RunPlan {
     /// Draws the run of this seed.
     pub fn draw(seed: u64) -> Self {
         let mut random = Random::new(seed, 0);
@@ -29,7 +29,7 @@ impl Plan {
         let max_seconds = if correct > 12 { 60 } else { 150 };
         let repair = Duration::from_secs(random.between(20, max_seconds));
 
-        let mut schedule = Schedule { random: &mut random, correct, repair, actions: Vec::new() };
+        let mut schedule = ScheduleGenerator { random: &mut random, correct, repair, actions: Vec::new() };
         schedule.add_posts();
         schedule.add_partitions(hosts.len(), &edges);
         schedule.add_crashes();
@@ -38,7 +38,7 @@ impl Plan {
         let mut actions = schedule.actions;
         actions.sort_by_key(|(at, _)| *at);
         for (_, action) in &actions {
-            if let Action::Join(host) = action {
+            if let PlannedAction::Join(host) = action {
                 hosts[*host].present = false;
             }
         }
@@ -91,7 +91,7 @@ fn edges(random: &mut Random, correct: usize, liars: usize) -> BTreeSet<(usize, 
     edges
 }
 
-fn weather(random: &mut Random) -> Weather {
+fn weather(random: &mut Random) -> NetworkFaults {
     let mut sometimes = |probability: f64, most: f64| {
         let value = random.share() * most;
         if random.chance(probability) { value } else { 0. }
@@ -99,32 +99,32 @@ fn weather(random: &mut Random) -> Weather {
     let loss = sometimes(0.5, 0.3);
     let duplication = sometimes(0.5, 0.2);
     let delay = sometimes(0.4, 0.2);
-    Weather { loss, duplication, delay, latency: random.time_up_to(Duration::from_millis(300)) }
+    NetworkFaults { loss, duplication, delay, latency: random.time_up_to(Duration::from_millis(300)) }
 }
 
 /// In some runs one or two hosts have a link of 64 kbit/s to 8 Mbit/s.
-fn links(random: &mut Random, correct: usize) -> BTreeMap<usize, Link> {
+fn links(random: &mut Random, correct: usize) -> BTreeMap<usize, SimLink> {
     let count = if random.chance(0.2) { random.between(1, 2) } else { 0 };
     let mut links = BTreeMap::new();
     for _ in 0..count {
         let bits_per_second = 64_000 << random.below(8);
         let round_trip = random.time_up_to(Duration::from_millis(300));
-        links.insert(random.below(correct), Link { bits_per_second, round_trip });
+        links.insert(random.below(correct), SimLink { bits_per_second, round_trip });
     }
     links
 }
 
 /// Draws what happens. Each run has its own mix: some kinds of trouble often, some not at all.
-struct Schedule<'a> {
+struct ScheduleGenerator<'a> {
     random: &'a mut Random,
     /// How many hosts tell the truth.
     correct: usize,
     /// When all faults end.
     repair: Duration,
-    actions: Vec<(Duration, Action)>,
+    actions: Vec<(Duration, PlannedAction)>,
 }
 
-impl Schedule<'_> {
+impl ScheduleGenerator<'_> {
     fn any_time(&mut self) -> Duration {
         self.repair.mul_f64(self.random.share())
     }
@@ -147,11 +147,11 @@ impl Schedule<'_> {
             };
             let at = self.any_time();
             let host = self.any_host();
-            self.actions.push((at, Action::Say(host, lines as usize, length as usize)));
+            self.actions.push((at, PlannedAction::Say(host, lines as usize, length as usize)));
             if self.random.chance(0.02) {
                 // The worst moment for a crash: the messages are signed, and may or may not be on disk.
                 let moment = self.random.time_up_to(SECOND);
-                self.actions.push((at + moment, Action::Crash(host, SECOND)));
+                self.actions.push((at + moment, PlannedAction::Crash(host, SECOND)));
             }
         }
         if self.correct <= 6 {
@@ -159,7 +159,7 @@ impl Schedule<'_> {
             for _ in 0..self.how_often(0.03, 4) {
                 let at = self.any_time();
                 let host = self.any_host();
-                self.actions.push((at, Action::Say(host, 90, 15_000)));
+                self.actions.push((at, PlannedAction::Say(host, 90, 15_000)));
             }
         }
     }
@@ -186,8 +186,8 @@ impl Schedule<'_> {
     }
 
     fn add_cut(&mut self, from: usize, to: usize, at: Duration, until: Duration) {
-        self.actions.push((at, Action::Cut(from, to)));
-        self.actions.push((until, Action::Mend(from, to)));
+        self.actions.push((at, PlannedAction::Cut(from, to)));
+        self.actions.push((until, PlannedAction::Mend(from, to)));
     }
 
     fn add_crashes(&mut self) {
@@ -195,19 +195,19 @@ impl Schedule<'_> {
             let at = self.any_time();
             let host = self.any_host();
             let downtime = self.random.time_up_to(SECOND * 40);
-            self.actions.push((at, Action::Crash(host, downtime)));
+            self.actions.push((at, PlannedAction::Crash(host, downtime)));
         }
         for _ in 0..self.how_often(0.3, 5) {
             let at = self.any_time();
             let host = self.any_host();
-            self.actions.push((at, Action::CrashTask(host)));
+            self.actions.push((at, PlannedAction::CrashTask(host)));
         }
         // A series of crashes, after which the supervisor may give up.
         for _ in 0..self.how_often(0.1, 2) {
             let at = self.any_time();
             let host = self.any_host();
             for n in 0..self.random.between(5, 8) {
-                self.actions.push((at + Duration::from_millis(200 * n), Action::CrashTask(host)));
+                self.actions.push((at + Duration::from_millis(200 * n), PlannedAction::CrashTask(host)));
             }
         }
     }
@@ -216,22 +216,22 @@ impl Schedule<'_> {
         for _ in 0..self.how_often(0.25, 2) {
             let at = self.any_time();
             let host = self.any_host();
-            self.actions.push((at, Action::Copy(host)));
+            self.actions.push((at, PlannedAction::Copy(host)));
             let restored_at = at + (self.repair - at).mul_f64(self.random.share());
             let downtime = self.random.time_up_to(SECOND * 40);
-            self.actions.push((restored_at, Action::Restore(host, downtime)));
+            self.actions.push((restored_at, PlannedAction::Restore(host, downtime)));
         }
         for _ in 0..self.how_often(0.2, 3) {
             let at = self.any_time();
             let ahead_ms = self.random.between(0, 2 * HOUR_MS) as i64 - HOUR_MS as i64;
             let host = self.any_host();
-            self.actions.push((at, Action::SetClock(host, ahead_ms)));
+            self.actions.push((at, PlannedAction::SetClock(host, ahead_ms)));
         }
         for _ in 0..self.how_often(0.3, 3) {
             let at = self.any_time();
             let host = self.any_host();
             let duration = self.random.time_up_to(SECOND * 30);
-            self.actions.push((at, Action::SlowDisk(host, duration)));
+            self.actions.push((at, PlannedAction::SlowDisk(host, duration)));
         }
     }
 
@@ -239,20 +239,20 @@ impl Schedule<'_> {
         for _ in 0..self.how_often(0.25, 2) {
             let at = self.any_time();
             let host = self.any_host();
-            self.actions.push((at, Action::Join(host)));
+            self.actions.push((at, PlannedAction::Join(host)));
         }
         // No quorum is needed, but somebody has to stay.
         let most_leaving = (self.correct as u64 - 2).min(3);
         for _ in 0..self.how_often(0.2, most_leaving) {
             let at = self.any_time();
             let host = self.any_host();
-            self.actions.push((at, Action::Leave(host)));
+            self.actions.push((at, PlannedAction::Leave(host)));
         }
         for _ in 0..self.how_often(0.2, 4) {
             let at = self.any_time();
             let host = self.any_host();
             let absence = self.random.time_up_to(SECOND * 20);
-            self.actions.push((at, Action::LeaveRoom(host, absence)));
+            self.actions.push((at, PlannedAction::LeaveRoom(host, absence)));
         }
     }
 }

@@ -10,7 +10,8 @@ use distchat_crdt::{
 };
 
 use super::{
-    Call, Event, Frame, Packet, REQUEST_TIME, World, disk::Writing, faults::Fault, host::ProcessId, observe::Note,
+    Call, REQUEST_TIME, SimEvent, SimFrame, SimPacket, World, disk::Writing, faults::Fault, host::ProcessId,
+    observe::Note,
 };
 
 /// How many offences are too many, so that the peer is dropped.
@@ -73,7 +74,7 @@ impl World {
         if process.tick_at.is_none_or(|tick| at < tick) {
             process.tick_at = Some(at);
             let process_id = self.hosts[host].process_id();
-            self.at(at, Event::Tick { at: process_id });
+            self.at(at, SimEvent::Tick { at: process_id });
         }
     }
 
@@ -107,7 +108,7 @@ impl World {
                 if self.hosts[host].liar.is_none() {
                     self.demand_on_disk(host, &frame);
                 }
-                self.spread(me, None, Arc::new(Frame::new(frame)));
+                self.spread(me, None, Arc::new(SimFrame::new(frame)));
             }
             Output::Said { messages, error, .. } => {
                 self.note(|| Note::Acknowledged(messages.clone()));
@@ -154,7 +155,7 @@ impl World {
             self.hits.hit(Fault::SlowDisk);
         }
         let cut = self.cuts[host];
-        self.at(safe_at, Event::Written { host, cut });
+        self.at(safe_at, SimEvent::Written { host, cut });
     }
 
     fn record_signed(&mut self, host: usize, messages: &[Message]) {
@@ -231,18 +232,18 @@ impl World {
         }
         self.trace.tell(self.now, || format!("{} asks {}: {}", me.host, there.host, brief_request(&request)));
         if !self.hosts[me.host].is_connected_to(there) || !self.switches.anti_entropy {
-            return self.after(Duration::from_millis(1), Event::Unanswered { at: me, peer: there, id });
+            return self.after(Duration::from_millis(1), SimEvent::Unanswered { at: me, peer: there, id });
         }
         let arrivals =
             self.network.send(self.now, (me.host, there.host), FRAMING + request_weight(&request), &mut self.hits);
         if arrivals == [None; 2] {
-            return self.after(REQUEST_TIME, Event::Unanswered { at: me, peer: there, id });
+            return self.after(REQUEST_TIME, SimEvent::Unanswered { at: me, peer: there, id });
         }
         for at in arrivals.into_iter().flatten() {
             let ticket = self.ticket();
             self.calls.insert(ticket, Call { asker: me, answerer: there, id });
-            let packet = Packet::Request { ticket, request: request.clone() };
-            self.at(at, Event::Arrive { from: me, to: there, packet });
+            let packet = SimPacket::Request { ticket, request: request.clone() };
+            self.at(at, SimEvent::Arrive { from: me, to: there, packet });
         }
     }
 
@@ -273,8 +274,8 @@ impl World {
             return self.after(REQUEST_TIME, call.timeout());
         }
         for at in arrivals.into_iter().flatten() {
-            let packet = Packet::Response { id: call.id, response: response.clone() };
-            self.at(at + late, Event::Arrive { from: me, to: call.asker, packet });
+            let packet = SimPacket::Response { id: call.id, response: response.clone() };
+            self.at(at + late, SimEvent::Arrive { from: me, to: call.asker, packet });
         }
     }
 
@@ -299,7 +300,7 @@ impl World {
         let slow = self.now < host.slow_until;
         self.demand(safe, || format!("h{} wants to read what is not on its disk", me.host));
         let takes = if slow { self.random.time_up_to(Duration::from_secs(2)) } else { Duration::from_micros(200) };
-        self.after(takes, Event::Read { at: me, task, input: Input::Read { id, bodies } });
+        self.after(takes, SimEvent::Read { at: me, task, input: Input::Read { id, bodies } });
     }
 
     pub fn written(&mut self, host: usize, cut: u32) {
@@ -322,10 +323,10 @@ impl World {
         }
     }
 
-    pub(crate) fn arrive(&mut self, from: ProcessId, to: ProcessId, packet: Packet) {
+    pub(crate) fn arrive(&mut self, from: ProcessId, to: ProcessId, packet: SimPacket) {
         let is_deliverable = self.runs(to) && self.hosts[to.host].is_connected_to(from);
         if !is_deliverable {
-            if let Packet::Request { ticket, .. } = packet {
+            if let SimPacket::Request { ticket, .. } = packet {
                 self.refuse(ticket);
             }
             return;
@@ -335,7 +336,7 @@ impl World {
             self.charge_liar(from.host, to.host, weight(&packet));
         }
         match packet {
-            Packet::Frame(frame) => {
+            SimPacket::Frame(frame) => {
                 let Some(process) = &mut self.hosts[to.host].process else { return };
                 let is_new = process.heard.insert(frame.hash);
                 // The transport recognises most repetitions, but not all.
@@ -343,8 +344,8 @@ impl World {
                     self.on_gossip(to, peer, frame);
                 }
             }
-            Packet::Request { ticket, request } => self.input(to.host, Input::Asked { peer, ticket, request }),
-            Packet::Response { id, response } => {
+            SimPacket::Request { ticket, request } => self.input(to.host, Input::Asked { peer, ticket, request }),
+            SimPacket::Response { id, response } => {
                 self.input(to.host, Input::Answered { peer, id, response: Some(response) });
             }
         }
@@ -366,7 +367,7 @@ impl World {
     }
 
     /// Handles a gossip frame. If it is good, it is passed on.
-    fn on_gossip(&mut self, me: ProcessId, peer: Peer, frame: Arc<Frame>) {
+    fn on_gossip(&mut self, me: ProcessId, peer: Peer, frame: Arc<SimFrame>) {
         let clock = self.hosts[me.host].clock(self.now);
         let Some(replica) = self.hosts[me.host].replica_mut() else {
             return;
@@ -387,7 +388,7 @@ impl World {
     }
 
     /// Sends a frame to some neighbours.
-    pub fn spread(&mut self, me: ProcessId, except: Option<ProcessId>, frame: Arc<Frame>) {
+    pub fn spread(&mut self, me: ProcessId, except: Option<ProcessId>, frame: Arc<SimFrame>) {
         let Some(process) = &mut self.hosts[me.host].process else { return };
         process.heard.insert(frame.hash);
         if !self.switches.gossip {
@@ -403,10 +404,10 @@ impl World {
         }
     }
 
-    pub(crate) fn send_frame(&mut self, me: ProcessId, to: ProcessId, frame: &Arc<Frame>) {
+    pub(crate) fn send_frame(&mut self, me: ProcessId, to: ProcessId, frame: &Arc<SimFrame>) {
         let arrivals = self.network.send(self.now, (me.host, to.host), FRAMING + frame.bytes.len(), &mut self.hits);
         for at in arrivals.into_iter().flatten() {
-            self.at(at, Event::Arrive { from: me, to, packet: Packet::Frame(frame.clone()) });
+            self.at(at, SimEvent::Arrive { from: me, to, packet: SimPacket::Frame(frame.clone()) });
         }
     }
 
@@ -440,13 +441,13 @@ impl World {
             self.hits.hit(Fault::LiarDropped);
             self.trace.tell(self.now, || format!("h{host} drops {name}"));
             let me = self.hosts[host].process_id();
-            self.after(Duration::ZERO, Event::Connected { at: me, other: offender, up: false });
-            self.after(Duration::from_millis(20), Event::Connected { at: offender, other: me, up: false });
+            self.after(Duration::ZERO, SimEvent::Connected { at: me, other: offender, up: false });
+            self.after(Duration::from_millis(20), SimEvent::Connected { at: offender, other: me, up: false });
         }
     }
 }
 
-impl Frame {
+impl SimFrame {
     pub fn new(bytes: Vec<u8>) -> Self {
         let hash = bytes.chunks(8).fold(bytes.len() as u64, |hash, chunk| {
             let word = chunk.iter().fold(0_u64, |word, byte| word << 8 | u64::from(*byte));
@@ -468,11 +469,11 @@ fn unknown_room(request: &Request, clock: u64) -> Response {
 }
 
 /// Returns about how many bytes a packet has on the wire.
-fn weight(packet: &Packet) -> usize {
+fn weight(packet: &SimPacket) -> usize {
     match packet {
-        Packet::Frame(frame) => frame.bytes.len(),
-        Packet::Request { request, .. } => request_weight(request),
-        Packet::Response { response, .. } => response_weight(response),
+        SimPacket::Frame(frame) => frame.bytes.len(),
+        SimPacket::Request { request, .. } => request_weight(request),
+        SimPacket::Response { response, .. } => response_weight(response),
     }
 }
 

@@ -15,7 +15,7 @@ use distchat_node::restart::Intensity;
 
 use super::{
     cheap::{Author, Cheap},
-    disk::{Disk, Durable},
+    disk::{Durable, SimDisk},
     liar::Liar,
     plan::HostPlan,
 };
@@ -24,13 +24,13 @@ use super::{
 pub(crate) const START_MS: u64 = 1_790_000_000_000;
 
 /// A computer and its user.
-pub struct Host {
+pub struct SimHost {
     /// Its number.
     pub number: usize,
     /// The author who writes here.
     pub author: Author,
     /// Its disk.
-    pub disk: Disk,
+    pub disk: SimDisk,
     /// Copies of the disk that were put aside.
     pub(crate) copies: Vec<Durable>,
     /// The process, while one runs.
@@ -126,13 +126,13 @@ impl Process {
     }
 }
 
-impl Host {
+impl SimHost {
     /// Creates a host that is not running yet.
     pub fn new(number: usize, plan: &HostPlan, liar: Option<Liar>) -> Self {
         Self {
             number,
             author: Author(number as u16),
-            disk: Disk::default(),
+            disk: SimDisk::default(),
             copies: Vec::new(),
             process: None,
             incarnation: 0,

@@ -4,14 +4,14 @@ use std::time::Duration;
 
 /// The speed and length of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Link {
+pub struct SimLink {
     /// The rate of each direction.
     pub bits_per_second: u64,
     /// The time that the link adds to a round trip.
     pub round_trip: Duration,
 }
 
-impl Link {
+impl SimLink {
     /// Returns how long this many bytes occupy one direction.
     pub fn time_for(&self, bytes: usize) -> Duration {
         Duration::from_secs_f64(bytes as f64 * 8. / self.bits_per_second as f64)
@@ -20,12 +20,12 @@ impl Link {
 
 /// One direction of a link.
 pub(crate) struct Queue {
-    link: Link,
+    link: SimLink,
     busy_until: Duration,
 }
 
 impl Queue {
-    pub(crate) fn new(link: Link) -> Self {
+    pub(crate) fn new(link: SimLink) -> Self {
         Self { link, busy_until: Duration::ZERO }
     }
 

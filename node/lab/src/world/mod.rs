@@ -33,11 +33,11 @@ use distchat_crdt::{
 
 use self::{
     faults::Hits,
-    host::{Host, ProcessId},
+    host::{ProcessId, SimHost},
     liar::Liar,
-    network::Network,
+    network::SimNetwork,
     observe::{Note, Switches},
-    plan::Plan,
+    plan::RunPlan,
     random::Random,
     trace::Trace,
 };
@@ -46,9 +46,9 @@ use self::{
 const REQUEST_TIME: Duration = Duration::from_secs(10);
 
 /// Something that is going to happen.
-pub enum Event {
+pub enum SimEvent {
     /// A packet arrives, if both processes are still the same.
-    Arrive { from: ProcessId, to: ProcessId, packet: Packet },
+    Arrive { from: ProcessId, to: ProcessId, packet: SimPacket },
     /// A process learns that it is connected to another, or that it no longer is.
     Connected { at: ProcessId, other: ProcessId, up: bool },
     /// The transport gives up on a request.
@@ -73,14 +73,14 @@ pub enum Event {
 
 /// What hosts send to each other.
 #[derive(Clone)]
-pub enum Packet {
-    Frame(Arc<Frame>),
+pub enum SimPacket {
+    Frame(Arc<SimFrame>),
     Request { ticket: u64, request: Request },
     Response { id: u64, response: Response },
 }
 
 /// A gossip frame, with the hash by which it is recognised.
-pub struct Frame {
+pub struct SimFrame {
     pub bytes: Vec<u8>,
     pub hash: u64,
 }
@@ -94,8 +94,8 @@ pub struct Call {
 
 impl Call {
     /// Returns the event that tells the asker that no answer will come.
-    fn timeout(&self) -> Event {
-        Event::Unanswered { at: self.asker, peer: self.answerer, id: self.id }
+    fn timeout(&self) -> SimEvent {
+        SimEvent::Unanswered { at: self.asker, peer: self.answerer, id: self.id }
     }
 }
 
@@ -111,18 +111,18 @@ pub struct Ledger {
 }
 
 pub struct World {
-    pub plan: Plan,
+    pub plan: RunPlan,
     pub now: Duration,
     /// The time and the number of each event to come, the earliest first.
     queue: BinaryHeap<Reverse<(Duration, u64)>>,
-    events: BTreeMap<u64, Event>,
+    events: BTreeMap<u64, SimEvent>,
     /// The last number that was given to an event or a ticket.
     last_number: u64,
-    pub hosts: Vec<Host>,
+    pub hosts: Vec<SimHost>,
     /// How often each host's disk has lost its unfinished commits. This tells whether a commit is from before such a
     /// loss.
     pub cuts: Vec<u32>,
-    pub network: Network,
+    pub network: SimNetwork,
     pub random: Random,
     pub calls: BTreeMap<u64, Call>,
     pub ledger: Ledger,
@@ -147,17 +147,17 @@ pub struct World {
 }
 
 impl World {
-    pub fn new(plan: Plan, trace: Trace) -> Self {
-        let hosts: Vec<Host> = plan
+    pub fn new(plan: RunPlan, trace: Trace) -> Self {
+        let hosts: Vec<SimHost> = plan
             .hosts
             .iter()
             .enumerate()
             .map(|(n, host)| {
                 let liar = host.liar.then(|| Liar::new(n, Random::new(plan.seed, 1000 + n as u64)));
-                Host::new(n, host, liar)
+                SimHost::new(n, host, liar)
             })
             .collect();
-        let network = Network::new(plan.weather, &plan.links, Random::new(plan.seed, 1));
+        let network = SimNetwork::new(plan.weather, &plan.links, Random::new(plan.seed, 1));
         Self {
             now: Duration::ZERO,
             queue: BinaryHeap::new(),
@@ -190,12 +190,12 @@ impl World {
                 self.power_on(host);
             }
             if self.hosts[host].liar.is_some() {
-                self.after(Duration::from_secs(1), Event::Mischief(host));
+                self.after(Duration::from_secs(1), SimEvent::Mischief(host));
             }
         }
         for n in 0..self.plan.actions.len() {
             let (at, _) = self.plan.actions[n];
-            self.at(at, Event::Act(n));
+            self.at(at, SimEvent::Act(n));
         }
     }
 
@@ -205,7 +205,7 @@ impl World {
     }
 
     /// Returns the hosts that tell the truth and have not left.
-    pub fn correct(&self) -> impl Iterator<Item = &Host> {
+    pub fn correct(&self) -> impl Iterator<Item = &SimHost> {
         self.hosts.iter().filter(|host| host.liar.is_none() && !host.left)
     }
 
@@ -228,9 +228,9 @@ impl World {
         Ok(())
     }
 
-    pub fn at(&mut self, at: Duration, event: Event) {
+    pub fn at(&mut self, at: Duration, event: SimEvent) {
         self.last_number += 1;
-        if let Event::Arrive { from, to, packet } = &event {
+        if let SimEvent::Arrive { from, to, packet } = &event {
             let number = self.last_number;
             self.note(|| Note::Sent { number, from: from.host, to: to.host, arrives: at, packet: packet.clone() });
         }
@@ -238,7 +238,7 @@ impl World {
         self.events.insert(self.last_number, event);
     }
 
-    pub(crate) fn after(&mut self, wait: Duration, event: Event) {
+    pub(crate) fn after(&mut self, wait: Duration, event: SimEvent) {
         self.at(self.now + wait, event);
     }
 
@@ -260,38 +260,38 @@ impl World {
         host.incarnation == process.incarnation && host.process.is_some()
     }
 
-    fn happen(&mut self, event: Event) {
+    fn happen(&mut self, event: SimEvent) {
         match event {
-            Event::Arrive { from, to, packet } => self.arrive(from, to, packet),
-            Event::Connected { at, other, up } => self.connected(at, other, up),
-            Event::Unanswered { at, peer, id } => self.unanswered(at, peer, id),
-            Event::Written { host, cut } => self.written(host, cut),
-            Event::Read { at, task, input } => {
+            SimEvent::Arrive { from, to, packet } => self.arrive(from, to, packet),
+            SimEvent::Connected { at, other, up } => self.connected(at, other, up),
+            SimEvent::Unanswered { at, peer, id } => self.unanswered(at, peer, id),
+            SimEvent::Written { host, cut } => self.written(host, cut),
+            SimEvent::Read { at, task, input } => {
                 let is_same_task = self.runs(at) && self.hosts[at.host].tasks == task;
                 if is_same_task {
                     self.input(at.host, input);
                 }
             }
-            Event::Tick { at } => self.tick(at),
-            Event::Act(n) => {
+            SimEvent::Tick { at } => self.tick(at),
+            SimEvent::Act(n) => {
                 if !self.repaired {
                     let (_, action) = self.plan.actions[n].clone();
                     self.act(action);
                 }
             }
-            Event::PowerOn(host) => {
+            SimEvent::PowerOn(host) => {
                 let takes_part = self.hosts[host].present && !self.hosts[host].left;
                 if takes_part && self.hosts[host].process.is_none() {
                     self.power_on(host);
                 }
             }
-            Event::TaskOn { at, by_hand } => self.task_on(at, by_hand),
-            Event::TryConnect(a, b) => self.try_connect(a, b),
-            Event::Mischief(host) => self.mischief(host),
+            SimEvent::TaskOn { at, by_hand } => self.task_on(at, by_hand),
+            SimEvent::TryConnect(a, b) => self.try_connect(a, b),
+            SimEvent::Mischief(host) => self.mischief(host),
         }
     }
 }
 
-pub fn hellos(host: &Host) -> u64 {
+pub fn hellos(host: &SimHost) -> u64 {
     host.process.as_ref().map_or(0, |process| process.hellos)
 }

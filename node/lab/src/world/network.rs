@@ -7,8 +7,8 @@ use std::{
 
 use super::{
     faults::{Fault, Hits},
-    link::{Link, Queue},
-    plan::Weather,
+    link::{Queue, SimLink},
+    plan::NetworkFaults,
     random::Random,
 };
 
@@ -19,8 +19,8 @@ pub(crate) const MAX_DELAY: Duration = Duration::from_secs(10);
 const MAX_QUEUED: Duration = Duration::from_secs(60);
 
 /// The network's faults, and when its last packets arrive.
-pub struct Network {
-    weather: Weather,
+pub struct SimNetwork {
+    weather: NetworkFaults,
     cuts: BTreeSet<(usize, usize)>,
     random: Random,
     /// When the last packet of each direction arrives.
@@ -32,9 +32,9 @@ pub struct Network {
     bytes: usize,
 }
 
-impl Network {
+impl SimNetwork {
     /// Creates a network with this weather and these links, and with nothing cut.
-    pub fn new(weather: Weather, links: &BTreeMap<usize, Link>, random: Random) -> Self {
+    pub fn new(weather: NetworkFaults, links: &BTreeMap<usize, SimLink>, random: Random) -> Self {
         let queues = || links.iter().map(|(host, link)| (*host, Queue::new(*link))).collect();
         Self {
             weather,
@@ -65,7 +65,7 @@ impl Network {
     /// Ends all faults.
     pub fn repair(&mut self) {
         self.cuts.clear();
-        self.weather = Weather::FAIR;
+        self.weather = NetworkFaults::FAIR;
         self.up.clear();
         self.down.clear();
     }

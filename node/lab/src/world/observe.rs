@@ -4,12 +4,12 @@ use std::{cmp::Reverse, time::Duration};
 
 use distchat_crdt::{Message, sync::Verdict};
 
-use super::{Event, Packet, REQUEST_TIME, World};
+use super::{REQUEST_TIME, SimEvent, SimPacket, World};
 
 /// Something that has happened.
 pub enum Note {
     /// A packet is under way. `World::lose` takes its number.
-    Sent { number: u64, from: usize, to: usize, arrives: Duration, packet: Packet },
+    Sent { number: u64, from: usize, to: usize, arrives: Duration, packet: SimPacket },
     /// An author's messages are on their way to the disk.
     Signed(Vec<Message>),
     /// Their author was told that they are safe.
@@ -43,11 +43,11 @@ impl World {
 
     /// Loses a packet that is under way.
     pub(crate) fn lose(&mut self, number: u64) {
-        let Some(Event::Arrive { from, to, packet }) = self.events.remove(&number) else { return };
+        let Some(SimEvent::Arrive { from, to, packet }) = self.events.remove(&number) else { return };
         match packet {
-            Packet::Frame(_) => {}
-            Packet::Request { ticket, .. } => self.refuse(ticket),
-            Packet::Response { id, .. } => self.after(REQUEST_TIME, Event::Unanswered { at: to, peer: from, id }),
+            SimPacket::Frame(_) => {}
+            SimPacket::Request { ticket, .. } => self.refuse(ticket),
+            SimPacket::Response { id, .. } => self.after(REQUEST_TIME, SimEvent::Unanswered { at: to, peer: from, id }),
         }
     }
 }

@@ -5,11 +5,11 @@ use std::{
     time::Duration,
 };
 
-use super::link::Link;
+use super::link::SimLink;
 
 /// What happens to the hosts of a run, or what they do.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Action {
+pub enum PlannedAction {
     /// A host's user says this many things at once, each about this long.
     Say(usize, usize, usize),
     /// Packets from the first host to the second vanish.
@@ -40,7 +40,7 @@ pub enum Action {
 
 /// What the network does to packets.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Weather {
+pub struct NetworkFaults {
     /// How likely a packet vanishes.
     pub loss: f64,
     /// How likely a packet arrives twice.
@@ -51,7 +51,7 @@ pub struct Weather {
     pub latency: Duration,
 }
 
-impl Weather {
+impl NetworkFaults {
     /// A LAN on a good day.
     pub const FAIR: Self = Self { loss: 0., duplication: 0., delay: 0., latency: Duration::from_millis(5) };
 }
@@ -73,7 +73,7 @@ pub struct HostPlan {
 
 /// The plan of a run.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Plan {
+pub struct RunPlan {
     /// The seed that it was drawn from.
     pub seed: u64,
     /// The hosts, the liars last.
@@ -81,16 +81,16 @@ pub struct Plan {
     /// Which hosts can connect to each other, the lower number first.
     pub edges: BTreeSet<(usize, usize)>,
     /// The network until the repair.
-    pub weather: Weather,
+    pub weather: NetworkFaults,
     /// The hosts whose bandwidth is limited until the repair.
-    pub links: BTreeMap<usize, Link>,
+    pub links: BTreeMap<usize, SimLink>,
     /// What happens when, in order.
-    pub actions: Vec<(Duration, Action)>,
+    pub actions: Vec<(Duration, PlannedAction)>,
     /// When everything that is broken gets repaired.
     pub repair: Duration,
 }
 
-impl Plan {
+impl RunPlan {
     /// Returns how many hosts tell the truth. They come first.
     pub fn correct(&self) -> usize {
         self.hosts.iter().filter(|host| !host.liar).count()

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 /// Writes down what happens, if somebody wants to read it.
-pub struct Trace(Option<Reader>);
+pub struct Trace(Option<TraceReader>);
 
-type Reader = Box<dyn FnMut(&str)>;
+type TraceReader = Box<dyn FnMut(&str)>;
 
 impl Trace {
     /// Creates a trace that nobody reads.

@@ -5,8 +5,8 @@ use distchat_client::devices::report::{DeviceReport, how_to_link};
 use distchat_client::escape::visible;
 use distchat_client::execute::Outcome;
 use distchat_client::files::report::FileReport;
-use distchat_client::private::report::Private;
-use distchat_client::report::{Inbox, OutputLine, Report};
+use distchat_client::private::report::PrivateReport;
+use distchat_client::report::{InboxReport, OutputLine, Report};
 use distchat_client::rpc::Problem;
 use distchat_client::search::Results;
 use distchat_client::slash;
@@ -23,7 +23,7 @@ use crate::transcript::{Load, Loaded};
 
 /// The result of an effect.
 #[derive(Debug)]
-pub(crate) enum Done {
+pub(crate) enum EffectResult {
     /// The result of [`IoRequest::Load`].
     Loaded { room: RoomName, number: u64, result: Result<Loaded, Problem> },
     /// A reading position has reached the node, or has failed to.
@@ -59,17 +59,17 @@ pub(crate) enum Done {
     /// The result of [`IoRequest::Thread`].
     Thread { room: RoomName, key: Key, number: u64, load: Load, result: Box<Result<Thread, Problem>> },
     /// The result of [`IoRequest::Inbox`].
-    Inbox(Result<Inbox, Problem>),
+    Inbox(Result<InboxReport, Problem>),
     /// The result of [`IoRequest::MarkInInbox`].
     MarkedInInbox(Result<(), Problem>),
 }
 
 impl App {
     /// Handles the result of an effect.
-    pub(crate) fn done(&mut self, done: Done) {
+    pub(crate) fn done(&mut self, done: EffectResult) {
         match done {
-            Done::Loaded { room, number, result } => self.transcript_loaded(&room, number, result),
-            Done::PositionReported { room: name, is_saved } => {
+            EffectResult::Loaded { room, number, result } => self.transcript_loaded(&room, number, result),
+            EffectResult::PositionReported { room: name, is_saved } => {
                 let Some(room) = self.room_named(&name) else { return };
                 room.is_saving = false;
                 // A count from the old position would make the chat read the same lines, and save, again and again.
@@ -77,7 +77,7 @@ impl App {
                     self.effects.push(Effect::Count(name));
                 }
             }
-            Done::View(ViewChange::Counted(count)) => {
+            EffectResult::View(ViewChange::Counted(count)) => {
                 // The chat's own count is more accurate than an outdated one.
                 if !count.is_outdated
                     && let Some(room) = self.room_named(&count.room)
@@ -85,7 +85,7 @@ impl App {
                     room.take_count(count.unread);
                 }
             }
-            Done::State(state) => {
+            EffectResult::State(state) => {
                 for room in &mut self.rooms {
                     room.follow(&state);
                 }
@@ -93,44 +93,46 @@ impl App {
                 self.state = state;
                 self.inbox.reload.is_stale = true;
             }
-            Done::Fetched(room, fetched) => {
+            EffectResult::Fetched(room, fetched) => {
                 let now = self.now;
                 if let Some(room) = self.room_named(&room) {
                     room.take(fetched, now);
                 }
             }
-            Done::Contacts(contacts) => self.contacts = contacts,
-            Done::View(ViewChange::Alerts(alerts)) => self.set_alerts(alerts),
-            Done::NotPosted { room, post, why } => self.not_posted(&room, post, &why),
-            Done::Ran { from, outcome } => {
+            EffectResult::Contacts(contacts) => self.contacts = contacts,
+            EffectResult::View(ViewChange::Alerts(alerts)) => self.set_alerts(alerts),
+            EffectResult::NotPosted { room, post, why } => self.not_posted(&room, post, &why),
+            EffectResult::Ran { from, outcome } => {
                 self.open_next_room();
                 self.ran(from, outcome);
             }
-            Done::Paths { before, from, paths } => self.completed(&before, from, paths),
-            Done::Transfer(reports) => self.ran(None, Outcome { reports, ..Outcome::default() }),
-            Done::Erased(lines) => self.erase(|line| lines.iter().any(|erased| erased == line)),
-            Done::Opened(outcome) => {
+            EffectResult::Paths { before, from, paths } => self.completed(&before, from, paths),
+            EffectResult::Transfer(reports) => self.ran(None, Outcome { reports, ..Outcome::default() }),
+            EffectResult::Erased(lines) => self.erase(|line| lines.iter().any(|erased| erased == line)),
+            EffectResult::Opened(outcome) => {
                 self.open_next_room();
                 self.ran(None, outcome);
             }
-            Done::Back(problems) => {
+            EffectResult::Back(problems) => {
                 self.notice("reconnected", false);
                 self.refresh_rooms();
                 for problem in &problems {
                     self.notice(problem, true);
                 }
             }
-            Done::Failed(problem) => self.notice(&problem, true),
-            Done::Found { words, results } if results.found.hits.is_empty() => {
+            EffectResult::Failed(problem) => self.notice(&problem, true),
+            EffectResult::Found { words, results } if results.found.hits.is_empty() => {
                 self.notice(&format!("nothing was found for {words}{}", indexing(results.found.indexing)), false);
             }
-            Done::Found { words, results } => {
+            EffectResult::Found { words, results } => {
                 self.open_list(ListSource::Search { words, pages: 1 }, ListContent::Hits(results))
             }
-            Done::Listed { source, result } => self.listed(&source, result),
-            Done::Thread { room, key, number, load, result } => self.thread_loaded(&room, key, number, load, *result),
-            Done::Inbox(result) => self.inbox.loaded(result),
-            Done::MarkedInInbox(result) => {
+            EffectResult::Listed { source, result } => self.listed(&source, result),
+            EffectResult::Thread { room, key, number, load, result } => {
+                self.thread_loaded(&room, key, number, load, *result)
+            }
+            EffectResult::Inbox(result) => self.inbox.loaded(result),
+            EffectResult::MarkedInInbox(result) => {
                 self.inbox.marked();
                 if let Err(problem) = result {
                     self.notice(&problem.message, true);
@@ -194,7 +196,7 @@ impl App {
     }
 
     /// Shows a result that needs a form of its own. Returns false for others.
-    fn show_private(&mut self, private: &Private) -> bool {
+    fn show_private(&mut self, private: &PrivateReport) -> bool {
         for room in &mut self.rooms {
             room.names_stale = true;
         }
@@ -203,19 +205,19 @@ impl App {
         lines.extend([String::new(), visible(&note).into_owned()]);
         match private {
             // On a screen of its own, the secret can be copied, and does not stay among the notices.
-            Private::Invitation { .. } => {
+            PrivateReport::Invitation { .. } => {
                 lines.push("Any key returns.".to_owned());
                 self.effects.push(Effect::Bare(lines));
             }
-            Private::Joined(_) => self.notice(&note, false),
-            Private::Contact(contact) if contact.standing == Standing::Blocked => {
+            PrivateReport::Joined(_) => self.notice(&note, false),
+            PrivateReport::Contact(contact) if contact.standing == Standing::Blocked => {
                 let name = contact.room.label();
                 let effect = "you get no direct messages or invitations from them";
                 self.notice(&format!("{name} is blocked: {effect}; /unblock {name} undoes that"), false);
                 // The result may be that of another command, such as `/verify`, so it is shown, too.
                 return false;
             }
-            Private::Code { .. } => self.popup = Some(Popup::text("verify", lines)),
+            PrivateReport::Code { .. } => self.popup = Some(Popup::text("verify", lines)),
             _ => return false,
         }
         true
@@ -223,7 +225,7 @@ impl App {
 
     /// Whether a report is about a move of the room on the screen, which has a row for that.
     pub(super) fn is_shown_in_transcript(&self, report: &Report) -> bool {
-        let Report::Private(Private::MovedOn(moved)) = report else { return false };
+        let Report::Private(PrivateReport::MovedOn(moved)) = report else { return false };
         self.current.as_ref() == Some(&moved.room) && !moved.is_rival
     }
 

@@ -315,7 +315,7 @@ fn draw_transcript(buffer: &mut Buffer, area: Rect, app: &mut App, targets: &mut
 }
 
 /// Makes a row of the transcript clickable. Links, threads and names are recognised by their styles.
-fn add_row_targets(row: &page::Row, area: Rect, app: &App, targets: &mut Vec<(Rect, ClickTarget)>) {
+fn add_row_targets(row: &page::PageRow, area: Rect, app: &App, targets: &mut Vec<(Rect, ClickTarget)>) {
     targets.push((area, ClickTarget::Message(row.key)));
     let message = app.room().and_then(|room| room.shown().entries().get(&row.key));
     let other_author = message.filter(|message| !message.own).map(|message| message.author);

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use distchat_client::escape::visible_start;
-use distchat_client::private::report::Private;
+use distchat_client::private::report::PrivateReport;
 use distchat_client::question::{Question, audience};
 use distchat_client::report::{self, Report};
 use distchat_node::{AuthorId, Change, Event, Line, RoomName, RoomState, Update};
 
 use super::alerts::NOTIFICATION_CHARS;
 use super::{App, IoRequest};
-use crate::transcript::names::{NICK_CHARS, Names};
+use crate::transcript::names::{MemberNames, NICK_CHARS};
 use crate::transcript::notes::{Note, Notes};
 
 impl App {
@@ -54,18 +54,18 @@ impl App {
         }
     }
 
-    fn private_news(&mut self, private: &Private) {
+    fn private_news(&mut self, private: &PrivateReport) {
         let (_, Some(text)) = private.text("/") else { return };
         match private {
             // The mark behind the message shows this.
-            Private::Carried { .. } => return,
+            PrivateReport::Carried { .. } => return,
             // It becomes a question.
-            Private::Relay(_) => return,
-            Private::Invited(invitation) => {
+            PrivateReport::Relay(_) => return,
+            PrivateReport::Invited(invitation) => {
                 let excerpt = visible_start(&text, NOTIFICATION_CHARS);
                 self.notify(invitation.from.author, invitation.key, "invitation".to_owned(), excerpt);
             }
-            Private::Replaced { room, .. } => {
+            PrivateReport::Replaced { room, .. } => {
                 // Enter must not send what was typed for the old key.
                 let is_typing = self.current.as_ref() == Some(room) && !self.editor.text().is_empty();
                 if room.is_conversation() && is_typing && !self.entering {
@@ -76,7 +76,7 @@ impl App {
                     room.topic = None;
                     room.selected = None;
                     room.names_stale = true;
-                    room.names = Names::default();
+                    room.names = MemberNames::default();
                     room.notes = Notes::default();
                     room.thread = None;
                 }

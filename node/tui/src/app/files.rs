@@ -3,7 +3,7 @@
 use distchat_client::command::Command;
 use distchat_client::escape::visible;
 use distchat_client::files::pattern::fold;
-use distchat_client::files::{Action, paths};
+use distchat_client::files::{FileAction, paths};
 use distchat_client::slash::Slash;
 
 use super::{App, Effect, IoRequest};
@@ -11,12 +11,12 @@ use crate::input::completion::Completion;
 
 impl App {
     /// Carries out a command, for the selected line if it names no file.
-    pub(super) fn file_command(&mut self, mut action: Action) {
+    pub(super) fn file_command(&mut self, mut action: FileAction) {
         let names_no_file = |text: &str| {
             let rest = text.strip_prefix("--extract").unwrap_or(text);
             rest.is_empty() || paths::is_place(rest)
         };
-        if let Action::Get(which) | Action::Cancel(which) = &mut action
+        if let FileAction::Get(which) | FileAction::Cancel(which) = &mut action
             && let Some(room) = self.room_mut()
             && which.as_deref().is_none_or(names_no_file)
             && let Some(selected) = room.selected
@@ -31,7 +31,7 @@ impl App {
                 None => selected.id.to_string(),
             });
         }
-        if matches!(action, Action::Share(_) | Action::Send(_))
+        if matches!(action, FileAction::Share(_) | FileAction::Send(_))
             && let Some(room) = self.room_mut()
         {
             room.close_thread();

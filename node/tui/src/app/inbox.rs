@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use distchat_client::command::Command;
 use distchat_client::escape::visible;
 use distchat_client::execute::inbox::LISTED;
-use distchat_client::private::Action;
-use distchat_client::private::report::Private;
+use distchat_client::private::PrivateAction;
+use distchat_client::private::report::PrivateReport;
 use distchat_client::question::Question;
-use distchat_client::report::Inbox;
+use distchat_client::report::InboxReport;
 use distchat_client::rpc::Problem;
 use distchat_client::text::inbox as words;
 use distchat_node::{Change, Event, Invitation, Key, Line, RoomName, StateChange, Update};
@@ -24,7 +24,7 @@ const POLL_TICKS: u64 = 5;
 
 #[derive(Debug, Default)]
 pub(super) struct InboxView {
-    listed: Inbox,
+    listed: InboxReport,
     /// How many more items than at first the user has asked for.
     more: usize,
     pub(super) reload: Reload,
@@ -61,7 +61,7 @@ impl InboxView {
         Some(IoRequest::Inbox(LISTED + self.more))
     }
 
-    pub(super) fn loaded(&mut self, result: Result<Inbox, Problem>) {
+    pub(super) fn loaded(&mut self, result: Result<InboxReport, Problem>) {
         self.reload.end();
         if !self.is_load_outdated {
             self.problem = result.as_ref().err().cloned();
@@ -112,10 +112,10 @@ impl InboxView {
 fn invitation_item(invitation: &Invitation) -> Item {
     let id = || Some(invitation.key.id.to_string().into());
     // This also names the relay, and the room that it replaces.
-    let (_, details) = Private::Invited(invitation.clone().into()).text("/");
+    let (_, details) = PrivateReport::Invited(invitation.clone().into()).text("/");
     let question = Question::new("invitation", details.unwrap_or_default())
-        .answer("accept", Command::Private(Action::Accept(id())))
-        .answer("decline", Command::Private(Action::Decline(id())));
+        .answer("accept", Command::Private(PrivateAction::Accept(id())))
+        .answer("decline", Command::Private(PrivateAction::Decline(id())));
     Item::plain(format!("● {}", visible(&words::invitation(invitation))), Choice::Ask(question))
 }
 
@@ -129,7 +129,7 @@ impl App {
     }
 
     pub(super) fn inbox_items(&self) -> Vec<Item> {
-        let Inbox { items, invitations, requests } = &self.inbox.listed;
+        let InboxReport { items, invitations, requests } = &self.inbox.listed;
         let mut all: Vec<_> = invitations.iter().map(invitation_item).collect();
         for request in requests {
             let text = format!("● {}", visible(&words::request(request)));

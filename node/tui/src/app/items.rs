@@ -12,7 +12,7 @@ use distchat_node::{Indexing, Key, Line, Page, RoomName, Standing};
 use ratatui::style::Style;
 
 use super::App;
-use super::list::{Choice, Item, List};
+use super::list::{Choice, Item, ListPopup};
 use super::status::{self, thousands};
 use crate::lists::{ListContent, ListSource};
 use crate::transcript::names::named;
@@ -48,7 +48,7 @@ fn excerpt(text: &str, words: &str) -> String {
 
 impl App {
     /// Returns the title and the items.
-    pub(super) fn items(&self, List { source, content, filter, .. }: &List) -> (String, Vec<Item>) {
+    pub(super) fn items(&self, ListPopup { source, content, filter, .. }: &ListPopup) -> (String, Vec<Item>) {
         let (title, mut items) = match (source, content) {
             (ListSource::Search { words, .. }, ListContent::Hits(results)) => {
                 let hits =

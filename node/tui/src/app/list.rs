@@ -13,7 +13,7 @@ use crate::lists::{ListContent, ListSource};
 use crate::wrap::Piece;
 
 #[derive(Debug)]
-pub(crate) struct List {
+pub(crate) struct ListPopup {
     pub(super) source: ListSource,
     pub(super) content: ListContent,
     pub(super) filter: String,
@@ -59,13 +59,14 @@ impl App {
             self.request(IoRequest::Contacts);
         }
         let is_newest_last = matches!(source, ListSource::Lines(..) | ListSource::Files(_));
-        let mut list = List { source, content, filter: String::new(), title: String::new(), items: Vec::new(), at: 0 };
+        let mut list =
+            ListPopup { source, content, filter: String::new(), title: String::new(), items: Vec::new(), at: 0 };
         (list.title, list.items) = self.items(&list);
         let popup = Popup::List(list.into());
         self.popup = Some(if is_newest_last { popup.at_end() } else { popup });
     }
 
-    fn list_mut(&mut self) -> Option<&mut List> {
+    fn list_mut(&mut self) -> Option<&mut ListPopup> {
         if let Some(Popup::List(list)) = &mut self.popup { Some(list) } else { None }
     }
 

@@ -39,7 +39,7 @@ use self::question::OpenQuestion;
 use self::typing::Typing;
 use super::input::completion::Completion;
 use super::input::editor::Editor;
-use super::input::history::History;
+use super::input::history::InputHistory;
 use super::lists::{ListSource, Reload};
 use super::notices::Notices;
 use super::room::RoomView;
@@ -49,7 +49,7 @@ use super::transcript::Load;
 /// How many rooms may be loading for the first time at once. There may be thousands, and loading wakes them.
 const MAX_FIRST_LOADS: usize = 8;
 
-/// Something that the chat wants from the node or the disk. The answer is a [`done::Done`].
+/// Something that the chat wants from the node or the disk. The answer is a [`done::EffectResult`].
 #[derive(Debug, PartialEq)]
 pub(super) enum IoRequest {
     /// Load a part of a room's transcript.
@@ -140,7 +140,7 @@ pub(super) struct App {
     /// How many peers are connected.
     pub(super) peers: usize,
     pub(super) editor: Editor,
-    pub(super) history: History,
+    pub(super) history: InputHistory,
     pub(super) completion: Option<Completion>,
     pub(super) popup: Option<Popup>,
     /// The first one is on the screen, in place of the popup.
@@ -203,7 +203,7 @@ impl App {
             capabilities: Capabilities::ALL,
             peers: 0,
             editor: Editor::default(),
-            history: History::default(),
+            history: InputHistory::default(),
             completion: None,
             popup: None,
             questions: VecDeque::new(),

@@ -2,7 +2,7 @@
 
 use distchat_client::command::Command;
 use distchat_client::escape::visible;
-use distchat_client::private::Action;
+use distchat_client::private::PrivateAction;
 use distchat_client::private::invitees::Invitees;
 use distchat_client::question::Question;
 use distchat_client::team;
@@ -17,9 +17,9 @@ use crate::transcript::names::named;
 pub(super) fn invitees(room: &RoomName, content: &ListContent, filter: &str) -> Vec<Item> {
     let invite = |who: Option<Vec<String>>| match room.team() {
         Some(team) => {
-            Command::Team(team::Action::Invite { team: team.to_owned(), who: who.unwrap_or_default() }.into())
+            Command::Team(team::TeamAction::Invite { team: team.to_owned(), who: who.unwrap_or_default() }.into())
         }
-        None => Command::Private(Action::Invite(who.map(Invitees::Listed))),
+        None => Command::Private(PrivateAction::Invite(who.map(Invitees::Listed))),
     };
     let mut items = Vec::new();
     if filter.is_empty() {
@@ -83,21 +83,21 @@ impl App {
         let is_blocked =
             self.contacts.iter().any(|contact| contact.author == author && contact.standing == Standing::Blocked);
         let block = if is_blocked {
-            run("unblock", Command::Private(Action::Unblock(key())))
+            run("unblock", Command::Private(PrivateAction::Unblock(key())))
         } else {
-            run("block", Command::Private(Action::Block(key())))
+            run("block", Command::Private(PrivateAction::Block(key())))
         };
         let mut items = vec![
             run("send a direct message", Command::Join(conversation)),
-            run("verify", Command::Private(Action::Verify(key(), None))),
+            run("verify", Command::Private(PrivateAction::Verify(key(), None))),
             mute,
             block,
         ];
         if let Some(team) = room.team() {
-            let remove = team::Action::Remove { team: team.to_owned(), who: vec![key()], yes: false };
+            let remove = team::TeamAction::Remove { team: team.to_owned(), who: vec![key()], yes: false };
             items.push(run(&format!("remove from {team}"), Command::Team(remove.into())));
         } else if room.is_private() {
-            let remove = Action::Remove { who: vec![key()], confirmed: false };
+            let remove = PrivateAction::Remove { who: vec![key()], confirmed: false };
             items.push(run(&format!("remove from {room}"), Command::Private(remove)));
         }
         items

@@ -9,7 +9,7 @@ use ratatui::widgets::{Clear, Widget};
 
 use super::App;
 use super::draw::ClickTarget;
-use super::list::{Item, List};
+use super::list::{Item, ListPopup};
 use super::question::OpenQuestion;
 use crate::wrap::{Piece, columns, fit, span_columns, wrap};
 
@@ -29,13 +29,13 @@ pub(crate) enum Popup {
     /// Lines to read, already escaped, and the number of the first row that is shown.
     Text { title: String, lines: Vec<String>, top: usize },
     /// Something to choose from.
-    List(Box<List>),
+    List(Box<ListPopup>),
     /// A question that waits for its answer.
     Question(OpenQuestion),
 }
 
 /// A row of a popup, and the index of the search result or the choice that it shows.
-type Row = (Line<'static>, Option<usize>);
+type PopupRow = (Line<'static>, Option<usize>);
 
 impl Popup {
     pub(super) fn text(title: &str, lines: Vec<String>) -> Self {
@@ -59,7 +59,7 @@ impl Popup {
     }
 
     /// Returns the title and the rows, of at most `width` columns.
-    fn rows(&self, width: usize) -> (String, Vec<Row>) {
+    fn rows(&self, width: usize) -> (String, Vec<PopupRow>) {
         let wrapped = |line: &str| {
             let pieces = [(line.to_owned(), Style::new())];
             let (rows, _) = wrap(Vec::new(), vec![Span::raw("  ")], &pieces, width, MAX_ROWS_PER_LINE);
@@ -83,7 +83,7 @@ impl Popup {
             }
             Self::Question(OpenQuestion { question, at, .. }) => {
                 let text = question.text.lines().chain([""]);
-                let mut rows: Vec<Row> = text.flat_map(|line| wrapped(&visible(line))).collect();
+                let mut rows: Vec<PopupRow> = text.flat_map(|line| wrapped(&visible(line))).collect();
                 let labels = ["cancel"].into_iter().chain(question.answers.iter().map(|answer| &*answer.label));
                 for (row, label) in labels.enumerate() {
                     let label = format!("{} {}", if row == *at { "›" } else { " " }, visible(label));
@@ -96,7 +96,7 @@ impl Popup {
     }
 
     /// Returns the number of the first row to show, if `most` rows fit on the screen.
-    fn first(&mut self, rows: &[Row], most: usize) -> usize {
+    fn first(&mut self, rows: &[PopupRow], most: usize) -> usize {
         let showing = |at| {
             let last = rows.iter().rposition(|(_, hit)| *hit == Some(at));
             last.map_or(0, |last| (last + 1).saturating_sub(most))
@@ -150,7 +150,7 @@ impl Popup {
 }
 
 /// Returns the area of a popup with this content, including its border.
-fn centred_window(screen: Rect, title: &str, rows: &[Row]) -> Rect {
+fn centred_window(screen: Rect, title: &str, rows: &[PopupRow]) -> Rect {
     let widest_row = rows.iter().map(|(row, _)| span_columns(&row.spans)).max().unwrap_or(0);
     let content_width = widest_row.max(columns(title) + FRAME_COLUMNS);
     let wanted_width = u16::try_from(content_width + FRAME_COLUMNS).unwrap_or(u16::MAX);

@@ -2,12 +2,12 @@
 
 use distchat_client::command::Command;
 use distchat_client::memory::Memory;
-use distchat_client::session::Options;
+use distchat_client::session::SessionOptions;
 use distchat_client::slash::has_secret;
 use distchat_node::{Key, RoomName, StateChange};
 
 use super::{App, Effect, IoRequest, popup::Popup};
-use crate::input::history::History;
+use crate::input::history::InputHistory;
 use crate::lists::ListSource;
 use crate::room::{Pause, RoomView};
 
@@ -88,12 +88,12 @@ impl App {
 
     /// Restores what the previous run remembered. Must be called before any room is open.
     pub(crate) fn remember(&mut self, memory: Memory) {
-        self.history = History::new(memory.typed.clone());
+        self.history = InputHistory::new(memory.typed.clone());
         self.memory = memory;
     }
 
     /// Lists the first rooms, and returns the one to open before all others. Whatever is typed from now on is meant for it.
-    pub(crate) fn begin(&mut self, options: &Options) -> Vec<RoomName> {
+    pub(crate) fn begin(&mut self, options: &SessionOptions) -> Vec<RoomName> {
         let rooms = options.first_rooms(&self.state);
         let last = if options.rooms_are_given { None } else { self.memory.current.as_deref() };
         let current = rooms.iter().find(|room| Some(room.as_str()) == last).or(rooms.first()).cloned();

@@ -4,7 +4,7 @@ use distchat_client::command::Command;
 use distchat_client::emoji;
 use distchat_client::execute::target;
 use distchat_client::execute::target::DefaultTarget;
-use distchat_client::private::{Action, secret};
+use distchat_client::private::{PrivateAction, secret};
 use distchat_client::question::{self, Question, switch, typed};
 use distchat_client::report::COPIES_STAY;
 use distchat_client::slash;
@@ -38,7 +38,7 @@ impl App {
         let room = self.current.clone();
         let open: Vec<RoomName> = self.room_names().cloned().collect();
         let namesake = command.and_then(|command| switch::check_join(&text, command, &open));
-        let is_attempt = namesake.is_some() || switch::is_attempt(&text, room.as_ref(), switch::Input::Screen);
+        let is_attempt = namesake.is_some() || switch::is_attempt(&text, room.as_ref(), switch::LineOrigin::Screen);
         let question =
             typed::check(&text, command, room.as_ref()).or(namesake).or_else(|| self.check_room(&text, command?));
         // An attempt to enter another room counts as failed until it has succeeded.
@@ -48,7 +48,7 @@ impl App {
 
         match (question, read) {
             (Some(question), _) => self.ask(room, question),
-            (None, Ok(Some(command @ Command::Private(Action::Invite(None))))) => {
+            (None, Ok(Some(command @ Command::Private(PrivateAction::Invite(None))))) => {
                 match room.filter(RoomName::is_private) {
                     Some(room) => self.open_list(ListSource::Invitees(room), ListContent::Known),
                     None => self.command(command),
@@ -208,7 +208,10 @@ impl App {
             }
             Command::NewRoomHere
             | Command::Private(
-                Action::Create(..) | Action::Accept(_) | Action::Message { .. } | Action::Rebind { .. },
+                PrivateAction::Create(..)
+                | PrivateAction::Accept(_)
+                | PrivateAction::Message { .. }
+                | PrivateAction::Rebind { .. },
             ) => self.entering = true,
             Command::Lines(Page::Newest(ref mut count)) => *count = MAX_HISTORY.min(*count),
             _ => {}

@@ -6,7 +6,7 @@ use distchat_node::{Lifetime, RoomName};
 
 /// The lines that were typed before, and the one that the user has gone back to.
 #[derive(Debug, Default)]
-pub(crate) struct History {
+pub(crate) struct InputHistory {
     /// Oldest first.
     lines: Vec<TypedLine>,
     /// The index of the line that is shown, and the text that was being typed before.
@@ -18,11 +18,11 @@ struct TypedLine {
     text: String,
     /// Where the line was typed. This is not known for the lines of previous runs.
     room: Option<RoomName>,
-    /// When [`History::expire`] first saw it, in milliseconds since 1970.
+    /// When [`InputHistory::expire`] first saw it, in milliseconds since 1970.
     since_ms: Option<u64>,
 }
 
-impl History {
+impl InputHistory {
     /// Starts with the lines of previous runs.
     pub(crate) fn new(lines: Vec<String>) -> Self {
         Self { lines: lines.into_iter().map(|text| TypedLine { text, ..TypedLine::default() }).collect(), at: None }
@@ -103,7 +103,7 @@ mod tests {
 
     #[test]
     fn line_expires_with_its_room() {
-        let mut history = History::default();
+        let mut history = InputHistory::default();
         let room = "team".parse().unwrap();
         let hour = "1h".parse().unwrap();
         history.add("elsewhere", None);
@@ -116,7 +116,7 @@ mod tests {
 
     #[test]
     fn history_navigation_loses_nothing() {
-        let mut history = History::default();
+        let mut history = InputHistory::default();
         assert_eq!(history.older("x"), None);
         assert_eq!(history.newer(), None);
         for line in ["one", "two", "two", "", "three"] {
@@ -136,7 +136,7 @@ mod tests {
 
     #[test]
     fn the_oldest_line_stays() {
-        let mut history = History::new(vec!["one".to_owned()]);
+        let mut history = InputHistory::new(vec!["one".to_owned()]);
         assert_eq!(history.older("x"), Some("one"));
         assert_eq!(history.older("one"), None);
         assert_eq!(history.newer().as_deref(), Some("x"));

@@ -5,7 +5,7 @@
 use crossterm::event::Event;
 
 use super::keyboard::TerminalInput;
-use crate::theme::Ground;
+use crate::theme::ThemeChoice;
 
 const ESCAPE: u8 = 0x1b;
 const BELL: u8 = 0x07;
@@ -133,7 +133,7 @@ fn latin1(byte: u8) -> char {
 }
 
 /// Returns whether a colour such as `rgb:ffff/ffff/dddd` is dark or light. Each part has one to four digits.
-fn ground_of(colour: &str) -> Option<Ground> {
+fn ground_of(colour: &str) -> Option<ThemeChoice> {
     const WEIGHTS: [f32; 3] = [0.299, 0.587, 0.114];
 
     let mut parts = colour.strip_prefix("rgb:").or_else(|| colour.strip_prefix("rgba:"))?.split('/');
@@ -144,7 +144,7 @@ fn ground_of(colour: &str) -> Option<Ground> {
         let full = u16::from_str_radix(&"f".repeat(digits.len()), 16).ok()?;
         brightness += weight * f32::from(value) / f32::from(full);
     }
-    Some(if brightness > 0.5 { Ground::Light } else { Ground::Dark })
+    Some(if brightness > 0.5 { ThemeChoice::Light } else { ThemeChoice::Dark })
 }
 
 #[cfg(test)]

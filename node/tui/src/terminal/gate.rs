@@ -5,12 +5,12 @@ use distchat_client::escape::visible;
 use ratatui::buffer::Buffer;
 
 /// Replaces everything that would control the terminal or be invisible.
-pub fn tame(buffer: &mut Buffer) {
+pub fn sanitize(buffer: &mut Buffer) {
     for cell in &mut buffer.content {
         let symbol = cell.symbol();
         if !symbol.is_ascii() || symbol.bytes().any(|byte| byte.is_ascii_control()) {
-            let tame = visible(symbol) == symbol;
-            if !tame {
+            let is_safe = visible(symbol) == symbol;
+            if !is_safe {
                 cell.set_symbol("\u{fffd}");
             }
         }
@@ -28,7 +28,7 @@ mod tests {
         for (cell, symbol) in buffer.content.iter_mut().zip(["a", "\u{1b}", "é", "b\u{202e}", "👩‍💻"]) {
             cell.set_symbol(symbol);
         }
-        tame(&mut buffer);
+        sanitize(&mut buffer);
         let shown: Vec<&str> = buffer.content.iter().map(|cell| cell.symbol()).collect();
         assert_eq!(shown, ["a", "\u{fffd}", "é", "\u{fffd}", "👩‍💻"]);
     }

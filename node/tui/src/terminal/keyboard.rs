@@ -10,7 +10,7 @@ use std::io;
 use crossterm::event::Event;
 use tokio::sync::mpsc;
 
-use crate::theme::Ground;
+use crate::theme::ThemeChoice;
 
 /// How many events may wait to be handled. Further ones wait in the terminal.
 const QUEUE: usize = 64;
@@ -22,7 +22,7 @@ pub(crate) enum TerminalInput {
     Event(Event),
     Resized,
     /// The answer to [`Screen::ask_for_background`](super::screen::Screen::ask_for_background).
-    Background(Ground),
+    Background(ThemeChoice),
     /// The last text was not UTF-8, and was read as Latin-1.
     NotUtf8,
 }

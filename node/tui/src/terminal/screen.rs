@@ -121,7 +121,7 @@ impl Screen {
         let doubtful = &mut self.doubtful;
         self.terminal.draw(|frame| {
             draw(frame);
-            gate::tame(frame.buffer_mut());
+            gate::sanitize(frame.buffer_mut());
             backend::write_doubtful_rows(frame.buffer_mut(), doubtful);
         })?;
         self.bytes.queue(EndSynchronizedUpdate)?;

@@ -3,13 +3,13 @@
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use distchat_client::command::Command;
 use distchat_client::execute::Outcome;
-use distchat_client::report::{Inbox, Report};
+use distchat_client::report::{InboxReport, Report};
 use distchat_client::rpc::Problem;
 use distchat_node::{Event, Form, Line, Message, Page, RoomState, RoomTopic, StateChange, Update};
 use distchat_samples::room_name;
 
 use super::scene::{OWN, Scene, member, message, who};
-use crate::app::done::Done;
+use crate::app::done::EffectResult;
 use crate::app::{Effect, IoRequest};
 
 fn enter(scene: &mut Scene, line: &str) {
@@ -78,7 +78,7 @@ fn history_lists_the_newest() {
     let mut lines: Vec<Line> = vec![message(0, 2, "shown").into(), message(1, 3, "hidden").into()];
     lines[1].muted = true;
     let reports = vec![Report::Lines { room: room_name("general"), page: Page::Newest(2), lines }];
-    scene.app.done(Done::Ran { from: None, outcome: Outcome { reports, ..Outcome::default() } });
+    scene.app.done(EffectResult::Ran { from: None, outcome: Outcome { reports, ..Outcome::default() } });
     scene.settle();
     scene.shows("<ana> shown");
     scene.shows_not("hidden");
@@ -129,7 +129,7 @@ fn expired_pin_leaves_the_open_list() {
     });
     let lines = vec![message(0, 2, "older").into(), message(3_000, 2, "newer").into()];
     let reports = vec![Report::Lines { room, page: Page::Pinned, lines }];
-    scene.app.done(Done::Ran { from: None, outcome: Outcome { reports, ..Outcome::default() } });
+    scene.app.done(EffectResult::Ran { from: None, outcome: Outcome { reports, ..Outcome::default() } });
     scene.settle();
     scene.shows("older");
     scene.now += 23 * 3_600_000;
@@ -156,7 +156,7 @@ fn position_that_cannot_be_saved_is_not_tried_again_and_again() {
     scene.comes(message(1, 2, "two"));
     scene.app.want();
     scene.app.effects.clear();
-    scene.app.done(Done::PositionReported { room: room_name("general"), is_saved: false });
+    scene.app.done(EffectResult::PositionReported { room: room_name("general"), is_saved: false });
     scene.app.want();
     let repeats =
         |effect: &Effect| matches!(effect, Effect::Count(_) | Effect::Request(IoRequest::SavePosition { .. }));
@@ -171,7 +171,7 @@ fn unread_mark_keeps_a_position_that_waits_to_be_saved() {
     scene.app.effects.retain(|effect| !matches!(effect, Effect::Request(IoRequest::SavePosition { .. })));
     scene.arrives(message(2, 2, "three"));
     scene.key(KeyCode::Char('u'), KeyModifiers::ALT);
-    scene.app.done(Done::PositionReported { room: room_name("general"), is_saved: true });
+    scene.app.done(EffectResult::PositionReported { room: room_name("general"), is_saved: true });
     scene.settle();
     scene.shows("general 1");
 }
@@ -199,7 +199,7 @@ fn own_bot_is_news_and_is_deleted_only_on_purpose() {
 fn slow_load_of_the_inbox_does_not_undo_a_mark() {
     let mention = message(0, 2, "@me look");
     let item = serde_json::json!({"room": "general", "line": Line::from(mention.clone()), "unread": true});
-    let unread = Inbox { items: vec![serde_json::from_value(item).unwrap()], ..Inbox::default() };
+    let unread = InboxReport { items: vec![serde_json::from_value(item).unwrap()], ..InboxReport::default() };
     let mut scene = Scene::new(80, 24).with_history([mention]);
     let begins_load = |scene: &mut Scene| {
         scene.app.want();
@@ -211,24 +211,24 @@ fn slow_load_of_the_inbox_does_not_undo_a_mark() {
         scene.draw();
         assert!(scene.screen().contains(text), "{}", scene.screen());
     };
-    scene.app.done(Done::Inbox(Ok(unread.clone())));
+    scene.app.done(EffectResult::Inbox(Ok(unread.clone())));
     scene.app.key(KeyEvent::new(KeyCode::Char('i'), KeyModifiers::ALT));
     assert!(begins_load(&mut scene));
     scene.app.key(KeyEvent::from(KeyCode::Tab));
-    scene.app.done(Done::Inbox(Ok(unread.clone())));
+    scene.app.done(EffectResult::Inbox(Ok(unread.clone())));
     shows(&mut scene, "○");
 
     scene.app.update(Update::Inbox { room: room_name("general") });
     assert!(!begins_load(&mut scene), "the node may not have the mark yet");
-    scene.app.done(Done::MarkedInInbox(Ok(())));
+    scene.app.done(EffectResult::MarkedInInbox(Ok(())));
     assert!(begins_load(&mut scene));
-    scene.app.done(Done::Inbox(Ok(unread.clone())));
+    scene.app.done(EffectResult::Inbox(Ok(unread.clone())));
 
     // No update follows a mark that fails.
     scene.app.key(KeyEvent::from(KeyCode::Tab));
-    scene.app.done(Done::MarkedInInbox(Err(Problem::new("store", "the disk is full"))));
+    scene.app.done(EffectResult::MarkedInInbox(Err(Problem::new("store", "the disk is full"))));
     assert!(begins_load(&mut scene));
-    scene.app.done(Done::Inbox(Ok(unread)));
+    scene.app.done(EffectResult::Inbox(Ok(unread)));
     shows(&mut scene, "● mention");
     shows(&mut scene, "the disk is full");
 }

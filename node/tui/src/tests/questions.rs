@@ -10,13 +10,13 @@ use distchat_samples::room_name;
 
 use super::scene::Scene;
 use crate::app::Effect;
-use crate::app::done::Done;
+use crate::app::done::EffectResult;
 
 fn asked() -> Scene {
     let mut scene = Scene::new(80, 24).with_history([]);
     let question = Question::new("test", "Really?").answer("send it", Command::Post(Post::text("x"))).holding("x");
     let outcome = Outcome { reports: vec![Report::Question(question.into())], ..Outcome::default() };
-    scene.app.done(Done::Ran { from: Some(room_name("general")), outcome });
+    scene.app.done(EffectResult::Ran { from: Some(room_name("general")), outcome });
     scene.settle();
     scene.shows("› cancel");
     scene

@@ -8,8 +8,8 @@ use distchat_client::clock::Clock;
 use distchat_client::command::Command;
 use distchat_client::rpc::Capabilities;
 use distchat_client::rpc::Problem;
-use distchat_client::session::Options;
-use distchat_client::view::{self, Count, ViewChange};
+use distchat_client::session::SessionOptions;
+use distchat_client::view::{self, UnreadCount, ViewChange};
 use distchat_node::{
     AuthorId, Change, Event, Form, Key, Line, Member, Message, MessageId, Post, ProfileState, RoomInfo, RoomName,
     RoomState, StateChange, SyncState, Timestamp, Unread, Update,
@@ -20,12 +20,12 @@ use ratatui::backend::TestBackend;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::app::done::Done;
+use crate::app::done::EffectResult;
 use crate::app::draw;
 use crate::app::{App, Effect, IoRequest};
 use crate::room::Fetched;
 use crate::terminal::gate;
-use crate::theme::{Ground, Theme};
+use crate::theme::{Theme, ThemeChoice};
 use crate::transcript::{Load, Loaded};
 
 /// The user's own author number.
@@ -103,7 +103,7 @@ pub(super) fn message(second: u64, by: u8, text: &str) -> Message {
 }
 
 fn app() -> App {
-    let mut app = App::new(who(OWN), Theme::new(Ground::Dark), Clock::utc(), NOON);
+    let mut app = App::new(who(OWN), Theme::new(ThemeChoice::Dark), Clock::utc(), NOON);
     // Like a node of an older release, the scene leaves it to the chat to decide which lines notify.
     app.capabilities = Capabilities { inbox: false, ..Capabilities::ALL };
     app
@@ -160,12 +160,12 @@ impl Scene {
         }
         self.app = app();
         self.app.remember(memory);
-        self.app.done(Done::State(self.state.clone()));
+        self.app.done(EffectResult::State(self.state.clone()));
     }
 
     /// Begins the chat with these options, and returns the rooms that it lists.
     pub(super) fn begin(&mut self, rooms: &[RoomName], rooms_are_given: bool) -> Vec<RoomName> {
-        self.app.begin(&Options {
+        self.app.begin(&SessionOptions {
             rooms: rooms.to_vec(),
             rooms_are_given,
             nick: None,
@@ -324,16 +324,16 @@ impl Scene {
             Effect::Request(IoRequest::SavePosition { room, position }) => {
                 self.late_and_read.insert(room.clone(), self.late_lines(&room));
                 self.change_state(position);
-                self.app.done(Done::PositionReported { room, is_saved: true });
+                self.app.done(EffectResult::PositionReported { room, is_saved: true });
             }
             Effect::Count(room) => {
                 self.counted.insert(room.clone());
                 self.count(room);
             }
             Effect::Request(IoRequest::Inbox(_)) => {
-                self.app.done(Done::Inbox(Err(Problem::new("node-too-old", "no inbox"))))
+                self.app.done(EffectResult::Inbox(Err(Problem::new("node-too-old", "no inbox"))))
             }
-            Effect::Request(IoRequest::LoadState) => self.app.done(Done::State(self.state.clone())),
+            Effect::Request(IoRequest::LoadState) => self.app.done(EffectResult::State(self.state.clone())),
             Effect::Request(IoRequest::ChangeState(change)) => self.change_state(change),
             Effect::Request(IoRequest::MarkUnread { position, mark }) => {
                 if let Some(position) = position {
@@ -342,10 +342,10 @@ impl Scene {
                 self.change_state(mark);
             }
             Effect::Request(IoRequest::Members(room)) => {
-                self.app.done(Done::Fetched(room, Fetched::Members(self.members.clone())))
+                self.app.done(EffectResult::Fetched(room, Fetched::Members(self.members.clone())))
             }
             Effect::Request(IoRequest::TopicAndFuture { room, .. }) => {
-                self.app.done(Done::Fetched(room, Fetched::TopicAndFuture(None, Vec::new())))
+                self.app.done(EffectResult::Fetched(room, Fetched::TopicAndFuture(None, Vec::new())))
             }
             effect => {
                 match (&effect, self.app.current.clone()) {
@@ -393,7 +393,7 @@ impl Scene {
         let is_new = |line: &Line| Some(line.key) > read || late.contains(&line.key) && !seen.contains(&line.key);
         lines.retain(is_new);
         let unread = Unread::among(&lines, read.and(Some(Key::MIN)), &info);
-        self.app.done(Done::View(ViewChange::Counted(Count { room, unread, is_outdated: false })));
+        self.app.done(EffectResult::View(ViewChange::Counted(UnreadCount { room, unread, is_outdated: false })));
     }
 
     fn with_mutes(&self, room: &RoomName, mut lines: Vec<Line>) -> Vec<Line> {
@@ -408,7 +408,7 @@ impl Scene {
         let Effect::Request(IoRequest::Load { room, number, load, horizon }) = effect else { return };
         let Some(all) = self.history.get(&room) else {
             let result = Err(Problem::new("room-not-open", "the room is not open"));
-            return self.app.done(Done::Loaded { room, number, result });
+            return self.app.done(EffectResult::Loaded { room, number, result });
         };
         let mut loaded = Loaded::default();
         let before = |key: Key, count: usize| -> Vec<Line> {
@@ -442,7 +442,7 @@ impl Scene {
             }
         }
         loaded.lines = self.with_mutes(&room, loaded.lines);
-        self.app.done(Done::Loaded { room, number, result: Ok(loaded) });
+        self.app.done(EffectResult::Loaded { room, number, result: Ok(loaded) });
     }
 
     pub(super) fn draw(&mut self) {
@@ -451,7 +451,7 @@ impl Scene {
         let app = &mut self.app;
         let frame = self.terminal.draw(|frame| {
             draw::draw(frame, app);
-            gate::tame(frame.buffer_mut());
+            gate::sanitize(frame.buffer_mut());
         });
         // The buffer of the test backend differs from a terminal: it keeps the second half of a wide character that was
         // overwritten.

@@ -11,7 +11,7 @@ use distchat_node::{Delivery, Event, Form, Found, Hit, Line, Message, Post, Room
 use distchat_samples::{NOON, room_name};
 
 use super::scene::{OWN, Scene, member, message, who};
-use crate::app::done::Done;
+use crate::app::done::EffectResult;
 use crate::app::{Effect, IoRequest};
 use crate::room::Fetched;
 
@@ -69,7 +69,7 @@ fn receipt_marks_follow_own_lines() {
     for (line, (on, of)) in lines.iter_mut().zip([(0, 0), (3, 5), (5, 5), (1, 12)]) {
         line.delivery = Some(Delivery::Stored { on, of });
     }
-    scene.app.done(Done::Fetched(room_name("general"), Fetched::Unsettled(lines)));
+    scene.app.done(EffectResult::Fetched(room_name("general"), Fetched::Unsettled(lines)));
     scene.draw();
     let after = scene.rows();
     let marks: Vec<&str> = after
@@ -131,7 +131,7 @@ fn failed_post_returns_to_the_editor() {
     scene.types("//hello");
     scene.press(KeyCode::Enter);
     let what = scene.posted().remove(0);
-    let done = crate::app::done::Done::NotPosted {
+    let done = crate::app::done::EffectResult::NotPosted {
         room: room_name("general"),
         post: what,
         why: "the disk is full".to_owned(),
@@ -156,7 +156,7 @@ fn failed_reply_keeps_its_target() {
                 scene.key(KeyCode::Char('2'), KeyModifiers::ALT);
             }
             let why = "the disk is full".to_owned();
-            scene.app.done(Done::NotPosted { room: room_name("general"), post: said[0].clone(), why });
+            scene.app.done(EffectResult::NotPosted { room: room_name("general"), post: said[0].clone(), why });
             if meanwhile.contains("closed") {
                 scene.restart();
             }
@@ -422,11 +422,11 @@ fn a_room_is_left_for_good_even_if_the_chat_is_closed_at_once() {
 fn room_that_is_left_before_its_turn_is_not_opened() {
     let mut scene = Scene::new(80, 24);
     scene.begin(&["general", "a", "b", "c"].map(room_name), true);
-    scene.app.done(Done::Ran { from: None, outcome: Outcome::default() });
+    scene.app.done(EffectResult::Ran { from: None, outcome: Outcome::default() });
     scene.types("/leave b");
     scene.press(KeyCode::Enter);
     for _ in 0..2 {
-        scene.app.done(Done::Opened(Outcome::default()));
+        scene.app.done(EffectResult::Opened(Outcome::default()));
         scene.settle();
     }
     scene.effects.retain(|effect| matches!(effect, Effect::Request(IoRequest::Open(_))));
@@ -460,7 +460,7 @@ fn leaving_and_rejoining_at_once_keeps_the_room() {
     let left = Outcome { current: general, closed: rust.clone(), ..Outcome::default() };
     let joined = Outcome { current: rust.clone(), entered: rust.clone(), ..Outcome::default() };
     for outcome in [left, joined] {
-        scene.app.done(Done::Ran { from: rust.clone(), outcome });
+        scene.app.done(EffectResult::Ran { from: rust.clone(), outcome });
     }
     scene.begin_again();
     assert_eq!(scene.begin(&[], false), ["general", "rust"].map(room_name));
@@ -476,11 +476,11 @@ fn a_command_that_fails_closes_no_room() {
     let from = Some(room_name("rust"));
     let reports = || vec![Report::Error { code: "room-not-open".into(), message: "it is not open".to_owned() }];
     let outcome = Outcome { current: from.clone(), reports: reports(), ..Outcome::default() };
-    scene.app.done(Done::Ran { from: from.clone(), outcome });
+    scene.app.done(EffectResult::Ran { from: from.clone(), outcome });
     scene.settle();
     scene.shows("2 rust");
     let outcome = Outcome { current: from.clone(), reports: reports(), closed: from.clone(), ..Outcome::default() };
-    scene.app.done(Done::Ran { from, outcome });
+    scene.app.done(EffectResult::Ran { from, outcome });
     scene.settle();
     scene.shows_not("2 rust");
 }
@@ -594,7 +594,7 @@ fn search_hits_can_be_read_and_clicked() {
             message: message(second, 2, &format!("a needle, number {second}.")),
         });
         let found = Found { hits: hits.collect(), indexing: None };
-        scene.app.done(Done::Found { words: "needle".to_owned(), results: Results { found, more: false } });
+        scene.app.done(EffectResult::Found { words: "needle".to_owned(), results: Results { found, more: false } });
         scene.settle();
         scene.press(KeyCode::End);
         let row = scene.rows().iter().position(|row| row.contains("a needle, number 37.")).unwrap();

@@ -10,8 +10,8 @@ use distchat_samples::{NOON, room_name};
 use proptest::prelude::*;
 
 use super::scene::{OWN, Scene, message};
-use crate::app::done::Done;
-use crate::transcript::Position;
+use crate::app::done::EffectResult;
+use crate::transcript::ScrollPosition;
 
 fn numbered(count: u64) -> impl Iterator<Item = Message> {
     // There is one every ten seconds, so that others can arrive in between.
@@ -147,7 +147,7 @@ fn a_room_that_is_first_seen_at_an_old_message_has_nothing_unread() {
     let mut scene = scene(1);
     let hit = Hit { room: room_name("rust"), message: message(1_000, 2, "") };
     let found = Found { hits: vec![hit], indexing: None };
-    scene.app.done(Done::Found { words: "message".to_owned(), results: Results { found, more: false } });
+    scene.app.done(EffectResult::Found { words: "message".to_owned(), results: Results { found, more: false } });
     scene.press(KeyCode::Enter);
     scene.history.insert(room_name("rust"), numbered(1_000).map(|message| (message.key, message.into())).collect());
     scene.settle();
@@ -244,7 +244,7 @@ fn day_separator_keeps_its_position() {
     }
     scene.resize(28, 6);
     let top = message(17_846, 2, "").key;
-    scene.app.room_mut().unwrap().transcript.move_to(Position::At { top, behind: -1 });
+    scene.app.room_mut().unwrap().transcript.move_to(ScrollPosition::At { top, behind: -1 });
     scene.settle();
     let before = scene.transcript();
     assert!(before[0].contains("Wednesday"), "{}", scene.screen());

@@ -43,7 +43,7 @@ const END: Key = Key { time: Timestamp(u64::MAX), id: MessageId([0xff; 32]) };
 
 /// The reader's position.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Position {
+pub(super) enum ScrollPosition {
     /// At the newest messages, whatever arrives.
     #[default]
     Following,
@@ -90,7 +90,7 @@ pub(super) struct Transcript {
     entries: BTreeMap<Key, Arc<Line>>,
     /// The covered range, with both ends. If it extends to [`END`], new messages belong into it.
     covered: Option<(Key, Key)>,
-    position: Position,
+    position: ScrollPosition,
     seen: Option<VisibleRange>,
     /// Lines that arrived between those on the screen, and those there that others have reacted to.
     held: BTreeMap<Key, Arc<Line>>,
@@ -130,7 +130,7 @@ impl Transcript {
     }
 
     pub(super) fn is_following(&self) -> bool {
-        self.position == Position::Following
+        self.position == ScrollPosition::Following
     }
 
     /// Whether the window begins with the first message of the room.
@@ -187,8 +187,8 @@ impl Transcript {
     /// Whether the reader's position is loaded. Until then, other lines stand in on the screen.
     pub(super) fn is_in_place(&self) -> bool {
         match self.position {
-            Position::Following => self.is_to_end(),
-            Position::At { top, .. } => self.covers(top),
+            ScrollPosition::Following => self.is_to_end(),
+            ScrollPosition::At { top, .. } => self.covers(top),
         }
     }
 
@@ -239,8 +239,8 @@ impl Transcript {
         }
         let load = if std::mem::take(&mut self.stale) {
             match self.position {
-                Position::Following => Load::Newest(LOAD_SIZE),
-                Position::At { top, .. } => Load::Around(top, LOAD_SIZE),
+                ScrollPosition::Following => Load::Newest(LOAD_SIZE),
+                ScrollPosition::At { top, .. } => Load::Around(top, LOAD_SIZE),
             }
         } else {
             self.wanted_near()?
@@ -414,8 +414,8 @@ impl Transcript {
             return;
         }
         let top = match self.position {
-            Position::Following => END,
-            Position::At { top, .. } => top,
+            ScrollPosition::Following => END,
+            ScrollPosition::At { top, .. } => top,
         };
         let above = self.entries.range(..top).count();
         if above > WINDOW_SIZE / 2 {
@@ -429,7 +429,7 @@ impl Transcript {
     }
 
     /// Notes what is on the screen now.
-    pub(super) fn shown(&mut self, seen: Option<VisibleRange>, position: Position) {
+    pub(super) fn shown(&mut self, seen: Option<VisibleRange>, position: ScrollPosition) {
         self.seen = seen;
         self.position = position;
         if let Some(VisibleRange { first, last, .. }) = seen {
@@ -454,14 +454,14 @@ impl Transcript {
     }
 
     /// Moves the reader to that position.
-    pub(super) fn move_to(&mut self, position: Position) {
+    pub(super) fn move_to(&mut self, position: ScrollPosition) {
         self.release();
         self.position = position;
     }
 
     /// Moves the reader to the newest messages.
     pub(super) fn follow(&mut self) {
-        self.move_to(Position::Following);
+        self.move_to(ScrollPosition::Following);
         self.unseen = 0;
         if !self.is_to_end() {
             self.leave_window();
@@ -470,7 +470,7 @@ impl Transcript {
 
     /// Moves the reader to that message.
     pub(super) fn jump(&mut self, to: Key) {
-        self.move_to(Position::At { top: to, behind: -CONTEXT_ROWS });
+        self.move_to(ScrollPosition::At { top: to, behind: -CONTEXT_ROWS });
         if !self.covers(to) {
             self.leave_window();
         }

@@ -12,14 +12,14 @@ pub(crate) const NICK_CHARS: usize = 32;
 
 /// The names of a room's members.
 #[derive(Debug, Default)]
-pub(crate) struct Names {
+pub(crate) struct MemberNames {
     members: Vec<Member>,
     by_author: BTreeMap<AuthorId, usize>,
     /// For each look of a name, the authors whose names look like that.
     by_look: BTreeMap<String, BTreeSet<AuthorId>>,
 }
 
-impl Names {
+impl MemberNames {
     /// Collects the names of `members`.
     pub(crate) fn new(mut members: Vec<Member>) -> Self {
         members.sort_by_cached_key(|member| (!member.online, !member.own, member.nick.to_lowercase(), member.author));
@@ -105,8 +105,13 @@ mod tests {
 
     #[test]
     fn names_that_look_alike_are_doubtful() {
-        let names =
-            Names::new(vec![member(1, "ana"), member(2, "аnа"), member(3, "bob"), member(4, "Bоb"), member(5, "eve")]);
+        let names = MemberNames::new(vec![
+            member(1, "ana"),
+            member(2, "аnа"),
+            member(3, "bob"),
+            member(4, "Bоb"),
+            member(5, "eve"),
+        ]);
         for (n, nick, doubtful) in [
             (1, "ana", true),
             (2, "аnа", true),
@@ -119,12 +124,12 @@ mod tests {
         ] {
             assert_eq!(names.is_doubtful(author(n), nick), doubtful, "{nick}");
         }
-        assert!(!Names::new(vec![member(1, "ana")]).is_doubtful(author(1), "ana"));
+        assert!(!MemberNames::new(vec![member(1, "ana")]).is_doubtful(author(1), "ana"));
     }
 
     #[test]
     fn online_members_are_listed_first() {
-        let names = Names::new(vec![member(1, "ana"), member(2, "ana"), member(3, "bob")]);
+        let names = MemberNames::new(vec![member(1, "ana"), member(2, "ana"), member(3, "bob")]);
         assert_eq!(names.members().first().map(|member| member.author), Some(author(2)));
     }
 }

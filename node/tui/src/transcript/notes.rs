@@ -7,7 +7,7 @@ use distchat_client::escape::visible_start;
 use distchat_client::report;
 use distchat_node::{AuthorId, Key, Member, RoomTopic};
 
-use super::names::{NICK_CHARS, Names};
+use super::names::{MemberNames, NICK_CHARS};
 
 /// How many notes a room keeps.
 const MAX_NOTES: usize = 500;
@@ -25,7 +25,7 @@ pub(crate) enum Note {
 
 impl Note {
     /// Returns what has changed between two lists of members.
-    pub(crate) fn changes(before: &Names, after: &Names) -> Vec<Self> {
+    pub(crate) fn changes(before: &MemberNames, after: &MemberNames) -> Vec<Self> {
         let mut notes = Vec::new();
         for member in after.members() {
             let author = member.author;
@@ -47,7 +47,7 @@ impl Note {
         notes
     }
 
-    fn line(&self, names: &Names) -> String {
+    fn line(&self, names: &MemberNames) -> String {
         // Their name may have come since, or they may be no member any more.
         let name = |member: &Member| names.listed(names.get(&member.author).unwrap_or(member));
         match self {
@@ -90,7 +90,7 @@ impl Notes {
     }
 
     /// Returns the lines for these places. If there are many notes, all but the last are only counted.
-    pub(crate) fn lines(&self, places: impl RangeBounds<Key>, names: &Names) -> Vec<String> {
+    pub(crate) fn lines(&self, places: impl RangeBounds<Key>, names: &MemberNames) -> Vec<String> {
         let notes: Vec<&Note> =
             self.0.iter().filter(|(place, _)| places.contains(place)).map(|(_, note)| note).collect();
         if notes.len() <= UNFOLDED {

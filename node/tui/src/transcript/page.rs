@@ -6,7 +6,7 @@
 use distchat_node::{Key, Line};
 
 use super::rows::Look;
-use super::{Position, Transcript, VisibleRange};
+use super::{ScrollPosition, Transcript, VisibleRange};
 
 /// The rows of a message.
 #[derive(Debug, Default)]
@@ -18,7 +18,7 @@ pub(crate) struct Block {
 
 /// A row of the transcript.
 #[derive(Clone, Debug)]
-pub(crate) struct Row {
+pub(crate) struct PageRow {
     /// The message to which the row belongs.
     pub(crate) key: Key,
     /// The distance from the first row of the message itself. Negative for the rows before it, see [`Block::lead`].
@@ -26,23 +26,23 @@ pub(crate) struct Row {
     pub line: ratatui::text::Line<'static>,
 }
 
-impl Row {
+impl PageRow {
     /// Returns the position with this row at the top of the screen.
-    fn position(&self) -> Position {
-        Position::At { top: self.key, behind: self.behind }
+    fn position(&self) -> ScrollPosition {
+        ScrollPosition::At { top: self.key, behind: self.behind }
     }
 }
 
-fn rows(transcript: &Transcript, look: &Look<'_>, entry: &Line) -> impl DoubleEndedIterator<Item = Row> + use<> {
+fn rows(transcript: &Transcript, look: &Look<'_>, entry: &Line) -> impl DoubleEndedIterator<Item = PageRow> + use<> {
     let key = entry.key;
     let before = transcript.entries().range(..key).next_back().map(|(_, entry)| &**entry);
     let Block { rows, lead } = look.block(transcript, before, entry);
-    let row = move |(number, line)| Row { key, behind: (number as isize).saturating_sub_unsigned(lead), line };
+    let row = move |(number, line)| PageRow { key, behind: (number as isize).saturating_sub_unsigned(lead), line };
     rows.into_iter().enumerate().map(row)
 }
 
 /// Returns the rows before `to`, from the bottom up.
-fn rows_above(transcript: &Transcript, look: &Look<'_>, to: Option<(Key, isize)>) -> impl Iterator<Item = Row> {
+fn rows_above(transcript: &Transcript, look: &Look<'_>, to: Option<(Key, isize)>) -> impl Iterator<Item = PageRow> {
     let entries = transcript.entries();
     let reach = match to {
         Some((key, _)) => entries.range(..=key),
@@ -58,7 +58,7 @@ fn rows_above(transcript: &Transcript, look: &Look<'_>, to: Option<(Key, isize)>
 }
 
 /// Returns the row of message `top` at the distance `behind`, and the rows after it.
-fn rows_from(transcript: &Transcript, look: &Look<'_>, top: Key, behind: isize) -> impl Iterator<Item = Row> {
+fn rows_from(transcript: &Transcript, look: &Look<'_>, top: Key, behind: isize) -> impl Iterator<Item = PageRow> {
     transcript.entries().range(top..).flat_map(move |(_, entry)| {
         rows(transcript, look, entry).filter(move |row| row.key != top || row.behind >= behind)
     })
@@ -88,11 +88,11 @@ pub(crate) fn scroll(transcript: &mut Transcript, look: &Look<'_>, step: isize, 
         let position = match above {
             Some(row) => row.position(),
             // This is the very first row. Hold it, so that messages that arrive before it do not move it.
-            None => Position::At { top: first, behind },
+            None => ScrollPosition::At { top: first, behind },
         };
         return transcript.move_to(position);
     }
-    let rest: Vec<Row> = rows_from(transcript, look, first, behind).skip(by).take(height + 1).collect();
+    let rest: Vec<PageRow> = rows_from(transcript, look, first, behind).skip(by).take(height + 1).collect();
     match rest.first() {
         Some(row) if rest.len() > height || !transcript.is_to_end() => transcript.move_to(row.position()),
         _ => transcript.follow(),
@@ -100,42 +100,42 @@ pub(crate) fn scroll(transcript: &mut Transcript, look: &Look<'_>, step: isize, 
 }
 
 /// Returns the rows at the reader's position, for a screen of that height.
-pub(crate) fn page(transcript: &mut Transcript, look: &Look<'_>, height: usize) -> Vec<Row> {
+pub(crate) fn page(transcript: &mut Transcript, look: &Look<'_>, height: usize) -> Vec<PageRow> {
     let mut position = transcript.position;
     let rows = match position {
-        Position::Following => None,
-        Position::At { top, behind } => page_at(transcript, look, top, behind, height),
+        ScrollPosition::Following => None,
+        ScrollPosition::At { top, behind } => page_at(transcript, look, top, behind, height),
     };
     // Near the end there are not enough rows below. Then the last screen is shown, and new messages are followed.
     if rows.is_none() && transcript.is_to_end() {
-        position = Position::Following;
+        position = ScrollPosition::Following;
     }
     let rows = rows.unwrap_or_else(|| last_page(transcript, look, height));
     let seen = match (rows.first(), rows.last()) {
         (Some(top), Some(end)) => Some(VisibleRange { first: top.key, last: end.key, behind: top.behind }),
         _ => None,
     };
-    if let (Position::At { top, .. }, Some(VisibleRange { first, behind, .. })) = (position, seen)
+    if let (ScrollPosition::At { top, .. }, Some(VisibleRange { first, behind, .. })) = (position, seen)
         && transcript.covers(top)
     {
         // Hold the row that is on the screen: what arrives before it must not move it.
-        position = Position::At { top: first, behind };
+        position = ScrollPosition::At { top: first, behind };
     }
     transcript.shown(seen, position);
     rows
 }
 
-fn last_page(transcript: &Transcript, look: &Look<'_>, height: usize) -> Vec<Row> {
-    let mut rows: Vec<Row> = rows_above(transcript, look, None).take(height).collect();
+fn last_page(transcript: &Transcript, look: &Look<'_>, height: usize) -> Vec<PageRow> {
+    let mut rows: Vec<PageRow> = rows_above(transcript, look, None).take(height).collect();
     rows.reverse();
     rows
 }
 
 /// Returns the rows of a screen that begins with the given row, or `None` if the history ends on that screen.
-fn page_at(transcript: &Transcript, look: &Look<'_>, top: Key, behind: isize, height: usize) -> Option<Vec<Row>> {
+fn page_at(transcript: &Transcript, look: &Look<'_>, top: Key, behind: isize, height: usize) -> Option<Vec<PageRow>> {
     let first = rows_from(transcript, look, top, isize::MIN).next()?;
     let missing = if first.key == top { first.behind.saturating_sub(behind) } else { 0 };
-    let mut rows: Vec<Row> = match usize::try_from(missing) {
+    let mut rows: Vec<PageRow> = match usize::try_from(missing) {
         Ok(above @ 1..) => rows_above(transcript, look, Some((top, isize::MIN))).take(above.min(height)).collect(),
         _ => Vec::new(),
     };

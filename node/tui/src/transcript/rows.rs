@@ -9,7 +9,7 @@ use distchat_node::{AuthorId, Body, Concern, Delivery, Key, Line, Quote, Reactio
 use ratatui::style::{Modifier, Style};
 use ratatui::text::Span;
 
-use super::names::{NICK_CHARS, Names};
+use super::names::{MemberNames, NICK_CHARS};
 use super::notes::Notes;
 use super::page::Block;
 use super::styled::{Paragraph, paragraphs};
@@ -46,7 +46,7 @@ pub(crate) struct Look<'a> {
     pub(crate) width: usize,
     pub(crate) clock: &'a Clock,
     pub theme: &'a Theme,
-    pub(crate) names: &'a Names,
+    pub(crate) names: &'a MemberNames,
     pub(crate) notes: &'a Notes,
     pub(crate) own: AuthorId,
     pub(crate) own_nick: &'a str,

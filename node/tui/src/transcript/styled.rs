@@ -104,9 +104,9 @@ fn paragraph(block: &Block, names: &[&str], theme: &Theme) -> Paragraph {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::theme::Ground;
+    use crate::theme::ThemeChoice;
 
-    fn pieces(text: &str, ground: Ground) -> Vec<Piece> {
+    fn pieces(text: &str, ground: ThemeChoice) -> Vec<Piece> {
         paragraphs(Vec::new(), text, &[], &Theme::new(ground)).remove(0).pieces
     }
 
@@ -114,8 +114,8 @@ mod tests {
     fn struck_text_and_code_are_marked_without_styles() {
         let shown =
             |ground| pieces("~~not *now*~~ `ls` *ok*", ground).into_iter().map(|(text, _)| text).collect::<String>();
-        assert_eq!(shown(Ground::None), "~not now~ `ls` ok");
-        assert_eq!(shown(Ground::Dark), "~not now~ ls ok");
+        assert_eq!(shown(ThemeChoice::None), "~not now~ `ls` ok");
+        assert_eq!(shown(ThemeChoice::Dark), "~not now~ ls ok");
     }
 
     #[test]
@@ -123,7 +123,7 @@ mod tests {
         for (text, style) in
             [("*a*", Style::new().bold()), ("_a_", Style::new().italic()), ("~a~", Style::new().crossed_out())]
         {
-            assert!(pieces(text, Ground::Dark).contains(&("a".to_owned(), style)), "{text}");
+            assert!(pieces(text, ThemeChoice::Dark).contains(&("a".to_owned(), style)), "{text}");
         }
     }
 }

@@ -34,13 +34,13 @@ impl Identity {
     }
 }
 
-pub(crate) struct Roster {
+pub(crate) struct GuestRoster {
     /// `None` for a profile in memory.
     path: Option<PathBuf>,
     known: Mutex<BTreeMap<AuthorId, Identity>>,
 }
 
-impl Roster {
+impl GuestRoster {
     /// Reads the roster, and adds the guests whom an older release has saved only in `web.json`.
     pub(crate) async fn load(profile: Option<&Path>, saved: &WebStore) -> Result<Self, Problem> {
         let path = profile.map(|profile| profile.join(FILE));

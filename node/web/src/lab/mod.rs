@@ -25,13 +25,13 @@ const DEFAULT_PORT: u16 = 7662;
 /// How many runs are computed at once.
 const MAX_RUNS: usize = 2;
 
-pub struct Server {
+pub struct LabServer {
     listener: Listener,
     /// Why the port is not the usual one.
     pub notice: Option<String>,
 }
 
-impl Server {
+impl LabServer {
     /// A given port is used or fails. If the default is taken, any other will do.
     pub async fn bind(port: Option<u16>) -> Result<Self, Problem> {
         blocking(|| Ok(LazyLock::force(&LAB_ASSETS))).await?;

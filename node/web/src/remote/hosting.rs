@@ -17,7 +17,7 @@ use crate::access::Audience;
 use crate::calls::Caller;
 use crate::guests::{Guests, code};
 use crate::public_url::PublicUrl;
-use crate::{Options, Web, lock, routes};
+use crate::{Web, WebOptions, lock, routes};
 
 /// With fewer places, a full room of guests does not fit.
 const ENOUGH_PLACES: usize = 256;
@@ -40,7 +40,7 @@ struct HostedRoom {
 }
 
 impl Hosting {
-    pub(crate) fn new(options: &Options) -> Self {
+    pub(crate) fn new(options: &WebOptions) -> Self {
         Self {
             url: options.guest_public_url.clone(),
             address: options.guest_listen,

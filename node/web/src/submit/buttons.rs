@@ -153,8 +153,8 @@ impl Button {
     }
 
     pub(super) fn command(self) -> Result<Command, Problem> {
-        use private::Action as Private;
-        use team::Action as Team;
+        use private::PrivateAction;
+        use team::TeamAction;
 
         Ok(match self {
             Self::Join { room } => Command::Join(room),
@@ -169,54 +169,56 @@ impl Button {
             Self::ShowTyping { on } => Command::Typing(Some(on)),
 
             Self::Message { author } => Command::Join(RoomName::direct(&author.to_string()).map_err(usage)?),
-            Self::Verify { author } => Private::Verify(author.to_string(), None).into(),
+            Self::Verify { author } => PrivateAction::Verify(author.to_string(), None).into(),
             Self::Mute { author, muted: true } => Command::Mute(Some(author.to_string())),
             Self::Mute { author, muted: false } => Command::Unmute(author.to_string()),
-            Self::Block { author, blocked: true } => Private::Block(author.to_string()).into(),
-            Self::Block { author, blocked: false } => Private::Unblock(author.to_string()).into(),
-            Self::Rebind { contact, author } => Private::Rebind { name: contact, key: author.to_string() }.into(),
+            Self::Block { author, blocked: true } => PrivateAction::Block(author.to_string()).into(),
+            Self::Block { author, blocked: false } => PrivateAction::Unblock(author.to_string()).into(),
+            Self::Rebind { contact, author } => PrivateAction::Rebind { name: contact, key: author.to_string() }.into(),
 
             Self::CreatePrivate { name, keep, relay } => create_private(&name, keep, relay)?,
-            Self::ShowInvitation => Private::Invite(None).into(),
+            Self::ShowInvitation => PrivateAction::Invite(None).into(),
             Self::Invite { authors } => {
                 let keys = authors.iter().map(AuthorId::to_string).collect();
-                Private::Invite(Some(Invitees::Listed(keys))).into()
+                PrivateAction::Invite(Some(Invitees::Listed(keys))).into()
             }
-            Self::InviteByName { name } => Private::Invite(Some(Invitees::Typed(name))).into(),
-            Self::Accept { invitation } => Private::Accept(invitation).into(),
-            Self::Decline { invitation } => Private::Decline(Some(invitation)).into(),
-            Self::Remove { author } => Private::Remove { who: vec![author.to_string()], confirmed: false }.into(),
+            Self::InviteByName { name } => PrivateAction::Invite(Some(Invitees::Typed(name))).into(),
+            Self::Accept { invitation } => PrivateAction::Accept(invitation).into(),
+            Self::Decline { invitation } => PrivateAction::Decline(Some(invitation)).into(),
+            Self::Remove { author } => PrivateAction::Remove { who: vec![author.to_string()], confirmed: false }.into(),
             Self::Move { name } => read_field("/move", &name)?,
-            Self::Dismiss => Private::Dismiss.into(),
+            Self::Dismiss => PrivateAction::Dismiss.into(),
             Self::AnswerRelay { room, proposal, yes } => {
-                Private::Via(Some(room), Via::Answer { yes, id: Some(proposal) }).into()
+                PrivateAction::Via(Some(room), Via::Answer { yes, id: Some(proposal) }).into()
             }
 
-            Self::TrustNetwork => Command::Home(homes::Action::Add { confirmed: false }),
+            Self::TrustNetwork => Command::Home(homes::HomeAction::Add { confirmed: false }),
             Self::NewRoomHere => Command::NewRoomHere,
-            Self::GuardRooms { on } => Command::Home(homes::Action::Guard(on)),
-            Self::AnswerLink { allow } => Command::Device(devices::Action::Answer(allow)),
-            Self::AcceptCopy { device } => Command::Device(devices::Action::Accept(device)),
+            Self::GuardRooms { on } => Command::Home(homes::HomeAction::Guard(on)),
+            Self::AnswerLink { allow } => Command::Device(devices::DeviceAction::Answer(allow)),
+            Self::AcceptCopy { device } => Command::Device(devices::DeviceAction::Accept(device)),
 
-            Self::CreateTeam { name, from, relay } => Team::Create { team: name, via: relay, from, yes: false }.into(),
+            Self::CreateTeam { name, from, relay } => {
+                TeamAction::Create { team: name, via: relay, from, yes: false }.into()
+            }
             Self::CreateTeamRoom { name, from, keep } => {
                 let target = RoomName::parse_local(&name).map_err(usage)?;
-                Team::Room { target, keep: lifetime(keep)?, from, yes: false }.into()
+                TeamAction::Room { target, keep: lifetime(keep)?, from, yes: false }.into()
             }
-            Self::Archive { room, archived } => Team::Archive { target: room, off: !archived }.into(),
-            Self::InviteToTeam { team, name } => Team::Invite { team, who: name.into_iter().collect() }.into(),
-            Self::CancelInvitation { team, invitation } => Team::Cancel { team, which: invitation }.into(),
+            Self::Archive { room, archived } => TeamAction::Archive { target: room, off: !archived }.into(),
+            Self::InviteToTeam { team, name } => TeamAction::Invite { team, who: name.into_iter().collect() }.into(),
+            Self::CancelInvitation { team, invitation } => TeamAction::Cancel { team, which: invitation }.into(),
             Self::MakeAdmin { team, author, admin } => {
-                Team::Admin { team, who: author.to_string(), off: !admin, yes: false }.into()
+                TeamAction::Admin { team, who: author.to_string(), off: !admin, yes: false }.into()
             }
-            Self::MakeOwner { team, author } => Team::Owner { team, who: author.to_string(), yes: false }.into(),
+            Self::MakeOwner { team, author } => TeamAction::Owner { team, who: author.to_string(), yes: false }.into(),
             Self::RemoveFromTeam { team, author } => {
-                Team::Remove { team, who: vec![author.to_string()], yes: false }.into()
+                TeamAction::Remove { team, who: vec![author.to_string()], yes: false }.into()
             }
-            Self::LeaveTeam { team } => Team::Leave { team, yes: false }.into(),
+            Self::LeaveTeam { team } => TeamAction::Leave { team, yes: false }.into(),
             Self::SetTeamRelay { team, relay } => {
                 let address = relay.unwrap_or_else(|| "off".to_owned().into());
-                Team::Via { team, address: Some(address) }.into()
+                TeamAction::Via { team, address: Some(address) }.into()
             }
         })
     }
@@ -225,23 +227,23 @@ impl Button {
     pub(crate) fn for_answer(answer: Command) -> Option<Self> {
         Some(match answer {
             Command::NewRoomHere => Self::NewRoomHere,
-            Command::Home(homes::Action::Add { confirmed: false }) => Self::TrustNetwork,
-            Command::Home(homes::Action::Guard(on)) => Self::GuardRooms { on },
-            Command::Device(devices::Action::Answer(allow)) => Self::AnswerLink { allow },
-            Command::Device(devices::Action::Accept(device)) => Self::AcceptCopy { device },
-            Command::Private(private::Action::Accept(invitation)) => Self::Accept { invitation },
-            Command::Private(private::Action::Dismiss) => Self::Dismiss,
-            Command::Private(private::Action::Via(Some(room), Via::Answer { yes, id: Some(proposal) })) => {
+            Command::Home(homes::HomeAction::Add { confirmed: false }) => Self::TrustNetwork,
+            Command::Home(homes::HomeAction::Guard(on)) => Self::GuardRooms { on },
+            Command::Device(devices::DeviceAction::Answer(allow)) => Self::AnswerLink { allow },
+            Command::Device(devices::DeviceAction::Accept(device)) => Self::AcceptCopy { device },
+            Command::Private(private::PrivateAction::Accept(invitation)) => Self::Accept { invitation },
+            Command::Private(private::PrivateAction::Dismiss) => Self::Dismiss,
+            Command::Private(private::PrivateAction::Via(Some(room), Via::Answer { yes, id: Some(proposal) })) => {
                 Self::AnswerRelay { room, proposal, yes }
             }
-            Command::Private(private::Action::Rebind { name, key }) => {
+            Command::Private(private::PrivateAction::Rebind { name, key }) => {
                 Self::Rebind { contact: name, author: AuthorId::from_hex(&key)? }
             }
-            Command::Private(private::Action::Remove { who, .. }) => {
+            Command::Private(private::PrivateAction::Remove { who, .. }) => {
                 Self::Remove { author: AuthorId::from_hex(who.first()?)? }
             }
             Command::Team(action) => {
-                let team::Action::Remove { team, who, .. } = *action else { return None };
+                let team::TeamAction::Remove { team, who, .. } = *action else { return None };
                 Self::RemoveFromTeam { team, author: AuthorId::from_hex(who.first()?)? }
             }
             _ => return None,
@@ -256,7 +258,7 @@ fn read_field(command: &str, text: &str) -> Result<Command, Problem> {
 
 fn create_private(name: &str, keep: Option<String>, relay: Option<Secret<String>>) -> Result<Command, Problem> {
     let mut command = read_field("/private", name)?;
-    if let Command::Private(private::Action::Create(_, typed_lifetime, typed_relay)) = &mut command {
+    if let Command::Private(private::PrivateAction::Create(_, typed_lifetime, typed_relay)) = &mut command {
         if let Some(chosen) = lifetime(keep)? {
             *typed_lifetime = Some(chosen);
         }

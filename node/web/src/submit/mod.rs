@@ -4,7 +4,7 @@ mod buttons;
 mod output;
 
 use distchat_client::command::Command;
-use distchat_client::execute::{self, Context, target};
+use distchat_client::execute::{self, ExecutionContext, target};
 use distchat_client::policy::Policy;
 use distchat_client::private::secret;
 use distchat_client::question::{self, Answer, Question};
@@ -102,7 +102,7 @@ operations! {
             let why = "the connection was lost before this was confirmed: check whether it was done";
             return Err(Problem::new("unconfirmed", why));
         }
-        let context = Context { token, ..self.context(room) };
+        let context = ExecutionContext { token, ..self.context(room) };
         let output = self.run(context, command?, answer).await?;
         Ok(Output { gives_back, ..output.for_typist() })
     }
@@ -160,14 +160,17 @@ impl Caller {
         question::as_meant(line, &known)
     }
 
-    pub(super) fn context(&self, current: Option<RoomName>) -> Context {
-        Context { guest: self.user.guest_id(), ..Context::new(self.web.node.clone(), current, Policy::PAGE) }
+    pub(super) fn context(&self, current: Option<RoomName>) -> ExecutionContext {
+        ExecutionContext {
+            guest: self.user.guest_id(),
+            ..ExecutionContext::new(self.web.node.clone(), current, Policy::PAGE)
+        }
     }
 
     /// Carries out a command, or the user's reply to its question.
     pub(super) async fn run(
         &self,
-        context: Context,
+        context: ExecutionContext,
         command: Command,
         reply: Option<Reply>,
     ) -> Result<Output, Problem> {

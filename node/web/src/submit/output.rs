@@ -2,8 +2,8 @@
 
 use distchat_client::clock::Clock;
 use distchat_client::command::{Agreed, Command};
-use distchat_client::private::Action;
-use distchat_client::private::report::Private;
+use distchat_client::private::PrivateAction;
+use distchat_client::private::report::PrivateReport;
 use distchat_client::question;
 use distchat_client::report::{OutputLine, Report};
 use distchat_client::team::{self, TeamReport};
@@ -63,10 +63,12 @@ pub(super) struct Question {
 impl Form {
     pub(super) fn of(command: &Command) -> Self {
         match command {
-            Command::Private(Action::Accept(_) | Action::Block(_) | Action::Unblock(_)) => Self::NoticesOnly,
-            Command::Private(Action::Verify(..)) => Self::Toasts,
+            Command::Private(PrivateAction::Accept(_) | PrivateAction::Block(_) | PrivateAction::Unblock(_)) => {
+                Self::NoticesOnly
+            }
+            Command::Private(PrivateAction::Verify(..)) => Self::Toasts,
             Command::Team(action) | Command::Agreed(Agreed::Team(action))
-                if matches!(**action, team::Action::Remove { .. }) =>
+                if matches!(**action, team::TeamAction::Remove { .. }) =>
             {
                 Self::Banners
             }
@@ -102,7 +104,8 @@ impl Output {
     }
 
     fn add_notice(&mut self, text: &str, report: &Report) {
-        let is_advice = matches!(report, Report::Private(Private::Joined(_))) || team_invitation(report).is_some();
+        let is_advice =
+            matches!(report, Report::Private(PrivateReport::Joined(_))) || team_invitation(report).is_some();
         if is_advice && self.advice.is_none() {
             self.advice = Some(text.to_owned());
         } else {

@@ -9,7 +9,7 @@ use tokio::task::spawn_blocking;
 use tungstenite::WebSocket;
 use tungstenite::client::IntoClientRequest;
 
-use crate::{Options, Server};
+use crate::{Server, WebOptions};
 
 fn connect(address: SocketAddr, token: &str) -> WebSocket<TcpStream> {
     let mut request = format!("ws://{address}/socket").into_client_request().unwrap();
@@ -35,7 +35,7 @@ async fn page_keeps_its_rooms_while_the_node_shuts_down() {
     let config = Config { memory: true, offline: true, ..Config::default() };
     let node = Client::start(config, FrontEnd::Command).await.unwrap();
     node.open_room(&"lobby".parse().unwrap()).await.unwrap();
-    let options = Options {
+    let options = WebOptions {
         port: Some(0),
         public_url: None,
         guests: None,

@@ -1,7 +1,7 @@
 //! What a user or a script types: lines, commands, options.
 
-use distchat_client::slash::{self, Typed};
-use distchat_client::stdio::input::{Input, Splitter};
+use distchat_client::slash::{self, ParsedLine};
+use distchat_client::stdio::input::{Splitter, StdinEvent};
 use distchat_client::units;
 use distchat_node::RoomName;
 
@@ -15,13 +15,13 @@ pub(super) fn run(bytes: &[u8]) {
     }
     splitter.end(&mut found);
     for line in found {
-        let Input::Line(line) = line else { continue };
+        let StdinEvent::Line(line) = line else { continue };
         assert!(!line.contains('\n'));
         match slash::read(line.clone()) {
-            Typed::Nothing => assert!(line.is_empty()),
-            Typed::Text(text) => assert!(line == text || line == format!("/{text}")),
-            Typed::Command(_) => assert!(line.starts_with('/')),
-            Typed::Wrong(problem) => assert!(line.starts_with('/') && !problem.message.is_empty()),
+            ParsedLine::Nothing => assert!(line.is_empty()),
+            ParsedLine::Text(text) => assert!(line == text || line == format!("/{text}")),
+            ParsedLine::Command(_) => assert!(line.starts_with('/')),
+            ParsedLine::Wrong(problem) => assert!(line.starts_with('/') && !problem.message.is_empty()),
         }
         if let Ok(name) = RoomName::parse(&line) {
             assert_eq!(RoomName::parse(name.as_str()), Ok(name), "a name is its own normal form");

@@ -17,7 +17,7 @@ pub(super) fn run(bytes: &[u8]) {
     for (cell, symbol) in buffer.content.iter_mut().skip(40).zip(text.split('.')) {
         cell.set_symbol(symbol);
     }
-    gate::tame(&mut buffer);
+    gate::sanitize(&mut buffer);
     assert!(!buffer.content.iter().any(|cell| acts_in(cell.symbol())));
 }
 

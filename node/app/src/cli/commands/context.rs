@@ -3,13 +3,13 @@
 use distchat_client::command::Command;
 use distchat_client::execute::{self, Outcome, warnings};
 use distchat_client::exit::Failure;
-use distchat_client::policy::{Asking, Policy, Waiting};
+use distchat_client::policy::{Asking, Policy, WaitPolicy};
 use distchat_client::printer::Printer;
 use distchat_client::private::secret;
 use distchat_client::question::{Consent, Question};
 use distchat_client::report::Report;
 use distchat_client::rpc::Client;
-use distchat_client::stdio::output::Closed;
+use distchat_client::stdio::output::OutputClosed;
 use distchat_node::RoomName;
 use tokio::sync::mpsc;
 
@@ -34,7 +34,7 @@ impl Context {
         let answers = Answers::new(args.json);
         let policy = Policy {
             asking: Asking::InShell(answers.source()),
-            waiting: Waiting::ToTheEnd { linger: args.linger },
+            waiting: WaitPolicy::ToTheEnd { linger: args.linger },
             reader: printer.reader(),
         };
         Self { client, args, printer, policy, answers }
@@ -50,15 +50,19 @@ impl Context {
     }
 
     /// Returns what a command in this room starts from.
-    pub(super) fn start(&self, room: Option<&RoomName>) -> execute::Context {
-        let mut start = execute::Context::new(self.client.clone(), room.cloned(), self.policy);
+    pub(super) fn start(&self, room: Option<&RoomName>) -> execute::ExecutionContext {
+        let mut start = execute::ExecutionContext::new(self.client.clone(), room.cloned(), self.policy);
         start.nick = self.args.session(&self.client).nick;
         start.has_name = self.args.nick.is_some();
         start
     }
 
     /// Carries out a command, prints its reports, and asks its question.
-    pub(super) async fn execute(&mut self, start: execute::Context, mut command: Command) -> Result<Outcome, Failure> {
+    pub(super) async fn execute(
+        &mut self,
+        start: execute::ExecutionContext,
+        mut command: Command,
+    ) -> Result<Outcome, Failure> {
         loop {
             let (sender, reports) = mpsc::channel(REPORTS);
             let printing = Box::pin(self.print(reports, command.only_prints()));
@@ -106,7 +110,7 @@ impl Context {
     /// Like [`Self::say`], for commands that do more than print: they continue even if nobody reads their output.
     pub(super) async fn mention(&mut self, report: &Report) -> Result<(), Failure> {
         match self.tell(report).await {
-            Err(Closed::ByReader) => {
+            Err(OutputClosed::ByReader) => {
                 // Discard it, since much more may follow.
                 self.printer.stdout.forget();
                 Ok(())
@@ -115,7 +119,7 @@ impl Context {
         }
     }
 
-    async fn tell(&mut self, report: &Report) -> Result<(), Closed> {
+    async fn tell(&mut self, report: &Report) -> Result<(), OutputClosed> {
         // These may repeat what the user has typed.
         match report {
             Report::Notice(text) => self.printer.say(&Report::Notice(secret::hide(text))),
@@ -211,16 +215,16 @@ mod tests {
     use super::*;
     use crate::cli::args;
     use distchat_client::exit::UNCONFIRMED;
-    use distchat_client::printer::View;
+    use distchat_client::printer::OutputFormat;
     use distchat_client::rpc::FrontEnd;
     use distchat_client::stdio::diagnostics::Diagnostics;
-    use distchat_client::stdio::output::Output;
+    use distchat_client::stdio::output::SessionOutput;
     use distchat_samples::room_name;
 
     /// A pipe whose reader has gone.
-    struct Unread;
+    struct ClosedPipe;
 
-    impl Write for Unread {
+    impl Write for ClosedPipe {
         fn write(&mut self, _bytes: &[u8]) -> std::io::Result<usize> {
             Err(ErrorKind::BrokenPipe.into())
         }
@@ -237,8 +241,11 @@ mod tests {
         let verb = args.verb.clone().unwrap();
         let config = Config { memory: true, offline: true, ..Config::default() };
         let client = Client::start(config, FrontEnd::Command).await.unwrap();
-        let mut printer =
-            Printer::to(Output::to(Unread).unwrap(), View::Json { all_events: false }, Diagnostics::kept(1).0);
+        let mut printer = Printer::to(
+            SessionOutput::to(ClosedPipe).unwrap(),
+            OutputFormat::Json { all_events: false },
+            Diagnostics::kept(1).0,
+        );
         printer.stdout.push("somebody reads this, and goes");
         printer.stdout.finish().await.unwrap_err();
         printer.stdout.forget();

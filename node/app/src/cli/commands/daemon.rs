@@ -3,7 +3,7 @@
 use super::Context;
 use distchat_client::exit::Failure;
 use distchat_client::private;
-use distchat_client::private::report::Private;
+use distchat_client::private::report::PrivateReport;
 use distchat_client::report::Report;
 use distchat_client::rpc::{Events, Notification};
 use distchat_client::{notify, session};
@@ -39,7 +39,7 @@ async fn serve(context: &mut Context, mut events: Events) -> Result<(), Failure>
     }
     // No update reports the invitations and moves that came before or during the start.
     for waiting in private::waiting(&context.client).await {
-        if matches!(waiting, Private::Invited(_) | Private::MovedOn(_) | Private::Relay(_)) {
+        if matches!(waiting, PrivateReport::Invited(_) | PrivateReport::MovedOn(_) | PrivateReport::Relay(_)) {
             context.say(&Report::Private(waiting)).await?;
         }
     }

@@ -12,7 +12,7 @@ use distchat_client::exit::Failure;
 use distchat_client::private::roll;
 use distchat_client::report::Report;
 use distchat_client::rpc::Room;
-use distchat_client::stdio::output::Closed;
+use distchat_client::stdio::output::OutputClosed;
 use distchat_node::RoomName;
 use distchat_node::bundle::Writer;
 
@@ -160,7 +160,7 @@ impl Export {
     ) -> Result<T, Failure> {
         let done = tokio::task::spawn_blocking(work).await.unwrap_or_else(|error| Err(std::io::Error::other(error)));
         done.map_err(|error| match &self.output {
-            None => Closed::from(error).into(),
+            None => OutputClosed::from(error).into(),
             Some(path) => Failure::unexpected(format!("{} cannot be written: {error}", path.display())),
         })
     }

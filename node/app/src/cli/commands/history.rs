@@ -40,8 +40,12 @@ impl History {
     }
 
     pub(super) fn command(&self) -> Command {
-        let history =
-            command::History { newest: self.newest, since: self.since, until: self.until, with_earlier: self.earlier };
+        let history = command::HistorySelection {
+            newest: self.newest,
+            since: self.since,
+            until: self.until,
+            with_earlier: self.earlier,
+        };
         self.catch_up.before(Listing::History(history))
     }
 }

@@ -3,7 +3,7 @@
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use distchat_client::command::Command;
-use distchat_client::homes::Action;
+use distchat_client::homes::HomeAction;
 use distchat_node::RoomName;
 
 /// Trust this network, so that anybody on it can join a public room.
@@ -39,11 +39,11 @@ pub(crate) struct Here {
 impl Here {
     pub(super) fn command(&self) -> Command {
         let action = match self.clone() {
-            Self { guard: Some(on), .. } => Action::Guard(on),
-            Self { admit: Some(who), .. } => Action::Admit(who),
-            Self { drop: Some(number), .. } => Action::Drop(number),
-            Self { list: true, .. } => Action::List,
-            _ => Action::Add { confirmed: true },
+            Self { guard: Some(on), .. } => HomeAction::Guard(on),
+            Self { admit: Some(who), .. } => HomeAction::Admit(who),
+            Self { drop: Some(number), .. } => HomeAction::Drop(number),
+            Self { list: true, .. } => HomeAction::List,
+            _ => HomeAction::Add { confirmed: true },
         };
         Command::Home(action)
     }

@@ -3,7 +3,7 @@
 use clap::Args;
 use distchat_client::command::Command;
 use distchat_client::exit::Failure;
-use distchat_client::hooks::{self, Action};
+use distchat_client::hooks::{self, HookAction};
 use distchat_node::RoomName;
 
 use super::Context;
@@ -14,17 +14,17 @@ use super::Context;
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Hook {
     #[command(subcommand)]
-    action: Option<Action>,
+    action: Option<HookAction>,
 }
 
 impl Hook {
     /// The room of a hook that is removed need not exist any more.
     pub(super) fn room_mut(&mut self) -> Option<&mut RoomName> {
-        if let Some(Action::Add { target, .. }) = &mut self.action { Some(target) } else { None }
+        if let Some(HookAction::Add { target, .. }) = &mut self.action { Some(target) } else { None }
     }
 
     pub(super) fn command(&self) -> Command {
-        Command::Hook(self.action.clone().unwrap_or(Action::List))
+        Command::Hook(self.action.clone().unwrap_or(HookAction::List))
     }
 }
 

@@ -39,11 +39,11 @@ struct ImportPage {
     messages: Vec<Vec<u8>>,
 }
 
-type Rooms = BTreeMap<RoomName, Imported>;
+type ImportRooms = BTreeMap<RoomName, Imported>;
 
 impl Import {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        let mut files: Vec<(Tally, Rooms)> = Vec::new();
+        let mut files: Vec<(Tally, ImportRooms)> = Vec::new();
         for path in &self.files {
             files.push(import_file(context, path).await?);
         }
@@ -64,7 +64,7 @@ impl Import {
 
     /// A message may be vouched for by one that comes later, perhaps in another file. So this imports the files again, for as
     /// long as that brings anything new.
-    async fn retry_unvouched(&self, context: &mut Context, files: &mut [(Tally, Rooms)]) -> Result<(), Failure> {
+    async fn retry_unvouched(&self, context: &mut Context, files: &mut [(Tally, ImportRooms)]) -> Result<(), Failure> {
         let mut has_progressed = true;
         while has_progressed {
             has_progressed = false;
@@ -89,12 +89,12 @@ impl Import {
 }
 
 /// Imports a file.
-async fn import_file(context: &mut Context, path: &Path) -> Result<(Tally, Rooms), Failure> {
+async fn import_file(context: &mut Context, path: &Path) -> Result<(Tally, ImportRooms), Failure> {
     let (pages, mut receiver) = mpsc::channel(QUEUE);
     let reading = path.to_owned();
     let reader = tokio::task::spawn_blocking(move || read(&reading, &pages));
     let progress = ProgressDisplay::new(&path.display().to_string(), 0);
-    let mut rooms = Rooms::new();
+    let mut rooms = ImportRooms::new();
     let mut opened = BTreeMap::<RoomName, Room>::new();
     let mut done = 0;
     while let Some(ImportPage { room: name, messages }) = receiver.recv().await {

@@ -7,7 +7,7 @@ use distchat_node::{Post, RoomName};
 use super::catch_up::CatchUp;
 
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
-pub(crate) enum Verb {
+pub(crate) enum LineVerb {
     /// Change the text of your latest message in a room
     Edit {
         #[command(flatten)]
@@ -52,7 +52,7 @@ pub(crate) struct Pins {
     catch_up: CatchUp,
 }
 
-impl Verb {
+impl LineVerb {
     pub(super) fn room_mut(&mut self) -> &mut RoomName {
         match self {
             Self::Edit { line, .. } | Self::Delete(line) | Self::Pin(line) | Self::Unpin(line) => &mut line.target,

@@ -36,7 +36,7 @@ use distchat_client::exit::Failure;
 use distchat_client::rpc::FrontEnd;
 use distchat_node::RoomName;
 
-pub(crate) use self::{backup::Job, context::Context};
+pub(crate) use self::{backup::BackupJob, context::Context};
 use super::terminal::answers;
 
 /// What to do instead of chatting.
@@ -48,14 +48,14 @@ pub(crate) enum Verb {
     History(history::History),
     Search(search::Search),
     #[command(flatten)]
-    Line(line::Verb),
+    Line(line::LineVerb),
     Share(files::Share),
     Files(files::List),
     Get(files::Get),
     Team(team::Team),
     Hook(hook::Hook),
     #[command(flatten)]
-    Private(private::Verb),
+    Private(private::PrivateVerb),
     Link(devices::Link),
     Devices(devices::Devices),
     Retire(devices::Retire),
@@ -128,11 +128,11 @@ impl Verb {
             | Self::Files(files::List { target, .. })
             | Self::Get(files::Get { target, .. })
             | Self::Private(
-                private::Verb::Invite { target, .. }
-                | private::Verb::Remove { target, .. }
-                | private::Verb::Move { target, .. }
-                | private::Verb::Via { target, .. }
-                | private::Verb::Dismiss { target },
+                private::PrivateVerb::Invite { target, .. }
+                | private::PrivateVerb::Remove { target, .. }
+                | private::PrivateVerb::Move { target, .. }
+                | private::PrivateVerb::Via { target, .. }
+                | private::PrivateVerb::Dismiss { target },
             ) => Some(target),
             _ => None,
         }
@@ -140,7 +140,7 @@ impl Verb {
 
     /// Whether the command itself says what is wrong with the relay that it needs.
     pub(super) fn reports_relay(&self) -> bool {
-        use private::Verb::{Accept, Invite, Private, Via};
+        use private::PrivateVerb::{Accept, Invite, Private, Via};
         matches!(self, Self::Team(team) if team.is_about_relay())
             || matches!(
                 self,
@@ -204,7 +204,7 @@ impl Verb {
         {
             warnings::check_membership(&context.client, room).await?;
         }
-        let is_about_alerts = matches!(self, Self::Here(_) | Self::Private(private::Verb::Via { .. }));
+        let is_about_alerts = matches!(self, Self::Here(_) | Self::Private(private::PrivateVerb::Via { .. }));
         match room {
             Some(room) if !is_about_alerts => result.and(context.warn_of_alerts(&room).await),
             _ => result,
@@ -214,7 +214,7 @@ impl Verb {
     /// Whether the command may write in its room.
     fn writes(&self) -> bool {
         match self {
-            Self::Line(line::Verb::Pins(_)) => false,
+            Self::Line(line::LineVerb::Pins(_)) => false,
             Self::Send(_) | Self::Share(_) | Self::Line(_) | Self::Private(_) => true,
             _ => false,
         }

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use clap::Args;
-use distchat_client::command::{Command, Delivery};
+use distchat_client::command::{Command, DeliveryWait};
 use distchat_client::execute;
 use distchat_client::exit::Failure;
 use distchat_client::outbox::{Finished, Outbox};
 use distchat_client::report::Report;
-use distchat_client::stdio::input::{ENDLESS, Input, LONGEST};
+use distchat_client::stdio::input::{ENDLESS, LONGEST, StdinEvent};
 use distchat_client::units;
 use distchat_node::{Key, MAX_BODY, Message, Post, PostToken, RoomName};
 
@@ -54,10 +54,10 @@ impl Send {
 
     /// Opens the room before it reads stdin, so that a wrong name is refused before the message is typed.
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        let start = execute::Context { token: self.token, ..context.start(None) };
+        let start = execute::ExecutionContext { token: self.token, ..context.start(None) };
         let opened = context.execute(start.clone(), Command::WriteTo(self.target.clone())).await?;
         let room = opened.current.unwrap_or_else(|| self.target.clone());
-        let start = execute::Context { current: Some(room.clone()), ..start };
+        let start = execute::ExecutionContext { current: Some(room.clone()), ..start };
         if self.text == ["-"] {
             context.notice("the message is a dash: to send stdin, leave out the `-`".to_owned()).await?;
         }
@@ -68,7 +68,8 @@ impl Send {
             let text = if self.reads_stdin() { read_all(context).await? } else { self.text.join(" ") };
             context.execute(start.clone(), Command::Post(Post::text(text))).await?.posted
         };
-        let delivery = Delivery { last, is_new_room: opened.is_new_room, receipts: self.wait, timeout: self.timeout };
+        let delivery =
+            DeliveryWait { last, is_new_room: opened.is_new_room, receipts: self.wait, timeout: self.timeout };
         context.execute(start, Command::Deliver(delivery)).await?;
         if skipped > 0 { Err(Failure::usage(format!("lines that were too long to send: {skipped}"))) } else { Ok(()) }
     }
@@ -94,33 +95,33 @@ async fn send_lines(context: &mut Context, room: &RoomName, skipped: &mut u64) -
         tokio::select! {
             biased;
             input = stdin.next(), if reading && !outbox.is_full() => {
-                if input != Some(Input::Replaced) {
+                if input != Some(StdinEvent::Replaced) {
                     number += 1;
                 }
                 match input.map(within_limit) {
                     None => reading = false,
-                    Some(Input::Line(line)) if line.is_empty() => {}
-                    Some(Input::Line(line)) => {
+                    Some(StdinEvent::Line(line)) if line.is_empty() => {}
+                    Some(StdinEvent::Line(line)) => {
                         context.warn_of_text(room, &line).await?;
                         outbox.post(number, room.clone(), Post::text(line));
                     }
-                    Some(Input::Replaced) => {
+                    Some(StdinEvent::Replaced) => {
                         if let Err(error) = warn_of_replaced(context).await {
                             reading = false;
                             failure = Some(error);
                         }
                     }
-                    Some(Input::TooLong(length)) => {
+                    Some(StdinEvent::TooLong(length)) => {
                         *skipped += 1;
                         let message = format!("line {number} was not sent: it has {length} bytes, and the limit is {MAX_BODY}");
                         context.mention(&Report::Error { code: "too-long".into(), message }).await?;
                     }
-                    Some(Input::Endless(limit)) => {
+                    Some(StdinEvent::Endless(limit)) => {
                         let why = format!("line {number} has more than {limit} bytes, so the rest of the input is not read");
                         reading = false;
                         failure = Some(Failure::usage(why));
                     }
-                    Some(Input::Broken(why)) => {
+                    Some(StdinEvent::Broken(why)) => {
                         reading = false;
                         failure = Some(Failure::unexpected(why));
                     }
@@ -161,9 +162,9 @@ fn token(text: &str) -> Result<PostToken, &'static str> {
 }
 
 /// Stdin lets lines pass that are a little longer than a message.
-fn within_limit(input: Input) -> Input {
+fn within_limit(input: StdinEvent) -> StdinEvent {
     match input {
-        Input::Line(line) if line.len() > MAX_BODY => Input::TooLong(line.len()),
+        StdinEvent::Line(line) if line.len() > MAX_BODY => StdinEvent::TooLong(line.len()),
         input => input,
     }
 }
@@ -179,13 +180,13 @@ async fn read_all(context: &mut Context) -> Result<String, Failure> {
     let mut text = String::new();
     while let Some(input) = stdin.next().await {
         match within_limit(input) {
-            Input::Line(line) if text.len() + line.len() > MAX_BODY => {
+            StdinEvent::Line(line) if text.len() + line.len() > MAX_BODY => {
                 return Err(too_long(text.len() + line.len(), ", or use --lines"));
             }
-            Input::Line(line) => text.extend([&line, "\n"]),
-            Input::Replaced => warn_of_replaced(context).await?,
-            Input::TooLong(length) | Input::Endless(length) => return Err(too_long(length, "")),
-            Input::Broken(why) => return Err(Failure::unexpected(why)),
+            StdinEvent::Line(line) => text.extend([&line, "\n"]),
+            StdinEvent::Replaced => warn_of_replaced(context).await?,
+            StdinEvent::TooLong(length) | StdinEvent::Endless(length) => return Err(too_long(length, "")),
+            StdinEvent::Broken(why) => return Err(Failure::unexpected(why)),
         }
     }
     Ok(text.trim_end_matches('\n').to_owned())

@@ -3,7 +3,7 @@
 use clap::Args;
 use distchat_client::command::Command;
 use distchat_client::exit::Failure;
-use distchat_client::team::Action;
+use distchat_client::team::TeamAction;
 
 use super::Context;
 use super::private::pasted;
@@ -15,17 +15,18 @@ use super::private::pasted;
 #[derive(Args, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Team {
     #[command(subcommand)]
-    action: Option<Action>,
+    action: Option<TeamAction>,
 }
 
 impl Team {
     pub(super) fn is_about_relay(&self) -> bool {
-        matches!(self.action, Some(Action::Create { .. } | Action::Via { .. }))
+        matches!(self.action, Some(TeamAction::Create { .. } | TeamAction::Via { .. }))
     }
 
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
-        let mut action = self.action.clone().unwrap_or(Action::List);
-        if let Action::Create { via: Some(address), .. } | Action::Via { address: Some(address), .. } = &mut action
+        let mut action = self.action.clone().unwrap_or(TeamAction::List);
+        if let TeamAction::Create { via: Some(address), .. } | TeamAction::Via { address: Some(address), .. } =
+            &mut action
             && address.expose() == "-"
         {
             *address = pasted::address(context, "-").await?.expose().into();

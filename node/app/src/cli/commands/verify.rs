@@ -3,7 +3,7 @@
 use clap::Args;
 use distchat_client::command::Command;
 use distchat_client::exit::Failure;
-use distchat_client::private::Action;
+use distchat_client::private::PrivateAction;
 use distchat_client::report::Report;
 use distchat_client::rpc::Step;
 use distchat_node::Trust;
@@ -28,7 +28,7 @@ impl Verify {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let Some(who) = self.who.clone() else { return histories(context).await };
         let trust = self.same.as_ref().map(|same| if same == "yes" { Trust::Verified } else { Trust::Mismatch });
-        context.run(None, Command::Private(Action::Verify(who, trust))).await
+        context.run(None, Command::Private(PrivateAction::Verify(who, trust))).await
     }
 }
 

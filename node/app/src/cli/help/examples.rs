@@ -1,6 +1,6 @@
 //! The examples in the help: a line for a shell, and what it does unless that is obvious.
 
-use super::layout::{Row, row};
+use super::layout::{HelpRow, row};
 
 /// How many examples a command shows. `team` would otherwise show those of all its subcommands.
 const SHOWN: usize = 4;
@@ -128,7 +128,7 @@ pub(super) const COMMANDS: &[(&str, &str)] = &[
 ];
 
 /// Returns the examples of a command such as `team create`, or those of the program if `path` is empty.
-pub(super) fn of(path: &str) -> Vec<Row> {
+pub(super) fn of(path: &str) -> Vec<HelpRow> {
     if path.is_empty() {
         return PROGRAM.iter().map(row).collect();
     }

@@ -5,7 +5,7 @@ const WIDTH: usize = 80;
 const WIDEST_TERM: usize = 20;
 
 /// A term, and what it means.
-pub(super) type Row = (String, String);
+pub(super) type HelpRow = (String, String);
 
 /// Wraps `text` behind `start`, and indents the further lines as far.
 fn wrap(start: &str, text: &str) -> String {
@@ -26,9 +26,9 @@ pub(super) fn paragraphs(text: &str) -> String {
 }
 
 /// Returns two columns. A term that is longer than `widest` gets a line of its own.
-pub(super) fn columns(rows: &[Row], widest: usize) -> String {
+pub(super) fn columns(rows: &[HelpRow], widest: usize) -> String {
     let width = rows.iter().map(|(term, _)| term.len()).filter(|length| *length <= widest).max().unwrap_or(2);
-    let row = |(term, meaning): &Row| {
+    let row = |(term, meaning): &HelpRow| {
         if term.len() <= width || meaning.is_empty() {
             wrap(&format!("  {term:width$}  "), meaning)
         } else {
@@ -44,10 +44,10 @@ pub(super) fn section(heading: &str, body: &str) -> String {
 }
 
 /// Returns a list of commands, options or codes as a section.
-pub(super) fn list(heading: &str, rows: &[Row]) -> String {
+pub(super) fn list(heading: &str, rows: &[HelpRow]) -> String {
     section(heading, &columns(rows, WIDEST_TERM))
 }
 
-pub(super) fn row(&(term, meaning): &(&str, &str)) -> Row {
+pub(super) fn row(&(term, meaning): &(&str, &str)) -> HelpRow {
     (term.to_owned(), meaning.to_owned())
 }

@@ -2,7 +2,7 @@
 
 use clap::{Arg, Command};
 
-use super::layout::{self, Row, list, paragraphs, section};
+use super::layout::{self, HelpRow, list, paragraphs, section};
 use super::{examples, overview, topics};
 
 /// The heading of the options that do not belong to a single command.
@@ -18,11 +18,11 @@ pub(super) struct HelpPage {
     pub(super) summary: String,
     pub(super) description: String,
     pub(super) usage: String,
-    pub(super) examples: Vec<Row>,
+    pub(super) examples: Vec<HelpRow>,
     pub(super) commands: Vec<HelpPage>,
-    pub(super) arguments: Vec<Row>,
-    pub(super) options: Vec<Row>,
-    pub(super) global_options: Vec<Row>,
+    pub(super) arguments: Vec<HelpRow>,
+    pub(super) options: Vec<HelpRow>,
+    pub(super) global_options: Vec<HelpRow>,
 }
 
 impl HelpPage {

@@ -33,8 +33,8 @@ fn loaded_from<'a>(
     let variables: BTreeMap<&str, &str> = homes.into_iter().chain(variables).collect();
     let line = std::iter::once("distchat").chain(line.split_whitespace()).map(OsString::from);
     load(line, &|name| variables.get(name).map(OsString::from), read).map_err(|refusal| match refusal {
-        Refusal::Wrong(reason) => reason,
-        Refusal::Asked(text) => panic!("an answer: {text}"),
+        EarlyExit::Wrong(reason) => reason,
+        EarlyExit::Asked(text) => panic!("an answer: {text}"),
     })
 }
 
@@ -234,7 +234,7 @@ fn a_directory_need_not_be_unicode() {
     assert_eq!(settings.args.data_dir.as_deref(), Some(Path::new(odd)));
     let expect = "# data-dir = \"/d\u{fffd}\" is not Unicode and cannot be in a file  # environment: DISTCHAT_DATA_DIR";
     assert_eq!(shown(&settings, "data-dir"), expect);
-    let Err(Refusal::Wrong(reason)) = with("DISTCHAT_ROOM") else { panic!("a room is Unicode") };
+    let Err(EarlyExit::Wrong(reason)) = with("DISTCHAT_ROOM") else { panic!("a room is Unicode") };
     assert!(reason.starts_with("environment: DISTCHAT_ROOM: invalid UTF-8"), "{reason}");
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use distchat_client::exit::Failure;
 use distchat_client::policy::Stdin;
 use distchat_client::question::{Consent, Question};
-use distchat_client::stdio::input::{self, Input, LONGEST};
+use distchat_client::stdio::input::{self, LONGEST, StdinEvent};
 
 /// How long a question that can give up waits for the first key.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -75,7 +75,7 @@ impl Answers {
             None => self.redirected.insert(super::stdin(LONGEST)?),
         };
         let answer = lines.next().await;
-        Ok(matches!(answer, Some(Input::Line(line)) if is_yes(&line)))
+        Ok(matches!(answer, Some(StdinEvent::Line(line)) if is_yes(&line)))
     }
 }
 

@@ -4,7 +4,7 @@ use std::io::IsTerminal;
 use std::time::Duration;
 
 use distchat_client::exit::Failure;
-use distchat_client::stdio::input::{Input, LONGEST, Stdin};
+use distchat_client::stdio::input::{LONGEST, Stdin, StdinEvent};
 
 /// How many bytes are read.
 const MOST: usize = 1 << 20;
@@ -36,10 +36,10 @@ pub(crate) async fn read(
     let mut next = stdin.next().await;
     while let Some(input) = next {
         match input {
-            Input::Line(line) if text.len() + line.len() < MOST => text.extend([&*line, "\n"]),
+            StdinEvent::Line(line) if text.len() + line.len() < MOST => text.extend([&*line, "\n"]),
             // The checksum decides whether that matters.
-            Input::Replaced => {}
-            Input::Broken(message) => return Err(Failure::unexpected(message)),
+            StdinEvent::Replaced => {}
+            StdinEvent::Broken(message) => return Err(Failure::unexpected(message)),
             _ if !drains_pipe && !is_unfinished(&text) => break,
             _ => return Err(Failure::usage(format!("this is not a valid {what}: the text is too long"))),
         }
@@ -49,7 +49,7 @@ pub(crate) async fn read(
             Err(_) if !is_typed && (drains_pipe || is_unfinished(&text)) => stdin.next().await,
             Err(_) if is_unfinished(&text) => {
                 prompt(format!("there is no whole {what} yet: paste the rest, and press Enter")).await?;
-                stdin.next().await.filter(|input| !matches!(input, Input::Line(line) if line.is_empty()))
+                stdin.next().await.filter(|input| !matches!(input, StdinEvent::Line(line) if line.is_empty()))
             }
             Err(_) => None,
         };

@@ -3,16 +3,17 @@
 use super::remedies::HERE;
 use crate::doctor::{
     finding::Finding,
-    observed::{Observed, Peer},
+    observed::{Observed, ObservedPeer},
 };
 
 /// How far clocks may differ without a warning, in milliseconds. A node tolerates as much silently.
 const TOLERATED: i64 = 30_000;
 
 pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
-    let clocks: Vec<(&Peer, i64)> = seen.peers.iter().filter_map(|peer| Some((peer, peer.clock_ahead_ms?))).collect();
+    let clocks: Vec<(&ObservedPeer, i64)> =
+        seen.peers.iter().filter_map(|peer| Some((peer, peer.clock_ahead_ms?))).collect();
     let is_far = |ahead: i64| ahead.unsigned_abs() > TOLERATED.unsigned_abs();
-    let far: Vec<&(&Peer, i64)> = clocks.iter().filter(|(_, ahead)| is_far(*ahead)).collect();
+    let far: Vec<&(&ObservedPeer, i64)> = clocks.iter().filter(|(_, ahead)| is_far(*ahead)).collect();
     let farthest = clocks.iter().map(|(_, ahead)| *ahead).max_by_key(|ahead| ahead.unsigned_abs());
     let Some(farthest) = farthest else { return Vec::new() };
     let Some(median) = median(&clocks) else { return Vec::new() };
@@ -54,14 +55,14 @@ fn behind(ahead: i64) -> String {
     if ahead > 0 { format!("{} behind", span(ahead)) } else { format!("{} ahead of", span(ahead)) }
 }
 
-fn names(clocks: &[(&Peer, i64)]) -> String {
+fn names(clocks: &[(&ObservedPeer, i64)]) -> String {
     match clocks {
         [(one, _)] => format!("that of {}", one.ip),
         many => format!("those of {} others", many.len()),
     }
 }
 
-fn median(clocks: &[(&Peer, i64)]) -> Option<i64> {
+fn median(clocks: &[(&ObservedPeer, i64)]) -> Option<i64> {
     let mut sorted: Vec<i64> = clocks.iter().map(|(_, ahead)| *ahead).collect();
     sorted.sort_unstable();
     sorted.get(sorted.len().saturating_sub(1) / 2).copied()
@@ -87,7 +88,7 @@ mod tests {
 
     fn with(aheads: &[i64]) -> Vec<Finding> {
         let mut seen = healthy();
-        seen.peers = aheads.iter().map(|ahead| Peer { clock_ahead_ms: Some(*ahead), ..peer() }).collect();
+        seen.peers = aheads.iter().map(|ahead| ObservedPeer { clock_ahead_ms: Some(*ahead), ..peer() }).collect();
         judge(&seen)
     }
 

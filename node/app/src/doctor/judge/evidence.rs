@@ -2,7 +2,7 @@
 
 use crate::doctor::{
     finding::{Finding, Severity},
-    observed::{Observed, Peer},
+    observed::{Observed, ObservedPeer},
 };
 
 /// Turns findings into warnings if the nodes that they would keep apart do meet.
@@ -18,7 +18,7 @@ pub(super) fn weigh(seen: &Observed, findings: &mut [Finding]) {
 fn evidence(seen: &Observed, finding: &Finding) -> Option<String> {
     let is_of_discovery = finding.code.starts_with("multicast-") || finding.code == "peer-deaf";
     let is_meant = |ip: &std::net::IpAddr| finding.peer.as_ref().is_none_or(|peer| *peer == ip.to_string());
-    let works = |peer: &&Peer| peer.by_fallback && peer.met().is_some() && is_meant(&peer.ip);
+    let works = |peer: &&ObservedPeer| peer.by_fallback && peer.met().is_some() && is_meant(&peer.ip);
     if is_of_discovery && let Some(peer) = seen.peers.iter().find(works) {
         return Some(format!("{} is found all the same, by broadcast or over IPv6", peer.ip));
     }

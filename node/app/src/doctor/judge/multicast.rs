@@ -10,7 +10,7 @@ use std::net::IpAddr;
 use super::remedies::HERE;
 use crate::doctor::{
     finding::{Direction, Finding, Severity},
-    observed::{Exchange, InterfaceKind, MulticastCheck, Observed, Peer},
+    observed::{InterfaceKind, MulticastCheck, MulticastTest, Observed, ObservedPeer},
 };
 
 pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
@@ -114,7 +114,7 @@ fn cannot_hear(name: &str) -> Finding {
 }
 
 /// Returns what this machine and a peer can say together.
-fn between(peer: &Peer, exchange: &Exchange, seen: &Observed) -> Vec<Finding> {
+fn between(peer: &ObservedPeer, exchange: &MulticastTest, seen: &Observed) -> Vec<Finding> {
     let here = &exchange.here;
     let name = peer.ip;
     let gets_out = exchange.there.heard.contains(&exchange.there.interface);
@@ -135,8 +135,8 @@ fn between(peer: &Peer, exchange: &Exchange, seen: &Observed) -> Vec<Finding> {
 }
 
 /// Explains why a peer does not hear this machine.
-fn outgoing_loss(name: IpAddr, exchange: &Exchange) -> Finding {
-    let Exchange { here, there, .. } = exchange;
+fn outgoing_loss(name: IpAddr, exchange: &MulticastTest) -> Finding {
+    let MulticastTest { here, there, .. } = exchange;
     if let Some(why) = &exchange.mute_here {
         cannot_send(here, why)
     } else if let Some(on) = there.heard.first() {
@@ -167,8 +167,8 @@ fn outgoing_loss(name: IpAddr, exchange: &Exchange) -> Finding {
 }
 
 /// Explains why this machine does not hear a peer.
-fn incoming_loss(name: IpAddr, exchange: &Exchange, seen: &Observed) -> Finding {
-    let Exchange { here, there, .. } = exchange;
+fn incoming_loss(name: IpAddr, exchange: &MulticastTest, seen: &Observed) -> Finding {
+    let MulticastTest { here, there, .. } = exchange;
     if let Some(why) = &there.mute {
         Finding::apart("multicast-peer-out-blocked", format!("{name} blocks outgoing mDNS"))
             .cause(format!(
@@ -210,7 +210,7 @@ mod tests {
     use super::*;
     use crate::doctor::finding::{Severity, worst};
 
-    fn with(change: impl Fn(&mut Exchange)) -> Observed {
+    fn with(change: impl Fn(&mut MulticastTest)) -> Observed {
         let mut seen = healthy();
         seen.multicast_checks[0].others = false;
         change(seen.peers[0].exchange.as_mut().unwrap());

@@ -5,7 +5,7 @@ use distchat_node::probe::{Met, Outcome, Refusal, Unmet, Via};
 use super::{reflectors, remedies::HERE, vpn};
 use crate::doctor::{
     finding::{Direction, Finding},
-    observed::{DialBack, NoHelp, Observed, Peer},
+    observed::{DialBack, NoHelp, Observed, ObservedPeer},
 };
 
 /// How the names of all versions of the protocol begin.
@@ -43,7 +43,7 @@ fn is_ours(met: &Met) -> bool {
     met.speaks || met.family.starts_with(FAMILY) || !met.versions.is_empty()
 }
 
-fn of_peer(peer: &Peer, seen: &Observed) -> Vec<Finding> {
+fn of_peer(peer: &ObservedPeer, seen: &Observed) -> Vec<Finding> {
     let finish = |finding: Finding| {
         let finding = if finding.peer.is_none() { finding.with(peer.ip) } else { finding };
         match (&finding.interface, &peer.here) {
@@ -70,7 +70,7 @@ fn of_peer(peer: &Peer, seen: &Observed) -> Vec<Finding> {
     findings.into_iter().map(finish).collect()
 }
 
-fn other_version(peer: &Peer, met: &Met) -> Finding {
+fn other_version(peer: &ObservedPeer, met: &Met) -> Finding {
     let versions = if met.versions.is_empty() { met.family.clone() } else { met.versions.join(", ") };
     Finding::apart("other-version", format!("{} speaks another version of the protocol", peer.ip))
         .cause(format!(
@@ -111,7 +111,7 @@ fn rank(unmet: &Unmet) -> u8 {
 }
 
 /// Explains why none of a peer's addresses works.
-fn unreachable(peer: &Peer, seen: &Observed) -> Option<Finding> {
+fn unreachable(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
     let ports: Vec<String> = peer.dials.iter().map(|(address, _)| port(address)).collect();
     let ip = peer.ip;
     let ports = ports.join(", ");
@@ -171,7 +171,7 @@ fn unreachable(peer: &Peer, seen: &Observed) -> Option<Finding> {
 }
 
 /// Explains why a host of this machine's own subnet gives no sign of life.
-fn isolated(finding: Finding, peer: &Peer) -> Finding {
+fn isolated(finding: Finding, peer: &ObservedPeer) -> Finding {
     let ip = peer.ip;
     let condition = if peer.is_found() { "Its announcements arrive, so" } else { "If it is on and has that address," };
     // Without ARP, a firewall looks the same.
@@ -188,7 +188,7 @@ fn isolated(finding: Finding, peer: &Peer) -> Finding {
 }
 
 /// Reports the addresses of a peer that fail although another one works.
-fn closed_ports(peer: &Peer) -> Vec<Finding> {
+fn closed_ports(peer: &ObservedPeer) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (address, met) in &peer.dials {
         let why = match met {
@@ -208,7 +208,7 @@ fn closed_ports(peer: &Peer) -> Vec<Finding> {
     findings
 }
 
-fn no_help(peer: &Peer, seen: &Observed) -> Option<Finding> {
+fn no_help(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
     let Some(Err(why)) = &peer.who else { return None };
     let title = format!("{} could not help to test multicast and this machine's ports", peer.ip);
     Some(match why {
@@ -238,14 +238,14 @@ fn no_help(peer: &Peer, seen: &Observed) -> Option<Finding> {
     })
 }
 
-fn other_network(peer: &Peer) -> Finding {
+fn other_network(peer: &ObservedPeer) -> Finding {
     Finding::warning("other-network", format!("{} is on another network, so it cannot be discovered", peer.ip))
         .cause("multicast stays on one network: routers do not forward it")
         .fix("keep using --connect, or put both machines on the same network")
 }
 
 /// Reports a peer that was given by address and should have been found.
-fn not_found(peer: &Peer, seen: &Observed) -> Option<Finding> {
+fn not_found(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
     let exchange = peer.exchange.as_ref()?;
     let passes =
         exchange.heard_here.contains(&exchange.here) && exchange.there.heard.contains(&exchange.there.interface);
@@ -264,8 +264,9 @@ fn not_found(peer: &Peer, seen: &Observed) -> Option<Finding> {
 
 /// Reports whether others can reach this machine through TCP or UDP.
 fn way_in(seen: &Observed, via: Via) -> Option<Finding> {
-    let backs = |peer: &Peer| peer.backs.iter().find(|back| back.via == via).cloned();
-    let tried: Vec<(&Peer, DialBack)> = seen.peers.iter().filter_map(|peer| Some((peer, backs(peer)?))).collect();
+    let backs = |peer: &ObservedPeer| peer.backs.iter().find(|back| back.via == via).cloned();
+    let tried: Vec<(&ObservedPeer, DialBack)> =
+        seen.peers.iter().filter_map(|peer| Some((peer, backs(peer)?))).collect();
     let (name, code) = match via {
         Via::Tcp => ("TCP connections", "tcp-in-blocked"),
         Via::Udp => ("UDP packets (QUIC)", "udp-in-blocked"),

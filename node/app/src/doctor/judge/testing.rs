@@ -28,9 +28,9 @@ pub(super) fn met() -> Met {
     }
 }
 
-pub(super) fn peer() -> Peer {
+pub(super) fn peer() -> ObservedPeer {
     let there = Heard { interface: "wlan0".into(), heard: vec!["wlan0".into()], deaf: None, mute: None, echo: true };
-    Peer {
+    ObservedPeer {
         ip: PEER.parse().unwrap(),
         found_on: Some("eth0".into()),
         by_fallback: false,
@@ -44,7 +44,7 @@ pub(super) fn peer() -> Peer {
         answers_arp: Some(true),
         who: Some(Ok(Who { clock_ms: 0, interface: "wlan0".into(), mdns: true })),
         clock_ahead_ms: Some(20),
-        exchange: Some(Exchange {
+        exchange: Some(MulticastTest {
             here: "eth0".into(),
             mute_here: None,
             echo_here: true,

@@ -4,7 +4,7 @@ use distchat_node::probe::Transfer;
 
 use crate::doctor::{
     finding::Finding,
-    observed::{Observed, Peer},
+    observed::{Observed, ObservedPeer},
 };
 
 pub(super) fn judge(seen: &Observed) -> impl Iterator<Item = Finding> {
@@ -15,7 +15,7 @@ pub(super) fn judge(seen: &Observed) -> impl Iterator<Item = Finding> {
     })
 }
 
-fn of_transfer(peer: &Peer, transfer: Transfer) -> Finding {
+fn of_transfer(peer: &ObservedPeer, transfer: Transfer) -> Finding {
     let ip = peer.ip;
     let kib = transfer.bytes / 1024;
     let seconds = transfer.took.as_secs_f64();

@@ -3,7 +3,7 @@
 use crate::doctor::{
     finding::Finding,
     interfaces::is_shared,
-    observed::{InterfaceKind, Observed, Peer},
+    observed::{InterfaceKind, Observed, ObservedPeer},
 };
 
 pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
@@ -26,7 +26,7 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
 }
 
 /// Returns the cause and the remedy for a peer that does not answer, if a VPN is involved.
-pub(super) fn unreachable(peer: &Peer, seen: &Observed, ports: &str) -> Option<(String, &'static str)> {
+pub(super) fn unreachable(peer: &ObservedPeer, seen: &Observed, ports: &str) -> Option<(String, &'static str)> {
     match seen.vpn_to(peer) {
         Some(vpn) if !peer.is_found() => Some((
             format!(

@@ -9,7 +9,7 @@ use std::time::Duration;
 use distchat_node::{RelayAddress, RelayProposal, RoomName};
 
 use self::report::RelayReport;
-use super::report::Private;
+use super::report::PrivateReport;
 use crate::rpc::{Client, Problem};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,7 +38,7 @@ impl Via {
         }
     }
 
-    pub(crate) async fn run(self, node: &Client, room: RoomName) -> Result<Vec<Private>, Problem> {
+    pub(crate) async fn run(self, node: &Client, room: RoomName) -> Result<Vec<PrivateReport>, Problem> {
         node.visit_room(&room).await?;
         let proposal = node.relay_proposals().await?.into_iter().find(|proposal| proposal.room == room);
         let reports = match self {
@@ -64,7 +64,7 @@ impl Via {
                 vec![RelayReport::Answered { proposal: proposal.into(), yes }]
             }
         };
-        Ok(reports.into_iter().map(Private::Relay).collect())
+        Ok(reports.into_iter().map(PrivateReport::Relay).collect())
     }
 }
 
@@ -77,24 +77,24 @@ async fn state(node: &Client, room: RoomName) -> RelayReport {
 }
 
 /// Tries the relay that a room has got by these reports, for at most `patience`, and says what came of it.
-pub async fn try_new(node: &Client, reports: &[Private], patience: Duration) -> Option<Private> {
+pub async fn try_new(node: &Client, reports: &[PrivateReport], patience: Duration) -> Option<PrivateReport> {
     let (room, is_choice) = reports.iter().find_map(|report| match report {
-        Private::Joined(room) => Some((room, false)),
-        Private::Relay(RelayReport::Set(room)) => Some((room, true)),
-        Private::Relay(RelayReport::Answered { proposal, yes: true }) => Some((&proposal.room, true)),
+        PrivateReport::Joined(room) => Some((room, false)),
+        PrivateReport::Relay(RelayReport::Set(room)) => Some((room, true)),
+        PrivateReport::Relay(RelayReport::Answered { proposal, yes: true }) => Some((&proposal.room, true)),
         _ => None,
     })?;
     if !is_choice && mailbox::of(node, room).await.is_empty() {
         return None;
     }
-    if reports.iter().any(|report| matches!(report, Private::Relay(RelayReport::Set(_)))) {
+    if reports.iter().any(|report| matches!(report, PrivateReport::Relay(RelayReport::Set(_)))) {
         // The former relay is to get the proposal.
         mailbox::exchange_within(node, patience).await;
     } else {
         // The state tells how far it came.
         let _ = tokio::time::timeout(patience, mailbox::exchange(node, room)).await;
     }
-    Some(Private::Relay(state(node, room.clone()).await))
+    Some(PrivateReport::Relay(state(node, room.clone()).await))
 }
 
 /// Returns the proposals that wait for an answer. A node of an older release has none.
@@ -103,11 +103,11 @@ pub(crate) async fn open_proposals(node: &Client) -> Vec<RelayProposal> {
 }
 
 /// Returns why an invitation to this room may not lead to its members.
-pub(super) async fn doubts(node: &Client, room: &RoomName) -> Option<Private> {
+pub(super) async fn doubts(node: &Client, room: &RoomName) -> Option<PrivateReport> {
     let why = if open_proposals(node).await.iter().any(|proposal| proposal.room == *room) {
         format!("a member has changed the room's relay; answer that (`via {room}`), and invite again")
     } else {
         mailbox::of(node, room).await.pop()?.problem?
     };
-    Some(Private::Relay(RelayReport::Doubt { room: room.clone(), why }))
+    Some(PrivateReport::Relay(RelayReport::Doubt { room: room.clone(), why }))
 }

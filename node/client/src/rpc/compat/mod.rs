@@ -19,7 +19,7 @@ pub(super) use self::lines::updates_of;
 pub(super) use self::verbs::released_operation;
 use super::operation::verb_of;
 use super::problem::Problem;
-use super::wire::{FromNode, Request, State};
+use super::wire::{FromNode, NodeSummary, RpcRequest};
 
 /// The state as every release can decode it. `rooms` and `peers` have only public rooms. `private` repeats both lists with
 /// the private rooms added, and `teams` with the rooms of teams as well. Each is present only if it adds something.
@@ -41,7 +41,7 @@ struct Lists {
     peers: Vec<PeerInfo>,
 }
 
-impl State {
+impl NodeSummary {
     /// Leaves rooms out. Returns the lists as they were, if they have changed.
     fn hide(&mut self, is_hidden: fn(&RoomName) -> bool) -> Option<Lists> {
         let Self { rooms, peers, .. } = self;
@@ -55,16 +55,16 @@ impl State {
     }
 }
 
-impl From<State> for EncodedState {
-    fn from(mut state: State) -> Self {
+impl From<NodeSummary> for EncodedState {
+    fn from(mut state: NodeSummary) -> Self {
         let teams = state.hide(|room| room.team().is_some());
         let private = state.hide(RoomName::is_alias);
-        let State { peer_id, rooms, peers, listen } = state;
+        let NodeSummary { peer_id, rooms, peers, listen } = state;
         Self { peer_id, rooms, peers, listen, private, teams }
     }
 }
 
-impl From<EncodedState> for State {
+impl From<EncodedState> for NodeSummary {
     fn from(EncodedState { peer_id, rooms, peers, listen, private, teams }: EncodedState) -> Self {
         let Lists { rooms, peers } = teams.or(private).unwrap_or(Lists { rooms, peers });
         Self { peer_id, rooms, peers, listen }
@@ -132,7 +132,7 @@ impl Watcher {
 }
 
 /// Returns a request as it is sent to a node of this [`super::wire::LEVEL`], unless it is sent as it is.
-pub(super) fn request_for(level: u32, request: &Request) -> Option<Value> {
+pub(super) fn request_for(level: u32, request: &RpcRequest) -> Option<Value> {
     let changes = match (&*request.verb, level) {
         ("watch", _) => {
             json!({
@@ -197,11 +197,13 @@ mod tests {
             (json!({"do": "edit", "to": to, "text": "a"}), Post::Edit { to, text: "a".into() }),
             (json!({"do": "delete", "to": to}), Post::Retraction { to }),
         ] {
-            let request =
-                Request::new(super::super::Effect::Once, &json!({"do": "post", "room": "general", "post": post}));
+            let request = RpcRequest::new(
+                super::super::OperationEffect::Once,
+                &json!({"do": "post", "room": "general", "post": post}),
+            );
             let request = request_for(0, &request).unwrap();
             assert!(fields.as_object().unwrap().iter().all(|(name, value)| request[name] == *value), "{request}");
-            assert_eq!(released_operation(&request).unwrap().effect, crate::rpc::Effect::Once);
+            assert_eq!(released_operation(&request).unwrap().effect, crate::rpc::OperationEffect::Once);
             assert!(format!("{:?}", requests::parse(&request).unwrap()).contains(&format!("{post:?}")));
         }
     }

@@ -4,7 +4,7 @@ use distchat_node::{Found, Message, Post, Query, RoomName, StoredRoom};
 use serde_json::Value;
 
 use crate::rpc::operations::{ClientSession, Seen};
-use crate::rpc::{Judged, Operation, Problem, Step, operations, verb_of};
+use crate::rpc::{Operation, Problem, Step, VerifiedRoom, operations, verb_of};
 
 /// Returns the operation for a request, if it has a released form.
 pub(crate) fn released_operation(request: &Value) -> Option<&'static Operation<ClientSession>> {
@@ -53,7 +53,7 @@ operations! {
     fn verify_public_step(&self, #[serde(default)] private: bool) -> Option<Step> {
         loop {
             match self.verify_step().await? {
-                Some(Step::Progress { room, .. } | Step::Room(Judged { room, .. })) if room.team().is_some() || (room.is_alias() && !private) => {}
+                Some(Step::Progress { room, .. } | Step::Room(VerifiedRoom { room, .. })) if room.team().is_some() || (room.is_alias() && !private) => {}
                 step => return Ok(step),
             }
         }

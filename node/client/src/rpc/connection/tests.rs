@@ -21,8 +21,8 @@ fn name(name: &str) -> RoomName {
     RoomName::parse(name).unwrap()
 }
 
-fn host(node: &Node) -> Arc<Host> {
-    Arc::new(Host::new(node.clone(), Arc::default(), FrontEnd::Daemon, false))
+fn host(node: &Node) -> Arc<RpcHost> {
+    Arc::new(RpcHost::new(node.clone(), Arc::default(), FrontEnd::Daemon, false))
 }
 
 /// Returns the attached program's end of the socket, and the task that serves it.
@@ -30,7 +30,7 @@ fn connect(node: &Node) -> (Stream, JoinHandle<()>) {
     connect_to(&host(node))
 }
 
-fn connect_to(host: &Arc<Host>) -> (Stream, JoinHandle<()>) {
+fn connect_to(host: &Arc<RpcHost>) -> (Stream, JoinHandle<()>) {
     let (client, stream) = Stream::pair().unwrap();
     (client, tokio::spawn(attend(stream, Arc::clone(host))))
 }

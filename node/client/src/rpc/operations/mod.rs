@@ -28,7 +28,7 @@ pub(super) use self::node::CRASHES;
 pub use self::node::Seen;
 use super::operation::Operation;
 use super::problem::Problem;
-use super::visits::{Visitor, Visits};
+use super::visits::{RoomVisitor, Visits};
 use crate::hooks::Hooks;
 
 pub const TABLES: &[&[Operation<ClientSession>]] = &[
@@ -66,7 +66,7 @@ impl Default for Shared {
 pub struct ClientSession {
     pub(super) node: Node,
     visits: Arc<Visits>,
-    visitor: Visitor,
+    visitor: RoomVisitor,
     hooks: Arc<Hooks>,
     verification: Mutex<Option<Verification>>,
     uploads: Uploads,

@@ -8,12 +8,15 @@ use super::*;
 use crate::rpc::socket::Socket;
 use serde_json::Value;
 
-fn post(text: String) -> Request {
-    Request::new(Effect::Once, &json!({"do": "post", "room": "general", "post": {"do": "say", "text": text}}))
+fn post(text: String) -> RpcRequest {
+    RpcRequest::new(
+        OperationEffect::Once,
+        &json!({"do": "post", "room": "general", "post": {"do": "say", "text": text}}),
+    )
 }
 
 /// Gives the client a request. Returns where its answer will arrive.
-fn order(remote: &Remote, request: Request) -> oneshot::Receiver<Result<String, Problem>> {
+fn order(remote: &Remote, request: RpcRequest) -> oneshot::Receiver<Result<String, Problem>> {
     let (reply, answer) = oneshot::channel();
     remote.orders.try_send(PendingRequest { request, reply }).unwrap();
     answer
@@ -36,7 +39,7 @@ async fn attach_to_test(level: u32) -> (Remote, Attached, BufReader<Stream>) {
             profile: String::new(),
             directory: None,
             warnings: Vec::new(),
-            state: State::default(),
+            state: NodeSummary::default(),
         };
         stream.write_all((serde_json::to_string(&hello).unwrap() + "\n").as_bytes()).await.unwrap();
         BufReader::new(stream)
@@ -99,7 +102,7 @@ async fn unconfirmed_post_is_repeated_only_between_nodes_that_know_tokens() {
     for (lost, next, is_repeated) in [(1, 1, true), (0, 1, false), (1, 0, false)] {
         let mut fields = post("once".to_owned()).fields();
         fields["token"] = json!(distchat_node::PostToken::random());
-        let post = Request::new(Effect::Once, &fields);
+        let post = RpcRequest::new(OperationEffect::Once, &fields);
         let (remote, attached, mut stream) = attach_to_test(lost).await;
         let running = tokio::spawn(attached.run());
         let answer = order(&remote, post.clone());

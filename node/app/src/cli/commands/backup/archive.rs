@@ -103,11 +103,11 @@ fn append_text(archive: &mut tar::Builder<impl Write>, name: &str, text: &str) -
 }
 
 /// Writes a backup.
-pub(super) struct Writer<'a> {
+pub(super) struct BackupWriter<'a> {
     archive: tar::Builder<Hashed<'a, BufWriter<File>>>,
 }
 
-impl<'a> Writer<'a> {
+impl<'a> BackupWriter<'a> {
     pub(super) fn new(file: File, label: &Label, advance: Advance<'a>) -> io::Result<Self> {
         let mut archive = tar::Builder::new(Hashed::new(BufWriter::with_capacity(BUFFER, file), advance));
         append_text(&mut archive, LABEL, &(serde_json::to_string(label)? + "\n"))?;

@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use distchat_client::exit::Failure;
 use distchat_client::printer::Printer;
 use distchat_client::report::Report;
-use distchat_client::stdio::output::Closed;
+use distchat_client::stdio::output::OutputClosed;
 use distchat_client::system::signals::Signals;
 use distchat_node::Config;
 use tokio_util::sync::CancellationToken;
@@ -29,14 +29,14 @@ const HISTORY: &str = "history.sqlite3";
 const FILES: &str = "files";
 
 /// What both commands work with.
-pub(crate) struct Job {
+pub(crate) struct BackupJob {
     profile: String,
     directory: PathBuf,
     /// Cancelled by a signal.
     stop: CancellationToken,
 }
 
-impl Job {
+impl BackupJob {
     /// Whether a backup has this profile's key, or `None` if either cannot be read. Blocks.
     fn owns(&self, backup: &Path) -> Option<bool> {
         let file = File::open(backup).ok()?;
@@ -74,7 +74,7 @@ impl Job {
             printer.say(report);
         }
         match printer.stdout.finish().await {
-            Err(Closed::ByReader) => result,
+            Err(OutputClosed::ByReader) => result,
             printed => result.and(printed.map_err(Failure::from)),
         }
     }

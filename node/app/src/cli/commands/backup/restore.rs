@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use distchat_client::exit::{DAMAGED, Failure, USAGE};
 use distchat_client::report::{BackupReport, Report};
-use distchat_client::rpc::{Step, Wrong};
+use distchat_client::rpc::{HistoryProblem, Step};
 use distchat_client::system::owner_only;
 use distchat_client::text::Wording;
 use distchat_node::{AuthorId, Config, Node};
@@ -15,7 +15,7 @@ use tokio::task::block_in_place;
 
 use super::archive::{self, Label, UnpackError};
 use super::scratch::Scratch;
-use super::{FILES, Job, KEY, blocking, interrupted};
+use super::{BackupJob, FILES, KEY, blocking, interrupted};
 use crate::cli::commands::service::{Control, report};
 use crate::cli::commands::{devices::aside::SetAsideConsent, export::sync_name, progress::ProgressDisplay};
 
@@ -42,7 +42,7 @@ pub(crate) struct Restore {
 impl Restore {
     pub(in crate::cli) async fn run(
         self,
-        job: Job,
+        job: BackupJob,
         control: &Control<'_>,
         reports: &mut Vec<Report>,
     ) -> Result<(), Failure> {
@@ -100,7 +100,7 @@ impl Restore {
     }
 
     /// Unpacks the backup into a scratch folder, with a second copy to verify. Blocks.
-    fn unpack(&self, job: &Job, (file, label): (File, Label)) -> Result<(Scratch, BackupReport), Failure> {
+    fn unpack(&self, job: &BackupJob, (file, label): (File, Label)) -> Result<(Scratch, BackupReport), Failure> {
         let refused = |why| self.refused(job, why);
         let metadata = file.metadata().map_err(UnpackError::Unreadable).map_err(refused)?;
         let data_dir = job.directory.parent().unwrap_or(Path::new("."));
@@ -125,7 +125,7 @@ impl Restore {
         Ok((scratch, BackupReport { file, profile: job.profile.clone(), time: label.time, bytes, files }))
     }
 
-    fn refused(&self, job: &Job, why: UnpackError) -> Failure {
+    fn refused(&self, job: &BackupJob, why: UnpackError) -> Failure {
         let file = self.file.display();
         match why {
             UnpackError::Foreign => Failure::usage(format!("{file} is not a file that `distchat backup` wrote")),
@@ -148,7 +148,7 @@ impl Restore {
     }
 }
 
-fn unwritten(job: &Job, error: &io::Error) -> Failure {
+fn unwritten(job: &BackupJob, error: &io::Error) -> Failure {
     Failure::unexpected(format!("{} cannot be written: {error}", job.directory.display()))
 }
 
@@ -167,7 +167,7 @@ fn advice(control: &Control<'_>, time: &str, is_for_person: bool) -> String {
 }
 
 /// Whether there is anything but an empty folder in the profile's place. Blocks.
-fn is_taken(job: &Job) -> bool {
+fn is_taken(job: &BackupJob) -> bool {
     let is_empty = || fs::read_dir(&job.directory).is_ok_and(|mut entries| entries.next().is_none());
     job.directory.symlink_metadata().is_ok_and(|metadata| !metadata.is_dir() || !is_empty())
 }
@@ -187,14 +187,14 @@ fn copy_for_trial(profile: &Path, trial: &Path) -> io::Result<()> {
 /// What a node says about a profile.
 struct TrialResult {
     author: AuthorId,
-    problems: Vec<Wrong>,
+    problems: Vec<HistoryProblem>,
     rooms: Vec<Report>,
     is_fine: bool,
 }
 
 /// Has a node without a network open and verify the trial copy. A node migrates what it opens, and the restored profile
 /// must still open in the release that made it.
-async fn verify(job: &Job, scratch: &Path) -> Result<TrialResult, Failure> {
+async fn verify(job: &BackupJob, scratch: &Path) -> Result<TrialResult, Failure> {
     let reword = |text: String| text.replace(&*scratch.join(TRIAL).to_string_lossy(), &job.directory.to_string_lossy());
     let config =
         Config { profile: TRIAL.to_owned(), data_dir: Some(scratch.to_owned()), offline: true, ..Config::default() };
@@ -204,16 +204,16 @@ async fn verify(job: &Job, scratch: &Path) -> Result<TrialResult, Failure> {
     })?;
     let wrong = |text: &String| {
         let message = format!("in a trial start: {}", reword(text.clone()));
-        Wrong { code: "profile".to_owned(), message, id: None }
+        HistoryProblem { code: "profile".to_owned(), message, id: None }
     };
-    let problems: Vec<Wrong> = node.warnings().iter().map(wrong).collect();
+    let problems: Vec<HistoryProblem> = node.warnings().iter().map(wrong).collect();
     let mut trial = TrialResult { author: node.author(), is_fine: problems.is_empty(), problems, rooms: Vec::new() };
     let judged = judge(job, &node, &mut trial).await;
     node.shutdown().await;
     judged.map(|()| trial)
 }
 
-async fn judge(job: &Job, node: &Node, trial: &mut TrialResult) -> Result<(), Failure> {
+async fn judge(job: &BackupJob, node: &Node, trial: &mut TrialResult) -> Result<(), Failure> {
     let failed = |error| Failure::unexpected(format!("nothing was restored, because verifying failed: {error}"));
     let mut verification = node.verify().await.map_err(failed)?;
     let mut progress = None;
@@ -238,7 +238,7 @@ async fn judge(job: &Job, node: &Node, trial: &mut TrialResult) -> Result<(), Fa
 }
 
 /// Publishes the verified profile. An existing profile is stopped and set aside only now, and comes back on failure.
-async fn take_place(job: &Job, scratch: &Scratch, consent: Option<SetAsideConsent<'_>>) -> Result<(), Failure> {
+async fn take_place(job: &BackupJob, scratch: &Scratch, consent: Option<SetAsideConsent<'_>>) -> Result<(), Failure> {
     let Some(consent) = consent else { return block_in_place(|| publish(job, scratch)) };
     job.until_signal(consent.stop()).await?;
     let kept = consent.set_aside(&job.directory)?;
@@ -253,7 +253,7 @@ async fn take_place(job: &Job, scratch: &Scratch, consent: Option<SetAsideConsen
 }
 
 /// Gives the unpacked profile its name. Blocks.
-fn publish(job: &Job, scratch: &Scratch) -> Result<(), Failure> {
+fn publish(job: &BackupJob, scratch: &Scratch) -> Result<(), Failure> {
     job.check_not_interrupted().map_err(|_| interrupted())?;
     // Both steps fail on a folder that has got anything in it since.
     let freed = match fs::remove_dir(&job.directory) {

@@ -13,9 +13,9 @@ use distchat_client::system::owner_only;
 use distchat_node::inspect;
 use tokio::task::block_in_place;
 
-use super::archive::{Label, Writer};
+use super::archive::{BackupWriter, Label};
 use super::scratch::Scratch;
-use super::{FILES, HISTORY, Job, KEY, blocking};
+use super::{BackupJob, FILES, HISTORY, KEY, blocking};
 use crate::cli::commands::{export::sync_name, progress::ProgressDisplay, service::Control};
 
 /// Save your whole profile to a file.
@@ -47,7 +47,7 @@ struct ProfileFile {
 impl Backup {
     pub(in crate::cli) async fn run(
         self,
-        job: Job,
+        job: BackupJob,
         control: &Control<'_>,
         reports: &mut Vec<Report>,
     ) -> Result<(), Failure> {
@@ -60,7 +60,7 @@ impl Backup {
     }
 
     /// Says what would be replaced, unless that is nothing, or a backup of this identity.
-    fn doubt(&self, job: &Job) -> Option<&'static str> {
+    fn doubt(&self, job: &BackupJob) -> Option<&'static str> {
         if self.file.metadata().ok()?.len() == 0 {
             return None;
         }
@@ -71,7 +71,7 @@ impl Backup {
         }
     }
 
-    fn write(&self, job: &Job) -> Result<Vec<Report>, Failure> {
+    fn write(&self, job: &BackupJob) -> Result<Vec<Report>, Failure> {
         let unwritten = |error: io::Error| self.unwritten(&error);
         let scratch = Scratch::beside(&self.file).map_err(unwritten)?;
         let time = clock::rfc3339(jiff::Timestamp::now().as_millisecond().cast_unsigned());
@@ -85,7 +85,7 @@ impl Backup {
         let part = scratch.path().join("backup");
         let file = owner_only::file().write(true).open(&part).map_err(unwritten)?;
         let mut writer =
-            Writer::new(file, &Label::new(job.profile.clone(), time.clone()), &advance).map_err(unwritten)?;
+            BackupWriter::new(file, &Label::new(job.profile.clone(), time.clone()), &advance).map_err(unwritten)?;
         let mut files = 0;
         for ProfileFile { name, path } in &sources {
             let source = match File::open(path) {
@@ -117,7 +117,7 @@ impl Backup {
     }
 
     /// Lists the files to back up, beginning with the copy of the history.
-    fn sources(&self, job: &Job, history: Option<PathBuf>) -> Result<Vec<ProfileFile>, Failure> {
+    fn sources(&self, job: &BackupJob, history: Option<PathBuf>) -> Result<Vec<ProfileFile>, Failure> {
         let mut sources = Vec::new();
         if let Some(path) = history {
             sources.push(ProfileFile { name: PathBuf::from(HISTORY), path });
@@ -132,7 +132,7 @@ impl Backup {
     }
 
     /// Refuses what is known to be wrong before any work is done.
-    fn check(&self, job: &Job) -> Result<(), Failure> {
+    fn check(&self, job: &BackupJob) -> Result<(), Failure> {
         let key = job.directory.join(KEY);
         if !key.try_exists().map_err(|error| unread(&key, &error))? {
             let message = format!("there is no profile `{}` in {}", job.profile, job.directory.display());
@@ -155,7 +155,7 @@ impl Backup {
     }
 
     /// Returns the copy, if there is a history.
-    fn copy_history(&self, job: &Job, scratch: &Scratch) -> Result<Option<PathBuf>, Failure> {
+    fn copy_history(&self, job: &BackupJob, scratch: &Scratch) -> Result<Option<PathBuf>, Failure> {
         let history = job.directory.join(HISTORY);
         let copy = scratch.path().join(HISTORY);
         let progress = ProgressDisplay::bytes("copying the history", Some(1));

@@ -9,7 +9,7 @@ mod teams;
 
 use clap::Args;
 use distchat_client::command::Command;
-use distchat_client::devices::Action;
+use distchat_client::devices::DeviceAction;
 
 pub(crate) use self::{link::Link, retire::Retire};
 
@@ -28,9 +28,9 @@ pub(crate) struct Devices {
 impl Devices {
     pub(super) fn command(&self) -> Command {
         let action = match (self.accept.clone(), self.forget.clone()) {
-            (Some(id), _) => Action::Accept(id),
-            (None, Some(id)) => Action::Forget(id),
-            (None, None) => Action::List,
+            (Some(id), _) => DeviceAction::Accept(id),
+            (None, Some(id)) => DeviceAction::Forget(id),
+            (None, None) => DeviceAction::List,
         };
         Command::Device(action)
     }

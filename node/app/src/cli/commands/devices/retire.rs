@@ -11,7 +11,7 @@ use distchat_client::catch_up;
 use distchat_client::devices::RETIRING;
 use distchat_client::devices::report::DeviceReport;
 use distchat_client::exit::{Failure, IN_USE};
-use distchat_client::private::report::{Private, moved_on};
+use distchat_client::private::report::{PrivateReport, moved_on};
 use distchat_client::private::roll::Roll;
 use distchat_client::question::{Consent, Question};
 use distchat_client::report::Report;
@@ -251,7 +251,7 @@ impl Retire {
             Err(problem) => return Ok(Err(problem)),
         };
         if !self.yes {
-            tell(context, roll.reports(|members| Private::Remaining { room: room.clone(), members })).await?;
+            tell(context, roll.reports(|members| PrivateReport::Remaining { room: room.clone(), members })).await?;
             let question = Question::yes_or_no("invite these people to the new room?", Consent::Required);
             if !roll.members.is_empty() && !context.agrees(&question).await? {
                 context.notice(still_read(room, old)).await?;
@@ -319,7 +319,7 @@ async fn spread(context: &Context) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn tell(context: &mut Context, reports: Vec<Private>) -> Result<(), Failure> {
+async fn tell(context: &mut Context, reports: Vec<PrivateReport>) -> Result<(), Failure> {
     for report in reports {
         context.mention(&Report::Private(report)).await?;
     }

@@ -7,10 +7,10 @@ use clap::Args;
 use distchat_client::catch_up;
 use distchat_client::exit::Failure;
 use distchat_client::files::batch::Batch;
-use distchat_client::files::find::{self, Wanted};
-use distchat_client::files::get::Target;
+use distchat_client::files::find::{self, RequestedFiles};
+use distchat_client::files::get::SaveTarget;
 use distchat_client::files::report::FileReport;
-use distchat_client::files::{Progress, blocking};
+use distchat_client::files::{TransferProgress, blocking};
 use distchat_client::rpc::{Problem, Room};
 use distchat_client::units;
 use distchat_node::{FileState, RoomName, SharedFile, SyncState};
@@ -64,10 +64,10 @@ impl Get {
 
     async fn get(&self, context: &mut Context) -> Result<(), Failure> {
         let output = self.output.clone();
-        let target = blocking(move || Target::at(output)).await?;
+        let target = blocking(move || SaveTarget::at(output)).await?;
         let room = context.client.visit_room(&self.target).await?;
         // The file itself may be on stdout.
-        let is_quiet = matches!(target, Target::Stdout) && context.args.json;
+        let is_quiet = matches!(target, SaveTarget::Stdout) && context.args.json;
         let mut batch = Batch::new(self.find(context, &room, &target).await?, target, self.extract)?;
         while let Some(file) = batch.next_file() {
             self.save(context, &room, &mut batch, file, is_quiet).await?;
@@ -88,9 +88,9 @@ impl Get {
         let mut is_told = is_quiet || batch.is_told(&file);
         let show = |progress| {
             match progress {
-                Progress::Fetching(FileState::Fetching { done, .. }) => bars.show("fetching", Some(done)),
-                Progress::Saving(done) => bars.show("saving", Some(done)),
-                Progress::NoHolder => {
+                TransferProgress::Fetching(FileState::Fetching { done, .. }) => bars.show("fetching", Some(done)),
+                TransferProgress::Saving(done) => bars.show("saving", Some(done)),
+                TransferProgress::NoHolder => {
                     bars.shown = None;
                     no_holder.notify_one();
                 }
@@ -124,8 +124,8 @@ impl Get {
     }
 
     /// Catches up first, unless that cannot change which files are meant.
-    async fn find(&self, context: &Context, room: &Room, target: &Target) -> Result<Wanted, Failure> {
-        let are_ids = |wanted: &Wanted| {
+    async fn find(&self, context: &Context, room: &Room, target: &SaveTarget) -> Result<RequestedFiles, Failure> {
+        let are_ids = |wanted: &RequestedFiles| {
             let is_id = |id: &String| wanted.files.iter().any(|status| status.file.key.id.to_string().starts_with(id));
             !self.which.is_empty() && self.which.iter().all(is_id)
         };
@@ -162,7 +162,7 @@ impl Get {
         })
     }
 
-    async fn look(&self, room: &Room) -> Result<Wanted, Problem> {
+    async fn look(&self, room: &Room) -> Result<RequestedFiles, Problem> {
         let words = self.which.clone();
         let all = self.all;
         find::among(room, move |files| files.wanted(&words, all)).await
@@ -170,9 +170,9 @@ impl Get {
 
     /// Returns the one file that has to be fetched, unless a further peer knows a newer one. Catching up waits for such peers,
     /// and the fetch can use that time.
-    async fn likely_file(&self, context: &Context, room: &Room, target: &Target) -> Option<SharedFile> {
+    async fn likely_file(&self, context: &Context, room: &Room, target: &SaveTarget) -> Option<SharedFile> {
         // Others may want the same file from a running node, so its fetch could not be cancelled.
-        if context.client.attached_to().is_some() || matches!(target, Target::Stdout) {
+        if context.client.attached_to().is_some() || matches!(target, SaveTarget::Stdout) {
             return None;
         }
         while context.client.room_info(&self.target).is_none_or(|info| info.sync != SyncState::InSync) {

@@ -9,9 +9,9 @@ use distchat_client::execute::warnings;
 use distchat_client::exit::Failure;
 use distchat_client::files::photo::unchecked_warning;
 use distchat_client::files::report::FileReport;
-use distchat_client::files::selection::{self, Filter, Notes};
-use distchat_client::files::source::Source;
-use distchat_client::files::{blocking, share, some};
+use distchat_client::files::selection::{self, Notes, ShareFilter};
+use distchat_client::files::source::ShareSource;
+use distchat_client::files::{blocking, join_first, share};
 use distchat_client::question::{Consent, Question};
 use distchat_client::rpc::{Problem, Room};
 use distchat_client::session::Keeper;
@@ -76,7 +76,7 @@ pub(crate) struct Share {
 
 /// The sources, and what the user should know about them.
 struct CheckedSources {
-    sources: Vec<Source>,
+    sources: Vec<ShareSource>,
     warnings: Vec<String>,
     /// The files that may keep a position that is to be removed.
     unchecked: Vec<String>,
@@ -97,7 +97,7 @@ impl Share {
             context.notice(warning).await?;
         }
         if !unchecked.is_empty() {
-            self.warn_unchecked(context, &some(unchecked, NAMED)).await?;
+            self.warn_unchecked(context, &join_first(unchecked, NAMED)).await?;
         }
 
         let mut files = Vec::new();
@@ -109,7 +109,7 @@ impl Share {
         if self.wait > 0 { self.wait(context, &room, files).await } else { linger(context, &room, files).await }
     }
 
-    async fn share_one(&self, context: &mut Context, room: &Room, source: Source) -> Result<SharedFile, Failure> {
+    async fn share_one(&self, context: &mut Context, room: &Room, source: ShareSource) -> Result<SharedFile, Failure> {
         let name = source.name.clone();
         let stop = CancellationToken::new();
         let mut bars = Bars::new(&name, source.size);
@@ -137,7 +137,7 @@ impl Share {
 
     /// Selects the files, and looks for GPS positions in them. Blocks.
     fn checked_sources(self) -> Result<CheckedSources, Problem> {
-        let filter = Filter::new(&self.exclude, self.skip_unreadable)?;
+        let filter = ShareFilter::new(&self.exclude, self.skip_unreadable)?;
         let (sources, notes) = self.sources(&filter)?;
         filter.check_used(&notes)?;
         let mut warnings = notes.notices();
@@ -147,14 +147,16 @@ impl Share {
             if self.remove_position {
                 unchecked.extend(positions.unchecked);
                 if !positions.archives.is_empty() {
-                    warnings
-                        .push(format!("any photos inside {} keep their GPS position", some(positions.archives, NAMED)));
+                    warnings.push(format!(
+                        "any photos inside {} keep their GPS position",
+                        join_first(positions.archives, NAMED)
+                    ));
                 }
             } else if positions.removable > 0 {
                 let hint = "which tells where it was taken; --remove-position shares photos and videos without it";
                 warnings.push(format!("{} has a GPS position, {hint}", source.name));
             } else if !positions.unchecked.is_empty() {
-                warnings.push(unchecked_warning(&some(positions.unchecked, NAMED)));
+                warnings.push(unchecked_warning(&join_first(positions.unchecked, NAMED)));
             }
         }
         let sources = sources.into_iter().map(|source| source.without_position(self.remove_position)).collect();
@@ -162,7 +164,7 @@ impl Share {
     }
 
     /// Looks at all paths first, so that a typo shares nothing. Blocks.
-    fn sources(&self, filter: &Filter) -> Result<(Vec<Source>, Notes), Problem> {
+    fn sources(&self, filter: &ShareFilter) -> Result<(Vec<ShareSource>, Notes), Problem> {
         // The shells of Windows leave patterns to the program. Any other has found that nothing matches.
         let expand = |path| if cfg!(windows) { selection::expand(path) } else { Ok(vec![path]) };
         let paths = self.paths.iter().cloned().map(expand).collect::<Result<Vec<_>, _>>()?.concat();
@@ -172,7 +174,7 @@ impl Share {
                 let (sources, notes) = filter.select(&paths)?;
                 Ok((sources.into_iter().map(|source| source.named(name.clone())).collect(), notes))
             }
-            (Some(name), [] | [_]) => Ok((vec![Source::stdin(name.clone())?], Notes::default())),
+            (Some(name), [] | [_]) => Ok((vec![ShareSource::stdin(name.clone())?], Notes::default())),
             (Some(_), _) => Err(Problem::new("usage", "--as names one file, and several are given")),
             (None, paths) if paths.iter().any(is_stdin) => {
                 Err(Problem::new("usage", "stdin needs a name: give --as NAME"))

@@ -8,14 +8,14 @@ use distchat_client::exit::Failure;
 use distchat_client::private::invitees::Invitees;
 use distchat_client::private::moving::Moving;
 use distchat_client::private::via::Via;
-use distchat_client::private::{self, Action};
+use distchat_client::private::{self, PrivateAction};
 use distchat_client::units;
 use distchat_node::{Lifetime, RoomName, Secret};
 
 use super::context::Context;
 
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
-pub(crate) enum Verb {
+pub(crate) enum PrivateVerb {
     /// Create a room that only invited people can read
     ///
     /// The room is called p/LABEL. For colleagues with several rooms, use `distchat team`.
@@ -133,7 +133,7 @@ pub(crate) enum Verb {
     },
 }
 
-impl Verb {
+impl PrivateVerb {
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let action = self.clone().action(context).await?;
         context.run(self.room(), Command::Private(action)).await
@@ -151,33 +151,33 @@ impl Verb {
     }
 
     /// Reads from stdin what the arguments leave out.
-    async fn action(self, context: &mut Context) -> Result<Action, Failure> {
+    async fn action(self, context: &mut Context) -> Result<PrivateAction, Failure> {
         Ok(match self {
-            Self::Private { label, keep, via: None } => Action::Create(label, keep, None),
+            Self::Private { label, keep, via: None } => PrivateAction::Create(label, keep, None),
             Self::Private { label, keep, via: Some(address) } => {
                 let relay = pasted::address(context, address.expose()).await?;
-                Action::Create(label, keep, Some(relay))
+                PrivateAction::Create(label, keep, Some(relay))
             }
-            Self::Via { words, .. } => Action::Via(None, relay_choice(context, &words).await?),
-            Self::Invite { who, .. } if who.is_empty() => Action::Invite(None),
-            Self::Invite { who, .. } => Action::Invite(Some(Invitees::Listed(who))),
-            Self::Accept { all: true, .. } => Action::Accept(Some(private::ALL.to_owned().into())),
+            Self::Via { words, .. } => PrivateAction::Via(None, relay_choice(context, &words).await?),
+            Self::Invite { who, .. } if who.is_empty() => PrivateAction::Invite(None),
+            Self::Invite { who, .. } => PrivateAction::Invite(Some(Invitees::Listed(who))),
+            Self::Accept { all: true, .. } => PrivateAction::Accept(Some(private::ALL.to_owned().into())),
             Self::Accept { who, .. } => {
                 let which = pasted::invitation(context, &who).await?;
-                Action::Accept(which.map(Secret::from))
+                PrivateAction::Accept(which.map(Secret::from))
             }
-            Self::Decline { who } if who.is_empty() => Action::Decline(None),
-            Self::Decline { who } => Action::Decline(Some(who.join(" ").into())),
-            Self::Remove { who, yes, .. } => Action::Remove { who, confirmed: yes },
+            Self::Decline { who } if who.is_empty() => PrivateAction::Decline(None),
+            Self::Decline { who } => PrivateAction::Decline(Some(who.join(" ").into())),
+            Self::Remove { who, yes, .. } => PrivateAction::Remove { who, confirmed: yes },
             Self::Move { label, with, without, yes, .. } => {
                 let with = if with.is_empty() { None } else { Some(with) };
-                Action::Move(Moving { label, with, without, confirmed: yes })
+                PrivateAction::Move(Moving { label, with, without, confirmed: yes })
             }
-            Self::Dismiss { .. } => Action::Dismiss,
-            Self::Contacts => Action::Contacts,
-            Self::Rebind { who, key } => Action::Rebind { name: who, key },
-            Self::Block { who } => Action::Block(who),
-            Self::Unblock { who } => Action::Unblock(who),
+            Self::Dismiss { .. } => PrivateAction::Dismiss,
+            Self::Contacts => PrivateAction::Contacts,
+            Self::Rebind { who, key } => PrivateAction::Rebind { name: who, key },
+            Self::Block { who } => PrivateAction::Block(who),
+            Self::Unblock { who } => PrivateAction::Unblock(who),
         })
     }
 }

@@ -6,7 +6,7 @@ use distchat_client::exit::Failure;
 use distchat_client::service::Service;
 
 use super::{Addresses, ServiceAction, Verb, report};
-use crate::cli::args::{Args, Refusal};
+use crate::cli::args::{Args, EarlyExit};
 use crate::cli::{self, home, kept, settings};
 
 /// Runs `service run` or `service login`. Returns `None` for any other command.
@@ -43,7 +43,7 @@ fn serve(service: &Service, given: Vec<String>) -> Result<(), Failure> {
     let options = kept::merge(installed.unwrap_or_default(), given);
     let line = service.arguments(&["distchat", "web", "--no-open", "--memory=false", "--json=false"], &options);
     let loaded = settings::load(line.into_iter().map(OsString::from), &|name| std::env::var_os(name), settings::read);
-    let mut args = loaded.map_err(|(Refusal::Asked(why) | Refusal::Wrong(why))| Failure::usage(why))?.args;
+    let mut args = loaded.map_err(|(EarlyExit::Asked(why) | EarlyExit::Wrong(why))| Failure::usage(why))?.args;
     // Its notice is only about a relative data directory.
     home::expand_all(&mut args);
     // Nobody is there to be asked. An answer that the user has given holds.

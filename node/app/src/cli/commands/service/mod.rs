@@ -13,7 +13,7 @@ use distchat_client::files::blocking;
 use distchat_client::printer::Printer;
 use distchat_client::question::{Consent, Question};
 use distchat_client::rpc::{Client, FrontEnd, running_node};
-use distchat_client::service::{self, Page};
+use distchat_client::service::{self, ServedPage};
 use distchat_client::stdio::diagnostics::Diagnostics;
 use distchat_client::stdio::output;
 
@@ -173,7 +173,7 @@ impl<'a> Control<'a> {
         joined.and(closed)
     }
 
-    async fn start(&self, service: &service::Service, installs: bool) -> Result<Page, Failure> {
+    async fn start(&self, service: &service::Service, installs: bool) -> Result<ServedPage, Failure> {
         let is_new = on(service, |service| !service.is_running() && service.page().is_none()).await?;
         let attaches = is_new && running_node(&cli::config(self.args)).await.is_some();
         let page = on(service, if installs { service::Service::install } else { service::Service::start }).await??;
@@ -197,7 +197,7 @@ impl<'a> Control<'a> {
         Ok(page)
     }
 
-    async fn show(&self, mut page: Page) -> Result<(), Failure> {
+    async fn show(&self, mut page: ServedPage) -> Result<(), Failure> {
         let (ticket, plain) = blocking(move || Ok((page.ticket_url()?, page.url()))).await?;
         if ticket.is_none() {
             self.notice(

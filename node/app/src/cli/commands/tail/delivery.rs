@@ -26,7 +26,7 @@ const LONG_POLL: Duration = Duration::from_millis(50);
 /// A reader that takes nothing at all for this long may be waiting for this program to end.
 const STALLED: Duration = Duration::from_secs(5);
 
-pub(super) struct Delivery {
+pub(super) struct TailDelivery {
     file: CursorFile,
     saved_at: Instant,
     /// The cursor after the last message that the reader has taken, until it is saved.
@@ -36,7 +36,7 @@ pub(super) struct Delivery {
     warns_of_stall: bool,
 }
 
-impl Delivery {
+impl TailDelivery {
     pub(super) fn new(file: CursorFile) -> Self {
         Self { file, saved_at: Instant::now(), taken: None, written: None, warns_of_stall: true }
     }
@@ -116,7 +116,7 @@ fn wait_briefly_for_reader() -> bool {
 }
 
 /// A signal or a closed pipe ends the command in the middle of a page.
-impl Drop for Delivery {
+impl Drop for TailDelivery {
     fn drop(&mut self) {
         if self.written.is_some() && !output::is_unread() {
             self.taken = self.written.take();

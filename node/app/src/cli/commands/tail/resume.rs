@@ -11,7 +11,7 @@ use distchat_node::{Arrival, ArrivalPage, Cursor, Line, MessageId, Page, Standin
 use tokio::task::block_in_place;
 
 use super::cursor_file::CursorFile;
-use super::delivery::Delivery;
+use super::delivery::TailDelivery;
 use super::{Context, Tail, show, show_after, show_change};
 
 /// How long one request waits for a message.
@@ -22,7 +22,7 @@ pub(super) async fn run(tail: &Tail, context: &mut Context, path: &Path) -> Resu
     let (room, caught_up) = tail.open(context).await?;
     let mut events = if tail.follow { Some(context.client.events().await) } else { None };
     let saved = file.saved().cloned();
-    let mut delivery = Delivery::new(file);
+    let mut delivery = TailDelivery::new(file);
     let is_request = is_request(&room).await?;
     if is_request {
         context

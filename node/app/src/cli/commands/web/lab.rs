@@ -6,10 +6,10 @@ use distchat_client::files::blocking;
 use distchat_client::stdio::diagnostics::Diagnostics;
 use distchat_client::stdio::output;
 use distchat_lab::lessons::LESSONS;
-use distchat_lab::play::checker::{Agreement, Verdict};
+use distchat_lab::play::checker::{Agreement, CheckerVerdict};
 use distchat_lab::play::play;
 use distchat_lab::script::Design;
-use distchat_web::lab::Server;
+use distchat_web::lab::LabServer;
 use serde_json::json;
 
 use super::opener;
@@ -38,7 +38,7 @@ impl Lab {
         if self.check {
             return blocking(move || Ok(check(json))).await?;
         }
-        let server = Server::bind(self.port).await?;
+        let server = LabServer::bind(self.port).await?;
         if let Some(notice) = &server.notice {
             diagnostics.say(&format!("* {notice}"));
         }
@@ -84,14 +84,14 @@ fn check(json: bool) -> Result<(), Failure> {
 struct LessonRun<'a> {
     lesson: &'a str,
     design: &'a str,
-    verdict: Verdict,
+    verdict: CheckerVerdict,
     /// Whether the lesson predicts this verdict.
     ok: bool,
 }
 
 impl LessonRun<'_> {
     fn json(&self) -> String {
-        let Verdict { agreement, lost, forged, misordered, violations } = self.verdict;
+        let CheckerVerdict { agreement, lost, forged, misordered, violations } = self.verdict;
         let converged = agreement == Agreement::Agreed;
         let run = json!({
             "event": "lesson", "lesson": self.lesson, "design": self.design, "converged": converged, "ok": self.ok,
@@ -101,7 +101,7 @@ impl LessonRun<'_> {
     }
 
     fn text(&self) -> String {
-        let Verdict { agreement, lost, forged, misordered, violations } = self.verdict;
+        let CheckerVerdict { agreement, lost, forged, misordered, violations } = self.verdict;
         let counts = [(lost, "lost"), (forged, "forged"), (misordered, "out of order"), (violations, "violations")];
         let mut harm = String::new();
         for (count, what) in counts {

@@ -14,7 +14,7 @@ use distchat_client::report::Report;
 use distchat_client::service::Service;
 use distchat_client::session;
 use distchat_node::{RoomName, StateChange};
-use distchat_web::{self, CODE_MINUTES, Options, PublicUrl, Server};
+use distchat_web::{self, CODE_MINUTES, PublicUrl, Server, WebOptions};
 
 use super::Context;
 use crate::cli::{self, kept};
@@ -104,7 +104,7 @@ impl Web {
         let Addresses { port, public_url, guest_listen, guest_public_url } = addresses;
         let guests = self.guests.clone();
         let background = service.clone().filter(Service::is_background);
-        let options = Options { port, public_url, guests, guest_listen, guest_public_url, service };
+        let options = WebOptions { port, public_url, guests, guest_listen, guest_public_url, service };
         let server = match Box::pin(Server::bind(context.client.clone(), options)).await {
             // Another process serves the page already. The error is not logged, because its message contains the token.
             Err(problem) if self.is_background && problem.code == "web-in-use" => return Ok(()),

@@ -5,14 +5,14 @@ mod reference;
 use std::{collections::BTreeSet, ffi::OsString, iter::once, path::Path};
 
 use super::{GLOBAL, examples, layout, man, overview, page::HelpPage};
-use crate::cli::args::{self, Refusal};
+use crate::cli::args::{self, EarlyExit};
 
 /// Returns a page and all pages below it.
 fn pages(page: &HelpPage) -> Vec<&HelpPage> {
     once(page).chain(page.commands.iter().flat_map(pages)).collect()
 }
 
-fn parse(line: &str) -> Result<(), Refusal> {
+fn parse(line: &str) -> Result<(), EarlyExit> {
     let words: Vec<_> = line.split_whitespace().map(OsString::from).collect();
     let matches = args::parse(&words)?;
     args::check_room(&matches)?;
@@ -21,7 +21,7 @@ fn parse(line: &str) -> Result<(), Refusal> {
 }
 
 fn help(line: &str) -> String {
-    let Err(Refusal::Asked(text)) = parse(line) else { panic!("`{line}` prints no help") };
+    let Err(EarlyExit::Asked(text)) = parse(line) else { panic!("`{line}` prints no help") };
     text
 }
 
@@ -62,7 +62,7 @@ fn every_command_has_examples_that_parse() {
         for example @ (line, _) in &page.examples {
             unused.remove(example);
             let call = line[line.find("distchat").unwrap()..].split(['|', '<', '>', ')']).next().unwrap();
-            if let Err(Refusal::Wrong(reason)) = parse(call) {
+            if let Err(EarlyExit::Wrong(reason)) = parse(call) {
                 panic!("{line}: {reason}");
             }
         }

@@ -1,7 +1,7 @@
 //! Writes the help as Markdown, for `docs/reference/cli.md`.
 
 use crate::cli::help::{
-    layout::{Row, row},
+    layout::{HelpRow, row},
     page::HelpPage,
     topics::EXIT_CODES,
 };
@@ -47,11 +47,11 @@ fn details(page: &HelpPage) -> String {
     .concat()
 }
 
-fn terms(heading: &str, rows: &[Row]) -> String {
+fn terms(heading: &str, rows: &[HelpRow]) -> String {
     table(heading, rows.iter().map(|(term, meaning)| (format!("`{term}`"), meaning.clone())))
 }
 
-fn table(heading: &str, rows: impl Iterator<Item = Row>) -> String {
+fn table(heading: &str, rows: impl Iterator<Item = HelpRow>) -> String {
     let cell = |text: &str| prose(text).replace('|', r"\|").replace('\n', " ");
     let rows: String = rows.map(|(term, meaning)| format!("| {term} | {} |\n", cell(&meaning))).collect();
     if rows.is_empty() { rows } else { format!("\n| {heading} | Meaning |\n| --- | --- |\n{rows}") }
