@@ -12,7 +12,7 @@ mod terminal;
 #[cfg(test)]
 mod tests;
 
-use std::{io, time::Duration};
+use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use clap::Parser;
@@ -22,13 +22,12 @@ use tokio::time::MissedTickBehavior;
 use crate::{
     network::Network,
     room::{Command, Room},
+    terminal::{HELP, Input},
 };
 
 /// How often we look for new peers, and ask one peer for messages that we lack.
 const ROUND_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_NICK_BYTES: usize = 64;
-const MAX_TEXT_BYTES: usize = 4_096;
-const HELP: &str = "type a message, /history, /crash or /quit";
 
 /// A minimal LAN chat. It talks to other copies of itself, and not to real DistributedChat nodes.
 #[derive(Parser)]
@@ -56,7 +55,8 @@ async fn main() -> Result<()> {
     ensure!(options.nick.len() <= MAX_NICK_BYTES, "--nick is longer than {MAX_NICK_BYTES} bytes");
 
     let (room, mailbox) = Room::with_mailbox();
-    // Both run side by side. If one fails, the program ends with its error.
+    // Both run side by side, and an error of either ends the program.
+    // When the user quits, `chat` drops its `Room`. That closes the mailbox, so the supervisor ends too.
     tokio::try_join!(supervisor::supervise(mailbox), chat(room, options))?;
     Ok(())
 }
@@ -66,22 +66,17 @@ async fn chat(room: Room, options: Options) -> Result<()> {
     let use_mdns = !options.no_mdns;
     let swarm = swarm::listen(&options.listen, use_mdns)?;
     let mut network = Network::join(swarm, room.clone(), &options.room)?;
-    let mut typed_lines = terminal::typed_lines();
+    let mut inputs = terminal::read_inputs();
     let mut rounds = tokio::time::interval(ROUND_INTERVAL);
     rounds.set_missed_tick_behavior(MissedTickBehavior::Skip);
     terminal::show_notice(&format!("you are {} in {}; {HELP}", options.nick, options.room));
 
     loop {
         tokio::select! {
-            line = typed_lines.recv() => match line {
-                None => return Ok(()),
-                Some(Ok(line)) if line.trim_end() == "/quit" => return Ok(()),
-                Some(Ok(line)) => handle_line(&line, &options.nick, &room, &mut network).await?,
-                Some(Err(error)) if error.kind() == io::ErrorKind::InvalidData => {
-                    terminal::show_notice("not sent: the text is not UTF-8");
-                }
-                Some(Err(error)) => return Err(error.into()),
-            },
+            input = inputs.recv() => {
+                let Some(input) = input else { return Ok(()) };
+                handle_input(input, &options.nick, &room, &mut network).await?;
+            }
             event = network.next_event() => network.handle(event).await?,
             _ = rounds.tick() => {
                 network.connect(options.peer.as_ref());
@@ -91,21 +86,14 @@ async fn chat(room: Room, options: Options) -> Result<()> {
     }
 }
 
-async fn handle_line(line: &str, nick: &str, room: &Room, network: &mut Network) -> Result<()> {
-    match line.trim_end() {
-        "" => {}
-        "/history" => room.cast(Command::ShowHistory).await?,
-        "/crash" => room.cast(Command::Crash).await?,
-        unknown if unknown.starts_with('/') => terminal::show_notice(&format!("there is no {unknown}; {HELP}")),
-        text if text.len() > MAX_TEXT_BYTES => {
-            terminal::show_notice(&format!("not sent: the text is longer than {MAX_TEXT_BYTES} bytes"));
-        }
-        text => {
+async fn handle_input(input: Input, nick: &str, room: &Room, network: &mut Network) -> Result<()> {
+    match input {
+        Input::Text(text) => {
             let author = nick.to_owned();
-            let text = text.to_owned();
             let message = room.call(|reply| Command::Post { author, text, reply }).await?;
-            network.publish(&message)?;
+            network.publish(&message)
         }
+        Input::ShowHistory => room.cast(Command::ShowHistory).await,
+        Input::Crash => room.cast(Command::Crash).await,
     }
-    Ok(())
 }

@@ -1,4 +1,4 @@
-//! The room task, which owns the history as a `GenServer` owns its state in Elixir.
+//! The room task: an actor that owns the history. In Elixir it would be a `GenServer`.
 //!
 //! Other code reaches the history only by sending a command to the task's mailbox, so there is no lock.
 
@@ -10,7 +10,7 @@ use crate::{
     terminal,
 };
 
-/// When so many commands wait in the mailbox, the next sender waits for space.
+/// The mailbox holds this many commands. When it is full, senders wait.
 const MAILBOX_SIZE: usize = 64;
 /// A peer that lacks more messages than this gets the rest in later rounds of anti-entropy.
 const MAX_MESSAGES_PER_ANSWER: usize = 1_000;

@@ -62,6 +62,7 @@ fn new_mdns(key: &Keypair) -> Result<mdns::tokio::Behaviour> {
 
 fn new_gossip(key: &Keypair) -> Result<gossipsub::Behaviour> {
     let config = gossipsub::ConfigBuilder::default().protocol_id_prefix(GOSSIP_PROTOCOL).build()?;
+    // Gossipsub signs its packets with the key of this run. That proves nothing about a message's `author`.
     let authenticity = MessageAuthenticity::Signed(key.clone());
     gossipsub::Behaviour::new(authenticity, config).map_err(|reason| anyhow!("cannot start gossip: {reason}"))
 }

@@ -6,19 +6,58 @@ use tokio::sync::mpsc;
 
 use crate::history::Message;
 
-/// Returns the lines that the user types. The channel closes at the end of the input.
-pub(crate) fn typed_lines() -> mpsc::Receiver<io::Result<String>> {
+pub(crate) const HELP: &str = "type a message, /history, /crash or /quit";
+const MAX_TEXT_BYTES: usize = 4_096;
+
+pub(crate) enum Input {
+    Text(String),
+    ShowHistory,
+    Crash,
+}
+
+/// Returns what the user types. The channel closes when the user quits.
+pub(crate) fn read_inputs() -> mpsc::Receiver<Input> {
     let (sender, receiver) = mpsc::channel(1);
     // Reading blocks until the user presses Enter, so it needs a thread of its own.
     thread::spawn(move || {
-        for line in io::stdin().lines() {
-            let sent = sender.blocking_send(line);
+        while let Some(input) = next_input() {
+            let sent = sender.blocking_send(input);
             if sent.is_err() {
                 break;
             }
         }
     });
     receiver
+}
+
+/// Reads lines until one is valid. Returns `None` at `/quit` and at the end of the input.
+fn next_input() -> Option<Input> {
+    loop {
+        let line = next_line()?;
+        match line.trim_end() {
+            "" => {}
+            "/quit" => return None,
+            "/history" => return Some(Input::ShowHistory),
+            "/crash" => return Some(Input::Crash),
+            unknown if unknown.starts_with('/') => show_notice(&format!("there is no {unknown}; {HELP}")),
+            text if text.len() > MAX_TEXT_BYTES => show_notice(&format!("not sent: over {MAX_TEXT_BYTES} bytes")),
+            text => return Some(Input::Text(text.to_owned())),
+        }
+    }
+}
+
+fn next_line() -> Option<String> {
+    for line in io::stdin().lines() {
+        match line {
+            Ok(line) => return Some(line),
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => show_notice("not sent: the text is not UTF-8"),
+            Err(error) => {
+                show_notice(&format!("cannot read the input: {error}"));
+                break;
+            }
+        }
+    }
+    None
 }
 
 pub(crate) fn show_message(message: &Message) {
