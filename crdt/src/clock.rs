@@ -129,7 +129,7 @@ impl Clocks {
     /// If no clock is set, the newest of them tells the time. One that is up to a day ahead is followed, unless a peer
     /// confirms the time.
     pub fn read_in(&self, now: Now, room: &Room) -> Clock {
-        self.estimate(now, |upper| room.newest_own_to(upper).map(Timestamp::millis))
+        self.estimate(now, |upper| room.newest_own_time_up_to(upper).map(Timestamp::millis))
     }
 
     /// Returns the peers whose clocks are plainly wrong: those before 2020, and one of two peers if the other agrees

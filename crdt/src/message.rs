@@ -147,7 +147,8 @@ impl<'a> Parsed<'a> {
             return Err(DecodeError::Limit("body"));
         }
         let body_at = reader.position();
-        reader.take(usize::try_from(body_len).map_err(|_| DecodeError::Limit("body"))?)?;
+        let body_len = usize::try_from(body_len).map_err(|_| DecodeError::Limit("body"))?;
+        reader.take(body_len)?;
         reader.fixed::<64>()?;
         let (bytes, rest) = input.split_at(reader.position());
         Ok((Self { bytes, time, seq, prev, seen, kind, body_at }, rest))

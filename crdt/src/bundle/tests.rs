@@ -5,6 +5,10 @@ use proptest::prelude::*;
 use super::{writer::frame, *};
 use crate::{Draft, Keypair, RoomId, RoomName, Timestamp};
 
+// Trying every position of a file would take too long, so the tests advance by these many bytes.
+const CUT_STRIDE: usize = 97;
+const DAMAGE_STRIDE: usize = 211;
+
 fn room(name: &str) -> RoomName {
     RoomName::parse(name).unwrap()
 }
@@ -93,7 +97,9 @@ fn partial_bundle_yields_its_whole_frames() {
     let begins = frames(&file);
     assert!(begins.len() > 3, "several frames");
     let mut before = 0;
-    for at in (0..file.len()).step_by(97).chain(begins.iter().flat_map(|at| [at.saturating_sub(1), *at, at + 1])) {
+    for at in
+        (0..file.len()).step_by(CUT_STRIDE).chain(begins.iter().flat_map(|at| [at.saturating_sub(1), *at, at + 1]))
+    {
         let at = at.min(file.len());
         let (read, tally) = read(&file[..at]);
         assert_eq!(read, of("general", &written[..read.len()]), "cut at {at}");
@@ -121,7 +127,7 @@ fn a_flipped_bit_costs_one_message_at_most() {
     let file = bundle("general", &written);
     let begins = frames(&file);
     let near = begins.iter().flat_map(|at| *at..at + 64);
-    for at in near.chain((0..file.len()).step_by(211)).filter(|at| *at < file.len()) {
+    for at in near.chain((0..file.len()).step_by(DAMAGE_STRIDE)).filter(|at| *at < file.len()) {
         for bit in [0, 3, 7] {
             let mut damaged = file.clone();
             damaged[at] ^= 1 << bit;

@@ -38,7 +38,8 @@ impl Invitation {
         let (length, rest) = rest.split_first()?;
         let (name, keys) = rest.split_at_checked(usize::from(*length))?;
         let (keys, []) = keys.as_chunks() else { return None };
-        let room = super::read_name(std::str::from_utf8(name).ok()?)?;
+        let name = std::str::from_utf8(name).ok()?;
+        let room = super::read_name(name)?;
         Some(Self { room, replaces: *replaces, invited: keys.iter().copied().map(AuthorId).collect() })
     }
 }

@@ -42,7 +42,8 @@ impl Via {
     /// Decodes a body. Returns `None` if it is malformed.
     pub fn read(body: &[u8]) -> Option<Self> {
         let (room, address) = body.split_first_chunk()?;
-        let relay = if address.is_empty() { None } else { Some(RelayAddress::exact(str::from_utf8(address).ok()?)?) };
+        let address = str::from_utf8(address).ok()?;
+        let relay = if address.is_empty() { None } else { Some(RelayAddress::exact(address)?) };
         Some(Self { room: *room, relay })
     }
 }

@@ -4,6 +4,12 @@
 //! without asking anybody: [`Room::say`] adds the node's own messages, and [`Room::merge`] those of others. Messages are
 //! sorted by their [`Key`], so replicas with the same messages show them in the same order.
 //!
+//! # References
+//! A message refers to earlier ones: to its author's previous message (`prev`), and to others that its author had `seen`.
+//! - A *head* is a message that no other one refers to yet.
+//! - A *hole* is a message that is referred to but has not arrived.
+//! - A *claim* is one author's reference to a hole.
+//!
 //! # What is state
 //! The set of accepted messages is the only state. Everything else here is derived from that set and kept only to save
 //! recomputing it: the index and its fingerprint, the heads, the holes, the authors' logs. So merging is set union, and
@@ -16,7 +22,7 @@
 //! - An accepted message of the same author names it as `prev`, and has the next sequence number. That message
 //!   *vouches* for exactly these bytes, under a signature that did verify.
 //!
-//! The accepted set is the least set that satisfies these rules. Both conditions depend on bytes alone, so the accepted
+//! Nothing else is accepted. Both conditions depend on bytes alone, so the accepted
 //! set is a function of the bytes received. A message that fails is forgotten, not remembered as bad: it may come again
 //! once another message vouches for it.
 
@@ -158,6 +164,7 @@ impl Room {
         let mut room = Self::new(id, own, verifier);
         room.index = index;
         room.heads = snapshot.heads.into_iter().collect();
+        // A `Bug` is a deliberate mistake that the tests must catch. In ordinary builds `is_planted` is always false.
         for claim in snapshot.claims {
             if !Bug::HolesNotRestored.is_planted() {
                 room.holes.add(claim);
@@ -188,13 +195,15 @@ impl Room {
     /// If the body is longer than [`crate::MAX_BODY`]. Also if the time or the sequence number has reached its limit,
     /// which never happens with honest clocks.
     pub fn sign(&self, signer: &dyn Signer, clock: &Clock, kind: u32, body: Vec<u8>) -> Result<Message, DecodeError> {
-        let prev = self.own.newest_to(&Key::last_of(clock.follow_own));
+        // Own messages beyond this limit are dated too far ahead to be continued.
+        let own_time_limit = clock.follow_own;
+        let prev = self.own.newest_up_to(own_time_limit);
         self.sign_after(prev, signer, clock, kind, body)
     }
 
     /// Returns the time of the newest message of this node's author, up to a limit.
-    pub(crate) fn newest_own_to(&self, upper: Timestamp) -> Option<Timestamp> {
-        self.own.newest_to(&Key::last_of(upper)).map(|(key, _)| key.time)
+    pub(crate) fn newest_own_time_up_to(&self, upper: Timestamp) -> Option<Timestamp> {
+        self.own.newest_up_to(upper).map(|(key, _)| key.time)
     }
 
     /// Like [`Room::sign`], for any author. `prev` is the key and sequence number of that author's last message.
@@ -222,7 +231,7 @@ impl Room {
     /// The hybrid logical clock: a new message gets the present time, but at least one tick more than the messages that
     /// it follows.
     fn next_time(&self, clock: &Clock, prev: Option<Key>) -> Timestamp {
-        let newest_followed = self.index.last_to(&Key::last_of(clock.follow));
+        let newest_followed = self.index.last_to(&last_followed_key(clock));
         let newest = newest_followed.max(prev).unwrap_or(Key::MIN);
         let after_newest = Timestamp(newest.time.0 + 1);
         Timestamp::from_millis(clock.stamp_ms).max(after_newest)
@@ -230,7 +239,7 @@ impl Room {
 
     /// Returns the heads that a new message refers to besides `prev`, in ascending order.
     fn newest_heads(&self, clock: &Clock, prev: Option<Key>) -> Vec<Key> {
-        let newest_first = self.heads.range(..=Key::last_of(clock.follow)).rev().copied();
+        let newest_first = self.heads.range(..=last_followed_key(clock)).rev().copied();
         let mut heads: Vec<Key> = newest_first.filter(|head| Some(*head) != prev).take(MAX_SEEN).collect();
         heads.reverse();
         heads
@@ -286,7 +295,8 @@ impl Room {
         self.holes.claims()
     }
 
-    /// Returns how many claims were dropped because there were too many. This is zero unless somebody makes up references.
+    /// Returns how many references to missing messages were dropped because there were too many. This is zero unless
+    /// somebody makes up references.
     pub fn claims_forgotten(&self) -> u64 {
         self.holes.forgotten()
     }
@@ -295,6 +305,12 @@ impl Room {
     pub fn authors(&self) -> &BTreeMap<AuthorId, AuthorLog> {
         &self.authors
     }
+}
+
+/// The greatest key that a new message *follows*, that is, may refer to and is dated after. Greater keys are dated too
+/// far ahead.
+fn last_followed_key(clock: &Clock) -> Key {
+    Key::last_of(clock.follow)
 }
 
 impl std::fmt::Debug for Room {

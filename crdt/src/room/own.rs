@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::{AuthorId, Key};
+use crate::{AuthorId, Key, Timestamp};
 
 /// How many of its author's newest messages a node remembers, with their sequence numbers.
 ///
@@ -34,8 +34,8 @@ impl OwnTips {
         }
     }
 
-    /// Returns the newest message at or below `upper`, with its sequence number.
-    pub(super) fn newest_to(&self, upper: &Key) -> Option<(Key, u64)> {
-        self.tips.range(..=upper).next_back().map(|(key, seq)| (*key, *seq))
+    /// Returns the newest message dated `upper` or earlier, with its sequence number.
+    pub(super) fn newest_up_to(&self, upper: Timestamp) -> Option<(Key, u64)> {
+        self.tips.range(..=Key::last_of(upper)).next_back().map(|(key, seq)| (*key, *seq))
     }
 }

@@ -57,7 +57,15 @@
 //!         let seed = [number; 32];
 //!         let signer = Arc::new(Keypair::from_seed(seed));
 //!         let room = Room::new(RoomId([7; 32]), signer.author(), Arc::new(Zip215::new([9; 32])));
-//!         let config = ReplicaConfig { me: id.clone(), handle: 1, signer, seed, said: Vec::new() };
+//!         let config = ReplicaConfig {
+//!             me: id.clone(),
+//!             // Any number. Peers name this room by it in their requests.
+//!             handle: 1,
+//!             signer,
+//!             seed,
+//!             // Only a restarted replica has earlier messages of its own that still await receipts.
+//!             said: Vec::new(),
+//!         };
 //!         let replica = Replica::new(room, config, now);
 //!         Self { id, replica, inbox: VecDeque::new(), disk: BTreeMap::new() }
 //!     }

@@ -151,11 +151,13 @@ impl Receipts {
     }
 
     /// Notes that an author's node has these messages on disk, and returns those for which this is new.
-    fn hold(&mut self, author: AuthorId, mut keys: Vec<Key>) -> Vec<Key> {
-        keys.retain(|key| self.looked_up.get(key).is_some_and(|looked_up| !looked_up.on.contains(&author)));
-        for key in &keys {
-            if let Some(looked_up) = self.looked_up.get_mut(key) {
-                looked_up.on.insert(author);
+    fn record_holder(&mut self, author: AuthorId, confirmed: impl Iterator<Item = Key>) -> Vec<Key> {
+        let mut keys = Vec::new();
+        for key in confirmed {
+            let Some(looked_up) = self.looked_up.get_mut(&key) else { continue };
+            let is_new = looked_up.on.insert(author);
+            if is_new {
+                keys.push(key);
             }
         }
         if !keys.is_empty() {
@@ -254,7 +256,7 @@ impl Receipts {
         }
         let others = others.iter().enumerate().filter(|(at, _)| bit(bits, count + at)).map(|(_, key)| *key);
         // Answers about messages that have been dropped in the meantime do not count.
-        let keys = self.hold(author, others.collect());
+        let keys = self.record_holder(author, others);
         if !keys.is_empty() {
             self.in_vain = 0;
             out.push(Output::Holds { author, keys });

@@ -546,7 +546,13 @@ impl Session {
     }
 
     /// Counts `taken` messages of an offer, which the peer says were new to it, if that is credible.
-    pub(super) fn gave(&mut self, now: Duration, offered: Gain, taken: u32, credible: bool) -> Result<(), Abort> {
+    pub(super) fn offer_answered(
+        &mut self,
+        now: Duration,
+        offered: Gain,
+        taken: u32,
+        credible: bool,
+    ) -> Result<(), Abort> {
         let gain = self.offers.answered(offered, taken, credible)?;
         self.moved(now, gain);
         Ok(())

@@ -12,7 +12,7 @@ use super::{Entry, EntryId};
 #[derive(Debug)]
 pub(super) struct Vertex {
     pub(super) entry: Entry,
-    /// How many were added before it. This differs between replicas.
+    /// How many entries were added before this one. This differs between replicas.
     number: usize,
     depth: usize,
     /// A bit set: bit n is set if the entry with the number n is an ancestor.

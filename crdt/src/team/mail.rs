@@ -14,7 +14,7 @@ use crate::{
 pub const MAX_PARCEL: usize = MAX_ENTRY + 12 * 1024;
 /// A one-time key, sealed for one reader.
 const SLOT: usize = 32 + SEAL_LEN;
-/// For how many readers one item has space. Further ones get another.
+/// For how many readers one item has space. Further readers get another item.
 const READERS: usize = (MAX_GOSSIP - MAX_PARCEL - 32 - 1 - 96) / SLOT;
 
 /// The secret from which the keys of a team's messages in a mailbox derive.

@@ -264,23 +264,23 @@ impl ProfileState {
             StateChange::Left { room, messages } => {
                 let left_at = if room.is_conversation() { *messages } else { 0 };
                 let was_joined = self.unjoin(room);
-                let has_new_mark = self.mark(room, |marks| marks.left_at = marks.left_at.max(left_at));
+                let has_new_mark = self.edit_marks(room, |marks| marks.left_at = marks.left_at.max(left_at));
                 was_joined || has_new_mark
             }
-            StateChange::Read { room, up_to } => self.mark(room, |marks| marks.read_up_to(*up_to)),
+            StateChange::Read { room, up_to } => self.edit_marks(room, |marks| marks.read_up_to(*up_to)),
             StateChange::InboxRead { room, up_to } => {
-                self.mark(room, |marks| marks.inbox_read = marks.inbox_read.max(Some(*up_to)))
+                self.edit_marks(room, |marks| marks.inbox_read = marks.inbox_read.max(Some(*up_to)))
             }
-            StateChange::Unread { room, from } => self.mark(room, |marks| marks.unread_from = *from),
-            StateChange::Notify { room, level } => self.mark(room, |marks| marks.notify = *level),
-            StateChange::Muted { room, author, muted } => self.mark(room, |marks| {
+            StateChange::Unread { room, from } => self.edit_marks(room, |marks| marks.unread_from = *from),
+            StateChange::Notify { room, level } => self.edit_marks(room, |marks| marks.notify = *level),
+            StateChange::Muted { room, author, muted } => self.edit_marks(room, |marks| {
                 if *muted {
                     marks.muted.insert(*author);
                 } else {
                     marks.muted.remove(author);
                 }
             }),
-            StateChange::Lifetime { room, lifetime } => self.mark(room, |marks| marks.lifetime = *lifetime),
+            StateChange::Lifetime { room, lifetime } => self.edit_marks(room, |marks| marks.lifetime = *lifetime),
             StateChange::Forgotten(room) => {
                 let was_joined = self.unjoin(room);
                 let was_past = self.past.remove(room);
@@ -302,7 +302,7 @@ impl ProfileState {
     }
 
     /// Returns whether the marks have changed. A room without any has no entry.
-    fn mark(&mut self, room: &RoomName, edit: impl FnOnce(&mut RoomMarks)) -> bool {
+    fn edit_marks(&mut self, room: &RoomName, edit: impl FnOnce(&mut RoomMarks)) -> bool {
         let before = self.rooms.remove(room).unwrap_or_default();
         let mut after = before.clone();
         edit(&mut after);

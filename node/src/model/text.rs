@@ -68,7 +68,7 @@ pub(crate) fn word_starts(text: &str, words: &str) -> Vec<std::ops::Range<usize>
     let words: String = words.chars().map(fold_char).collect();
     let mut found = Vec::new();
     for word in words.split(is_gap).filter(|word| !word.is_empty()) {
-        let continues_word = |c: char| !is_gap(c) && mention::continues(c, word.chars().next(), false);
+        let continues_word = |c: char| !is_gap(c) && mention::continues_word(c, word.chars().next());
         for (at, _) in folded.match_indices(word) {
             if let Some(before) = folded.get(..at)
                 && let Some(&start) = origins.get(at)

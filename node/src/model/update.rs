@@ -221,6 +221,13 @@ struct Channels {
     notices: OnceLock<broadcast::Sender<Update>>,
 }
 
+/// What a new reader does with the warnings that were emitted before anybody could read them.
+#[derive(Clone, Copy)]
+enum EarlyWarnings {
+    Take,
+    Leave,
+}
+
 impl EventHub {
     pub(crate) fn new() -> Self {
         Self {
@@ -264,7 +271,7 @@ impl EventHub {
 
     /// Returns a reader of all updates. The first one also gets the warnings so far.
     pub(crate) fn subscribe(&self) -> Subscription<Update> {
-        self.reader(|channels| &channels.all, Some(self.subscribers.clone()), true)
+        self.reader(|channels| &channels.all, Some(self.subscribers.clone()), EarlyWarnings::Take)
     }
 
     /// Like [`Self::subscribe`], beginning with the backlog.
@@ -276,18 +283,18 @@ impl EventHub {
 
     /// Like [`Self::subscribe`], but leaves the warnings to another reader.
     pub(crate) fn subscribe_to_lines(&self) -> Subscription<Update> {
-        self.reader(|channels| &channels.all, Some(self.subscribers.clone()), false)
+        self.reader(|channels| &channels.all, Some(self.subscribers.clone()), EarlyWarnings::Leave)
     }
 
     /// Like [`Self::subscribe`], for a reader that needs only the bodies of new lines.
     pub(crate) fn listen(&self) -> Subscription<Update> {
-        self.reader(|channels| &channels.all, None, true)
+        self.reader(|channels| &channels.all, None, EarlyWarnings::Take)
     }
 
     /// Like [`Self::subscribe`], for a reader that needs only notices. It begins with those of the backlog.
     pub(crate) fn subscribe_to_notices(&self) -> Subscription<Update> {
         let backlog = self.backlog();
-        let later = self.reader(|channels| &channels.notices, None, true);
+        let later = self.reader(|channels| &channels.notices, None, EarlyWarnings::Take);
         let earlier: Vec<Update> = backlog.notices().collect();
         Subscription::new(stream::iter(earlier).chain(later))
     }
@@ -296,7 +303,7 @@ impl EventHub {
         &self,
         channel: fn(&Channels) -> &OnceLock<broadcast::Sender<Update>>,
         subscriber: Option<Arc<()>>,
-        takes_warnings: bool,
+        early_warnings: EarlyWarnings,
     ) -> Subscription<Update> {
         let mut early = self.early.lock().unwrap_or_else(PoisonError::into_inner);
         // After the end, the reader gets a channel that is closed already.
@@ -316,7 +323,10 @@ impl EventHub {
             };
             Some((update, (receiver, subscriber)))
         });
-        let warnings = if takes_warnings { early.take().unwrap_or_default() } else { VecDeque::new() };
+        let warnings = match early_warnings {
+            EarlyWarnings::Take => early.take().unwrap_or_default(),
+            EarlyWarnings::Leave => VecDeque::new(),
+        };
         Subscription::new(stream::iter(warnings).chain(updates))
     }
 

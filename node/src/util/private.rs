@@ -48,11 +48,11 @@ pub(crate) fn directory(dir: &Path) -> Result<Vec<String>, Refused> {
     create_dir(dir).map_err(|error| Refused::Io(dir.to_owned(), error))?;
     let mut warnings = Vec::new();
     warnings.extend(system::check_path(dir)?);
-    let was_open = system::close(dir, 0o700).map_err(|error| Refused::Io(dir.to_owned(), error))?;
+    let was_open = system::make_private(dir, 0o700).map_err(|error| Refused::Io(dir.to_owned(), error))?;
     if was_open {
         warnings.push(format!("other users had access to {}: it is now private", dir.display()));
     }
-    warnings.extend(system::entries(dir)?);
+    warnings.extend(system::secure_entries(dir)?);
     Ok(warnings)
 }
 

@@ -53,7 +53,7 @@ pub(crate) struct Saved<T> {
     value: watch::Sender<T>,
     /// When the file must be written, if it is behind.
     due: watch::Sender<Option<Instant>>,
-    /// `None` in memory.
+    /// `None` if the profile is kept only in memory.
     path: Option<PathBuf>,
 }
 

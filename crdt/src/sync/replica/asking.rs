@@ -201,8 +201,8 @@ impl Replica {
             (SessionRequest::Fetch(wants), Some(Response::Page(page))) => self.paged(peer, wants, &page),
             (SessionRequest::Piece(piece), Some(Response::Page(page))) => self.took_piece(peer, piece, &page),
             (SessionRequest::Offer(offered), Some(Response::Offered(taken))) => {
-                let credible = self.gave(peer, taken);
-                self.with_session(peer, |session, _| session.gave(now, offered, taken, credible))
+                let credible = self.count_taken(peer, taken);
+                self.with_session(peer, |session, _| session.offer_answered(now, offered, taken, credible))
             }
             // The peer takes no offers now, but may still deliver what it has.
             (SessionRequest::Offer(_), Some(Response::Refused(Refusal::Busy))) => {
@@ -236,7 +236,7 @@ impl Replica {
     }
 
     /// Counts the messages that the peer says were new to it, and returns whether the total is credible.
-    fn gave(&mut self, peer: &Peer, taken: u32) -> bool {
+    fn count_taken(&mut self, peer: &Peer, taken: u32) -> bool {
         let Some(state) = self.peers.get_mut(peer) else { return false };
         state.given = state.given.saturating_add(taken.into());
         state.given <= TAKEN_TWICE * self.room.index().len()

@@ -54,7 +54,7 @@ impl Replica {
         } else if lacking > 0 && state.agreed != Some(self.room.fingerprint()) {
             // Gossip did not deliver the messages there, so do not wait for the next round. (If both sides agreed, the
             // peer only waits for its disk.)
-            self.meet(peer, false);
+            self.meet(peer);
         }
     }
 }

@@ -1,6 +1,8 @@
 //! Which peers of a crowd need not be greeted after a message.
 //!
-//! Where everybody is connected to everybody, an author's gossip reaches all. If every replica then greeted every peer, a
+//! A *crowd* is a set of peers that are all connected to each other.
+//!
+//! In a crowd, an author's gossip reaches all. If every replica then greeted every peer, a
 //! message would cost each of them as many hellos as it has peers. So a replica *presumes* that such a peer has what gossip
 //! has brought here. Three checks remain:
 //!

@@ -60,7 +60,7 @@ impl Replica {
             self.out.push(Output::Entered { peer: peer.clone(), author });
         }
         if new || forgot {
-            self.meet(peer, true);
+            self.meet_anew(peer);
         }
     }
 

@@ -331,7 +331,7 @@ impl Replica {
     fn commit(&mut self, commit: Commit, origin: Origin) {
         let number = self.number();
         self.crowd.added(self.now.mono, number, &commit.messages, &origin);
-        self.changed();
+        self.note_room_changed();
         self.commits.push(number, commit.messages.clone(), origin);
         self.out.push(Output::Commit { number, commit });
         if Bug::AcknowledgesUnsynced.is_planted() {

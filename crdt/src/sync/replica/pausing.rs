@@ -24,7 +24,7 @@ impl Replica {
             self.asking.in_flight.cancel(|_, what| matches!(what, InFlight::Claims(_)));
         } else {
             for peer in &peers {
-                self.meet(peer, true);
+                self.meet_anew(peer);
             }
         }
     }

@@ -68,7 +68,7 @@ impl Asking {
 
 impl Replica {
     /// Notes that the room has changed, which brings the next round forward.
-    pub(super) fn changed(&mut self) {
+    pub(super) fn note_room_changed(&mut self) {
         if !self.asking.dirty {
             self.asking.dirty = true;
             // In a crowd, this replica may be the only one that knows that gossip has failed.
@@ -91,12 +91,19 @@ impl Replica {
     }
 
     /// Says hello to a peer, now or as soon as its current session has ended.
-    pub(super) fn meet(&mut self, peer: &Peer, first: bool) {
+    pub(super) fn meet(&mut self, peer: &Peer) {
         if let Some(state) = self.peers.get_mut(peer) {
-            state.meeting |= first;
             state.meet_at = Some(self.now.mono);
         }
         self.meet_due();
+    }
+
+    /// Like [`Self::meet`], when the peer has just entered or this replica has just resumed.
+    pub(super) fn meet_anew(&mut self, peer: &Peer) {
+        if let Some(state) = self.peers.get_mut(peer) {
+            state.meeting = true;
+        }
+        self.meet(peer);
     }
 
     pub(super) fn meet_later(&mut self, peer: &Peer, wait: Duration) {

@@ -6,7 +6,7 @@
 //! disconnects, or lacks the messages, gives its piece back. If the leader disconnects, a helper takes over. When no
 //! piece is left, the leader is asked whether anything still differs, so nothing depends on what the helpers say.
 //!
-//! Memory use is bounded: only so many pages are in flight over all peers, nothing more is requested while too many
+//! Memory use is bounded: the pages in flight over all peers are limited, nothing more is requested while too many
 //! bytes wait for the store, and ranges are not divided any further while many pieces wait.
 //!
 //! *New messages go first.* A message that arrives by gossip is stored behind everything that arrived before it. So
@@ -454,9 +454,9 @@ impl Replica {
     /// Ends a session. If its peer led the transfer and many others wait, also chooses which of them is next. Otherwise
     /// the turn would go to whichever peer answers first.
     pub(super) fn end_turn(&mut self, peer: &Peer) {
-        let had = self.is_leader(peer);
+        let was_leader = self.is_leader(peer);
         self.end_session(peer);
-        if had && self.asking.transfer.is_none() {
+        if was_leader && self.asking.transfer.is_none() {
             let mut waiting = self.waiting();
             waiting.retain(|other| other != peer);
             if waiting.len() > PEERS_A_ROUND {

@@ -48,31 +48,35 @@ pub fn all() -> Vec<Vector> {
         ("tagged", "in the tag 55799", [&[0xd9, 0xd9, 0xf7], first().bytes()].concat()),
         ("nine-fields", "without kind", unsigned(&[0x89], &[&one[..KIND], &one[BODY..]].concat())),
         ("indefinite-array", "the array of indefinite length", [&unsigned(&[0x9f], &one)[..], &[0xff]].concat()),
-        ("version", "version 2", whole(&with(&one, VERSION, uint(2)))),
-        ("long-integer", "version 1 in two bytes", whole(&with(&one, VERSION, vec![0x18, 0x01]))),
-        ("room", "a room of 31 bytes", whole(&with(&one, ROOM, bytes(&general().0[1..])))),
-        ("seq-limit", "seq 2^63 - 1", whole(&with(&three, SEQ, uint(SEQ_LIMIT)))),
-        ("time-zero", "time 0", whole(&with(&one, TIME, uint(0)))),
-        ("time-limit", "time 2^63", whole(&with(&one, TIME, uint(1 << 63)))),
-        ("prev-missing", "seq 1, prev null", whole(&with(&one, SEQ, uint(1)))),
-        ("prev-first", "seq 0, prev a ref", whole(&with(&three, SEQ, uint(0)))),
-        ("prev-undefined", "prev undefined, not null", whole(&with(&one, PREV, vec![0xf7]))),
+        ("version", "version 2", whole(&with_field(&one, VERSION, uint(2)))),
+        ("long-integer", "version 1 in two bytes", whole(&with_field(&one, VERSION, vec![0x18, 0x01]))),
+        ("room", "a room of 31 bytes", whole(&with_field(&one, ROOM, bytes(&general().0[1..])))),
+        ("seq-limit", "seq 2^63 - 1", whole(&with_field(&three, SEQ, uint(SEQ_LIMIT)))),
+        ("time-zero", "time 0", whole(&with_field(&one, TIME, uint(0)))),
+        ("time-limit", "time 2^63", whole(&with_field(&one, TIME, uint(1 << 63)))),
+        ("prev-missing", "seq 1, prev null", whole(&with_field(&one, SEQ, uint(1)))),
+        ("prev-first", "seq 0, prev a ref", whole(&with_field(&three, SEQ, uint(0)))),
+        ("prev-undefined", "prev undefined, not null", whole(&with_field(&one, PREV, vec![0xf7]))),
         (
             "ref-three",
             "a ref of three",
-            whole(&with(&three, PREV, array(&[uint(m1.time.0), bytes(&m1.id.0), uint(0)]))),
+            whole(&with_field(&three, PREV, array(&[uint(m1.time.0), bytes(&m1.id.0), uint(0)]))),
         ),
-        ("ref-time-zero", "a ref with time 0", whole(&with(&three, SEEN, array(&[reference(&at(0))])))),
-        ("ref-same-time", "prev has the time of the message", whole(&with(&three, PREV, reference(&at(now.0))))),
-        ("ref-later", "seen has a later time", whole(&with(&three, SEEN, array(&[reference(&at(now.0 + 1))])))),
-        ("seen-nine", "nine in seen", whole(&with(&three, SEEN, array(&nine)))),
-        ("seen-order", "seen descends", whole(&with(&three, SEEN, array(&[nine[1].clone(), nine[0].clone()])))),
-        ("seen-twice", "one twice in seen", whole(&with(&three, SEEN, array(&[nine[0].clone(), nine[0].clone()])))),
-        ("seen-prev", "prev in seen", whole(&with(&three, SEEN, array(&[reference(&m1)])))),
-        ("kind-limit", "kind 2^32", whole(&with(&one, KIND, uint(1 << 32)))),
-        ("kind-negative", "kind -1", whole(&with(&one, KIND, vec![0x20]))),
-        ("body-text", "the body a text string", whole(&with(&one, BODY, b"\x65hello".to_vec()))),
-        ("body-chunks", "the body of indefinite length", whole(&with(&one, BODY, b"\x5f\x45hello\xff".to_vec()))),
+        ("ref-time-zero", "a ref with time 0", whole(&with_field(&three, SEEN, array(&[reference(&at(0))])))),
+        ("ref-same-time", "prev has the time of the message", whole(&with_field(&three, PREV, reference(&at(now.0))))),
+        ("ref-later", "seen has a later time", whole(&with_field(&three, SEEN, array(&[reference(&at(now.0 + 1))])))),
+        ("seen-nine", "nine in seen", whole(&with_field(&three, SEEN, array(&nine)))),
+        ("seen-order", "seen descends", whole(&with_field(&three, SEEN, array(&[nine[1].clone(), nine[0].clone()])))),
+        (
+            "seen-twice",
+            "one twice in seen",
+            whole(&with_field(&three, SEEN, array(&[nine[0].clone(), nine[0].clone()]))),
+        ),
+        ("seen-prev", "prev in seen", whole(&with_field(&three, SEEN, array(&[reference(&m1)])))),
+        ("kind-limit", "kind 2^32", whole(&with_field(&one, KIND, uint(1 << 32)))),
+        ("kind-negative", "kind -1", whole(&with_field(&one, KIND, vec![0x20]))),
+        ("body-text", "the body a text string", whole(&with_field(&one, BODY, b"\x65hello".to_vec()))),
+        ("body-chunks", "the body of indefinite length", whole(&with_field(&one, BODY, b"\x5f\x45hello\xff".to_vec()))),
         ("body-limit", "a body of 16,385 bytes; here up to where it would begin", cut_body),
         ("signature", "a signature of 63 bytes", short_signature),
     ]
@@ -100,7 +104,7 @@ fn fields(seq: u64) -> Fields {
     ]
 }
 
-fn with(fields: &Fields, place: usize, field: Vec<u8>) -> Fields {
+fn with_field(fields: &Fields, place: usize, field: Vec<u8>) -> Fields {
     let mut fields = fields.clone();
     fields[place] = field;
     fields

@@ -1,4 +1,6 @@
 //! Where a reader is among the lines that have arrived in a room.
+//!
+//! A cursor has a position in each *part* of the room: the room itself, an earlier room that it continues, or a period.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -38,7 +40,7 @@ pub(crate) struct PartProgress {
 pub struct Cursor {
     /// This and the keys of `parts` are [`short`] topics.
     pub(crate) room: u64,
-    /// When this device joined. The history no longer tells once an earlier room is forgotten.
+    /// When this device joined. It is kept here because the history loses it when an earlier room is forgotten.
     pub(crate) joined_ms: u64,
     /// All that had arrived before this time is read.
     pub(crate) read_ms: u64,

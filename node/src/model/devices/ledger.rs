@@ -1,5 +1,8 @@
 //! Which decisions hold, and how a part of the profile comes to agree with them.
 //!
+//! A *decision* is a message that tells the user's other devices the new value of one setting, a *field*. A *part* is one
+//! of the profile's files that hold such fields.
+//!
 //! Nothing records a user's action when it happens. Instead each part remembers what it was when it last agreed with the
 //! [`Ledger`]. What differs from that is the user's doing, and is posted. Then the part follows the ledger, and remembers
 //! the result, so that applying a decision never causes one.

@@ -8,7 +8,7 @@ use super::{Concern, Mention};
 use crate::model::{
     guest::GuestId,
     limits::MAX_NICK,
-    text::{fold, links::links, mention::continues},
+    text::{fold, links::links, mention::continues_word},
 };
 
 /// How many `@`s of a text are looked up, and how many namesakes one lists.
@@ -55,7 +55,8 @@ impl Names {
         }
         let links = links(text);
         let places = text.match_indices('@').filter_map(|(at, _)| text.split_at_checked(at));
-        let word_starts = places.filter(|(before, _)| !before.ends_with(|c| continues(c, Some('a'), false)));
+        // The `@` counts as a letter here, so that the one in a mail address begins no word.
+        let word_starts = places.filter(|(before, _)| !before.ends_with(|c| continues_word(c, Some('a'))));
         for (before, rest) in word_starts.take(MAX_MENTIONS) {
             let is_code = before.matches('`').count() % 2 == 1 && rest.contains('`');
             if is_code || links.iter().any(|link| link.contains(&before.len())) {
@@ -86,7 +87,7 @@ impl Names {
             let is_for_room = room_mention(typed).is_some();
             // `@all-hands` is one word.
             let next = if is_for_room { rest.strip_prefix('-').unwrap_or(rest) } else { rest };
-            if next.starts_with(|c| continues(c, Some(last), false)) {
+            if next.starts_with(|c| continues_word(c, Some(last))) {
                 continue;
             }
             let name = fold(typed.get(1..)?);

@@ -27,7 +27,7 @@ pub(crate) struct Greeting {
     pub(crate) have: Option<Blob<{ PREFIX * MAX_ENTRIES }>>,
     pub(crate) entries: Vec<Entry>,
     pub(crate) claim: Option<Claim>,
-    /// Only for a member.
+    /// Sent only to a receiver who is a member.
     pub(crate) unaware: Option<Unaware>,
     /// For a receiver who is not a member: the entry that says why.
     pub(crate) removal: Option<Entry>,

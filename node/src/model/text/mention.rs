@@ -6,9 +6,15 @@ use unicode_properties::{GeneralCategoryGroup, UnicodeGeneralCategory};
 
 use super::{is_unspaced, links::links};
 
+/// Whether a character belongs to the word beside it, whose outermost character is `edge`.
+pub(crate) fn continues_word(c: char, edge: Option<char>) -> bool {
+    let is_one_letter_name = false;
+    continues_name(c, edge, is_one_letter_name)
+}
+
 /// Whether a character continues the name beside it, whose outermost character is `edge`. Scripts without spaces have no
 /// such rule, except that one character alone is too common to be a name there.
-pub(crate) fn continues(c: char, edge: Option<char>, is_single: bool) -> bool {
+fn continues_name(c: char, edge: Option<char>, is_one_letter_name: bool) -> bool {
     let is_letter =
         |c: char| c.is_alphanumeric() || c == '_' || c.general_category_group() == GeneralCategoryGroup::Mark;
     let Some(edge) = edge else { return false };
@@ -17,7 +23,7 @@ pub(crate) fn continues(c: char, edge: Option<char>, is_single: bool) -> bool {
     }
     match (is_unspaced(c), is_unspaced(edge)) {
         (false, false) => true,
-        (true, true) => is_single,
+        (true, true) => is_one_letter_name,
         _ => false,
     }
 }
@@ -33,17 +39,19 @@ pub fn mentioned(text: &str, nick: &str) -> Vec<Range<usize>> {
     if wanted.is_empty() {
         return found;
     }
-    let is_single = wanted.len() == 1;
+    let is_one_letter_name = wanted.len() == 1;
     let mut before = None;
     for (start, c) in text.char_indices() {
-        let is_within_word = before.is_some_and(|before| continues(before, nick.chars().next(), is_single));
+        let is_within_word =
+            before.is_some_and(|before| continues_name(before, nick.chars().next(), is_one_letter_name));
         before = Some(c);
         if is_within_word || found.last().is_some_and(|last| start < last.end) {
             continue;
         }
         let rest = text.get(start..).unwrap_or_default();
         let Some(after_name) = strip_name(rest, &wanted) else { continue };
-        let word_goes_on = after_name.starts_with(|after: char| continues(after, nick.chars().last(), is_single));
+        let word_goes_on =
+            after_name.starts_with(|after: char| continues_name(after, nick.chars().last(), is_one_letter_name));
         if !word_goes_on {
             found.push(start..text.len() - after_name.len());
         }

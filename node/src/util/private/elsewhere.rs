@@ -11,11 +11,11 @@ pub(super) fn check_path(dir: &Path) -> Result<Option<String>, Refused> {
     Err(Refused::Unsafe(Unsafe { path: dir.to_owned(), why: "it is not a directory".to_owned() }))
 }
 
-pub(super) fn close(_: &Path, _: u32) -> io::Result<bool> {
+pub(super) fn make_private(_: &Path, _: u32) -> io::Result<bool> {
     Ok(false)
 }
 
-pub(super) fn entries(_: &Path) -> Result<Vec<String>, Refused> {
+pub(super) fn secure_entries(_: &Path) -> Result<Vec<String>, Refused> {
     Ok(Vec::new())
 }
 

@@ -134,7 +134,7 @@ fn check_not_world_writable(dir: &Path) -> Result<(), Refused> {
 }
 
 /// Takes others' permissions away; returns whether they had any.
-pub(super) fn close(path: &Path, mode: u32) -> io::Result<bool> {
+pub(super) fn make_private(path: &Path, mode: u32) -> io::Result<bool> {
     let open = fs::metadata(path)?.mode() & OTHERS != 0;
     if open {
         fs::set_permissions(path, Permissions::from_mode(mode))?;
@@ -142,21 +142,21 @@ pub(super) fn close(path: &Path, mode: u32) -> io::Result<bool> {
     Ok(open)
 }
 
-/// Whether there is a directory to which only its user and root can write, on a way and with contents that are theirs.
+/// Whether there is a directory to which only its user and root can write, and whose path and entries pass the checks.
 pub(super) fn is_closed(dir: &Path) -> bool {
     let Ok(metadata) = fs::metadata(dir) else { return false };
     let user = if own_uid() == 0 { metadata.uid() } else { own_uid() };
     metadata.mode() & (GROUP_WRITES | EVERYBODY_WRITES) == 0
         && check_path_of(dir, user).is_ok()
-        && contents(dir, user).is_ok()
+        && checked_entries(dir, user).is_ok()
 }
 
 /// Looks at what is in the directory, and takes others' permissions away from its files.
-pub(super) fn entries(dir: &Path) -> Result<Vec<String>, Refused> {
+pub(super) fn secure_entries(dir: &Path) -> Result<Vec<String>, Refused> {
     let mut opened = Vec::new();
-    for (path, metadata) in contents(dir, own_uid())? {
+    for (path, metadata) in checked_entries(dir, own_uid())? {
         if metadata.is_file() && metadata.uid() == own_uid() {
-            match close(&path, metadata.mode() & 0o700) {
+            match make_private(&path, metadata.mode() & 0o700) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                 Ok(true) => opened.push(path),
                 Ok(false) => {}
@@ -168,8 +168,8 @@ pub(super) fn entries(dir: &Path) -> Result<Vec<String>, Refused> {
     Ok(opened.iter().map(|path| format!("other users had access to {}: it is now private", path.display())).collect())
 }
 
-/// What is in the directory. Refuses what its user and root have not put there, and what leads elsewhere.
-fn contents(dir: &Path, user: u32) -> Result<Vec<(PathBuf, Metadata)>, Refused> {
+/// Lists the directory. Fails if an entry belongs to neither its user nor root, or leads elsewhere.
+fn checked_entries(dir: &Path, user: u32) -> Result<Vec<(PathBuf, Metadata)>, Refused> {
     let failed = |error| Refused::Io(dir.to_owned(), error);
     let mut contents = Vec::new();
     for entry in fs::read_dir(dir).map_err(failed)? {
