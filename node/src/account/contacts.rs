@@ -16,10 +16,10 @@ use crate::model::{
 };
 
 /// How many requests may wait before strangers are refused, and before authors of common rooms are.
-const STRANGERS: usize = 32;
-const REQUESTS: usize = 128;
+const MAX_REQUESTS_FOR_STRANGERS: usize = 32;
+const MAX_REQUESTS: usize = 128;
 /// How many former keys of a name are remembered.
-pub(super) const FORMER: usize = 64;
+pub(super) const MAX_FORMER_KEYS: usize = 64;
 /// How many characters of a name an error repeats.
 const MAX_SHOWN: usize = 64;
 
@@ -49,8 +49,8 @@ pub(super) fn handle(step: &mut Step<'_>, input: ContactInput) -> Result<(), Pri
             }
         }
         ContactInput::Request(author, people) => {
-            let is_by_team = step.account.rooms.with(author).is_none()
-                && step.account.teams.with(step.account.me, author).next().is_some();
+            let is_by_team = step.account.rooms.conversation_with(author).is_none()
+                && step.account.teams.shared_with(step.account.me, author).next().is_some();
             let standing = if is_by_team { Standing::Accepted } else { Standing::Request };
             let partner = add(step, author, standing, &people)?;
             partner.is_by_team |= is_by_team;
@@ -78,12 +78,12 @@ pub(super) fn handle(step: &mut Step<'_>, input: ContactInput) -> Result<(), Pri
 
 fn add_notes(step: &mut Step<'_>) -> Result<(), PrivateError> {
     let Account { me, rooms, .. } = &mut step.account;
-    if rooms.with(*me).is_none() {
+    if rooms.conversation_with(*me).is_none() {
         let name = step.context.keys.and_then(Keys::notes).ok_or(PrivateError::Off)?;
         let partner = Partner { trust: Trust::Verified, ..Partner::new(*me, Standing::Accepted) };
         rooms.add(NOTES, RoomEntry::new(name, Membership::Joined, Some(partner)));
     }
-    step.room = rooms.with(*me).map(RoomEntry::topic);
+    step.room = rooms.conversation_with(*me).map(RoomEntry::topic);
     Ok(())
 }
 
@@ -104,7 +104,7 @@ pub(super) fn add_invitee(step: &mut Step<'_>, author: AuthorId, seen: &Observed
 }
 
 fn check_unblocked(rooms: &Rooms, author: AuthorId) -> Result<(), PrivateError> {
-    match rooms.with(author) {
+    match rooms.conversation_with(author) {
         Some(entry) if entry.standing() == Some(Standing::Blocked) => Err(PrivateError::Blocked(entry.alias.name())),
         _ => Ok(()),
     }
@@ -118,9 +118,9 @@ fn add<'a>(
     people: &People,
 ) -> Result<&'a mut Partner, PrivateError> {
     let account = &mut step.account;
-    if author == account.me || account.rooms.with(author).is_none() {
+    if author == account.me || account.rooms.conversation_with(author).is_none() {
         let name = new_conversation(step.context.keys, author, standing, people)?;
-        let places = if people.rooms_of(author).is_empty() { STRANGERS } else { REQUESTS };
+        let places = if people.rooms_of(author).is_empty() { MAX_REQUESTS_FOR_STRANGERS } else { MAX_REQUESTS };
         let requests = account.rooms.iter().filter(|entry| entry.standing() == Some(Standing::Request)).count();
         if standing == Standing::Request && requests >= places {
             return Err(PrivateError::TooManyRequests);
@@ -128,7 +128,7 @@ fn add<'a>(
         let wanted = wanted_alias(account, author, people);
         account.rooms.add(&wanted, RoomEntry::new(name, Membership::Left, Some(Partner::new(author, standing))));
     }
-    step.room = account.rooms.with(author).map(RoomEntry::topic);
+    step.room = account.rooms.conversation_with(author).map(RoomEntry::topic);
     account.rooms.partner_mut(author).ok_or(PrivateError::Key(author))
 }
 
@@ -164,7 +164,7 @@ fn namesakes(account: &Account, author: AuthorId, nick: &Alias, people: &People)
     all.extend(holder(&account.rooms, nick).map(|holder| holder.author));
     all.remove(&author);
     all.remove(&account.me);
-    if let Some(entry) = account.rooms.with(author)
+    if let Some(entry) = account.rooms.conversation_with(author)
         && let Some(partner) = &entry.partner
     {
         all.retain(|other| !partner.former.contains(other));
@@ -270,7 +270,7 @@ fn rebind(step: &mut Step<'_>, nick: &str, author: AuthorId, seen: &Observed) ->
         return Err(PrivateError::NoNamesake { nick: name.label().to_owned(), author });
     }
     let former = holder.map(|holder| holder.author).into_iter().chain(called);
-    let former = former.filter(|other| *other != author).take(FORMER).collect::<BTreeSet<_>>();
+    let former = former.filter(|other| *other != author).take(MAX_FORMER_KEYS).collect::<BTreeSet<_>>();
     add_invitee(step, author, seen)?;
 
     let rooms = &mut step.account.rooms;

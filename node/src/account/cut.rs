@@ -1,6 +1,8 @@
 //! The cut: which messages of an earlier room its successor shows. PROTOCOL.md specifies the bytes.
 //!
 //! The invariant: the answer depends only on messages, and not on when they arrived. So all members see the same.
+//!
+//! A cut lists *tips*: the last messages of each author that the mover had at the time of the move.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -23,7 +23,7 @@ use crate::model::{
 };
 
 /// How many of those who are left out the text for older releases names.
-const NAMED: usize = 20;
+const MAX_NAMED: usize = 20;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Intent {
@@ -130,7 +130,7 @@ impl Intent {
                     invited: invited.clone(),
                 };
                 let reachable = to.iter().filter(|to| members::is_reachable(account, seen, **to));
-                for conversation in reachable.filter_map(|to| account.rooms.with(*to)) {
+                for conversation in reachable.filter_map(|to| account.rooms.conversation_with(*to)) {
                     // A message of its own, so that older releases still read the invitation.
                     if entry.via.relay.is_some() || !seen.vias(room, conversation.topic()).is_empty() {
                         post(&conversation.name, kind::VIA, via(entry));
@@ -191,8 +191,8 @@ fn farewell(room: &SecretName, left_out: &[AuthorId], people: &People) -> String
         Some(nick) if nick != author.short() => format!("{nick} ({})", author.short()),
         _ => author.short(),
     };
-    let mut names: Vec<String> = left_out.iter().take(NAMED).map(name).collect();
-    if left_out.len() > NAMED {
+    let mut names: Vec<String> = left_out.iter().take(MAX_NAMED).map(name).collect();
+    if left_out.len() > MAX_NAMED {
         names.push("others".to_owned());
     }
     format!("{}{}, who can still read this one.", cut::MOVED_ON_WITHOUT, names.join(", "))

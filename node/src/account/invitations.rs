@@ -12,7 +12,7 @@ use super::{
 use crate::model::private::{Invitation, PrivateError, Standing};
 
 /// How many declined invitations are remembered for a conversation. This is more than are observed.
-const DECLINED: usize = 128;
+const MAX_DECLINED: usize = 128;
 /// How many moves in a row a member may miss, and still have the last one take over the alias.
 const MAX_SKIPPED: usize = 8;
 
@@ -186,7 +186,7 @@ pub(super) fn decline(step: &mut Step<'_>, key: Key, seen: &Observed) -> Result<
     };
     step.edit(conversation, |entry| {
         entry.declined.extend(keys);
-        entry.declined.drain(..entry.declined.len().saturating_sub(DECLINED));
+        entry.declined.drain(..entry.declined.len().saturating_sub(MAX_DECLINED));
     });
     Ok(())
 }

@@ -130,7 +130,7 @@ pub(crate) struct Following<'a> {
 }
 
 impl Following<'_> {
-    fn name(&self, room: &RoomKey) -> Option<RoomName> {
+    fn local_name(&self, room: &RoomKey) -> Option<RoomName> {
         match room {
             RoomKey::Public(name) if name.is_public() => Some(name.clone()),
             RoomKey::Public(_) => None,
@@ -149,25 +149,27 @@ impl Following<'_> {
         Some(match (field, value) {
             (Field::Nick, Some(Value::Text(nick))) => StateChange::Nick(nick.clone()),
             (Field::TypingOff, off) => StateChange::Typing(off.is_none()),
-            (Field::Joined(room), Some(_)) => StateChange::Joined(self.name(room)?),
-            (Field::Joined(room), None) => StateChange::Left { room: self.name(room)?, messages: 0 },
-            (Field::Read(room), Some(Value::Key(key))) => StateChange::Read { room: self.name(room)?, up_to: *key },
+            (Field::Joined(room), Some(_)) => StateChange::Joined(self.local_name(room)?),
+            (Field::Joined(room), None) => StateChange::Left { room: self.local_name(room)?, messages: 0 },
+            (Field::Read(room), Some(Value::Key(key))) => {
+                StateChange::Read { room: self.local_name(room)?, up_to: *key }
+            }
             (Field::Unread(room), Some(Value::Key(key))) => {
-                StateChange::Unread { room: self.name(room)?, from: Some(*key) }
+                StateChange::Unread { room: self.local_name(room)?, from: Some(*key) }
             }
             (Field::InboxRead(room), Some(Value::Key(key))) => {
-                StateChange::InboxRead { room: self.name(room)?, up_to: *key }
+                StateChange::InboxRead { room: self.local_name(room)?, up_to: *key }
             }
-            (Field::Unread(room), None) => StateChange::Unread { room: self.name(room)?, from: None },
+            (Field::Unread(room), None) => StateChange::Unread { room: self.local_name(room)?, from: None },
             (Field::Notify(room), value) => {
                 let level = LEVELS.iter().find(|(_, known)| Some(known) == value).map(|(level, _)| *level);
-                StateChange::Notify { room: self.name(room)?, level: level.unwrap_or_default() }
+                StateChange::Notify { room: self.local_name(room)?, level: level.unwrap_or_default() }
             }
             (Field::Muted(room, author), muted) => {
-                StateChange::Muted { room: self.name(room)?, author: *author, muted: muted.is_some() }
+                StateChange::Muted { room: self.local_name(room)?, author: *author, muted: muted.is_some() }
             }
             (Field::LeftAt(room), Some(Value::Number(messages))) => {
-                let room = self.name(room).filter(|room| !self.stored.state.joined.contains(room))?;
+                let room = self.local_name(room).filter(|room| !self.stored.state.joined.contains(room))?;
                 StateChange::Left { room, messages: *messages }
             }
             _ => return None,

@@ -199,7 +199,7 @@ impl Account {
                 | AccountInput::Team(..)
         );
         let mut step = Step { account: self.clone(), context, room: None, warnings: Vec::new() };
-        step.take(input)?;
+        step.apply(input)?;
         intents::withdraw_invitations(self, &mut step.account);
         let mut effects = effects::between(self, &step.account, opens, step.context.now_ms);
         effects.append(&mut step.warnings);
@@ -213,7 +213,7 @@ impl Account {
 }
 
 impl Step<'_> {
-    fn take(&mut self, input: AccountInput) -> Result<(), PrivateError> {
+    fn apply(&mut self, input: AccountInput) -> Result<(), PrivateError> {
         match input {
             AccountInput::Create(label, lifetime, relay) => successors::create(self, &label, lifetime, relay)?,
             AccountInput::Adopt(room, seen) => successors::adopt(self, &room, &seen),

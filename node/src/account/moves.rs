@@ -1,6 +1,9 @@
 //! The moves that the user has not followed.
 //!
 //! Anybody in a room can claim to have moved on. So another member's move changes no room: the user follows it, or dismisses it.
+//!
+//! A *move* says that its author has gone on to a successor, and whom they have left out. Two successors of the same
+//! room are *rivals*. A *mark* is a hash that names a room without giving away its secret.
 
 use distchat_crdt::{AuthorId, Key, Topic, private::Moved};
 
@@ -16,7 +19,7 @@ use super::{
 use crate::model::private::Move;
 
 /// How many dismissed moves are remembered for a room. This is more than are observed.
-const DISMISSED: usize = 128;
+const MAX_DISMISSED: usize = 128;
 
 /// What an author says about a move, in a room or by an invitation.
 struct MoveClaim {
@@ -75,7 +78,8 @@ fn open_claims(
     let mut claims = posted_claims(account, seen, room, before);
     for removal in bypassed_removals(account, seen, room) {
         if claims.iter().all(|claim| claim.moved.successor != removal.content.successor) {
-            claims.push(MoveClaim::posted(removal, true));
+            let is_rival = true;
+            claims.push(MoveClaim::posted(removal, is_rival));
         }
     }
     // An invitation is a claim itself: older releases post none, and a full room takes none.
@@ -216,6 +220,6 @@ pub(super) fn dismiss(step: &mut Step<'_>, room: Topic, seen: &Observed) {
     };
     step.edit(room, |entry| {
         entry.dismissed.extend(marks);
-        entry.dismissed.drain(..entry.dismissed.len().saturating_sub(DISMISSED));
+        entry.dismissed.drain(..entry.dismissed.len().saturating_sub(MAX_DISMISSED));
     });
 }

@@ -1,4 +1,6 @@
 //! What the history says about people and private rooms. The driver reads it, so it is never stored twice.
+//!
+//! A *via* is a message that says which relay a room uses.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -47,7 +49,7 @@ impl People {
         self.sightings.get(&author).into_iter().flatten()
     }
 
-    fn seen(&self, matches: impl Fn(&Sighting) -> bool) -> BTreeSet<AuthorId> {
+    fn authors_where(&self, matches: impl Fn(&Sighting) -> bool) -> BTreeSet<AuthorId> {
         self.sightings.iter().filter(|(_, all)| all.iter().any(&matches)).map(|(author, _)| *author).collect()
     }
 
@@ -57,7 +59,7 @@ impl People {
     }
 
     pub(super) fn in_room(&self, room: Topic) -> BTreeSet<AuthorId> {
-        self.seen(|sighting| sighting.room == room)
+        self.authors_where(|sighting| sighting.room == room)
     }
 
     pub(crate) fn nick_in_rooms(&self, author: AuthorId) -> Option<String> {
@@ -80,11 +82,13 @@ impl People {
 
     /// Returns the authors whose name gives this alias.
     pub(super) fn called(&self, alias: &Alias) -> BTreeSet<AuthorId> {
-        self.seen(|sighting| Alias::of_nick(&sighting.nick).as_ref() == Some(alias))
+        self.authors_where(|sighting| Alias::of_nick(&sighting.nick).as_ref() == Some(alias))
     }
 
     pub(super) fn called_in_rooms(&self, alias: &Alias) -> BTreeSet<AuthorId> {
-        self.seen(|sighting| !sighting.in_conversation && Alias::of_nick(&sighting.nick).as_ref() == Some(alias))
+        self.authors_where(|sighting| {
+            !sighting.in_conversation && Alias::of_nick(&sighting.nick).as_ref() == Some(alias)
+        })
     }
 
     pub(super) fn public_marked(&self, mark: &Mark) -> Option<&RoomName> {

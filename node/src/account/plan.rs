@@ -135,7 +135,7 @@ fn yet_to_follow(
 fn common_rooms(account: &Account, people: &People, to: AuthorId) -> BTreeSet<Topic> {
     let mut common = people.rooms_of(to);
     common.retain(|room| account.rooms.get(*room).is_none_or(|room| room.team.is_none()));
-    for record in account.teams.with(account.me, to) {
+    for record in account.teams.shared_with(account.me, to) {
         let rooms = &record.team().rooms;
         let lasting = rooms.iter().filter(|room| room.name.lifetime().is_none() && !account.rooms.is_left(room.topic));
         common.extend(lasting.map(|room| room.topic).take(CARRIERS_PER_TEAM));

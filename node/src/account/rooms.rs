@@ -35,9 +35,9 @@ pub(crate) struct RoomEntry {
     pub(crate) partner: Option<Partner>,
     /// The successors that the user does not want to be told of. An earlier room's own mark ends the wait for its invitees.
     pub(super) dismissed: Vec<Mark>,
-    /// Of a conversation: the invitations in it that the user has declined.
+    /// The invitations in this conversation that the user has declined.
     pub(super) declined: Vec<Key>,
-    /// Of a private room: the invitations to it that had come when it was last left. Older releases do not note them.
+    /// The invitations to this private room that had come when it was last left. Older releases do not note them.
     pub(super) invited_before: Option<Vec<Key>>,
     /// The public room that it continues, and when the user moved, in milliseconds since 1970.
     pub(super) continues: Option<(RoomName, u64)>,
@@ -274,8 +274,7 @@ impl Rooms {
         self.iter().find(|entry| entry.partner.is_none() && entry.name.mark == *mark)
     }
 
-    /// Returns the conversation with an author.
-    pub(crate) fn with(&self, author: AuthorId) -> Option<&RoomEntry> {
+    pub(crate) fn conversation_with(&self, author: AuthorId) -> Option<&RoomEntry> {
         self.iter().find(|entry| entry.partner.as_ref().is_some_and(|partner| partner.author == author))
     }
 
@@ -284,7 +283,7 @@ impl Rooms {
     }
 
     pub(crate) fn standing_of(&self, author: AuthorId) -> Option<Standing> {
-        self.with(author)?.standing()
+        self.conversation_with(author)?.standing()
     }
 
     /// Returns the conversation with this alias, or with whoever is called so.
@@ -370,7 +369,7 @@ impl Rooms {
 
     /// Returns the alias that the own room has, or would get. That is `dm/me`, unless a release has given that to a contact.
     pub(crate) fn notes_alias(&self, me: AuthorId) -> Option<Alias> {
-        self.with(me).map(|entry| entry.alias.clone()).or_else(|| self.free_alias(NOTES))
+        self.conversation_with(me).map(|entry| entry.alias.clone()).or_else(|| self.free_alias(NOTES))
     }
 
     /// Adds an entry under the alias `wanted`, with a number behind it if that is taken.

@@ -112,7 +112,8 @@ pub(crate) fn alias_for(account: &Account, room: &SecretName, seen: &Observed) -
         return Some(known.alias.name());
     }
     let relation = Relation::of(&account.rooms, room, replaced_by(account, room, seen))?;
-    let replaced = account.rooms.get(relation.replaced()?)?;
+    let replaced_topic = relation.replaced()?;
+    let replaced = account.rooms.get(replaced_topic)?;
     Some(replaced.alias.name())
 }
 

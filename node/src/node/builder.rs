@@ -80,7 +80,7 @@ impl Builder {
         self
     }
 
-    /// Has the newest 200 files of each room fetched unasked, if they have at most this size, such as
+    /// Fetches the newest 200 files of each room automatically, if they have at most this size, such as
     /// [`crate::AUTO_FETCH`]. `u64::MAX` fetches all files, however old. By default none is.
     pub fn fetch_files_up_to(mut self, bytes: u64) -> Self {
         self.files.fetch_up_to = bytes;

@@ -10,7 +10,7 @@ use crate::{model::event::Event, room::RoomContext, store::StoreError};
 
 /// Notices when the history's files are replaced, even if nothing is being written. The store then saves the history,
 /// and the user gets a warning. Never returns.
-pub(crate) async fn watch_place(shared: &RoomContext, poller: &Poller) {
+pub(crate) async fn watch_for_replacement(shared: &RoomContext, poller: &Poller) {
     let mut reported = None;
     while shared.store.has_place() {
         let is_displaced = shared.store.displacement_check();
@@ -60,7 +60,7 @@ pub(crate) async fn watch(shared: Arc<RoomContext>, stop: CancellationToken) {
 }
 
 fn warn_of_failure(shared: &RoomContext, unreported: Option<StoreError>) {
-    // `watch_place` warns of a replaced history.
+    // `watch_for_replacement` warns of a replaced history.
     let Some(error) = unreported.filter(|error| !error.is_displaced()) else { return };
     let message = format!("{error}. Until then no new messages are accepted; stored ones can be read");
     shared.events.emit(Event::Warning { code: "disk".into(), message });

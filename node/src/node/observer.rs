@@ -92,7 +92,7 @@ impl Observer {
     /// Collects the people needed to make an author a contact. If the author has a name, that is everybody, because
     /// others may have the same name.
     pub(super) async fn people_for(&self, author: AuthorId) -> Result<People, RoomError> {
-        let is_contact = self.account.read().rooms.with(author).is_some();
+        let is_contact = self.account.read().rooms.conversation_with(author).is_some();
         if is_contact {
             return Ok(People::default());
         }

@@ -17,7 +17,7 @@ use crate::{
 /// How many rooms a node may have open. The first gossip frame to each peer must hold the topics of all of them.
 pub(super) const MAX_ROOMS: usize = crate::net::MAX_TOPICS;
 
-/// Of how many rooms that were left the node remembers what was written in them. Beyond that, it forgets the room that
+/// The node remembers the own posts of this many rooms that the user has left. Beyond that, it forgets the room that
 /// was left first: if that is opened again, only what is written from then on counts as written since the start.
 const MAX_LEFT: usize = MAX_ROOMS;
 

@@ -60,7 +60,7 @@ use crate::{
 const QUEUE: usize = 256;
 
 /// For how long after its start a node keeps its backlog.
-const BACKLOG: Duration = Duration::from_secs(10);
+const BACKLOG_LIFETIME: Duration = Duration::from_secs(10);
 
 impl Node {
     /// Like [`Node::subscribe`], but begins with what people have done since the node began to start. This needs
@@ -97,7 +97,7 @@ impl Node {
         inner.private.relays.start();
         if backlog {
             services.supervise("timer of the backlog", &shared.events, |events| async move {
-                tokio::time::sleep(BACKLOG).await;
+                tokio::time::sleep(BACKLOG_LIFETIME).await;
                 events.keep_backlog(false);
             });
         }
@@ -438,7 +438,7 @@ async fn watch_disk(shared: Arc<RoomContext>, rooms: OpenRooms, poller: Poller, 
     };
     tokio::select! {
         () = disk::watch(shared.clone(), stop) => {}
-        () = disk::watch_place(&shared, &poller) => {}
+        () = disk::watch_for_replacement(&shared, &poller) => {}
         () = resume => {}
     }
 }

@@ -146,7 +146,9 @@ impl Supervisor {
             self.shared.events.emit(slot.event());
         }
         let delay = match failure {
+            // The disk failed under a running room. It may only be full, so the room can probably be loaded and read.
             RoomFailure::Store(error) if error.is_of_disk() => StartDelay::None,
+            // Either loading has failed, or the failing disk has caused another error, such as data that looks damaged.
             // A task that started at once would fail in the same way.
             RoomFailure::Store(error) | RoomFailure::Loading(error) => {
                 let pause = slot.failed_by_disk(Instant::now());
@@ -218,8 +220,8 @@ impl Children {
     }
 
     fn start(&mut self, slot: Arc<Slot>, delay: StartDelay) {
-        // The future is boxed, so that its memory is freed when the room's task ends. The memory of the tokio task
-        // itself stays allocated as long as the mailbox of the sleeping room holds the task's waker.
+        // The mailbox of a sleeping room still holds the waker of its last task, so tokio cannot free that task.
+        // Boxing keeps the large future out of the task's allocation, so it is freed as soon as the task ends.
         let future = Box::pin(run_room(slot.clone(), self.shared.clone(), delay));
         let task = self.tasks.spawn(future);
         self.slots.insert(task.id(), slot);
@@ -248,7 +250,8 @@ impl Children {
     }
 
     fn is_disk_failing(&self) -> bool {
-        self.shared.store.disk().borrow().is_some()
+        let disk_error = self.shared.store.disk();
+        disk_error.borrow().is_some()
     }
 
     async fn wait_for_all(&mut self) {

@@ -8,7 +8,7 @@ use super::{ACCEPTED, TRUSTS, aliases};
 use crate::{
     account::{
         Step,
-        contacts::FORMER,
+        contacts::MAX_FORMER_KEYS,
         names::SecretName,
         planted::Bug,
         rooms::{Membership, Partner, RoomEntry, Rooms},
@@ -154,7 +154,7 @@ pub(super) fn edit(step: &mut Step<'_>, field: &Field, value: Option<&Value>) ->
 
 fn edit_partner(partner: &mut Partner, field: &Field, value: Option<&Value>) {
     match field {
-        Field::Former(_, key) if value.is_some() && partner.former.len() < FORMER => partner.former.push(*key),
+        Field::Former(_, key) if value.is_some() && partner.former.len() < MAX_FORMER_KEYS => partner.former.push(*key),
         Field::Former(_, key) => partner.former.retain(|former| former != key),
         Field::Trust(_) => {
             let known = TRUSTS.iter().find(|(number, _)| value == Some(&Value::Number(*number)));

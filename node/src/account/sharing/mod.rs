@@ -1,6 +1,9 @@
 //! Shares the account with the user's other devices, as decisions, and hands it over to a new key.
 //!
 //! The invariant: following a decision makes no intent, so it posts and invites nothing.
+//!
+//! A *decision* is a message that sets one field, such as whether a contact is blocked. The *ledger* holds the values
+//! that result from the decisions of all devices.
 
 mod aliases;
 mod follow;
@@ -178,7 +181,7 @@ pub(super) fn yield_to(step: &mut Step<'_>, ledger: &Ledger) {
             continue;
         }
         if let Field::Blocked(author) = field
-            && let Some(entry) = step.account.rooms.with(*author)
+            && let Some(entry) = step.account.rooms.conversation_with(*author)
         {
             let message =
                 "was blocked in this copy of your profile, but not on your other device, whose decision holds";

@@ -191,7 +191,7 @@ impl SimDevice {
 
     /// Somebody has something to say. Returns whether their conversation is open.
     pub(super) fn answer_call(&mut self, from: AuthorId) -> Result<bool, Stop> {
-        match self.disk.account.rooms.with(from) {
+        match self.disk.account.rooms.conversation_with(from) {
             Some(entry) if entry.standing() == Some(Standing::Blocked) => return Ok(false),
             Some(entry) if entry.is_joined() => {}
             _ => {

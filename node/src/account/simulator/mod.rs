@@ -33,7 +33,7 @@ fn variable(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|value| value.parse().unwrap())
 }
 
-/// Each pair of so many devices, once.
+/// Returns each pair of device numbers once.
 fn pairs(devices: usize) -> impl Iterator<Item = (usize, usize)> {
     (0..devices).flat_map(|at| (0..at).map(move |with| (at, with)))
 }

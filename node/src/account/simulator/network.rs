@@ -37,7 +37,7 @@ pub(super) fn meet(one: &mut SimDevice, other: &mut SimDevice, is_far: bool, ora
 
 /// The user accepts each copy of their profile.
 fn greet(device: &mut SimDevice, peer: &mut SimDevice) -> Result<(), Stop> {
-    if peer.disk.account.rooms.with(peer.me()).is_none() {
+    if peer.disk.account.rooms.conversation_with(peer.me()).is_none() {
         peer.commit(AccountInput::Device(DeviceInput::Identify))?;
         peer.commit(AccountInput::Contact(ContactInput::Notes))?;
     }
@@ -51,7 +51,8 @@ fn greet(device: &mut SimDevice, peer: &mut SimDevice) -> Result<(), Stop> {
 
 fn send(from: &mut SimDevice, to: &mut SimDevice, is_far: bool, oracle: &Oracle) -> Result<(), Stop> {
     from.upkeep()?;
-    let conversation = from.disk.account.rooms.with(to.me()).filter(|entry| entry.is_joined() && from.me() != to.me());
+    let conversation =
+        from.disk.account.rooms.conversation_with(to.me()).filter(|entry| entry.is_joined() && from.me() != to.me());
     if conversation.is_some_and(|entry| from.disk.messages(entry.topic()).next().is_some()) {
         to.answer_call(from.me())?;
     }

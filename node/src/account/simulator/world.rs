@@ -31,7 +31,7 @@ use crate::{
 const STEPS: usize = 50;
 const MAX_DEVICES: usize = 3;
 const MINUTE_MS: u64 = 60_000;
-/// Within so many rounds, the devices must stop writing.
+/// Within this many rounds, the devices must stop writing.
 const MAX_ROUNDS: usize = 30;
 
 #[derive(Clone, Copy, Debug)]

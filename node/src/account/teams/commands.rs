@@ -21,7 +21,7 @@ use crate::{
     },
 };
 
-/// Beyond so many entries, a roster takes only what a removal needs.
+/// Beyond this many entries, a roster takes only what a removal needs.
 const MAX_CHANGES: usize = team::MAX_ENTRIES - 2000;
 
 #[derive(Clone, Debug)]

@@ -1,4 +1,4 @@
-//! How two nodes bring their rosters level. They greet each other in turn, and each greeting depends only on the last one.
+//! How two nodes sync their rosters. They greet each other in turn, and each greeting depends only on the last one.
 //!
 //! The invariant: only members and the user's own devices get entries. Somebody who is out gets only the entry that says so.
 
@@ -121,7 +121,7 @@ pub(crate) fn is_over(sent: &Greeting, answer: &Greeting, next: &Greeting) -> bo
 }
 
 /// Takes in a peer's greeting, and lets the peer join if it has a valid claim.
-pub(super) fn take(step: &mut Step<'_>, id: TeamId, from: AuthorId, mut greeting: Greeting) {
+pub(super) fn receive(step: &mut Step<'_>, id: TeamId, from: AuthorId, mut greeting: Greeting) {
     let record = step.account.teams.get_or_add(id);
     let claim = greeting.claim.take().or_else(|| void_claim(record, from, &greeting));
     take_news(record, step.account.me, from, greeting);

@@ -78,7 +78,7 @@ pub(super) fn invite(
         return Err(TeamError::IsMember(name).into());
     }
     successors::open_conversation(step, to, seen)?;
-    let room = step.account.rooms.with(to).ok_or(PrivateError::Key(to))?.name.clone();
+    let room = step.account.rooms.conversation_with(to).ok_or(PrivateError::Key(to))?.name.clone();
     step.intend(IntentKind::InviteToTeam { room, invitation });
     Ok(())
 }
@@ -143,7 +143,7 @@ pub(crate) fn pending<'a>(account: &Account, seen: &'a Observed) -> Vec<&'a Obse
 
 fn is_pending(account: &Account, seen: &Observed, invitation: &ObservedMessage<Invitation>) -> bool {
     let sender = invitation.author;
-    let Some(conversation) = account.rooms.with(sender) else { return false };
+    let Some(conversation) = account.rooms.conversation_with(sender) else { return false };
     let is_received = conversation.topic() == invitation.room && sender != account.me;
     let is_unwanted =
         conversation.standing() == Some(Standing::Blocked) || conversation.declined.contains(&invitation.key);

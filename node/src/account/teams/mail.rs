@@ -2,6 +2,8 @@
 //!
 //! The invariant: messages are deposited under a key that descends from all revocations known here, and the roster, which has the
 //! keys, is sealed only for members.
+//!
+//! A *parcel* is a part of the roster in the relay's mailbox, sealed for each of its readers.
 
 use std::{cmp::Reverse, collections::BTreeSet};
 
@@ -24,7 +26,7 @@ use crate::{
 /// How often the roster is deposited again, and for how long a former relay is tried.
 const RENEWAL_MS: u64 = 7 * DAY_MS;
 /// How many of the last removed are told with each deposit of the roster.
-const TOLD: usize = 16;
+const MAX_REMOVAL_NOTICES: usize = 16;
 /// How many members get a receipt, admins first.
 const RECEIPT_READERS: usize = 32;
 
@@ -115,7 +117,7 @@ pub(super) fn handle(step: &mut Step<'_>, id: TeamId, input: MailInput) -> Resul
 
 fn take_parcel(step: &mut Step<'_>, id: TeamId, from: AuthorId, parcel: Greeting) {
     let Greeting { heads, entries, removal, unaware, time_ms, .. } = parcel;
-    greetings::take(step, id, from, Greeting { entries, removal, ..Greeting::default() });
+    greetings::receive(step, id, from, Greeting { entries, removal, ..Greeting::default() });
 
     let record = step.account.teams.get_or_add(id);
     if let Some(unaware) = &unaware {
@@ -174,7 +176,7 @@ pub(crate) fn parcels(record: &TeamRecord, me: AuthorId, now_ms: u64) -> Vec<Par
     removed.sort_by_key(|(_, removal)| Reverse(removal.time_ms()));
 
     let mut all = Vec::new();
-    for (author, removal) in removed.into_iter().take(TOLD) {
+    for (author, removal) in removed.into_iter().take(MAX_REMOVAL_NOTICES) {
         all.push((vec![author], Greeting { removal: Some(removal.clone()), ..Greeting::default() }));
     }
     let members: Vec<AuthorId> = team.members.keys().copied().collect();

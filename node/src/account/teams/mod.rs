@@ -2,6 +2,10 @@
 //!
 //! The user's [`commands`] and the [`greetings`] of other nodes change only a team's [`TeamRecord`]. Who may enter follows from that at
 //! once, by [`TeamRecord::policy`]. The [`rooms`] follow in the next review. [`mail`] says what a relay should get.
+//!
+//! A *roster* is a team's set of signed entries, and its *heads* are the entries that no other entry follows yet. An
+//! entry is *void* if it does not count, for example because its author was being removed. A *claim* is a newcomer's
+//! proof that they hold an invitation. Somebody is *out* if they have left or were removed.
 
 pub(crate) mod commands;
 pub(crate) mod greetings;
@@ -258,7 +262,7 @@ impl Teams {
     }
 
     /// The teams in which both the user and another author are members.
-    pub(crate) fn with(&self, me: AuthorId, other: AuthorId) -> impl Iterator<Item = &TeamRecord> {
+    pub(crate) fn shared_with(&self, me: AuthorId, other: AuthorId) -> impl Iterator<Item = &TeamRecord> {
         self.iter().filter(move |record| record.role(me).is_some() && record.team().members.contains_key(&other))
     }
 
@@ -360,11 +364,13 @@ pub(super) fn handle(step: &mut Step<'_>, id: TeamId, input: TeamInput) -> Resul
     let record = step.account.teams.0.get_mut(&id).ok_or_else(|| TeamError::Unknown(id.short()))?;
     match input {
         TeamInput::Command(command) => commands::run(step, id, command)?,
-        TeamInput::Greeted(from, greeting) => greetings::take(step, id, from, Greeting { refusal: None, ..*greeting }),
+        TeamInput::Greeted(from, greeting) => {
+            greetings::receive(step, id, from, Greeting { refusal: None, ..*greeting })
+        }
         TeamInput::Answered(from, greeting, claim) => {
             let is_about_current_claim = claim.as_deref() == record.claim.as_ref();
             let refusal = if is_about_current_claim { greeting.refusal } else { None };
-            greetings::take(step, id, from, Greeting { refusal, ..*greeting });
+            greetings::receive(step, id, from, Greeting { refusal, ..*greeting });
         }
         TeamInput::Heard(all) => {
             for (from, unaware) in &all {

@@ -137,7 +137,7 @@ pub(in crate::account) fn follow(step: &mut Step<'_>) {
     for record in records {
         let id = record.id();
         let team = record.team();
-        name(&mut step.account, id, &team.label);
+        name_team(&mut step.account, id, &team.label);
         for room in &team.rooms {
             add(&mut step.account, id, &room.name.clone().into());
             bring_along(step, id, room);
@@ -174,14 +174,14 @@ fn accept_teammates(Account { me, rooms, teams, .. }: &mut Account) {
     for partner in rooms.iter_mut().filter_map(|entry| entry.partner.as_mut()) {
         let is_accepted_by_team = partner.standing == Standing::Accepted && partner.is_by_team;
         if partner.standing == Standing::Request || is_accepted_by_team {
-            partner.is_by_team = teams.with(*me, partner.author).next().is_some();
+            partner.is_by_team = teams.shared_with(*me, partner.author).next().is_some();
             partner.standing = if partner.is_by_team { Standing::Accepted } else { Standing::Request };
         }
     }
 }
 
 /// Names a team that was known only by its id, and its rooms after it.
-fn name(Account { teams, rooms, .. }: &mut Account, id: TeamId, label: &str) {
+fn name_team(Account { teams, rooms, .. }: &mut Account, id: TeamId, label: &str) {
     let alias = &teams.add(id, label).alias;
     let digits = id.short();
     if *alias == digits {
@@ -261,7 +261,8 @@ pub(in crate::account) fn forget(Account { me, rooms, teams, .. }: &mut Account,
 /// Why the user must not write in a room, as far as a team decides that.
 pub(crate) fn refusal(account: &Account, room: Topic) -> Option<String> {
     let entry = account.rooms.get(room)?;
-    let record = account.teams.get(entry.team?)?;
+    let team = entry.team?;
+    let record = account.teams.get(team)?;
     if entry.departure().is_some() {
         return Some(format!("it continues as {}; write there", account.rooms.current_after(entry)?.alias));
     }

@@ -134,7 +134,7 @@ impl Arrivals {
         self.in_room(|room| async move { Ok(reading::end(&room).await?) }).await
     }
 
-    /// Returns at most so many lines after a cursor, and never more than 256.
+    /// Returns up to `at_most` lines after a cursor, and never more than 256.
     ///
     /// # Errors
     /// As for [`Self::end`], if the cursor is another room's, and at the end of a room in which nothing can arrive any more.

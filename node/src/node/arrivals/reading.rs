@@ -1,6 +1,9 @@
 //! Moves a cursor along the arrival logs of a room's parts.
 //!
 //! The invariant: a cursor passes a line only if that is returned, pending, or left out for good.
+//!
+//! The *parts* are the room itself, its earlier rooms and their periods. A line is *pending* if it does not count yet,
+//! but may later.
 
 use std::collections::{BTreeMap, VecDeque};
 

@@ -194,7 +194,7 @@ impl Decisions {
 
     fn own_room_if_open(&self) -> Option<Room> {
         let account = self.account.read();
-        let entry = account.rooms.with(self.account.me())?;
+        let entry = account.rooms.conversation_with(self.account.me())?;
         self.rooms.get(&entry.alias)
     }
 

@@ -308,7 +308,7 @@ async fn contact_that_a_release_has_called_me_stays_a_conversation() {
     let name = node.join(&node.allow(other).await.unwrap().room).await.unwrap().full_name().clone();
     node.shutdown().await;
     let profile = node.directory().unwrap();
-    let partner = node.inner.account.read().rooms.with(other).unwrap().partner.clone();
+    let partner = node.inner.account.read().rooms.conversation_with(other).unwrap().partner.clone();
     let released = cbor!({"rooms" => {"dm/me" => {"full_name" => name, "joined" => true, "partner" => partner}}});
     crate::util::saved::write(&profile.join("private.cbor"), &released.unwrap()).unwrap();
     std::fs::remove_file(profile.join("account.cbor")).unwrap();

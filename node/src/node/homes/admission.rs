@@ -2,6 +2,8 @@
 //!
 //! Two offices that share a private room through a relay must not merge their `general`. So a far peer enters a public
 //! room only if it is already known there. The user is not asked about unknown ones, which have come for another room.
+//!
+//! A peer is *far* if this node has met it through a relay.
 
 use distchat_crdt::AuthorId;
 

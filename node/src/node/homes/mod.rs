@@ -38,7 +38,7 @@ use crate::{
 };
 
 /// How often, and after which pause, the interfaces are surveyed for a user until all networks can be identified.
-const SURVEYS: usize = 40;
+const MAX_SURVEYS: usize = 40;
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// A node's part for home networks.
@@ -92,7 +92,7 @@ impl HomeNetworks {
     pub(super) async fn review_now(&self) {
         let Some(gate) = self.network.home_gate() else { return };
         let mut review = self.review.lock().await;
-        for _ in 0..SURVEYS {
+        for _ in 0..MAX_SURVEYS {
             if let Err(error) = review.run(self, gate).await {
                 tracing::debug!(%error, "peers wait for the next review");
             }
@@ -207,7 +207,7 @@ impl HomeNetworks {
 
     /// Returns the networks that this host is on: those with peers that are held back from the room, or else all.
     async fn networks_for(&self, topic: Topic) -> Vec<NetworkId> {
-        for _ in 0..SURVEYS {
+        for _ in 0..MAX_SURVEYS {
             let mut review = self.review.lock().await;
             review.refresh(self).await;
             if let Some(networks) = review.survey.networks() {

@@ -1,4 +1,7 @@
 //! The task that applies the rules to the peers at the gate, and keeps the list of those who are held.
+//!
+//! The *gate* is the part of the network that keeps a peer out of a room until it is admitted. A peer is *held* if the
+//! rules do not admit it, so that the user has to decide.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -32,7 +35,7 @@ const LONGEST_RETRY: Duration = Duration::from_millis(500);
 /// How often held peers are reviewed: a gateway can change without a sign.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(5);
 /// How long the transport may take to end a connection from a network that this host has left.
-const LINGERS: Duration = Duration::from_secs(15);
+const MAX_LINGER: Duration = Duration::from_secs(15);
 
 /// What the task keeps from one review to the next.
 #[derive(Debug, Default)]
@@ -249,7 +252,7 @@ impl Review {
             && !place.network().is_some_and(|new| new.matches(old))
         {
             let doubted_since = before.doubted.get_or_insert_with(Instant::now);
-            if doubted_since.elapsed() < LINGERS {
+            if doubted_since.elapsed() < MAX_LINGER {
                 return before.place.clone();
             }
         }

@@ -1,4 +1,6 @@
 //! Who enters a public room, and which network becomes its first home.
+//!
+//! A *home* is a network on which the room admits strangers.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

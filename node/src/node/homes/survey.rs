@@ -75,10 +75,10 @@ impl Gateway {
         if let Some(of_home) = resolved().find(|router| known.contains(*router)) {
             return Self::At(of_home.clone());
         }
-        match routers.first() {
-            Some(Some(likeliest)) => Self::At(likeliest.clone()),
-            Some(None) => Self::Unresolved(resolved().next().cloned()),
-            None => Self::None,
+        let Some(likeliest) = routers.first() else { return Self::None };
+        match likeliest {
+            Some(hardware) => Self::At(hardware.clone()),
+            None => Self::Unresolved(resolved().next().cloned()),
         }
     }
 }

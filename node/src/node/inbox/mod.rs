@@ -79,7 +79,7 @@ impl Inbox {
         }
     }
 
-    /// Returns at most so many items, and never more than 1,000: the unread ones first, and the newest first among both.
+    /// Returns up to `at_most` items, and never more than 1,000: the unread ones first, and the newest first among both.
     ///
     /// # Errors
     /// If the history cannot be read, or the node has shut down. A failed room is left out.
@@ -141,7 +141,7 @@ impl Inbox {
     pub async fn set_unread(&self, room: &RoomName, key: Key, unread: bool) -> Result<(), RoomError> {
         let room = self.rooms.require(room)?;
         let mark = if unread { Mark::Unread } else { Mark::Read };
-        let marked = self.mark(&room, mark, |entry, _| entry.key == key).await?;
+        let marked = self.mark_entries(&room, mark, |entry, _| entry.key == key).await?;
         if marked.is_none() {
             return Err(NodeError::NotInInbox.into());
         }
@@ -156,7 +156,7 @@ impl Inbox {
         let room = self.rooms.require(room)?;
         let is_seen =
             |entry: &InboxEntry, is_unread| is_unread && entry.mark != Mark::Unread && keys.contains(&entry.key);
-        self.mark(&room, Mark::Read, is_seen).await?;
+        self.mark_entries(&room, Mark::Read, is_seen).await?;
         Ok(())
     }
 
@@ -166,7 +166,7 @@ impl Inbox {
     /// If the history cannot be written.
     pub async fn mark_all_read(&self) -> Result<(), RoomError> {
         for room in rooms_with_inbox(&self.rooms) {
-            let marked = self.mark(&room, Mark::Read, |_, is_unread| is_unread).await;
+            let marked = self.mark_entries(&room, Mark::Read, |_, is_unread| is_unread).await;
             if let Some(up_to) = unless_gone(marked)? {
                 self.state.change_for_user(StateChange::InboxRead { room: room.name().clone(), up_to })?;
             }
@@ -174,8 +174,8 @@ impl Inbox {
         Ok(())
     }
 
-    /// Returns the greatest key that was chosen.
-    async fn mark(
+    /// Marks the chosen entries, and returns their greatest key. `is_chosen` gets an entry and whether it is unread.
+    async fn mark_entries(
         &self,
         room: &Room,
         mark: Mark,

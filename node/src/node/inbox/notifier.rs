@@ -14,7 +14,7 @@ use crate::{
 /// A room is scanned once nothing has arrived there for this long, so that a burst is not slowed, and notifies once.
 const QUIET: Duration = Duration::from_millis(100);
 /// How long a room waits for that at most, and how long while it catches up.
-const BUSY: Duration = Duration::from_secs(2);
+const MAX_BUSY_WAIT: Duration = Duration::from_secs(2);
 const CATCHING_UP: Duration = Duration::from_secs(30);
 /// How often a room is looked at while it awaits pending lines, or cannot be read.
 const RETRY: Duration = Duration::from_secs(20);
@@ -36,8 +36,8 @@ struct PendingScan {
 impl PendingScan {
     fn is_over(self, sync: SyncState, now: Instant) -> bool {
         let deadline = match sync {
-            SyncState::CatchingUp { .. } => (self.quiet_at + BUSY).min(self.since + CATCHING_UP),
-            _ => self.quiet_at.min(self.since + BUSY),
+            SyncState::CatchingUp { .. } => (self.quiet_at + MAX_BUSY_WAIT).min(self.since + CATCHING_UP),
+            _ => self.quiet_at.min(self.since + MAX_BUSY_WAIT),
         };
         now >= deadline
     }

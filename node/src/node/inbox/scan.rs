@@ -36,7 +36,7 @@ use crate::{
 /// How many entries of the log are read at once.
 const BATCH: usize = 4096;
 /// A scan that finds nothing saves its position after this many entries. Until then, each start reads them again.
-const UNSAVED: i64 = 256;
+const MAX_UNSAVED_ENTRIES: i64 = 256;
 /// How many of the newest messages stand in for a log that is younger than its room.
 const BACKFILL: u32 = 2_000;
 /// How many notifications one scan causes, and how many lines of a batch are read only because all lines notify.
@@ -200,7 +200,7 @@ impl Scan<'_> {
                 candidates.extend(newest.into_iter().rev());
             }
             candidates.extend(stretch.chosen.into_iter().map(|(_, candidate)| candidate));
-            self.take(part, progress, candidates, stretch.end).await?;
+            self.judge_batch(part, progress, candidates, stretch.end).await?;
             if !stretch.has_more {
                 return Ok(());
             }
@@ -208,7 +208,7 @@ impl Scan<'_> {
     }
 
     /// Judges a batch of candidates, stores those that concern the user, and advances the scan to `end`.
-    async fn take(
+    async fn judge_batch(
         &mut self,
         part: &RoomPart,
         progress: &mut ScanProgress,
@@ -249,7 +249,7 @@ impl Scan<'_> {
         let mut added = BTreeSet::new();
         let unsaved = (end.number - progress.saved).max(candidates.len() as i64);
         let has_other_pending = !pending.keys().eq(progress.pending.keys());
-        if unsaved >= UNSAVED || !entries.is_empty() || has_other_pending {
+        if unsaved >= MAX_UNSAVED_ENTRIES || !entries.is_empty() || has_other_pending {
             entries.extend(pending.values());
             added = part.store.extend_inbox(part.number, entries, end).await?;
             progress.saved = end.number;

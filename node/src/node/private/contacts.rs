@@ -41,7 +41,7 @@ impl Node {
     pub async fn find_contact(&self, who: &str) -> Result<Contact, PrivateError> {
         let (found, _) = self.inner.driver.contacts.look_up(who).await?;
         let account = self.inner.account.read();
-        let contact = account.rooms.with(found.author).and_then(RoomEntry::contact);
+        let contact = account.rooms.conversation_with(found.author).and_then(RoomEntry::contact);
         contact.ok_or_else(|| contacts::unknown(who))
     }
 

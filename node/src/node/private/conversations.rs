@@ -64,12 +64,12 @@ impl Conversations {
     }
 
     fn exists(&self, with: AuthorId) -> bool {
-        self.account.read().rooms.with(with).is_some()
+        self.account.read().rooms.conversation_with(with).is_some()
     }
 
     /// Opens a conversation by its full name, because its alias may be changing.
     async fn open(&self, with: AuthorId) -> Result<Room, PrivateError> {
-        let full_name = self.account.read().rooms.with(with).ok_or(PrivateError::Key(with))?.name.secret();
+        let full_name = self.account.read().rooms.conversation_with(with).ok_or(PrivateError::Key(with))?.name.secret();
         if let Some(room) = self.rooms.get(full_name.expose()) {
             return Ok(room);
         }

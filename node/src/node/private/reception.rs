@@ -25,13 +25,13 @@ use crate::{
 };
 
 /// How many inputs may wait here. Further ones wait in the network, in one queue for each peer.
-const INPUTS: usize = 16;
+const MAX_QUEUED_INPUTS: usize = 16;
 /// How often an introduction is sent to a peer that does not answer, and to one that is busy, as it is while it starts.
-const TRIES: u64 = 5;
+const MAX_TRIES: u64 = 5;
 const TRIES_IF_BUSY: u64 = 120;
 const PAUSE: Duration = Duration::from_millis(500);
-/// Beyond so many pins, those of peers that left without having identified themselves are removed.
-const PINS: usize = 1024;
+/// Beyond this many pins, those of peers that left without having identified themselves are removed.
+const PIN_CLEANUP_THRESHOLD: usize = 1024;
 
 pub(super) struct Reception {
     account: Arc<AccountFile>,
@@ -77,7 +77,7 @@ impl Reception {
     }
 
     async fn run(self: Arc<Self>) {
-        let (sender, mut inputs) = net::inputs(INPUTS);
+        let (sender, mut inputs) = net::inputs(MAX_QUEUED_INPUTS);
         let inbox = Inbox::new(sender, self.pins.clone());
         // If the network has ended, users have been told.
         let Ok(handle) = self.network.join_directly(RECEPTION, inbox).await else { return };
@@ -88,7 +88,7 @@ impl Reception {
         loop {
             tokio::select! {
                 input = inputs.recv() => match input {
-                    Some(input) => self.take(&mut session, input).await,
+                    Some(input) => self.handle_input(&mut session, input).await,
                     None => return,
                 },
                 _ = retry.tick(), if !session.again.is_empty() => {
@@ -100,7 +100,7 @@ impl Reception {
         }
     }
 
-    async fn take(&self, session: &mut ReceptionRun, input: NetInput) {
+    async fn handle_input(&self, session: &mut ReceptionRun, input: NetInput) {
         match input {
             NetInput::PeerUp { peer } => self.introduce(session, peer, 1),
             NetInput::PeerDown { peer } => {
@@ -111,7 +111,7 @@ impl Reception {
                 self.answer_enter(session, peer, &enter, reply).await;
             }
             NetInput::Response { response: Err(RequestError::Gone), .. } => {}
-            NetInput::Response { peer, id, response: Err(_) } if id < TRIES => {
+            NetInput::Response { peer, id, response: Err(_) } if id < MAX_TRIES => {
                 session.again.insert(peer, id + 1);
             }
             NetInput::Response { peer, id, response: Ok(Response::Refused(Refusal::Busy)) } if id < TRIES_IF_BUSY => {
@@ -169,7 +169,7 @@ impl Reception {
                 return;
             }
             let account = self.account.read();
-            let Some(entry) = account.rooms.with(author) else { return };
+            let Some(entry) = account.rooms.conversation_with(author) else { return };
             let Some(room) = self.rooms.get(&entry.alias) else { return };
             room
         };
@@ -184,7 +184,7 @@ impl Reception {
         if !verify_peer(&*self.verifier, &enter.author, &Peer::new(&peer.to_bytes()), &enter.signature) {
             return None;
         }
-        if self.pins.count() >= PINS {
+        if self.pins.count() >= PIN_CLEANUP_THRESHOLD {
             let connected: BTreeSet<PeerId> = self.network.peers().into_iter().map(|(peer, _)| peer).collect();
             self.pins.retain(|peer| connected.contains(peer));
         }

@@ -16,7 +16,7 @@ use crate::{
 };
 
 /// How many authors are listed for a room.
-const AUTHORS: usize = 5;
+const MAX_LISTED_AUTHORS: usize = 5;
 
 /// What a room takes on disk. Its earlier rooms count on their own.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -119,7 +119,7 @@ impl AuthorShares {
         let mut shares: Vec<_> = self.by_author.iter().collect();
         shares.sort_by_key(|(_, share)| Reverse(share.bytes));
         let mut largest = Vec::new();
-        for (author, share) in shares.into_iter().take(AUTHORS) {
+        for (author, share) in shares.into_iter().take(MAX_LISTED_AUTHORS) {
             largest.push(AuthorUsage { person: people.person(*author), messages: share.messages, bytes: share.bytes });
         }
         largest

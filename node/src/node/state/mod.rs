@@ -36,9 +36,9 @@ const FILE: &str = "state.cbor";
 /// How long a reading position may wait for the disk. It changes with every line on the screen.
 const READ_DELAY: Duration = Duration::from_secs(10);
 /// How many of a room's newest lines are searched for unread ones, at each attempt.
-const COUNTED: [usize; 3] = [100, 1_000, 10_000];
+const UNREAD_SEARCH_DEPTHS: [usize; 3] = [100, 1_000, 10_000];
 /// How many moves of a reading position are remembered.
-const REMEMBERED: usize = 256;
+const MAX_REMEMBERED_MOVES: usize = 256;
 
 /// Reads the state of a profile, and takes over what a release has changed. Returns a warning if it is lost. Blocks.
 pub(super) fn load(directory: Option<&Path>) -> (Saved<StoredState>, Option<String>) {
@@ -119,7 +119,7 @@ impl UserState {
 
     fn note_move(&self, room: &RoomName, passed: RangeInclusive<Key>) {
         let mut moves = self.moves();
-        moves.truncate(REMEMBERED - 1);
+        moves.truncate(MAX_REMEMBERED_MOVES - 1);
         moves.push_front(PositionMove { room: room.clone(), passed, at_ms: now_ms() });
     }
 
@@ -136,7 +136,7 @@ impl UserState {
     async fn count_unread(&self, room: &Room) -> Result<Unread, RoomError> {
         let position = self.read().state.read(room.name());
         let mut lines = Vec::new();
-        for count in COUNTED {
+        for count in UNREAD_SEARCH_DEPTHS {
             let end = Key::last_of(room.info().horizon);
             lines = room.lines(Page::Before(end, count)).await?;
             let reaches_position =

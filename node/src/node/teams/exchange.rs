@@ -34,13 +34,13 @@ use crate::{
 
 /// How many greetings of peers are worked on at once.
 const AT_ONCE: usize = 64;
-/// After so many turns, a peer is greeted again only after a pause.
+/// After this many turns, a peer is greeted again only after a pause.
 const MAX_TURNS: usize = 256;
 /// For how long a node that was alone waits for a second opinion before it lets a member in, and for its relay.
 const SECOND_OPINION: Duration = Duration::from_secs(1);
 const RELAY_OPINION: Duration = Duration::from_secs(3);
 /// How long a claim waits for the answer of another member.
-const CLAIMING: Duration = Duration::from_secs(3);
+const CLAIM_WAIT: Duration = Duration::from_secs(3);
 const POLL: Duration = Duration::from_millis(20);
 
 pub(super) struct Exchange {
@@ -167,7 +167,7 @@ impl Exchange {
     }
 
     /// Returns the team once the greeting is on disk, and the next greeting.
-    async fn take(
+    async fn receive_greeting(
         &self,
         (team, peer): LinkId,
         frame: &Frame,
@@ -204,7 +204,7 @@ impl Exchange {
             return None;
         };
         let id = (team, peer);
-        let (record, mut next) = self.take(id, &frame, None).await?;
+        let (record, mut next) = self.receive_greeting(id, &frame, None).await?;
         let claim = next.claim.take();
         self.links.note_asked(id, &frame.greeting, claim.is_some());
         reply.send(Some(self.frame(id, next))).ok()?;
@@ -234,9 +234,9 @@ impl Exchange {
             let Some(answer) = answer.filter(|answer| self.is_about(id, answer)) else {
                 return Some((GreetingStatus::Foreign, None));
             };
-            let (mut after, mut next) = self.take(id, &answer, Some(&sent)).await?;
+            let (mut after, mut next) = self.receive_greeting(id, &answer, Some(&sent)).await?;
             if next.claim.is_some() && turn_to_claim.is_none() {
-                turn_to_claim = Some(timeout(CLAIMING, self.claiming.lock()).await);
+                turn_to_claim = Some(timeout(CLAIM_WAIT, self.claiming.lock()).await);
                 after = self.record(team)?;
                 next = greetings::compose(&after, me, answer.author, Some(&answer.greeting), now_ms());
             }
@@ -293,9 +293,9 @@ impl Exchange {
     /// Whether this node has heard, since its start, from somebody who would know of a removal: the relay, the owner,
     /// or two members. One member is not enough, because that one may have been removed.
     pub(super) fn has_heard(&self, team: &TeamRecord) -> bool {
-        let level = self.links.level_with(team);
-        let has_owner = level.iter().any(|author| team.team().role(*author) == Some(Role::Owner));
-        level.len() > 1 || has_owner || self.rosters.is_fetched(team.id())
+        let in_sync = self.links.members_in_sync(team);
+        let has_owner = in_sync.iter().any(|author| team.team().role(*author) == Some(Role::Owner));
+        in_sync.len() > 1 || has_owner || self.rosters.is_fetched(team.id())
     }
 }
 

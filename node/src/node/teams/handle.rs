@@ -47,7 +47,7 @@ use crate::{
 };
 
 /// How long a newcomer waits for a member.
-const JOINING: Duration = Duration::from_secs(15);
+const JOIN_WAIT: Duration = Duration::from_secs(15);
 
 /// The teams of a node's user. Each member has all rooms of a team, and a removal holds in all of them.
 ///
@@ -133,7 +133,7 @@ impl Teams {
         for record in account.teams.iter() {
             let is_in_sync = self.is_in_sync(&account, record);
             let mut online = self.account.clearances().authors_inside(record.id());
-            online.extend(self.links.level_with(record));
+            online.extend(self.links.members_in_sync(record));
             let report = Report { account: &account, record, people: &people, now_ms: now_ms() };
             all.push(report.team(&online, is_in_sync));
         }
@@ -342,7 +342,7 @@ impl Teams {
             account.teams.get(team).is_none_or(|record| !record.is_joining || record.refusal.is_some())
         };
         let mut changes = self.account.changes();
-        let answered = timeout(JOINING, changes.wait_for(is_answered));
+        let answered = timeout(JOIN_WAIT, changes.wait_for(is_answered));
         self.services.until_stopped(answered).await;
     }
 

@@ -70,6 +70,12 @@ struct PeerLink {
     is_due: bool,
 }
 
+impl PeerLink {
+    fn has_roster_of(&self, team: &TeamRecord) -> bool {
+        self.delivered_heads == *team.roster.heads()
+    }
+}
+
 #[derive(Default)]
 struct LinkTable {
     links: BTreeMap<LinkId, PeerLink>,
@@ -191,16 +197,17 @@ impl Links {
     }
 
     /// The connected members who have the same roster.
-    pub(super) fn level_with(&self, team: &TeamRecord) -> BTreeSet<AuthorId> {
-        self.members(team, true)
+    pub(super) fn members_in_sync(&self, team: &TeamRecord) -> BTreeSet<AuthorId> {
+        self.members_where(team, |link| link.has_roster_of(team))
     }
 
     /// Whether a connected member has yet to get an entry, or to give one.
     pub(super) fn is_exchanging(&self, team: &TeamRecord) -> bool {
-        !self.members(team, false).is_empty()
+        let out_of_sync = self.members_where(team, |link| !link.has_roster_of(team));
+        !out_of_sync.is_empty()
     }
 
-    fn members(&self, team: &TeamRecord, is_level: bool) -> BTreeSet<AuthorId> {
+    fn members_where(&self, team: &TeamRecord, is_wanted: impl Fn(&PeerLink) -> bool) -> BTreeSet<AuthorId> {
         let state = self.state();
         let mut members = BTreeSet::new();
         for ((team_id, _), link) in &state.links {
@@ -208,8 +215,7 @@ impl Links {
                 continue;
             }
             let Some(author) = link.author else { continue };
-            let has_same_roster = link.delivered_heads == *team.roster.heads();
-            if has_same_roster == is_level && team.team().members.contains_key(&author) {
+            if is_wanted(link) && team.team().members.contains_key(&author) {
                 members.insert(author);
             }
         }

@@ -104,7 +104,7 @@ impl TeamDevice {
         Ok(greetings::compose(self.record().unwrap(), self.me(), from, Some(greeting), self.now_ms))
     }
 
-    /// Greets a peer for at most so many turns, and sends it the lines if it has confirmed.
+    /// Greets a peer for at most `turns` turns, and sends it the lines if it has confirmed.
     pub(super) fn greet(&mut self, peer: &mut Self, turns: Option<usize>) -> Result<(), Stop> {
         let Some(record) = self.record() else { return Ok(()) };
         if peer.record().is_none() {

@@ -28,7 +28,7 @@ use crate::{
 const PEOPLE: usize = 6;
 const MAX_DEVICES: usize = 9;
 const STEPS: usize = 70;
-/// Within so many rounds in which everybody meets everybody, nothing may change any more.
+/// Within this many rounds in which everybody meets everybody, nothing may change any more.
 const MAX_ROUNDS: usize = 10;
 
 /// The numbers are those of devices.

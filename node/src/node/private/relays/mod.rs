@@ -32,10 +32,10 @@ use crate::{
 };
 
 /// How long a caller waits for the resolver, which gives each of up to three name servers 5 s.
-const RESOLVING: Duration = Duration::from_secs(20);
+const RESOLVE_WAIT: Duration = Duration::from_secs(20);
 /// How long it then waits for links, and in all.
-const CONNECTING: Duration = Duration::from_secs(6);
-const EXCHANGING: Duration = Duration::from_secs(10);
+const CONNECT_WAIT: Duration = Duration::from_secs(6);
+const EXCHANGE_WAIT: Duration = Duration::from_secs(10);
 
 /// Tells how the relays are doing, and waits for them.
 pub(in crate::node) struct Relays {
@@ -145,22 +145,22 @@ impl Relays {
         {
             let is_resolving = |link: &LinkStatus| link.state == RelayState::Connecting && !link.is_resolved;
             let resolving = wait_while_any(links, &addresses, is_resolving);
-            self.services.until_stopped(timeout(RESOLVING, resolving)).await;
+            self.services.until_stopped(timeout(RESOLVE_WAIT, resolving)).await;
 
             let relays = self.clone();
             let links = links.clone();
             let exchanging = Box::pin(async move {
                 let connecting = wait_while_any(&links, &addresses, |link| link.state == RelayState::Connecting);
                 // One relay that does not answer must not cost the others their turn.
-                let _ = timeout(CONNECTING, connecting).await;
-                let has_more = relays.rounds.round(true).await;
+                let _ = timeout(CONNECT_WAIT, connecting).await;
+                let has_more = relays.rounds.round(rounds::FetchScope::All).await;
                 if has_more {
                     relays.flush().await;
                 }
                 relays.courier.run_once().await;
             });
             // A caller that keeps this future without polling it must not hold up the rounds. The result says how far it came.
-            if let Err(error) = self.services.spawn(timeout(EXCHANGING, exchanging)).await {
+            if let Err(error) = self.services.spawn(timeout(EXCHANGE_WAIT, exchanging)).await {
                 tracing::error!(%error, "the exchange with relays crashed");
             }
         }
@@ -171,7 +171,7 @@ impl Relays {
     pub(super) async fn flush(&self) {
         let mut has_more = true;
         while has_more {
-            has_more = self.rounds.round(false).await;
+            has_more = self.rounds.round(rounds::FetchScope::NewMail).await;
         }
     }
 
@@ -187,7 +187,7 @@ impl Relays {
             }
         };
         // The rounds go on trying.
-        let _ = timeout(RESOLVING, waiting).await;
+        let _ = timeout(RESOLVE_WAIT, waiting).await;
     }
 
     /// Checks an address for a new room, or in place of that of `room`. It is outdated if it leads to the room's relay with another

@@ -34,7 +34,7 @@ use crate::{
     util::time::now_ms,
 };
 
-/// Whoever has made a change deposits it. The others step in after so many milliseconds, one by one.
+/// Whoever has made a change deposits it. The others step in after this many milliseconds, one by one.
 const STEPPING_IN_MS: std::ops::Range<u64> = 1000..4000;
 /// How often it is checked whether a roster must be renewed.
 const TICK: Duration = Duration::from_secs(60 * 60);

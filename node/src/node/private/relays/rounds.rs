@@ -56,6 +56,14 @@ pub(super) struct Relayed {
     pub(super) address: RelayAddress,
 }
 
+/// Which rooms a round fetches mail for.
+#[derive(Clone, Copy)]
+pub(super) enum FetchScope {
+    /// Skips those for which the relay has announced nothing since the last fetch.
+    NewMail,
+    All,
+}
+
 /// A relay that an open room has left, and that is to get the proposal.
 pub(super) struct FormerRelay {
     room: RoomEntry,
@@ -117,7 +125,7 @@ impl MailRounds {
         let mut plan_changes = self.plan.clone();
         plan_changes.mark_changed();
         loop {
-            let mut round = pin!(self.round(false));
+            let mut round = pin!(self.round(FetchScope::NewMail));
             let has_more = loop {
                 self.want_links();
                 if let Ok(has_more) = timeout(SLOW_ROUND, &mut round).await {
@@ -232,11 +240,11 @@ impl MailRounds {
         addresses
     }
 
-    /// Exchanges a part of each room's mail. `always` fetches also where the relay has told of nothing new. Returns whether
-    /// there is more.
-    pub(super) async fn round(&self, always: bool) -> bool {
+    /// Exchanges a part of each room's mail. Returns whether there is more.
+    pub(super) async fn round(&self, scope: FetchScope) -> bool {
         let _turn = self.turn.lock().await;
-        let is_urgent = always || self.services.is_stopped();
+        let fetches_all = matches!(scope, FetchScope::All);
+        let is_urgent = fetches_all || self.services.is_stopped();
         Box::pin(self.rosters.round(is_urgent)).await;
         let account_before = self.account.read();
         let mut exchanges = Vec::new();
@@ -245,7 +253,7 @@ impl MailRounds {
             let Some(mailbox) = self.client.mailbox(slot, &address, &link) else { continue };
             let before = self.progress(mailbox.id, mailbox.tag);
             exchanges.push(async move {
-                let after = mailbox.exchange(&before, always).await;
+                let after = mailbox.exchange(&before, fetches_all).await;
                 (mailbox, before, after)
             });
         }
