@@ -56,7 +56,7 @@ pub(crate) struct Grant {
     pub(crate) nick: Option<String>,
     /// The public rooms to catch up with.
     pub(crate) rooms: Vec<RoomName>,
-    /// Those that the user has left. Both lists together have at most [`MAX_GRANTED_ROOMS`].
+    /// The rooms that the user has left. Both lists together have at most [`MAX_GRANTED_ROOMS`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) left: Vec<RoomName>,
 }

@@ -6,6 +6,9 @@
 //!
 //! The gate decides nothing. It lists who waits and who is inside, and the node admits and revokes. gossipsub cannot be made to
 //! forget a subscription, so revoking closes the connection.
+//!
+//! An *enter* is the request with which a peer proves that it knows a room. A *far* peer was met through a relay. A public
+//! room's *home* is a network on which the room admits everybody.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -31,9 +34,9 @@ const MAX_VOUCHED: usize = 32 * 1024;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Guard {
     Nobody,
-    /// Far peers, and with home networks all.
+    /// A public room holds back far peers. If the node keeps rooms to home networks, it holds back all peers.
     Public,
-    /// All peers: those who were removed have its name.
+    /// A room that has a successor holds back all peers, because the removed members still know its name.
     Earlier,
     /// All peers that are not inside this team.
     Team(TeamId),
@@ -47,7 +50,7 @@ pub(crate) struct Visit {
     pub(crate) author: Option<AuthorId>,
     pub(crate) is_far: bool,
     pub(crate) is_waiting: bool,
-    /// Whether anything of the room can reach it. It may wait all the same, if the room was opened anew.
+    /// Whether anything of the room can reach the peer. The peer may wait all the same, if the room was opened anew.
     pub(crate) is_inside: bool,
 }
 
@@ -119,9 +122,9 @@ struct PeerAccess {
     is_checked: bool,
     /// The rooms that the peer is in, open here or not. Gossip limits their number.
     topics: BTreeSet<Topic>,
-    /// Those of them that gossipsub knows of.
+    /// Those of `topics` that gossipsub knows of.
     heard: BTreeSet<Topic>,
-    /// The rooms to which it was admitted, and whether it has entered each.
+    /// The rooms to which the peer was admitted, and whether it has entered each.
     admitted: BTreeMap<Topic, bool>,
     /// The open rooms of which it has said that this network is not their home.
     away: BTreeSet<Topic>,

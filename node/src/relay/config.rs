@@ -210,7 +210,7 @@ fn split(public: &str) -> Result<(&str, Option<u16>), RelayError> {
     Ok((host.trim_start_matches('[').trim_end_matches([']', '.']), port))
 }
 
-/// Has the system choose a port that is free for both TCP and UDP.
+/// Asks the system for a port that is free for both TCP and UDP.
 fn free_port(at: SocketAddr) -> Result<u16, RelayError> {
     let attempt = || {
         let tcp = TcpListener::bind(at)?;

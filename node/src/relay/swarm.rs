@@ -79,7 +79,8 @@ fn listen(swarm: &mut RelaySwarm, at: SocketAddr) -> Result<(), RelayError> {
     let tcp = Multiaddr::from(at.ip()).with(Protocol::Tcp(at.port()));
     let quic = Multiaddr::from(at.ip()).with(Protocol::Udp(at.port())).with(Protocol::QuicV1);
     for address in [tcp, quic] {
-        net::listen_on(swarm, &address, true).map_err(RelayError::listen)?;
+        let check_port = true;
+        net::listen_on(swarm, &address, check_port).map_err(RelayError::listen)?;
     }
     Ok(())
 }

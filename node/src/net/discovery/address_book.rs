@@ -39,7 +39,7 @@ pub(crate) struct SavedAddresses {
     port: Option<u16>,
     /// When each address last worked, in milliseconds since 1970.
     addresses: BTreeMap<Multiaddr, u64>,
-    /// Those of them that members have in a VPN. They count as working while the member is connected in any way.
+    /// The addresses that members have in a VPN. They count as working while the member is connected in any way.
     vpn: BTreeSet<Multiaddr>,
 }
 

@@ -99,8 +99,11 @@ fn open(port: u16) -> io::Result<Socket> {
     // If sockets share a port by SO_REUSEPORT, Linux (seen on 6.18) delivers a packet for one of them to any, whichever
     // interface it has joined. So this option is used only if another program insists on it, and on systems that have
     // nothing else.
-    let socket =
-        if cfg!(target_os = "linux") { bind(port, false).or_else(|_| bind(port, true)) } else { bind(port, true) }?;
+    let socket = if cfg!(target_os = "linux") {
+        bind(port, Reuse::Address).or_else(|_| bind(port, Reuse::AddressAndPort))?
+    } else {
+        bind(port, Reuse::AddressAndPort)?
+    };
     // Without this, the socket also receives packets from interfaces that other sockets have joined.
     #[cfg(target_os = "linux")]
     socket.set_multicast_all_v4(false)?;
@@ -110,13 +113,20 @@ fn open(port: u16) -> io::Result<Socket> {
     Ok(socket)
 }
 
-fn bind(port: u16, share: bool) -> io::Result<Socket> {
+/// Whether a socket has only `SO_REUSEADDR`, or also `SO_REUSEPORT`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Reuse {
+    Address,
+    AddressAndPort,
+}
+
+fn bind(port: u16, reuse: Reuse) -> io::Result<Socket> {
     let socket = Socket::new(Domain::IPV4, Type::DGRAM, Some(Protocol::UDP))?;
     socket.set_reuse_address(true)?;
     #[cfg(unix)]
-    socket.set_reuse_port(share)?;
+    socket.set_reuse_port(reuse == Reuse::AddressAndPort)?;
     #[cfg(not(unix))]
-    let _ = share;
+    let _ = reuse;
     // A socket bound to the group takes no unicast packets away from other programs. But Windows cannot bind one, and
     // macOS refuses to send from one.
     let at = if cfg!(target_os = "linux") { GROUP } else { Ipv4Addr::UNSPECIFIED };

@@ -68,11 +68,11 @@ pub(in crate::net) struct Gossip {
 pub(in crate::net) enum ReceivedFrame {
     /// The room must validate the frame, and return the ticket with its verdict.
     ForRoom { topic: Topic, ticket: Box<GossipTicket>, frame: Vec<u8> },
-    /// Its author has said too much lately, so the frame is left to anti-entropy.
+    /// The frame's author has said too much lately, so the frame is left to anti-entropy.
     OverLimit,
     /// This node has left the room in the meantime.
     Foreign,
-    /// It does not decrypt, so its sender does not know the room.
+    /// The frame does not decrypt, so its sender does not know the room.
     Unreadable,
 }
 
@@ -245,7 +245,8 @@ impl Gossip {
         self.peer_limits.given_up()
     }
 
-    /// Gives gossipsub a peer's subscription that the gate has withheld until now.
+    /// Gives gossipsub the subscription of a peer that may now be in the room. Until then it was withheld by the [`Gate`],
+    /// which keeps peers out of rooms to which they were not admitted.
     pub(in crate::net) fn replay_subscription(&mut self, peer: PeerId, topic: &Topic) {
         let Some(id) = self.peer_limits.connection_to(peer) else { return };
         let Some(event) = self.intake.withheld_subscription(topic) else { return };

@@ -1,7 +1,7 @@
 //! Keeps gossipsub from seeing the peers that the [`Gate`] holds back.
 //!
 //! gossipsub sends a topic's frames to whoever subscribes or asks to join the mesh, and cannot be made to forget a
-//! subscription. So it gets one only once the room is open and the peer may be in it. Until then the gate keeps it.
+//! subscription. So the gate withholds each subscription until the room is open and the peer may be in it.
 
 use std::fmt::Debug;
 

@@ -1,4 +1,4 @@
-//! The way of a frame from a connection into gossipsub. The frame is trimmed, filtered by the gate, and split if it is long.
+//! The way of a frame from a connection into gossipsub. The frame is trimmed, filtered by the [`Gate`], and split if long.
 
 use std::{sync::Arc, time::Instant};
 

@@ -87,7 +87,9 @@ impl PeerLimits {
 
     /// Charges for a frame that does not decrypt.
     pub(super) fn charge_unreadable(&self, now: Instant, peer: &PeerId) {
-        self.charge(now, peer, USELESS, true);
+        // An honest peer decrypts a frame before forwarding it.
+        let is_to_blame = true;
+        self.charge(now, peer, USELESS, is_to_blame);
     }
 
     /// Charges for a frame beyond its author's share. That share depends on which authors this node hears, which the sender

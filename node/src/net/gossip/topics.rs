@@ -97,18 +97,18 @@ impl SubscriptionFilter {
 
     /// The lock is held only for moments, and nothing can panic meanwhile. So the data is intact even if the lock is
     /// poisoned.
-    fn foreign(&self) -> MutexGuard<'_, ForeignSubscriptions> {
+    fn lock_foreign(&self) -> MutexGuard<'_, ForeignSubscriptions> {
         self.foreign.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Sets the peer whose subscriptions are processed next.
     pub(super) fn set_peer(&self, peer: PeerId) {
-        self.foreign().current_peer = Some(peer);
+        self.lock_foreign().current_peer = Some(peer);
     }
 
     /// Forgets a peer that has disconnected.
     pub(super) fn gone(&self, peer: &PeerId) {
-        let mut foreign = self.foreign();
+        let mut foreign = self.lock_foreign();
         let count = foreign.by_peer.remove(peer).unwrap_or(0);
         foreign.from_pool -= count.saturating_sub(FOREIGN_OF_ONE);
     }
@@ -122,7 +122,7 @@ impl TopicSubscriptionFilter for SubscriptionFilter {
         if room_topic(topic).is_none() {
             return false;
         }
-        let mut foreign = self.foreign();
+        let mut foreign = self.lock_foreign();
         let Some(peer) = foreign.current_peer else { return false };
         let ForeignSubscriptions { by_peer, from_pool, .. } = &mut *foreign;
         let count = by_peer.entry(peer).or_default();
@@ -184,7 +184,7 @@ mod tests {
         for peer in peers.iter().chain([&late]) {
             filter.gone(peer);
         }
-        assert!(filter.foreign().from_pool <= MAX_TOPICS);
+        assert!(filter.lock_foreign().from_pool <= MAX_TOPICS);
     }
 
     #[test]

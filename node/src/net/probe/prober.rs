@@ -57,9 +57,9 @@ pub struct Transfer {
     pub bytes: u64,
     /// How long the test lasted.
     pub took: Duration,
-    /// Whether it ended because no more data came back.
+    /// Whether the transfer ended because no more data came back.
     pub stalled: bool,
-    /// Whether it ended because the connection did.
+    /// Whether the transfer ended because the connection did.
     pub dropped: bool,
 }
 

@@ -78,7 +78,7 @@ pub(crate) struct News {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Listed {
     pub(crate) peer: Blob<64>,
-    /// Whether its hello came before that of the node that is told. The later one dials.
+    /// Whether this peer's hello came before that of the node that is told. The later one dials.
     pub(crate) earlier: bool,
     pub(crate) keeps_port: Option<bool>,
     pub(crate) same_address: bool,

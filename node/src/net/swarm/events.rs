@@ -19,17 +19,14 @@ use super::{
     peers::{Connection, End, Path},
     probes::is_prober,
 };
-use crate::{
-    net::{
-        NetEvent, NetInput,
-        address::{ip, tcp},
-        discovery::members,
-        error::{RequestError, io_cause},
-        gossip::{GossipTicket, ReceivedFrame, room_topic},
-        limits::{budget::Offence, origin::Origin},
-        presence,
-    },
-    util::time::now_ms,
+use crate::net::{
+    NetEvent, NetInput,
+    address::{ip, tcp},
+    discovery::members,
+    error::{RequestError, io_cause},
+    gossip::{GossipTicket, ReceivedFrame, room_topic},
+    limits::{budget::Offence, origin::Origin},
+    presence,
 };
 
 impl NetworkTask {
@@ -284,7 +281,7 @@ impl NetworkTask {
 
     fn listeners_changed(&self) {
         let me = *self.swarm.local_peer_id();
-        self.supervised.members().listening(now_ms(), self.listeners.addresses());
+        self.supervised.members().listening(self.listeners.addresses());
         let addresses = self.listeners.addresses().cloned();
         self.out.listeners.send_replace(addresses.filter_map(|address| address.with_p2p(me).ok()).collect());
         self.review_gate();

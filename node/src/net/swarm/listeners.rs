@@ -112,7 +112,8 @@ impl Listeners {
             if late && let Some(first) = self.supervised.initial_listen_addresses().into_iter().nth(nth) {
                 slot.address = first;
             }
-            match listen_on(swarm, &slot.address, true) {
+            let check_port = true;
+            match listen_on(swarm, &slot.address, check_port) {
                 Ok(listener) => {
                     info!(address = %slot.address, "listening again");
                     slot.listener = Some(listener);
@@ -167,13 +168,13 @@ fn is_ipv6(address: &Multiaddr) -> bool {
     ip(address).is_some_and(|ip| ip.is_ipv6())
 }
 
-/// Starts a listener. If `check` is set, checks first whether the port is free.
+/// Starts a listener. If `check_port` is set, checks first whether the port is free.
 pub(crate) fn listen_on(
     swarm: &mut Swarm<impl NetworkBehaviour>,
     address: &Multiaddr,
-    check: bool,
+    check_port: bool,
 ) -> Result<ListenerId, NetError> {
-    if check {
+    if check_port {
         probe(address)?;
     }
     swarm.listen_on(address.clone()).map_err(|error| listen_error(address, &error))

@@ -77,7 +77,7 @@ impl NetworkTask {
     /// Renews this node's records, and reminds the dialler of the members that it has not reached.
     pub(super) fn refresh_members(&mut self) {
         let mut roster = self.supervised.members();
-        roster.renew(now_ms(), false);
+        roster.renew_expiring(now_ms());
         let unreached: Vec<_> = roster.relayed().filter(|record| !self.peers.contains(&record.peer)).cloned().collect();
         drop(roster);
         self.dial_members(&unreached);

@@ -150,10 +150,10 @@ impl Peers {
             Path::Ordinary => !gone.is_settled(other.since),
             Path::Circuit => false,
         };
-        let is_far_now = peer.connections.values().all(|other| other.path != Path::Ordinary);
+        let is_far_now = || peer.connections.values().all(|other| other.path != Path::Ordinary);
         match gone.path {
             // A far peer must not keep the admissions that it got while it was near.
-            Path::Ordinary if is_far_now => return End::Reset,
+            Path::Ordinary if is_far_now() => return End::Reset,
             Path::Punched | Path::Circuit if peer.connections.values().any(replaces) => return End::Remains,
             _ => {}
         }

@@ -22,7 +22,7 @@ type GreetingAnswer = Option<(ResponseChannel<GreetingResponse>, GreetingRespons
 pub(super) struct TeamRequests {
     outbound: HashMap<OutboundRequestId, GreetingReply>,
     pub(super) serving: FuturesUnordered<BoxFuture<'static, GreetingAnswer>>,
-    /// These are blocked until their last connection has closed. A new one before that would keep them inside.
+    /// Expelled peers are blocked until their last connection has closed. A new one before that would keep them inside.
     pub(super) expelled: BTreeSet<PeerId>,
 }
 

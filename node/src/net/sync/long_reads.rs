@@ -40,7 +40,7 @@ const UNDISTURBED: Duration = Duration::from_secs(1);
 pub(super) struct LongReads {
     memory: Semaphore,
     waiting: Semaphore,
-    /// Those that hold a part of the memory, by number.
+    /// The requests that hold a part of the memory, by number.
     holding: Mutex<BTreeMap<u64, Arc<ReadProgress>>>,
     last: AtomicU64,
 }
@@ -61,7 +61,7 @@ impl Default for LongReads {
 struct ReadProgress {
     began: Instant,
     bytes: AtomicU64,
-    /// For how many milliseconds it had to wait for memory, and whether it does now.
+    /// For how many milliseconds the request had to wait for memory, and whether it does now.
     waited: AtomicU64,
     is_waiting: AtomicBool,
     put_off: Notify,
@@ -75,7 +75,7 @@ impl ReadProgress {
         self.bytes.load(Ordering::Relaxed) * 1000 / took
     }
 
-    /// Whether it can be put off in favour of another.
+    /// Whether this request can be put off in favour of another.
     fn can_be_put_off(&self, now: Instant) -> bool {
         now.saturating_duration_since(self.began) >= UNDISTURBED && !self.is_waiting.load(Ordering::Relaxed)
     }

@@ -1,6 +1,6 @@
 //! Paces the pages of peers that share a slow link.
 //!
-//! An asker's window cannot shrink below one page, nor TCP's below a few packets. So many askers overflow the queue of a
+//! An asker's window cannot shrink below one page, nor TCP's below a few packets. Thus many askers overflow the queue of a
 //! link that they share, and a new message waits for TCP's retransmission timeouts. Only the answerer sees all of them. It
 //! sends their short pages in turn, with a *gap* between any two. The gap grows when a page is acknowledged late, and
 //! shrinks when one is early.
@@ -65,7 +65,7 @@ pub(crate) struct PageId {
 pub(crate) struct PacedPage {
     id: PageId,
     bytes: usize,
-    /// Whether it calls for another fetch, which will acknowledge it.
+    /// Whether the page calls for another fetch, which will acknowledge it.
     has_cuts: bool,
 }
 

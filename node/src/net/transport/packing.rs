@@ -18,7 +18,7 @@ use futures::{AsyncRead, AsyncWrite};
 const PACKET: usize = 1200;
 /// The same on a fast link: three of yamux's longest frames, which fit into one Noise message.
 const BURST: usize = 48 * 1024;
-/// A link that takes so many bytes within this time counts as fast for as long again. That is more than a socket buffers.
+/// A link that takes this many bytes within one [`FAST_PERIOD`] counts as fast for the next. No socket buffers that much.
 const FAST_BYTES: usize = 8 * 1024 * 1024;
 const FAST_PERIOD: Duration = Duration::from_millis(500);
 

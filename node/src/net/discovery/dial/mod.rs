@@ -6,13 +6,14 @@
 //!   connections. A lost peer is dialled again, and forgotten when nothing has been heard of it for long.
 //! * [`wanted`] addresses were given by the user, or are remembered. They are dialled for ever.
 //!
-//! Announcements from the network may be forged to have somebody dialled who is no peer. So if this node has never reached a
-//! peer at its address, three limits apply. Few dials go to that address, whichever peer is announced there
-//! ([`penalty`]). Only one dial at a time goes to that host. And such dials never take up all the places, so that they
-//! do not delay other peers.
+//! An attacker can forge announcements to make this node dial a third party. So three limits apply to an address at which
+//! this node has never reached the peer:
+//! * Few dials go to that address, whichever peer is announced there ([`penalty`]).
+//! * Only one dial at a time goes to that host.
+//! * Few such dials are in progress at once, so that they do not delay the dials to other peers.
 //!
-//! A node dials only so many found peers. At that limit it keeps its connections, and now and then trades one for a peer
-//! that waits, so that a crowd does not stay divided.
+//! A node dials a limited number of found peers. At that limit it keeps its connections, and now and then trades one for a
+//! peer that waits, so that a crowd does not stay divided.
 //!
 //! Every dial tries one address. Trying several at once would be faster if some of them are dead. But each one that succeeds
 //! is a connection that the other side must process, and all but one would be closed again at once.
@@ -158,7 +159,7 @@ impl Dialer {
         }
         self.rotate_at = None;
         let peer = *self.dialled.iter().choose(&mut self.random)?;
-        // Otherwise it would be dialled again first.
+        // Otherwise the same peer would be dialled again first.
         self.found.remove(&peer);
         Some(peer)
     }

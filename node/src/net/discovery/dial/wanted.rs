@@ -27,7 +27,7 @@ const REMEMBERED_PAUSE: Duration = Duration::from_secs(60);
 pub(crate) enum Reason {
     /// The user gave it for this run.
     Given,
-    /// It is in the address book. The user is not told if it fails.
+    /// The address is in the address book. The user is not told if a dial fails.
     Remembered,
     /// The user gave it, and it goes into the address book once it works.
     GivenToRemember,

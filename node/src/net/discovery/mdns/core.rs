@@ -161,8 +161,8 @@ impl Core {
         let may_reflect = from.is_ipv4() && on.holds(from);
         for (peer, address) in announced {
             let Some(host) = ip(&address) else { continue };
-            let is_reflected = may_reflect && !senders.contains(&peer) && self.is_behind_router(host);
-            if peer != self.me && (host == from || is_reflected) {
+            let is_reflected = || may_reflect && !senders.contains(&peer) && self.is_behind_router(host);
+            if peer != self.me && (host == from || is_reflected()) {
                 self.cache.insert(now, from, peer, address);
             }
         }

@@ -191,7 +191,7 @@ impl Driver {
             self.ports.clear();
             self.core.begin(Instant::now());
         }
-        self.serve(due != SocketRepair::Nothing);
+        self.serve(due);
     }
 
     /// The links that have no socket.
@@ -200,14 +200,14 @@ impl Driver {
     }
 
     /// Closes the sockets of interfaces that have changed, and opens sockets for new ones. Interfaces that failed before are
-    /// only tried again if `again` is set.
-    fn serve(&mut self, again: bool) {
+    /// only tried again if a repair is due.
+    fn serve(&mut self, repair: SocketRepair) {
         let Self { ports, links, .. } = self;
         ports.retain(|port| port.links.first().is_some_and(|link| sharing_socket(links, link) == port.links));
         let mut failure = None;
         for link in self.links.clone() {
             let served = self.ports.iter().any(|port| port.links.contains(&link));
-            if served || (!again && self.failed.contains(&link)) {
+            if served || (repair == SocketRepair::Nothing && self.failed.contains(&link)) {
                 continue;
             }
             match Port::open(sharing_socket(&self.links, &link)) {
@@ -263,7 +263,7 @@ impl Driver {
                 Err(error) => {
                     debug!(%error, interface = port.name(), "mDNS cannot hear any more");
                     self.failed.extend(self.ports.remove(at).links);
-                    return self.serve(false);
+                    return self.serve(SocketRepair::Nothing);
                 }
             }
         }
@@ -342,7 +342,7 @@ async fn receive(ports: &[Port], turn: &mut usize, buffer: &mut [u8]) -> (usize,
     .await
 }
 
-/// Blocks.
+/// Lists the links of this machine's interfaces, with blocking I/O.
 fn current_links() -> io::Result<Vec<Link>> {
     let mut links = links(if_addrs::get_if_addrs()?);
     links.truncate(MAX_LINKS);

@@ -54,6 +54,14 @@ pub(crate) struct Applied {
     pub(crate) dropped: u64,
 }
 
+/// Which peers of a room must hear of a change.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Audience {
+    Everybody,
+    /// The peers to which this node relays the records of others.
+    Watchers,
+}
+
 pub(super) struct RoomRecords {
     id: RoomId,
     signer: Arc<dyn Signer>,
@@ -72,7 +80,7 @@ struct Neighbour {
     record: Option<Arc<Record>>,
     /// The records of members that it is connected to.
     relayed: Vec<Arc<Record>>,
-    /// Its network, once it has sent an update.
+    /// The neighbour's network, once it has sent an update.
     network: Option<IpAddr>,
     /// Whether the neighbour wants all records from this node.
     watches: bool,
@@ -100,10 +108,15 @@ impl RoomRecords {
         changed
     }
 
-    /// Drops this node's record if `always`, or if it is due for renewal. Returns whether it did.
-    pub(super) fn outdate(&mut self, now_ms: u64, always: bool) -> bool {
+    /// Drops this node's record. Returns whether there was one.
+    pub(super) fn drop_own(&mut self) -> bool {
+        self.own.take().is_some()
+    }
+
+    /// Drops this node's record if it is due for renewal, and returns whether it was.
+    pub(super) fn drop_own_if_expiring(&mut self, now_ms: u64) -> bool {
         let is_fresh = |own: &Record| (LIFETIME_MS / 2..=LIFETIME_MS).contains(&own.expires_ms.saturating_sub(now_ms));
-        self.own.take_if(|own| always || !is_fresh(own)).is_some()
+        self.own.take_if(|own| !is_fresh(own)).is_some()
     }
 
     pub(super) fn peers(&self) -> impl Iterator<Item = PeerId> {
@@ -111,9 +124,11 @@ impl RoomRecords {
     }
 
     /// The peers whose last update is out of date now that a member has come, changed or gone.
-    pub(super) fn concerned(&self, for_all: bool) -> impl Iterator<Item = PeerId> {
+    pub(super) fn concerned(&self, audience: Audience) -> impl Iterator<Item = PeerId> {
         let concerned = move |other: &&Neighbour| {
-            for_all || other.watches || other.sent.len() > 1 || other.watched != other.sent_watch
+            // One of the sent records is this node's own.
+            let gets_relayed = other.watches || other.sent.len() > 1;
+            audience == Audience::Everybody || gets_relayed || other.watched != other.sent_watch
         };
         self.peers.iter().filter(concerned).map(|other| other.peer)
     }
@@ -125,7 +140,7 @@ impl RoomRecords {
 
     pub(super) fn enter(&mut self, peer: PeerId) {
         match self.get(&peer) {
-            // Its room is a new one, which has none of the records.
+            // The peer's room is a new one, which has none of the records.
             Some(neighbour) => neighbour.begin_anew(),
             None => {
                 self.peers.reserve_exact(1);

@@ -11,7 +11,7 @@ use distchat_crdt::{RoomId, Signer, Zip215, sync::List};
 use libp2p::{Multiaddr, PeerId};
 
 use super::{
-    room::{Applied, LocalNode, Present, RoomRecords},
+    room::{Applied, Audience, LocalNode, Present, RoomRecords},
     wire::{MAX_ADDRESSES, MAX_ITEMS, Record, Update, Updates},
 };
 use crate::net::address::is_routable;
@@ -75,7 +75,7 @@ impl Roster {
         let room = self.rooms.entry(handle).or_insert_with(|| RoomRecords::new(id, signer));
         let has_changed = room.set_nick(nick);
         if has_changed {
-            self.changed(handle, true);
+            self.queue_updates(handle, Audience::Everybody);
         }
     }
 
@@ -84,28 +84,33 @@ impl Roster {
     }
 
     /// Sets the addresses on which this node listens.
-    pub(crate) fn listening<'a>(&mut self, now_ms: u64, addresses: impl Iterator<Item = &'a Multiaddr>) {
+    pub(crate) fn listening<'a>(&mut self, addresses: impl Iterator<Item = &'a Multiaddr>) {
         let mut addresses: Vec<Multiaddr> = addresses.filter(|address| is_routable(address)).cloned().collect();
         // IPv4 comes before IPv6, and TCP before QUIC.
         addresses.sort_by_key(|address| (address.iter().count(), address.clone()));
         addresses.truncate(MAX_ADDRESSES);
         if self.addresses != addresses {
             self.addresses = addresses;
-            self.renew(now_ms, true);
+            self.renew(RoomRecords::drop_own);
         }
     }
 
-    /// Signs this node's records anew: all, or those that expire soon.
-    pub(crate) fn renew(&mut self, now_ms: u64, all: bool) {
+    /// Renews those of this node's records that expire soon.
+    pub(crate) fn renew_expiring(&mut self, now_ms: u64) {
+        self.renew(|room| room.drop_own_if_expiring(now_ms));
+    }
+
+    /// Queues updates in each room where `drop_record` drops this node's record. The first update signs a new one.
+    fn renew(&mut self, drop_record: impl Fn(&mut RoomRecords) -> bool) {
         let mut outdated = Vec::new();
         for (handle, room) in &mut self.rooms {
-            let was_dropped = room.outdate(now_ms, all);
+            let was_dropped = drop_record(room);
             if was_dropped {
                 outdated.push(*handle);
             }
         }
         for handle in outdated {
-            self.changed(handle, true);
+            self.queue_updates(handle, Audience::Everybody);
         }
     }
 
@@ -120,7 +125,7 @@ impl Roster {
         if self.introduced != introduced {
             self.introduced = introduced;
             for handle in self.handles() {
-                self.changed(handle, true);
+                self.queue_updates(handle, Audience::Everybody);
             }
         }
     }
@@ -148,7 +153,7 @@ impl Roster {
     pub(crate) fn entered(&mut self, handle: u32, peer: PeerId) {
         if let Some(room) = self.rooms.get_mut(&handle) {
             room.enter(peer);
-            self.mark(handle, peer);
+            self.queue_update(handle, peer);
         }
     }
 
@@ -156,7 +161,7 @@ impl Roster {
         let Some(room) = self.rooms.get_mut(&handle) else { return };
         let was_here = room.leave(peer);
         if was_here {
-            self.changed(handle, false);
+            self.queue_updates(handle, Audience::Watchers);
         }
     }
 
@@ -235,26 +240,27 @@ impl Roster {
         let room = self.rooms.get_mut(&handle)?;
         let applied = room.apply(peer, channel.network, update, &self.verifier, space);
         for untold in room.untold() {
-            self.mark(handle, untold);
+            self.queue_update(handle, untold);
         }
-        self.mark(handle, peer);
+        self.queue_update(handle, peer);
         self.relayed += applied.relayed.len();
         if applied.changed.is_some() {
-            self.changed(handle, self.introduced.contains(&peer));
+            let audience = if self.introduced.contains(&peer) { Audience::Everybody } else { Audience::Watchers };
+            self.queue_updates(handle, audience);
         }
         Some(applied)
     }
 
-    /// Notes a change in a room, which concerns all of its peers or only those that get the records of others.
-    fn changed(&mut self, handle: u32, for_all: bool) {
+    /// Queues an update for each peer that a change in a room concerns.
+    fn queue_updates(&mut self, handle: u32, audience: Audience) {
         let Some(room) = self.rooms.get(&handle) else { return };
-        let concerned: Vec<PeerId> = room.concerned(for_all).collect();
+        let concerned: Vec<PeerId> = room.concerned(audience).collect();
         for peer in concerned {
-            self.mark(handle, peer);
+            self.queue_update(handle, peer);
         }
     }
 
-    fn mark(&mut self, handle: u32, peer: PeerId) {
+    fn queue_update(&mut self, handle: u32, peer: PeerId) {
         if let Some(channel) = self.channels.get_mut(&peer) {
             channel.pending.insert(handle);
             self.busy = true;

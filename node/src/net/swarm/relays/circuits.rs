@@ -1,7 +1,7 @@
 //! Decides when to open a circuit to a peer that a relay has listed. It does no I/O.
 //!
-//! DCUtR tries three times on a new circuit, and never again. So while a peer is relayed, a further circuit is opened now and
-//! then. The sides take turns at that, because a punch by TCP may work in only one direction.
+//! libp2p's hole punching (DCUtR) tries three times on a new circuit, and never again. So while a peer is relayed, a further
+//! circuit is opened now and then. The sides take turns at that, because a punch by TCP may work in only one direction.
 
 use std::{
     collections::BTreeMap,
@@ -17,7 +17,7 @@ use crate::{
 
 /// libp2p's relay drops what is beyond ten requests on a connection.
 const MAX_DIALLING: usize = 8;
-/// That holds for the destination's connection, too. So dials are spread over this time for each further peer.
+/// The destination's connection has that limit, too. So dials are spread over this time for each further peer.
 const SPREAD: Duration = Duration::from_millis(60);
 /// How long the side that is not the first to dial waits, and either side for a peer that the LAN may bring.
 const YIELD_DELAY: Duration = Duration::from_secs(2);
@@ -45,12 +45,12 @@ struct Schedule {
 }
 
 impl Schedule {
-    fn after(&mut self, now: Instant, pause: Duration) {
+    fn dial_after(&mut self, now: Instant, pause: Duration) {
         self.due = Some(now + pause.mul_f64(rand::random_range(1.0..1.25)));
     }
 
     fn back_off(&mut self, now: Instant, least: Duration) {
-        self.after(now, self.pause + least);
+        self.dial_after(now, self.pause + least);
         self.pause = (2 * self.pause).min(MAX_PAUSE);
     }
 }
@@ -70,7 +70,13 @@ fn dial_delay(listed: &Listed, is_nearby: bool, peers: usize) -> Duration {
 
 impl Circuits {
     /// Replaces what a relay has listed.
-    pub(super) fn list(&mut self, now: Instant, relay: PeerId, all: &[Listed], is_nearby: impl Fn(&PeerId) -> bool) {
+    pub(super) fn set_peers_of(
+        &mut self,
+        now: Instant,
+        relay: PeerId,
+        all: &[Listed],
+        is_nearby: impl Fn(&PeerId) -> bool,
+    ) {
         for schedule in self.peers.values_mut() {
             schedule.listed.remove(&relay);
         }
@@ -79,6 +85,14 @@ impl Circuits {
             let due = Some(now + dial_delay(listed, is_nearby(&peer), all.len()));
             let new = Schedule { listed: BTreeMap::new(), due, pause: FIRST_PAUSE, punch_pause: FIRST_PUNCH_PAUSE };
             self.peers.entry(peer).or_insert(new).listed.insert(relay, listed.clone());
+        }
+        self.peers.retain(|_, schedule| !schedule.listed.is_empty());
+    }
+
+    /// Forgets what a relay has listed.
+    pub(super) fn clear_peers_of(&mut self, relay: &PeerId) {
+        for schedule in self.peers.values_mut() {
+            schedule.listed.remove(relay);
         }
         self.peers.retain(|_, schedule| !schedule.listed.is_empty());
     }
@@ -121,7 +135,9 @@ impl Circuits {
 
     pub(super) fn opened(&mut self, now: Instant, peer: &PeerId, is_inbound: bool) {
         if let Some(schedule) = self.peers.get_mut(peer) {
-            schedule.after(now, schedule.punch_pause * if is_inbound { 1 } else { 2 });
+            // The side that has opened this circuit waits longer, so that the other side opens the next.
+            let pause = if is_inbound { schedule.punch_pause } else { 2 * schedule.punch_pause };
+            schedule.dial_after(now, pause);
             schedule.punch_pause = (3 * schedule.punch_pause).min(MAX_PUNCH_PAUSE);
         }
     }
@@ -169,9 +185,9 @@ mod tests {
         let mut circuits = Circuits::default();
         let now = Instant::now();
         let relay = PeerId::random();
-        circuits.list(now, relay, &[listed(PeerId::random(), false)], |_| false);
+        circuits.set_peers_of(now, relay, &[listed(PeerId::random(), false)], |_| false);
         assert_eq!((circuits.next(now), circuits.deadline()), (None, Some(now + YIELD_DELAY)));
-        circuits.list(now, relay, &[(); 20].map(|()| listed(PeerId::random(), true)), |_| false);
+        circuits.set_peers_of(now, relay, &[(); 20].map(|()| listed(PeerId::random(), true)), |_| false);
         assert!(circuits.peers.values().any(|schedule| schedule.due > Some(now + SPREAD)));
         let now = now + 20 * SPREAD;
         for id in 0..MAX_DIALLING {
@@ -188,7 +204,7 @@ mod tests {
         let mut circuits = Circuits::default();
         let now = Instant::now();
         let peer = PeerId::random();
-        circuits.list(now, PeerId::random(), &[listed(peer, true)], |_| false);
+        circuits.set_peers_of(now, PeerId::random(), &[listed(peer, true)], |_| false);
         for seconds in [20, 60, 180, 540, 1620, 3600, 3600] {
             circuits.opened(now, &peer, true);
             assert!((seconds..=seconds * 5 / 4).contains(&(circuits.deadline().unwrap() - now).as_secs()));

@@ -50,11 +50,11 @@ impl NetworkTask {
         let now = Instant::now();
         if endpoint.is_relayed() {
             if let Some((_, relay)) = self.relays.circuits.dial_ended(id) {
-                self.with_link(&relay, |link, io| link.note_circuit(io, false));
+                self.with_link(&relay, |link, _| link.note_circuit_accepted());
             }
             self.relays.circuits.opened(now, &peer, endpoint.is_listener());
             self.relays.was_far.insert(peer, now);
-            self.relays.changed();
+            self.relays.reschedule();
             return Path::Circuit;
         }
         let was_far =
@@ -65,7 +65,7 @@ impl NetworkTask {
     pub(in crate::net::swarm) fn note_lost(&mut self, peer: &PeerId, was_ready: bool) {
         if self.relays.circuits.is_listed(peer) {
             self.relays.circuits.lost(Instant::now(), peer, was_ready, self.dialer.has_found(peer));
-            self.relays.changed();
+            self.relays.reschedule();
         }
     }
 
@@ -91,7 +91,8 @@ impl NetworkTask {
         let _ = self.swarm.behaviour_mut().chat.near.send_response(channel, ());
         let was_far = self.peers.is_far(&peer);
         if let Some(address) = self.peers.make_ordinary(&peer) {
-            self.connected_ordinarily(peer, address, true, was_far);
+            let is_inbound = true;
+            self.connected_ordinarily(peer, address, is_inbound, was_far);
         }
     }
 
@@ -101,9 +102,10 @@ impl NetworkTask {
             if self.peers.has_far_connection(&peer) {
                 self.relays.was_far.insert(peer, now);
             }
-            // It is repeated, because it may have overtaken the handshake, or have gone over a dead connection.
+            // The notice is repeated, because it may have overtaken the handshake, or have gone over a dead connection.
             self.say_near(now, &peer);
-            for replaced in self.peers.replaced(now, &peer, *self.swarm.local_peer_id() < peer) {
+            let this_side_chooses = *self.swarm.local_peer_id() < peer;
+            for replaced in self.peers.replaced(now, &peer, this_side_chooses) {
                 self.swarm.close_connection(replaced);
             }
             if self.relays.links.is_empty() && self.peers.is_far(&peer) {

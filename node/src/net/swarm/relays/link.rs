@@ -2,6 +2,9 @@
 //!
 //! A link is a TCP connection, which most networks allow. Beside it, a QUIC connection carries nothing: it shows the relay
 //! which UDP port the router has chosen, and keeps that mapping alive. Both come from the ports on which the node listens.
+//!
+//! The node sends a *hello* with its token, which the relay answers with a *welcome*. The node then makes a *reservation*, so
+//! that others can open circuits to it, and keeps one *wait* open: a request that the relay answers when it has *news*.
 
 use std::{
     collections::BTreeSet,
@@ -61,6 +64,12 @@ pub(super) struct LinkIo<'a> {
     pub(super) teardown: &'a Teardown,
     pub(super) out: &'a TaskOutputs,
     pub(super) quic_port: Option<u16>,
+}
+
+pub(super) struct LinkNews {
+    pub(super) news: News,
+    /// Whether this host is on another network than at the previous news.
+    pub(super) has_moved: bool,
 }
 
 pub(super) struct RelayLink {
@@ -333,13 +342,13 @@ impl RelayLink {
         session.hello = Some(PendingHello { id, sent: Instant::now(), wanted: self.wanted.clone() });
     }
 
-    /// Handles a response, or the lack of one. Returns news, and whether it shows that this host is on another network.
+    /// Handles a response, or the lack of one. Returns the relay's news, if the response has any.
     pub(super) fn answered(
         &mut self,
         io: &mut LinkIo<'_>,
         id: OutboundRequestId,
         response: Option<Response>,
-    ) -> Option<(News, bool)> {
+    ) -> Option<LinkNews> {
         let LinkStage::Dialled(session) = &mut self.stage else { return None };
         let hello = session.hello.take_if(|hello| hello.id == id);
         let answers_wait = session.wait.is_some_and(|(wait, _)| wait == id);
@@ -378,7 +387,7 @@ impl RelayLink {
         }
     }
 
-    fn heard(&mut self, io: &mut LinkIo<'_>, news: News) -> Option<(News, bool)> {
+    fn heard(&mut self, io: &mut LinkIo<'_>, news: News) -> Option<LinkNews> {
         let LinkStage::Dialled(session) = &mut self.stage else { return None };
         // A process that was suspended reads old news, whose time says nothing about the clocks.
         let is_fresh = session.wait.is_some_and(|(_, sent)| sent.elapsed() < 2 * LONGEST_WAIT);
@@ -410,7 +419,7 @@ impl RelayLink {
 
         let has_moved = self.network.is_some_and(|before| before != network);
         self.network = Some(network);
-        Some((news, has_moved))
+        Some(LinkNews { news, has_moved })
     }
 
     fn compare_clocks(&mut self, io: &LinkIo<'_>, relay_ms: u64) {
@@ -423,16 +432,21 @@ impl RelayLink {
         self.status.clock_offset_ms = is_off.then_some(offset_ms);
     }
 
-    /// Notes whether the relay has refused the last circuit.
-    pub(super) fn note_circuit(&mut self, io: &LinkIo<'_>, is_refused: bool) {
+    /// Warns the user, once until a circuit is accepted again.
+    pub(super) fn note_circuit_refused(&mut self, io: &LinkIo<'_>) {
+        if self.status.state != RelayState::Connected {
+            return;
+        }
+        let problem = format!("the relay {} refuses: {}", self.place(), Refusal::Circuits);
+        if self.status.problem.is_none() {
+            io.out.warn("relay-refused", problem.clone());
+        }
+        self.status.problem = Some(problem);
+    }
+
+    pub(super) fn note_circuit_accepted(&mut self) {
         if self.status.state == RelayState::Connected {
-            let problem = is_refused.then(|| format!("the relay {} refuses: {}", self.place(), Refusal::Circuits));
-            if self.status.problem.is_none()
-                && let Some(problem) = &problem
-            {
-                io.out.warn("relay-refused", problem.clone());
-            }
-            self.status.problem = problem;
+            self.status.problem = None;
         }
     }
 

@@ -1,4 +1,7 @@
 //! The network task's use of relays: a [`link`] to each, [`circuits`] to the peers that they list, and which peers are [`far`].
+//!
+//! A *link* is this node's connection to a relay. A *circuit* is a connection to a peer through the relay. Over a circuit,
+//! the two nodes try to *punch* a hole through their routers, which gives them a direct connection.
 
 mod circuits;
 pub(super) mod far;
@@ -28,7 +31,7 @@ use tracing::debug;
 
 use self::{
     circuits::Circuits,
-    link::{LinkIo, RelayLink, Resolved},
+    link::{LinkIo, LinkNews, RelayLink, Resolved},
 };
 use super::{
     NetworkTask,
@@ -52,7 +55,7 @@ pub(super) struct Relays {
     circuits: Circuits,
     /// When each peer last had a circuit or a punched connection.
     was_far: BTreeMap<PeerId, Instant>,
-    /// The node's requests to mailboxes. It bounds their number.
+    /// The node's requests to mailboxes. The callers in the node limit how many are open.
     mail: HashMap<OutboundRequestId, oneshot::Sender<Response>>,
     deadline: Option<Instant>,
 }
@@ -89,7 +92,7 @@ impl Relays {
     }
 
     /// Wakes the network task at once, which then computes the real deadline.
-    fn changed(&mut self) {
+    fn reschedule(&mut self) {
         self.deadline = Some(Instant::now());
     }
 }
@@ -102,6 +105,7 @@ fn dial(swarm: &mut Swarm<Behaviour>, peer: PeerId, address: Multiaddr) -> Resul
 }
 
 impl NetworkTask {
+    /// Runs `work` on the link to a relay, and updates what depends on the link. Returns `None` if there is no such link.
     fn with_link<T>(&mut self, relay: &PeerId, work: impl FnOnce(&mut RelayLink, &mut LinkIo<'_>) -> T) -> Option<T> {
         let mut parts = self.listeners.addresses().flatten();
         let quic_port = parts.find_map(|part| if let Protocol::Udp(port) = part { Some(port) } else { None });
@@ -109,11 +113,11 @@ impl NetworkTask {
         let link = self.relays.links.get_mut(relay)?;
         let result = work(link, &mut io);
         if link.status.welcome.is_none() {
-            self.relays.circuits.list(Instant::now(), *relay, &[], |_| false);
+            self.relays.circuits.clear_peers_of(relay);
         }
         self.swarm.behaviour_mut().punch.observed =
             self.relays.links.values().flat_map(RelayLink::observed).cloned().collect();
-        self.relays.changed();
+        self.relays.reschedule();
         Some(result)
     }
 
@@ -193,9 +197,10 @@ impl NetworkTask {
     pub(super) fn intercept_for_relays(&mut self, event: &SwarmEvent<BehaviourEvent>) -> bool {
         match event {
             SwarmEvent::ConnectionEstablished { peer_id, connection_id, .. } if self.relays.ids.has(peer_id) => {
-                if self.with_link(peer_id, |link, io| link.opened(io, *connection_id)) != Some(true) {
+                let is_wanted = self.with_link(peer_id, |link, io| link.opened(io, *connection_id)).unwrap_or(false);
+                if !is_wanted {
                     self.swarm.close_connection(*connection_id);
-                    // The user may have given it to `--connect`, too.
+                    // The user may have given the relay's address to `--connect`, too.
                     self.on_dial_error(*connection_id, DialError::Aborted);
                 }
                 return true;
@@ -208,10 +213,10 @@ impl NetworkTask {
                 if let Some((peer, relay)) = self.relays.circuits.dial_ended(*connection_id) {
                     debug!(%peer, %error, "no circuit");
                     self.relays.circuits.failed(Instant::now(), &peer);
-                    self.relays.changed();
+                    self.relays.reschedule();
                     // The transports wrap the error in types that cannot be named.
                     if dial_cause(error) == ConnectError::ResourceLimitExceeded.to_string() {
-                        self.with_link(&relay, |link, io| link.note_circuit(io, true));
+                        self.with_link(&relay, |link, io| link.note_circuit_refused(io));
                     }
                 }
             }
@@ -252,9 +257,8 @@ impl NetworkTask {
             }
             return;
         }
-        let Some(Some((news, has_moved))) = self.with_link(&relay, |link, io| link.answered(io, id, response)) else {
-            return;
-        };
+        let heard = self.with_link(&relay, |link, io| link.answered(io, id, response));
+        let Some(LinkNews { news, has_moved }) = heard.flatten() else { return };
         if has_moved {
             // Punched connections lead through the router of the previous network. QUIC would take 9 s to notice.
             let punched = self.peers.all().filter(|peer| self.peers.path(peer) == Some(Path::Punched));
@@ -264,7 +268,7 @@ impl NetworkTask {
             }
         }
         if let Some(listed) = news.peers {
-            self.relays.circuits.list(Instant::now(), relay, &listed, |peer| self.dialer.has_found(peer));
+            self.relays.circuits.set_peers_of(Instant::now(), relay, &listed, |peer| self.dialer.has_found(peer));
         }
     }
 }
