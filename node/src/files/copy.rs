@@ -54,10 +54,12 @@ impl CopyId {
     }
 
     pub(super) fn parse(path: &Path) -> Option<(Self, CopyRole)> {
-        let topic = Topic::from_hex(path.parent()?.file_name()?.to_str()?)?;
+        let folder_name = path.parent()?.file_name()?.to_str()?;
+        let topic = Topic::from_hex(folder_name)?;
         let (root, size) = path.file_stem()?.to_str()?.split_once('-')?;
         let content = ContentId { root: FileRoot::from_hex(root)?, size: size.parse().ok()? };
-        let role = CopyRole::from_extension(path.extension()?.to_str()?)?;
+        let extension = path.extension()?.to_str()?;
+        let role = CopyRole::from_extension(extension)?;
         Some((Self { topic, content }, role))
     }
 }
@@ -145,15 +147,23 @@ impl FileCopy {
         }
     }
 
-    fn open(&self, create: bool) -> io::Result<Blob> {
-        let medium = lock(&self.location).open(OpenOptions::new().create(create))?;
+    fn open(&self) -> io::Result<Blob> {
+        self.open_with(&mut OpenOptions::new())
+    }
+
+    fn open_or_create(&self) -> io::Result<Blob> {
+        self.open_with(OpenOptions::new().create(true))
+    }
+
+    fn open_with(&self, options: &mut OpenOptions) -> io::Result<Blob> {
+        let medium = lock(&self.location).open(options)?;
         Ok(Blob { medium, content: self.id.content })
     }
 
     /// Returns what is held, and first finds that out if necessary. Blocks.
     pub(super) fn scan(&self, stop: &CancellationToken) -> Result<ByteRanges, FileError> {
         if self.state().held.is_none() {
-            let held = self.open(true)?.scan(stop).ok_or(FileError::Cancelled)?;
+            let held = self.open_or_create()?.scan(stop).ok_or(FileError::Cancelled)?;
             lock(&self.state).held.get_or_insert(held);
         }
         Ok(self.held())
@@ -165,7 +175,7 @@ impl FileCopy {
             Some(held) => ranges::bytes(&held),
             None => self.id.content.size,
         };
-        self.open(true)?.medium.check_space(blob::stored_size(self.id.content) - held)
+        self.open_or_create()?.medium.check_space(blob::stored_size(self.id.content) - held)
     }
 
     /// Gives the file its full length, with holes where the system has them. Blocks.
@@ -175,7 +185,7 @@ impl FileCopy {
         if let Location::Disk(path) = &*lock(&self.location) {
             make_sparse(path, self.id.content.size);
         }
-        if let Medium::Disk(file) = self.open(true)?.medium {
+        if let Medium::Disk(file) = self.open_or_create()?.medium {
             file.set_len(blob::stored_size(self.id.content))?;
         }
         lock(&self.state).is_allocated = true;
@@ -184,7 +194,7 @@ impl FileCopy {
 
     /// Verifies an encoded range, and stores it. Blocks.
     pub(super) fn store(&self, range: &Range<u64>, encoded: &[u8]) -> Result<(), FileError> {
-        self.open(false)?.store(range, encoded)?;
+        self.open()?.store(range, encoded)?;
         *lock(&self.state).held.get_or_insert_with(ByteRanges::empty) |= ByteRanges::from(range.clone());
         Ok(())
     }
@@ -194,7 +204,7 @@ impl FileCopy {
         if !ranges::covers(&self.held(), range) {
             return Err(FileError::NotHeld);
         }
-        let damaged = match self.open(false) {
+        let damaged = match self.open() {
             Ok(blob) => match read_fn(&blob, range) {
                 Ok(bytes) => return Ok(bytes),
                 Err(damaged) => damaged,
@@ -208,7 +218,7 @@ impl FileCopy {
 
     /// Makes what was stored durable. Blocks.
     pub(super) fn sync(&self) -> Result<(), FileError> {
-        Ok(self.open(false)?.medium.sync()?)
+        Ok(self.open()?.medium.sync()?)
     }
 
     /// Changes the role, and raises the rank. A finished copy can only change to [`CopyRole::Own`]. Blocks.

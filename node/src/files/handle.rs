@@ -14,7 +14,7 @@ use super::{
     copy::{CopyId, CopyRole},
     lock, ranges,
     reader::{CopyOnDisk, blocks_at},
-    wants::FetchJob,
+    wants::{FetchCause, FetchJob},
 };
 use crate::{
     model::{
@@ -129,7 +129,7 @@ impl Files {
         };
         let FetchJob { id, rank_ms, .. } = job;
         let is_whole = self.service.blocking(move |service| service.mark_wanted(id, rank_ms)).await?;
-        if is_whole { Ok(()) } else { self.service.want(job, true) }
+        if is_whole { Ok(()) } else { self.service.want(job, FetchCause::UserRequest) }
     }
 
     /// [Fetches](Files::fetch) a file, and waits until it is here, however long that takes.

@@ -19,7 +19,7 @@ use super::{
 };
 use crate::model::file::FileError;
 
-/// With so many useful holders, no further peers are asked.
+/// With this many useful holders, no further peers are asked.
 const ENOUGH_HOLDERS: usize = 12;
 /// How many fast holders are used at a time. More would only share the same link.
 const FAST_HOLDERS: usize = 3;
@@ -267,7 +267,9 @@ impl Supplier {
     fn choose(&self, free: &ByteRanges, common: &ByteRanges, rate: u64, random: &mut SmallRng) -> Option<Range<u64>> {
         let open = ranges::union(self.open.iter().map(|request| request.range.clone()));
         let length = self.window.next_length(self.open.len(), ranges::bytes(&open), rate)?;
-        let offered = &(self.held.as_ref()? & free) - &open;
+        let held = self.held.as_ref()?;
+        let held_and_free = held & free;
+        let offered = &held_and_free - &open;
         let rare = &offered - common;
         let candidates: Vec<Range<u64>> = ranges::list(if rare.is_empty() { &offered } else { &rare }).collect();
 
@@ -278,6 +280,7 @@ impl Supplier {
             return Some(cursor..run.end.min(cursor + length));
         }
 
+        // An empty range would panic. Without candidates, the index is 0, and `get` finds nothing.
         let index: usize = random.random_range(0..candidates.len().max(1));
         let run = candidates.get(index)?;
         // Other fetchers choose among the same rare bytes, so each begins at a random block of them.

@@ -8,7 +8,7 @@ use super::{
     FileService,
     copy::{CopyId, CopyRole},
     lock,
-    wants::FetchJob,
+    wants::{FetchCause, FetchJob},
 };
 use crate::{
     model::{file::FileError, private::Standing},
@@ -99,8 +99,8 @@ async fn review(service: &Arc<FileService>, slot: &Arc<Slot>, id: CopyId) -> Res
     let Some(copy) = copy else { return Ok(()) };
     let should_be_whole = role != Some(CopyRole::Part);
     if should_be_whole && !copy.is_whole() {
-        let is_requested = role == Some(CopyRole::Wanted);
-        service.want(FetchJob::new(slot, file, copy.state().rank_ms), is_requested)
+        let cause = if role == Some(CopyRole::Wanted) { FetchCause::UserRequest } else { FetchCause::Automatic };
+        service.want(FetchJob::new(slot, file, copy.state().rank_ms), cause)
     } else if role == Some(CopyRole::Fetched) && file.author == service.shared.signer.author() {
         // Release 0.5 stores the user's own file from another device as fetched, so the quota could evict it.
         service.blocking(move |_| copy.update(CopyRole::Own, 0)).await
@@ -121,7 +121,7 @@ async fn fetch_unasked(service: &Arc<FileService>, slot: &Arc<Slot>) -> Result<(
             let job = FetchJob::new(slot, file, rank_ms);
             let is_here = service.catalog.has_whole(&job.id);
             if !is_here && (1..=service.settings.fetch_up_to).contains(&job.id.content.size) {
-                service.want(job, false)?;
+                service.want(job, FetchCause::Automatic)?;
             }
         }
         let includes_old_files = service.settings.fetch_up_to == u64::MAX;

@@ -12,7 +12,7 @@ use super::{
     copy::CopyRole,
     fetch::{self, AttemptEnd},
     lock,
-    wants::FetchJob,
+    wants::{FetchCause, FetchJob},
 };
 use crate::model::file::{FileError, FileState};
 
@@ -58,8 +58,8 @@ async fn attempt(service: &Arc<FileService>, job: FetchJob) {
 }
 
 impl FileService {
-    pub(super) fn want(&self, job: FetchJob, is_requested: bool) -> Result<(), FileError> {
-        lock(&self.wants).add(Instant::now(), job, is_requested)?;
+    pub(super) fn want(&self, job: FetchJob, cause: FetchCause) -> Result<(), FileError> {
+        lock(&self.wants).add(Instant::now(), job, cause)?;
         self.wanted.notify_one();
         Ok(())
     }

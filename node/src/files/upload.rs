@@ -19,7 +19,7 @@ use crate::{
         file::{FileError, SharedFile, media_type},
         guest::GuestId,
     },
-    room::Room,
+    room::{PostOrigin, Room},
     util::durable,
 };
 
@@ -62,7 +62,7 @@ impl Upload {
         Ok(upload)
     }
 
-    /// Checks that so many more bytes fit, and then does something with the medium.
+    /// Checks that the file can grow by `bytes`, and then calls `then` on a blocking thread.
     async fn reserve(
         &self,
         bytes: u64,
@@ -146,7 +146,10 @@ impl Upload {
         let body = manifest.body().unwrap_or_default();
         let posted = match guest {
             Some(guest) => room.post_body_as(*guest, kind::FILE, body, None).await,
-            None => room.submit(kind::FILE, vec![body], None, true).await.and_then(|posted| room.only(posted)),
+            None => {
+                let posted = room.submit(kind::FILE, vec![body], None, PostOrigin::User).await;
+                posted.and_then(|messages| room.only(messages))
+            }
         };
         if posted.is_err() && is_new {
             service.blocking(move |service| service.catalog.remove(&id)).await?;

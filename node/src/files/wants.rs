@@ -27,7 +27,7 @@ const RUNNING: usize = 4;
 /// The pause after an attempt without a holder. It doubles each time, and a new peer ends it.
 const PAUSE: Duration = Duration::from_millis(500);
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
-/// After so many attempts in a row that found only faulty holders, the fetch fails.
+/// After this many attempts in a row that found only faulty holders, the fetch fails.
 const MAX_FAULTY: u32 = 4;
 
 /// What an attempt works on.
@@ -58,6 +58,14 @@ impl FetchJob {
     }
 }
 
+/// Why a file is fetched.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum FetchCause {
+    UserRequest,
+    Automatic,
+}
+
+/// A fetch that has not ended yet.
 struct Want {
     job: FetchJob,
     is_requested: bool,
@@ -115,8 +123,9 @@ impl Wants {
         self.wants.keys().filter(|id| id.topic == topic).copied().collect()
     }
 
-    /// Adds a file, unless it is there already. `is_requested`: by the user.
-    pub(super) fn add(&mut self, now: Instant, job: FetchJob, is_requested: bool) -> Result<(), FileError> {
+    /// Adds a file, unless it is there already.
+    pub(super) fn add(&mut self, now: Instant, job: FetchJob, cause: FetchCause) -> Result<(), FileError> {
+        let is_requested = cause == FetchCause::UserRequest;
         if self.ended.contains_key(&job.id) && !is_requested {
             return Ok(());
         }

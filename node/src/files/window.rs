@@ -20,7 +20,7 @@ const FAR_RANGE: u64 = 15 * BLOCK;
 const MIN_WAIT: Duration = Duration::from_secs(3);
 /// The latency of a holder that has not sent any content yet.
 const ASSUMED_LATENCY: Duration = Duration::from_millis(500);
-/// Fast holders get at most so many requests of a fetch together. Each costs as much processor time as two blocks, so on a
+/// Fast holders get at most this many requests of a fetch together. Each costs as much processor time as two blocks, so on a
 /// busy machine short ones would only add to the delay.
 const REQUESTS_PER_SECOND: u64 = 50;
 

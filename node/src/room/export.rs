@@ -160,7 +160,7 @@ impl Room {
         Ok(())
     }
 
-    /// Of a room that forgets, this exports the anchor.
+    /// Exports only this slot. In a room that forgets, that is the anchor, without its periods.
     pub(crate) async fn export_slot(&self, before: Option<Key>, max_bytes: usize) -> Result<ExportPage, RoomError> {
         let max_bytes = max_bytes.min(MAX_CARRY_PAGE);
         let (messages, next) = self.store()?.page_down(self.slot.number, before, max_bytes).await?;
@@ -205,7 +205,8 @@ impl Room {
     /// messages could not be stored. In all these cases none was imported.
     pub async fn import(&self, mut messages: Vec<Vec<u8>>) -> Result<Imported, RoomError> {
         Box::pin(self.note_revocations(&mut messages)).await?;
-        self.import_as(messages, false).await
+        let is_new_mail = false;
+        self.import_as(messages, is_new_mail).await
     }
 
     /// `is_new_mail` says that this is the first page from a mailbox that was read to its end before.

@@ -19,13 +19,13 @@ use crate::model::{
     post::{Post, PostToken},
 };
 
-/// Of how many idle guests the last message is remembered.
+/// The room remembers the last message of this many idle guests.
 const REMEMBERED: usize = 1024;
 
 /// The key and sequence number of an author's last message, if there is one.
 pub(crate) type LastMessage = Option<(Key, u64)>;
 
-/// Each guest's tip, or `None` if it is not known. Its lock is held while the guest writes.
+/// A guest's last message, or `None` if it is not known. Its lock is held while the guest writes.
 type Turn = Arc<tokio::sync::Mutex<Option<LastMessage>>>;
 
 #[derive(Debug, Default)]

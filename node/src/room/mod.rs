@@ -1,4 +1,8 @@
 //! Rooms: the handle [`Room`] for users, and in the submodules the task behind it.
+//!
+//! What users see as one room may have several *parts*, each a room of the CRDT. After a move, these are the *earlier*
+//! rooms and their *successor*. A room that forgets keeps its lines in *periods*, which are erased one by one, and its
+//! members in an *anchor*, which stays.
 
 mod access;
 mod changed;
@@ -50,6 +54,7 @@ pub(crate) use opening::read_summary;
 pub(crate) use own_posts::OwnPosts;
 pub(crate) use pausing::refuse_commands_for;
 pub use posting::MAX_BATCH;
+pub(crate) use posting::PostOrigin;
 pub(crate) use retirements::Retirements;
 pub(crate) use shared::RoomContext;
 pub(crate) use sleep::Wakes;

@@ -19,6 +19,13 @@ use crate::model::{
 pub const MAX_BATCH: usize = 256 << 10;
 pub(super) const OVERHEAD: usize = 200;
 
+/// Who has caused a post. Only the user's posts must leave space for other authors in a nearly full room.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PostOrigin {
+    User,
+    Node,
+}
+
 impl Room {
     /// Writes something for everybody who is in the room now, or enters it later. Returns once it is on this node's disk.
     /// From then on it is never lost, whether or not a peer is there.
@@ -144,7 +151,7 @@ impl Room {
     ) -> Result<Vec<Message>, RoomError> {
         match &self.slot.series {
             Some(series) => Box::pin(self.route(series, kind, bodies, token)).await,
-            None => self.submit(kind, bodies, token, true).await,
+            None => self.submit(kind, bodies, token, PostOrigin::User).await,
         }
     }
 
@@ -227,7 +234,7 @@ impl Room {
         bodies: Vec<Vec<u8>>,
         token: Option<PostToken>,
     ) -> Result<Vec<Message>, RoomError> {
-        self.submit(kind, bodies, token, false).await
+        self.submit(kind, bodies, token, PostOrigin::Node).await
     }
 
     /// Posts in this very slot. A user may always change their name, and take a line back.
@@ -236,7 +243,7 @@ impl Room {
         kind: u32,
         bodies: Vec<Vec<u8>>,
         token: Option<PostToken>,
-        is_users: bool,
+        origin: PostOrigin,
     ) -> Result<Vec<Message>, RoomError> {
         for body in &bodies {
             self.check_length(body)?;
@@ -248,11 +255,11 @@ impl Room {
 
         let is_note = ![kind::DECISION, kind::NICK].contains(&kind);
         self.slot.access.has_notes.fetch_or(is_note, Ordering::Relaxed);
-        let is_users = is_users && ![kind::NICK, kind::RETRACTION].contains(&kind);
+        let must_leave_space = origin == PostOrigin::User && ![kind::NICK, kind::RETRACTION].contains(&kind);
         let post = |reply| RoomCommand::Post {
             kind,
             bodies: bodies.clone(),
-            is_users,
+            must_leave_space,
             poster: Poster { count, token, reply },
         };
         let messages = self.call(post).await?;

@@ -74,7 +74,8 @@ impl Retirements {
     }
 }
 
-/// Of each key that is retired in one room: for each claim, the keys of the messages that precede its tips.
+/// The messages that retired authors vouch for in one room, by author and claim. A *claim* is a message that retires its
+/// author's key. It names the author's last messages, and so vouches for them and their ancestors.
 #[derive(Debug, Default)]
 pub(super) struct Vouched(BTreeMap<AuthorId, BTreeMap<Key, Arc<BTreeSet<Key>>>>);
 

@@ -17,7 +17,7 @@ use distchat_crdt::{
 use futures::FutureExt;
 use tokio::{task::unconstrained, time::Instant};
 
-use super::{Room, Slot, periods::Series};
+use super::{PostOrigin, Room, Slot, periods::Series};
 use crate::{
     model::{
         error::{PostError, RoomError},
@@ -76,7 +76,7 @@ impl Room {
             self.name_in_anchor(kind, &bodies, &mut routing).await?;
         }
         // The first poll takes the post's place in its queue.
-        let mut posting = pin!(part.submit(kind, bodies, token, true));
+        let mut posting = pin!(part.submit(kind, bodies, token, PostOrigin::User));
         let posted = unconstrained(&mut posting).now_or_never();
         drop(routing);
         match posted {

@@ -162,7 +162,7 @@ pub(crate) struct Poster {
 
 /// A request from the room's users to its task.
 pub(crate) enum RoomCommand {
-    Post { kind: u32, bodies: Vec<Vec<u8>>, is_users: bool, poster: Poster },
+    Post { kind: u32, bodies: Vec<Vec<u8>>, must_leave_space: bool, poster: Poster },
     PostAs { signer: Arc<Keypair>, prev: LastMessage, kind: u32, body: Vec<u8>, poster: Poster },
     Lines { page: Page, detail: Detail, reply: Reply<Vec<Line>> },
     Changed(Key),

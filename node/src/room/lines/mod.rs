@@ -44,6 +44,13 @@ pub(crate) trait Overlay: Send + Sync {
     fn note(&self, input: crate::account::AccountInput) -> futures::future::BoxFuture<'_, Result<(), RoomError>>;
 }
 
+/// Whether a read includes the lines from before the room's last move.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum EarlierRooms {
+    Included,
+    Excluded,
+}
+
 /// How much is folded into lines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Detail {
@@ -76,7 +83,7 @@ impl Room {
     /// # Errors
     /// If the room has failed or was left, or the history cannot be read.
     pub async fn lines(&self, page: Page) -> Result<Vec<Line>, RoomError> {
-        let lines = self.read_parts(&page, Detail::Full, true).await?;
+        let lines = self.read_parts(&page, Detail::Full, EarlierRooms::Included).await?;
         self.with_delivery(&page, lines).await
     }
 
@@ -175,7 +182,7 @@ impl Room {
     }
 
     pub(crate) async fn read_lines(&self, page: &Page, detail: Detail) -> Result<Vec<Line>, RoomError> {
-        self.read_parts(page, detail, false).await
+        self.read_parts(page, detail, EarlierRooms::Excluded).await
     }
 
     /// Waits until [`Room::info`] has the user's name, which a room that is being opened lacks for a moment.
@@ -188,10 +195,15 @@ impl Room {
 
     /// Like [`Page::These`], without asking peers for receipts.
     pub(crate) async fn lines_at(&self, keys: Vec<Key>) -> Result<Vec<Line>, RoomError> {
-        if keys.is_empty() { Ok(Vec::new()) } else { self.read_parts(&Page::These(keys), Detail::Full, true).await }
+        if keys.is_empty() {
+            Ok(Vec::new())
+        } else {
+            self.read_parts(&Page::These(keys), Detail::Full, EarlierRooms::Included).await
+        }
     }
 
-    async fn read_parts(&self, page: &Page, detail: Detail, with_earlier: bool) -> Result<Vec<Line>, RoomError> {
+    async fn read_parts(&self, page: &Page, detail: Detail, earlier: EarlierRooms) -> Result<Vec<Line>, RoomError> {
+        let with_earlier = earlier == EarlierRooms::Included;
         let lineage = &self.slot.access.lineage;
         let own = match lineage.lifetime {
             Some(_) => Vec::new(),

@@ -52,7 +52,7 @@ impl<'a> LineReader<'a> {
         let expired = self.slot.access.expired_through();
         stored.retain(|line| self.slot.access.admits(&line.author) && line.key > expired);
         let mut lines: Vec<Line> = stored.iter().map(|line| view.stored(line, self.horizon)).collect();
-        super::team::RosterView::of(self.slot, self.shared).mark(&mut lines);
+        super::team::RosterView::of(self.slot, self.shared).mark_outsiders(&mut lines);
         self.revise(view, &mut lines, stored.iter().map(|line| line.key).collect()).await?;
         Ok(lines)
     }

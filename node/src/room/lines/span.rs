@@ -239,7 +239,7 @@ impl<'a> Span<'a> {
             Line { earlier: earlier.cloned(), exposed, ..view.stored(stored, self.horizon) }
         };
         let mut lines: Vec<Line> = stored.iter().map(line).collect();
-        super::team::RosterView::of(self.slot, self.shared).in_part(part.topic).mark(&mut lines);
+        super::team::RosterView::of(self.slot, self.shared).in_part(part.topic).mark_outsiders(&mut lines);
         let keys: BTreeSet<Key> = stored.iter().map(|line| line.key).collect();
         // Taking a line back counts after the move, too.
         let revisions = store.revisions_within(*number, keys, part.horizon(self.horizon), within(part)).await?;

@@ -36,7 +36,7 @@ impl RosterView {
     }
 
     /// Marks the lines of non-members, and those written after a removal. In an earlier room, the cut decides the latter.
-    pub(super) fn mark(&self, lines: &mut [Line]) {
+    pub(super) fn mark_outsiders(&self, lines: &mut [Line]) {
         for line in lines {
             line.non_member = !self.has(line.author);
             line.after_removal = line.earlier.is_none() && !self.vouches_for(line.author, line.key, line.seq);

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use distchat_crdt::{AuthorId, Key, Timestamp};
 
+use super::{Detail, EarlierRooms};
 use crate::{
     model::{
         error::RoomError,
@@ -86,7 +87,7 @@ impl Room {
     /// # Errors
     /// As for [`Room::lines`].
     pub async fn thread(&self, of: Key, before: Option<Key>, newest: usize) -> Result<Thread, RoomError> {
-        let found = self.read_parts(&Page::These(vec![of]), super::Detail::Bare, true).await?;
+        let found = self.read_parts(&Page::These(vec![of]), Detail::Bare, EarlierRooms::Included).await?;
         let start = match found.first() {
             Some(line) => link(line),
             None => (of, of),

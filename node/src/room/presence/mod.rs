@@ -1,5 +1,7 @@
 //! Who is typing, and which guests are online.
 //!
+//! A *sign* tells peers that an author is typing, online or away. A *board* holds the current signs of one room.
+//!
 //! Only a room with a typist or a guest has a [`Board`]. One task serves all boards, and has no timer while there is
 //! none. The rooms' own tasks take no part, so a sign wakes no room and reaches no disk.
 
@@ -210,7 +212,7 @@ impl Room {
         self.report_guest(guest, Report::Typing(typing))
     }
 
-    /// Has a guest listed as [online](crate::Member::online), here and at the peers in the room, or no longer. It holds for
+    /// Lists a guest as [online](crate::Member::online), here and at the peers in the room, or no longer. It holds for
     /// 30 s, so repeat it every 10 s.
     ///
     /// # Errors

@@ -7,7 +7,7 @@ use distchat_crdt::{
     sync::{Imported, Input},
 };
 
-use super::{RoomTask, tickets::Waiter};
+use super::{RoomTask, conversation::GreetPartner, tickets::Waiter};
 use crate::{
     model::{
         error::RoomError,
@@ -20,7 +20,7 @@ use crate::{
 };
 
 impl RoomTask {
-    pub(super) async fn command(&mut self, command: RoomCommand) -> Result<(), RoomFailure> {
+    pub(super) async fn handle_command(&mut self, command: RoomCommand) -> Result<(), RoomFailure> {
         self.activity.heard();
         self.update_pause().await?;
 
@@ -46,8 +46,8 @@ impl RoomTask {
             self.post_queued().await?;
         }
         match command {
-            RoomCommand::Post { kind, bodies, is_users, poster } => {
-                if is_users && let Some(why) = self.why_crowding(&bodies).await? {
+            RoomCommand::Post { kind, bodies, must_leave_space, poster } => {
+                if must_leave_space && let Some(why) = self.why_crowding(&bodies).await? {
                     poster.reply.send(Err(why)).ok();
                     return Ok(());
                 }
@@ -70,7 +70,8 @@ impl RoomTask {
             }
             RoomCommand::Changed(key) => self.report_change(key).await,
             RoomCommand::Greet { asked, reply } => {
-                self.greet(asked).await?;
+                let when = if asked { GreetPartner::Always } else { GreetPartner::IfNotEmpty };
+                self.greet(when).await?;
                 reply.send(Ok(())).ok();
             }
             RoomCommand::Members { at_most, reply } => {
@@ -96,11 +97,11 @@ impl RoomTask {
             }
             RoomCommand::Delivered { reply } => {
                 self.activity.watched();
-                self.handle(Input::WatchReceipts { of: Vec::new() }).await?;
+                self.give_to_replica(Input::WatchReceipts { of: Vec::new() }).await?;
                 reply.send(Ok(self.is_delivered())).ok();
             }
             RoomCommand::Receipts { of, reply } => {
-                self.handle(Input::WatchReceipts { of: of.clone() }).await?;
+                self.give_to_replica(Input::WatchReceipts { of: of.clone() }).await?;
                 let receipts = of.into_iter().map(|key| self.receipt_of(key)).collect();
                 reply.send(Ok(receipts)).ok();
             }
@@ -153,7 +154,7 @@ impl RoomTask {
         let last_commit = self.commits.last();
         self.frontier.unfinished = true;
         let ticket = self.tickets.issue(Waiter::Import(reply));
-        self.handle(Input::Import { ticket, messages: messages.to_vec() }).await?;
+        self.give_to_replica(Input::Import { ticket, messages: messages.to_vec() }).await?;
         if self.commits.last() == last_commit {
             // Nothing was new.
             self.frontier = frontier;

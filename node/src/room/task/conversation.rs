@@ -14,10 +14,18 @@ use crate::{model::private::Standing, room::RoomFailure};
 /// The id of an offer that replaces gossip. The replica numbers its own requests from 1, so it ignores the answer.
 const UNANSWERED: u64 = 0;
 
+/// When a conversation contacts the other author.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum GreetPartner {
+    /// Only if it has a message, so that merely opening it makes no request.
+    IfNotEmpty,
+    /// Even if it is empty, because the other author has asked for it.
+    Always,
+}
+
 impl RoomTask {
-    /// Enters this conversation at the user's other devices, and at the other author's peers. An empty one does the latter
-    /// only if they have `asked`, so that merely opening it makes no request.
-    pub(super) async fn greet(&mut self, asked: bool) -> Result<(), RoomFailure> {
+    /// Enters this conversation at the user's other devices, and at the other author's peers.
+    pub(super) async fn greet(&mut self, when: GreetPartner) -> Result<(), RoomFailure> {
         let access = &self.slot.access;
         let Some(partner) = access.partner() else { return Ok(()) };
         if access.standing() == Standing::Blocked {
@@ -27,11 +35,11 @@ impl RoomTask {
         let mut peers = self.shared.own_peers.devices();
         let may_greet_partner = !access.is_own_room() && !self.is_cut_off(&partner);
         let has_messages = !self.replica.room().index().is_empty();
-        if may_greet_partner && (asked || has_messages) {
+        if may_greet_partner && (when == GreetPartner::Always || has_messages) {
             peers.extend(self.shared.pins.peers_of(partner));
         }
         for peer in peers {
-            self.handle(Input::PeerUp(peer_of(&peer))).await?;
+            self.give_to_replica(Input::PeerUp(peer_of(&peer))).await?;
         }
         Ok(())
     }
@@ -47,8 +55,8 @@ impl RoomTask {
         if self.slot.access.partner().is_some_and(|partner| self.is_cut_off(&partner)) {
             let retired = self.replica.peers().filter(|(_, author)| self.is_cut_off(author));
             for peer in retired.filter_map(|(peer, _)| peer_id(peer)).collect::<Vec<_>>() {
-                let gone = self.gone(&peer);
-                self.handle(gone).await?;
+                let gone = self.forget_peer(&peer);
+                self.give_to_replica(gone).await?;
             }
         }
         Ok(())

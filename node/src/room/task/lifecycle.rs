@@ -91,7 +91,7 @@ impl RoomTask {
 
         self.update_pause().await?;
         for command in early_commands {
-            self.command(command).await?;
+            self.handle_command(command).await?;
         }
         self.post_queued().await?;
         self.show_status();
@@ -132,7 +132,7 @@ impl RoomTask {
         store_progress: &mut watch::Receiver<Written>,
     ) -> Result<(), RoomFailure> {
         while let Ok(command) = mailbox.commands.try_recv() {
-            self.command(*command).await?;
+            self.handle_command(*command).await?;
         }
         self.post_queued().await?;
 

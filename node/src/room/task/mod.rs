@@ -38,6 +38,7 @@ pub(super) use self::peers::peer_of;
 use self::{
     activity::Activity,
     commits::{Commits, Written},
+    conversation::GreetPartner,
     pausing::Pause,
     posts::PostQueue,
     status::{InputOrigin, Introduction},
@@ -110,9 +111,9 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<RoomContext>) -> Result<(),
         let sleeps_at = task.sleeps_at();
         tokio::select! {
             // A user posts or reads.
-            Some(command) = mailbox.commands.recv() => task.command(*command).await?,
+            Some(command) = mailbox.commands.recv() => task.handle_command(*command).await?,
             // A peer sends something. Peers have to wait while too much is on its way to the disk.
-            Some(input) = mailbox.inputs.recv(), if !task.replica.is_behind() => task.input(input).await?,
+            Some(input) = mailbox.inputs.recv(), if !task.has_disk_backlog() => task.handle_peer_input(input).await?,
             // A timer of the replica is due, for example for a round of anti-entropy.
             () = sleep_until(next_tick) => task.tick().await?,
 
@@ -136,7 +137,7 @@ pub(crate) async fn run(slot: Arc<Slot>, shared: Arc<RoomContext>) -> Result<(),
             // The disk has failed or recovered. `update_pause`, below, acts on that.
             () = task.pause.disk_changed() => {}
             // The store has read messages that a peer lacks.
-            Some(read) = task.reads.next() => task.handle(read).await?,
+            Some(read) = task.reads.next() => task.give_to_replica(read).await?,
         }
         task.update_pause().await?;
         task.drain(mailbox).await?;
@@ -159,17 +160,17 @@ impl RoomTask {
         self.perform(outputs, posters).await?;
 
         // A conversation contacts the other person only once it has a message.
-        self.greet(false).await
+        self.greet(GreetPartner::IfNotEmpty).await
     }
 
     /// Gives the replica an input, such as a peer's messages to merge, and carries out its outputs.
-    async fn handle(&mut self, input: Input) -> Result<(), RoomFailure> {
+    async fn give_to_replica(&mut self, input: Input) -> Result<(), RoomFailure> {
         // A team's room takes nothing in until its peers have confirmed who the members are.
         self.shared.await_clearance(&self.slot).await;
-        let arrival = InputOrigin::of(&input);
+        let origin = InputOrigin::of(&input);
         let held_before = self.replica.room().index().len();
         let outputs = self.replica.handle(self.shared.now(), input);
-        self.count_arrivals(arrival, held_before);
+        self.count_arrivals(origin, held_before);
         self.perform(outputs, Vec::new()).await
     }
 
@@ -209,7 +210,8 @@ impl RoomTask {
                 Output::Said { .. } => {}
             }
         }
-        // No commit has taken these posts: the replica could not make messages of them, and never will.
+        // No commit has taken these posts: the replica could not sign them. Their length was checked before they were
+        // queued, so the remaining cause is a clock that is out of range.
         for poster in posters.into_iter().flatten() {
             poster.reply.send(Err(RoomError::Clock)).ok();
         }
@@ -228,6 +230,11 @@ impl RoomTask {
         }
     }
 
+    /// Whether so much waits to be written that the room takes no input from peers.
+    fn has_disk_backlog(&self) -> bool {
+        self.replica.is_behind()
+    }
+
     /// Handles what else is in the mailbox, so that the store and the users get the results in one batch.
     async fn drain(&mut self, mailbox: &mut RoomMailbox) -> Result<(), RoomFailure> {
         for _ in 0..BATCH {
@@ -235,14 +242,14 @@ impl RoomTask {
                 break;
             }
             if let Ok(command) = mailbox.commands.try_recv() {
-                self.command(*command).await?;
+                self.handle_command(*command).await?;
                 continue;
             }
-            if self.replica.is_behind() {
+            if self.has_disk_backlog() {
                 break;
             }
             let Ok(input) = mailbox.inputs.try_recv() else { break };
-            self.input(input).await?;
+            self.handle_peer_input(input).await?;
         }
         self.post_queued().await
     }
@@ -251,7 +258,8 @@ impl RoomTask {
 /// Waits until the deadline, or for ever if there is none.
 async fn sleep_until(deadline: Option<Instant>) {
     match deadline {
-        // A new timer needs up to a millisecond, even if its time has passed. A busy room would never wait that long.
+        // A new timer needs up to a millisecond, even if its time has passed. In a busy room, another branch of
+        // `select!` would always be ready sooner, and starve the timer.
         Some(at) if at <= Instant::now() => {}
         Some(at) => tokio::time::sleep_until(at).await,
         None => std::future::pending().await,

@@ -6,7 +6,7 @@ use distchat_crdt::{
 };
 use libp2p::PeerId;
 
-use super::{RoomTask, tickets::Waiter};
+use super::{RoomTask, conversation::GreetPartner, tickets::Waiter};
 use crate::{
     net::{NetInput, Offence, RequestError},
     room::RoomFailure,
@@ -14,7 +14,7 @@ use crate::{
 
 impl RoomTask {
     /// Passes an input from the network to the replica, unless the room must refuse it.
-    pub(super) async fn input(&mut self, input: NetInput) -> Result<(), RoomFailure> {
+    pub(super) async fn handle_peer_input(&mut self, input: NetInput) -> Result<(), RoomFailure> {
         self.activity.heard();
         self.update_pause().await?;
         self.drop_retired().await?;
@@ -23,10 +23,10 @@ impl RoomTask {
             NetInput::PeerUp { peer } => return self.peer_up(&peer).await,
             NetInput::PeerAdmitted { peer } => {
                 // The replica enters only at a peer that is new to it.
-                self.handle(Input::PeerDown(peer_of(&peer))).await?;
+                self.give_to_replica(Input::PeerDown(peer_of(&peer))).await?;
                 return self.peer_up(&peer).await;
             }
-            NetInput::PeerDown { peer } => self.gone(&peer),
+            NetInput::PeerDown { peer } => self.forget_peer(&peer),
             NetInput::Gossip { ticket, .. } if self.pause.is_paused() => {
                 self.shared.network.drop_unread(ticket);
                 return Ok(());
@@ -50,11 +50,11 @@ impl RoomTask {
             }
             // If a peer enters and disconnects at once, it may be gone before this room has heard that it connected.
             // Then the network reports neither, and only this response shows that the peer is gone.
-            NetInput::Response { peer, response: Err(RequestError::Gone), .. } => self.gone(&peer),
+            NetInput::Response { peer, response: Err(RequestError::Gone), .. } => self.forget_peer(&peer),
             NetInput::Response { peer, response: Ok(Response::Entered(entered)), .. }
                 if !self.slot.access.admits(&entered.author) =>
             {
-                self.gone(&peer)
+                self.forget_peer(&peer)
             }
             NetInput::Response { peer, id, response } => {
                 // The peer has had these messages for a while, so this room is catching up.
@@ -64,7 +64,7 @@ impl RoomTask {
                 Input::Answered { peer: peer_of(&peer), id, response: response.ok() }
             }
         };
-        self.handle(input).await
+        self.give_to_replica(input).await
     }
 
     /// Whether a request offers messages that the room will take. It refuses those of a peer that has not entered.
@@ -79,13 +79,13 @@ impl RoomTask {
             return Ok(());
         }
         match self.slot.access.partner() {
-            Some(_) => self.greet(false).await,
-            None => self.handle(Input::PeerUp(peer_of(peer))).await,
+            Some(_) => self.greet(GreetPartner::IfNotEmpty).await,
+            None => self.give_to_replica(Input::PeerUp(peer_of(peer))).await,
         }
     }
 
     /// Forgets a peer. Returns the input that makes the replica forget it, too.
-    pub(super) fn gone(&mut self, peer: &PeerId) -> Input {
+    pub(super) fn forget_peer(&mut self, peer: &PeerId) -> Input {
         // The room may have noted the peer as entered after it had disconnected.
         self.shared.network.left(self.slot.handle(), peer);
         self.synced.remove(&peer_of(peer));
@@ -99,7 +99,7 @@ impl RoomTask {
         self.replica.set_rhythm(self.shared.wakes.rhythm());
         self.drop_retired().await?;
         if !self.replica.is_settled() {
-            return self.handle(Input::Tick).await;
+            return self.give_to_replica(Input::Tick).await;
         }
 
         // The room is in sync, so its hellos can wait, and travel together with those of other rooms.
