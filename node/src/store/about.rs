@@ -24,7 +24,7 @@ const MAX_ROWS: u32 = 1000;
 
 impl Store {
     /// Returns the readable messages of a kind about these keys as of `horizon`: by key, and then in the transcript's order.
-    /// Of each text, only as much is read as a reaction has.
+    /// Each text is cut to the greatest length of a reaction.
     pub(crate) async fn about(
         &self,
         room: RoomNo,

@@ -21,7 +21,7 @@ const ONE: &str = "SELECT time, id, bytes FROM message WHERE room = ? AND time =
 /// Which files to read.
 #[derive(Clone, Debug)]
 pub(crate) enum Selection {
-    /// The newest ones, or those before a key, until so many are found that are not deleted.
+    /// The newest ones, or those before a key, until this many are found that are not deleted.
     Before(Option<Key>, usize),
     Keys(Vec<Key>),
     /// All with this content, the newest first.

@@ -83,7 +83,7 @@ pub(super) fn load(conn: &Connection, room: RoomNo) -> Result<Option<(Index, Che
     let mut run = Vec::with_capacity(RUN + MAX_KEYS);
     let mut sums = Checksums::default();
     while let Some(row) = rows.next()? {
-        let page = decode(row.get_ref(0)?.as_blob().map_err(rusqlite::Error::from)?)?;
+        let page = keys_in_column(row, 0)?;
         for key in page {
             sums.message(&key);
             run.push(key);
@@ -122,7 +122,7 @@ pub(super) fn each(conn: &Connection, room: RoomNo, mut take: impl FnMut(Key)) -
     let mut paged = false;
     while let Some(row) = rows.next()? {
         paged = true;
-        let page = decode(row.get_ref(0)?.as_blob().map_err(rusqlite::Error::from)?)?;
+        let page = keys_in_column(row, 0)?;
         for key in page {
             take(key);
         }
@@ -159,7 +159,7 @@ pub(super) fn below(conn: &Connection, room: RoomNo, from: Key) -> Result<(Vec<K
     while let Some(row) = rows.next()? {
         next = read_key(row)?;
         let page = keys.len();
-        keys.extend(decode(row.get_ref(2)?.as_blob().map_err(rusqlite::Error::from)?)?);
+        keys.extend(keys_in_column(row, 2)?);
         keys.get_mut(page..).unwrap_or_default().reverse();
     }
     if keys.is_empty() {
@@ -185,7 +185,7 @@ pub(super) fn from(conn: &Connection, room: RoomNo, from: Key) -> Result<(Vec<Ke
             return Ok((keys, Some(read_key(row)?)));
         }
         pages += 1;
-        keys.extend(decode(row.get_ref(2)?.as_blob().map_err(rusqlite::Error::from)?)?);
+        keys.extend(keys_in_column(row, 2)?);
     }
     Ok((keys, None))
 }
@@ -236,6 +236,11 @@ fn write(conn: &Connection, room: RoomNo, page: &KeyPage) -> Result<(), StoreErr
     let keys: Vec<u8> = page.keys.iter().flat_map(Key::to_bytes).collect();
     statement.execute(params![room.0, page.begin.time.0.cast_signed(), page.begin.id.0, keys])?;
     Ok(())
+}
+
+fn keys_in_column(row: &rusqlite::Row<'_>, column: usize) -> Result<impl Iterator<Item = Key>, StoreError> {
+    let bytes = row.get_ref(column)?.as_blob().map_err(rusqlite::Error::from)?;
+    decode(bytes)
 }
 
 fn decode(bytes: &[u8]) -> Result<impl Iterator<Item = Key>, StoreError> {

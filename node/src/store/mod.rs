@@ -519,7 +519,7 @@ impl Store {
         self.in_order(writer::WriterTask::Run, self.with_retry(work)).await
     }
 
-    /// Has work done a second time if the history looks damaged.
+    /// Wraps work so that it runs a second time if the history looks damaged.
     fn with_retry<T>(&self, work: impl Fn(&Connection) -> Result<T, StoreError> + Send + 'static) -> Work<T> {
         let retry = self.shared.retry.clone();
         Box::new(move |conn| retry.again(|| work(conn)))

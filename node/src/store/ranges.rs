@@ -18,8 +18,10 @@ pub(super) fn decode(mut bytes: &[u8]) -> Option<Vec<(u64, u64)>> {
     let mut ranges = Vec::with_capacity(bytes.len() / 2);
     let mut last = 0_u64;
     while !bytes.is_empty() {
-        let low = last.checked_add(read(&mut bytes)?)?;
-        last = low.checked_add(read(&mut bytes)?)?;
+        let gap = read(&mut bytes)?;
+        let low = last.checked_add(gap)?;
+        let width = read(&mut bytes)?;
+        last = low.checked_add(width)?;
         ranges.push((low, last));
     }
     Some(ranges)

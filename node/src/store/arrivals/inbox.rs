@@ -85,7 +85,10 @@ impl Store {
             for InboxEntry { key, at_ms, mark } in &entries {
                 let (room, time, id) = at(room, key);
                 let mut insert = tx.prepare_cached("INSERT OR IGNORE INTO inbox VALUES (?, ?, ?, ?, ?)")?;
-                let inserted = insert.execute(params![room, time, id, at_ms.cast_signed(), *mark as u8])?; if inserted > 0 && *mark != Mark::Pending { new.insert(*key); }
+                let inserted = insert.execute(params![room, time, id, at_ms.cast_signed(), *mark as u8])?;
+                if inserted > 0 && *mark != Mark::Pending {
+                    new.insert(*key);
+                }
             }
             let prune = "DELETE FROM inbox WHERE room = ?1 AND (time, id) IN
                 (SELECT time, id FROM inbox WHERE room = ?1 AND mark <> 4 ORDER BY at DESC, time DESC LIMIT -1 OFFSET ?2)";

@@ -15,7 +15,7 @@ use crate::store::{
     schema::{open_reader, version_of},
 };
 
-/// Has SQLite check a history, which is opened read-only. Returns false if there was no time to finish. A history that
+/// Runs SQLite's check on a history, which is opened read-only. Returns false if there was no time to finish. A history that
 /// does not exist, or whose creation was interrupted, counts as sound. Blocks.
 ///
 /// # Errors

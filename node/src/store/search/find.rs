@@ -16,7 +16,7 @@ use crate::store::RoomNo;
 
 /// How many entries are looked up in the history at once.
 const ROUND: usize = if cfg!(test) { 3 } else { 256 };
-/// Reading lines goes on while at least one in so many matches.
+/// Reading lines goes on while at least one in this many matches.
 const SPARSE: usize = if cfg!(test) { 2 } else { 40 };
 /// After this many messages of a damaged room that could not be read, a search leaves the rest of the room out. There may
 /// be hundreds of thousands.

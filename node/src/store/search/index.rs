@@ -56,7 +56,7 @@ const DELETE: &str = "INSERT INTO line (line, rowid, text) VALUES ('delete', ?, 
 const AT: &str = "SELECT room, time, id FROM entry WHERE place = ?";
 pub(super) const MOVED: &str = "SELECT place FROM entry INDEXED BY moved WHERE room = ? AND time = ? AND id = ?";
 
-/// How many messages of a room, and a sum over their ids. Another set of as many messages has another sum.
+/// The number of a room's messages, and a sum over their ids. The sum tells sets of the same size apart.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Tally {
     pub(super) count: u64,

@@ -212,7 +212,7 @@ impl Indexer {
             taken_in => taken_in?,
         }
         self.take_up_marks()?;
-        for () in std::iter::repeat_n((), QUICK_STEPS) {
+        for _ in 0..QUICK_STEPS {
             if self.pause_until.is_none() && self.work.as_ref().is_some_and(IndexBuilder::is_nearly_complete) {
                 self.attempt(Self::step);
             }
@@ -253,7 +253,7 @@ impl Indexer {
         let marked = self.marks.take_rooms();
         let Some(work) = &mut self.work else { return Ok(()) };
         for room in marked {
-            work.mark(&self.history, room)?;
+            work.note_unreported_commits(&self.history, room)?;
         }
         Ok(())
     }

@@ -1,4 +1,7 @@
-//! The indexer's work: it compares tallies, and walks rooms with missing messages.
+//! Brings the search index up to date with the history.
+//!
+//! A *tally* is the number of a room's messages, and a sum over their ids. If the index has a smaller tally than the
+//! history, a *walk* goes through the room's keys, newest first, and adds the missing messages to the index.
 
 use std::collections::{BTreeMap, BTreeSet, btree_map::Entry};
 
@@ -20,8 +23,8 @@ use crate::{
 
 /// How many bytes of messages are taken in at once. A single message may be larger.
 const MAX_STEP_BYTES: usize = 512 << 10;
-/// How many messages are taken in within some milliseconds.
-const FEW: u64 = 1000;
+/// With at most this many messages missing, completing the index takes only milliseconds.
+const NEARLY_COMPLETE: u64 = 1000;
 
 /// Why the index cannot be used as it is.
 #[derive(Debug, Error)]
@@ -85,7 +88,7 @@ struct Walk {
     taken_in: u64,
     absent: u64,
     /// Whether messages were committed during the walk. Then the tallies must be compared again.
-    marked: bool,
+    needs_recount: bool,
 }
 
 impl RoomProgress {
@@ -97,7 +100,7 @@ impl RoomProgress {
 impl Walk {
     fn new(enough: u64) -> Self {
         let from = Key::last_of(Timestamp::MAX);
-        Self { from, missing: Vec::new(), enough, taken_in: 0, absent: 0, marked: false }
+        Self { from, missing: Vec::new(), enough, taken_in: 0, absent: 0, needs_recount: false }
     }
 
     /// Returns the newest key that the walk has yet to pass.
@@ -119,16 +122,16 @@ impl IndexBuilder {
                 None => Tally::default(),
             };
             work.rooms.insert(number, RoomProgress::new(name, taken_in));
-            work.measure(history, number)?;
+            work.recount(history, number)?;
         }
         if indexed.is_empty() { Ok(work) } else { Err(IndexError::Misfit) }
     }
 
     /// Handles a room with commits that the indexer was not told of.
-    pub(super) fn mark(&mut self, history: &History, number: RoomNo) -> Result<(), IndexError> {
+    pub(super) fn note_unreported_commits(&mut self, history: &History, number: RoomNo) -> Result<(), IndexError> {
         match self.room(history, number)?.walk.as_mut() {
-            Some(walk) => walk.marked = true,
-            None => self.measure(history, number)?,
+            Some(walk) => walk.needs_recount = true,
+            None => self.recount(history, number)?,
         }
         Ok(())
     }
@@ -141,15 +144,15 @@ impl IndexBuilder {
         keys: &BTreeSet<Key>,
     ) -> Result<(), IndexError> {
         let room = self.room(history, number)?;
-        let whole = room.held == room.taken_in.count;
+        let was_complete = room.held == room.taken_in.count;
         let mut missing = self.index.missing(number, keys.iter().rev().copied())?;
         while !missing.is_empty() {
             (missing, _) = self.take_in_some(history, number, missing)?;
         }
         if let Some(room) = self.rooms.get_mut(&number) {
             match &mut room.walk {
-                Some(walk) => walk.marked = true,
-                None if whole => room.held = room.taken_in.count,
+                Some(walk) => walk.needs_recount = true,
+                None if was_complete => room.held = room.taken_in.count,
                 None => {}
             }
         }
@@ -164,19 +167,22 @@ impl IndexBuilder {
     /// Whether something is missing, but so little that it takes milliseconds.
     pub(super) fn is_nearly_complete(&self) -> bool {
         let missing = self.rooms.values().map(|room| room.held.saturating_sub(room.taken_in.count));
-        self.is_walking() && missing.sum::<u64>() <= FEW
+        self.is_walking() && missing.sum::<u64>() <= NEARLY_COMPLETE
     }
 
     /// Does one step of catching up, in the room with the newest messages that have yet to be checked.
     pub(super) fn step(&mut self, history: &History) -> Result<(), IndexError> {
-        let at = |room: &RoomProgress| room.walk.as_ref().map(Walk::at);
-        let newest = self.rooms.iter().filter_map(|(number, room)| Some((at(room)?, *number))).max();
-        let Some((_, number)) = newest else { return Ok(()) };
-        let Some(room) = self.rooms.get(&number) else { return Ok(()) };
-        let Some(walk) = &room.walk else { return Ok(()) };
+        let walks = self.rooms.iter().filter_map(|(number, room)| Some((*number, room, room.walk.as_ref()?)));
+        let newest = walks.max_by_key(|(number, _, walk)| (walk.at(), *number));
+        let Some((number, room, walk)) = newest else { return Ok(()) };
         if room.taken_in.count >= walk.enough {
-            self.measure(history, number)?;
+            self.recount(history, number)?;
         }
+        self.advance_walk(history, number)
+    }
+
+    /// Takes in the next missing messages of a room, unless a recount has ended its walk.
+    fn advance_walk(&mut self, history: &History, number: RoomNo) -> Result<(), IndexError> {
         let Some(walk) = self.walk(number) else { return Ok(()) };
         let mut missing = std::mem::take(&mut walk.missing);
         if missing.is_empty() {
@@ -210,19 +216,19 @@ impl IndexBuilder {
         limit: usize,
     ) -> Result<StoredHits, IndexError> {
         let hits = find(&self.index, history, question, limit)?;
-        self.measure_again(history)?;
+        self.recount_doubtful_rooms(history)?;
 
         let mut done = 0;
-        let mut of = 0;
+        let mut total = 0;
         for room in self.rooms.values() {
             let taken_in = room.taken_in.count;
             // Nobody knows how many messages of an unreadable room are missing, but it is not complete.
             let at_least = if room.unreadable { taken_in + 1 } else { taken_in };
             done += taken_in;
-            of += room.held.max(at_least);
+            total += room.held.max(at_least);
         }
-        let is_incomplete = done < of || self.is_walking();
-        Ok(StoredHits { hits, indexing: is_incomplete.then_some(Indexing { done, of }) })
+        let is_incomplete = done < total || self.is_walking();
+        Ok(StoredHits { hits, indexing: is_incomplete.then_some(Indexing { done, of: total }) })
     }
 
     /// Returns the state of a room. A new room counts as complete, because the indexer is told of all its messages.
@@ -241,7 +247,7 @@ impl IndexBuilder {
     }
 
     /// Compares a room's tally with the history, and starts a walk if messages are missing.
-    fn measure(&mut self, history: &History, number: RoomNo) -> Result<(), IndexError> {
+    fn recount(&mut self, history: &History, number: RoomNo) -> Result<(), IndexError> {
         let Some(tally) = history.tally(number)? else {
             self.give_up(number);
             return Ok(());
@@ -260,7 +266,7 @@ impl IndexBuilder {
         }
         let walk = room.walk.get_or_insert_with(|| Walk::new(tally.count));
         walk.enough = tally.count;
-        walk.marked = false;
+        walk.needs_recount = false;
         Ok(())
     }
 
@@ -274,14 +280,14 @@ impl IndexBuilder {
 
     /// Compares the tallies again of rooms that may have more messages than is known, may be complete, or have been
     /// repaired.
-    fn measure_again(&mut self, history: &History) -> Result<(), IndexError> {
+    fn recount_doubtful_rooms(&mut self, history: &History) -> Result<(), IndexError> {
         let is_doubtful = |(number, room): &(&RoomNo, &RoomProgress)| match &room.walk {
-            Some(walk) => walk.marked || room.taken_in.count >= walk.enough,
+            Some(walk) => walk.needs_recount || room.taken_in.count >= walk.enough,
             None => room.unreadable && !history.is_suspect(**number),
         };
         let doubtful: Vec<RoomNo> = self.rooms.iter().filter(is_doubtful).map(|(number, _)| *number).collect();
         for number in doubtful {
-            self.measure(history, number)?;
+            self.recount(history, number)?;
         }
         Ok(())
     }
@@ -291,9 +297,9 @@ impl IndexBuilder {
         let Some(room) = self.rooms.get_mut(&number) else { return Ok(()) };
         let Some(walked) = room.walk.take() else { return Ok(()) };
         let unreadable = room.unreadable;
-        self.measure(history, number)?;
+        self.recount(history, number)?;
         let Some(room) = self.rooms.get_mut(&number) else { return Ok(()) };
-        if room.walk.is_none() || walked.taken_in > 0 || walked.marked {
+        if room.walk.is_none() || walked.taken_in > 0 || walked.needs_recount {
             return Ok(());
         }
         // All keys have entries, but the tally is smaller.
@@ -302,7 +308,7 @@ impl IndexBuilder {
         }
         tracing::warn!(room = number.0, absent = walked.absent, "the history lists messages that it does not contain");
         room.walk = None;
-        // If they only could not be read, the room will be repaired, or has been.
+        // If these messages exist but are unreadable, the room will be repaired, or has been.
         room.unreadable = unreadable || history.is_suspect(number);
         Ok(())
     }
@@ -329,13 +335,10 @@ impl IndexBuilder {
             }
         }
 
-        let document = |key| {
-            history.texts(number, vec![key], 0).map(|texts| texts.into_iter().flatten().find_map(|text| text.document))
-        };
         // Erase before taking in the revision. After a crash in between, the revision is still missing, so both are repeated.
         for &key in &superseded {
             if let Some(place) = self.index.place_of_words(number, key)?
-                && let Some(old) = document(key)?
+                && let Some(old) = read_document(history, number, key)?
             {
                 self.index.erase(place, &old)?;
             }
@@ -343,7 +346,7 @@ impl IndexBuilder {
         for file in texts.iter().filter(|text| text.is_file && superseded.contains(&text.key)) {
             if let Some(edit) = history.revision(number, file.key)?
                 && let Some(place) = self.index.place_of_words(number, edit)?
-                && let Some(named) = document(edit)?
+                && let Some(named) = read_document(history, number, edit)?
             {
                 self.index.add_name(place, &named)?;
             }
@@ -353,6 +356,14 @@ impl IndexBuilder {
         let read = keys.partition_point(|key| *key >= last);
         Ok((keys.get(read..).unwrap_or_default().to_vec(), texts.len()))
     }
+}
+
+/// Returns a message's text as the index takes it, or `None` if it has none or cannot be read.
+fn read_document(history: &History, number: RoomNo, key: Key) -> Result<Option<String>, StoreError> {
+    // The first message is returned whatever its size.
+    let max_bytes = 0;
+    let Some(texts) = history.texts(number, vec![key], max_bytes)? else { return Ok(None) };
+    Ok(texts.into_iter().find_map(|text| text.document))
 }
 
 #[cfg(test)]

@@ -334,7 +334,9 @@ fn message(pages: &Pages, row: &[u8]) -> Option<Carved> {
 fn room(cell: &[u8]) -> Option<RoomName> {
     let (length, at) = varint(cell, 0)?;
     let (_, at) = varint(cell, at)?;
-    let row = cell.get(at..at.checked_add(usize::try_from(length).ok()?)?)?;
+    let length = usize::try_from(length).ok()?;
+    let end = at.checked_add(length)?;
+    let row = cell.get(at..end)?;
     let columns = columns(row)?;
     let text = std::str::from_utf8(columns.get(1)?.bytes(row)?).ok()?;
     let name = RoomName::parse(text).ok().filter(|name| name.as_str() == text)?;
@@ -388,7 +390,8 @@ fn columns(row: &[u8]) -> Option<Vec<Column>> {
             10 | 11 => return None,
             _ => (kind - 12) / 2,
         };
-        let end = value.checked_add(usize::try_from(length).ok()?)?;
+        let length = usize::try_from(length).ok()?;
+        let end = value.checked_add(length)?;
         columns.push(Column { serial_type: kind, range: value..end });
         value = end;
     }
