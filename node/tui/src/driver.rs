@@ -77,7 +77,7 @@ pub(super) struct Chat {
     pending: FuturesUnordered<BoxFuture<'static, Option<EffectResult>>>,
     leaving: Option<BoxFuture<'static, ()>>,
     /// The only thing that the screen shows until a key is pressed.
-    bare: Option<Vec<String>>,
+    lines_to_copy: Option<Vec<String>>,
     /// When the chat's memory is written to disk again.
     remember_due: Instant,
     /// When the last key was handled that did not have to wait.
@@ -123,7 +123,7 @@ impl Chat {
             desktop: Desktop::default(),
             pending: FuturesUnordered::new(),
             leaving: None,
-            bare: None,
+            lines_to_copy: None,
             remember_due: now + REMEMBER_INTERVAL,
             typed: now,
             nearby_due: now,
@@ -138,7 +138,7 @@ impl Chat {
     /// Opens the rooms, chats, and leaves.
     pub(super) async fn run(mut self) -> std::io::Result<()> {
         for warning in self.node.warnings() {
-            self.app.notice(&warning, true);
+            self.app.error_notice(&warning);
         }
         if let Some(state) = self.answer(IoRequest::LoadState).await {
             self.app.done(state);
@@ -201,13 +201,13 @@ impl Chat {
             _ = ticks.tick() => self.tick(),
             Some(Some(line)) = OptionFuture::from(log) => match &mut self.logs.file {
                 Some(log) => log.write(&line),
-                None => self.app.notice(line.trim(), true),
+                None => self.app.error_notice(line.trim()),
             },
             Some(()) = OptionFuture::from(self.leaving.as_mut()) => return Ok(false),
         }
         self.app.want();
         self.view.show(self.app.current.as_ref());
-        if self.bare.is_none() {
+        if self.lines_to_copy.is_none() {
             self.frame_due = self.frame_due.into_iter().chain(next_frame).min();
         }
         self.perform()
@@ -272,7 +272,7 @@ impl Chat {
             Notification::Update(update) => self.app.update(update),
             Notification::Gone => {
                 self.app.second_window = None;
-                self.app.notice("the other distchat on this computer has stopped; reconnecting", true)
+                self.app.error_notice("the other distchat on this computer has stopped; reconnecting")
             }
             Notification::Back => {
                 let rooms = self.app.rooms.iter().filter(|room| !room.is_leaving);
@@ -287,8 +287,8 @@ impl Chat {
 
     fn draw(&mut self) -> std::io::Result<()> {
         self.frame_due = None;
-        if let Some(lines) = &self.bare {
-            return self.screen.show_bare(lines);
+        if let Some(lines) = &self.lines_to_copy {
+            return self.screen.show_for_copying(lines);
         }
         self.refresh_status();
         self.screen.draw(|frame| draw::draw(frame, &mut self.app))
@@ -325,11 +325,11 @@ impl Chat {
         match input {
             TerminalInput::Event(event) => return self.event(event),
             TerminalInput::Resized => return self.resized(),
-            TerminalInput::Background(ground) if self.options.theme == ThemeChoice::Auto => {
-                self.app.theme = Theme::new(ground)
+            TerminalInput::Background(choice) if self.options.theme == ThemeChoice::Auto => {
+                self.app.theme = Theme::new(choice)
             }
             TerminalInput::Background(_) => {}
-            TerminalInput::NotUtf8 => self.app.notice(NOT_UTF8, true),
+            TerminalInput::NotUtf8 => self.app.error_notice(NOT_UTF8),
         }
         Ok(())
     }
@@ -338,8 +338,8 @@ impl Chat {
         if !self.app.entering {
             self.typed = Instant::now();
         }
-        if self.bare.is_some() && matches!(event, Event::Key(_)) {
-            self.bare = None;
+        if self.lines_to_copy.is_some() && matches!(event, Event::Key(_)) {
+            self.lines_to_copy = None;
             return self.screen.resume();
         }
         match event {
@@ -357,7 +357,7 @@ impl Chat {
     /// between.
     fn resized(&mut self) -> std::io::Result<()> {
         self.screen.redraw();
-        if self.bare.take().is_some() { self.screen.resume() } else { Ok(()) }
+        if self.lines_to_copy.take().is_some() { self.screen.resume() } else { Ok(()) }
     }
 
     /// Carries out the effects that the chat wants. Returns whether to go on.
@@ -389,8 +389,8 @@ impl Chat {
                 Effect::Notify { key, title, text } => self.notify(key, title, text)?,
                 Effect::Erased => self.look_for_erased_lines(),
                 Effect::Redraw => self.screen.redraw(),
-                Effect::Bare(lines) => {
-                    self.bare = Some(lines);
+                Effect::ShowForCopying(lines) => {
+                    self.lines_to_copy = Some(lines);
                     self.frame_due = Some(Instant::now());
                 }
                 Effect::LeaveNow => return Ok(false),
@@ -399,7 +399,7 @@ impl Chat {
                     self.app.leaving = true;
                     self.outbox.transfers.leave();
                     if !self.outbox.transfers.is_empty() {
-                        self.app.notice("a file is still being shared or saved; Ctrl-C leaves at once", false);
+                        self.app.notice("a file is still being shared or saved; Ctrl-C leaves at once");
                     }
                 }
             }
@@ -433,7 +433,7 @@ impl Chat {
 
     /// Carries out what was typed, stops the node, and restores the terminal.
     async fn finish(mut self) {
-        self.app.notice("closing", false);
+        self.app.notice("closing");
         let _ = tokio::time::timeout(SAVE_TIMEOUT, self.screen.ready()).await;
         // This fails only if the terminal is gone. It is restored all the same.
         let _ = self.draw();

@@ -112,7 +112,7 @@ pub(super) async fn answer(node: Client, current: Option<RoomName>, request: IoR
     })
 }
 
-/// Loads a part of a room's transcript, up to the horizon.
+/// Loads a part of a room's transcript, up to `horizon`, from which on messages count as dated in the future.
 async fn lines(node: &Client, name: &RoomName, load: Load, horizon: Key) -> Result<Loaded, Problem> {
     let room = node.room(name).ok_or_else(|| RoomError::Left(name.clone()))?;
     let before = async |key: Key, count: usize| {

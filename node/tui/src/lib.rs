@@ -63,7 +63,7 @@ pub async fn run(
     app.second_window = options.session.second_window.take();
     let is_first_window = app.second_window.is_none();
     if is_first_window && let Some(text) = &options.session.attached {
-        app.notice(text, false);
+        app.notice(text);
     }
     let log = remember(&node, &mut app).await;
     let terminal = Screen::open(options.mouse).and_then(|screen| Ok((screen, Keyboard::open()?)));
@@ -85,10 +85,10 @@ async fn remember(node: &Client, app: &mut App) -> Option<LogFile> {
     let (memory, log) = opening.await.ok()?;
     match memory {
         Ok(memory) => app.remember(memory),
-        Err(problem) => app.notice(&problem, true),
+        Err(problem) => app.error_notice(&problem),
     }
     if let Err(error) = &log {
-        app.notice(&format!("the log file cannot be written: {error}"), true);
+        app.error_notice(&format!("the log file cannot be written: {error}"));
     }
     log.ok()
 }

@@ -1,4 +1,6 @@
 //! The chat's state of a room.
+//!
+//! The *reading position* is the key up to which the user has read. The *unread divider* is the line drawn above new messages.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -81,9 +83,9 @@ pub(super) struct RoomView {
     /// The place up to which everything was read. `None` until it is known.
     pub(super) read: Option<Key>,
     /// The message after which the line above new messages stands.
-    pub(super) read_line: Option<Key>,
-    /// The last value of `read_line` that the user has seen.
-    seen_line: Option<Key>,
+    pub(super) unread_divider: Option<Key>,
+    /// The last value of `unread_divider` that the user has seen.
+    seen_divider: Option<Key>,
     pub(super) unread: u64,
     pub(super) mentions: u64,
     /// Whether the user has seen lines that arrived late. To tell the node, the chat saves the same position again.
@@ -121,8 +123,8 @@ impl RoomView {
             topic: None,
             draft: String::new(),
             read: None,
-            read_line: None,
-            seen_line: None,
+            unread_divider: None,
+            seen_divider: None,
             unread: 0,
             mentions: 0,
             has_seen_late: false,
@@ -140,14 +142,14 @@ impl RoomView {
     }
 
     /// Returns what is on the screen: the open thread, or else the room's transcript.
-    pub(super) fn shown(&self) -> &Transcript {
+    pub(super) fn active_transcript(&self) -> &Transcript {
         match &self.thread {
             Some(thread) => &thread.transcript,
             None => &self.transcript,
         }
     }
 
-    pub(super) fn shown_mut(&mut self) -> &mut Transcript {
+    pub(super) fn active_transcript_mut(&mut self) -> &mut Transcript {
         match &mut self.thread {
             Some(thread) => &mut thread.transcript,
             None => &mut self.transcript,
@@ -155,7 +157,7 @@ impl RoomView {
     }
 
     pub(super) fn selected_line(&self) -> Option<&Line> {
-        self.shown().entries().get(&self.selected?).map(|line| &**line)
+        self.active_transcript().entries().get(&self.selected?).map(|line| &**line)
     }
 
     pub(super) fn close_thread(&mut self) {
@@ -165,16 +167,16 @@ impl RoomView {
         }
     }
 
-    /// Has all lines loaded again.
+    /// Marks all lines for reloading.
     pub(super) fn refresh(&mut self) {
         self.transcript.refresh();
-        self.shown_mut().refresh();
+        self.active_transcript_mut().refresh();
     }
 
     /// Goes to the newest lines, as the user has asked. After a jump, that reads them.
     pub(super) fn go_to_newest(&mut self) {
         self.pause.take_if(|pause| *pause == Pause::Jumped);
-        self.shown_mut().follow();
+        self.active_transcript_mut().follow();
     }
 
     /// Whether looking at the room moves its reading position.
@@ -233,7 +235,7 @@ impl RoomView {
             Fetched::Relays(relays) => self.relays = Some(relays),
             Fetched::Unsettled(lines) => {
                 for line in lines {
-                    self.shown_mut().settle(line);
+                    self.active_transcript_mut().settle(line);
                 }
             }
             Fetched::TopicAndFuture(topic, future) => {
@@ -278,8 +280,8 @@ impl RoomView {
     /// Moves the line above new messages to the first unread one, if there is any. A line that the user has not seen
     /// yet stays where it is.
     pub(super) fn mark_unread(&mut self) {
-        if self.unread > 0 && self.is_done_with_line() {
-            self.read_line = self.read;
+        if self.unread > 0 && self.is_done_with_divider() {
+            self.unread_divider = self.read;
         }
     }
 
@@ -291,14 +293,14 @@ impl RoomView {
         if self.read.is_none_or(|read| self.transcript.shows_after(read) || self.transcript.is_last(read)) {
             self.pause.take_if(|pause| *pause == Pause::Jumped);
         }
-        if self.read_line.is_some_and(|line| self.transcript.shows_after(line)) {
-            self.seen_line = self.read_line;
+        if self.unread_divider.is_some_and(|line| self.transcript.shows_after(line)) {
+            self.seen_divider = self.unread_divider;
         }
     }
 
     /// Whether the user has seen the line above new messages, or there is nothing below it.
-    pub(super) fn is_done_with_line(&self) -> bool {
-        self.read_line.is_none_or(|line| self.seen_line == Some(line) || self.transcript.is_last(line))
+    pub(super) fn is_done_with_divider(&self) -> bool {
+        self.unread_divider.is_none_or(|line| self.seen_divider == Some(line) || self.transcript.is_last(line))
     }
 
     pub(super) fn remember(&self, memory: &mut Memory) {
@@ -317,7 +319,7 @@ impl RoomView {
         self.unread_from = mark;
         if is_new_mark && read <= self.read {
             self.read = read;
-            self.read_line = read;
+            self.unread_divider = read;
             self.pause = Some(Pause::MarkedUnread);
             self.has_seen_late = false;
         }
@@ -347,7 +349,7 @@ impl RoomView {
         match self.read {
             // This is set even if nothing is new yet: what was written in the meantime comes from others, who may not be
             // connected yet.
-            Some(read) => self.read_line = Some(read),
+            Some(read) => self.unread_divider = Some(read),
             // In an empty room, everything is new from the first message on.
             None if self.transcript.is_to_end() => self.read = Some(self.transcript.newest().unwrap_or(Key::MIN)),
             // The user has gone to an old message, and the newest ones are not loaded.

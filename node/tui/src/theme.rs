@@ -47,10 +47,10 @@ const ON_LIGHT: [u8; 12] = [124, 22, 94, 25, 90, 23, 130, 58, 55, 161, 18, 52];
 const ON_EITHER: [u8; 10] = [162, 29, 27, 98, 30, 64, 131, 63, 31, 132];
 
 impl Theme {
-    /// [`Ground::Auto`] gives the colours for a background that is not known.
-    pub(super) fn new(ground: ThemeChoice) -> Self {
+    /// [`ThemeChoice::Auto`] gives the colours for a background that is not known.
+    pub(super) fn new(choice: ThemeChoice) -> Self {
         let plain = Style::new();
-        let colour = |dark, light, either| match ground {
+        let colour = |dark, light, either| match choice {
             ThemeChoice::Dark => Color::Indexed(dark),
             ThemeChoice::Light => Color::Indexed(light),
             ThemeChoice::Auto | ThemeChoice::None => Color::Indexed(either),
@@ -72,7 +72,7 @@ impl Theme {
             good: plain,
             strong: plain.add_modifier(Modifier::BOLD),
         };
-        let (nicks, selected): (&[u8], _) = match ground {
+        let (nicks, selected): (&[u8], _) = match choice {
             ThemeChoice::None => return none,
             ThemeChoice::Dark => (&ON_DARK, plain.bg(Color::Indexed(237))),
             ThemeChoice::Light => (&ON_LIGHT, plain.bg(Color::Indexed(253))),
@@ -135,21 +135,21 @@ mod tests {
 
     #[test]
     fn every_colour_is_readable_on_its_background() {
-        for (ground, background, least) in [
+        for (choice, background, least) in [
             (ThemeChoice::Dark, BLACK, 4.5),
             (ThemeChoice::Light, WHITE, 4.5),
             (ThemeChoice::Auto, BLACK, 4.0),
             (ThemeChoice::Auto, WHITE, 4.0),
         ] {
-            let theme = Theme::new(ground);
+            let theme = Theme::new(choice);
             let marks = [theme.unread, theme.mention, theme.warning, theme.error, theme.good];
             let styles = marks.iter().chain([&theme.dim, &theme.day, &theme.code]);
             let names = theme.nicks.iter().copied().map(Color::Indexed);
             for colour in styles.map(|style| style.fg.unwrap()).chain(names) {
-                assert!(contrast(colour, background) >= least, "{ground:?}: {colour:?} on {background:?}");
+                assert!(contrast(colour, background) >= least, "{choice:?}: {colour:?} on {background:?}");
             }
             for style in marks.iter().chain([&theme.bar]) {
-                assert!(contrast(style.fg.unwrap(), theme.bar.bg.unwrap()) >= 4.0, "{ground:?}: {style:?} in the bar");
+                assert!(contrast(style.fg.unwrap(), theme.bar.bg.unwrap()) >= 4.0, "{choice:?}: {style:?} in the bar");
             }
         }
     }

@@ -12,7 +12,7 @@ use distchat_node::{Config, inspect};
 use super::observed::{Files, KeyFile};
 
 /// The time limit for checking a history.
-const PATIENCE: Duration = Duration::from_secs(20);
+const HISTORY_CHECK_TIMEOUT: Duration = Duration::from_secs(20);
 /// The permission bits of everybody but a file's owner.
 const GROUP_AND_OTHERS: u32 = 0o077;
 
@@ -28,7 +28,7 @@ pub(crate) fn observe(config: &Config) -> Result<Option<Files>, String> {
         unwritable: unwritable(&place),
         free: free(&place),
         key: key(&dir.join("key")),
-        history: inspect::history(&dir.join("history.sqlite3"), PATIENCE),
+        history: inspect::history(&dir.join("history.sqlite3"), HISTORY_CHECK_TIMEOUT),
         aside: aside(&dir),
         in_use: in_use(&dir.join("lock")),
         dir,

@@ -12,7 +12,8 @@ pub(crate) enum Severity {
     Ok,
     /// It works, though not as well as it could, or this could not be determined.
     Warning,
-    /// It keeps nodes from connecting, or the program from starting.
+    /// An error: it keeps nodes apart, so that they cannot connect, or keeps the program from starting. `--json` prints
+    /// this name.
     Apart,
 }
 
@@ -104,17 +105,17 @@ impl Finding {
         self
     }
 
-    pub(super) fn on(mut self, interface: &str) -> Self {
+    pub(super) fn on_interface(mut self, interface: &str) -> Self {
         self.interface = Some(interface.to_owned());
         self
     }
 
-    pub(super) fn way(mut self, direction: Direction) -> Self {
+    pub(super) fn in_direction(mut self, direction: Direction) -> Self {
         self.direction = Some(direction);
         self
     }
 
-    pub(super) fn with(mut self, peer: impl fmt::Display) -> Self {
+    pub(super) fn with_peer(mut self, peer: impl fmt::Display) -> Self {
         self.peer = Some(peer.to_string());
         self
     }

@@ -12,9 +12,9 @@ use super::observed::{Interface, InterfaceKind, Routes};
 
 /// An address outside all LANs, reserved for documentation. Nothing is sent there: it only serves to look up the
 /// default route.
-const WORLD: IpAddr = IpAddr::V4(Ipv4Addr::new(203, 0, 113, 1));
+const OUTSIDE_ADDRESS: IpAddr = IpAddr::V4(Ipv4Addr::new(203, 0, 113, 1));
 /// The group of mDNS.
-const GROUP: IpAddr = IpAddr::V4(Ipv4Addr::new(224, 0, 0, 251));
+const MDNS_GROUP: IpAddr = IpAddr::V4(Ipv4Addr::new(224, 0, 0, 251));
 
 /// How the names of virtual interfaces begin on common systems.
 const NAMES: [(InterfaceKind, &[&str]); 4] = [
@@ -63,8 +63,8 @@ pub(crate) fn observe() -> io::Result<(Vec<Interface>, Routes)> {
     };
     let interfaces: Vec<Interface> = found.into_iter().map(interface).collect();
     let routes = Routes {
-        default: leaves_by(&links, WORLD),
-        multicast: leaves_by(&links, GROUP),
+        default: leaves_by(&links, OUTSIDE_ADDRESS),
+        multicast: leaves_by(&links, MDNS_GROUP),
         networks: interfaces
             .iter()
             .filter(|interface| interface.kind == InterfaceKind::Lan && interface.carrier != Some(false))

@@ -31,11 +31,11 @@ const QUESTION: &[u8] = b"\0\0\0\0\0\x01\0\0\0\0\0\0\x04_p2p\x04_udp\x05local\0\
 /// to keep quiet. This one it passes on, and nodes answer any type.
 const UNCACHED_QUESTION: &[u8] = b"\0\0\0\0\0\x01\0\0\0\0\0\0\x04_p2p\x04_udp\x05local\0\0\x10\0\x01";
 /// The time between the two questions.
-const APART: Duration = Duration::from_millis(170);
+const QUESTION_GAP: Duration = Duration::from_millis(170);
 /// How long to listen at first.
-const FIRST: Duration = Duration::from_millis(2500);
+const FIRST_LISTEN: Duration = Duration::from_millis(2500);
 /// How long to listen if nobody answers. A node that hears nothing sends a query each half minute.
-const LONG: Duration = Duration::from_secs(33);
+const LONG_LISTEN: Duration = Duration::from_secs(33);
 /// How many nodes are remembered, and how many addresses of each.
 const MAX_FOUND: usize = 64;
 const MAX_ADDRESSES: usize = 8;
@@ -79,8 +79,11 @@ pub(super) async fn observe(
         calls.push(async move { (link.name.clone(), send_probes(link, nonce).await) });
     }
     let calling = futures::future::join_all(calls);
-    let (mutes, (), browsed) =
-        futures::join!(calling, collector.listen(&mut listeners, Instant::now() + FIRST.max(PERIOD)), browse(FIRST));
+    let (mutes, (), browsed) = futures::join!(
+        calling,
+        collector.listen(&mut listeners, Instant::now() + FIRST_LISTEN.max(PERIOD)),
+        browse(FIRST_LISTEN)
+    );
     for (peer, address) in browsed {
         if let Some((ip, _)) = Prober::destination(&address)
             && collector.found.get(&peer).is_none_or(|found| found.interface.is_none())
@@ -92,7 +95,7 @@ pub(super) async fn observe(
 
     if alone && collector.found.is_empty() && !each.is_empty() {
         progress("no answer yet; listening for other computers for half a minute");
-        let until = Instant::now() + LONG;
+        let until = Instant::now() + LONG_LISTEN;
         while collector.has_heard_nobody() && Instant::now() < until {
             collector.listen(&mut listeners, until.min(Instant::now() + Duration::from_secs(1))).await;
         }
@@ -114,7 +117,7 @@ async fn send_probes(link: &Link, nonce: u64) -> Option<String> {
     let own = packet(nonce);
     // The second question is sent later, or a reflector would join both in one packet.
     let again = async {
-        tokio::time::sleep(APART).await;
+        tokio::time::sleep(QUESTION_GAP).await;
         call(link, UNCACHED_QUESTION).await
     };
     let (called, asked, again) = futures::join!(call(link, &own), call(link, QUESTION), again);

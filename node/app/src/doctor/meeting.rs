@@ -102,7 +102,7 @@ fn candidates(mut found: BTreeMap<PeerId, DiscoveredNode>, given: &[Multiaddr]) 
         who: None,
         clock_ahead_ms: None,
         exchange: None,
-        backs: Vec::new(),
+        dial_backs: Vec::new(),
     };
     let mut candidates = Vec::new();
     for address in given {
@@ -222,8 +222,8 @@ async fn ask(peer: &mut ObservedPeer, helper: &mut Prober, links: &[Link], link:
     }
     let own = links.iter().find(|link| Some(&link.name) == peer.here.as_ref()).map(|link| link.address);
     let Some(own) = own else { return };
-    peer.backs.extend(back_tcp(helper, own, ports.tcp).await);
-    peer.backs.extend(back_udp(helper, own, ports.udp).await);
+    peer.dial_backs.extend(dial_back_tcp(helper, own, ports.tcp).await);
+    peer.dial_backs.extend(dial_back_udp(helper, own, ports.udp).await);
 }
 
 async fn answer(helper: &mut Prober, request: Request) -> Result<Answer, NoHelp> {
@@ -277,7 +277,7 @@ async fn exchange(helper: &mut Prober, links: &[Link], link: &Link) -> Result<Mu
     let Answer::Multicast(there) = answer? else { return Err(mismatched_answer()) };
     Ok(MulticastTest {
         here: link.name.clone(),
-        mute_here: called.err().map(|error| error.to_string()),
+        send_error_here: called.err().map(|error| error.to_string()),
         echo_here,
         heard_here,
         there,
@@ -285,7 +285,7 @@ async fn exchange(helper: &mut Prober, links: &[Link], link: &Link) -> Result<Mu
 }
 
 /// Asks the helper to connect to a port of this machine. Returns `None` if it does not.
-async fn back_tcp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<DialBack> {
+async fn dial_back_tcp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<DialBack> {
     let via = Via::Tcp;
     // If the port is in use, a node has it. Then the helper's word that it was let in is enough.
     let listener = TcpListener::bind((own, port)).await.ok();
@@ -300,7 +300,7 @@ async fn back_tcp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<DialB
 }
 
 /// Asks the helper to send datagrams to a port of this machine. Returns `None` if it does not.
-async fn back_udp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<DialBack> {
+async fn dial_back_udp(helper: &mut Prober, own: Ipv4Addr, port: u16) -> Option<DialBack> {
     let via = Via::Udp;
     // If a node has the port, another port shows the same, unless the firewall has a rule for the node's.
     let socket = match UdpSocket::bind((own, port)).await {

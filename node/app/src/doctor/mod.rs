@@ -20,6 +20,11 @@
 //! *With neither*, it listens for half a minute for mDNS queries. Their senders are there, but do not hear this
 //! machine.
 //!
+//! # Terms
+//! A *helper* is a peer that takes part in these tests. A *caller* is a host whose mDNS queries are heard. A *reflector* is
+//! a router that passes mDNS on between networks. An interface is *mute* if the system refuses to send multicasts on it,
+//! and *deaf* if the system refuses to listen on it.
+//!
 //! # What it leaves alone
 //! A running node of the same profile is not disturbed. The doctor uses a temporary key of its own, answers nobody,
 //! announces nothing, and only reads the history and other files. It dials addresses that the user gave. Of the
@@ -144,7 +149,7 @@ pub(crate) async fn examine(config: Config, node: Builder, progress: &mut (dyn F
         let room = &peer.room;
         let title = format!("{who} is held back from {room}: a stranger, and not on a home network of the room");
         let remedy = report::remedy(peer, "distchat ");
-        findings.push(Finding::ok("held", title).cause(cause).fix(remedy).with(&peer.address));
+        findings.push(Finding::ok("held", title).cause(cause).fix(remedy).with_peer(&peer.address));
     }
     findings
 }

@@ -120,7 +120,7 @@ pub(crate) struct ObservedPeer {
     /// How far its clock is ahead, in milliseconds.
     pub(crate) clock_ahead_ms: Option<i64>,
     pub(crate) exchange: Option<MulticastTest>,
-    pub(crate) backs: Vec<DialBack>,
+    pub(crate) dial_backs: Vec<DialBack>,
     pub(crate) transfer: Option<Transfer>,
 }
 
@@ -140,7 +140,7 @@ pub(crate) enum NoHelp {
 pub(crate) struct MulticastTest {
     /// The interface of this machine that leads to the peer, used for sending.
     pub(crate) here: String,
-    pub(crate) mute_here: Option<String>,
+    pub(crate) send_error_here: Option<String>,
     pub(crate) echo_here: bool,
     /// The interfaces of this machine on which the peer was heard.
     pub(crate) heard_here: Vec<String>,

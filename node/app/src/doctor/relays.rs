@@ -9,7 +9,7 @@ use distchat_node::{Builder, FarPeer, Nat, inspect::History};
 use super::observed::{Files, KeyFile, Relays};
 
 /// How long peers may take to connect, and to end their first attempt to punch.
-const PUNCHING: Duration = Duration::from_secs(10);
+const HOLE_PUNCH_TIMEOUT: Duration = Duration::from_secs(10);
 /// How much later than TCP the connection by QUIC may come.
 const QUIC_DELAY: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -46,7 +46,7 @@ async fn ask(node: &Client) -> Result<Relays, String> {
         }
     };
     // What is known by then is reported.
-    let _ = tokio::time::timeout(PUNCHING, settled).await;
+    let _ = tokio::time::timeout(HOLE_PUNCH_TIMEOUT, settled).await;
     let peers = node.peers();
     let mut named = Vec::new();
     for far in far().await {

@@ -103,9 +103,9 @@ mod tests {
         Finding::apart("multicast-in-blocked", "incoming mDNS is blocked")
             .cause(long.trim_end())
             .fix("allow \u{1b}[31mit")
-            .on("eth0")
-            .way(Direction::In)
-            .with("10.0.0.1")
+            .on_interface("eth0")
+            .in_direction(Direction::In)
+            .with_peer("10.0.0.1")
     }
 
     #[test]

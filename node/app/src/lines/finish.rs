@@ -13,11 +13,11 @@ use tokio::time::Instant;
 use super::{Session, StopReason, maybe};
 
 /// How long the node may take to stop while nothing else happens.
-const NODE: Duration = Duration::from_secs(10);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the node may take to list the conversations.
-const CONTACTS: Duration = Duration::from_millis(500);
+const CONTACTS_TIMEOUT: Duration = Duration::from_millis(500);
 /// How long to wait for a slow reader after a signal has asked the program to end.
-const READER: Duration = Duration::from_secs(3);
+const READER_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Session {
     /// Stops the node, and shows the remaining output.
@@ -40,7 +40,7 @@ impl Session {
         // The node cannot say any more which conversations are accepted once it has stopped.
         if self.holds_requests
             && readable
-            && let Ok(Ok(contacts)) = tokio::time::timeout(CONTACTS, self.node.contacts()).await
+            && let Ok(Ok(contacts)) = tokio::time::timeout(CONTACTS_TIMEOUT, self.node.contacts()).await
         {
             self.release(&contacts);
         }
@@ -49,7 +49,7 @@ impl Session {
         let mut shutdown = Some(async move { node.shutdown().await }.boxed());
         let mut events = true;
         while shutdown.is_some() || events || (readable && self.printer.stdout.is_pending()) {
-            let until = Instant::now() + if shutdown.is_some() { NODE } else { READER };
+            let until = Instant::now() + if shutdown.is_some() { SHUTDOWN_TIMEOUT } else { READER_TIMEOUT };
             let pending = readable && self.printer.stdout.is_pending();
             tokio::select! {
                 () = maybe(&mut shutdown) => {}
@@ -83,7 +83,7 @@ impl Session {
             tokio::select! {
                 finished = self.printer.stdout.finish() => result = result.and(finished.or_else(OutputClosed::into_result)),
                 () = self.signals.recv() => {}
-                () = tokio::time::sleep(READER), if hurried => {}
+                () = tokio::time::sleep(READER_TIMEOUT), if hurried => {}
             }
         }
         result

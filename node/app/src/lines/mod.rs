@@ -39,7 +39,7 @@ use self::requests::LineRequests;
 /// How many events are formatted before anything else gets its turn.
 const BATCH: usize = 256;
 /// How often the rooms are asked for receipts. Each time, they request them from their peers for longer than this.
-const RENEWED: Duration = Duration::from_secs(5);
+const RECEIPTS_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A running chat.
 pub(crate) struct Session {
@@ -50,7 +50,7 @@ pub(crate) struct Session {
     signals: Signals,
     /// The room that typed lines go to.
     current: Option<RoomName>,
-    /// Whether a person types, who is stopped in case of doubt. A script is only told.
+    /// Whether a person types the input. A person's doubtful line is refused, while a script only gets a warning.
     is_typed: bool,
     /// Whether the running command is meant to enter a private room.
     entering: bool,
@@ -107,13 +107,13 @@ async fn maybe<T>(future: &mut Option<BoxFuture<'static, T>>) -> T {
     result
 }
 
-/// Has the rooms request receipts from their peers, until this is dropped. The receipts arrive as events.
+/// Makes the rooms request receipts from their peers, until this is dropped. The receipts arrive as events.
 async fn request_receipts(node: Client) -> Infallible {
     // From the main thread, each room's answer would wake two threads.
     let requesting = AbortOnDropHandle::<Infallible>::new(tokio::spawn(async move {
         loop {
             session::is_delivered(&node, node.rooms()).await;
-            tokio::time::sleep(RENEWED).await;
+            tokio::time::sleep(RECEIPTS_INTERVAL).await;
         }
     }));
     let Err(ended) = requesting.await;
@@ -372,7 +372,7 @@ impl Session {
     fn handle_events(&mut self, first: Notification) {
         self.say_event(first);
         for _ in 1..BATCH {
-            // The next call returns the end again.
+            // If the events end here, the next step notices.
             let Some(Some(event)) = self.events.next().now_or_never() else { break };
             self.say_event(event);
         }

@@ -12,7 +12,7 @@ use futures::future::BoxFuture;
 
 /// How many updates may wait for the node's answer. Half as many stay held after it; the rest is counted, and is in the
 /// history.
-const HELD: usize = 4096;
+const MAX_HELD: usize = 4096;
 
 #[derive(Default)]
 pub(super) struct LineRequests {
@@ -45,7 +45,7 @@ impl LineRequests {
 
     /// Whether updates should wait in the node until it has answered. They may be those of an accepted conversation.
     pub(super) fn is_full(&self) -> bool {
-        self.contacts.is_some() && self.held.len() >= HELD
+        self.contacts.is_some() && self.held.len() >= MAX_HELD
     }
 
     pub(super) fn is_holding(&self) -> bool {
@@ -93,7 +93,7 @@ impl LineRequests {
         if self.contacts.is_some() {
             return released;
         }
-        let kept = self.held.len().min(HELD / 2);
+        let kept = self.held.len().min(MAX_HELD / 2);
         for (room, _) in self.held.drain(kept..) {
             *self.lost.entry(room).or_default() += 1;
         }

@@ -114,15 +114,15 @@ impl App {
                 self.ran(None, outcome);
             }
             EffectResult::Back(problems) => {
-                self.notice("reconnected", false);
+                self.notice("reconnected");
                 self.refresh_rooms();
                 for problem in &problems {
-                    self.notice(problem, true);
+                    self.error_notice(problem);
                 }
             }
-            EffectResult::Failed(problem) => self.notice(&problem, true),
+            EffectResult::Failed(problem) => self.error_notice(&problem),
             EffectResult::Found { words, results } if results.found.hits.is_empty() => {
-                self.notice(&format!("nothing was found for {words}{}", indexing(results.found.indexing)), false);
+                self.notice(&format!("nothing was found for {words}{}", indexing(results.found.indexing)));
             }
             EffectResult::Found { words, results } => {
                 self.open_list(ListSource::Search { words, pages: 1 }, ListContent::Hits(results))
@@ -135,7 +135,7 @@ impl App {
             EffectResult::MarkedInInbox(result) => {
                 self.inbox.marked();
                 if let Err(problem) = result {
-                    self.notice(&problem.message, true);
+                    self.error_notice(&problem.message);
                 }
             }
         }
@@ -153,7 +153,7 @@ impl App {
             }
         }
         if let Some(problem) = problem {
-            self.notice(&format!("the history cannot be shown: {problem}"), true);
+            self.error_notice(&format!("the history cannot be shown: {problem}"));
         }
     }
 
@@ -192,7 +192,7 @@ impl App {
                 }
             }
         }
-        self.notice(&format!("that was not sent: {why}"), true);
+        self.error_notice(&format!("that was not sent: {why}"));
     }
 
     /// Shows a result that needs a form of its own. Returns false for others.
@@ -207,13 +207,13 @@ impl App {
             // On a screen of its own, the secret can be copied, and does not stay among the notices.
             PrivateReport::Invitation { .. } => {
                 lines.push("Any key returns.".to_owned());
-                self.effects.push(Effect::Bare(lines));
+                self.effects.push(Effect::ShowForCopying(lines));
             }
-            PrivateReport::Joined(_) => self.notice(&note, false),
+            PrivateReport::Joined(_) => self.notice(&note),
             PrivateReport::Contact(contact) if contact.standing == Standing::Blocked => {
                 let name = contact.room.label();
                 let effect = "you get no direct messages or invitations from them";
-                self.notice(&format!("{name} is blocked: {effect}; /unblock {name} undoes that"), false);
+                self.notice(&format!("{name} is blocked: {effect}; /unblock {name} undoes that"));
                 // The result may be that of another command, such as `/verify`, so it is shown, too.
                 return false;
             }
@@ -244,14 +244,14 @@ impl App {
             // On a screen of its own, the secret can be copied, and does not stay among the notices.
             Report::Device(DeviceReport::Code(code)) => {
                 let rows = [code.expose(), "", &how_to_link(), "Any key returns to the chat, which then asks you."];
-                self.effects.push(Effect::Bare(rows.map(str::to_owned).into()));
+                self.effects.push(Effect::ShowForCopying(rows.map(str::to_owned).into()));
             }
             Report::Team(report) => {
                 let TeamReport::Invitation { text, .. } = &**report else { return false };
                 let (_, notice) = report.text("/", &Clock::local());
                 let notice = notice.unwrap_or_default();
                 let rows = [text.expose(), "", &notice, "Any key returns to the chat."];
-                self.effects.push(Effect::Bare(rows.map(str::to_owned).into()));
+                self.effects.push(Effect::ShowForCopying(rows.map(str::to_owned).into()));
             }
             Report::File(file) => match &**file {
                 FileReport::List { room, files, .. } if !files.is_empty() => {
@@ -291,7 +291,7 @@ impl App {
             self.switch(current);
         }
         if let Some(problem) = outcome.failure {
-            self.notice(&problem, true);
+            self.error_notice(&problem);
         }
         if outcome.quit {
             self.effects.push(Effect::Leave);
@@ -310,13 +310,14 @@ impl App {
             for line in self.text.render(report) {
                 match line {
                     OutputLine::Data(text) => data.push(text),
-                    OutputLine::Notice(text) => self.notice(text.trim_start_matches("* "), is_error),
+                    OutputLine::Notice(text) if is_error => self.error_notice(text.trim_start_matches("* ")),
+                    OutputLine::Notice(text) => self.notice(text.trim_start_matches("* ")),
                 }
             }
         }
         match data.len() {
             0 => {}
-            1 => self.notice(&data.concat(), false),
+            1 => self.notice(&data.concat()),
             _ => self.popup = Some(Popup::text("", data)),
         }
     }

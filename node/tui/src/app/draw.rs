@@ -20,8 +20,8 @@ use crate::transcript::{Transcript, page};
 use crate::wrap::{cells, columns, fit, wrap};
 
 /// From which width on the list of rooms is shown, and from which that of members.
-const WITH_ROOMS: u16 = 70;
-const WITH_MEMBERS: u16 = 96;
+const MIN_WIDTH_FOR_ROOMS: u16 = 70;
+const MIN_WIDTH_FOR_MEMBERS: u16 = 96;
 /// The minimum and maximum widths of these lists.
 const MIN_LIST_WIDTH: usize = 12;
 const MAX_ROOMS_WIDTH: usize = 18;
@@ -41,7 +41,7 @@ const ROOMS_SHARE: u16 = 6;
 const MAX_INPUT_ROWS: usize = 6;
 const NOTICES: usize = 4;
 /// From which height on the topic is shown.
-const WITH_TOPIC: u16 = 8;
+const MIN_HEIGHT_FOR_TOPIC: u16 = 8;
 /// What the status bar says until the user has sent something.
 const HELP: &str = "F1 help ";
 const PROMPT: &str = "› ";
@@ -99,7 +99,7 @@ pub(super) fn with_look<T>(app: &mut App, width: usize, f: impl FnOnce(&mut Tran
         notes: if thread.is_some() { &no_notes } else { &room.notes },
         own: *own,
         own_nick: &own_nick,
-        read: room.read_line,
+        read: room.unread_divider,
         selected: room.selected,
     };
     let transcript = match &mut room.thread {
@@ -113,7 +113,7 @@ pub(super) fn with_look<T>(app: &mut App, width: usize, f: impl FnOnce(&mut Tran
 pub(crate) fn draw(frame: &mut Frame<'_>, app: &mut App) {
     app.refresh_list();
     let area = frame.area();
-    let shown = app.editor.shown(usize::from(area.width).saturating_sub(columns(PROMPT)));
+    let shown = app.editor.wrapped(usize::from(area.width).saturating_sub(columns(PROMPT)));
     let input_rows = shown.rows.len().clamp(1, MAX_INPUT_ROWS);
     let hints = [status::greeting(app), status::second_window(app)].into_iter().flatten().map(|text| (text, false));
     let notices = app.notices.fresh(app.now).map(|notice| (notice.text.clone(), notice.error));
@@ -171,18 +171,18 @@ fn divide_screen(screen: Rect, input_rows: usize, app: &App) -> Panes {
     let mut middle = screen;
     let input = cut_bottom(&mut middle, input_rows);
     let bar = cut_bottom(&mut middle, 1);
-    let topic = if screen.height >= WITH_TOPIC { cut_top(&mut middle, 1) } else { Rect::ZERO };
+    let topic = if screen.height >= MIN_HEIGHT_FOR_TOPIC { cut_top(&mut middle, 1) } else { Rect::ZERO };
 
     // Each list takes one more column for its border.
     let mut rooms = Rect::ZERO;
-    if screen.width >= WITH_ROOMS {
+    if screen.width >= MIN_WIDTH_FOR_ROOMS {
         let width = rooms_width(app, middle.height.into(), screen.width);
         rooms = Rect { width, ..middle };
         middle.x += width + 1;
         middle.width -= width + 1;
     }
     let mut members = Rect::ZERO;
-    if screen.width >= WITH_MEMBERS && app.show_members {
+    if screen.width >= MIN_WIDTH_FOR_MEMBERS && app.show_members {
         let width = members_width(app, middle.height.into());
         middle.width -= width + 1;
         members = Rect { x: middle.right() + 1, width, ..middle };
@@ -304,7 +304,7 @@ fn draw_transcript(buffer: &mut Buffer, area: Rect, app: &mut App, targets: &mut
         add_row_targets(row, area, app, targets);
     }
     if page.is_empty() {
-        let loaded = app.room().is_some_and(|room| room.shown().is_loaded());
+        let loaded = app.room().is_some_and(|room| room.active_transcript().is_loaded());
         let text = if loaded { "nobody has said anything here yet" } else { "…" };
         let mut rows = vec![Line::styled(fit(text, width), app.theme.dim)];
         rows.extend(with_look(app, width, |_, look| look.notes(..)).unwrap_or_default());
@@ -317,7 +317,7 @@ fn draw_transcript(buffer: &mut Buffer, area: Rect, app: &mut App, targets: &mut
 /// Makes a row of the transcript clickable. Links, threads and names are recognised by their styles.
 fn add_row_targets(row: &page::PageRow, area: Rect, app: &App, targets: &mut Vec<(Rect, ClickTarget)>) {
     targets.push((area, ClickTarget::Message(row.key)));
-    let message = app.room().and_then(|room| room.shown().entries().get(&row.key));
+    let message = app.room().and_then(|room| room.active_transcript().entries().get(&row.key));
     let other_author = message.filter(|message| !message.own).map(|message| message.author);
     let mut x = area.x;
     for span in &row.line.spans {
@@ -352,7 +352,7 @@ fn draw_topic(buffer: &mut Buffer, area: Rect, app: &App, targets: &mut Vec<(Rec
         line.push_span(Span::raw(format!("  {topic}")));
     }
     let mut area = area;
-    if area.width >= WITH_ROOMS {
+    if area.width >= MIN_WIDTH_FOR_ROOMS {
         let audience = status::audience(app, room);
         let width = u16::try_from(columns(&audience.description) + 2).unwrap_or(0).min(area.width);
         area.width -= width;
@@ -453,10 +453,12 @@ fn draw_bar(buffer: &mut Buffer, area: Rect, has_topic: bool, app: &App, targets
         return;
     }
     buffer.set_style(area, app.theme.bar);
-    let narrow = area.width < WITH_ROOMS;
-    let chip = app.room().filter(|room| !room.shown().is_following()).map(|room| match room.shown().unseen {
-        0 => " ▼ newest ".to_owned(),
-        unseen => format!(" ▼ {} new ", status::brief(unseen)),
+    let narrow = area.width < MIN_WIDTH_FOR_ROOMS;
+    let chip = app.room().filter(|room| !room.active_transcript().is_following()).map(|room| {
+        match room.active_transcript().unseen {
+            0 => " ▼ newest ".to_owned(),
+            unseen => format!(" ▼ {} new ", status::brief(unseen)),
+        }
     });
     let mut right = area.right();
     for (chip, target) in [(chip, ClickTarget::Newest), (app.inbox.count(), ClickTarget::Inbox)] {
@@ -469,7 +471,7 @@ fn draw_bar(buffer: &mut Buffer, area: Rect, has_topic: bool, app: &App, targets
     let line = status::line(app, narrow, narrow || !has_topic);
     buffer.set_line(area.x, area.y, &line, right - area.x);
     let hint = right.saturating_sub(HELP.len() as u16);
-    if app.greets && usize::from(hint) > line.width() {
+    if app.shows_start_hints && usize::from(hint) > line.width() {
         buffer.set_string(hint, area.y, HELP, Style::new());
     }
 }

@@ -59,7 +59,7 @@ impl App {
         match private {
             // The mark behind the message shows this.
             PrivateReport::Carried { .. } => return,
-            // It becomes a question.
+            // A proposed relay is shown as a question instead.
             PrivateReport::Relay(_) => return,
             PrivateReport::Invited(invitation) => {
                 let excerpt = visible_start(&text, NOTIFICATION_CHARS);
@@ -83,7 +83,7 @@ impl App {
             }
             _ => {}
         }
-        self.notice(&text, false);
+        self.notice(&text);
     }
 
     /// Handles an event of the library.
@@ -115,16 +115,17 @@ impl App {
             }
             Event::ClockOff { offset_ms } => {
                 self.clock_off = Some(offset_ms);
-                self.notice(&report::clock_off(offset_ms), true);
+                self.error_notice(&report::clock_off(offset_ms));
             }
             Event::Forked { room, author } => {
                 let who = self.who(&room, author);
-                self.notice(&report::forked(&room, &who), false);
+                self.notice(&report::forked(&room, &who));
             }
             // The screen shows the current state, not a list of events. So loading it again recovers everything that
             // was missed.
             Event::Lagged { .. } => self.refresh_rooms(),
-            Event::Warning { code, message } => self.notice(&message, code != "relay-back"),
+            Event::Warning { code, message } if code == "relay-back" => self.notice(&message),
+            Event::Warning { message, .. } => self.error_notice(&message),
         }
     }
 
@@ -149,12 +150,12 @@ impl App {
 
     fn room_event(&mut self, name: RoomName, state: RoomState) {
         match state {
-            // It is listed once it has something new.
+            // The room is listed once it has something new.
             RoomState::Open if name.is_conversation() && self.room_named(&name).is_none() => {}
             RoomState::Open => {
                 let info = self.room_named(&name).and_then(|room| room.info.as_ref());
                 if info.is_some_and(|info| info.state == RoomState::Paused) {
-                    self.notice(&format!("{name} is no longer paused"), false);
+                    self.notice(&format!("{name} is no longer paused"));
                 }
                 self.open(name);
             }
@@ -164,14 +165,14 @@ impl App {
                 if let Some(room) = self.room_named(&name) {
                     room.note(Note::Restarted, now);
                 }
-                self.notice(&format!("{name} crashed and was restarted; nothing was lost"), false);
+                self.notice(&format!("{name} crashed and was restarted; nothing was lost"));
             }
             RoomState::Paused => {
                 self.open(name.clone());
-                self.notice(&format!("{name} is paused: it accepts no new messages, but can be read"), true);
+                self.error_notice(&format!("{name} is paused: it accepts no new messages, but can be read"));
             }
             RoomState::Failed => {
-                self.notice(&format!("{name} has failed: it keeps crashing; /restart starts it again"), true);
+                self.error_notice(&format!("{name} has failed: it keeps crashing; /restart starts it again"));
             }
             RoomState::Left => self.room_left(&name),
         }
@@ -183,7 +184,7 @@ impl App {
         self.close(name);
         if is_unexpected && let Some(current) = &self.current {
             let warning = format!("{name} was closed; you are now in {}", audience(current));
-            self.notice(&warning, true);
+            self.error_notice(&warning);
         }
     }
 
@@ -212,7 +213,7 @@ impl App {
             // A user who posts here has read what is there. A script of the same profile has not.
             if (looking || has_read_all) && message.is_by_user() && message.delay.is_none() {
                 room.read = room.read.max(Some(message.key));
-                room.read_line.take_if(|line| *line < message.key);
+                room.unread_divider.take_if(|line| *line < message.key);
             }
             return;
         }
@@ -250,8 +251,8 @@ impl App {
             && room.transcript.is_following()
         {
             // A line marks the messages that arrive while nobody looks.
-            if !focused && room.unread == 0 && room.is_done_with_line() {
-                room.read_line = room.read;
+            if !focused && room.unread == 0 && room.is_done_with_divider() {
+                room.unread_divider = room.read;
             } else if focused {
                 room.read_all();
             }

@@ -24,7 +24,7 @@ impl App {
             let is_file = room.selected_line().is_some_and(|line| line.body.file().is_some());
             room.selected = None;
             if !is_file {
-                return self.notice("the selected message is not a file", true);
+                return self.error_notice("the selected message is not a file");
             }
             *which = Some(match which.as_deref() {
                 Some(options) => format!("{} {options}", selected.id),
@@ -46,7 +46,7 @@ impl App {
     /// Offers to share a path that was dropped. It stays a text otherwise: the user may only want to mention it.
     pub(super) fn offer_to_share(&mut self) {
         if paths::is_dropped(&self.editor.text()) {
-            self.notice("to share this file, press Tab and Enter", false);
+            self.notice("to share this file, press Tab and Enter");
         }
     }
 
@@ -65,7 +65,7 @@ impl App {
             Some("/share") => self.request(IoRequest::CompletePath { before, from }),
             Some("/get" | "/cancel") => {
                 let start = fold(typed.trim_start());
-                let lines = self.room().into_iter().flat_map(|room| room.shown().entries().values().rev());
+                let lines = self.room().into_iter().flat_map(|room| room.active_transcript().entries().values().rev());
                 let names = lines.filter_map(|line| Some(line.body.file()?.file.name.clone()));
                 let names = names.filter(|name| fold(name).starts_with(&start) && visible(name) == *name).collect();
                 self.completed(&before, from, names);

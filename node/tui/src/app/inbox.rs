@@ -123,7 +123,7 @@ impl App {
     pub(super) fn open_inbox(&mut self) {
         self.inbox.reload.is_stale = true;
         match self.inbox.problem.clone() {
-            Some(problem) => self.notice(&format!("the inbox cannot be shown: {problem}"), true),
+            Some(problem) => self.error_notice(&format!("the inbox cannot be shown: {problem}")),
             None => self.open_list(ListSource::Inbox, ListContent::Known),
         }
     }
@@ -171,7 +171,7 @@ impl App {
         if !is_looking || room.is_marked_unread() {
             return;
         }
-        let concerning = room.shown().on_screen().filter(|line| line.concern.is_some());
+        let concerning = room.active_transcript().on_screen().filter(|line| line.concern.is_some());
         let keys: Vec<Key> = concerning.map(|line| line.key).filter(|key| !self.inbox.seen.contains(key)).collect();
         if keys.is_empty() {
             return;
@@ -188,7 +188,7 @@ impl App {
     /// Notifies the user of a line, as the node asks, unless they see it or have seen it.
     pub(super) fn notification(&mut self, name: &RoomName, line: Box<Line>) {
         let is_looking = self.room().filter(|room| self.focused && room.name == *name).is_some_and(|room| {
-            let shown = room.shown();
+            let shown = room.active_transcript();
             // The next frame may be the first to show it.
             let is_next = shown.is_up_to_date() && shown.newest() == Some(line.key);
             is_next || shown.on_screen().any(|other| other.key == line.key)

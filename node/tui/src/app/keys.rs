@@ -72,7 +72,7 @@ impl App {
             (KeyCode::Char('c'), true, false) if self.editor.is_empty() => self.effects.push(Effect::LeaveNow),
             (KeyCode::Char('c'), true, false) => {
                 self.editor.clear();
-                self.notice("cleared; Ctrl-Z restores it, Ctrl-C again leaves", false);
+                self.notice("cleared; Ctrl-Z restores it, Ctrl-C again leaves");
             }
             (KeyCode::Char('d'), true, false) if self.editor.is_empty() => self.effects.push(Effect::Leave),
             (KeyCode::Char('l'), true, false) => self.effects.push(Effect::Redraw),
@@ -87,7 +87,7 @@ impl App {
             }
             (KeyCode::Enter, false, false) if self.editor.has_open_fence() => {
                 self.editor.insert("\n");
-                self.notice("in a block of code, Enter starts a new line; three backticks end the block", false);
+                self.notice("in a block of code, Enter starts a new line; three backticks end the block");
             }
             (KeyCode::Enter, false, false) if !shift => self.enter(),
             (KeyCode::Enter, ..) | (KeyCode::Char('j'), true, false) => self.editor.insert("\n"),
@@ -103,7 +103,7 @@ impl App {
             (KeyCode::F(4), ..) => self.join_nearby(),
             (KeyCode::PageUp, ..) => self.scroll(-self.screenful()),
             (KeyCode::PageDown, ..) => self.scroll(self.screenful()),
-            (KeyCode::Home, true, _) => self.go(|room| room.shown_mut().jump(Key::MIN)),
+            (KeyCode::Home, true, _) => self.go(|room| room.active_transcript_mut().jump(Key::MIN)),
             (KeyCode::End, true, _) => self.go(RoomView::go_to_newest),
             (KeyCode::Up, true, _) => self.select(false),
             (KeyCode::Down, true, _) => self.select(true),
@@ -194,16 +194,16 @@ impl App {
         room.close_thread();
         match room.transcript.jump_to_earlier() {
             Some(key) => room.selected = Some(key),
-            None => self.notice("there are no late messages that you have not seen", false),
+            None => self.notice("there are no late messages that you have not seen"),
         }
     }
 
     /// Shows the messages on the screen without the layout, so that they can be copied.
     fn show_for_copying(&mut self) {
         let Some(room) = self.room() else { return };
-        let Some(seen) = room.shown().seen() else { return };
+        let Some(seen) = room.active_transcript().seen() else { return };
         let mut lines = Vec::new();
-        for (key, message) in room.shown().entries().range(seen.first..=seen.last) {
+        for (key, message) in room.active_transcript().entries().range(seen.first..=seen.last) {
             let mut rows: Vec<String> = message.display_text().lines().map(|line| visible(line).into_owned()).collect();
             if let Some(first) = rows.first_mut() {
                 let time = self.clock.time(key.time.millis());
@@ -212,13 +212,13 @@ impl App {
             }
             lines.extend(rows);
         }
-        self.effects.push(Effect::Bare(lines));
+        self.effects.push(Effect::ShowForCopying(lines));
     }
 
     /// Shows the links of a message, or of all on the screen, without the layout. The terminal then wraps them itself, and
     /// knows each as one link.
     fn show_links(&mut self, of: Option<Key>) {
-        let Some(transcript) = self.room().map(RoomView::shown) else { return };
+        let Some(transcript) = self.room().map(RoomView::active_transcript) else { return };
         let range = match of {
             Some(key) => Some(key..=key),
             None => transcript.seen().map(|seen| seen.first..=seen.last),
@@ -229,10 +229,10 @@ impl App {
             lines.extend(links(text).into_iter().filter_map(|link| Some(visible(text.get(link)?).into_owned())));
         }
         if lines.is_empty() {
-            return self.notice("there is no link here", false);
+            return self.notice("there is no link here");
         }
         lines.extend([String::new(), "Open or copy a link with your terminal. Any key returns.".to_owned()]);
-        self.effects.push(Effect::Bare(lines));
+        self.effects.push(Effect::ShowForCopying(lines));
     }
 
     pub(super) fn help(&mut self) {
@@ -264,7 +264,8 @@ impl App {
         let room = self.room();
         // People who wrote last are the most likely to be addressed.
         let mut nicks: Vec<&str> = Vec::new();
-        let speakers = room.iter().flat_map(|room| room.shown().entries().values().rev().take(RECENT_MESSAGES));
+        let speakers =
+            room.iter().flat_map(|room| room.active_transcript().entries().values().rev().take(RECENT_MESSAGES));
         let members = room.iter().flat_map(|room| room.names.members());
         let speakers = speakers.filter(|entry| !entry.own && entry.bot.is_none()).map(|entry| &*entry.nick);
         for nick in speakers.chain(members.filter(|member| !member.own).map(|member| &*member.nick)) {
@@ -316,12 +317,12 @@ impl App {
         }
         if text.len() > MAX_BODY {
             let why = format!("nothing was pasted: it has {} bytes, and a message at most {MAX_BODY}", text.len());
-            return self.notice(&format!("{why}; /share sends a file"), true);
+            return self.error_notice(&format!("{why}; /share sends a file"));
         }
         let lines = text.lines().count();
         if lines > SHORT_PASTE_LINES {
             self.popup = None;
-            self.notice(&format!("{lines} lines are pasted; Enter sends them as one message, Ctrl-Z undoes"), false);
+            self.notice(&format!("{lines} lines are pasted; Enter sends them as one message, Ctrl-Z undoes"));
         }
         let went_to_filter = self.edit_filter(|filter| filter.push_str(text));
         if !went_to_filter {

@@ -99,13 +99,13 @@ impl App {
             (Some(list), Ok(content)) => list.content = content,
             (Some(_), Err(problem)) => {
                 self.popup = None;
-                self.notice(&problem.message, true);
+                self.error_notice(&problem.message);
             }
             (None, _) => {}
         }
     }
 
-    /// Has the open list loaded again if a change of a room's lines may alter it.
+    /// Marks the open list for reloading if a change of a room's lines may alter it.
     pub(super) fn list_follows(&mut self, room: &RoomName, change: &Change) {
         let Some(Popup::List(list)) = &self.popup else { return };
         let is_listed =

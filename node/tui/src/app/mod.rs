@@ -121,7 +121,7 @@ pub(super) enum Effect {
     /// Redraw the whole screen.
     Redraw,
     /// Show these lines as they are, without anything beside them.
-    Bare(Vec<String>),
+    ShowForCopying(Vec<String>),
     /// Leave once another node has the user's messages.
     Leave,
     /// Leave at once.
@@ -147,7 +147,7 @@ pub(super) struct App {
     questions: VecDeque<OpenQuestion>,
     pub(super) notices: Notices,
     /// Whether the hints for the start are shown. Ends when the user dismisses the notices.
-    pub(super) greets: bool,
+    pub(super) shows_start_hints: bool,
     /// The name that a user without one gets with their first message.
     pub(super) login: Option<String>,
     /// What to say while another chat of the same profile runs the node.
@@ -208,7 +208,7 @@ impl App {
             popup: None,
             questions: VecDeque::new(),
             notices: Notices::default(),
-            greets: true,
+            shows_start_hints: true,
             login: None,
             second_window: None,
             clock_off: None,
@@ -309,13 +309,18 @@ impl App {
     }
 
     /// Shows a notice.
-    pub(super) fn notice(&mut self, text: &str, error: bool) {
-        self.notices.add(self.now, text, error);
+    pub(super) fn notice(&mut self, text: &str) {
+        self.notices.add(self.now, text, false);
+    }
+
+    /// Shows a notice in the style of an error, and for longer.
+    pub(super) fn error_notice(&mut self, text: &str) {
+        self.notices.add(self.now, text, true);
     }
 
     /// Hides the notices.
     pub(super) fn dismiss_notices(&mut self) {
-        self.greets = false;
+        self.shows_start_hints = false;
         self.notices.dismiss();
     }
 
@@ -364,7 +369,7 @@ impl App {
         let Some(room) = self.room_mut().filter(|room| room.is_open()) else { return };
         let name = room.name.clone();
         let names_stale = std::mem::take(&mut room.names_stale);
-        let keys = room.shown().unsettled();
+        let keys = room.active_transcript().unsettled();
         let has_peers = room.info.as_ref().is_some_and(|info| info.peers > 0);
         // No event tells of a member behind a peer, or of the nick of one who has not written.
         if names_stale || has_peers {

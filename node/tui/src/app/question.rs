@@ -31,7 +31,7 @@ impl App {
         if self.questions.len() < MAX_QUESTIONS {
             return self.questions.push_back(asked);
         }
-        self.notice("too many questions are open, so this one is cancelled", true);
+        self.error_notice("too many questions are open, so this one is cancelled");
         self.give_back(asked.room.as_ref(), &asked.question.line);
     }
 
@@ -63,13 +63,13 @@ impl App {
         let Some(answer) = at.checked_sub(1).and_then(|at| question.answers.into_iter().nth(at)) else {
             // Whoever has typed "yes" must not believe that it is done.
             if is_confirmation && !self.editor.is_empty() {
-                self.notice("cancelled: nothing was done; the arrow keys choose an answer", false);
+                self.notice("cancelled: nothing was done; the arrow keys choose an answer");
             }
             return self.give_back(room.as_ref(), &question.line);
         };
         match &room {
             Some(name) if self.room_named(name).is_none() => {
-                return self.notice(&format!("{name} is not open any more, so nothing was done"), true);
+                return self.error_notice(&format!("{name} is not open any more, so nothing was done"));
             }
             Some(name) => self.switch(name),
             None => {}
@@ -92,7 +92,7 @@ impl App {
             _ if line.is_empty() => {}
             _ => {
                 self.history.add(line, room.or(self.current.as_ref()));
-                self.notice("cancelled: nothing was sent; Up brings your message back", false);
+                self.notice("cancelled: nothing was sent; Up brings your message back");
             }
         }
     }

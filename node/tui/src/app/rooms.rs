@@ -56,7 +56,7 @@ impl App {
         self.forgetting.extend(self.state.lifetimes().map(|(room, _)| room.clone()));
     }
 
-    /// Has a room opened at later starts, too. Another program may have opened it, perhaps only to read it.
+    /// Saves a room as joined, so that later starts open it. Another program may have opened it, perhaps only to read it.
     pub(super) fn join(&mut self, name: &RoomName) {
         if !self.state.joined.contains(name) {
             self.request(IoRequest::ChangeState(StateChange::Joined(name.clone())));
@@ -171,8 +171,8 @@ impl App {
             room.close_thread();
         }
         room.draft = draft;
-        if room.is_done_with_line() {
-            room.read_line = None;
+        if room.is_done_with_divider() {
+            room.unread_divider = None;
         }
     }
 
@@ -197,15 +197,15 @@ impl App {
         let Some(room) = self.room_mut() else { return };
         let from = match room.selected.take() {
             Some(selected) => Some(selected),
-            None => room.shown().entries().values().rfind(|line| !line.is_by_user()).map(|line| line.key),
+            None => room.active_transcript().entries().values().rfind(|line| !line.is_by_user()).map(|line| line.key),
         };
         if from.is_none() {
-            return self.notice("no message is selected: select one with Ctrl-Up", true);
+            return self.error_notice("no message is selected: select one with Ctrl-Up");
         }
         // A reading position that reached the node after the mark would undo the mark.
         room.pause = Some(Pause::MarkedUnread);
         let room = room.name.clone();
-        self.notice(&format!("{room} is marked as unread"), false);
+        self.notice(&format!("{room} is marked as unread"));
         self.request(IoRequest::MarkUnread { position, mark: StateChange::Unread { room, from } });
     }
 
@@ -236,9 +236,9 @@ impl App {
         let Some(room) = self.room_mut() else { return };
         room.close_thread();
         room.mark_unread();
-        match room.read_line.filter(|line| !room.transcript.is_last(*line)) {
+        match room.unread_divider.filter(|line| !room.transcript.is_last(*line)) {
             Some(line) => room.transcript.jump(line),
-            None => self.notice("there are no new messages", false),
+            None => self.notice("there are no new messages"),
         }
     }
 }

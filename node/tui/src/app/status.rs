@@ -12,9 +12,9 @@ use crate::room::RoomView;
 use crate::theme::Theme;
 
 /// If fewer messages than this are still to come, the bar does not mention them.
-const FEW: u64 = 50;
+const MIN_REPORTED_BACKLOG: u64 = 50;
 /// How many columns the name of another room may take.
-const OTHER_ROOM: usize = 16;
+const OTHER_ROOM_WIDTH: usize = 16;
 
 /// Returns the status bar. On a narrow screen it also shows unread messages in other rooms.
 pub(super) fn line(app: &App, narrow: bool, with_audience: bool) -> Line<'static> {
@@ -38,7 +38,7 @@ pub(super) fn line(app: &App, narrow: bool, with_audience: bool) -> Line<'static
         if narrow {
             for other in app.rooms.iter().filter(|other| other.name != room.name && other.has_news()) {
                 let style = if other.mentions > 0 { theme.mention } else { theme.unread };
-                let label = room_labels::label(&other.name, app.room_names(), OTHER_ROOM);
+                let label = room_labels::label(&other.name, app.room_names(), OTHER_ROOM_WIDTH);
                 say(format!("{label} {}", news(other)), style);
             }
         }
@@ -119,7 +119,7 @@ fn room_state(room: &RoomView, typists: Option<String>, theme: &Theme, say: &mut
             Some(_) => say("cut off from the relay: /via".to_owned(), theme.warning),
         },
         SyncState::Comparing => say(online(room), plain),
-        SyncState::CatchingUp { held, of } if of.saturating_sub(held) > FEW => {
+        SyncState::CatchingUp { held, of } if of.saturating_sub(held) > MIN_REPORTED_BACKLOG => {
             say(online(room), plain);
             say(format!("catching up {} of {}", thousands(held), thousands(of)), theme.warning);
         }
@@ -153,7 +153,7 @@ fn online(room: &RoomView) -> String {
 pub(super) fn greeting(app: &App) -> Option<String> {
     let info = app.room()?.info.as_ref()?;
     let is_nameless = info.nick.is_none() && app.state.nick.is_none();
-    let is_due = app.greets || app.login.is_some();
+    let is_due = app.shows_start_hints || app.login.is_some();
     if !is_nameless || !is_due {
         return None;
     }
@@ -164,7 +164,7 @@ pub(super) fn greeting(app: &App) -> Option<String> {
 /// Says that this is a second window: at the start, and while that may be why the user is alone.
 pub(super) fn second_window(app: &App) -> Option<String> {
     let is_alone = app.room().is_some_and(|room| room.is_alone() && room.name.is_public());
-    if app.greets || is_alone { app.second_window.clone() } else { None }
+    if app.shows_start_hints || is_alone { app.second_window.clone() } else { None }
 }
 
 /// Tells a user who is alone where the others are, or how to find out.

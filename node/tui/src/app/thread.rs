@@ -25,12 +25,13 @@ impl App {
     /// Opens the thread of the selected line, or else the last one on the screen.
     pub(super) fn open_selected_thread(&mut self) {
         let root = self.room().and_then(|room| {
-            let last = || room.shown().on_screen().filter(|line| line.quote.is_some() || line.replies > 0).last();
+            let last =
+                || room.active_transcript().on_screen().filter(|line| line.quote.is_some() || line.replies > 0).last();
             room.selected_line().or_else(last).map(|line| line.thread.unwrap_or(line.key))
         });
         match root {
             Some(key) => self.open_thread(key),
-            None => self.notice("no message is selected: select one with Ctrl-Up", true),
+            None => self.error_notice("no message is selected: select one with Ctrl-Up"),
         }
     }
 
@@ -65,7 +66,7 @@ impl App {
             Ok(thread) => thread,
             Err(problem) => {
                 room.close_thread();
-                return self.notice(&format!("the thread cannot be shown: {problem}"), true);
+                return self.error_notice(&format!("the thread cannot be shown: {problem}"));
             }
         };
         view.key = thread.key;
@@ -73,7 +74,7 @@ impl App {
         let warns_of_truncation = thread.truncated && !view.transcript.is_loaded();
         view.transcript.loaded(number, Some(requested_lines(thread, load)));
         if warns_of_truncation {
-            self.notice(TRUNCATED, false);
+            self.notice(TRUNCATED);
         }
     }
 }

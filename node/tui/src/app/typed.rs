@@ -25,10 +25,10 @@ impl App {
             return self.toggle_selected();
         }
         if self.leaving {
-            return self.notice("you are leaving, so this is not sent; Ctrl-C leaves at once", true);
+            return self.error_notice("you are leaving, so this is not sent; Ctrl-C leaves at once");
         }
         if self.entering {
-            return self.notice("the other room is not open yet, so this was not sent", true);
+            return self.error_notice("the other room is not open yet, so this was not sent");
         }
         let text = question::as_meant(&self.editor.take(), &self.known_rooms());
         self.dismiss_notices();
@@ -56,7 +56,7 @@ impl App {
             }
             (None, Ok(Some(command))) => self.command(command),
             (None, Ok(None)) => {}
-            (None, Err(complaint)) => self.notice(&secret::hide(&complaint.message), true),
+            (None, Err(complaint)) => self.error_notice(&secret::hide(&complaint.message)),
         }
     }
 
@@ -80,7 +80,7 @@ impl App {
     pub(super) fn toggle_selected(&mut self) {
         let Some(room) = self.room_mut() else { return };
         let Some(selected) = room.selected else { return };
-        let expanded = &mut room.shown_mut().expanded;
+        let expanded = &mut room.active_transcript_mut().expanded;
         let was_expanded = expanded.remove(&selected);
         if !was_expanded {
             expanded.insert(selected);
@@ -99,7 +99,7 @@ impl App {
                 }
                 Err(why) => {
                     self.editor.insert(&slash::line(&post));
-                    return self.notice(&why, true);
+                    return self.error_notice(&why);
                 }
             }
         }
@@ -112,13 +112,13 @@ impl App {
             // The user is told at every deletion, but at an edit only if they do not know yet.
             let is_edit = matches!(post, Post::Edit { .. });
             if !is_edit || !self.knows_of_copies {
-                self.notice(COPIES_STAY, false);
+                self.notice(COPIES_STAY);
             }
             self.knows_of_copies = true;
         }
 
         let Some(room) = self.room_mut() else {
-            return self.notice(NO_ROOM, true);
+            return self.error_notice(NO_ROOM);
         };
         let name = room.name.clone();
         room.selected = None;
@@ -126,9 +126,9 @@ impl App {
             post = Post::Reply { to: thread.key, text: std::mem::take(text) };
         }
         if room.thread.is_some() && matches!(post, Post::Reply { .. }) {
-            room.shown_mut().follow();
+            room.active_transcript_mut().follow();
         } else if post.is_line() {
-            room.read_line = None;
+            room.unread_divider = None;
             room.pause = None;
             room.thread = None;
             self.go(RoomView::go_to_newest);
@@ -141,7 +141,8 @@ impl App {
     fn begin_edit(&mut self, to: Key) {
         let Some(room) = self.room_mut() else { return };
         room.selected = Some(to);
-        let text = room.shown().entries().get(&to).map(|entry| entry.body.text().to_owned()).unwrap_or_default();
+        let text =
+            room.active_transcript().entries().get(&to).map(|entry| entry.body.text().to_owned()).unwrap_or_default();
         self.editor.insert(&slash::line(&Post::Edit { to, text }));
     }
 
@@ -159,7 +160,7 @@ impl App {
             self.is_in_unintended_room = false;
         }
         if matches!(command, Command::Post(_) | Command::Nick(_)) {
-            self.greets = false;
+            self.shows_start_hints = false;
         }
 
         let unselected = self.room().filter(|room| room.selected.is_none());
@@ -224,18 +225,18 @@ impl App {
     fn target(&mut self, post: &Post) -> Result<Key, String> {
         let room = self.room_mut().ok_or(NO_ROOM)?;
         let DefaultTarget { fits, missing: (what, _), .. } = DefaultTarget::of(post);
-        let entries = room.shown().entries();
+        let entries = room.active_transcript().entries();
         match room.selected {
             Some(selected) if post.is_revision() => {
                 let line = entries.get(&selected).filter(|line| target::is_revisable(line));
                 Ok(line.ok_or("you can change only your own messages, unless they are deleted")?.key)
             }
-            Some(selected) if room.shown().shows(selected) => Ok(selected),
+            Some(selected) if room.active_transcript().shows(selected) => Ok(selected),
             Some(selected) => {
-                room.shown_mut().jump(selected);
+                room.active_transcript_mut().jump(selected);
                 Err("this is the selected message: Enter goes ahead, Esc deselects it".into())
             }
-            None if room.shown().is_up_to_date() => {
+            None if room.active_transcript().is_up_to_date() => {
                 let newest = entries.values().rfind(|line| fits(line));
                 newest.map(|line| line.key).ok_or_else(|| format!("the newest messages have no {what}"))
             }

@@ -198,7 +198,7 @@ impl Editor {
     }
 
     /// Returns the text in rows of `width` columns.
-    pub(crate) fn shown(&self, width: usize) -> WrappedInput {
+    pub(crate) fn wrapped(&self, width: usize) -> WrappedInput {
         let width = width.max(2);
         let (cursor_line, cursor_char) = self.row_and_column();
         let mut rows = Vec::new();
@@ -312,7 +312,7 @@ mod tests {
             let mut editor = editor(text);
             press(&mut editor, keys);
             let rows: Vec<String> = rows.into_iter().map(str::to_owned).collect();
-            assert_eq!(editor.shown(width), WrappedInput { rows, cursor }, "{text:?} {keys}");
+            assert_eq!(editor.wrapped(width), WrappedInput { rows, cursor }, "{text:?} {keys}");
         }
     }
 

@@ -33,7 +33,7 @@ fn is_border(cell: &Cell) -> bool {
     cell.symbol().starts_with(|c| ('─'..='╿').contains(&c)) && (cell.fg != Color::Reset || !cell.modifier.is_empty())
 }
 
-/// Has every row written completely that contains something doubtful, or did in the last frame. `before` has to be
+/// Forces a full rewrite of each row that has text of doubtful width, or had in the last frame. `before` has to be
 /// passed again for the next frame.
 pub(super) fn write_doubtful_rows(buffer: &mut Buffer, before: &mut BTreeSet<usize>) {
     let width = usize::from(buffer.area.width).max(1);

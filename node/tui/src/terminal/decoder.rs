@@ -86,7 +86,7 @@ impl Decoder {
         self.pending.pop();
         let answer = std::mem::take(&mut self.pending);
         let colour = answer.strip_prefix(BACKGROUND).and_then(|colour| str::from_utf8(colour).ok());
-        self.decoded.extend(colour.and_then(ground_of).map(TerminalInput::Background));
+        self.decoded.extend(colour.and_then(theme_for_background).map(TerminalInput::Background));
     }
 
     fn paste(&mut self) {
@@ -133,7 +133,7 @@ fn latin1(byte: u8) -> char {
 }
 
 /// Returns whether a colour such as `rgb:ffff/ffff/dddd` is dark or light. Each part has one to four digits.
-fn ground_of(colour: &str) -> Option<ThemeChoice> {
+fn theme_for_background(colour: &str) -> Option<ThemeChoice> {
     const WEIGHTS: [f32; 3] = [0.299, 0.587, 0.114];
 
     let mut parts = colour.strip_prefix("rgb:").or_else(|| colour.strip_prefix("rgba:"))?.split('/');

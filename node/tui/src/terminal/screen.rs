@@ -146,7 +146,7 @@ impl Screen {
     }
 
     /// Shows lines as they are until the next frame. The terminal wraps them, so they can be copied.
-    pub(crate) fn show_bare(&mut self, lines: &[String]) -> std::io::Result<()> {
+    pub(crate) fn show_for_copying(&mut self, lines: &[String]) -> std::io::Result<()> {
         let mut bytes = self.bytes.clone();
         queue!(bytes, ResetColor, Clear(ClearType::All), crossterm::cursor::MoveTo(0, 0))?;
         if self.mouse {
@@ -161,7 +161,7 @@ impl Screen {
         Ok(())
     }
 
-    /// Continues after [`Screen::show_bare`].
+    /// Continues after [`Screen::show_for_copying`].
     pub(crate) fn resume(&mut self) -> std::io::Result<()> {
         if self.mouse {
             self.bytes.queue(EnableMouseCapture)?;

@@ -67,7 +67,9 @@ fn wrapped_link_is_shown_whole() {
     let mut scene = Scene::new(80, 24).with_history([message(0, 2, &format!("see {link}."))]);
     scene.key(KeyCode::Char('o'), KeyModifiers::ALT);
     scene.click(60, scene.rows().iter().position(|row| row.contains("long/long")).unwrap());
-    assert!(matches!(&scene.effects[..], [Effect::Bare(one), Effect::Bare(two)] if one[0] == link && one == two));
+    assert!(
+        matches!(&scene.effects[..], [Effect::ShowForCopying(one), Effect::ShowForCopying(two)] if one[0] == link && one == two)
+    );
 }
 
 #[test]

@@ -140,7 +140,7 @@ impl Scene {
         self.room(name, RoomState::Open);
     }
 
-    /// Has the user enter a room.
+    /// Makes the user enter a room.
     pub(super) fn joins(&mut self, name: &str) {
         self.types(&format!("/join {name}"));
         self.press(KeyCode::Enter);
@@ -194,7 +194,7 @@ impl Scene {
         self.settle();
     }
 
-    /// Has another client leave a room.
+    /// Makes another client leave a room.
     pub(super) fn left(&mut self, name: &str) {
         self.change_state(StateChange::Left { room: room_name(name), messages: 9 });
         self.room(name, RoomState::Left);
@@ -218,17 +218,17 @@ impl Scene {
         self
     }
 
-    /// Has a message arrive.
+    /// Makes a message arrive.
     pub(super) fn arrives(&mut self, message: Message) {
         self.arrives_in("general", message);
     }
 
-    /// Has a message arrive, without drawing anything.
+    /// Makes a message arrive, without drawing anything.
     pub(super) fn comes(&mut self, message: Message) {
         self.comes_in("general", message);
     }
 
-    /// Has a message arrive in that room, without drawing anything.
+    /// Makes a message arrive in that room, without drawing anything.
     pub(super) fn comes_in(&mut self, room: &str, message: Message) {
         let room = room_name(room);
         let history = self.history.entry(room.clone()).or_default();
@@ -241,7 +241,7 @@ impl Scene {
         self.update(Update::Line { room, change: Change::Added(line.into()) });
     }
 
-    /// Has author `by` react to a line, without drawing anything.
+    /// Makes author `by` react to a line, without drawing anything.
     pub(super) fn reacts(&mut self, by: u8, to: Key, emoji: &str) {
         let room = room_name("general");
         let line = self.history.get_mut(&room).unwrap().get_mut(&to).unwrap();

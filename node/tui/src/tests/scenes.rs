@@ -579,7 +579,7 @@ fn a_list_is_wrapped_and_can_be_read_to_its_end() {
     let mut scene = Scene::new(80, 24);
     let error =
         "the history cannot be written to disk, because there is no space left on it: ".repeat(3) + "delete some";
-    scene.app.notice(&error, true);
+    scene.app.error_notice(&error);
     scene.press(KeyCode::Esc);
     scene.press(KeyCode::F(3));
     assert!(scene.prose().contains(&error), "{}", scene.screen());
@@ -736,7 +736,7 @@ fn nothing_hostile_is_drawn() {
             room: room_name("general"),
             topic: RoomTopic { key: to, author: who(2), text: text.clone() },
         });
-        scene.app.notice(&text, true);
+        scene.app.error_notice(&text);
         scene.app.paste(&text);
         for key in [KeyCode::Esc, KeyCode::PageUp, KeyCode::PageUp, KeyCode::PageDown] {
             scene.press(key);

@@ -29,7 +29,7 @@ const PREFETCH_DISTANCE: usize = 100;
 /// How many messages may arrive during a load, or wait for the reader to move. If there are more, the window is loaded
 /// again.
 const MAX_PENDING: usize = 1_024;
-/// How many unsettled lines are read again at once.
+/// How many unsettled lines are read again at once. Their delivery or file may still change without an event.
 const MAX_UNSETTLED: usize = 64;
 /// How many late messages are pointed out.
 const MAX_EARLIER: usize = 1_000;
@@ -57,7 +57,7 @@ pub(super) enum ScrollPosition {
 pub(super) struct VisibleRange {
     pub(super) first: Key,
     pub(super) last: Key,
-    /// The distance of the first row, as in [`Position::At`].
+    /// The distance of the first row, as in [`ScrollPosition::At`].
     pub(super) behind: isize,
 }
 
@@ -221,7 +221,7 @@ impl Transcript {
         }
     }
 
-    /// Has the window loaded again, because it no longer matches the history.
+    /// Marks the window for reloading, because it no longer matches the history.
     pub(super) fn refresh(&mut self) {
         self.stale = true;
     }
@@ -429,7 +429,7 @@ impl Transcript {
     }
 
     /// Notes what is on the screen now.
-    pub(super) fn shown(&mut self, seen: Option<VisibleRange>, position: ScrollPosition) {
+    pub(super) fn set_visible_range(&mut self, seen: Option<VisibleRange>, position: ScrollPosition) {
         self.seen = seen;
         self.position = position;
         if let Some(VisibleRange { first, last, .. }) = seen {

@@ -43,7 +43,7 @@ impl MemberNames {
     /// Returns the name of an author, or the digits of the key if that is not a member yet.
     pub(crate) fn of(&self, author: AuthorId) -> String {
         match self.get(&author) {
-            Some(member) => self.shown(author, &member.nick),
+            Some(member) => self.display_name(author, &member.nick),
             None => author.short(),
         }
     }
@@ -54,17 +54,17 @@ impl MemberNames {
     }
 
     /// Returns a name, with its author's digits if another looks like it.
-    pub(crate) fn shown(&self, author: AuthorId, nick: &str) -> String {
+    pub(crate) fn display_name(&self, author: AuthorId, nick: &str) -> String {
         let is_doubtful = self.is_doubtful(author, nick) && nick != author.short();
         if is_doubtful { format!("≈{}", named(author, nick)) } else { visible_start(nick, NICK_CHARS) }
     }
 
-    /// Like [`Self::shown`], with a word in place of the digits of an [unknown](is_unknown) member.
+    /// Like [`Self::display_name`], with a word in place of the digits of an [unknown](is_unknown) member.
     pub(crate) fn listed(&self, member: &Member) -> String {
         match (is_unknown(member), member.own) {
             (true, true) => "you".to_owned(),
             (true, false) => "somebody".to_owned(),
-            (false, _) => self.shown(member.author, &member.nick),
+            (false, _) => self.display_name(member.author, &member.nick),
         }
     }
 

@@ -54,7 +54,7 @@ impl Note {
             Self::Joined(member) => format!("{} joined", name(member)),
             Self::Left(member) => format!("{} left", name(member)),
             Self::Renamed { author, before, after } => {
-                format!("{} is now {}", visible_start(before, NICK_CHARS), names.shown(*author, after))
+                format!("{} is now {}", visible_start(before, NICK_CHARS), names.display_name(*author, after))
             }
             Self::Topic(topic) => format!("{} {}", names.of(topic.author), report::topic(topic)),
             Self::Restarted => "the room crashed, and is back with all messages".to_owned(),

@@ -121,7 +121,7 @@ pub(crate) fn page(transcript: &mut Transcript, look: &Look<'_>, height: usize) 
         // Hold the row that is on the screen: what arrives before it must not move it.
         position = ScrollPosition::At { top: first, behind };
     }
-    transcript.shown(seen, position);
+    transcript.set_visible_range(seen, position);
     rows
 }
 

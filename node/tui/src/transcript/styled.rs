@@ -106,14 +106,14 @@ mod tests {
     use super::*;
     use crate::theme::ThemeChoice;
 
-    fn pieces(text: &str, ground: ThemeChoice) -> Vec<Piece> {
-        paragraphs(Vec::new(), text, &[], &Theme::new(ground)).remove(0).pieces
+    fn pieces(text: &str, choice: ThemeChoice) -> Vec<Piece> {
+        paragraphs(Vec::new(), text, &[], &Theme::new(choice)).remove(0).pieces
     }
 
     #[test]
     fn struck_text_and_code_are_marked_without_styles() {
         let shown =
-            |ground| pieces("~~not *now*~~ `ls` *ok*", ground).into_iter().map(|(text, _)| text).collect::<String>();
+            |choice| pieces("~~not *now*~~ `ls` *ok*", choice).into_iter().map(|(text, _)| text).collect::<String>();
         assert_eq!(shown(ThemeChoice::None), "~not now~ `ls` ok");
         assert_eq!(shown(ThemeChoice::Dark), "~not now~ ls ok");
     }

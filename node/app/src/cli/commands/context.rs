@@ -18,7 +18,7 @@ use crate::cli::args::Args;
 use crate::cli::terminal::answers::Answers;
 
 /// By how many reports a command may be ahead of the reader of its output.
-const REPORTS: usize = 64;
+const MAX_QUEUED_REPORTS: usize = 64;
 
 /// The node, options and output of a command.
 pub(crate) struct Context {
@@ -64,7 +64,7 @@ impl Context {
         mut command: Command,
     ) -> Result<Outcome, Failure> {
         loop {
-            let (sender, reports) = mpsc::channel(REPORTS);
+            let (sender, reports) = mpsc::channel(MAX_QUEUED_REPORTS);
             let printing = Box::pin(self.print(reports, command.only_prints()));
             // Only a failure to print cancels the command. If the command itself fails, its reports are still printed.
             let running = async { Ok(execute::stream(start.clone(), command, sender).await) };

@@ -183,7 +183,7 @@ impl Verb {
     /// Runs the command, between the warnings about its room.
     pub(super) async fn run(&self, context: &mut Context) -> Result<(), Failure> {
         let asks = match self {
-            // A question would take the message for its answer.
+            // If the message comes from stdin, a question would read it as the answer.
             Self::Send(send) => !(send.reads_stdin() && answers::has_waiting_input()),
             Self::Share(share) => !share.yes,
             _ => false,

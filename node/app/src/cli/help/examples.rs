@@ -3,7 +3,7 @@
 use super::layout::{HelpRow, row};
 
 /// How many examples a command shows. `team` would otherwise show those of all its subcommands.
-const SHOWN: usize = 4;
+const MAX_EXAMPLES: usize = 4;
 
 const PROGRAM: &[(&str, &str)] = &[
     ("distchat open", "chat in your browser"),
@@ -133,5 +133,5 @@ pub(super) fn of(path: &str) -> Vec<HelpRow> {
         return PROGRAM.iter().map(row).collect();
     }
     let call = format!("distchat {path} ");
-    COMMANDS.iter().filter(|(line, _)| format!("{line} ").contains(&call)).take(SHOWN).map(row).collect()
+    COMMANDS.iter().filter(|(line, _)| format!("{line} ").contains(&call)).take(MAX_EXAMPLES).map(row).collect()
 }

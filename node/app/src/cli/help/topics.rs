@@ -3,7 +3,7 @@
 use super::layout::{list, row};
 
 /// The default path of the configuration file.
-const USUAL: &str = if cfg!(windows) {
+const DEFAULT_CONFIG_PATH: &str = if cfg!(windows) {
     r"%APPDATA%\distchat\config.toml"
 } else if cfg!(target_os = "macos") {
     "~/Library/Application Support/distchat/config.toml"
@@ -78,5 +78,5 @@ pub(super) const EXIT_CODES: &[(&str, &str)] = &[
 /// Returns the text, with the path of the file on this system.
 pub(super) fn text() -> String {
     let codes: Vec<_> = EXIT_CODES.iter().map(row).collect();
-    TOPICS.replace("{file}", USUAL) + &list("Exit codes", &codes)
+    TOPICS.replace("{file}", DEFAULT_CONFIG_PATH) + &list("Exit codes", &codes)
 }

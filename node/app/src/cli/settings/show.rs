@@ -56,7 +56,7 @@ impl Setting {
         };
         let source = if self.has_secret() { format!("{source}; an invitation is left out") } else { source };
         let value = |value: &OsString| {
-            let text = self.shown(value);
+            let text = self.without_secret(value);
             match self.kind {
                 ValueKind::Bool => text,
                 ValueKind::Number if super::file::is_number(&text) => text,
@@ -77,7 +77,7 @@ impl Setting {
 
     fn json(&self) -> ShownOption<'_> {
         let value = |value: &OsString| {
-            let text = self.shown(value);
+            let text = self.without_secret(value);
             let plain = match self.kind {
                 ValueKind::Bool | ValueKind::Number => serde_json::from_str(&text).ok(),
                 ValueKind::Text | ValueKind::List => None,
@@ -114,7 +114,7 @@ impl Setting {
     }
 
     /// Returns a value without its secret. An invitation becomes an alias, which is never the name of a public room.
-    fn shown(&self, value: &OsString) -> String {
+    fn without_secret(&self, value: &OsString) -> String {
         let text = value.to_string_lossy();
         match secret::find(&text) {
             Some(found) if self.key == "room" => match found.room {

@@ -9,7 +9,7 @@ use distchat_client::question::{Consent, Question};
 use distchat_client::stdio::input::{self, LONGEST, StdinEvent};
 
 /// How long a question that can give up waits for the first key.
-const PATIENCE: Duration = Duration::from_secs(10);
+const FIRST_KEY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Where the answers to a command's questions come from.
 pub(crate) struct Answers {
@@ -94,13 +94,14 @@ async fn ask_in_time(prompt: &str, fallback: &str, mut say: impl FnMut(&str)) ->
     if terminal::is_in_background() {
         return None;
     }
-    let seconds = PATIENCE.as_secs();
+    let seconds = FIRST_KEY_TIMEOUT.as_secs();
     if terminal::SEES_KEYS {
         say(&format!("{prompt} [y/N] (after {seconds} seconds without a key, {fallback})"));
     } else {
         say(&format!("{prompt} [y/N]"));
     }
-    let typed = tokio::task::spawn_blocking(|| terminal::typed_within(PATIENCE)).await.unwrap_or(Keystrokes::Nothing);
+    let typed =
+        tokio::task::spawn_blocking(|| terminal::typed_within(FIRST_KEY_TIMEOUT)).await.unwrap_or(Keystrokes::Nothing);
     match typed {
         Keystrokes::Nothing => {
             say(&format!("no key was pressed for {seconds} seconds, so {fallback}"));
@@ -149,7 +150,7 @@ mod terminal {
         tcgetpgrp(stdin()).is_ok_and(|foreground| foreground != getpgrp())
     }
 
-    /// Blocks.
+    /// Waits up to `time` for a line, and returns what was typed. Blocks.
     pub(super) fn typed_within(time: Duration) -> Keystrokes {
         if wait_for_stdin(Some(time)) {
             return Keystrokes::Line;

@@ -7,9 +7,9 @@ use distchat_client::exit::Failure;
 use distchat_client::stdio::input::{LONGEST, Stdin, StdinEvent};
 
 /// How many bytes are read.
-const MOST: usize = 1 << 20;
+const MAX_BYTES: usize = 1 << 20;
 /// The lines of one paste follow each other within this time.
-const PASTE: Duration = Duration::from_millis(200);
+const MAX_LINE_GAP: Duration = Duration::from_millis(200);
 
 /// What a text should contain.
 pub(crate) struct Expected {
@@ -36,7 +36,7 @@ pub(crate) async fn read(
     let mut next = stdin.next().await;
     while let Some(input) = next {
         match input {
-            StdinEvent::Line(line) if text.len() + line.len() < MOST => text.extend([&*line, "\n"]),
+            StdinEvent::Line(line) if text.len() + line.len() < MAX_BYTES => text.extend([&*line, "\n"]),
             // The checksum decides whether that matters.
             StdinEvent::Replaced => {}
             StdinEvent::Broken(message) => return Err(Failure::unexpected(message)),
@@ -44,7 +44,7 @@ pub(crate) async fn read(
             _ => return Err(Failure::usage(format!("this is not a valid {what}: the text is too long"))),
         }
         // The rest of a paste must not be left to the shell.
-        next = match tokio::time::timeout(PASTE, stdin.next()).await {
+        next = match tokio::time::timeout(MAX_LINE_GAP, stdin.next()).await {
             Ok(next) => next,
             Err(_) if !is_typed && (drains_pipe || is_unfinished(&text)) => stdin.next().await,
             Err(_) if is_unfinished(&text) => {

@@ -7,12 +7,12 @@ use crate::doctor::{
 };
 
 /// How far clocks may differ without a warning, in milliseconds. A node tolerates as much silently.
-const TOLERATED: i64 = 30_000;
+const TOLERATED_SKEW_MS: i64 = 30_000;
 
 pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
     let clocks: Vec<(&ObservedPeer, i64)> =
         seen.peers.iter().filter_map(|peer| Some((peer, peer.clock_ahead_ms?))).collect();
-    let is_far = |ahead: i64| ahead.unsigned_abs() > TOLERATED.unsigned_abs();
+    let is_far = |ahead: i64| ahead.unsigned_abs() > TOLERATED_SKEW_MS.unsigned_abs();
     let far: Vec<&(&ObservedPeer, i64)> = clocks.iter().filter(|(_, ahead)| is_far(*ahead)).collect();
     let farthest = clocks.iter().map(|(_, ahead)| *ahead).max_by_key(|ahead| ahead.unsigned_abs());
     let Some(farthest) = farthest else { return Vec::new() };
@@ -46,7 +46,7 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
                 .cause("one of the two is wrong, but two clocks alone cannot show which")
                 .fix(format!("check both clocks; on the machine with the wrong one, {set}"))
         };
-        findings.push(finding.with(peer.ip));
+        findings.push(finding.with_peer(peer.ip));
     }
     findings
 }
@@ -86,7 +86,7 @@ mod tests {
     use super::*;
     use crate::doctor::finding::Severity;
 
-    fn with(aheads: &[i64]) -> Vec<Finding> {
+    fn judge_clocks(aheads: &[i64]) -> Vec<Finding> {
         let mut seen = healthy();
         seen.peers = aheads.iter().map(|ahead| ObservedPeer { clock_ahead_ms: Some(*ahead), ..peer() }).collect();
         judge(&seen)
@@ -94,27 +94,27 @@ mod tests {
 
     #[test]
     fn agreeing_clocks_are_ok() {
-        assert_eq!(with(&[]), []);
-        assert_eq!(only(with(&[-29_000])).severity, Severity::Ok);
-        let agreed = only(with(&[20, -4000, 300]));
+        assert_eq!(judge_clocks(&[]), []);
+        assert_eq!(only(judge_clocks(&[-29_000])).severity, Severity::Ok);
+        let agreed = only(judge_clocks(&[20, -4000, 300]));
         assert_eq!(agreed.severity, Severity::Ok);
         assert!(agreed.title.ends_with("within 4 seconds"), "{}", agreed.title);
     }
 
     #[test]
     fn two_differing_clocks_blame_neither() {
-        let found = only(with(&[365 * 86_400_000]));
+        let found = only(judge_clocks(&[365 * 86_400_000]));
         assert_eq!((found.code, found.severity), ("clock", Severity::Warning));
         assert_eq!(found.title, format!("this machine's clock is 365 days behind that of {PEER}"));
         assert!(found.cause.contains("two clocks alone cannot show which"));
-        assert!(only(with(&[-90_000])).title.contains("90 seconds ahead of that of"));
+        assert!(only(judge_clocks(&[-90_000])).title.contains("90 seconds ahead of that of"));
     }
 
     #[test]
     fn majority_of_clocks_is_right() {
-        let found = only(with(&[600_000, 600_100, 599_000]));
+        let found = only(judge_clocks(&[600_000, 600_100, 599_000]));
         assert!(found.title.contains("is wrong: it is 10 minutes behind"), "{}", found.title);
-        let found = only(with(&[600_000, 10, 20]));
+        let found = only(judge_clocks(&[600_000, 10, 20]));
         assert_eq!(found.code, "clock-peer");
         assert!(found.cause.contains("it also differs from the others"));
     }

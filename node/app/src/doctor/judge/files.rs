@@ -134,7 +134,7 @@ mod tests {
     use super::*;
     use crate::doctor::finding::Severity;
 
-    fn with(change: impl Fn(&mut Files)) -> Vec<Finding> {
+    fn judge_changed(change: impl Fn(&mut Files)) -> Vec<Finding> {
         let mut seen = healthy();
         change(seen.files.as_mut().unwrap());
         judge(&seen).into_iter().filter(|finding| finding.code != "history").collect()
@@ -142,14 +142,14 @@ mod tests {
 
     #[track_caller]
     fn check(change: impl Fn(&mut Files), code: &str, severity: Severity) {
-        let found = only(with(change));
+        let found = only(judge_changed(change));
         assert_eq!((found.code, found.severity), (code, severity));
         assert!(severity == Severity::Ok || !(found.cause.is_empty() || found.fix.is_empty()), "{found:?}");
     }
 
     #[test]
     fn sound_files_give_no_warning() {
-        assert_eq!(with(|_| ()), []);
+        assert_eq!(judge_changed(|_| ()), []);
         assert_eq!(only(judge(&healthy())).code, "history");
     }
 
@@ -170,7 +170,7 @@ mod tests {
 
     #[test]
     fn file_mode_is_shown_in_octal() {
-        assert_eq!(only(with(|files| files.key = KeyFile::Open(0o644))).cause, "its mode is 644");
+        assert_eq!(only(judge_changed(|files| files.key = KeyFile::Open(0o644))).cause, "its mode is 644");
     }
 
     #[test]

@@ -37,11 +37,11 @@ fn no_network(seen: &Observed) -> Option<Finding> {
         (Some(interface), _) => finding
             .cause(format!("{} has no cable or Wi-Fi connection, or is switched off", interface.name))
             .fix(format!("plug in the cable or join a Wi-Fi network; `ip link set {} up` turns it on", interface.name))
-            .on(&interface.name),
+            .on_interface(&interface.name),
         (None, Some(other)) => finding
             .cause(format!("the only address is on {}, {}", other.name, other.kind.words()))
             .fix("connect to the network that the others are on")
-            .on(&other.name),
+            .on_interface(&other.name),
         (None, None) => finding
             .cause("only the loopback interface has an IPv4 address")
             .fix("connect to a network that assigns addresses (DHCP); nodes on this machine need no network"),
@@ -57,7 +57,7 @@ fn multicast_off(interface: &Interface) -> Option<Finding> {
         Finding::apart("multicast-off", format!("{name} does not carry multicast"))
             .cause(format!("multicast is switched off on {name}"))
             .fix(format!("`ip link set {name} multicast on`"))
-            .on(name),
+            .on_interface(name),
     )
 }
 
@@ -85,16 +85,16 @@ fn lan_elsewhere(seen: &Observed, own: &str, by: &str) -> Finding {
              \"allow LAN access\"); {} shows the routes",
             HERE.show_routes()
         ))
-        .on(by)
-        .way(Direction::Out)
+        .on_interface(by)
+        .in_direction(Direction::Out)
 }
 
 fn lan_unreachable(own: &str) -> Finding {
     Finding::apart("lan-unreachable", format!("there is no route to the network of {own}"))
         .cause(format!("the route to {own}'s own network is missing or blocked"))
         .fix(format!("switch {own} off and on again; if a VPN is running, have it allow LAN access"))
-        .on(own)
-        .way(Direction::Out)
+        .on_interface(own)
+        .in_direction(Direction::Out)
 }
 
 /// Reports that multicasts leave through an interface that is no LAN, unless the sender chooses another.
@@ -112,7 +112,13 @@ fn multicast_route(seen: &Observed) -> Option<Finding> {
          the interface itself and is not affected; others may be"
     );
     let fix = format!("{}, or stop the program that created {by}", HERE.route_multicast(&lan.name));
-    Some(Finding::warning("multicast-elsewhere", title).cause(cause).fix(fix).on(by).way(Direction::Out))
+    Some(
+        Finding::warning("multicast-elsewhere", title)
+            .cause(cause)
+            .fix(fix)
+            .on_interface(by)
+            .in_direction(Direction::Out),
+    )
 }
 
 /// Reports a VPN as the default route, as a warning if nobody was found.
@@ -130,7 +136,7 @@ fn default_route(seen: &Observed) -> Option<Finding> {
     } else {
         Finding::ok("default-elsewhere", title)
     };
-    Some(finding.on(by).way(Direction::Out))
+    Some(finding.on_interface(by).in_direction(Direction::Out))
 }
 
 #[cfg(test)]

@@ -45,7 +45,7 @@ fn without_duplicates(findings: Vec<Finding>) -> Vec<Finding> {
     let mut known = BTreeSet::new();
     let mut distinct = Vec::new();
     for finding in findings {
-        let whose = if OWN.contains(&finding.code) { None } else { finding.peer.clone() };
+        let whose = if CODES_ABOUT_THIS_MACHINE.contains(&finding.code) { None } else { finding.peer.clone() };
         let is_new = known.insert((finding.code, finding.interface.clone(), finding.direction, whose));
         if is_new {
             distinct.push(finding);
@@ -55,7 +55,7 @@ fn without_duplicates(findings: Vec<Finding>) -> Vec<Finding> {
 }
 
 /// Findings about this machine, which are the same whichever peer shows them.
-const OWN: [&str; 3] = ["multicast-in-blocked", "multicast-out-blocked", "multicast-deaf"];
+const CODES_ABOUT_THIS_MACHINE: [&str; 3] = ["multicast-in-blocked", "multicast-out-blocked", "multicast-deaf"];
 /// Marks remedies that concern the other machine.
 const THERE: &str = "on that machine";
 
@@ -84,8 +84,8 @@ fn own(multicast: &MulticastCheck, heard: bool) -> Vec<Finding> {
                     "find that program with {} and stop it, or have it share the port",
                     HERE.show_mdns_users()
                 ))
-                .on(name)
-                .way(Direction::In),
+                .on_interface(name)
+                .in_direction(Direction::In),
         );
     } else if !multicast.echo && !heard && multicast.mute.is_none() {
         findings.push(cannot_hear(name));
@@ -101,16 +101,16 @@ fn cannot_send(name: &str, why: &str) -> Finding {
         .fix(format!(
             "allow outgoing UDP to 224.0.0.251 port 5353 on {name} ({}), then run doctor again", HERE.allow_mdns_out()
         ))
-        .on(name)
-        .way(Direction::Out)
+        .on_interface(name)
+        .in_direction(Direction::Out)
 }
 
 fn cannot_hear(name: &str) -> Finding {
     Finding::apart("multicast-in-blocked", format!("incoming mDNS is blocked on {name}"))
         .cause("this machine's own firewall drops incoming UDP to port 5353: not even its own packets come back to it")
         .fix(format!("allow incoming UDP port 5353 on {name} ({}), then run doctor again", HERE.allow_mdns_in()))
-        .on(name)
-        .way(Direction::In)
+        .on_interface(name)
+        .in_direction(Direction::In)
 }
 
 /// Returns what this machine and a peer can say together.
@@ -121,15 +121,15 @@ fn between(peer: &ObservedPeer, exchange: &MulticastTest, seen: &Observed) -> Ve
     let gets_in = exchange.heard_here.contains(here);
     if gets_out && gets_in {
         let title = format!("multicast works in both directions between {here} and {name}");
-        return vec![Finding::ok("multicast-passes", title).on(here).with(name)];
+        return vec![Finding::ok("multicast-passes", title).on_interface(here).with_peer(name)];
     }
 
     let mut findings = Vec::new();
     if !gets_out {
-        findings.push(outgoing_loss(name, exchange).with(name));
+        findings.push(outgoing_loss(name, exchange).with_peer(name));
     }
     if !gets_in {
-        findings.push(incoming_loss(name, exchange, seen).with(name));
+        findings.push(incoming_loss(name, exchange, seen).with_peer(name));
     }
     findings
 }
@@ -137,20 +137,20 @@ fn between(peer: &ObservedPeer, exchange: &MulticastTest, seen: &Observed) -> Ve
 /// Explains why a peer does not hear this machine.
 fn outgoing_loss(name: IpAddr, exchange: &MulticastTest) -> Finding {
     let MulticastTest { here, there, .. } = exchange;
-    if let Some(why) = &exchange.mute_here {
+    if let Some(why) = &exchange.send_error_here {
         cannot_send(here, why)
     } else if let Some(on) = there.heard.first() {
         Finding::warning("multicast-crossed", format!("{name} hears this machine on {on}, not on {}", there.interface))
             .cause("that machine has two interfaces on this network, or two of its networks are bridged")
             .fix(format!("use only one of them {THERE}"))
-            .on(here)
-            .way(Direction::Out)
+            .on_interface(here)
+            .in_direction(Direction::Out)
     } else if let Some(why) = &there.deaf {
         Finding::apart("multicast-peer-deaf", format!("{name} cannot listen for mDNS on {}", there.interface))
             .cause(format!("its system says \"{why}\"; another program may be using UDP port 5353 exclusively"))
             .fix(format!("{THERE}, stop that program; `distchat doctor` there says how to find it"))
-            .on(here)
-            .way(Direction::Out)
+            .on_interface(here)
+            .in_direction(Direction::Out)
     } else if there.mute.is_none() && !there.echo {
         Finding::apart("multicast-peer-in-blocked", format!("{name} blocks incoming mDNS"))
             .cause(format!(
@@ -159,8 +159,8 @@ fn outgoing_loss(name: IpAddr, exchange: &MulticastTest) -> Finding {
                 there.interface
             ))
             .fix(format!("allow incoming UDP port 5353 {THERE}; `distchat doctor` there says how"))
-            .on(here)
-            .way(Direction::Out)
+            .on_interface(here)
+            .in_direction(Direction::Out)
     } else {
         on_the_way(here, Direction::Out, format!("{name} receives no multicast from this machine"))
     }
@@ -176,15 +176,15 @@ fn incoming_loss(name: IpAddr, exchange: &MulticastTest, seen: &Observed) -> Fin
                 there.interface
             ))
             .fix(format!("allow outgoing UDP to port 5353 {THERE}"))
-            .on(here)
-            .way(Direction::In)
+            .on_interface(here)
+            .in_direction(Direction::In)
     } else if let Some(on) = exchange.heard_here.first() {
         Finding::warning("multicast-crossed", format!("{name} is heard on {on}, not on {here}"))
             .cause("this machine has two interfaces on that network, or two of its networks are bridged")
             .fix(format!("use only one of {on} and {here}"))
-            .on(on)
-            .way(Direction::In)
-    } else if exchange.mute_here.is_none() && !exchange.echo_here && !heard_on(seen, here) {
+            .on_interface(on)
+            .in_direction(Direction::In)
+    } else if exchange.send_error_here.is_none() && !exchange.echo_here && !heard_on(seen, here) {
         cannot_hear(here)
     } else {
         on_the_way(here, Direction::In, format!("this machine receives no multicast from {name}"))
@@ -200,8 +200,8 @@ fn on_the_way(here: &str, direction: Direction, title: String) -> Finding {
              snooping without a querier), or a firewall that admits only some addresses",
         )
         .fix("turn that off, put both on the same non-guest network, or use --connect: connections do get through")
-        .on(here)
-        .way(direction)
+        .on_interface(here)
+        .in_direction(direction)
 }
 
 #[cfg(test)]
@@ -210,7 +210,7 @@ mod tests {
     use super::*;
     use crate::doctor::finding::{Severity, worst};
 
-    fn with(change: impl Fn(&mut MulticastTest)) -> Observed {
+    fn healthy_except(change: impl Fn(&mut MulticastTest)) -> Observed {
         let mut seen = healthy();
         seen.multicast_checks[0].others = false;
         change(seen.peers[0].exchange.as_mut().unwrap());
@@ -233,8 +233,8 @@ mod tests {
 
     #[test]
     fn own_outgoing_firewall_is_diagnosed() {
-        let mut seen = with(|exchange| {
-            exchange.mute_here = Some("Operation not permitted".into());
+        let mut seen = healthy_except(|exchange| {
+            exchange.send_error_here = Some("Operation not permitted".into());
             exchange.echo_here = false;
             exchange.there.heard.clear();
         });
@@ -249,7 +249,7 @@ mod tests {
 
     #[test]
     fn own_incoming_firewall_is_diagnosed() {
-        let mut seen = with(|exchange| {
+        let mut seen = healthy_except(|exchange| {
             exchange.echo_here = false;
             exchange.heard_here.clear();
         });
@@ -265,19 +265,19 @@ mod tests {
 
     #[test]
     fn peers_firewall_is_diagnosed() {
-        let seen = with(|exchange| {
+        let seen = healthy_except(|exchange| {
             exchange.there.heard.clear();
             exchange.there.echo = false;
         });
         let found = check(&seen, "multicast-peer-in-blocked", Direction::Out);
         assert!(found.cause.contains("wlan0") && found.cause.contains(PEER), "{}", found.cause);
-        let seen = with(|exchange| {
+        let seen = healthy_except(|exchange| {
             exchange.heard_here.clear();
             exchange.there.mute = Some("Operation not permitted".into());
             exchange.there.echo = false;
         });
         check(&seen, "multicast-peer-out-blocked", Direction::In);
-        let seen = with(|exchange| {
+        let seen = healthy_except(|exchange| {
             exchange.there.heard.clear();
             exchange.there.deaf = Some("Address in use".into());
         });
@@ -286,9 +286,9 @@ mod tests {
 
     #[test]
     fn multicast_lost_between_hosts_is_diagnosed() {
-        check(&with(|exchange| exchange.there.heard.clear()), "multicast-lost", Direction::Out);
-        check(&with(|exchange| exchange.heard_here.clear()), "multicast-lost", Direction::In);
-        let both = with(|exchange| {
+        check(&healthy_except(|exchange| exchange.there.heard.clear()), "multicast-lost", Direction::Out);
+        check(&healthy_except(|exchange| exchange.heard_here.clear()), "multicast-lost", Direction::In);
+        let both = healthy_except(|exchange| {
             exchange.there.heard.clear();
             exchange.heard_here.clear();
         });
@@ -297,10 +297,10 @@ mod tests {
 
     #[test]
     fn multicast_on_another_interface_is_diagnosed() {
-        let seen = with(|exchange| exchange.heard_here = vec!["wlan1".into()]);
+        let seen = healthy_except(|exchange| exchange.heard_here = vec!["wlan1".into()]);
         let found = the(judge(&seen), "multicast-crossed");
         assert_eq!((found.interface.as_deref(), found.direction), (Some("wlan1"), Some(Direction::In)));
-        let seen = with(|exchange| exchange.there.heard = vec!["eth9".into()]);
+        let seen = healthy_except(|exchange| exchange.there.heard = vec!["eth9".into()]);
         assert_eq!(the(judge(&seen), "multicast-crossed").direction, Some(Direction::Out));
     }
 

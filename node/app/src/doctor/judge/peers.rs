@@ -45,9 +45,9 @@ fn is_ours(met: &Met) -> bool {
 
 fn of_peer(peer: &ObservedPeer, seen: &Observed) -> Vec<Finding> {
     let finish = |finding: Finding| {
-        let finding = if finding.peer.is_none() { finding.with(peer.ip) } else { finding };
+        let finding = if finding.peer.is_none() { finding.with_peer(peer.ip) } else { finding };
         match (&finding.interface, &peer.here) {
-            (None, Some(here)) => finding.on(here),
+            (None, Some(here)) => finding.on_interface(here),
             _ => finding,
         }
     };
@@ -118,7 +118,7 @@ fn unreachable(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
     let failures = peer.dials.iter().filter_map(|(_, met)| met.as_ref().err());
     let best = failures.min_by_key(|unmet| rank(unmet))?;
     let alive = peer.is_found();
-    let finding = Finding::apart("peer-unreachable", format!("cannot connect to {ip}")).way(Direction::Out);
+    let finding = Finding::apart("peer-unreachable", format!("cannot connect to {ip}")).in_direction(Direction::Out);
     if matches!(best, Unmet::NoWay(_) | Unmet::Silence) {
         if let Some((cause, fix)) = vpn::unreachable(peer, seen, &ports) {
             return Some(finding.cause(cause).fix(fix));
@@ -202,7 +202,7 @@ fn closed_ports(peer: &ObservedPeer) -> Vec<Finding> {
         let finding = Finding::warning("peer-port-closed", title)
             .cause(format!("{why}; another of its ports works"))
             .fix("allow that port in the firewall of that machine")
-            .way(Direction::Out);
+            .in_direction(Direction::Out);
         findings.push(finding);
     }
     findings
@@ -264,9 +264,9 @@ fn not_found(peer: &ObservedPeer, seen: &Observed) -> Option<Finding> {
 
 /// Reports whether others can reach this machine through TCP or UDP.
 fn way_in(seen: &Observed, via: Via) -> Option<Finding> {
-    let backs = |peer: &ObservedPeer| peer.backs.iter().find(|back| back.via == via).cloned();
+    let dial_backs = |peer: &ObservedPeer| peer.dial_backs.iter().find(|back| back.via == via).cloned();
     let tried: Vec<(&ObservedPeer, DialBack)> =
-        seen.peers.iter().filter_map(|peer| Some((peer, backs(peer)?))).collect();
+        seen.peers.iter().filter_map(|peer| Some((peer, dial_backs(peer)?))).collect();
     let (name, code) = match via {
         Via::Tcp => ("TCP connections", "tcp-in-blocked"),
         Via::Udp => ("UDP packets (QUIC)", "udp-in-blocked"),
@@ -275,7 +275,7 @@ fn way_in(seen: &Observed, via: Via) -> Option<Finding> {
     let port = back.port;
     if came(back) {
         let mut finding =
-            Finding::ok("port-open", format!("{name} reach port {port} of this machine")).way(Direction::In);
+            Finding::ok("port-open", format!("{name} reach port {port} of this machine")).in_direction(Direction::In);
         finding.interface = peer.here.clone();
         return Some(finding);
     }
@@ -300,8 +300,8 @@ fn way_in(seen: &Observed, via: Via) -> Option<Finding> {
             "{cause}. This machine can still connect to others, but two such machines cannot connect to each other"
         ))
         .fix(format!("allow incoming {protocol} for the program or its port ({})", HERE.allow_port(protocol, port)))
-        .way(Direction::In)
-        .with(peer.ip);
+        .in_direction(Direction::In)
+        .with_peer(peer.ip);
     finding.interface = peer.here.clone();
     Some(finding)
 }
@@ -336,7 +336,7 @@ fn nobody_found(seen: &Observed) -> Finding {
              `distchat peers` shows there, and run `distchat doctor --connect ADDRESS` here",
         );
     match lans.as_slice() {
-        [one] => finding.on(one),
+        [one] => finding.on_interface(one),
         _ => finding,
     }
 }
@@ -355,9 +355,9 @@ fn deaf_caller(seen: &Observed, ip: &std::net::IpAddr, interface: &str) -> Findi
             "run `distchat doctor` on that machine, too; or take an address that `distchat peers` shows there, and run \
              `distchat doctor --connect ADDRESS` here, to find out which",
         )
-        .on(interface)
-        .way(Direction::Out)
-        .with(ip)
+        .on_interface(interface)
+        .in_direction(Direction::Out)
+        .with_peer(ip)
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ fn dialled(unmet: [Unmet; 2]) -> Observed {
     for ((_, met), unmet) in seen.peers[0].dials.iter_mut().zip(unmet) {
         *met = Err(unmet);
     }
-    seen.peers[0].backs.clear();
+    seen.peers[0].dial_backs.clear();
     seen
 }
 
@@ -29,7 +29,7 @@ fn peer_of_another_version_is_reported() {
         met.versions = vec!["9".into()];
         met.agent = "distchat/9.0.0".into();
     }
-    seen.peers[0].backs.clear();
+    seen.peers[0].dial_backs.clear();
     let found = only(judge(&seen));
     assert_eq!((found.code, found.severity), ("other-version", Severity::Apart));
     assert!(found.cause.contains("distchat/9.0.0") && found.cause.contains("version 9;"), "{}", found.cause);
@@ -46,7 +46,7 @@ fn other_program_is_reported_only_for_a_given_address() {
         met.family = "ipfs/0.1.0".into();
         met.versions.clear();
     }
-    seen.peers[0].backs.clear();
+    seen.peers[0].dial_backs.clear();
     assert_eq!(only(judge(&seen)).code, "nobody-found");
     seen.peers[0].found_on = None;
     the(judge(&seen), "other-program");
@@ -91,7 +91,7 @@ fn closed_port_of_a_peer_is_diagnosed() {
 fn own_closed_port_is_diagnosed() {
     for (n, code, words) in [(0, "tcp-in-blocked", "TCP connections"), (1, "udp-in-blocked", "UDP packets")] {
         let mut seen = healthy();
-        let back = &mut seen.peers[0].backs[n];
+        let back = &mut seen.peers[0].dial_backs[n];
         back.outcome = Outcome::Silence;
         back.came = Some(false);
         let found = the(judge(&seen), code);
@@ -108,7 +108,7 @@ fn own_closed_port_is_diagnosed() {
 #[test]
 fn a_port_that_a_node_has_is_open_if_the_peer_says_so() {
     let mut seen = healthy();
-    seen.peers[0].backs[0].came = None;
+    seen.peers[0].dial_backs[0].came = None;
     assert_eq!(worst(&judge(&seen)), Severity::Ok);
 }
 

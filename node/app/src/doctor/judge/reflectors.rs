@@ -17,7 +17,7 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
                  addresses in them are dialled"
             ))
             .fix(format!("if you know that machine, type `/connect {ip}` in the chat, once"))
-            .with(ip)
+            .with_peer(ip)
     };
     public.map(finding).collect()
 }
@@ -33,8 +33,8 @@ pub(super) fn unanswered(router: IpAddr, interface: &str) -> Finding {
             "have it reflect `_p2p._udp` in both directions; or take an address that `distchat peers` shows on the other \
              machine, and type `/connect ADDRESS` in the chat",
         )
-        .on(interface)
-        .with(router)
+        .on_interface(interface)
+        .with_peer(router)
 }
 
 /// Explains why a peer that a reflector has announced cannot be reached.

@@ -69,14 +69,14 @@ fn of_relay(relay: &RoomRelay, rooms: &str) -> Finding {
             ))
         }
     };
-    finding.cause(relay.problem.clone().unwrap_or_default()).with(&relay.relay)
+    finding.cause(relay.problem.clone().unwrap_or_default()).with_peer(&relay.relay)
 }
 
 fn of_clock(relay: &RoomRelay) -> Option<Finding> {
     let about = clock::about(relay.clock_offset_ms?.unsigned_abs());
     let finding =
         Finding::warning("relay-clock", format!("this machine's clock and a relay's differ by about {about}"));
-    Some(finding.cause(relay.clock_warning()?).fix("turn on time synchronisation on both").with(&relay.relay))
+    Some(finding.cause(relay.clock_warning()?).fix("turn on time synchronisation on both").with_peer(&relay.relay))
 }
 
 fn of_peer(name: &str, peer: &FarPeer) -> Option<Finding> {
@@ -93,5 +93,5 @@ fn of_peer(name: &str, peer: &FarPeer) -> Option<Finding> {
     };
     let finding = Finding::warning("punch-failed", format!("{name} is reached only through the relay"));
     let fix = format!("everything works, but files are slower; for a direct connection, {remedy}");
-    Some(finding.cause(why.to_string()).fix(fix).with(peer.peer_id))
+    Some(finding.cause(why.to_string()).fix(fix).with_peer(peer.peer_id))
 }

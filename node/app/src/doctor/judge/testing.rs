@@ -46,12 +46,12 @@ pub(super) fn peer() -> ObservedPeer {
         clock_ahead_ms: Some(20),
         exchange: Some(MulticastTest {
             here: "eth0".into(),
-            mute_here: None,
+            send_error_here: None,
             echo_here: true,
             heard_here: vec!["eth0".into()],
             there,
         }),
-        backs: [Via::Tcp, Via::Udp]
+        dial_backs: [Via::Tcp, Via::Udp]
             .map(|via| DialBack { via, port: 40000, outcome: Outcome::Done, came: Some(true) })
             .to_vec(),
     }

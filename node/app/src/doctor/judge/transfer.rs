@@ -9,7 +9,7 @@ use crate::doctor::{
 
 pub(super) fn judge(seen: &Observed) -> impl Iterator<Item = Finding> {
     seen.peers.iter().filter_map(|peer| {
-        let mut finding = of_transfer(peer, peer.transfer?).with(peer.ip);
+        let mut finding = of_transfer(peer, peer.transfer?).with_peer(peer.ip);
         finding.interface = peer.here.clone();
         Some(finding)
     })

@@ -20,7 +20,7 @@ pub(super) fn judge(seen: &Observed) -> Vec<Finding> {
                  in the VPN remember each other's addresses in it (`distchat addresses`)",
             )
             .fix(format!("anybody else in the VPN types `/connect {own}` in their chat, once"));
-        Some(finding.on(name))
+        Some(finding.on_interface(name))
     })
     .collect()
 }

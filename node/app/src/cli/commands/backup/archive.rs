@@ -150,7 +150,7 @@ pub(super) enum UnpackError {
 }
 
 /// An error that is not the system's comes from the archive's bytes.
-fn unread(error: io::Error) -> UnpackError {
+fn read_error(error: io::Error) -> UnpackError {
     if error.raw_os_error().is_some() { UnpackError::Unreadable(error) } else { UnpackError::Damaged }
 }
 
@@ -189,12 +189,12 @@ pub(super) fn unpack(file: &File, into: &Path, advance: Advance<'_>) -> Result<(
     owner_only::folder().create(into).map_err(UnpackError::Unwritable)?;
     let mut read = Hashed::new(BufReader::with_capacity(BUFFER, file).take(length), advance);
     let mut is_label = true;
-    untar::for_each(&mut read, unread, |entry| {
+    untar::for_each(&mut read, read_error, |entry| {
         if is_label {
             is_label = false;
             return Ok(());
         }
-        let path = entry.path().map_err(unread)?;
+        let path = entry.path().map_err(read_error)?;
         let name = path.strip_prefix(FOLDER).map(PathBuf::from).map_err(|_| UnpackError::Damaged)?;
         if !is_inside(&name) || !entry.header().entry_type().is_file() {
             return Err(UnpackError::Damaged);
@@ -203,10 +203,10 @@ pub(super) fn unpack(file: &File, into: &Path, advance: Advance<'_>) -> Result<(
     })?;
 
     let mut expected = tar::Builder::new(Vec::new());
-    append_text(&mut expected, CHECKSUM, &read.checksum()).map_err(unread)?;
+    append_text(&mut expected, CHECKSUM, &read.checksum()).map_err(read_error)?;
     let mut trailer = Vec::new();
-    read.stream.into_inner().take(TRAILER + 1).read_to_end(&mut trailer).map_err(unread)?;
-    if trailer == expected.into_inner().map_err(unread)? { Ok(()) } else { Err(UnpackError::Damaged) }
+    read.stream.into_inner().take(TRAILER + 1).read_to_end(&mut trailer).map_err(read_error)?;
+    if trailer == expected.into_inner().map_err(read_error)? { Ok(()) } else { Err(UnpackError::Damaged) }
 }
 
 fn is_inside(name: &Path) -> bool {
@@ -222,11 +222,11 @@ fn unpack_file(entry: &mut tar::Entry<'_, impl Read>, into: &Path, name: &Path) 
         created => created.map_err(UnpackError::Unwritable)?,
     };
     let mut buffer = vec![0; BUFFER];
-    while let read @ 1.. = entry.read(&mut buffer).map_err(unread)? {
+    while let read @ 1.. = entry.read(&mut buffer).map_err(read_error)? {
         file.write_all(&buffer[..read]).map_err(UnpackError::Unwritable)?;
     }
     // The time of a fetched file decides when it is evicted.
-    let seconds = entry.header().mtime().map_err(unread)?;
+    let seconds = entry.header().mtime().map_err(read_error)?;
     let modified = UNIX_EPOCH.checked_add(Duration::from_secs(seconds)).ok_or(UnpackError::Damaged)?;
     file.set_modified(modified).map_err(UnpackError::Unwritable)?;
     file.sync_all().map_err(UnpackError::Unwritable)?;

@@ -192,7 +192,7 @@ struct TrialResult {
     is_fine: bool,
 }
 
-/// Has a node without a network open and verify the trial copy. A node migrates what it opens, and the restored profile
+/// Verifies the trial copy with an offline node. A node migrates what it opens, and the restored profile
 /// must still open in the release that made it.
 async fn verify(job: &BackupJob, scratch: &Path) -> Result<TrialResult, Failure> {
     let reword = |text: String| text.replace(&*scratch.join(TRIAL).to_string_lossy(), &job.directory.to_string_lossy());

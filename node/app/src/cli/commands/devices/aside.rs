@@ -10,7 +10,7 @@ use tokio::task::block_in_place;
 
 use crate::cli::args::MAX_PROFILE_NAME;
 use crate::cli::commands::export::sync_name;
-use crate::cli::commands::service::{Control, on, report};
+use crate::cli::commands::service::{Control, call_service, report};
 
 /// Returns the first unused path among `PROFILE-SUFFIX`, `PROFILE-SUFFIX-2` and so on. Blocks.
 pub(super) fn free_path(profile: &Path, suffix: &str) -> PathBuf {
@@ -71,8 +71,8 @@ impl<'a> SetAsideConsent<'a> {
 
     /// Returns once no process holds the profile.
     pub(in crate::cli) async fn stop(&self) -> Result<(), Failure> {
-        if on(&self.service, Service::is_running).await? {
-            on(&self.service, Service::stop).await??;
+        if call_service(&self.service, Service::is_running).await? {
+            call_service(&self.service, Service::stop).await??;
             let open = report::command("open", self.control.args);
             self.control.notice(&format!("DistributedChat is stopped: afterwards, open it again with {open}"));
         }

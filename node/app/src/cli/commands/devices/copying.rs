@@ -10,14 +10,14 @@ use tokio::time::{Instant, sleep};
 
 const POLL: Duration = Duration::from_millis(50);
 /// How long a file may be without a holder.
-const UNHELD: Duration = Duration::from_secs(3);
+const NO_HOLDER_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long the old device may take to enter a room, whatever `--linger` says: it is connected already.
-const ENTERING: Duration = Duration::from_secs(3);
+const ENTER_TIMEOUT: Duration = Duration::from_secs(3);
 const PAGE: usize = 200;
 
 /// Catches up with these rooms, and fetches the user's own files in them. Returns what is missing.
 pub(super) async fn copy(node: &Client, rooms: &[RoomName], linger: Duration) -> Result<Vec<String>, Problem> {
-    let alone = linger.max(ENTERING);
+    let alone = linger.max(ENTER_TIMEOUT);
     for room in rooms {
         node.visit_room(room).await?;
     }
@@ -71,7 +71,7 @@ async fn own_missing_files(node: &Client, room: &RoomName) -> Result<Vec<SharedF
 async fn fetch(node: &Client, room: &RoomName, file: &SharedFile) -> Result<bool, Problem> {
     node.fetch_file(room.clone(), file.key).await?;
     let mut active = Instant::now();
-    while active.elapsed() < UNHELD {
+    while active.elapsed() < NO_HOLDER_TIMEOUT {
         match node.files_among(room.clone(), vec![file.key]).await?.pop().map(|status| status.state) {
             Some(FileState::Held) => return Ok(true),
             Some(FileState::Fetching { .. } | FileState::Queued) => active = Instant::now(),

@@ -24,9 +24,9 @@ use crate::cli::terminal::paste::{self, Expected};
 
 const POLL: Duration = Duration::from_millis(25);
 /// How long a refusal is kept, so that the other device learns of it.
-const REFUSING: Duration = Duration::from_millis(500);
+const REFUSAL_LINGER: Duration = Duration::from_millis(500);
 /// How long the node goes on for a new device that stays connected, once nothing is sent to it.
-const QUIET: Duration = Duration::from_secs(10);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Files do not show in the state of a room. They get the time that they take at this many bytes a second.
 const SLOW_RATE: u64 = 500_000;
 /// How many public rooms a new device is told of.
@@ -117,7 +117,7 @@ impl Link {
             && let Err(refusal) = context.confirm(&question).await
         {
             node.answer_link(false).await?;
-            sleep(REFUSING).await;
+            sleep(REFUSAL_LINGER).await;
             return Err(refusal);
         }
 
@@ -230,7 +230,7 @@ async fn serve(node: &Client, id: DeviceId) -> Result<(), Problem> {
     let _notices = node.notices().await;
     let mut busy = Instant::now();
     let bytes: u64 = node.usage().await?.iter().map(|room| room.file_bytes).sum();
-    let quiet = QUIET + Duration::from_secs(bytes / SLOW_RATE);
+    let quiet = IDLE_TIMEOUT + Duration::from_secs(bytes / SLOW_RATE);
     loop {
         sleep(4 * POLL).await;
         if node.rooms().iter().any(|room| matches!(room.sync, SyncState::Comparing | SyncState::CatchingUp { .. })) {

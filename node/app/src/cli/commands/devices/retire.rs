@@ -229,7 +229,7 @@ impl Retire {
         node.successions().await?;
         node.visit_room(room).await?;
         if node.invitation(room.clone()).await? != before {
-            // It is no error if nobody is there.
+            // The result is ignored: it is no error if no member is online.
             let _ = catch_up::wait(&node, room, context.args.linger).await;
         }
         let is_behind = node.moves().await?.iter().any(|moved| moved.room == *room && moved.by.author == node.author());
@@ -286,7 +286,7 @@ async fn roll(
     if let Some(LatestRoom { invitation, candidates, .. }) = latest {
         if node.invitation(room.clone()).await? != invitation {
             let room = node.accept(invitation).await?;
-            // It is no error if nobody is there.
+            // The result is ignored: it is no error if no member is online.
             let _ = catch_up::wait(node, &room, context.args.linger).await;
         }
         others = candidates.iter().map(|(member, _)| member.author).collect();
@@ -314,7 +314,7 @@ async fn spread(context: &Context) -> Result<(), Failure> {
         node.visit_room(&room).await?;
     }
     let rooms = node.rooms();
-    // It is no error if nobody is there.
+    // The result is ignored: it is no error if no member is online.
     join_all(rooms.iter().map(|room| catch_up::wait(node, &room.name, context.args.linger))).await;
     Ok(())
 }

@@ -24,9 +24,9 @@ use super::{Bars, mention};
 use crate::cli::commands::Context;
 
 /// After how long `--wait` says why it waits for a small file.
-const PATIENCE: Duration = Duration::from_secs(5);
+const EXPLAIN_WAIT_AFTER: Duration = Duration::from_secs(5);
 /// How many files are named in a warning.
-const NAMED: usize = 20;
+const MAX_NAMED_FILES: usize = 20;
 
 /// Share files or folders in a room.
 ///
@@ -97,7 +97,7 @@ impl Share {
             context.notice(warning).await?;
         }
         if !unchecked.is_empty() {
-            self.warn_unchecked(context, &join_first(unchecked, NAMED)).await?;
+            self.warn_unchecked(context, &join_first(unchecked, MAX_NAMED_FILES)).await?;
         }
 
         let mut files = Vec::new();
@@ -149,14 +149,14 @@ impl Share {
                 if !positions.archives.is_empty() {
                     warnings.push(format!(
                         "any photos inside {} keep their GPS position",
-                        join_first(positions.archives, NAMED)
+                        join_first(positions.archives, MAX_NAMED_FILES)
                     ));
                 }
             } else if positions.removable > 0 {
                 let hint = "which tells where it was taken; --remove-position shares photos and videos without it";
                 warnings.push(format!("{} has a GPS position, {hint}", source.name));
             } else if !positions.unchecked.is_empty() {
-                warnings.push(unchecked_warning(&join_first(positions.unchecked, NAMED)));
+                warnings.push(unchecked_warning(&join_first(positions.unchecked, MAX_NAMED_FILES)));
             }
         }
         let sources = sources.into_iter().map(|source| source.without_position(self.remove_position)).collect();
@@ -194,7 +194,7 @@ impl Share {
         let name = &file.name;
         let size = ByteSize(file.size);
         let is_large = file.size > AUTO_FETCH;
-        let soon = Instant::now() + if is_large { Duration::ZERO } else { PATIENCE };
+        let soon = Instant::now() + if is_large { Duration::ZERO } else { EXPLAIN_WAIT_AFTER };
         let quiet_until = until.unwrap_or(soon).min(soon);
         let holders = share::holders(room, file, self.wait, Some(quiet_until), Vec::new()).await?;
         if holders.len() >= self.wait {

@@ -22,7 +22,7 @@ use serde_json::json;
 
 use self::limits::Limits;
 
-/// Beside the profiles, whose names cannot begin with a dot.
+/// The relay's folder. It lies beside the profiles, whose names cannot begin with a dot.
 const DIRECTORY: &str = ".relay";
 /// The metrics that can fall.
 const GAUGES: [&str; 5] = ["nodes", "circuits", "tags", "stored_items", "stored_bytes"];

@@ -44,7 +44,7 @@ fn serve(service: &Service, given: Vec<String>) -> Result<(), Failure> {
     let line = service.arguments(&["distchat", "web", "--no-open", "--memory=false", "--json=false"], &options);
     let loaded = settings::load(line.into_iter().map(OsString::from), &|name| std::env::var_os(name), settings::read);
     let mut args = loaded.map_err(|(EarlyExit::Asked(why) | EarlyExit::Wrong(why))| Failure::usage(why))?.args;
-    // Its notice is only about a relative data directory.
+    // The returned notice is ignored: it only concerns a relative data directory.
     home::expand_all(&mut args);
     // Nobody is there to be asked. An answer that the user has given holds.
     args.home_networks |= is_unattended;

@@ -24,7 +24,7 @@ use crate::cli::terminal::answers::Answers;
 use crate::cli::{self, kept};
 
 /// How long to wait for the system's opener to fail. One that runs longer is taken to be the browser itself.
-const OPENING: Duration = Duration::from_secs(5);
+const OPENER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Open the chat in your browser.
 ///
@@ -100,8 +100,8 @@ impl<'a> Control<'a> {
                     self.show(page).await?;
                 }
             }
-            ServiceAction::Remove => on(&service, service::Service::remove).await??,
-            ServiceAction::Stop => on(&service, service::Service::stop).await??,
+            ServiceAction::Remove => call_service(&service, service::Service::remove).await??,
+            ServiceAction::Stop => call_service(&service, service::Service::stop).await??,
             ServiceAction::Status | ServiceAction::Run(_) | ServiceAction::Login => {}
         }
         self.print_status(&service, action).await
@@ -110,7 +110,7 @@ impl<'a> Control<'a> {
     /// Prints the status after an action. Fails if the user wanted to go offline, and is still online.
     async fn print_status(&self, service: &service::Service, action: ServiceAction) -> Result<(), Failure> {
         let status = service.status().await?;
-        let mut others = on(service, report::Others::of).await?;
+        let mut others = call_service(service, report::Others::of).await?;
         let stops = matches!(action, ServiceAction::Stop | ServiceAction::Remove);
         let text = if self.args.json {
             report::json(&status, &others)
@@ -137,7 +137,7 @@ impl<'a> Control<'a> {
         if !report::is_second_profile(self.args) {
             return Ok(());
         }
-        let exists = on(service, |service| service.profile().exists() || service.is_running()).await?;
+        let exists = call_service(service, |service| service.profile().exists() || service.is_running()).await?;
         if exists {
             return Ok(());
         }
@@ -174,13 +174,14 @@ impl<'a> Control<'a> {
     }
 
     async fn start(&self, service: &service::Service, installs: bool) -> Result<ServedPage, Failure> {
-        let is_new = on(service, |service| !service.is_running() && service.page().is_none()).await?;
+        let is_new = call_service(service, |service| !service.is_running() && service.page().is_none()).await?;
         let attaches = is_new && running_node(&cli::config(self.args)).await.is_some();
-        let page = on(service, if installs { service::Service::install } else { service::Service::start }).await??;
-        if let Err(problem) = on(service, service::Service::follow_move).await? {
+        let page =
+            call_service(service, if installs { service::Service::install } else { service::Service::start }).await??;
+        if let Err(problem) = call_service(service, service::Service::follow_move).await? {
             self.notice(&problem.message);
         }
-        let idle = on(service, service::Service::idle_options).await?;
+        let idle = call_service(service, service::Service::idle_options).await?;
         if !idle.is_empty() {
             let keys: Vec<&str> = idle.iter().map(|option| kept::key(option)).collect();
             let idle = keys.join(", ");
@@ -205,7 +206,7 @@ impl<'a> Control<'a> {
             );
         }
         let url = ticket.unwrap_or(plain);
-        let opened = tokio::time::timeout(OPENING, opener::open(url.clone())).await.unwrap_or(Ok(()));
+        let opened = tokio::time::timeout(OPENER_TIMEOUT, opener::open(url.clone())).await.unwrap_or(Ok(()));
         opened.map_err(|error| {
             Failure::unexpected(format!("the chat is running, but no browser could be opened ({error}): open {url}"))
         })
@@ -221,7 +222,7 @@ impl<'a> Control<'a> {
 }
 
 /// Does blocking work on the service.
-pub(super) async fn on<T: Send + 'static>(
+pub(super) async fn call_service<T: Send + 'static>(
     service: &service::Service,
     work: fn(&service::Service) -> T,
 ) -> Result<T, Failure> {

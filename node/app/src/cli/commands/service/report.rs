@@ -12,7 +12,7 @@ pub(super) struct Others {
 }
 
 impl Others {
-    /// Blocks.
+    /// Looks for other processes and profiles. Blocks.
     pub(super) fn of(service: &Service) -> Self {
         Self { holder: service.other_holder(), profiles: service.other_profiles() }
     }

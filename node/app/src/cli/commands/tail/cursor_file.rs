@@ -19,7 +19,7 @@ const BYTE_ORDER_MARKS: [&[u8]; 3] = [b"\xef\xbb\xbf", b"\xff\xfe", b"\xfe\xff"]
 pub(super) struct CursorFile {
     path: PathBuf,
     saved: Option<Cursor>,
-    /// A file of its own, because the cursor's is replaced.
+    /// The lock is on a separate file, because each save replaces the cursor's file.
     _lock: File,
 }
 

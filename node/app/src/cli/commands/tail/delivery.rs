@@ -18,13 +18,13 @@ use super::cursor_file::CursorFile;
 /// How far the file may lag behind the reader. Each save waits for the disk.
 const SAVE_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a signal waits for a message that is being written.
-const UNINTERRUPTED: Duration = Duration::from_secs(1);
+const WRITE_GRACE: Duration = Duration::from_secs(1);
 /// A pipe does not signal that it is empty. It is polled, at first faster than the runtime's timers allow.
 const SHORT_POLL: Duration = Duration::from_micros(20);
 const SHORT_POLLS: usize = 16;
 const LONG_POLL: Duration = Duration::from_millis(50);
 /// A reader that takes nothing at all for this long may be waiting for this program to end.
-const STALLED: Duration = Duration::from_secs(5);
+const STALL_WARNING_AFTER: Duration = Duration::from_secs(5);
 
 pub(super) struct TailDelivery {
     file: CursorFile,
@@ -45,7 +45,7 @@ impl TailDelivery {
     pub(super) async fn print(&mut self, context: &mut Context, line: &Report, after: Cursor) -> Result<(), Failure> {
         context.say(line).await?;
         // A signal between the write and its confirmation would repeat the message, so this does not yield at once.
-        let writing = tokio::time::timeout(UNINTERRUPTED, context.printer.stdout.finish());
+        let writing = tokio::time::timeout(WRITE_GRACE, context.printer.stdout.finish());
         match block_in_place(|| Handle::current().block_on(writing)) {
             Ok(written) => written?,
             Err(_) => context.printer.stdout.finish().await?,
@@ -81,7 +81,7 @@ impl TailDelivery {
             if output::is_reader_gone() {
                 return Err(Failure::unread());
             }
-            if self.warns_of_stall && start.elapsed() > STALLED {
+            if self.warns_of_stall && start.elapsed() > STALL_WARNING_AFTER {
                 self.warns_of_stall = false;
                 context.notice("waiting until stdout is read: the cursor moves only then".to_owned()).await?;
             }
