@@ -87,7 +87,7 @@ pub enum Report {
     Members { room: RoomName, members: Vec<Member> },
     /// The results of a search.
     Found(Found),
-    /// A search waits until so many messages are indexed.
+    /// A search waits for the index, which has `done` out of `of` messages.
     Indexing { done: u64, of: u64 },
     /// What concerns the user.
     Inbox(InboxReport),

@@ -214,8 +214,14 @@ fn query(text: &str) -> Result<Query, String> {
             }
             Some(("from", who)) if who.starts_with(QUOTES) => query.author = Some(unquoted(who, "name behind from:")?),
             Some(("from", who)) => query.author = Some(who.trim_start_matches('@').to_owned()),
-            Some(("since", when)) => query.since_ms = Some(moment(unquoted(when, "time behind since:")?)?),
-            Some(("until", when)) => query.until_ms = Some(moment(unquoted(when, "time behind until:")?)?),
+            Some(("since", when)) => {
+                let when = unquoted(when, "time behind since:")?;
+                query.since_ms = Some(moment(when)?);
+            }
+            Some(("until", when)) => {
+                let when = unquoted(when, "time behind until:")?;
+                query.until_ms = Some(moment(when)?);
+            }
             _ => words.push(word),
         }
     }

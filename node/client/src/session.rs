@@ -142,7 +142,7 @@ async fn is_kept(node: &Client, keeper: Keeper) -> bool {
 /// Whether others have the messages that were written in these rooms. Has them request receipts from their peers.
 pub async fn is_delivered(node: &Client, rooms: Vec<RoomInfo>) -> bool {
     let mut all = true;
-    // One by one, each room would wake a thread. Through a socket, so many at once would hold up other requests.
+    // Asking the rooms one by one would wake a thread for each. But through a socket, a batch would hold up other requests.
     let batch_size = if node.attached_to().is_none() { ASKED_AT_ONCE } else { 1 };
     for batch in rooms.chunks(batch_size) {
         let open: Vec<_> = batch.iter().filter_map(|info| node.room(&info.name)).collect();

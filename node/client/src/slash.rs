@@ -329,7 +329,8 @@ fn without_relay(text: &str) -> Result<(String, Option<Box<RelayAddress>>), Stri
     let Some(at) = words.iter().rposition(is_via).filter(|at| *at > 0 || !text.starts_with(['v', 'V'])) else {
         return Ok((text.to_owned(), None));
     };
-    let relay = via::address(words.get(at + 1).ok_or("--via needs a relay's address")?)?;
+    let typed_address = words.get(at + 1).ok_or("--via needs a relay's address")?;
+    let relay = via::address(typed_address)?;
     words.drain(at..=at + 1);
     Ok((words.join(" "), Some(relay)))
 }

@@ -66,7 +66,7 @@ impl TextView {
         }
     }
 
-    /// Has hints name the program's commands instead of the chat's.
+    /// Makes hints name the program's commands instead of the chat's.
     pub(crate) fn outside_chat(self) -> Self {
         Self { run: "distchat ", ..self }
     }

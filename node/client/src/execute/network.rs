@@ -127,7 +127,7 @@ pub(super) async fn home(run: &mut Run, mut action: homes::HomeAction) -> Result
     Ok(())
 }
 
-/// Only an open room holds anybody, and a new node has to find them first.
+/// Only an open room has peers that wait for approval, and a node that has just started must find them first.
 async fn find_held_peers(run: &Run, room: &RoomName, action: &homes::HomeAction) -> Result<(), Problem> {
     let node = run.node();
     let needs_held_peers = match action {

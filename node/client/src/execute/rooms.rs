@@ -63,7 +63,7 @@ pub(crate) fn namesake_notice(node: &Client, room: &RoomName) -> Option<Report> 
     Some(Report::Notice(switch::namesake_warning(room, alias)))
 }
 
-/// Has the room that a person has gone to opened at later starts, too.
+/// Records the room that a person has gone to, so that later starts open it, too.
 pub(super) async fn remember_joined(run: &Run) -> Result<(), Problem> {
     let room = run.outcome.entered.as_ref().or(run.outcome.written_to.as_ref());
     if let Some(room) = room

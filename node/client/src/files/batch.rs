@@ -43,7 +43,7 @@ pub struct Batch {
     extracts: bool,
     /// The files that had no holder. They come last, and take turns.
     put_off: BTreeMap<Key, PutOff>,
-    /// Their senders, whose other files are the least likely to have one.
+    /// The senders of the files in `put_off`. Their other files are the least likely to have a holder.
     absent: BTreeSet<AuthorId>,
     /// The code of each failure so far.
     failures: Vec<std::borrow::Cow<'static, str>>,

@@ -17,7 +17,7 @@ pub(super) struct Exclusion {
 
 /// The names of one file or folder.
 pub(super) struct PathNames<'a> {
-    /// As the user has reached it.
+    /// The path by which the user has reached it.
     pub(super) path: &'a Path,
     /// Below the folder that is shared.
     pub(super) within: &'a Path,

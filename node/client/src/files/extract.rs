@@ -35,7 +35,11 @@ pub(super) fn stem(name: &str) -> Option<&str> {
 
 /// Fails with [`ErrorKind::InvalidData`] if the archive is at fault.
 pub(super) fn unpack(mut content: impl Read, name: &str, part: &FolderWriter) -> io::Result<Unpacked> {
-    let root = part.with(|part| fs::create_dir(part.join(ROOT)).map(|()| part.join(ROOT)))?;
+    let root = part.with_folder(|folder| {
+        let root = folder.join(ROOT);
+        fs::create_dir(&root)?;
+        Ok(root)
+    })?;
     let mut tops = BTreeSet::new();
     let mut entries = Entries::default();
     untar::for_each(&mut content, malformed, |entry| {
@@ -43,13 +47,13 @@ pub(super) fn unpack(mut content: impl Read, name: &str, part: &FolderWriter) ->
             Some(path) => (EntryType::GNUSparse, path.into()),
             None => (entry.header().entry_type(), entry.path().map_err(malformed)?.into_owned()),
         };
-        // Its name means nothing, and may be absolute.
+        // This entry's name means nothing, and may be absolute.
         if kind == EntryType::XGlobalHeader {
             return Ok(());
         }
         let path = inside(&raw).ok_or_else(|| invalid(format!("its entry {} leads out of it", raw.display())))?;
         let Some(top) = path.iter().next() else { return Ok(()) };
-        // Only whether there is more than one matters.
+        // Only whether there is more than one top-level name matters.
         if tops.len() < 2 {
             tops.insert(top.to_owned());
         }
@@ -89,7 +93,7 @@ fn make_links(
     let mut left_out = Vec::new();
     for (path, DeferredEntry { kind, to }) in entries {
         let depth = path.iter().count().saturating_sub(uncounted);
-        let is_made = part.with(|_| {
+        let is_made = part.with_folder(|_| {
             Ok(match (kind, inside(&to)) {
                 (EntryType::Link, Some(to)) => fs::hard_link(root.join(to), root.join(&path)).is_ok(),
                 (EntryType::Symlink, _) if stays_inside(&to, depth) => symlink(&to, root.join(&path)).is_ok(),
@@ -135,10 +139,10 @@ impl Entries {
         let hash = *blake3::hash(path.as_os_str().as_encoded_bytes()).as_bytes();
         self.later.remove(path);
         if self.files.remove(&hash) {
-            part.with(|_| fs::remove_file(root.join(path)))?;
+            part.with_folder(|_| fs::remove_file(root.join(path)))?;
         }
         let folder = if kind.is_dir() { path } else { path.parent().unwrap_or(path) };
-        part.with(|_| fs::create_dir_all(root.join(folder))).map_err(|error| match error.kind() {
+        part.with_folder(|_| fs::create_dir_all(root.join(folder))).map_err(|error| match error.kind() {
             ErrorKind::AlreadyExists | ErrorKind::NotADirectory => {
                 invalid(format!("it has a file and a folder named {}", folder.display()))
             }
@@ -198,7 +202,7 @@ fn inside(path: &Path) -> Option<PathBuf> {
     path.components().filter(|component| *component != Component::CurDir).map(plain).collect()
 }
 
-/// Whether a link, so many folders deep, leads to something inside. After a name, `..` might follow another link.
+/// Whether a link, `depth` folders deep, leads to something inside. After a name, `..` might follow another link.
 fn stays_inside(to: &Path, depth: usize) -> bool {
     let ups = to.components().take_while(|component| *component == Component::ParentDir).count();
     ups <= depth

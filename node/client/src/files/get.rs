@@ -29,7 +29,7 @@ pub enum SaveTarget {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Mode {
     Copy,
-    /// Not if the folder has it already.
+    /// Save the file, unless the folder has it already.
     Once,
     Extract,
 }

@@ -1,4 +1,7 @@
 //! What users do with files, in a chat or with a command.
+//!
+//! A *holder* of a file is a node that has its content. The user's node *fetches* a file from holders, and this program then
+//! *saves* it in one of the user's folders.
 
 pub mod batch;
 mod downloads;
@@ -51,7 +54,7 @@ pub enum TransferProgress {
     Fetching(FileState),
     /// No holder has been online for a while.
     NoHolder,
-    /// So many bytes were saved.
+    /// The number of bytes that were saved so far.
     Saving(u64),
 }
 

@@ -1,7 +1,7 @@
 //! The hidden folder in which a file, or an unpacked archive, grows. Everything here blocks.
 //!
-//! The invariant: it gets its name only when it is whole, and replaces nothing. Once the [`PartFolder`] is dropped, the folder is
-//! removed, even if another thread still writes. That alone does not block. What a killed program has left is removed by
+//! The invariant: a download gets its name only when it is whole, and replaces nothing. Once the [`PartFolder`] is dropped, the folder is
+//! removed, even if another thread still writes. Dropping does not block. What a killed program has left is removed by
 //! the next one that saves something there.
 
 use std::fs::{self, File};
@@ -73,7 +73,7 @@ impl Drop for PartFolder {
         if self.writer.folder.try_lock().is_ok_and(|folder| folder.is_none()) {
             return;
         }
-        // It may have a million files, and this may be the thread that draws the screen.
+        // The folder may have a million files, and this may be the thread that draws the screen.
         let writer = self.writer();
         let Ok(thread) = thread::Builder::new().spawn(move || writer.remove()) else { return self.remove() };
         let mut removing = REMOVING.lock().unwrap_or_else(PoisonError::into_inner);
@@ -118,7 +118,7 @@ impl FolderWriter {
     }
 
     /// Runs a short step on the folder, which is not removed meanwhile.
-    pub(super) fn with<T>(&self, step: impl FnOnce(&Path) -> io::Result<T>) -> io::Result<T> {
+    pub(super) fn with_folder<T>(&self, step: impl FnOnce(&Path) -> io::Result<T>) -> io::Result<T> {
         let folder = self.folder.lock().unwrap_or_else(PoisonError::into_inner);
         let locked = folder.as_ref().ok_or_else(|| io::Error::other("the transfer has ended"))?;
         step(locked.folder.path())
@@ -131,22 +131,22 @@ impl FolderWriter {
         std::os::unix::fs::OpenOptionsExt::mode(&mut options, (mode & 0o666) | 0o600);
         #[cfg(not(unix))]
         let _ = mode;
-        self.with(|folder| {
+        self.with_folder(|folder| {
             let path = folder.join(within);
             let file = options.write(true).create_new(true).open(&path)?;
-            mark(&path);
+            mark_as_download(&path);
             Ok((path, file))
         })
     }
 
     /// Gives a file or a folder its name, unless that is taken.
     pub(super) fn move_out(&self, from: &Path, to: &Path) -> io::Result<()> {
-        self.with(|_| {
+        self.with_folder(|_| {
             if to.symlink_metadata().is_ok() {
                 return Err(ErrorKind::AlreadyExists.into());
             }
             if from.is_dir() {
-                mark(from);
+                mark_as_download(from);
                 return fs::rename(from, to);
             }
             // Unlike a rename, a link fails if the name was taken meanwhile. Where there are no hard links, an empty file
@@ -165,7 +165,7 @@ impl FolderWriter {
 }
 
 /// Tells the system that this came from another machine, so that it warns before it runs it. Not every volume can record that.
-fn mark(path: &Path) {
+fn mark_as_download(path: &Path) {
     #[cfg(windows)]
     let marked = {
         let mut stream = path.as_os_str().to_owned();

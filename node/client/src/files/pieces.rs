@@ -205,7 +205,8 @@ impl<'a, P: FnMut(TransferProgress) -> Result<(), Problem>> Pieces<'a, P> {
             match self.room.read_file(self.file.key, offset).await {
                 Err(problem) if [FileError::Damaged.code(), FileError::NotHeld.code()].contains(&&*problem.code) => {
                     self.patient_until = Instant::now() + NO_HOLDER;
-                    self.fetch(false).await?;
+                    let in_any_order = false;
+                    self.fetch(in_any_order).await?;
                     self.open_copy().await;
                 }
                 read => return Ok(read?.0),

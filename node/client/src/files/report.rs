@@ -34,7 +34,7 @@ impl FileReport {
     /// Returns the lines of data, escaped, and a notice, which is not.
     pub fn text(&self, clock: &Clock) -> (Vec<String>, Option<String>) {
         let notice = match self {
-            // Its line is shown, and whoever has asked for it is told the rest.
+            // The file's line is shown, and whoever has asked for it is told the rest.
             Self::Arrived { .. } | Self::Transfer { .. } => return (vec![], None),
             Self::Shared { room, file } => {
                 format!("shared {} ({}) in {room}; its id is {}", file.name, ByteSize(file.size), file.key.id.short())

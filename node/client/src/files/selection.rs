@@ -24,7 +24,7 @@ pub struct ShareFilter {
 /// What a walk finds at a path.
 pub(super) enum WalkItem {
     Entry(Metadata),
-    /// By these exclusions, as they were typed.
+    /// The path is left out by these exclusions, given as they were typed.
     Excluded(Vec<String>),
     Unreadable(io::Error),
 }
@@ -59,7 +59,7 @@ impl ShareFilter {
         let mut sources = Vec::new();
         let mut notes = Notes::default();
         for path in paths {
-            // Of a single folder, the user means what is in it.
+            // If only one folder is shared, the exclusions apply to its content, and not to the folder itself.
             let may_be_excluded = path.is_file() || paths.len() > 1 && path.is_dir() && path.file_name().is_some();
             let plain = path.components().as_path();
             let names = PathNames { path: plain, within: plain, real: &exclusion::real(path) };

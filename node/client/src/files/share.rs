@@ -21,7 +21,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(2);
 /// A source that the node has, and nobody else yet.
 pub struct Upload {
     id: u32,
-    /// It came through a pipe, and may have kept a position that was to be removed.
+    /// Whether the file came through a pipe, and may have kept a GPS position that was to be removed.
     pub may_have_position: bool,
 }
 
@@ -60,7 +60,7 @@ pub async fn upload(
     copied.map(|(may_have_position, ())| Upload { id: upload, may_have_position })
 }
 
-/// Has the node hash an upload, and post it.
+/// Asks the node to hash an upload and to post it.
 pub async fn publish(room: &Room, upload: Upload, stop: &CancellationToken) -> Result<SharedFile, Problem> {
     let file = room.client().share_upload(upload.id, None).await?;
     if stop.is_cancelled() {
@@ -71,7 +71,7 @@ pub async fn publish(room: &Room, upload: Upload, stop: &CancellationToken) -> R
     Ok(file)
 }
 
-/// Waits until so many others have held a file, or the time is up. Returns them, with those that are known already.
+/// Waits until `wanted` others have held a file, or the time is up. Returns them, with those that are known already.
 pub async fn holders(
     room: &Room,
     file: &SharedFile,

@@ -113,7 +113,7 @@ impl Endpoint {
             body.map_err(|_| HookRefusal::new(StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time"))??;
         let hook = self.admit(token, body.len())?;
         let text = payload::read(&body).map_err(|why| HookRefusal::new(StatusCode::BAD_REQUEST, why))?;
-        if hook.target.shown(node).is_private() {
+        if hook.target.display_name(node).is_private() {
             // Another device may have removed somebody meanwhile.
             node.await_devices().await;
         }

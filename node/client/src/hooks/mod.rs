@@ -102,7 +102,7 @@ impl Hooks {
         let address = address::reachable(address).await;
         let mut list = Vec::new();
         for hook in hooks {
-            let room = hook.target.shown(node);
+            let room = hook.target.display_name(node);
             let refused = self.endpoint.room(node, &hook).await.err().map(|error| error.to_string());
             let url = format!("http://{address}/hooks/{}", hook.token.expose()).into();
             list.push(Hook { room, name: hook.name.to_string(), url, problem: unserved.clone().or(refused) });
@@ -115,7 +115,7 @@ impl Hooks {
         let target = Target::of(node, &node.open_to_post(room).await?);
         let mut state = self.state(node).await?;
         let mut saved = state.saved.clone();
-        let is_namesake = |hook: &SavedHook| hook.name == name && hook.target.shown(node) == *room;
+        let is_namesake = |hook: &SavedHook| hook.name == name && hook.target.display_name(node) == *room;
         // The URL of a forgotten room must not lead into another one that has got its alias.
         saved.hooks.retain(|hook| !is_namesake(hook) || hook.target.current(node).is_ok());
         if !saved.hooks.iter().any(is_namesake) {
@@ -137,9 +137,10 @@ impl Hooks {
         let mut saved = state.saved.clone();
         let is_meant = |hook: &mut SavedHook| {
             let is_named = hook.name.as_str() == name || name.ends_with(hook.token.expose());
-            is_named && room.is_none_or(|room| hook.target.shown(node) == *room)
+            is_named && room.is_none_or(|room| hook.target.display_name(node) == *room)
         };
-        let mut rooms: Vec<_> = saved.hooks.extract_if(.., is_meant).map(|hook| hook.target.shown(node)).collect();
+        let mut rooms: Vec<_> =
+            saved.hooks.extract_if(.., is_meant).map(|hook| hook.target.display_name(node)).collect();
         let room = rooms.pop().ok_or(HookError::Unknown)?;
         if rooms.iter().any(|other| *other != room) {
             return Err(HookError::Ambiguous);

@@ -62,7 +62,8 @@ impl Target {
         has_changed
     }
 
-    pub(super) fn shown(&self, node: &Node) -> RoomName {
+    /// Returns the room's current name, or else the name that was saved.
+    pub(super) fn display_name(&self, node: &Node) -> RoomName {
         self.current(node).unwrap_or_else(|_| self.room.clone())
     }
 }
@@ -87,7 +88,8 @@ impl Saved {
     fn write(&self, profile: &Path) -> io::Result<()> {
         let part = profile.join(FILE).with_extension("tmp");
         let mut file = owner_only::file().write(true).truncate(true).open(&part)?;
-        file.write_all(&serde_json::to_vec(self)?)?;
+        let json = serde_json::to_vec(self)?;
+        file.write_all(&json)?;
         file.sync_all()?;
         fs::rename(part, profile.join(FILE))?;
         // A removed hook must not come back after a power cut. Not every system can sync a directory.

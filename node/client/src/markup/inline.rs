@@ -120,7 +120,7 @@ fn tokens(line: &str) -> Vec<Token<'_>> {
     tokens
 }
 
-/// Returns the text up to the next run of so many backticks that closes code.
+/// Returns the text up to the next run of `ticks` backticks that closes code.
 fn code(text: &str, ticks: usize) -> Option<&str> {
     let mut rest = text;
     loop {

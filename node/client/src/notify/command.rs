@@ -47,7 +47,7 @@ fn wait(line: &str, input: &str) -> io::Result<Option<ExitStatus>> {
     Ok(None)
 }
 
-/// In a group of its own, a whole pipeline can be ended.
+/// The command gets its own process group, so that a whole pipeline can be killed.
 #[cfg(unix)]
 fn shell(line: &str) -> Command {
     let mut command = Command::new("sh");

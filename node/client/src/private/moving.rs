@@ -54,7 +54,7 @@ impl Moving {
     pub async fn roll(&self, node: &Client, room: &RoomName) -> Result<Roll, Problem> {
         node.check_move(room.clone(), self.label.clone()).await?;
         match &self.with {
-            Some(with) => Roll::with(node, room, with).await,
+            Some(with) => Roll::with_only(node, room, with).await,
             None => Roll::without(node, room, &self.without).await,
         }
     }

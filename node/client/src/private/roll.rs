@@ -1,4 +1,4 @@
-//! Who moves on to a successor. The node decides that; this finds the people whom the user has named.
+//! The *roll* lists who moves on to a successor room. The node decides that; this module finds the people whom the user has named.
 
 use distchat_node::{AuthorId, Exclusion, Member, PrivateError, RoomName};
 
@@ -33,8 +33,8 @@ impl Roll {
         Ok(node.candidates(room, &removed, &[]).await?.into_iter().collect())
     }
 
-    /// Only those with these names or keys. Naming somebody overrules another member's removal.
-    pub async fn with(node: &Client, room: &RoomName, names: &[String]) -> Result<Self, Problem> {
+    /// Lists only the members with these names or keys. Naming somebody overrules another member's removal.
+    pub async fn with_only(node: &Client, room: &RoomName, names: &[String]) -> Result<Self, Problem> {
         let chosen = find(node, room, names).await?;
         let all = node.candidates(room, &[], &[]).await?;
         let named = all.into_iter().filter(|(member, _)| chosen.contains(&member.author));

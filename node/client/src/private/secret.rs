@@ -162,7 +162,7 @@ fn has_numeral(word: &str) -> bool {
     word.contains(|c: char| c.is_ascii_digit())
 }
 
-/// Reads an invitation whose checksum holds, with at most so many gaps between its digits. Returns their length, too.
+/// Reads an invitation whose checksum holds, with at most `gaps` gaps between its digits. Returns their length, too.
 fn whole(before: &str, after: &str, mut gaps: usize) -> Option<(RoomName, usize)> {
     let mut digits = String::new();
     let mut length = 0;

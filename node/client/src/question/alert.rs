@@ -1,5 +1,7 @@
 //! Alerts: what stays on the screen until the user decides about it. These are held peers, moves of a private room, proposed
 //! relays, a device that asks for the key, clones, retired keys, and the question whether an older profile wants home networks.
+//!
+//! A *held* peer waits for the user's approval to join a public room. A *clone* is a copy of the profile that was not linked.
 
 use std::collections::BTreeMap;
 

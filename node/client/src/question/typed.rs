@@ -49,7 +49,7 @@ fn is_published(command: &Command) -> bool {
 }
 
 fn invitation(line: &str, command: Option<&Command>) -> Option<Question> {
-    // With these, the user has said where it is to go.
+    // With these commands, the user has said where the secret is to go.
     if let Some(
         Command::Private(PrivateAction::Accept(_) | PrivateAction::Message { .. } | PrivateAction::Via(..))
         | Command::Team(_)
@@ -136,7 +136,7 @@ fn later_command(line: &str, command: &Command) -> Option<Question> {
     Some(Question::new(title, format!("{text} All these lines would {fate}.\nSend them one at a time.")))
 }
 
-/// In such a draft, the lines behind a `/msg` may be meant for the room.
+/// When unsent lines come back as one draft, the lines behind a `/msg` may be meant for the room.
 fn later_lines(command: &Command) -> Option<Question> {
     let Command::Private(PrivateAction::Message { to, text }) = command else { return None };
     if !text.trim().contains('\n') {

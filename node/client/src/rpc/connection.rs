@@ -225,7 +225,8 @@ impl RpcConnection<'_> {
     fn answer(&mut self, (id, result): Answered) {
         // Events that have already happened go before the answer, at most a batch of them, and so does the resulting
         // state.
-        if let Some(Some(event)) = self.events.as_mut().and_then(|events| events.next().now_or_never()) {
+        let ready = self.events.as_mut().and_then(|events| events.next().now_or_never());
+        if let Some(event) = ready.flatten() {
             self.take_events(Some(event));
         }
         self.send_state();
@@ -257,7 +258,7 @@ impl RpcConnection<'_> {
         let mut events = vec![first];
         while events.len() < BATCH {
             let next = self.events.as_mut().and_then(|events| tokio::task::unconstrained(events.next()).now_or_never());
-            let Some(Some(event)) = next else { break };
+            let Some(event) = next.flatten() else { break };
             events.push(event);
         }
         // The state goes before the events: when a program hears that a room was left, the state must no longer list
@@ -294,7 +295,7 @@ impl RpcConnection<'_> {
         while self.out.is_empty()
             && !self.host.stop.is_cancelled()
             && self.open.len() < MAX_IN_FLIGHT
-            && let Some(Some(line)) = self.lines.next().now_or_never()
+            && let Some(line) = self.lines.next().now_or_never().flatten()
         {
             self.take_up(&line?).await;
         }

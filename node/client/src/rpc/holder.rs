@@ -1,7 +1,7 @@
 //! Which process runs a profile's node.
 //!
 //! The profile's lock decides. A program that runs the node only because nobody else does is a *stand-in*, and gives way to a
-//! daemon. It uses its own node through the socket, so giving way is to it like any other change of node.
+//! daemon. It uses its own node through the socket, so it handles giving way like any other change of node.
 
 use std::sync::Arc;
 use std::time::Duration;

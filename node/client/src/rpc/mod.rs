@@ -7,7 +7,8 @@
 //! [`holder`].
 //!
 //! [`wire`] defines what goes over the socket. [`server`], [`connection`] and [`requests`] are the node's end of it,
-//! [`remote`] is the client's end. [`compat`] adapts both to released versions.
+//! [`remote`] is the client's end. [`compat`] adapts both to released versions: a *released* node or client is one of an
+//! earlier release. A program that uses the node through the socket is *attached*.
 
 mod base64;
 mod client;

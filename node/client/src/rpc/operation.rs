@@ -13,9 +13,9 @@ use super::problem::Problem;
 pub enum OperationEffect {
     /// Nothing. It can be repeated, and cancelled when its client has gone.
     Read,
-    /// It can be repeated when nobody knows whether it was carried out.
+    /// The operation can be repeated when nobody knows whether it was carried out.
     Idempotent,
-    /// It must not be repeated.
+    /// The operation must not be repeated.
     Once,
 }
 

@@ -264,7 +264,7 @@ impl Attached {
         }
     }
 
-    /// Has the new node send its events and open the previous node's rooms.
+    /// Asks the new node to send its events and open the previous node's rooms.
     fn begin_takeover(&mut self, state: NodeSummary) {
         // This loses nothing: unwritten requests are also in `unanswered`.
         self.unwritten.clear();
@@ -380,8 +380,8 @@ impl Attached {
         }
     }
 
-    /// Handles a line from the node. The content of a good-bye is stored in `bye`: see [`Ended::Lost`].
-    fn receive_line(&mut self, line: &str, bye: &mut Option<Option<u64>>) {
+    /// Handles a line from the node. A good-bye is stored in `bye`.
+    fn receive_line(&mut self, line: &str, bye: &mut Option<Goodbye>) {
         if let Ok(RawAnswer { id, answer }) = serde_json::from_str(line) {
             let result = answer.values().next().map_or(NO_RESULT, |result| result.get());
             self.answered(id, Ok(result.into()));
@@ -389,7 +389,7 @@ impl Attached {
         }
         match serde_json::from_str(line) {
             Ok(FromNode::Bye { bye: last, daemon }) => {
-                *bye = Some(last);
+                *bye = Some(Goodbye { last_request: last });
                 if daemon {
                     self.front_end = FrontEnd::Daemon;
                 }
@@ -480,16 +480,15 @@ impl Attached {
 
     /// Fails the requests that the node may or may not have carried out before it ended and that must not be repeated.
     /// A post with a token can be repeated safely, so it is kept.
-    /// If the node said good-bye, `bye` is the last request that it took up. Requests that were never written were not
+    /// If the node said good-bye, `bye` names the last request that it took up. Requests that were never written were not
     /// carried out.
-    fn fail_uncertain_requests(&mut self, bye: Option<Option<u64>>) {
+    fn fail_uncertain_requests(&mut self, bye: Option<Goodbye>) {
         let unwritten = self.unwritten.front().map(|(id, _)| *id);
         let written = |id: u64| unwritten.is_none_or(|unwritten| id < unwritten);
         for (&id, order) in &mut self.unanswered {
             let may_be_taken_up = match bye {
                 None => true,
-                Some(None) => false,
-                Some(Some(last)) => id <= last,
+                Some(Goodbye { last_request }) => last_request.is_some_and(|last| id <= last),
             };
             if written(id) && may_be_taken_up && order.request.effect == OperationEffect::Once {
                 order.request.may_be_done = true;
@@ -522,9 +521,15 @@ const NO_RESULT: &str = "null";
 enum Ended {
     /// Nobody can send requests any more.
     Unwanted,
-    /// The connection is lost. Holds the content of the node's good-bye, if it sent one: the last request that it took
-    /// up.
-    Lost(Option<Option<u64>>),
+    /// The connection is lost. Holds the node's good-bye, if it sent one.
+    Lost(Option<Goodbye>),
+}
+
+/// What a node says when it shuts down.
+#[derive(Clone, Copy, Debug)]
+struct Goodbye {
+    /// The number of the last request that the node took up, if it took up any.
+    last_request: Option<u64>,
 }
 
 #[cfg(test)]

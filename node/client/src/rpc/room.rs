@@ -92,7 +92,7 @@ impl Room {
         Ok(pages.into_iter().flatten().collect())
     }
 
-    /// Returns at most so many files, the newest first.
+    /// Returns at most `newest` files, the newest first.
     pub async fn files(&self, newest: usize) -> Result<Vec<FileStatus>, Problem> {
         let mut files = Vec::<FileStatus>::new();
         loop {

@@ -88,7 +88,7 @@ async fn accept(socket: Socket, host: RpcHost, wait: Duration) {
     drop(socket);
     host.asking.close();
     let is_answered = tokio::time::timeout(SHUTDOWN_TIMEOUT, host.asking.wait()).await.is_ok();
-    // Those that watch stay connected, since messages arrive until the node has stopped.
+    // Programs that watch stay connected, since messages arrive until the node has stopped.
     host.node.shutdown().await;
     let parting = async {
         while let Some(ended) = attached.join_next().await {

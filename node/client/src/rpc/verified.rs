@@ -48,17 +48,24 @@ impl From<distchat_node::Problem> for HistoryProblem {
     }
 }
 
-fn wrong(problems: Vec<distchat_node::Problem>) -> Vec<HistoryProblem> {
+fn history_problems(problems: Vec<distchat_node::Problem>) -> Vec<HistoryProblem> {
     problems.into_iter().map(HistoryProblem::from).collect()
 }
 
 impl From<Verified> for Step {
     fn from(verified: Verified) -> Self {
         match verified {
-            Verified::Store { problems } => Self::Store { problems: wrong(problems) },
+            Verified::Store { problems } => Self::Store { problems: history_problems(problems) },
             Verified::Progress { room, done, of } => Self::Progress { room, done, of },
             Verified::Room(RoomReport { room, messages, fine, fingerprint, problems, untold }) => {
-                Self::Room(VerifiedRoom { room, messages, fine, fingerprint, problems: wrong(problems), untold })
+                Self::Room(VerifiedRoom {
+                    room,
+                    messages,
+                    fine,
+                    fingerprint,
+                    problems: history_problems(problems),
+                    untold,
+                })
             }
         }
     }

@@ -19,7 +19,8 @@ use crate::system::owner_only;
 const RUNNING: &str = "running.lock";
 /// Held by the command that starts, stops or installs it.
 const TURN: &str = "turn.lock";
-/// Its process id. It ends when this file is deleted: Windows has no signal for a program without a window.
+/// Holds the background program's process id. The program ends when this file is deleted, because Windows has no signal for
+/// a program without a window.
 const PROCESS: &str = "process";
 const OUTCOME: &str = "outcome.json";
 const INSTALLED: &str = "installed.json";
@@ -61,7 +62,7 @@ pub(super) enum RunOutcome {
 
 pub(super) enum RunState {
     Stopped,
-    /// It is starting or ending.
+    /// The program is starting or ending.
     Changing,
     Serving(Launch),
 }
@@ -185,7 +186,8 @@ impl Folder {
     }
 
     fn read<T: DeserializeOwned>(&self, name: &str) -> io::Result<T> {
-        Ok(serde_json::from_slice(&fs::read(self.path.join(name))?)?)
+        let json = fs::read(self.path.join(name))?;
+        Ok(serde_json::from_slice(&json)?)
     }
 
     fn write(&self, name: &str, value: &impl Serialize) -> Result<(), Problem> {

@@ -66,7 +66,7 @@ pub struct Status {
     pub starts_at_login: bool,
     /// The file or registry value that starts it.
     pub entry: Option<String>,
-    /// Those that were given at the installation.
+    /// The options that were given at the installation.
     pub options: Vec<String>,
     pub process: Option<u32>,
     /// Where any process serves the page. It has no token.
@@ -199,7 +199,7 @@ impl Service {
         .await
     }
 
-    /// Has this program start at login. Returns the previous installation, which stays if this fails.
+    /// Registers this program to start at login. Returns the previous installation, which stays if this fails.
     fn register(&self) -> Result<Option<Launch>, Problem> {
         if self.own.is_missing() {
             return Err(failed(format!(

@@ -52,7 +52,7 @@ pub(super) fn prepare(entry: &LoginEntry) -> Result<(), Problem> {
 pub(super) fn add(entry: &LoginEntry) -> Result<(), Problem> {
     let path = path(entry)?;
     unix::write(&path, entry)?;
-    // By its path, because systemd may have another XDG_CONFIG_HOME.
+    // The unit is given by its path, because systemd may have another XDG_CONFIG_HOME.
     systemctl(&["enable", &unicode(&path)?])?;
     systemctl(&["daemon-reload"])
 }
@@ -70,7 +70,7 @@ pub(super) fn remove(entry: &LoginEntry) -> Result<(), Problem> {
     if is_known { systemctl(&["daemon-reload"]) } else { Ok(()) }
 }
 
-/// Has the system start the entry now. `None` on a system that cannot.
+/// Asks the system to start the entry now. `None` on a system that cannot.
 pub(super) fn start(entry: &LoginEntry) -> Option<Result<(), Problem>> {
     Some(systemctl(&["restart", &unit(entry)]))
 }

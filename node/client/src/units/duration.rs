@@ -53,7 +53,7 @@ impl Terms {
         if is_descending { Ok(Self(terms)) } else { Err(ParseError::Malformed) }
     }
 
-    /// Its length, with months of 30 days and years of 365.
+    /// Returns the duration's length, with months of 30 days and years of 365.
     fn millis(&self) -> Result<u64, ParseError> {
         let mut sum = 0_u64;
         for (number, unit) in &self.0 {
@@ -62,7 +62,7 @@ impl Terms {
         Ok(sum)
     }
 
-    /// Its length in the calendar, where days and months vary.
+    /// Returns the duration's length in the calendar, where days and months vary.
     pub(super) fn span(&self) -> Option<Span> {
         let mut months = 0_i64;
         let mut days = 0;
@@ -74,7 +74,8 @@ impl Terms {
                 DAY.. => (&mut days, unit / DAY),
                 _ => (&mut millis, unit),
             };
-            *sum = i64::checked_add_unsigned(*sum, number.times(factor).ok()?)?;
+            let amount = number.times(factor).ok()?;
+            *sum = i64::checked_add_unsigned(*sum, amount)?;
         }
         Span::new().try_months(months).ok()?.try_days(days).ok()?.try_milliseconds(millis).ok()
     }

@@ -1,4 +1,4 @@
-//! Has the node count unread lines, in rounds, so that a busy room does not keep the others waiting.
+//! Asks the node to count unread lines, in rounds, so that a busy room does not keep the others waiting.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;

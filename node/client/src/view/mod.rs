@@ -50,7 +50,7 @@ impl View {
         self.counts.add(room);
     }
 
-    /// Has the alerts reported again. Call it after a command, which may have answered one.
+    /// Schedules another report of the alerts. Call it after a command, which may have answered one.
     pub fn refresh(&mut self) {
         self.alerts.invalidate();
     }
@@ -128,7 +128,7 @@ mod tests {
     use super::*;
     use crate::rpc::{Events, FrontEnd};
 
-    /// Runs the view until it has a current count of so many lines.
+    /// Runs the view until it has a current count that equals `lines`.
     async fn wait_for_count(view: &mut View, events: &mut Events, lines: u64) {
         loop {
             tokio::select! {

@@ -34,12 +34,12 @@ impl<T: Clone + PartialEq> Watched<T> {
         Self { read, reading: None, due: Some(ReadReason::Invalidated), last: None }
     }
 
-    /// Has the value read, and reported if it has changed.
+    /// Schedules a read of the value, which is reported if it has changed.
     pub fn poll(&mut self) {
         self.due.get_or_insert(ReadReason::Poll);
     }
 
-    /// Has the value read, and reported in any case.
+    /// Schedules a read of the value, which is reported in any case.
     pub fn invalidate(&mut self) {
         self.due = Some(ReadReason::Invalidated);
     }

@@ -9,6 +9,7 @@ pub(super) fn scan(bytes: &mut [u8], end: usize, findings: &mut Findings) -> usi
     let mut at = 0;
     while at < end {
         at += match &mut bytes[at..] {
+            // A TIFF header in either byte order, with its first directory within 1 MiB.
             rest @ ([b'I', b'I', b'*', 0, _, _, 0..16, 0, ..] | [b'M', b'M', 0, b'*', 0, 0..16, ..]) => {
                 let is_admitted = findings.admit_block();
                 if is_admitted {
@@ -18,6 +19,7 @@ pub(super) fn scan(bytes: &mut [u8], end: usize, findings: &mut Findings) -> usi
                 1
             }
             rest @ [b'<', b'r', b'd', b'f', b':', b'R', b'D', b'F', ..] => clear_xmp(rest, findings),
+            // Perhaps a box of a video: a length below 16 MiB, and the first letter of a type.
             rest @ [0, _, _, _, b'A'..=u8::MAX, ..] => video::clear_box(rest, findings),
             _ => 1,
         };

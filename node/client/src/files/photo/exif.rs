@@ -1,4 +1,7 @@
 //! The GPS directory of Exif, which is a TIFF structure.
+//!
+//! A *directory* is a count of two bytes, that many entries, and the offset of the next directory in four bytes. The first
+//! directory describes the image, and the second its thumbnail. Each may have an entry that points to a GPS directory.
 
 use std::ops::Range;
 
@@ -12,6 +15,12 @@ const MAX_TAGS: usize = 64;
 const MAX_VALUE: usize = 512;
 /// The length of a directory's entry: tag, type, count, and the value or its offset.
 const ENTRY: usize = 12;
+/// Where these fields begin within an entry.
+const TYPE_AT: usize = 2;
+const COUNT_AT: usize = 4;
+const VALUE_AT: usize = 8;
+/// Where the header has the offset of the first directory.
+const FIRST_DIRECTORY_AT: usize = 4;
 
 struct Tiff<'a> {
     bytes: &'a mut [u8],
@@ -21,7 +30,7 @@ struct Tiff<'a> {
 /// Removes the GPS directories. Returns `None` if none has a position.
 pub(super) fn clear(bytes: &mut [u8]) -> Option<()> {
     let mut tiff = Tiff { is_big_endian: bytes.starts_with(b"MM"), bytes };
-    let image = tiff.number(4, 4)?;
+    let image = tiff.number(FIRST_DIRECTORY_AT, 4)?;
     let next = tiff.number(image, 2).and_then(|count| tiff.number(image + 2 + count * ENTRY, 4));
     let of_thumbnail = match next {
         None | Some(0) => None,
@@ -33,7 +42,8 @@ pub(super) fn clear(bytes: &mut [u8]) -> Option<()> {
 
 impl Tiff<'_> {
     fn number(&self, at: usize, length: usize) -> Option<usize> {
-        let bytes = self.bytes.get(at..at.checked_add(length)?)?.iter();
+        let end = at.checked_add(length)?;
+        let bytes = self.bytes.get(at..end)?.iter();
         let append = |number: usize, byte: &u8| number << 8 | usize::from(*byte);
         Some(if self.is_big_endian { bytes.fold(0, append) } else { bytes.rev().fold(0, append) })
     }
@@ -46,14 +56,14 @@ impl Tiff<'_> {
 
     fn value(&self, entry: usize) -> Option<Range<usize>> {
         // The size of one value, by the number of its TIFF type.
-        let unit = match self.number(entry + 2, 2)? {
+        let unit = match self.number(entry + TYPE_AT, 2)? {
             3 | 8 => 2,
             4 | 9 | 11 => 4,
             5 | 10 | 12 => 8,
             _ => 1,
         };
-        let length = self.number(entry + 4, 4)?.saturating_mul(unit).min(MAX_VALUE);
-        let start = if length <= 4 { entry + 8 } else { self.number(entry + 8, 4)? };
+        let length = self.number(entry + COUNT_AT, 4)?.saturating_mul(unit).min(MAX_VALUE);
+        let start = if length <= 4 { entry + VALUE_AT } else { self.number(entry + VALUE_AT, 4)? };
         (start < self.bytes.len()).then(|| start..start.saturating_add(length).min(self.bytes.len()))
     }
 
@@ -68,7 +78,8 @@ impl Tiff<'_> {
     fn remove_gps(&mut self, directory: usize) -> Option<()> {
         let entries = self.entries(directory)?;
         let pointer = *entries.iter().find(|&&entry| self.number(entry, 2) == Some(GPS))?;
-        let mut tags = self.entries(self.number(pointer + 8, 4)?)?;
+        let gps_offset = self.number(pointer + VALUE_AT, 4)?;
+        let mut tags = self.entries(gps_offset)?;
         tags.truncate(MAX_TAGS);
         if !tags.iter().any(|&tag| self.is_coordinate(tag)) {
             return None;

@@ -12,6 +12,7 @@ pub(super) fn scan(bytes: &mut [u8], end: usize, with_thumbnails: bool, findings
     let mut at = 0;
     while at < end {
         at += match &mut bytes[at..] {
+            // An APP1 segment: the marker, and a length that includes its own two bytes.
             [0xff, 0xe1, high, low, rest @ ..] if rest.starts_with(EXIF) || xmp::begins(rest) => {
                 let length = usize::from(u16::from_be_bytes([*high, *low])).saturating_sub(2).min(rest.len());
                 let body = &mut rest[..length];
@@ -24,6 +25,7 @@ pub(super) fn scan(bytes: &mut [u8], end: usize, with_thumbnails: bool, findings
                 }
                 4 + length
             }
+            // Perhaps a box of a video: a length below 16 MiB, and the first letter of a type.
             rest @ [0, _, _, _, b'A'..=u8::MAX, ..] => video::clear_box(rest, findings),
             _ => 1,
         };

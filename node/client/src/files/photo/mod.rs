@@ -29,11 +29,11 @@ const MAX_BLOCKS: usize = 256;
 /// What is known about a file's position.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Findings {
-    /// It has a position that the filter removes.
+    /// The file has a position that the filter removes.
     pub(crate) has_position: bool,
-    /// It may have one that the filter leaves.
+    /// The file may have a position that the filter leaves.
     pub is_unchecked: bool,
-    /// It may have photos in it, which the filter leaves.
+    /// The file may have photos in it, which the filter leaves.
     pub(crate) is_archive: bool,
     blocks: usize,
 }

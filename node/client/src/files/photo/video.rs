@@ -55,7 +55,7 @@ pub(super) fn clear_box(bytes: &mut [u8], findings: &mut Findings) -> usize {
     let in_view = length.min(rest.len());
     let body = &mut rest[..in_view];
     match (&kind[..], &mut *body) {
-        // That of Android, and that of 3GPP. They become a box that players skip.
+        // The location boxes of Android and of 3GPP. They become a box that players skip.
         (b"\xa9xyz", [0, _, _, _, b'+' | b'-', ..]) | (b"loci", [0, 0, 0, 0, ..]) if is_short => {
             kind.copy_from_slice(b"free");
             body.fill(0);

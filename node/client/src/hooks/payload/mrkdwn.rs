@@ -1,4 +1,4 @@
-//! Slack's links, mentions, entities and emoji codes. Its styles are this chat's already.
+//! Converts the links, mentions, entities and emoji codes of mrkdwn, Slack's markup. Its styles are the same as this chat's.
 //!
 //! Mattermost's clients escape nothing, so whatever is not clearly one of these stays as it is.
 
@@ -12,10 +12,7 @@ pub(super) fn convert(text: &str) -> String {
         }
         let found = match first {
             '<' => bracketed(rest),
-            // Times and IPv6 addresses have colons, too.
-            ':' if !is_code && !converted.ends_with(|c: char| c.is_ascii_alphanumeric() || ":/=".contains(c)) => {
-                emoji(rest)
-            }
+            ':' if !is_code && may_start_emoji(&converted) => emoji(rest),
             _ => None,
         };
         if let Some((replacement, after)) = found {
@@ -27,6 +24,11 @@ pub(super) fn convert(text: &str) -> String {
         }
     }
     converted.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&")
+}
+
+/// Whether a colon after this text may begin an emoji code. Times, URLs and IPv6 addresses have colons, too.
+fn may_start_emoji(before: &str) -> bool {
+    !before.ends_with(|c: char| c.is_ascii_alphanumeric() || ":/=".contains(c))
 }
 
 /// This chat's links always show their target.
@@ -41,7 +43,8 @@ pub(super) fn link(label: &str, url: &str) -> String {
 /// Reads `<target|label>` at the start of a text. Returns its replacement, and the rest.
 fn bracketed(text: &str) -> Option<(String, &str)> {
     let text = text.strip_prefix('<')?;
-    let (inner, rest) = text.split_at_checked(text.find(['<', '>', '\n'])?)?;
+    let end = text.find(['<', '>', '\n'])?;
+    let (inner, rest) = text.split_at_checked(end)?;
     let rest = rest.strip_prefix('>')?;
     let (target, label) = inner.split_once('|').unwrap_or((inner, ""));
     let replacement = match target.split_at_checked(1)? {
@@ -61,7 +64,10 @@ fn bracketed(text: &str) -> Option<(String, &str)> {
 fn emoji(text: &str) -> Option<(String, &str)> {
     let (name, rest) = text.strip_prefix(':')?.split_once(':')?;
     // Slack calls the coloured circles and squares large.
-    let emoji = emojis::get_by_shortcode(name).or_else(|| emojis::get_by_shortcode(name.strip_prefix("large_")?))?;
+    let emoji = match emojis::get_by_shortcode(name) {
+        Some(emoji) => emoji,
+        None => name.strip_prefix("large_").and_then(emojis::get_by_shortcode)?,
+    };
     let toneless = rest.strip_prefix(":skin-tone-").and_then(|tone| tone.get(1..)?.strip_prefix(':'));
     Some((emoji.as_str().to_owned(), toneless.unwrap_or(rest)))
 }

@@ -34,7 +34,7 @@ pub enum RelayReport {
 }
 
 impl RelayReport {
-    /// Not yet escaped. `run` is what stands before a command's name.
+    /// The result is not yet escaped. `run` is what stands before a command's name.
     pub fn notice(&self, run: &str) -> String {
         match self {
             Self::State { room, relay: None } => format!("{room} has no relay; `{run}via {room} ADDRESS` gives it one"),

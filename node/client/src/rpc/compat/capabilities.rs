@@ -5,17 +5,17 @@
 pub struct Capabilities {
     /// A post with a token can be repeated, and several texts can be posted at once.
     pub tokens: bool,
-    /// It tells and hears who is typing.
+    /// The node tells and hears who is typing.
     pub typing: bool,
-    /// It keeps the mutes itself, and has a room loaded again when they change.
+    /// The node keeps the mutes itself, and has a room loaded again when they change.
     pub mutes: bool,
-    /// It has the inbox and threads, and says what notifies the user.
+    /// The node has the inbox and threads, and says what notifies the user.
     pub inbox: bool,
     pub teams: bool,
 }
 
 impl Capabilities {
-    /// Those of this release.
+    /// The capabilities of this release.
     pub const ALL: Self = Self::of_level(crate::rpc::wire::LEVEL);
 
     /// Returns those of a node with this [level](crate::rpc::wire::LEVEL).

@@ -75,21 +75,21 @@ impl From<EncodedState> for NodeSummary {
 #[derive(Clone, Copy, Debug, Default, Deserialize)]
 #[serde(default)]
 pub(super) struct Watcher {
-    /// Without this, it is of release 0.4, and knows only events.
+    /// Without this, the client is of release 0.4, and knows only events.
     updates: bool,
-    /// Without this, it is of the 0.5 preview at most, and knows neither `held`, `moved` nor `state`.
+    /// Without this, the client is of the 0.5 preview at most, and knows neither `held`, `moved` nor `state`.
     alerts: bool,
-    /// Without this, it gets messages in place of lines.
+    /// Without this, the client gets messages in place of lines.
     lines: bool,
-    /// With this and `lines`, it is told who is typing.
+    /// With this and `lines`, the client is told who is typing.
     presence: bool,
-    /// With this, it is told of proposed relays.
+    /// With this, the client is told of proposed relays.
     relays: bool,
-    /// With this, it is told of the inbox, threads and notifications, and of the changes of state that go with them.
+    /// With this, the client is told of the inbox, threads and notifications, and of the changes of state that go with them.
     inbox: bool,
-    /// With this and `lines`, it first gets what was written since the node's start.
+    /// With this and `lines`, the client first gets what was written since the node's start.
     from_start: bool,
-    /// With this, it gets what is written while the node stops.
+    /// With this, the client gets what is written while the node stops.
     pub(super) to_end: bool,
 }
 

@@ -29,7 +29,8 @@ pub(in crate::rpc) fn complete<'a>(
                 return encode(&());
             }
             "unread" if is_unknown => {
-                let info = client.room_info(&room()?).ok_or(RoomError::Left(room()?))?;
+                let name = room()?;
+                let info = client.room_info(&name).ok_or(RoomError::Left(name))?;
                 let read = stored(client, None).await?.read(&info.name);
                 let room = Room::new(client.clone(), info.name.clone());
                 let lines = room.lines(Page::Before(Key::last_of(info.horizon), COUNTED)).await?;
