@@ -5,7 +5,10 @@ use std::collections::BTreeSet;
 use distchat_tests::{Chat, Key, Machine, Screen, Terminal, binary::workspace, skip};
 
 use super::{SIZE, bar, enter, sit, wait_company, wait_room, wait_typed, write_down};
-use crate::private::wait_complete;
+use crate::{
+    files::eventually,
+    private::{run, wait_complete},
+};
 
 /// Waits for a message in the reader's current room, and returns its author's nick, which may arrive after it.
 fn nick_of(reader: &Chat, text: &str) -> String {
@@ -111,7 +114,12 @@ fn login_name_is_only_for_a_person_without_a_name() {
     let direct = sit(nameless("direct"), SIZE);
     direct.wait_text("in sync");
     enter(&direct, &format!("/msg {} for you", reader.author()));
-    assert_eq!(reader.wait_text("for you").nick, "annie");
+    let conversation = format!("dm/{}", reader.wait_text("for you").author);
+    // The nick is a message of its own, which may arrive after the text.
+    eventually("the direct message is shown under the login name", || {
+        let history = run(reader.launch(), &["history", &conversation]);
+        history.iter().any(|message| message["text"] == "for you" && message["nick"] == "annie")
+    });
 
     let script = nameless("script").start();
     script.say("piped");
@@ -240,7 +248,6 @@ fn colleagues_who_type_the_commands_of_a_team_get_their_login_names() {
         terminal.wait_text(notice);
         assert_eq!(terminal.wait_exit(), Some(0));
     };
-    let run = crate::private::run;
     type_command(&ana, &["team", "create", "acme"], "you appear as ana");
     let invitation = run(&ana, &["team", "invite", "acme"]).remove(0);
     let _online = ana.clone().start();
